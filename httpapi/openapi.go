@@ -3,6 +3,7 @@ package httpapi
 import (
 	"embed"
 	"net/http"
+	"strings"
 )
 
 //go:embed openapi/*.yaml
@@ -16,12 +17,29 @@ var openAPI = joinOpenAPI(
 	"responses", "barriers-responses", "operation-responses", "accounts-responses", "notices-responses",
 )
 
-func joinOpenAPI(names ...string) (text []byte) {
+// joinOpenAPI joins the files and inserts the fields of queue-fields.yaml. YAML's own merge keys cannot extend a list
+// of parameters, and not every OpenAPI tool reads them.
+func joinOpenAPI(names ...string) []byte {
+	var text strings.Builder
 	for _, name := range names {
-		part, _ := openAPIFiles.ReadFile("openapi/" + name + ".yaml") // the tests notice a missing part
-		text = append(text, part...)
+		text.WriteString(readOpenAPI(name))
 	}
-	return text
+	var properties, parameters string
+	for line := range strings.Lines(readOpenAPI("queue-fields")) {
+		if name, schema, ok := strings.Cut(strings.TrimSpace(line), ": "); ok && line[0] != '#' {
+			properties += "              " + name + ": " + schema + "\n"
+			parameters += "        - {name: " + name + ", in: query, schema: " + schema + "}\n"
+		}
+	}
+	return []byte(strings.NewReplacer(
+		"              # include queue-fields as properties\n", properties,
+		"        # include queue-fields as parameters\n", parameters,
+	).Replace(text.String()))
+}
+
+func readOpenAPI(name string) string {
+	text, _ := openAPIFiles.ReadFile("openapi/" + name + ".yaml") // the tests notice a missing file
+	return string(text)
 }
 
 var yamlType = []string{"application/yaml"}

@@ -263,19 +263,13 @@ paths:
         the request blocks until the lock is held or the wait ends. A client that closes the
         connection leaves the queue.
       parameters:
-        - $ref: "#/components/parameters/QuerySession"
-        - $ref: "#/components/parameters/QueryGeneration"
-        - $ref: "#/components/parameters/QueryTTL"
-        - $ref: "#/components/parameters/QueryOwner"
-        - $ref: "#/components/parameters/QueryReason"
-        - $ref: "#/components/parameters/QueryRequestID"
+        # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryWait"
         - $ref: "#/components/parameters/QueryCompat"
         - $ref: "#/components/parameters/QueryMode"
         - $ref: "#/components/parameters/QueryLockDelay"
         - $ref: "#/components/parameters/QueryReentrant"
         - $ref: "#/components/parameters/QueryDeadlock"
-        - $ref: "#/components/parameters/QueryMaxQueue"
       requestBody: {$ref: "#/components/requestBodies/Acquire"}
       responses:
         "200": {$ref: "#/components/responses/Held200"}
@@ -303,18 +297,12 @@ paths:
         This is the first of two steps. Then wait with the returned ticket at
         /v1/tickets/{ticket}, and keep the session alive.
       parameters:
-        - $ref: "#/components/parameters/QuerySession"
-        - $ref: "#/components/parameters/QueryGeneration"
-        - $ref: "#/components/parameters/QueryTTL"
-        - $ref: "#/components/parameters/QueryOwner"
-        - $ref: "#/components/parameters/QueryReason"
-        - $ref: "#/components/parameters/QueryRequestID"
+        # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryCompat"
         - $ref: "#/components/parameters/QueryMode"
         - $ref: "#/components/parameters/QueryLockDelay"
         - $ref: "#/components/parameters/QueryReentrant"
         - $ref: "#/components/parameters/QueryDeadlock"
-        - $ref: "#/components/parameters/QueryMaxQueue"
       requestBody: {$ref: "#/components/requestBodies/Enqueue"}
       responses:
         "200": {$ref: "#/components/responses/Held200"}
@@ -428,18 +416,12 @@ paths:
         with each other if their sessions hold no other locks. Without a session, the server opens
         one, and the release of one lock releases all.
       parameters:
-        - $ref: "#/components/parameters/QuerySession"
-        - $ref: "#/components/parameters/QueryGeneration"
-        - $ref: "#/components/parameters/QueryTTL"
-        - $ref: "#/components/parameters/QueryOwner"
-        - $ref: "#/components/parameters/QueryReason"
-        - $ref: "#/components/parameters/QueryRequestID"
+        # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryWait"
         - $ref: "#/components/parameters/QueryCompat"
         - $ref: "#/components/parameters/QueryMode"
         - $ref: "#/components/parameters/QueryLockDelay"
         - $ref: "#/components/parameters/QueryDeadlock"
-        - $ref: "#/components/parameters/QueryMaxQueue"
       requestBody: {$ref: "#/components/requestBodies/AcquireAll"}
       responses:
         "200": {$ref: "#/components/responses/HeldAll"}
@@ -615,15 +597,9 @@ paths:
         Works like acquire. Without a session, the server opens one for this term. With a wait, the
         request blocks until the candidate leads or the wait ends.
       parameters:
-        - $ref: "#/components/parameters/QuerySession"
-        - $ref: "#/components/parameters/QueryGeneration"
-        - $ref: "#/components/parameters/QueryTTL"
-        - $ref: "#/components/parameters/QueryOwner"
-        - $ref: "#/components/parameters/QueryReason"
-        - $ref: "#/components/parameters/QueryRequestID"
+        # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryElectionCompat"
         - $ref: "#/components/parameters/QueryDeadlock"
-        - $ref: "#/components/parameters/QueryMaxQueue"
         - $ref: "#/components/parameters/QueryValue"
         - $ref: "#/components/parameters/QueryPriority"
         - $ref: "#/components/parameters/QueryWait"
@@ -654,15 +630,9 @@ paths:
         This is the first of two steps. Then wait with the returned ticket at
         /v1/tickets/{ticket}, and keep the session alive.
       parameters:
-        - $ref: "#/components/parameters/QuerySession"
-        - $ref: "#/components/parameters/QueryGeneration"
-        - $ref: "#/components/parameters/QueryTTL"
-        - $ref: "#/components/parameters/QueryOwner"
-        - $ref: "#/components/parameters/QueryReason"
-        - $ref: "#/components/parameters/QueryRequestID"
+        # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryElectionCompat"
         - $ref: "#/components/parameters/QueryDeadlock"
-        - $ref: "#/components/parameters/QueryMaxQueue"
         - $ref: "#/components/parameters/QueryValue"
         - $ref: "#/components/parameters/QueryPriority"
       requestBody: {$ref: "#/components/requestBodies/EnqueueCandidate"}

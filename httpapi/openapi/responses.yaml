@@ -102,10 +102,6 @@
       name: lock_delay
       in: query
       schema: {$ref: "#/components/schemas/LockDelay"}
-    QueryMaxQueue:
-      name: max_queue
-      in: query
-      schema: {$ref: "#/components/schemas/MaxQueue"}
     QueryReentrant:
       name: reentrant
       in: query
@@ -207,12 +203,7 @@
             type: object
             additionalProperties: false
             properties:
-              session: {$ref: "#/components/schemas/SessionID"}
-              generation: {$ref: "#/components/schemas/Generation"}
-              ttl: {$ref: "#/components/schemas/Duration"}
-              owner: {$ref: "#/components/schemas/Text"}
-              reason: {$ref: "#/components/schemas/Text"}
-              request_id: {$ref: "#/components/schemas/RequestID"}
+              # include queue-fields as properties
               labels: {$ref: "#/components/schemas/Strings"}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
@@ -220,7 +211,6 @@
               lock_delay: {$ref: "#/components/schemas/LockDelay"}
               reentrant: {type: boolean, default: false, description: "If true, this session and owner can acquire the lock again. It needs as many releases."}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
-              max_queue: {$ref: "#/components/schemas/MaxQueue"}
               wait: {$ref: "#/components/schemas/Wait"}
     Enqueue:
       content:
@@ -229,12 +219,7 @@
             type: object
             additionalProperties: false
             properties:
-              session: {$ref: "#/components/schemas/SessionID"}
-              generation: {$ref: "#/components/schemas/Generation"}
-              ttl: {$ref: "#/components/schemas/Duration"}
-              owner: {$ref: "#/components/schemas/Text"}
-              reason: {$ref: "#/components/schemas/Text"}
-              request_id: {$ref: "#/components/schemas/RequestID"}
+              # include queue-fields as properties
               labels: {$ref: "#/components/schemas/Strings"}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
@@ -242,7 +227,6 @@
               lock_delay: {$ref: "#/components/schemas/LockDelay"}
               reentrant: {type: boolean, default: false, description: "If true, this session and owner can acquire the lock again. It needs as many releases."}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
-              max_queue: {$ref: "#/components/schemas/MaxQueue"}
     Release:
       content:
         application/json:
@@ -284,20 +268,14 @@
             additionalProperties: false
             required: [names]
             properties:
+              # include queue-fields as properties
               names: {$ref: "#/components/schemas/Names"}
-              session: {$ref: "#/components/schemas/SessionID"}
-              generation: {$ref: "#/components/schemas/Generation"}
-              ttl: {$ref: "#/components/schemas/Duration"}
-              owner: {$ref: "#/components/schemas/Text"}
-              reason: {$ref: "#/components/schemas/Text"}
-              request_id: {$ref: "#/components/schemas/RequestID"}
               labels: {$ref: "#/components/schemas/Strings"}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
               mode: {$ref: "#/components/schemas/Mode"}
               lock_delay: {$ref: "#/components/schemas/LockDelay"}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
-              max_queue: {$ref: "#/components/schemas/MaxQueue"}
               wait: {$ref: "#/components/schemas/Wait"}
     ReleaseAll:
       required: true
@@ -328,16 +306,10 @@
             type: object
             additionalProperties: false
             properties:
-              session: {$ref: "#/components/schemas/SessionID"}
-              generation: {$ref: "#/components/schemas/Generation"}
-              ttl: {$ref: "#/components/schemas/Duration"}
-              owner: {$ref: "#/components/schemas/Text"}
-              reason: {$ref: "#/components/schemas/Text"}
-              request_id: {$ref: "#/components/schemas/RequestID"}
+              # include queue-fields as properties
               labels: {$ref: "#/components/schemas/Strings"}
               metadata: {$ref: "#/components/schemas/Strings"}
               permits: {type: integer, minimum: 1, maximum: 2147483647, default: 1}
-              max_queue: {$ref: "#/components/schemas/MaxQueue"}
               limit: {$ref: "#/components/schemas/PermitLimit"}
               wait: {$ref: "#/components/schemas/Wait"}
     EnqueuePermits:
@@ -347,16 +319,10 @@
             type: object
             additionalProperties: false
             properties:
-              session: {$ref: "#/components/schemas/SessionID"}
-              generation: {$ref: "#/components/schemas/Generation"}
-              ttl: {$ref: "#/components/schemas/Duration"}
-              owner: {$ref: "#/components/schemas/Text"}
-              reason: {$ref: "#/components/schemas/Text"}
-              request_id: {$ref: "#/components/schemas/RequestID"}
+              # include queue-fields as properties
               labels: {$ref: "#/components/schemas/Strings"}
               metadata: {$ref: "#/components/schemas/Strings"}
               permits: {type: integer, minimum: 1, maximum: 2147483647, default: 1}
-              max_queue: {$ref: "#/components/schemas/MaxQueue"}
               limit: {$ref: "#/components/schemas/PermitLimit"}
     SetLimit:
       content:
@@ -373,17 +339,11 @@
             type: object
             additionalProperties: false
             properties:
-              session: {$ref: "#/components/schemas/SessionID"}
-              generation: {$ref: "#/components/schemas/Generation"}
-              ttl: {$ref: "#/components/schemas/Duration"}
-              owner: {$ref: "#/components/schemas/Text"}
-              reason: {$ref: "#/components/schemas/Text"}
-              request_id: {$ref: "#/components/schemas/RequestID"}
+              # include queue-fields as properties
               labels: {$ref: "#/components/schemas/Strings"}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/ElectionCompat"}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
-              max_queue: {$ref: "#/components/schemas/MaxQueue"}
               value: {$ref: "#/components/schemas/Value"}
               priority: {$ref: "#/components/schemas/Priority"}
               wait: {$ref: "#/components/schemas/Wait"}
@@ -394,17 +354,11 @@
             type: object
             additionalProperties: false
             properties:
-              session: {$ref: "#/components/schemas/SessionID"}
-              generation: {$ref: "#/components/schemas/Generation"}
-              ttl: {$ref: "#/components/schemas/Duration"}
-              owner: {$ref: "#/components/schemas/Text"}
-              reason: {$ref: "#/components/schemas/Text"}
-              request_id: {$ref: "#/components/schemas/RequestID"}
+              # include queue-fields as properties
               labels: {$ref: "#/components/schemas/Strings"}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/ElectionCompat"}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
-              max_queue: {$ref: "#/components/schemas/MaxQueue"}
               value: {$ref: "#/components/schemas/Value"}
               priority: {$ref: "#/components/schemas/Priority"}
     Proclaim:

@@ -14,7 +14,6 @@ components:
     Compat: {type: string, enum: ["", all], description: "With all, unmodified kazoo clients wait for this lock, too."}
     Mode: {type: string, enum: ["", read, write], description: "read shares the lock with other readers. write is exclusive, and can be downgraded to read. The default is exclusive, too."}
     LockDelay: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Lock-delay: how long nobody can get the lock after its holder's session has expired. After a reader, other readers still can."}
-    MaxQueue: {type: integer, minimum: 1, maximum: 2147483647, description: "The request fails with too_many_waiters instead of joining a queue that has so many holders and waiters."}
     Names: {type: array, items: {$ref: "#/components/schemas/Name"}, minItems: 1, maxItems: 100, uniqueItems: true}
     Count: {type: integer, minimum: 1, description: Number of releases that a reentrant hold needs.}
     DeadlockMode: {type: string, enum: ["", refuse, report], description: "Handling of a wait that would close a cycle of waits. The default is a setting of the member."}

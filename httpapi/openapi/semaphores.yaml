@@ -55,15 +55,9 @@
         overtake a large one. The first acquire with a limit sets it. Later acquires must have the
         same limit or none.
       parameters:
-        - {$ref: "#/components/parameters/QuerySession"}
-        - {$ref: "#/components/parameters/QueryGeneration"}
-        - {$ref: "#/components/parameters/QueryTTL"}
-        - {$ref: "#/components/parameters/QueryOwner"}
-        - {$ref: "#/components/parameters/QueryReason"}
-        - {$ref: "#/components/parameters/QueryRequestID"}
+        # include queue-fields as parameters
         - {$ref: "#/components/parameters/QueryWait"}
         - {$ref: "#/components/parameters/QueryPermits"}
-        - {$ref: "#/components/parameters/QueryMaxQueue"}
         - {$ref: "#/components/parameters/QueryPermitLimit"}
       requestBody: {$ref: "#/components/requestBodies/AcquirePermits"}
       responses:
@@ -93,14 +87,8 @@
         alive. A hold gets a new token when it is granted; a waiter's token only identifies its
         place in the queue.
       parameters:
-        - {$ref: "#/components/parameters/QuerySession"}
-        - {$ref: "#/components/parameters/QueryGeneration"}
-        - {$ref: "#/components/parameters/QueryTTL"}
-        - {$ref: "#/components/parameters/QueryOwner"}
-        - {$ref: "#/components/parameters/QueryReason"}
-        - {$ref: "#/components/parameters/QueryRequestID"}
+        # include queue-fields as parameters
         - {$ref: "#/components/parameters/QueryPermits"}
-        - {$ref: "#/components/parameters/QueryMaxQueue"}
         - {$ref: "#/components/parameters/QueryPermitLimit"}
       requestBody: {$ref: "#/components/requestBodies/EnqueuePermits"}
       responses:

@@ -1,0 +1,10 @@
+# The scalar fields of every request that joins a queue: acquire and enqueue of locks and permits, acquire of several
+# locks, and campaigns. Write each field on one line, as "name: {schema}". The function joinOpenAPI copies the fields to
+# the lines "# include queue-fields" of the other files, as properties of a body or as query parameters.
+session: {$ref: "#/components/schemas/SessionID"}
+generation: {$ref: "#/components/schemas/Generation"}
+ttl: {$ref: "#/components/schemas/Duration"}
+owner: {$ref: "#/components/schemas/Text"}
+reason: {$ref: "#/components/schemas/Text"}
+request_id: {$ref: "#/components/schemas/RequestID"}
+max_queue: {type: integer, minimum: 1, maximum: 2147483647, description: "The request fails with too_many_waiters instead of joining a queue that has so many holders and waiters."}
