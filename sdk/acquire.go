@@ -35,19 +35,6 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 	}
 }
 
-// addOptions adds the lock's options to a request.
-func (m *Mutex) addOptions(f *wire.Frame) {
-	cfg := m.cfg
-	f.Name, f.Owner, f.Reason, f.Metadata = m.name, cfg.owner, cfg.reason, cfg.metadata
-	f.Compat, f.Mode, f.Deadlock = cfg.compat, cfg.mode, cfg.deadlockMode()
-	f.LockDelayMS, f.MaxQueue = (cfg.lockDelay + time.Millisecond - 1).Milliseconds(), int64(cfg.maxQueue) // the delay is rounded up
-	// Campaigns leave out the client's default owner, because the service encodes a value with an owner as JSON. A
-	// value alone is the znode's data, where ZooKeeper clients can read it.
-	if f.Owner == "" && f.Kind != wire.Campaign {
-		f.Owner = m.client.cfg.owner
-	}
-}
-
 // newTicket returns the ticket that the answer to a request contains.
 func (m *Mutex) newTicket(k *call) *Ticket {
 	t := &Ticket{mutex: m, session: k.session, text: k.answer.Ticket, token: Token(k.answer.Token)}

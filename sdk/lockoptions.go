@@ -3,6 +3,8 @@ package sdk
 import (
 	"context"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 // A LockOption changes how a lock, a semaphore's permits or an election's term is acquired and held. If an
@@ -54,6 +56,19 @@ func (c *lockConfig) validate() error {
 		return c.recipe.checkOptions(c.restricted)
 	}
 	return nil
+}
+
+// addOptions adds the lock's options to a request.
+func (m *Mutex) addOptions(f *wire.Frame) {
+	cfg := m.cfg
+	f.Name, f.Owner, f.Reason, f.Metadata = m.name, cfg.owner, cfg.reason, cfg.metadata
+	f.Compat, f.Mode, f.Deadlock = cfg.compat, cfg.mode, cfg.deadlockMode()
+	f.LockDelayMS, f.MaxQueue = (cfg.lockDelay + time.Millisecond - 1).Milliseconds(), int64(cfg.maxQueue) // the delay is rounded up
+	// Campaigns leave out the client's default owner, because the service encodes a value with an owner as JSON. A
+	// value alone is the znode's data, where ZooKeeper clients can read it.
+	if f.Owner == "" && f.Kind != wire.Campaign {
+		f.Owner = m.client.cfg.owner
+	}
 }
 
 // WithReason sets the reason for taking the lock. Waiting clients and operators can see it.
