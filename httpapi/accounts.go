@@ -117,7 +117,7 @@ func (c *call) addSecret() error {
 }
 
 // decodeFields decodes the fields of the request's JSON body, if it has one.
-func (c *call) decodeFields(fields map[string]any) error {
+func (c *call) decodeFields(targets map[string]any) error {
 	if _, err := c.query(); err != nil || len(c.body) == 0 {
 		return err
 	}
@@ -127,9 +127,9 @@ func (c *call) decodeFields(fields map[string]any) error {
 			return badInput(shorten(key), "is given twice", "give it once")
 		}
 		seen[key] = true
-		into := fields[key]
+		into := targets[key]
 		if into == nil {
-			return unknownKey(key, "field", slices.Sorted(maps.Keys(fields)))
+			return unknownKey(key, "field", slices.Sorted(maps.Keys(targets)))
 		}
 		if string(raw) == "null" {
 			return badInput(key, "is null", "leave it out")

@@ -14,7 +14,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/store"
 )
 
@@ -53,7 +52,7 @@ const statusClientGone = 499
 
 // serve handles a request for the route r. param is the variable part of its path.
 func (a *API) serve(g *gin.Context, r *route, param string) {
-	if r.pattern == wire.Path {
+	if r.upgrades {
 		a.streamCalls.Add(1)
 		defer a.streamCalls.Done() // after finish, which writes the audit log and the metrics
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/data"
+	"github.com/lockkeeper/lockkeeper/lock"
 )
 
 // Conditions of a write, as query parameters.
@@ -77,7 +78,7 @@ func (c *call) readGuard() error {
 	}
 	c.in.Lock = q.Get(paramLock)
 	if q.Has(paramIfToken) {
-		if c.in.Token, err = parseToken(paramIfToken, q.Get(paramIfToken)); err != nil {
+		if c.in.Token, err = parseNumber[lock.Token](paramIfToken, q.Get(paramIfToken)); err != nil {
 			return err
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/bits"
 	"net/http"
 	"os"
 	"strings"
@@ -200,8 +199,10 @@ func TestNewReportsMissingConfig(t *testing.T) {
 	}
 }
 
-func TestFieldNamesHaveTheOrderOfTheConstants(t *testing.T) {
-	if len(fieldNames) != bits.Len32(uint32(fieldMaxQueue)) || fieldOf("ttl") != fieldTTL || fieldOf("max_queue") != fieldMaxQueue {
-		t.Error("fieldNames is not in the order of the constants")
+func TestEveryFieldHasItsOwnBit(t *testing.T) {
+	for _, f := range fieldTable {
+		if got := fields(f.name).names(false); len(got) != 1 {
+			t.Errorf("the set of %s has the fields %q; want only that field", f.name, got)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/api"
@@ -13,67 +14,100 @@ import (
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
-// A field identifies one field of a write request. Fields can be combined into a set with |.
-type field uint32
+// fieldTable has every field of the write requests. Error messages list fields in this order. The parsers check the
+// format and, for wait and peer, the member's limits. Later code checks everything else.
+var fieldTable = [...]field{
+	scalar("session", stringKind, lease.ParseID, func(in *input) *lease.ID { return &in.Session }),
+	scalar("generation", numberKind, parseNumber, func(in *input) *int64 { return &in.Generation }),
+	scalar("ttl", durationKind, parseDuration, func(in *input) *time.Duration { return &in.TTL }),
+	{name: "wait", kind: durationKind, setText: (*input).setWait},
+	scalar("owner", stringKind, parseText, func(in *input) *string { return &in.Owner }),
+	scalar("reason", stringKind, parseText, func(in *input) *string { return &in.Reason }),
+	scalar("request_id", stringKind, parseText, func(in *input) *string { return &in.RequestID }),
+	scalar("token", numberKind, parseNumber, func(in *input) *lock.Token { return &in.Token }),
+	scalar("force", boolKind, parseBool, func(in *input) *bool { return &in.Force }),
+	{name: "labels", kind: objectKind, target: func(in *input) any { return &in.Labels }},
+	{name: "metadata", kind: objectKind, target: func(in *input) any { return &in.Metadata }},
+	scalar("compat", stringKind, parseText, func(in *input) *lock.Compat { return &in.Compat }),
+	scalar("mode", stringKind, parseText, func(in *input) *lock.Mode { return &in.Mode }),
+	scalar("lock_delay", durationKind, parseDuration, func(in *input) *time.Duration { return &in.LockDelay }),
+	scalar("reentrant", boolKind, parseBool, func(in *input) *bool { return &in.Reentrant }),
+	{name: "names", kind: arrayKind, target: func(in *input) any { return &in.Names }},
+	scalar("count", numberKind, countOf("participants that open the barrier"), func(in *input) *int { return &in.Count }),
+	scalar("id", stringKind, parseText, func(in *input) *string { return &in.Participant }),
+	scalar("deadlock", stringKind, parseText, func(in *input) *lock.DeadlockMode { return &in.Deadlock }),
+	scalar("value", stringKind, parseText, func(in *input) *string { return &in.Value }),
+	scalar("priority", numberKind, parsePriority, func(in *input) *int64 { return &in.Priority }),
+	scalar("candidate", numberKind, parseNumber, func(in *input) *lock.Token { return &in.Candidate }),
+	scalar("permits", numberKind, countOf("permits"), func(in *input) *int { return &in.Permits }),
+	scalar("limit", numberKind, countOf("permits"), func(in *input) *int { return &in.PermitLimit }),
+	{name: "peer", kind: stringKind, setText: (*input).setPeer},
+	scalar("max_queue", numberKind, countOf("holders and waiters at which the queue is too long"), func(in *input) *int { return &in.MaxQueue }),
+}
 
-const (
-	fieldSession field = 1 << iota
-	fieldGeneration
-	fieldTTL
-	fieldWait
-	fieldOwner
-	fieldReason
-	fieldRequestID
-	fieldToken
-	fieldForce
-	fieldLabels
-	fieldMetadata
-	fieldCompat
-	fieldMode
-	fieldLockDelay
-	fieldReentrant
-	fieldLockNames
-	fieldCount
-	fieldID // of a participant in a double barrier
-	fieldDeadlock
-	fieldValue
-	fieldPriority
-	fieldCandidate
-	fieldPermits
-	fieldLimit
-	fieldPeer
-	fieldMaxQueue
-)
-
-// The fields of requests for a new place in a queue. Routes that can wait add fieldWait.
-const (
-	acquireFields  = fieldSession | fieldGeneration | fieldTTL | fieldOwner | fieldReason | fieldRequestID | fieldLabels | fieldMetadata | fieldCompat | fieldMode | fieldLockDelay | fieldReentrant | fieldDeadlock | fieldMaxQueue
-	permitFields   = fieldSession | fieldGeneration | fieldTTL | fieldOwner | fieldReason | fieldRequestID | fieldLabels | fieldMetadata | fieldPermits | fieldLimit | fieldMaxQueue
-	campaignFields = acquireFields&^(fieldMode|fieldReentrant|fieldLockDelay) | fieldValue | fieldPriority
+// The fields of requests that join a queue. All of them accept queueFields. Routes that can wait add "wait".
+var (
+	queueFields    = fields("session", "generation", "ttl", "owner", "reason", "request_id", "labels", "metadata", "max_queue")
+	acquireFields  = queueFields | fields("compat", "deadlock", "mode", "lock_delay", "reentrant")
+	permitFields   = queueFields | fields("permits", "limit")
+	campaignFields = queueFields | fields("compat", "deadlock", "value", "priority")
 )
 
 // The fields of requests about a lock that a session already holds or waits for.
-const (
-	holdFields    = fieldSession | fieldGeneration
-	releaseFields = holdFields | fieldToken | fieldRequestID | fieldForce | fieldReason
+var (
+	holdFields    = fields("session", "generation")
+	releaseFields = holdFields | fields("token", "request_id", "force", "reason")
 )
 
-// fieldNames has the names of the fields, in the order of the constants.
-var fieldNames = [...]string{"session", "generation", "ttl", "wait", "owner", "reason", "request_id", "token", "force", "labels", "metadata", "compat", "mode", "lock_delay", "reentrant", "names", "count", "id", "deadlock", "value", "priority", "candidate", "permits", "limit", "peer", "max_queue"}
-
-// fieldOf returns the field with the given name, or 0.
-func fieldOf(name string) field {
-	if i := slices.Index(fieldNames[:], name); i >= 0 {
-		return 1 << i
-	}
-	return 0
+// A field describes one field of a write request. It has either setText or target.
+type field struct {
+	name    string
+	kind    jsonKind
+	setText func(in *input, l *Limits, key, text string) error // parses and stores a scalar, from the body or the query
+	target  func(in *input) any                                // returns the pointer into which an object or array is decoded
 }
 
-func (f field) names() []string {
-	var names []string
-	for i, name := range fieldNames {
-		if f&(1<<i) != 0 {
-			names = append(names, name)
+// scalar returns a field that stores the result of parse in target.
+func scalar[T any](name string, kind jsonKind, parse func(key, text string) (T, error), target func(*input) *T) field {
+	return field{name: name, kind: kind, setText: func(in *input, _ *Limits, key, text string) (err error) {
+		*target(in), err = parse(key, text)
+		return err
+	}}
+}
+
+// A jsonKind is the type that a field must have in a JSON body.
+type jsonKind struct {
+	firstBytes   string // a value of this type begins with one of these bytes
+	problem, fix string // the error for a value of another type
+}
+
+var (
+	stringKind   = jsonKind{`"`, "is not a string", "put it in double quotes"}
+	durationKind = jsonKind{`"`, "is not a duration", `give it as a string with a unit, for example "30s"`}
+	numberKind   = jsonKind{"-0123456789", "is not a number", "give the number without quotes"}
+	boolKind     = jsonKind{"tf", "is neither true nor false", "give true or false, without quotes"}
+	objectKind   = jsonKind{"{", "is not an object of strings", `give it as {"host": "a1"}`}
+	arrayKind    = jsonKind{"[", "is not an array of strings", `give it as ["orders/42", "stock/7"]`}
+)
+
+// A fieldSet has one bit for each row of fieldTable.
+type fieldSet uint64
+
+// fields returns the set of the fields with the given names. It ignores unknown names.
+func fields(names ...string) (set fieldSet) {
+	for i := range fieldTable {
+		if slices.Contains(names, fieldTable[i].name) {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// names returns the names of the fields in the set. If onlyScalars is true, it leaves out objects and arrays.
+func (set fieldSet) names(onlyScalars bool) (names []string) {
+	for i := range fieldTable {
+		if f := &fieldTable[i]; set&(1<<i) != 0 && (f.setText != nil || !onlyScalars) {
+			names = append(names, f.name)
 		}
 	}
 	return names
@@ -83,16 +117,16 @@ func (f field) names() []string {
 // no body, from the query.
 type input struct {
 	api.Request
-	present field  // the set of fields in the request
-	peer    string // peer address of a new member
+	present fieldSet // the set of fields in the request
+	peer    string   // peer address of a new member
 }
 
 // readInput reads the fields of a request into c.in. It rejects fields that are not in allowed.
-func (c *call) readInput(allowed field) error {
+func (c *call) readInput(allowed fieldSet) error {
 	if err := c.in.read(c, allowed); err != nil {
 		return err
 	}
-	if allowed&fieldForce != 0 && c.in.Reason != "" && !c.in.Force {
+	if c.in.Reason != "" && !c.in.Force && allowed&fields("force") != 0 {
 		return badInput("reason", "is only for a forced release", "leave it out, or set force")
 	}
 	if c.in.TTL != 0 {
@@ -113,7 +147,7 @@ func (c *call) ttlWarning(ttl time.Duration) string {
 	return ""
 }
 
-func (in *input) read(c *call, allowed field) error {
+func (in *input) read(c *call, allowed fieldSet) error {
 	if c.r.URL.RawQuery == "" {
 		if len(c.body) == 0 {
 			return nil
@@ -123,14 +157,13 @@ func (in *input) read(c *call, allowed field) error {
 			if err != nil {
 				return err
 			}
-			return in.setJSON(&c.api.limits, f, key, raw)
+			return f.setJSON(in, &c.api.limits, raw)
 		})
 	}
 	if len(c.body) > 0 {
 		return badInput("query", "cannot be combined with a body", "put all fields into the body, or all into the query")
 	}
-	const notInQuery = fieldLabels | fieldMetadata | fieldLockNames // objects and arrays
-	q, err := c.query((allowed &^ notInQuery).names()...)
+	q, err := c.query(allowed.names(true)...)
 	if err != nil {
 		return err
 	}
@@ -139,7 +172,7 @@ func (in *input) read(c *call, allowed field) error {
 		if err != nil {
 			return err
 		}
-		if err := in.setText(&c.api.limits, f, key, values[0]); err != nil {
+		if err := f.setText(in, &c.api.limits, key, values[0]); err != nil {
 			return err
 		}
 	}
@@ -147,116 +180,48 @@ func (in *input) read(c *call, allowed field) error {
 }
 
 // addField returns the field with the name key, and adds it to the fields that are present.
-func (in *input) addField(key string, allowed field) (field, error) {
-	f := fieldOf(key)
-	if f&allowed == 0 {
-		return 0, unknownKey(key, "field", allowed.names())
+func (in *input) addField(key string, allowed fieldSet) (*field, error) {
+	for i := range fieldTable {
+		if bit := fieldSet(1) << i; allowed&bit != 0 && fieldTable[i].name == key {
+			if in.present&bit != 0 {
+				return nil, badInput(key, "is given twice", "give it once")
+			}
+			in.present |= bit
+			return &fieldTable[i], nil
+		}
 	}
-	if f&in.present != 0 {
-		return 0, badInput(key, "is given twice", "give it once")
-	}
-	in.present |= f
-	return f, nil
+	return nil, unknownKey(key, "field", allowed.names(false))
 }
 
-// setJSON sets the field f, which has the name key, to a JSON value.
-func (in *input) setJSON(l *Limits, f field, key string, raw []byte) error {
-	kind := raw[0] // shows the type: n for null, t or f for a boolean
-	if kind == 'n' {
-		return badInput(key, "is null", "leave it out")
-	}
-	switch f {
-	case fieldToken, fieldGeneration, fieldCount, fieldPriority, fieldCandidate, fieldPermits, fieldLimit, fieldMaxQueue:
-		if kind == '"' || kind == '{' || kind == '[' || kind == 't' || kind == 'f' {
-			return badInput(key, "is not a number", "give the number without quotes")
-		}
-		return in.setText(l, f, key, string(raw))
-	case fieldForce, fieldReentrant:
-		if kind != 't' && kind != 'f' {
-			return badInput(key, "is neither true nor false", "give true or false, without quotes")
-		}
-		return in.setText(l, f, key, string(raw))
-	case fieldLockNames:
-		if err := json.Unmarshal(raw, &in.Names); err != nil {
-			return badInput(key, "is not an array of strings", `give it as ["orders/42", "stock/7"]`)
+// setJSON sets the field to a JSON value, which must be valid.
+func (f *field) setJSON(in *input, l *Limits, raw []byte) error {
+	switch {
+	case raw[0] == 'n':
+		return badInput(f.name, "is null", "leave it out")
+	case strings.IndexByte(f.kind.firstBytes, raw[0]) < 0:
+		return badInput(f.name, f.kind.problem, f.kind.fix)
+	case f.target != nil:
+		if err := json.Unmarshal(raw, f.target(in)); err != nil {
+			return badInput(f.name, f.kind.problem, f.kind.fix)
 		}
 		return nil
-	case fieldLabels:
-		return setObject(&in.Labels, key, raw)
-	case fieldMetadata:
-		return setObject(&in.Metadata, key, raw)
+	case raw[0] == '"':
+		return f.setText(in, l, f.name, jsonString(raw))
 	}
-	if kind != '"' {
-		if f == fieldTTL || f == fieldWait || f == fieldLockDelay {
-			return badInput(key, "is not a duration", `give it as a string with a unit, for example "30s"`)
-		}
-		return badInput(key, "is not a string", "put it in double quotes")
-	}
-	return in.setText(l, f, key, jsonString(raw))
+	return f.setText(in, l, f.name, string(raw))
 }
 
-func setObject(pairs *map[string]string, key string, raw []byte) error {
-	if err := json.Unmarshal(raw, pairs); err != nil {
-		return badInput(key, "is not an object of strings", `give it as {"host": "a1"}`)
-	}
-	return nil
-}
-
-// setText sets the field f, which has the name key, to a value in text form. It checks the format
-// and, for the fields wait and peer, the member's limits. Later code checks everything else.
-func (in *input) setText(l *Limits, f field, key, text string) (err error) {
-	switch f {
-	case fieldSession:
-		in.Session, err = lease.ParseID(key, text)
-	case fieldGeneration:
-		in.Generation, err = parseNumber(key, text)
-	case fieldToken:
-		in.Token, err = parseToken(key, text)
-	case fieldTTL:
-		in.TTL, err = parseDuration(key, text)
-	case fieldWait:
-		in.Wait, err = parseWait(l, key, text)
-	case fieldOwner:
-		in.Owner = text
-	case fieldReason:
-		in.Reason = text
-	case fieldRequestID:
-		in.RequestID = text
-	case fieldCompat:
-		in.Compat = lock.Compat(text)
-	case fieldMode:
-		in.Mode = lock.Mode(text)
-	case fieldLockDelay:
-		in.LockDelay, err = parseDuration(key, text)
-	case fieldPermits:
-		in.Permits, err = parseCount(key, text, permitsFix)
-	case fieldLimit:
-		in.PermitLimit, err = parseCount(key, text, permitsFix)
-	case fieldCount:
-		in.Count, err = parseCount(key, text, "give the number of participants that open the barrier")
-	case fieldMaxQueue:
-		in.MaxQueue, err = parseCount(key, text, "give the number of holders and waiters at which the queue is too long")
-	case fieldID:
-		in.Participant = text
-	case fieldDeadlock:
-		in.Deadlock = lock.DeadlockMode(text)
-	case fieldValue:
-		in.Value = text
-	case fieldPriority:
-		if in.Priority, err = strconv.ParseInt(text, 10, 32); err != nil {
-			err = badInput(key, fmt.Sprintf("%q is not a whole number from 0 to %d", shorten(text), election.MaxPriority), "leave it out for the lowest, 0")
-		}
-	case fieldCandidate:
-		in.Candidate, err = parseToken(key, text)
-	case fieldPeer:
-		in.peer, err = text, api.CheckLength(key, len(text), l.MaxNameBytes)
-	case fieldForce:
-		in.Force, err = parseBool(key, text)
-	case fieldReentrant:
-		in.Reentrant, err = parseBool(key, text)
-	}
+func (in *input) setWait(l *Limits, key, text string) (err error) {
+	in.Wait, err = parseWait(l, key, text)
 	return err
 }
+
+func (in *input) setPeer(l *Limits, key, text string) error {
+	in.peer = text
+	return api.CheckLength(key, len(text), l.MaxNameBytes)
+}
+
+func parseText[T ~string](_, text string) (T, error) { return T(text), nil }
 
 func parseBool(key, text string) (bool, error) {
 	if text != "true" && text != "false" {
@@ -266,26 +231,29 @@ func parseBool(key, text string) (bool, error) {
 }
 
 // parseNumber parses a token or a generation: a positive number below 2^53, which is exact in JSON.
-func parseNumber(key, text string) (int64, error) {
+func parseNumber[T ~int64](key, text string) (T, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n <= 0 || n >= 1<<53 {
 		return 0, badInput(key, fmt.Sprintf("%q is not a whole number from 1 to 2^53-1", shorten(text)), "give the number from the earlier response")
 	}
+	return T(n), nil
+}
+
+func parsePriority(key, text string) (int64, error) {
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil {
+		return 0, badInput(key, fmt.Sprintf("%q is not a whole number from 0 to %d", shorten(text), election.MaxPriority), "leave it out for the lowest, 0")
+	}
 	return n, nil
 }
 
-func parseToken(key, text string) (lock.Token, error) {
-	n, err := parseNumber(key, text)
-	return lock.Token(n), err
-}
-
-const permitsFix = "give the number of permits"
-
-// parseCount parses a positive number, such as that of permits. fix is the advice if text is invalid.
-func parseCount(key, text, fix string) (int, error) {
-	n, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || n <= 0 {
-		return 0, badInput(key, fmt.Sprintf("%q is not a whole number from 1 to 2^31-1", shorten(text)), fix)
+// countOf returns a parser for a positive number of things, such as "permits".
+func countOf(things string) func(key, text string) (int, error) {
+	return func(key, text string) (int, error) {
+		n, err := strconv.ParseInt(text, 10, 32)
+		if err != nil || n <= 0 {
+			return 0, badInput(key, fmt.Sprintf("%q is not a whole number from 1 to 2^31-1", shorten(text)), "give the number of "+things)
+		}
+		return int(n), nil
 	}
-	return int(n), nil
 }

@@ -38,7 +38,7 @@ func (c *call) listMembers() error {
 }
 
 func (c *call) addMember() error {
-	if err := c.readInput(fieldPeer); err != nil {
+	if err := c.readInput(fields("peer")); err != nil {
 		return err
 	}
 	peer := c.in.peer
@@ -49,14 +49,14 @@ func (c *call) addMember() error {
 }
 
 func (c *call) promoteMember() error {
-	if err := c.readInput(fieldForce); err != nil {
+	if err := c.readInput(fields("force")); err != nil {
 		return err
 	}
 	return c.sendMembers(func(ctx context.Context, m Members) (Membership, error) { return m.Promote(ctx, c.param, c.in.Force) })
 }
 
 func (c *call) removeMember() error {
-	if err := c.readInput(fieldForce); err != nil {
+	if err := c.readInput(fields("force")); err != nil {
 		return err
 	}
 	return c.sendMembers(func(ctx context.Context, m Members) (Membership, error) { return m.Remove(ctx, c.param, c.in.Force) })

@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -83,7 +82,7 @@ func (m *apiMetrics) newRouteMetrics(route string) *routeMetrics {
 
 func (m *apiMetrics) forRoute(r *route) *routeMetrics {
 	name := r.method + " " + r.pattern
-	if r.pattern == wire.Path { // the only route that upgrades connections
+	if r.upgrades {
 		m.requests.WithLabelValues(name, strconv.Itoa(http.StatusSwitchingProtocols))
 	}
 	return m.newRouteMetrics(name)

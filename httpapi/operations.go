@@ -10,11 +10,11 @@ import (
 // apiName is the protocol that is recorded for holders and waiters that use the REST API.
 const apiName = "rest"
 
-// change returns a handler for an operation that changes something or waits. fields are those that its requests may
-// have. send sends the result.
-func change[T any](fields field, op api.Operation[T], send func(*call, T) error) func(*call) error {
+// change returns a handler for an operation that changes something or waits. allowed has the fields that its
+// requests may have. send sends the result.
+func change[T any](allowed fieldSet, op api.Operation[T], send func(*call, T) error) func(*call) error {
 	return func(c *call) error {
-		if err := c.readInput(fields); err != nil {
+		if err := c.readInput(allowed); err != nil {
 			return err
 		}
 		ctx, err := c.waitContext(c.in.Wait)

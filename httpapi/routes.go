@@ -29,6 +29,7 @@ type route struct {
 	action       string     // the route's name in the audit log; empty: only status 401 or 403 gets an entry
 	class        class
 	rawBody      bool // the body is raw data, up to MaxValueBytes, and not JSON
+	upgrades     bool // the handler takes over the connection, so http.Server does not wait for it; see API.streamCalls
 	anyHost      bool // browsers may use it under every host name; see checkWebPage
 	skipsCatchUp bool // need not wait until this member has caught up with the quorum's log, or the handler waits itself
 
@@ -40,7 +41,7 @@ type route struct {
 func routes() []route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	return []route{
-		{method: post, pattern: "/v1/sessions", needs: znode.User, handle: change(fieldTTL|fieldLabels|fieldRequestID, (*api.Service).OpenSession, (*call).sendSession)},
+		{method: post, pattern: "/v1/sessions", needs: znode.User, handle: change(fields("ttl", "labels", "request_id"), (*api.Service).OpenSession, (*call).sendSession)},
 		{method: get, pattern: "/v1/sessions", needs: znode.Operator, handle: (*call).listSessions},
 		{method: get, pattern: "/v1/sessions/{id}", needs: znode.User, handle: (*call).getSession},
 		{method: del, pattern: "/v1/sessions/{id}", needs: znode.User, action: access.CloseSession, handle: (*call).closeSession, class: priority},
@@ -49,36 +50,36 @@ func routes() []route {
 
 		{method: get, pattern: "/v1/locks", needs: znode.Viewer, handle: (*call).listLocks},
 		{method: get, pattern: "/v1/locks/{name}", needs: znode.Viewer, handle: list((*api.Service).Queue, (*call).sendQueue)},
-		{method: post, pattern: "/v1/locks/{name}/acquire", needs: znode.User, action: access.Acquire, handle: change(acquireFields|fieldWait, (*api.Service).Acquire, (*call).sendHold)},
+		{method: post, pattern: "/v1/locks/{name}/acquire", needs: znode.User, action: access.Acquire, handle: change(acquireFields|fields("wait"), (*api.Service).Acquire, (*call).sendHold)},
 		{method: post, pattern: "/v1/locks/{name}/enqueue", needs: znode.User, action: access.Acquire, handle: change(acquireFields, (*api.Service).Enqueue, (*call).sendHold)},
 		{method: post, pattern: "/v1/locks/{name}/release", needs: znode.User, action: access.Release, handle: change(releaseFields, (*api.Service).Release, (*call).sendReleased), class: priority},
 		{method: post, pattern: "/v1/locks/{name}/keepalive", needs: znode.User, handle: change(holdFields, (*api.Service).KeepAlive, (*call).sendHold), class: priority},
-		{method: post, pattern: "/v1/locks/{name}/downgrade", needs: znode.User, handle: change(holdFields|fieldToken, (*api.Service).Downgrade, (*call).sendHold), class: priority},
+		{method: post, pattern: "/v1/locks/{name}/downgrade", needs: znode.User, handle: change(holdFields|fields("token"), (*api.Service).Downgrade, (*call).sendHold), class: priority},
 		{method: get, pattern: "/v1/locks/{name}/blockers", needs: znode.Viewer, handle: (*call).getBlockers},
 		{method: get, pattern: "/v1/deadlocks", needs: znode.Viewer, handle: search((*api.Service).Deadlocks, (*call).sendDeadlocks)},
-		{method: post, pattern: "/v1/multilocks/acquire", needs: znode.User, action: access.Acquire, handle: change(acquireFields&^fieldReentrant|fieldWait|fieldLockNames, (*api.Service).AcquireAll, (*call).sendHolds)},
-		{method: post, pattern: "/v1/multilocks/release", needs: znode.User, action: access.Release, handle: change(holdFields|fieldToken|fieldRequestID|fieldLockNames, (*api.Service).ReleaseAll, (*call).sendAllReleased), class: priority},
+		{method: post, pattern: "/v1/multilocks/acquire", needs: znode.User, action: access.Acquire, handle: change(acquireFields&^fields("reentrant")|fields("wait", "names"), (*api.Service).AcquireAll, (*call).sendHolds)},
+		{method: post, pattern: "/v1/multilocks/release", needs: znode.User, action: access.Release, handle: change(holdFields|fields("token", "request_id", "names"), (*api.Service).ReleaseAll, (*call).sendAllReleased), class: priority},
 
 		{method: get, pattern: "/v1/semaphores/{name}", needs: znode.Viewer, handle: list((*api.Service).Semaphore, (*call).sendSemaphore)},
-		{method: put, pattern: "/v1/semaphores/{name}", needs: znode.Operator, action: access.SetLimit, handle: change(fieldLimit, (*api.Service).SetLimit, (*call).sendLimit)},
-		{method: post, pattern: "/v1/semaphores/{name}/acquire", needs: znode.User, action: access.Acquire, handle: change(permitFields|fieldWait, (*api.Service).AcquirePermits, (*call).sendHold)},
+		{method: put, pattern: "/v1/semaphores/{name}", needs: znode.Operator, action: access.SetLimit, handle: change(fields("limit"), (*api.Service).SetLimit, (*call).sendLimit)},
+		{method: post, pattern: "/v1/semaphores/{name}/acquire", needs: znode.User, action: access.Acquire, handle: change(permitFields|fields("wait"), (*api.Service).AcquirePermits, (*call).sendHold)},
 		{method: post, pattern: "/v1/semaphores/{name}/enqueue", needs: znode.User, action: access.Acquire, handle: change(permitFields, (*api.Service).EnqueuePermits, (*call).sendHold)},
 		{method: post, pattern: "/v1/semaphores/{name}/release", needs: znode.User, action: access.Release, handle: change(releaseFields, (*api.Service).ReleasePermits, (*call).sendReleased), class: priority},
-		{method: post, pattern: "/v1/semaphores/{name}/keepalive", needs: znode.User, handle: change(holdFields|fieldToken, (*api.Service).KeepPermitsAlive, (*call).sendHold), class: priority},
+		{method: post, pattern: "/v1/semaphores/{name}/keepalive", needs: znode.User, handle: change(holdFields|fields("token"), (*api.Service).KeepPermitsAlive, (*call).sendHold), class: priority},
 
 		{method: get, pattern: "/v1/tickets/{ticket}", needs: znode.User, action: access.Acquire, handle: (*call).await},
 		{method: del, pattern: "/v1/tickets/{ticket}", needs: znode.User, action: access.Release, handle: change(0, (*api.Service).Leave, (*call).sendReleased), class: priority},
 
 		{method: get, pattern: "/v1/fences/{name}", needs: znode.Viewer, handle: read((*api.Service).Fence, (*call).sendFence)},
-		{method: post, pattern: "/v1/fences/{name}/check", needs: znode.User, handle: change(fieldToken, (*api.Service).CheckFence, (*call).sendFence)},
+		{method: post, pattern: "/v1/fences/{name}/check", needs: znode.User, handle: change(fields("token"), (*api.Service).CheckFence, (*call).sendFence)},
 
 		{method: get, pattern: "/v1/barriers/{name}", needs: znode.Viewer, handle: read((*api.Service).Barrier, (*call).sendBarrier)},
-		{method: put, pattern: "/v1/barriers/{name}", needs: znode.User, handle: change(fieldOwner, (*api.Service).SetBarrier, (*call).sendBarrier)},
+		{method: put, pattern: "/v1/barriers/{name}", needs: znode.User, handle: change(fields("owner"), (*api.Service).SetBarrier, (*call).sendBarrier)},
 		{method: del, pattern: "/v1/barriers/{name}", needs: znode.User, handle: change(0, (*api.Service).RemoveBarrier, (*call).sendBarrier), class: priority},
-		{method: post, pattern: "/v1/barriers/{name}/wait", needs: znode.User, handle: change(fieldWait, (*api.Service).WaitBarrier, (*call).sendBarrier)},
+		{method: post, pattern: "/v1/barriers/{name}/wait", needs: znode.User, handle: change(fields("wait"), (*api.Service).WaitBarrier, (*call).sendBarrier)},
 		{method: get, pattern: "/v1/double-barriers/{name}", needs: znode.Viewer, handle: list((*api.Service).DoubleBarrier, (*call).sendDoubleBarrier)},
-		{method: post, pattern: "/v1/double-barriers/{name}/enter", needs: znode.User, handle: change(holdFields|fieldTTL|fieldLabels|fieldWait|fieldOwner|fieldCount|fieldID, (*api.Service).EnterBarrier, (*call).sendEntered)},
-		{method: post, pattern: "/v1/double-barriers/{name}/leave", needs: znode.User, handle: change(holdFields|fieldWait|fieldID, (*api.Service).LeaveBarrier, (*call).sendLeft), class: priority},
+		{method: post, pattern: "/v1/double-barriers/{name}/enter", needs: znode.User, handle: change(holdFields|fields("ttl", "labels", "wait", "owner", "count", "id"), (*api.Service).EnterBarrier, (*call).sendEntered)},
+		{method: post, pattern: "/v1/double-barriers/{name}/leave", needs: znode.User, handle: change(holdFields|fields("wait", "id"), (*api.Service).LeaveBarrier, (*call).sendLeft), class: priority},
 
 		{method: get, pattern: "/v1/data/{name}", needs: znode.Viewer, handle: read((*api.Service).GetValue, (*call).sendValue)},
 		{method: put, pattern: "/v1/data/{name}", needs: znode.User, handle: (*call).putValue, rawBody: true},
@@ -86,16 +87,16 @@ func routes() []route {
 
 		{method: get, pattern: "/v1/elections/{name}", needs: znode.Viewer, handle: list((*api.Service).Candidates, (*call).sendElection)},
 		{method: get, pattern: "/v1/elections/{name}/observe", needs: znode.Viewer, handle: (*call).observe, class: exempt},
-		{method: post, pattern: "/v1/elections/{name}/campaign", needs: znode.User, action: access.Acquire, handle: change(campaignFields|fieldWait, (*api.Service).Campaign, (*call).sendTerm)},
+		{method: post, pattern: "/v1/elections/{name}/campaign", needs: znode.User, action: access.Acquire, handle: change(campaignFields|fields("wait"), (*api.Service).Campaign, (*call).sendTerm)},
 		{method: post, pattern: "/v1/elections/{name}/enqueue", needs: znode.User, action: access.Acquire, handle: change(campaignFields, (*api.Service).EnqueueCandidate, (*call).sendTerm)},
-		{method: post, pattern: "/v1/elections/{name}/proclaim", needs: znode.User, handle: change(holdFields|fieldToken|fieldValue, (*api.Service).Proclaim, (*call).sendProclaimed)},
+		{method: post, pattern: "/v1/elections/{name}/proclaim", needs: znode.User, handle: change(holdFields|fields("token", "value"), (*api.Service).Proclaim, (*call).sendProclaimed)},
 		{method: post, pattern: "/v1/elections/{name}/resign", needs: znode.User, action: access.Release, handle: change(releaseFields, (*api.Service).Release, (*call).sendReleased), class: priority},
-		{method: post, pattern: "/v1/elections/{name}/handover", needs: znode.User, action: access.Release, handle: change(holdFields|fieldToken|fieldCandidate, (*api.Service).HandOver, (*call).sendReleased), class: priority},
+		{method: post, pattern: "/v1/elections/{name}/handover", needs: znode.User, action: access.Release, handle: change(holdFields|fields("token", "candidate"), (*api.Service).HandOver, (*call).sendReleased), class: priority},
 		{method: post, pattern: "/v1/elections/{name}/keepalive", needs: znode.User, handle: change(holdFields, (*api.Service).KeepAlive, (*call).sendHold), class: priority},
 
 		{method: get, pattern: "/v1/events", needs: znode.Viewer, handle: (*call).events, class: exempt},
 		{method: get, pattern: "/v1/history/{name}", needs: znode.Viewer, handle: search((*api.Service).History, (*call).sendHistory)},
-		{method: get, pattern: wire.Path, needs: znode.Viewer, handle: (*call).serveStream, class: exempt},
+		{method: get, pattern: wire.Path, needs: znode.Viewer, handle: (*call).serveStream, class: exempt, upgrades: true},
 		{method: get, pattern: "/v1/status", needs: znode.Viewer, handle: (*call).status, skipsCatchUp: true},
 		{method: get, pattern: "/v1/snapshot", action: "snapshot", handle: (*call).snapshot, class: exempt, skipsCatchUp: true},
 		{method: post, pattern: "/v1/defrag", action: "defrag", handle: (*call).defrag, class: exempt, skipsCatchUp: true},

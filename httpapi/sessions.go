@@ -14,7 +14,7 @@ func (c *call) keepSessionAlive() error {
 	if err != nil {
 		return err
 	}
-	if err := c.readInput(fieldGeneration | fieldTTL); err != nil {
+	if err := c.readInput(fields("generation", "ttl")); err != nil {
 		return err
 	}
 	ctx := c.requestContext()
