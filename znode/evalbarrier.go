@@ -19,9 +19,6 @@ const mustNotExist = -1
 //
 // If there is nothing to do, the operation succeeds. Its result then has the path if the znode exists.
 func (b *Batch) barrierReady(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	if !validPath(op.Path) || isSystemPath(op.Path) || op.Version < mustNotExist {
 		return ErrBadArguments
 	}

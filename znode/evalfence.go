@@ -3,9 +3,6 @@ package znode
 // raiseFence checks the token op.Czxid against the fence with the name op.Path. A fence stores the highest token that it
 // has seen. It rejects lower ones.
 func (b *Batch) raiseFence(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	token := op.Czxid
 	if op.Path == "" || token <= 0 {
 		return ErrBadArguments

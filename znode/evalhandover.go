@@ -45,9 +45,6 @@ func parseMovable(name string) (id, infix string, ok bool) {
 // and would conclude that they have lost their place. So handOver fails with [ErrImmovable] if a waiter
 // is a ZooKeeper client, has no session, or has a name that parseMovable rejects.
 func (b *Batch) handOver(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	if len(b.request.Ops) > 1 || !validPath(op.Path) || isSystemPath(op.Path) || op.Czxid <= 0 || op.Successor <= 0 || op.Successor == op.Czxid {
 		return ErrBadArguments
 	}

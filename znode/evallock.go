@@ -6,9 +6,6 @@ import "math"
 // already has an entry with the same Protected id. The request is then a repeated one, and its create
 // returns that entry.
 func (b *Batch) checkFree(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	if !validPath(op.Path) {
 		return ErrBadArguments
 	}
@@ -67,9 +64,6 @@ func (b *Batch) blocksOlderMember(dir *batchNode, shared bool) (blocks bool) {
 // checkHolder succeeds if the queue entry with the token op.Czxid holds the lock. Entries without a session
 // do not count, such as an expired holder in its lock-delay.
 func (b *Batch) checkHolder(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	if !validPath(op.Path) || op.Czxid <= 0 {
 		return ErrBadArguments
 	}
@@ -98,9 +92,6 @@ func (b *Batch) checkHolder(op *Op) Code {
 // the hold's token: a new token would be greater than those of the waiters, which get the lock later. The
 // reader is created before the writer is deleted, so the lock always has a holder.
 func (b *Batch) downgrade(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	if !validPath(op.Path) {
 		return ErrBadArguments
 	}

@@ -10,9 +10,6 @@ import (
 // the semaphore lacks. A repeated request has the same id in op.Protected. It returns the first permit, or the
 // waiter, of the original one.
 func (b *Batch) acquirePermits(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	p := &op.Permits
 	switch {
 	case b.sessionID == 0:
@@ -178,9 +175,6 @@ func (b *Batch) createLeases(leases *batchNode, id string, count int32, first *C
 // releasePermits releases all permits that a session has under one id, or removes its waiter from the
 // queue. op.Version refers to the first permit, or to the waiter.
 func (b *Batch) releasePermits(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	owner := op.Session.ID
 	if owner == 0 {
 		owner = b.sessionID
@@ -215,9 +209,6 @@ func (b *Batch) releasePermits(op *Op) Code {
 }
 
 func (b *Batch) setPermits(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	if !validPath(op.Path) || isSystemPath(op.Path) || op.Permits.Limit < 1 {
 		return ErrBadArguments
 	}

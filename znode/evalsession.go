@@ -34,9 +34,6 @@ func (b *Batch) openSession(op *Op) Code {
 // attachSession moves a session to another connection and may change its TTL. Or it raises the TTL and changes
 // nothing else.
 func (b *Batch) attachSession(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	s := b.session(op.Session.ID)
 	switch {
 	case !b.isOpen(s.record):

@@ -4,46 +4,53 @@ package znode
 // would create many znodes, each with a path nearly as long.
 const maxMissingParents = 64
 
+// evaluateOp evaluates one operation. For all kinds but the first four, it checks the request's session first.
 func (b *Batch) evaluateOp(op *Op) Code {
+	var evaluate func(*Batch, *Op) Code
 	switch op.Kind {
-	case OpCreate:
+	case OpCreate: // reports some invalid arguments before it checks the session
 		return b.create(op)
-	case OpDelete:
-		return b.delete(op)
-	case OpSetData:
-		return b.setData(op)
-	case OpSetACL:
-		return b.setACL(op)
-	case OpCheck:
-		return b.check(op)
-	case OpReap:
-		return b.reap(op)
-	case OpCheckFree:
-		return b.checkFree(op)
+	case OpCloseSession: // likewise
+		return b.closeSession(op)
 	case OpOpenSession:
 		return b.openSession(op)
+	case OpReap:
+		return b.reap(op)
+	case OpDelete:
+		evaluate = (*Batch).delete
+	case OpSetData:
+		evaluate = (*Batch).setData
+	case OpSetACL:
+		evaluate = (*Batch).setACL
+	case OpCheck:
+		evaluate = (*Batch).check
+	case OpCheckFree:
+		evaluate = (*Batch).checkFree
 	case OpAttachSession:
-		return b.attachSession(op)
-	case OpCloseSession:
-		return b.closeSession(op)
+		evaluate = (*Batch).attachSession
 	case OpFence:
-		return b.raiseFence(op)
+		evaluate = (*Batch).raiseFence
 	case OpCheckHolder:
-		return b.checkHolder(op)
+		evaluate = (*Batch).checkHolder
 	case OpDowngrade:
-		return b.downgrade(op)
+		evaluate = (*Batch).downgrade
 	case OpBarrierReady:
-		return b.barrierReady(op)
+		evaluate = (*Batch).barrierReady
 	case OpHandOver:
-		return b.handOver(op)
+		evaluate = (*Batch).handOver
 	case OpAcquirePermits:
-		return b.acquirePermits(op)
+		evaluate = (*Batch).acquirePermits
 	case OpReleasePermits:
-		return b.releasePermits(op)
+		evaluate = (*Batch).releasePermits
 	case OpSetPermits:
-		return b.setPermits(op)
+		evaluate = (*Batch).setPermits
+	default:
+		return ErrUnimplemented
 	}
-	return ErrUnimplemented
+	if code := b.checkSession(); code != OK {
+		return code
+	}
+	return evaluate(b, op)
 }
 
 // create creates a znode. With op.TreatDirectoryAsMissing, a directory (a container without data; see directory.go) at
@@ -192,9 +199,6 @@ func (b *Batch) makeParents(path string) (*batchNode, Code) {
 // delete deletes a znode, with its aliases and the permits that were granted with it. With op.TreatDirectoryAsMissing, a
 // persistent znode that has children becomes a container without data instead, which counts as deleted.
 func (b *Batch) delete(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	if !looksLikePath(op.Path) || isSystemPath(op.Path) {
 		return ErrBadArguments
 	}
@@ -256,9 +260,6 @@ func (b *Batch) setData(op *Op) Code {
 
 // setACL reports an invalid ACL before a missing znode, as ZooKeeper does.
 func (b *Batch) setACL(op *Op) Code {
-	if code := b.checkSession(); code != OK {
-		return code
-	}
 	if !validPath(op.Path) || isAccountPath(op.Path) { // accounts keep their ACL
 		return ErrBadArguments
 	}
@@ -298,9 +299,6 @@ func (b *Batch) check(op *Op) Code {
 
 // lookup makes the checks that setData, setACL and check have in common, and returns the znode.
 func (b *Batch) lookup(op *Op, p Perm) (*batchNode, Code) {
-	if code := b.checkSession(); code != OK {
-		return nil, code
-	}
 	if !validPath(op.Path) {
 		return nil, ErrBadArguments
 	}
