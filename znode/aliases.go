@@ -157,11 +157,8 @@ func (n *batchNode) mayBeInLockDelay() bool { return n.Kind == TTL }
 // the other permits that were granted together with it. note is the operation's Note.
 func (b *Batch) removeRelated(parent *batchNode, related []*batchNode, note string) {
 	for _, o := range related {
-		b.removeNode(parent, o)
+		b.removeNode(parent, o, note).SideEffect = true
 		o.relatedDeleteAt = b.zxid
-		c := &b.changes[len(b.changes)-1]
-		c.SideEffect, c.Note = true, note
-		b.size += len(note)
 	}
 }
 
@@ -183,8 +180,7 @@ func (b *Batch) deletedAsRelated(path string) bool {
 // createAliases creates the aliases of n at paths. The current operation has just created n.
 func (b *Batch) createAliases(parent, n *batchNode, paths []string) {
 	for _, path := range paths {
-		alias := n.Content
-		b.insertNode(parent, path, &alias)
-		b.changes[len(b.changes)-1].SideEffect = true
+		b.insertNode(parent, path, n.Content)
+		b.lastChange().SideEffect = true
 	}
 }

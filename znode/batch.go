@@ -142,7 +142,6 @@ func (b *Batch) Evaluate(r *Request, zxid, now int64) (code Code, used bool) {
 	if code != OK {
 		b.reject(code)
 	}
-	b.changes[len(b.changes)-1].Last = true
 	b.endRequest()
 	return code, b.zxidUsed
 }
@@ -154,7 +153,6 @@ func (b *Batch) Reject(r *Request, step int, code Code) {
 	b.needsUndo = false
 	b.opIndex = int32(step)
 	b.reject(code)
-	b.changes[len(b.changes)-1].Last = true
 	b.endRequest()
 }
 
@@ -174,7 +172,6 @@ func (b *Batch) Expire(id SessionID, zxid, now int64) bool {
 	b.beginRequest(&Request{Session: id}, zxid, now)
 	b.expired = true
 	b.endSession(s)
-	b.changes[len(b.changes)-1].Last = true
 	b.endRequest()
 	return true
 }
@@ -208,15 +205,15 @@ func (b *Batch) beginRequest(r *Request, zxid, now int64) {
 	b.sorted = false
 }
 
+// endRequest ends the current request, which must have added a change.
 func (b *Batch) endRequest() {
+	b.lastChange().Last = true
 	if b.zxidUsed {
 		b.lastZxid = b.zxid
 	}
 	b.request = nil
-	if len(b.undoNodes) > 0 {
-		clear(b.undoNodes)
-		b.undoNodes = b.undoNodes[:0]
-	}
+	clear(b.undoNodes)
+	b.undoNodes = b.undoNodes[:0]
 	clear(b.undoSessions)
 	b.undoSessions = b.undoSessions[:0]
 	b.undoFences = b.undoFences[:0]
@@ -237,7 +234,7 @@ func (b *Batch) addChange(kind ChangeKind) *Change {
 	b.changes = append(b.changes, Change{
 		Kind: kind, Request: b.request.ID, Step: b.opIndex, Session: b.sessionID, Time: b.now, Expired: b.expired,
 	})
-	c := &b.changes[len(b.changes)-1]
+	c := b.lastChange()
 	if kind != Unchanged && kind != Rejected {
 		c.Zxid = b.zxid
 		b.zxidUsed = true
@@ -245,6 +242,9 @@ func (b *Batch) addChange(kind ChangeKind) *Change {
 	b.size += entrySize
 	return c
 }
+
+// lastChange returns the change that was added last. The pointer is valid until the next one is added.
+func (b *Batch) lastChange() *Change { return &b.changes[len(b.changes)-1] }
 
 // checkSession checks the request's session, if it has one. The session must be open, and the client must have
 // the right to use it. If the request names its connection in Owner, the session must belong to that connection.

@@ -1,14 +1,13 @@
 package znode
 
-// insertNode creates a znode under parent. It sets the zxids and times in content, and then copies
-// content into the znode.
-func (b *Batch) insertNode(parent *batchNode, path string, content *Content) *batchNode {
+// insertNode creates a znode under parent. It replaces the zxids and times in content by the current ones.
+func (b *Batch) insertNode(parent *batchNode, path string, content Content) *batchNode {
 	n := b.nodeFor(path)
 	b.saveForUndo(parent)
 	b.saveForUndo(n)
 	content.Czxid, content.Mzxid = b.zxid, b.zxid
 	content.Ctime, content.Mtime = b.now, b.now
-	n.Content = *content
+	n.Content = content
 	n.queueKey = queueKeyOf(n.name())
 	n.applyKind(n.name(), n.Kind)
 	n.creates, n.pzxid, n.children, n.queueLen, n.numShared, n.numParticipants = 0, b.zxid, 0, 0, 0, 0
@@ -45,16 +44,21 @@ func (b *Batch) writeData(n *batchNode, data []byte) {
 	b.trackUsage(n, -1)
 	n.Data = data
 	b.trackUsage(n, 1)
-	n.Version++
-	n.Mzxid, n.Mtime = b.zxid, b.now
-	n.nodeDirty = true
-	b.addNodeChange(DataSet, n)
-	b.size += keySize + len(n.path) + len(n.Data)
+	b.incrementVersion(DataSet, n)
 	b.onDataChanged(n.path)
 }
 
-// removeNode deletes a znode that has no children.
-func (b *Batch) removeNode(parent, n *batchNode) {
+// incrementVersion gives a znode its next version, and adds a change of the given kind. Call saveForUndo first.
+func (b *Batch) incrementVersion(kind ChangeKind, n *batchNode) *Change {
+	n.Version++
+	n.Mzxid, n.Mtime = b.zxid, b.now
+	n.nodeDirty = true
+	b.size += keySize + len(n.path) + len(n.Data)
+	return b.addNodeChange(kind, n)
+}
+
+// removeNode deletes a znode that has no children, and returns the change. note is its [Change].Note.
+func (b *Batch) removeNode(parent, n *batchNode, note string) *Change {
 	b.saveForUndo(parent)
 	b.saveForUndo(n)
 	b.removeEphemeral(n)
@@ -76,9 +80,10 @@ func (b *Batch) removeNode(parent, n *batchNode) {
 	}
 
 	c := b.addNodeChange(Deleted, n)
-	c.Node, c.Owner = n.Kind, n.Owner
-	b.size += keySize + len(n.path)
+	c.Node, c.Owner, c.Note = n.Kind, n.Owner, note
+	b.size += keySize + len(n.path) + len(note)
 	b.onChildDeleted(parent.path)
+	return c
 }
 
 // markCountersDirty records that the batch changes the etcd key with the znode's [Counters].

@@ -1,5 +1,7 @@
 package znode
 
+import "slices"
+
 // A batchNode is a znode with the batch's changes so far. In etcd, a znode has its own key, for its [Content], and
 // may have a counters key; see [Counters].
 type batchNode struct {
@@ -111,17 +113,12 @@ func (n *batchNode) name() string {
 }
 
 func (b *Batch) newNode(path string) *batchNode {
-	var n *batchNode
-	if len(b.nodeList) < cap(b.nodeList) {
-		b.nodeList = b.nodeList[:len(b.nodeList)+1]
-		n = b.nodeList[len(b.nodeList)-1]
-	} else {
-		b.nodeList = append(b.nodeList, nil)
+	i := len(b.nodeList)
+	b.nodeList = slices.Grow(b.nodeList, 1)[:i+1]
+	if b.nodeList[i] == nil { // otherwise it is left from an earlier batch
+		b.nodeList[i] = new(batchNode)
 	}
-	if n == nil {
-		n = new(batchNode)
-		b.nodeList[len(b.nodeList)-1] = n
-	}
+	n := b.nodeList[i]
 	*n = batchNode{path: path}
 	b.nodes[path] = n
 	return n

@@ -121,7 +121,7 @@ func (b *Batch) pathsWithNumber(dir string, n, other *batchNode) (paths []string
 func (b *Batch) removeEntry(dir, n *batchNode, oldToken int64) Content {
 	content := n.Content
 	for _, o := range append([]*batchNode{n}, b.aliasesOf(dir, n)...) {
-		b.removeNode(dir, o)
+		b.removeNode(dir, o, "")
 		b.markMoved(oldToken)
 	}
 	return content
@@ -132,8 +132,7 @@ func (b *Batch) removeEntry(dir, n *batchNode, oldToken int64) Content {
 // answerRepeated.
 func (b *Batch) createEntry(dir *batchNode, paths []string, content Content, oldToken int64) {
 	for _, path := range paths {
-		copied := content
-		b.insertNode(dir, path, &copied)
+		b.insertNode(dir, path, content)
 		b.markMoved(oldToken)
 	}
 }
@@ -153,7 +152,7 @@ func (b *Batch) recreateEntry(dir, n *batchNode) {
 // recreated waiter had before. The deletion of the holder gets the successor's old token, so the change
 // list shows which waiter has received the lock.
 func (b *Batch) markMoved(oldToken int64) {
-	c := &b.changes[len(b.changes)-1]
+	c := b.lastChange()
 	c.SideEffect, c.Moved = true, oldToken
 	b.size += movedSize
 }

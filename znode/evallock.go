@@ -128,14 +128,13 @@ func (b *Batch) downgrade(op *Op) Code {
 	for i, path := range paths {
 		content := n.Content
 		content.Version, content.Aversion = 0, 0
-		reader := b.insertNode(parent, path, &content)
+		reader := b.insertNode(parent, path, content)
 		reader.Czxid, reader.pzxid = n.Czxid, n.Czxid
-		c := &b.changes[len(b.changes)-1]
+		c := b.lastChange()
 		c.Token, c.SideEffect = n.Czxid, i > 0
 	}
 	for _, old := range append([]*batchNode{n}, aliases...) {
-		b.removeNode(parent, old)
-		b.changes[len(b.changes)-1].SideEffect = true
+		b.removeNode(parent, old, "").SideEffect = true
 	}
 	return OK
 }

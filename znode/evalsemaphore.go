@@ -50,7 +50,7 @@ func (b *Batch) acquirePermits(op *Op) Code {
 		if !b.withinQuota(paths.leases, int(p.Count), len(op.Data)) {
 			return ErrQuotaExceeded
 		}
-		b.createLeases(leases, op.Protected, p.Count, &content)
+		b.createLeases(leases, op.Protected, p.Count, content)
 		return OK
 	}
 	if locks, code = b.makeParents(paths.locks); code != OK {
@@ -63,7 +63,7 @@ func (b *Batch) acquirePermits(op *Op) Code {
 	case !b.withinQuota(path, 1, len(op.Data)):
 		return ErrQuotaExceeded
 	}
-	b.insertNode(locks, path, &content)
+	b.insertNode(locks, path, content)
 	return OK
 }
 
@@ -125,7 +125,7 @@ func (b *Batch) storeLimit(path string, paths *semaphorePaths, limit int32) Code
 	case !b.withinQuota(paths.limit, 1, len(data)):
 		return ErrQuotaExceeded
 	}
-	b.insertNode(parent, paths.limit, &Content{Data: data, ACL: OpenACL})
+	b.insertNode(parent, paths.limit, Content{Data: data, ACL: OpenACL})
 	return OK
 }
 
@@ -151,24 +151,19 @@ func (b *Batch) permitsInUse(paths *semaphorePaths) int64 {
 
 // createLeases creates a znode for each granted permit, which Curator calls a lease. All have the same zxid,
 // and only the first has data.
-func (b *Batch) createLeases(leases *batchNode, id string, count int32, first *Content) {
+func (b *Batch) createLeases(leases *batchNode, id string, count int32, content Content) {
 	stem := leaseStem(leases.path, id)
 	seq := leases.creates
 	for i := range count {
-		content := *first
-		if i > 0 {
-			content.Data, content.Version = []byte{}, 0
-		}
 		path := appendSequence(stem, seq)
 		for b.find(path) != nil { // a client has created a znode of exactly this name
 			seq++
 			path = appendSequence(stem, seq)
 		}
 		seq++
-		b.insertNode(leases, path, &content)
-		if i > 0 {
-			b.changes[len(b.changes)-1].SideEffect = true
-		}
+		b.insertNode(leases, path, content)
+		b.lastChange().SideEffect = i > 0
+		content.Data, content.Version = []byte{}, 0 // for the further permits
 	}
 }
 
@@ -198,10 +193,7 @@ func (b *Batch) releasePermits(op *Op) Code {
 			return ErrBadVersion
 		}
 		for i, n := range list {
-			b.removeNode(parent, n)
-			c := &b.changes[len(b.changes)-1]
-			c.SideEffect, c.Note = i > 0, op.Note
-			b.size += len(op.Note)
+			b.removeNode(parent, n, op.Note).SideEffect = i > 0
 		}
 		return OK
 	}

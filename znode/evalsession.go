@@ -182,9 +182,9 @@ func (b *Batch) endEphemeral(n *batchNode) {
 	if b.needsLockDelay(parent, n) {
 		b.startLockDelay(n)
 	} else {
-		b.removeNode(parent, n)
+		b.removeNode(parent, n, "")
 	}
-	b.changes[len(b.changes)-1].SideEffect = true
+	b.lastChange().SideEffect = true
 }
 
 // needsLockDelay reports whether a znode of a closing session must stay for its lock-delay. The session
@@ -210,9 +210,5 @@ func (b *Batch) startLockDelay(n *batchNode) {
 	b.saveForUndo(n)
 	b.removeEphemeral(n)
 	n.Kind, n.Owner = TTL, 0
-	n.Version++
-	n.Mzxid, n.Mtime = b.zxid, b.now
-	n.nodeDirty = true
-	b.addNodeChange(DelayStarted, n)
-	b.size += keySize + len(n.path) + len(n.Data)
+	b.incrementVersion(DelayStarted, n)
 }

@@ -136,7 +136,7 @@ func (b *Batch) create(op *Op) Code {
 	case b.Full:
 		return ErrFull
 	}
-	n := b.insertNode(parent, path, &content)
+	n := b.insertNode(parent, path, content)
 	b.createAliases(parent, n, aliases)
 	b.keepDirectory(parent, n)
 	return OK
@@ -147,11 +147,7 @@ func (b *Batch) create(op *Op) Code {
 // delete it because that caller has gone. That delete expects the old version, so it fails.
 func (b *Batch) answerRepeated(n *batchNode) {
 	b.saveForUndo(n)
-	n.Version++
-	n.Mzxid, n.Mtime = b.zxid, b.now
-	n.nodeDirty = true
-	b.addNodeChange(DataSet, n).Repeated = true
-	b.size += keySize + len(n.path) + len(n.Data)
+	b.incrementVersion(DataSet, n).Repeated = true
 }
 
 // makeParents returns the znode at path for the creation of a child. It creates the znode and its parents if
@@ -190,8 +186,8 @@ func (b *Batch) makeParents(path string) (*batchNode, Code) {
 		if isAccountPath(missing[i]) {
 			acl = accountACL
 		}
-		n = b.insertNode(n, missing[i], &Content{Data: []byte{}, ACL: acl, Kind: Container})
-		b.changes[len(b.changes)-1].SideEffect = true
+		n = b.insertNode(n, missing[i], Content{Data: []byte{}, ACL: acl, Kind: Container})
+		b.lastChange().SideEffect = true
 	}
 	return n, OK
 }
@@ -227,9 +223,7 @@ func (b *Batch) delete(op *Op) Code {
 		return ErrNotEmpty
 	}
 	related := append(b.aliasesOf(parent, n), b.permitsGrantedWith(parent, n)...)
-	b.removeNode(parent, n)
-	b.changes[len(b.changes)-1].Note = op.Note
-	b.size += len(op.Note)
+	b.removeNode(parent, n, op.Note)
 	b.removeRelated(parent, related, op.Note)
 	return OK
 }
@@ -326,7 +320,7 @@ func (b *Batch) reap(op *Op) Code {
 		dir, _ := Split(n.path)
 		parent := b.find(dir)
 		aliases := b.aliasesOf(parent, n)
-		b.removeNode(parent, n)
+		b.removeNode(parent, n, "")
 		b.removeRelated(parent, aliases, "")
 		return OK
 	}

@@ -61,15 +61,13 @@ func (b *Batch) grantFirst(semaphore string, zxid, now int64) bool {
 	}
 	b.beginRequest(&Request{Session: first.Owner}, zxid, now)
 	if leases == nil { // the leader has deleted it while no permits were in use
-		leases = b.insertNode(b.find(semaphore), paths.leases, &Content{Data: []byte{}, ACL: OpenACL, Kind: Container})
-		b.changes[len(b.changes)-1].SideEffect = true
+		leases = b.insertNode(b.find(semaphore), paths.leases, Content{Data: []byte{}, ACL: OpenACL, Kind: Container})
+		b.lastChange().SideEffect = true
 	}
 	// The first permit keeps the waiter's version. A member that cleans up after an acquire sees from the version
 	// whether the client has repeated the acquire; see answerRepeated.
-	b.createLeases(leases, id, count, &Content{Data: first.Data, ACL: first.ACL, Kind: Ephemeral, Owner: first.Owner, Version: first.Version})
-	b.removeNode(locks, first)
-	c := &b.changes[len(b.changes)-1]
-	c.SideEffect, c.Last = true, true
+	b.createLeases(leases, id, count, Content{Data: first.Data, ACL: first.ACL, Kind: Ephemeral, Owner: first.Owner, Version: first.Version})
+	b.removeNode(locks, first, "").SideEffect = true
 	b.endRequest()
 	return true
 }
