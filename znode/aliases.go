@@ -1,6 +1,9 @@
 package znode
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // A lock acquired with the parameter compat=all also blocks unmodified ZooKeeper clients of every library; see
 // docs/zookeeper-compatibility.md. The acquire creates several children of the lock, with consecutive numbers.
@@ -163,12 +166,7 @@ func (b *Batch) removeRelated(parent *batchNode, related []*batchNode, note stri
 }
 
 func (b *Batch) anyExists(paths []string) bool {
-	for _, path := range paths {
-		if b.find(path) != nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(paths, func(path string) bool { return b.find(path) != nil })
 }
 
 // deletedAsRelated reports whether removeRelated has deleted path in the current request.

@@ -85,10 +85,15 @@ func (b *Batch) protectedEphemerals(owner SessionID, dir, id string) []*batchNod
 		return true
 	})
 	for batch := b; batch != nil; batch = batch.previous {
-		walkCreated(batch.createdEphemerals(owner), dir, stem, func(n *batchNode) bool {
-			paths = append(paths, n.path)
-			return true
-		})
+		if created := batch.createdEphemerals(owner); created != nil {
+			created.ascendFrom(&batchNode{path: stem}, func(n *batchNode) bool {
+				matches := strings.HasPrefix(n.path, stem)
+				if matches && isChildOf(n.path, dir) {
+					paths = append(paths, n.path)
+				}
+				return matches
+			})
+		}
 	}
 	slices.Sort(paths)
 	var list []*batchNode
@@ -109,27 +114,12 @@ func (b *Batch) createdEphemerals(id SessionID) *orderedSet[*batchNode] {
 	return nil
 }
 
-// walkCreated yields the znodes of created that are in dir and whose paths begin with stem.
-func walkCreated(created *orderedSet[*batchNode], dir, stem string, yield func(*batchNode) bool) {
-	if created == nil {
-		return
-	}
-	created.ascendFrom(&batchNode{path: stem}, func(n *batchNode) bool {
-		if !strings.HasPrefix(n.path, stem) {
-			return false
-		}
-		parent, _ := Split(n.path)
-		return parent != dir || yield(n)
-	})
-}
-
 // createdNodes returns a copy of s.created, because the caller deletes these ephemerals, which changes the set.
 func (s *batchSession) createdNodes() []*batchNode {
 	nodes := make([]*batchNode, 0, s.created.len())
-	s.created.all(func(n *batchNode) bool {
+	for n := range s.created.all {
 		nodes = append(nodes, n)
-		return true
-	})
+	}
 	return nodes
 }
 

@@ -47,10 +47,8 @@ func (b *Batch) queue(dir *batchNode) iter.Seq[*batchNode] {
 // path.
 func (b *Batch) createdOrDeleted(path string) bool {
 	for batch := b; batch != nil; batch = batch.previous {
-		if n, ok := batch.nodes[path]; ok {
-			if !n.exists || n.created {
-				return true
-			}
+		if n, ok := batch.nodes[path]; ok && (!n.exists || n.created) {
+			return true
 		}
 	}
 	return false

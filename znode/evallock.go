@@ -53,7 +53,7 @@ func (b *Batch) blocksOlderMember(dir *batchNode, shared bool) (blocks bool) {
 	}
 	for batch := b; batch != nil && !blocks; batch = batch.previous {
 		for _, n := range batch.nodeList { // the tree does not show these yet
-			if parent, _ := Split(n.path); n.created && parent == dir.path && check(n.path, &n.queueKey) {
+			if n.created && isChildOf(n.path, dir.path) && check(n.path, &n.queueKey) {
 				break
 			}
 		}

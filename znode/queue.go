@@ -23,17 +23,10 @@ func (n *Node) Queue() iter.Seq[*Node] {
 
 // QueueHead returns the first queue entry among the children, or nil if there is none.
 func (n *Node) QueueHead() *Node {
-	if n.queueLen == 0 {
-		return nil
+	for first := range n.Queue() {
+		return first
 	}
-	var first *Node
-	n.children.all(func(child *Node) bool {
-		if child.inQueue {
-			first = child
-		}
-		return first == nil
-	})
-	return first
+	return nil
 }
 
 // PreviousInQueue returns the queue entry directly ahead of c, or nil if there is none. c may have left the
@@ -92,12 +85,12 @@ func (n *Node) queuePosition(c *Node) (ahead int) {
 	case n.children.len() == int(n.queueLen):
 		return n.children.rank(c)
 	}
-	n.children.all(func(child *Node) bool {
-		if child != c && child.inQueue {
-			ahead++
+	for entry := range n.Queue() {
+		if entry == c {
+			break
 		}
-		return child != c
-	})
+		ahead++
+	}
 	return ahead
 }
 
@@ -120,13 +113,12 @@ func (n *Node) QueueEntryByCzxid(czxid int64) (found *Node, ok bool) {
 			return c, true
 		}
 	}
-	among.all(func(c *Node) bool {
+	for c := range among.all {
 		if c.inQueue && c.czxid == czxid {
-			found = c
+			return c, true
 		}
-		return found == nil
-	})
-	return found, found != nil
+	}
+	return nil, false
 }
 
 // addToQueue updates the queue after the entry c was added. The first shared entry creates exclusiveIndex, the
@@ -138,12 +130,11 @@ func (n *Node) addToQueue(c *Node) {
 		n.numShared++
 		if n.exclusiveIndex == nil {
 			n.exclusiveIndex = &orderedSet[*Node]{less: bySequence}
-			n.children.all(func(child *Node) bool {
-				if child.inQueue && !child.shared {
-					n.exclusiveIndex.insert(child)
+			for entry := range n.Queue() {
+				if !entry.shared {
+					n.exclusiveIndex.insert(entry)
 				}
-				return true
-			})
+			}
 		}
 		return
 	}
