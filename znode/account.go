@@ -68,9 +68,6 @@ func (t *Tree) setAccount(n *Node) {
 		return
 	}
 	a.Name = name
-	if t.accounts == nil {
-		t.accounts = make(map[string]*Account)
-	}
 	t.accounts[name] = a
 }
 

@@ -73,6 +73,7 @@ func NewBatch(t *Tree) *Batch {
 		newEntries:      make(map[string][]*batchNode),
 		newParticipants: make(map[string][]string),
 		usage:           make(map[string]Usage),
+		dueSet:          make(map[string]struct{}),
 	}
 }
 

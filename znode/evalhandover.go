@@ -16,11 +16,7 @@ var movableInfixes = [...]string{"-lock-", "-latch-"}
 // parseMovable returns the id and the infix in the name of a queue entry that a hand-over can recreate:
 // "_c_<uuid>-lock-<number>" or "_c_<uuid>-latch-<number>".
 func parseMovable(name string) (id, infix string, ok bool) {
-	head, digits := cutSequence(name)
-	if digits == "" {
-		return "", "", false
-	}
-	rest, ok := strings.CutPrefix(head, protectedPrefix)
+	rest, ok := cutProtected(name)
 	if !ok {
 		return "", "", false
 	}

@@ -121,6 +121,14 @@ func cutSequence(name string) (head, digits string) {
 	return name[:i], name[i:]
 }
 
+// cutProtected returns the text between "_c_" and the sequence number of a name. It returns false if the name
+// lacks one of them.
+func cutProtected(name string) (middle string, ok bool) {
+	head, digits := cutSequence(name)
+	middle, ok = strings.CutPrefix(head, protectedPrefix)
+	return middle, ok && digits != ""
+}
+
 // matchQueueInfix reports whether a name without its number is that of a queue entry, and whether that
 // is a reader.
 func matchQueueInfix(head string) (shared, ok bool) {

@@ -133,9 +133,6 @@ func (t *Tree) setQuota(n *Node) {
 		if outer := t.quotaOf(target); outer != nil { // the znodes have counted for outer until now
 			outer.Usage.add(q.Usage, -1)
 		}
-		if t.quotas == nil {
-			t.quotas = make(map[string]*Quota)
-		}
 		t.quotas[target] = q
 	}
 	q.Limits = parseLimits(n.data)

@@ -69,25 +69,19 @@ func SemaphoreOf(path string) (semaphore string, ok bool) {
 // PermitAcquireID returns the id of the acquire that has created a permit in use, from the permit's name:
 // "_c_<id>-lease-<number>".
 func PermitAcquireID(name string) (id string, ok bool) {
-	head, digits := cutSequence(name)
-	if digits == "" {
+	middle, ok := cutProtected(name)
+	if !ok {
 		return "", false
 	}
-	if id, ok = strings.CutPrefix(head, protectedPrefix); !ok {
-		return "", false
-	}
-	id, ok = strings.CutSuffix(id, leaseInfix)
+	id, ok = strings.CutSuffix(middle, leaseInfix)
 	return id, ok && len(id) == idLength
 }
 
 // ParsePermitWaiter returns the id and the permits in the name of a waiter to which the leader grants
 // permits: "_c_<id>-p<permits>-lock-<number>".
 func ParsePermitWaiter(name string) (id string, permits int32, ok bool) {
-	head, digits := cutSequence(name)
-	if digits == "" {
-		return "", 0, false
-	}
-	if head, ok = strings.CutPrefix(head, protectedPrefix); !ok {
+	head, ok := cutProtected(name)
+	if !ok {
 		return "", 0, false
 	}
 	if head, ok = strings.CutSuffix(head, waiterInfix); !ok || len(head) < idLength+len(permitsPrefix)+1 {
@@ -135,9 +129,6 @@ func (t *Tree) countPermitWaiter(parent, n *Node, sign int) {
 		return
 	}
 	path, _ := Split(parent.path)
-	if t.permitQueues == nil {
-		t.permitQueues = make(map[string]int)
-	}
 	if t.permitQueues[path] += sign; t.permitQueues[path] == 0 {
 		delete(t.permitQueues, path)
 	}

@@ -14,9 +14,6 @@ func (b *Batch) AddDueSemaphore(semaphore string) {
 	if _, known := b.dueSet[semaphore]; known {
 		return
 	}
-	if b.dueSet == nil {
-		b.dueSet = make(map[string]struct{})
-	}
 	b.dueSet[semaphore] = struct{}{}
 	b.dueSemaphores = append(b.dueSemaphores, semaphore)
 }

@@ -24,12 +24,12 @@ type Tree struct {
 
 	diff *tableDiff // nil: changes are not tracked
 
-	accounts        map[string]*Account // by name; nil before the first
-	quotas          map[string]*Quota   // by the paths that they limit; nil before the first
+	accounts        map[string]*Account // by name
+	quotas          map[string]*Quota   // by the paths that they limit
 	pendingCounters map[string]Counters // while the tree is being loaded: counters by path, for Finish
 
 	// The semaphores with waiters to which the leader must grant permits, and the number of these waiters.
-	// Curator clients in the queue do not count: they take their permits themselves. Nil before the first.
+	// Curator clients in the queue do not count: they take their permits themselves.
 	permitQueues map[string]int
 }
 
@@ -46,6 +46,9 @@ func NewTree() *Tree {
 		nodes:          make(map[string]*Node),
 		sessionEntries: make(map[SessionID]*sessionEntry),
 		fences:         make(map[string]int64),
+		accounts:       make(map[string]*Account),
+		quotas:         make(map[string]*Quota),
+		permitQueues:   make(map[string]int),
 
 		sessions: orderedSet[*Session]{less: bySessionID},
 

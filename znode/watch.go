@@ -54,20 +54,11 @@ const (
 // ModeOf returns the modes for a WatcherType of ZooKeeper: 1 children, 2 data, 3 any, 4 persistent, 5
 // recursive. It returns false for other numbers.
 func ModeOf(watcherType int32) (m WatchMode, ok bool) {
-	switch watcherType {
-	case 1:
-		return WatchChildren, true
-	case 2:
-		return WatchData, true
-	case 3:
-		return WatchAny, true
-	case 4:
-		return WatchPersistent, true
-	case 5:
-		return WatchRecursive, true
-	}
-	return 0, false
+	m, ok = modesByType[watcherType]
+	return m, ok
 }
+
+var modesByType = map[int32]WatchMode{1: WatchChildren, 2: WatchData, 3: WatchAny, 4: WatchPersistent, 5: WatchRecursive}
 
 // Watches holds the watches of one member's connections. It is not safe for concurrent use. It stores
 // paths, not znodes, so a watch can wait for a znode that does not exist.
