@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -29,13 +28,13 @@ var commands = []command{
 	{names: []string{"ruok"}, withoutQuorum: true, run: func(*Server) fields { return fields{} }},
 	{names: []string{"server_stats", "srvr"}, run: (*Server).serverStats},
 	{names: []string{"stats", "stat"}, run: (*Server).stats},
-	{names: []string{"monitor", "mntr"}, run: (*Server).monitor},
+	{names: []string{"monitor", "mntr"}, run: func(srv *Server) fields { return fieldsOf(srv.metrics()) }},
 	{names: []string{"configuration", "conf", "config"}, withoutQuorum: true, run: (*Server).configuration},
 	{names: []string{"connections", "cons"}, run: func(srv *Server) fields {
 		return fields{"connections": srv.connections(), "secure_connections": []fields{}}
 	}},
 	{names: []string{"dump"}, run: (*Server).dumpFields},
-	{names: []string{"environment", "env", "envi"}, withoutQuorum: true, run: (*Server).environment},
+	{names: []string{"environment", "env", "envi"}, withoutQuorum: true, run: func(srv *Server) fields { return fieldsOf(srv.environment()) }},
 	{names: []string{"is_read_only", "isro"}, run: func(*Server) fields { return fields{"read_only": false} }},
 	{names: []string{"leader", "lead"}, run: func(srv *Server) fields {
 		mode := srv.cfg.Ensemble().Mode
@@ -47,10 +46,10 @@ var commands = []command{
 	}},
 	{names: []string{"hash"}, run: func(*Server) fields { return fields{"digests": []fields{}} }},
 	{names: []string{"watches", "wchc"}, run: func(srv *Server) fields {
-		return fields{"session_id_to_watched_paths": srv.groupWatches(func(path, session string) (string, string) { return session, path })}
+		return fields{"session_id_to_watched_paths": srv.groupWatches(bySession)}
 	}},
 	{names: []string{"watches_by_path", "wchp"}, run: func(srv *Server) fields {
-		return fields{"path_to_session_ids": srv.groupWatches(func(path, session string) (string, string) { return path, session })}
+		return fields{"path_to_session_ids": srv.groupWatches(byPath)}
 	}},
 	{names: []string{"watch_summary", "wchs"}, run: func(srv *Server) fields {
 		s := srv.summary()
@@ -122,9 +121,9 @@ func (srv *Server) stats() fields {
 	return f
 }
 
-func (srv *Server) monitor() fields {
+func fieldsOf(list []metric) fields {
 	f := fields{}
-	for _, m := range srv.metrics() {
+	for _, m := range list {
 		f[m.key] = m.value
 	}
 	return f
@@ -139,29 +138,15 @@ func (srv *Server) configuration() fields {
 	}
 }
 
-func (srv *Server) environment() fields {
-	host, err := os.Hostname()
-	if err != nil {
-		host = "unknown"
-	}
-	return fields{
-		"zookeeper.version": srv.version(), "host.name": host, "java.version": "none, " + runtime.Version(),
-		"os.name": runtime.GOOS, "os.arch": runtime.GOARCH,
-	}
-}
-
 func (srv *Server) connections() []fields {
 	list := []fields{}
 	for _, c := range srv.sortedConns() {
-		c.mu.Lock()
-		queued := len(c.calls)
-		c.mu.Unlock()
 		srv.mu.Lock()
 		session, timeout := c.session, c.timeout
 		srv.mu.Unlock()
 		n := &c.counters
 		f := fields{
-			"remote_socket_address": c.remote(), "outstanding_requests": queued,
+			"remote_socket_address": c.remote(), "outstanding_requests": c.outstanding(),
 			"packets_received": n.received.Load(), "packets_sent": n.sent.Load(),
 		}
 		if session != 0 {

@@ -35,12 +35,17 @@ func needsNoTree(op jute.Op) bool {
 	return false
 }
 
+// outstanding returns the number of unanswered requests.
+func (c *conn) outstanding() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.calls)
+}
+
 // handleFrame handles one request. An error stops the connection's reader goroutine. If the error is errLastReply, the
 // writer goroutine still sends the remaining replies.
 func (c *conn) handleFrame(frame []byte) error {
-	c.mu.Lock()
-	idle := len(c.calls) == 0
-	c.mu.Unlock()
+	idle := c.outstanding() == 0
 	p := &c.immediate
 	*p = call{request: p.request, auth: *c.auth.Load(), receivedAt: time.Now(), size: len(frame)}
 	c.checkSecrets(p.receivedAt)

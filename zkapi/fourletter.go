@@ -3,6 +3,7 @@ package zkapi
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -15,35 +16,29 @@ const defaultTraceMask = 1<<1 | 1<<4 | 1<<5 | 1<<8
 // default. It omits wchc and wchp, whose answers grow with the number of watches, and gtmk and stmk (the trace mask).
 const DefaultFourLetterWords = "ruok,srvr,stat,mntr,conf,isro,envi,cons,dirs,wchs,crst,srst,dump,hash"
 
-// The four-letter words and their answers. Those in wordsWithoutQuorum are answered even if the quorum is
-// unavailable, as in ZooKeeper.
-var (
-	wordsWithoutQuorum = map[string]func(srv *Server) string{
-		"ruok": func(*Server) string { return "imok" },
-		"envi": (*Server).envi,
-		"gtmk": (*Server).traceMask,
-		"stmk": (*Server).traceMask, // answerFourLetterWord sets the new mask first
-	}
-	wordsWithQuorum = map[string]func(srv *Server) string{
-		"isro": func(*Server) string { return "rw" },
-		"srvr": (*Server).srvr,
-		"stat": (*Server).stat,
-		"mntr": (*Server).mntr,
-		"conf": (*Server).conf,
-		"cons": (*Server).cons,
-		"dirs": (*Server).dirs,
-		"dump": (*Server).dump,
-		"hash": func(*Server) string { return "" },
-		"wchs": (*Server).wchs,
-		"wchc": (*Server).wchc,
-		"wchp": (*Server).wchp,
-		"crst": (*Server).crst,
-		"srst": (*Server).srst,
-	}
-)
-
-func isFourLetterWord(word string) bool {
-	return wordsWithoutQuorum[word] != nil || wordsWithQuorum[word] != nil
+// fourLetterWords are the four-letter words and their answers.
+var fourLetterWords = map[string]struct {
+	answer        func(srv *Server) string
+	withoutQuorum bool // answered even if the quorum is unavailable, as in ZooKeeper
+}{
+	"ruok": {answer: func(*Server) string { return "imok" }, withoutQuorum: true},
+	"envi": {answer: (*Server).envi, withoutQuorum: true},
+	"gtmk": {answer: (*Server).traceMask, withoutQuorum: true},
+	"stmk": {answer: (*Server).traceMask, withoutQuorum: true}, // answerFourLetterWord sets the new mask first
+	"isro": {answer: func(*Server) string { return "rw" }},
+	"srvr": {answer: (*Server).srvr},
+	"stat": {answer: (*Server).stat},
+	"mntr": {answer: (*Server).mntr},
+	"conf": {answer: (*Server).conf},
+	"cons": {answer: (*Server).cons},
+	"dirs": {answer: (*Server).dirs},
+	"dump": {answer: (*Server).dump},
+	"hash": {answer: func(*Server) string { return "" }},
+	"wchs": {answer: (*Server).wchs},
+	"wchc": {answer: (*Server).wchc},
+	"wchp": {answer: (*Server).wchp},
+	"crst": {answer: (*Server).crst},
+	"srst": {answer: (*Server).srst},
 }
 
 // ParseFourLetterWords parses a comma-separated list of four-letter words, such as "ruok,srvr"; "*" means all.
@@ -54,13 +49,8 @@ func ParseFourLetterWords(list string) ([]string, error) {
 		switch word = strings.TrimSpace(word); {
 		case word == "":
 		case word == "*":
-			for w := range wordsWithoutQuorum {
-				allowed = append(allowed, w)
-			}
-			for w := range wordsWithQuorum {
-				allowed = append(allowed, w)
-			}
-		case isFourLetterWord(word):
+			allowed = slices.AppendSeq(allowed, maps.Keys(fourLetterWords))
+		case fourLetterWords[word].answer != nil:
 			allowed = append(allowed, word)
 		default:
 			return nil, fmt.Errorf("%.20q is not a known four-letter word; choose from %s, wchc, wchp, gtmk and stmk, or use * for all", word, DefaultFourLetterWords)
@@ -74,7 +64,8 @@ func ParseFourLetterWords(list string) ([]string, error) {
 // trace mask after stmk.
 func (c *conn) answerFourLetterWord(first []byte) bool {
 	word := string(first)
-	if !isFourLetterWord(word) {
+	known, ok := fourLetterWords[word]
+	if !ok {
 		return false
 	}
 	srv := c.server
@@ -84,20 +75,18 @@ func (c *conn) answerFourLetterWord(first []byte) bool {
 		answer = word + " is not executed because it is not in the whitelist.\n"
 	case word != "ruok" && !c.mayReadAll():
 		answer = word + " needs an account with the role viewer for all names, or --anonymous viewer at this member.\n"
-	case wordsWithoutQuorum[word] != nil:
-		if word == "stmk" {
-			if b, err := c.peek(12); err == nil {
-				srv.trace.Store(int64(binary.BigEndian.Uint64(b[4:])))
-			}
-		}
-		answer = wordsWithoutQuorum[word](srv)
-	case !srv.cfg.Serving():
+	case !known.withoutQuorum && !srv.cfg.Serving():
 		answer = "This ZooKeeper instance is not currently serving requests\n"
 		if word == "isro" {
 			answer = "null"
 		}
 	default:
-		answer = wordsWithQuorum[word](srv)
+		if word == "stmk" {
+			if b, err := c.peek(12); err == nil {
+				srv.trace.Store(int64(binary.BigEndian.Uint64(b[4:])))
+			}
+		}
+		answer = known.answer(srv)
 	}
 	c.sendLast([]byte(answer))
 	return true

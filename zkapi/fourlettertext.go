@@ -42,9 +42,7 @@ type summary struct {
 func (srv *Server) summary() (s summary) {
 	for _, c := range srv.sortedConns() {
 		s.connections++
-		c.mu.Lock()
-		s.outstanding += len(c.calls)
-		c.mu.Unlock()
+		s.outstanding += c.outstanding()
 	}
 	srv.cfg.Store.Watches(func(t *znode.Tree, w *znode.Watches, _ int64) {
 		// One znode more, because ZooKeeper counts the root twice: as "" and as "/".
@@ -55,12 +53,8 @@ func (srv *Server) summary() (s summary) {
 }
 
 // sortedConns returns the connections, ordered by remote address.
-func (srv *Server) sortedConns() (list []*conn) {
-	srv.mu.Lock()
-	for c := range srv.conns {
-		list = append(list, c)
-	}
-	srv.mu.Unlock()
+func (srv *Server) sortedConns() []*conn {
+	list := srv.allConns()
 	slices.SortFunc(list, func(a, b *conn) int { return strings.Compare(a.remote(), b.remote()) })
 	return list
 }
@@ -92,10 +86,7 @@ func (srv *Server) serverText(clients string) string {
 // summaryText describes a connection on one line. The text more is added to the details in parentheses. The "[1]" is
 // ZooKeeper's mark for a connection that the server reads from.
 func (c *conn) summaryText(more string) string {
-	c.mu.Lock()
-	queued := len(c.calls)
-	c.mu.Unlock()
-	return fmt.Sprintf("/%s[1](queued=%d,recved=%d,sent=%d%s)", c.remote(), queued, c.counters.received.Load(), c.counters.sent.Load(), more)
+	return fmt.Sprintf("/%s[1](queued=%d,recved=%d,sent=%d%s)", c.remote(), c.outstanding(), c.counters.received.Load(), c.counters.sent.Load(), more)
 }
 
 // opAbbreviations are the names that cons gives to a connection's last operation.
@@ -131,7 +122,7 @@ func (srv *Server) cons() string {
 	return b.String() + "\n"
 }
 
-// A metric is a line of mntr; its key lacks the prefix zk_.
+// A metric is a line of mntr, without the prefix zk_, or a line of envi.
 type metric struct {
 	key   string
 	value any
@@ -250,12 +241,25 @@ func dirSize(dir string) (size int64) {
 }
 
 func (srv *Server) envi() string {
+	text := "Environment:\n"
+	for _, m := range srv.environment() {
+		text += fmt.Sprintf("%s=%v\n", m.key, m.value)
+	}
+	return text
+}
+
+func (srv *Server) environment() []metric {
 	host, err := os.Hostname()
 	if err != nil {
 		host = "unknown"
 	}
-	return fmt.Sprintf("Environment:\nzookeeper.version=%s\nhost.name=%s\njava.version=none, %s\nos.name=%s\nos.arch=%s\n",
-		srv.version(), host, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return []metric{
+		{"zookeeper.version", srv.version()},
+		{"host.name", host},
+		{"java.version", "none, " + runtime.Version()},
+		{"os.name", runtime.GOOS},
+		{"os.arch", runtime.GOARCH},
+	}
 }
 
 func (srv *Server) dump() string {
@@ -283,13 +287,13 @@ func (srv *Server) wchs() string {
 	return fmt.Sprintf("%d connections watching %d paths\nTotal watches:%d\n", s.watchers, s.paths, s.watches)
 }
 
-func (srv *Server) wchc() string {
-	return srv.watchText(func(path, session string) (string, string) { return session, path })
-}
+func (srv *Server) wchc() string { return srv.watchText(bySession) }
 
-func (srv *Server) wchp() string {
-	return srv.watchText(func(path, session string) (string, string) { return path, session })
-}
+func (srv *Server) wchp() string { return srv.watchText(byPath) }
+
+func bySession(path, session string) (group, entry string) { return session, path }
+
+func byPath(path, session string) (group, entry string) { return path, session }
 
 // watchText lists the watches in groups. The function key returns the group and the entry of a watch.
 func (srv *Server) watchText(key func(path, session string) (group, entry string)) string {

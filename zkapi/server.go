@@ -194,14 +194,19 @@ func (srv *Server) Len() int {
 	return len(srv.conns)
 }
 
+// allConns returns the connections in no particular order.
+func (srv *Server) allConns() []*conn {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	return slices.Collect(maps.Keys(srv.conns))
+}
+
 // Drain stops accepting connections and reading requests. It waits until the requests that were read are
 // answered and all connections are closed, or until ctx is done. Requests that were sent but not read are not
 // executed. Sessions stay open, so that clients can continue at other members.
 func (srv *Server) Drain(ctx context.Context) {
 	srv.drain()
-	srv.mu.Lock()
-	list := slices.Collect(maps.Keys(srv.conns))
-	srv.mu.Unlock()
+	list := srv.allConns()
 	for _, c := range list {
 		c.drain()
 	}
