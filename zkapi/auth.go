@@ -18,12 +18,10 @@ func (c *conn) authenticate(q *jute.Request) znode.Code {
 	case "ip": // every connection has this credential
 	case "x509": // a connection has this credential if its client has sent a certificate
 		if c.peer == nil {
-			c.server.counters.authFailed.Add(1)
 			return znode.ErrAuthFailed
 		}
 	case "digest":
 		if err := c.logIn(string(q.Data)); err != nil {
-			c.server.counters.authFailed.Add(1)
 			c.server.log.Debug("login refused", "remote", c.nc.RemoteAddr(), "reason", err)
 			c.report(access.Entry{Action: access.Login, Result: "unauthenticated", Refused: true})
 			return znode.ErrAuthFailed
@@ -36,7 +34,6 @@ func (c *conn) authenticate(q *jute.Request) znode.Code {
 		}
 		c.updateRole()
 	default:
-		c.server.counters.authFailed.Add(1)
 		return znode.ErrAuthFailed
 	}
 	return znode.OK

@@ -117,6 +117,7 @@ func (c *conn) startCall(p *call) error {
 		return nil
 	case authCall:
 		if code := c.authenticate(q); code != znode.OK {
+			c.server.counters.authFailed.Add(1)
 			p.reply.Code, p.closeAfter = code, true
 		}
 	case writeCall:
@@ -296,13 +297,11 @@ func (c *conn) answerLocal(p *call, queued bool) {
 // sync answers a sync request once this member's tree shows every change that any member had acknowledged
 // before the request was read.
 func (c *conn) sync(p *call) {
-	c.server.wg.Add(1)
-	go func() {
-		defer c.server.wg.Done()
+	c.server.wg.Go(func() {
 		if err := c.server.cfg.Store.Sync(c.ctx); err != nil {
 			c.disconnect(err)
 			return
 		}
 		c.complete(p, func(r *jute.Reply) { r.Path = p.request.Path })
-	}()
+	})
 }

@@ -1,6 +1,7 @@
 package zkapi
 
 import (
+	"cmp"
 	"crypto/tls"
 	"log/slog"
 	"strings"
@@ -72,14 +73,14 @@ func (c *Config) setDefaults() {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	setDefault(&c.TickTime, DefaultTickTime)
-	setDefault(&c.MinSessionTimeout, 2*c.TickTime)
-	setDefault(&c.MaxSessionTimeout, 20*c.TickTime)
-	setDefault(&c.MaxClientCnxns, DefaultMaxClientCnxns)
-	setDefault(&c.MaxBuffer, DefaultMaxBuffer)
-	setDefault(&c.MaxUnsent, DefaultMaxUnsent)
-	setDefault(&c.MaxOutstanding, DefaultMaxOutstanding)
-	setDefault(&c.ConnectTimeout, DefaultConnectTimeout)
+	c.TickTime = cmp.Or(c.TickTime, DefaultTickTime)
+	c.MinSessionTimeout = cmp.Or(c.MinSessionTimeout, 2*c.TickTime)
+	c.MaxSessionTimeout = cmp.Or(c.MaxSessionTimeout, 20*c.TickTime)
+	c.MaxClientCnxns = cmp.Or(c.MaxClientCnxns, DefaultMaxClientCnxns)
+	c.MaxBuffer = cmp.Or(c.MaxBuffer, DefaultMaxBuffer)
+	c.MaxUnsent = cmp.Or(c.MaxUnsent, DefaultMaxUnsent)
+	c.MaxOutstanding = cmp.Or(c.MaxOutstanding, DefaultMaxOutstanding)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, DefaultConnectTimeout)
 	if c.FourLetterWords == nil {
 		c.FourLetterWords = strings.Split(DefaultFourLetterWords, ",")
 	}
@@ -88,11 +89,5 @@ func (c *Config) setDefaults() {
 	}
 	if c.Ensemble == nil {
 		c.Ensemble = func() Ensemble { return Ensemble{Mode: ModeStandalone, Voters: 1} }
-	}
-}
-
-func setDefault[T ~int | ~int64](v *T, to T) {
-	if *v == 0 {
-		*v = to
 	}
 }

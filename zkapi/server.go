@@ -107,7 +107,10 @@ func (srv *Server) Serve(l net.Listener) error {
 			return err
 		case err != nil: // most likely out of file descriptors; retry
 			srv.log.Warn("cannot accept ZooKeeper connection", "error", err)
-			srv.pauseAccept(acceptPause)
+			select {
+			case <-time.After(acceptPause):
+			case <-srv.draining.Done():
+			}
 			continue
 		}
 		srv.serveConn(nc)
@@ -115,16 +118,6 @@ func (srv *Server) Serve(l net.Listener) error {
 }
 
 const acceptPause = 50 * time.Millisecond // after a failed accept
-
-// pauseAccept waits for t, or until Drain or Close is called.
-func (srv *Server) pauseAccept(t time.Duration) {
-	timer := time.NewTimer(t)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-srv.draining.Done():
-	}
-}
 
 // serveConn starts to serve a connection, or closes it if addConn rejects it.
 func (srv *Server) serveConn(nc net.Conn) {

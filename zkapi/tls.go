@@ -1,9 +1,11 @@
 package zkapi
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 )
 
@@ -25,7 +27,7 @@ func (c *conn) startTLS() error {
 	case c.server.cfg.TLS == nil:
 		return errNoTLS
 	}
-	t := tls.Server(&peekedConn{c.nc, c.in[c.inPos:]}, c.server.cfg.TLS)
+	t := tls.Server(&peekedConn{c.nc, io.MultiReader(bytes.NewReader(c.in[c.inPos:]), c.nc)}, c.server.cfg.TLS)
 	if err := t.HandshakeContext(c.ctx); err != nil {
 		return fmt.Errorf("TLS handshake: %w", err)
 	}
@@ -40,14 +42,7 @@ func (c *conn) startTLS() error {
 // A peekedConn is a connection of which some data has already been read.
 type peekedConn struct {
 	net.Conn
-	peeked []byte
+	all io.Reader // that data, and then the rest
 }
 
-func (p *peekedConn) Read(b []byte) (int, error) {
-	if len(p.peeked) > 0 {
-		n := copy(b, p.peeked)
-		p.peeked = p.peeked[n:]
-		return n, nil
-	}
-	return p.Conn.Read(b)
-}
+func (p *peekedConn) Read(b []byte) (int, error) { return p.all.Read(b) }

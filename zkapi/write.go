@@ -70,11 +70,9 @@ func (c *conn) submit(p *call, r *znode.Request) error {
 		if !errors.Is(err, store.ErrBusy) {
 			return err
 		}
-		timer := time.NewTimer(busyPause)
 		select {
-		case <-timer.C:
+		case <-time.After(busyPause):
 		case <-c.ctx.Done():
-			timer.Stop()
 			return context.Cause(c.ctx)
 		}
 	}

@@ -63,17 +63,14 @@ func (r *Reader) Bool() bool {
 // Buffer decodes a length and as many bytes. It returns nil for null, which has the length -1, and a
 // non-nil slice for an empty buffer.
 func (r *Reader) Buffer() []byte {
-	n := r.Int()
+	n, null := r.count(1)
 	switch {
-	case r.failed, n == -1:
-		return nil
-	case n < 0:
-		r.failed, r.buf = true, nil
+	case null:
 		return nil
 	case n == 0:
 		return []byte{}
 	}
-	return r.take(int(n))
+	return r.take(n)
 }
 
 // Text decodes a string. It returns "" for null, and does not check that the string is UTF-8.
@@ -86,14 +83,10 @@ func (r *Reader) Text() string {
 // null. After an error, null is true, too.
 func (r *Reader) count(size int) (n int, null bool) {
 	c := r.Int()
-	if r.failed || c < 0 {
-		if c < -1 {
-			r.failed, r.buf = true, nil
-		}
-		return 0, true
-	}
-	if int64(c)*int64(size) > int64(len(r.buf)) {
+	if c < -1 || int64(c)*int64(size) > int64(len(r.buf)) {
 		r.failed, r.buf = true, nil
+	}
+	if r.failed || c == -1 {
 		return 0, true
 	}
 	return int(c), false
