@@ -145,22 +145,18 @@ func (i *Issuer) Run(ctx context.Context) {
 		if err != nil {
 			pause, refresh = i.timing.failurePause, 0
 		}
-		if sleep(ctx, pause, nil) {
-			sleep(ctx, refresh, i.wanted)
-		}
+		sleep(ctx, pause, nil)
+		sleep(ctx, refresh, i.wanted)
 	}
 }
 
-// sleep returns after d, when wake has an element, or when ctx ends. It reports whether ctx has not ended.
-func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
+// sleep returns after d, when wake has an element, or when ctx ends.
+func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 	case <-wake:
 	case <-ctx.Done():
 	}
-	return ctx.Err() == nil
 }
 
 // endFetch stores the result of a fetch, and wakes the requests that wait for it. Of consecutive equal errors, it logs
