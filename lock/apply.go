@@ -200,13 +200,16 @@ func (l *Locker) Rebuilt(t *znode.Tree, revision int64) {
 	l.heldLocks.Clear()
 	clear(l.waitStates)
 	l.holdTimes.reset()
+	l.permits = permitHolds{holds: map[permitHoldKey]*permitHoldState{}}
 	for n := range t.All() {
 		if n.QueueLen() > 0 && !isSemaphoreQueue(t, n.Path()) {
 			l.heldLocks.Set(n.Path(), struct{}{})
 			l.waitStates.addQueue(n)
 		}
+		if _, isPermit, _ := parseSemaphorePath(n.Path()); isPermit {
+			l.permits.add(n)
+		}
 	}
-	l.rebuildPermits(t)
 	l.events.tree = t
 	l.events.reset(revision, t.Zxid() == 0)
 	for _, sub := range l.subscribers {

@@ -33,7 +33,6 @@ type permitHoldState struct {
 // semaphoreChanged handles changes of semaphores. It returns false if the change may concern a lock. The caller
 // must then handle the change.
 func (l *Locker) semaphoreChanged(t *znode.Tree, revision int64, c *znode.Change, e *znode.Effect) (handled bool) {
-	dir, name := znode.Split(c.Path)
 	if e.Node == nil || c.Kind == znode.DelayStarted {
 		return false
 	}
@@ -51,26 +50,34 @@ func (l *Locker) semaphoreChanged(t *znode.Tree, revision int64, c *znode.Change
 	if c.Kind == znode.KindSet {
 		return true
 	}
-	semaphore, ok := znode.SemaphoreOf(dir)
-	if !ok {
+	semaphore, isPermit, isWaiter := parseSemaphorePath(c.Path)
+	if !isPermit && !isWaiter {
 		return false
 	}
-	if _, isLease := znode.PermitAcquireID(name); isLease && dir == znode.SemaphoreLeases(semaphore) {
-		l.mu.Lock()
-		defer l.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if isPermit {
 		l.permitChanged(semaphore, revision, c, e.Node)
 		return true
 	}
-	if _, _, isWaiter := znode.ParsePermitWaiter(name); isWaiter && dir == znode.SemaphoreLocks(semaphore) {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.permitWaiterChanged(t, semaphore, revision, c, e.Node)
-		if !isSemaphoreQueue(t, dir) {
-			l.lockWaiterChanged(t, dir, c, e.Node)
-		}
-		return true
+	l.permitWaiterChanged(t, semaphore, revision, c, e.Node)
+	if dir, _ := znode.Split(c.Path); !isSemaphoreQueue(t, dir) {
+		l.lockWaiterChanged(t, dir, c, e.Node)
 	}
-	return false
+	return true
+}
+
+// parseSemaphorePath reports whether path is that of a permit, or of a Lockkeeper client's waiter for permits. It
+// also returns the semaphore for other znodes in the same directories, such as the waiters of Curator's clients.
+func parseSemaphorePath(path string) (semaphore string, isPermit, isWaiter bool) {
+	dir, name := znode.Split(path)
+	semaphore, ok := znode.SemaphoreOf(dir)
+	if !ok {
+		return "", false, false
+	}
+	_, isPermit = znode.PermitAcquireID(name)
+	_, _, isWaiter = znode.ParsePermitWaiter(name)
+	return semaphore, isPermit && dir == znode.SemaphoreLeases(semaphore), isWaiter && dir == znode.SemaphoreLocks(semaphore)
 }
 
 // isLockNamedLimit reports whether n is at the path of a semaphore's limit, but is only the directory of
@@ -241,18 +248,6 @@ func isSemaphoreQueue(t *znode.Tree, dir string) bool {
 // semaphoreKeyDir returns the dir of the holdKey under which a semaphore's ended holds are recorded. That is not the
 // semaphore's own path, because a lock can have the same name.
 func semaphoreKeyDir(semaphore string) string { return znode.SemaphoreLeases(semaphore) }
-
-func (l *Locker) rebuildPermits(t *znode.Tree) {
-	l.permits = permitHolds{holds: map[permitHoldKey]*permitHoldState{}}
-	for n := range t.All() {
-		dir, name := znode.Split(n.Path())
-		semaphore, ok := znode.SemaphoreOf(dir)
-		if _, isLease := znode.PermitAcquireID(name); !ok || !isLease || dir != znode.SemaphoreLeases(semaphore) {
-			continue
-		}
-		l.permits.add(n)
-	}
-}
 
 // semaphoreMutexChanged handles contenders for the mutex in a semaphore's queue, which Curator's clients
 // use. The mutex does not count as a lock, but subscribers are notified if a session loses it.

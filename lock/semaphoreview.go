@@ -121,27 +121,10 @@ func (l *Locker) Semaphore(ctx context.Context, name string, token Token, maxLis
 	return s, nil
 }
 
-// snapshotIfPermits reads an ephemeral znode that is a permit or a waiter for permits. ok is false for other
-// znodes. The snapshot of a hold's first permit describes the whole hold. For the hold's other permits
-// the snapshot is empty, so that the caller counts the hold only once.
-func snapshotIfPermits(t *znode.Tree, n *znode.Node) (p contenderSnapshot, ok bool) {
-	if n == nil {
-		return p, false
-	}
+// isFirstPermit reports whether the permit n is the first of its hold.
+func isFirstPermit(t *znode.Tree, n *znode.Node) bool {
 	dir, name := znode.Split(n.Path())
-	semaphore, inSemaphore := znode.SemaphoreOf(dir)
-	if !inSemaphore {
-		return p, false
-	}
-	if _, _, waits := znode.ParsePermitWaiter(name); waits && dir == znode.SemaphoreLocks(semaphore) {
-		return snapshotRequest(t, n), true
-	}
-	id, held := znode.PermitAcquireID(name)
-	if !held || dir != znode.SemaphoreLeases(semaphore) {
-		return p, false
-	}
-	if path, _ := t.OwnChild(n.Owner(), dir, "_c_"+id+"-"); path != n.Path() {
-		return p, true
-	}
-	return snapshotRequest(t, n), true
+	id, _ := znode.PermitAcquireID(name)
+	path, _ := t.OwnChild(n.Owner(), dir, "_c_"+id+"-")
+	return path == n.Path()
 }

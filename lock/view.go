@@ -245,14 +245,14 @@ func (l *Locker) SessionHolds(session lease.ID, limit int) (names []string, list
 			}
 			dir, _ := znode.Split(path)
 			n, ok := t.Get(path)
-			semaphore, _ := znode.SemaphoreOf(dir)
-			p, ofSemaphore := snapshotIfPermits(t, n)
+			semaphore, isPermit, isWaiter := parseSemaphorePath(path)
 			switch {
-			case ofSemaphore:
-				if p.path != "" && add(semaphore) {
-					snapshots = append(snapshots, p)
+			case !ok, isPermit && !isFirstPermit(t, n): // the first permit stands for the whole hold
+			case isPermit, isWaiter:
+				if add(semaphore) {
+					snapshots = append(snapshots, snapshotRequest(t, n))
 				}
-			case !ok || !n.InQueue():
+			case !n.InQueue():
 			case isSemaphoreQueue(t, dir): // a Curator client, which waits for a permit
 				if add(semaphore) {
 					snapshots = append(snapshots, snapshotPermits(t, n, semaphoreRecipe{}.position(n), 1))
