@@ -87,18 +87,12 @@ type queueTurns struct {
 
 // before returns how many turns end before c holds the lock, and adds c to the count. Call it for each contender
 // (holder or waiter), in the order of the queue.
-func (q *queueTurns) before(c *znode.Node) (n int) {
-	n = q.count
-	if c.Shared() {
-		if q.readers {
-			return n - 1
-		}
-		q.readers = true
-	} else {
-		q.readers = false
+func (q *queueTurns) before(c *znode.Node) int {
+	if !c.Shared() || !q.readers {
+		q.count++ // c begins a new turn
 	}
-	q.count++
-	return n
+	q.readers = c.Shared()
+	return q.count - 1
 }
 
 // maxContendersCounted limits how many contenders turnsAhead examines. For the rest of a longer queue,

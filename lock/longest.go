@@ -2,7 +2,6 @@ package lock
 
 import (
 	"cmp"
-	"container/heap"
 	"context"
 	"slices"
 
@@ -37,16 +36,13 @@ func (l *Locker) Longest(ctx context.Context, order Order, prefix string, limit 
 	if err := l.store.WaitFresh(ctx, fresh); err != nil {
 		return nil, 0, err
 	}
-	var longest rankedLocks
+	var longest []rankedLock // sorted
 	for after := ""; ; {
 		found, last := l.rankLocks(order, prefix, after)
 		for _, r := range found {
-			full := len(longest) == limit
-			if full && longest[0].compare(r) <= 0 || mayRead != nil && !mayRead(lockName(r.dir)) {
-				continue
-			}
-			if heap.Push(&longest, r); full {
-				heap.Pop(&longest)
+			at, _ := slices.BinarySearchFunc(longest, r, rankedLock.compare)
+			if at < limit && (mayRead == nil || mayRead(lockName(r.dir))) {
+				longest = slices.Insert(longest[:min(len(longest), limit-1)], at, r)
 			}
 		}
 		if last == "" {
@@ -152,17 +148,4 @@ type rankedLock struct {
 
 func (r rankedLock) compare(other rankedLock) int {
 	return cmp.Or(cmp.Compare(r.rank, other.rank), cmp.Compare(r.dir, other.dir))
-}
-
-// rankedLocks is a heap whose root is the lock with the shortest wait, hold or queue.
-type rankedLocks []rankedLock
-
-func (h rankedLocks) Len() int           { return len(h) }
-func (h rankedLocks) Less(i, j int) bool { return h[i].compare(h[j]) > 0 }
-func (h rankedLocks) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *rankedLocks) Push(r any)        { *h = append(*h, r.(rankedLock)) }
-func (h *rankedLocks) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return last
 }

@@ -127,17 +127,15 @@ func (l *Locker) readQueue(t *znode.Tree, q *Queue, dir string, limit int) (list
 	}
 	q.Total, q.Holding = n.QueueLen(), n.NumHolders()
 	var turns queueTurns
-	onlyShared := true // no exclusive contender is ahead
 	for c := range n.Queue() {
 		if len(list) >= limit {
 			break
 		}
 		position := len(list)
-		if onlyShared && c.Shared() {
+		if position < q.Holding {
 			position = 0
 		}
 		list = append(list, l.snapshotWaiter(t, c, position, turns.before(c)))
-		onlyShared = onlyShared && c.Shared()
 	}
 	return list
 }
