@@ -37,6 +37,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -108,7 +109,7 @@ type Barriers struct {
 	cfg      Config
 	sessions *lease.Sessions
 	store    *store.Store
-	retrier  *store.Retrier // deletes participants and closes the sessions that were opened only for them, in the background
+	core     *acquire.Core // submits requests, and withdraws participants in the background
 
 	mu      sync.Mutex                 // guards watched; the apply loop locks the store's tree first, then mu
 	watched map[string]*watchedBarrier // by the path of the barrier's znode
@@ -118,7 +119,7 @@ type Barriers struct {
 func New(cfg Config) *Barriers {
 	cfg.MaxParticipants = cmp.Or(cfg.MaxParticipants, DefaultMaxParticipants)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	return &Barriers{cfg: cfg, sessions: cfg.Sessions, store: cfg.Store, retrier: store.NewRetrier(cfg.Logger), watched: map[string]*watchedBarrier{}}
+	return &Barriers{cfg: cfg, sessions: cfg.Sessions, store: cfg.Store, core: acquire.New(cfg.Store, cfg.Sessions, cfg.Logger), watched: map[string]*watchedBarrier{}}
 }
 
 // Applied does nothing. It is part of the [store.Observer].
@@ -126,10 +127,10 @@ func (b *Barriers) Applied(*znode.Tree, int64) {}
 
 // Finish waits until the background work is done or ctx ends. Call it before Close, when all other calls have
 // returned, and start no new ones.
-func (b *Barriers) Finish(ctx context.Context) { b.retrier.Finish(ctx) }
+func (b *Barriers) Finish(ctx context.Context) { b.core.Finish(ctx) }
 
 // Close cancels the background work that is left. The contexts of all waiting calls must have ended before.
-func (b *Barriers) Close() { b.retrier.Close() }
+func (b *Barriers) Close() { b.core.Close() }
 
 func (b *Barriers) codeError(code znode.Code, session lease.ID) error {
 	switch code {

@@ -1,6 +1,7 @@
 package barrier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -55,24 +57,21 @@ type ParticipantState struct {
 
 // A participation is the state of one Enter or Leave.
 type participation struct {
-	Entry
-	client               *access.Client // that sent the request; nil: the listener requires no account
-	dir, path, readyPath string         // of the barrier, the participant and the child "ready"
-	repeatable           bool           // the client has chosen the ID, so it can repeat Enter, and then needs the one-shot session again
-	oneShot              bool
-	ttl                  time.Duration // of the one-shot session
-	data                 []byte        // of the participant's znode
-	czxid                int64         // of the participant's znode; 0: none, or not known yet
-	version              int32         // of the participant's znode after this request's write
-	joined               bool          // this request has created the participant, or found it already there in the same session
-	open                 bool
-	repeated             bool
-	revision             int64
+	acquire.Acquisition // of the participant's znode; it is repeatable if the client has chosen the ID
+
+	request        Entry
+	client         *access.Client // that sent the request; nil: the listener requires no account
+	dir, readyPath string         // of the barrier and of its child "ready"
+	data           []byte         // of the participant's znode
+	joined         bool           // this request has created the participant, or found it already there in the same session
+	open           bool
 }
 
-// ownsSession reports whether the session is closed when the participant is withdrawn: the session was opened for
-// this participant, and the client cannot repeat Enter, which would need the session again.
-func (e *participation) ownsSession() bool { return e.oneShot && !e.repeatable }
+func newParticipation(ctx context.Context, dir string, r Entry) *participation {
+	e := &participation{request: r, dir: dir, readyPath: znode.Join(dir, readyName), client: access.ClientOf(ctx)}
+	e.Session, e.Generation, e.Path = r.Session, r.Generation, znode.Join(dir, r.ID)
+	return e
+}
 
 // Enter enters a double barrier and blocks until r.Count participants have entered, for at most wait. If
 // wait is 0, it does not wait for other participants; if wait is negative, there is no time limit.
@@ -84,14 +83,14 @@ func (e *participation) ownsSession() bool { return e.oneShot && !e.repeatable }
 //
 // While the participant is at the barrier, an Entry with the same ID can be repeated at any member.
 func (b *Barriers) Enter(ctx context.Context, r Entry, wait time.Duration) (ParticipantState, error) {
-	e, err := b.newParticipation(ctx, r)
+	e, err := b.checkEntry(ctx, r)
 	if err != nil {
 		return ParticipantState{}, err
 	}
 	if err := b.store.Confirm(ctx, func() error { return errors.Join(b.checkCount(e), b.checkOtherUse(e)) }); err != nil {
 		return ParticipantState{}, err
 	}
-	w := b.addWaiter(e.dir, untilReady, e.path) // before join, so that openedSince knows of each opening
+	w := b.addWaiter(e.dir, untilReady, e.Path) // before join, so that openedSince knows of each opening
 	defer b.removeWaiter(e.dir, w)
 	if err := b.join(ctx, e); err != nil {
 		return ParticipantState{}, err
@@ -106,7 +105,8 @@ func (b *Barriers) Enter(ctx context.Context, r Entry, wait time.Duration) (Part
 	return b.openState(ctx, e)
 }
 
-func (b *Barriers) newParticipation(ctx context.Context, r Entry) (*participation, error) {
+// checkEntry checks the fields of a request, and returns its participation.
+func (b *Barriers) checkEntry(ctx context.Context, r Entry) (*participation, error) {
 	dir, err := lock.PathForCreate(ctx, b.store, r.Name)
 	if err != nil {
 		return nil, err
@@ -114,14 +114,15 @@ func (b *Barriers) newParticipation(ctx context.Context, r Entry) (*participatio
 	if r.Count <= 0 || r.Count > b.cfg.MaxParticipants {
 		return nil, &lease.InputError{Field: "count", Problem: fmt.Sprintf("%d is not between 1 and %d", r.Count, b.cfg.MaxParticipants), Fix: "give the number of participants that the barrier opens for, the same for all of them"}
 	}
-	e := &participation{Entry: r, dir: dir, readyPath: znode.Join(dir, readyName), repeatable: r.ID != "", client: access.ClientOf(ctx)}
-	if e.ID == "" {
-		e.ID = lock.UUIDFor("")
+	repeatable := r.ID != ""
+	if !repeatable {
+		r.ID = lock.UUIDFor("")
 	}
-	if err := checkID(dir, e.ID); err != nil {
+	if err := checkID(dir, r.ID); err != nil {
 		return nil, err
 	}
-	e.path = znode.Join(dir, e.ID)
+	e := newParticipation(ctx, dir, r)
+	e.Repeatable = repeatable
 	e.data, err = (&znodeData{Count: r.Count, Owner: r.Owner, Protocol: r.Protocol}).encode()
 	return e, err
 }
@@ -139,11 +140,11 @@ func (b *Barriers) checkCount(e *participation) error {
 		if !ok {
 			return
 		}
-		_, entered := t.Get(e.path) // by an earlier attempt of a repeated request
+		_, entered := t.Get(e.Path) // by an earlier attempt of a repeated request
 		full = !entered && countParticipants(t, e.dir) >= b.cfg.MaxParticipants
 		checked := 0
 		for c := range n.Children() {
-			if c.Path() == e.path || !c.IsParticipant() {
+			if c.Path() == e.Path || !c.IsParticipant() {
 				continue
 			}
 			if others = decodeZnodeData(c.Data()).Count; others != 0 {
@@ -155,8 +156,8 @@ func (b *Barriers) checkCount(e *participation) error {
 		}
 	})
 	switch {
-	case others != 0 && others != e.Count:
-		return &CountError{Name: e.Name, Count: e.Count, Others: others}
+	case others != 0 && others != e.request.Count:
+		return &CountError{Name: e.request.Name, Count: e.request.Count, Others: others}
 	case full:
 		return ErrTooManyParticipants
 	}
@@ -188,17 +189,17 @@ func (b *Barriers) checkOtherUse(e *participation) (err error) {
 // barrier. It first deletes a stale "ready", which remains if all earlier participants have died.
 func (b *Barriers) join(ctx context.Context, e *participation) error {
 	deleteOld := znode.Op{Kind: znode.OpBarrierReady, Path: e.readyPath}
-	create := znode.Op{Kind: znode.OpCreate, Path: e.path, Data: e.data, ACL: znode.OpenACL, Node: znode.Ephemeral, Parents: true}
+	create := znode.Op{Kind: znode.OpCreate, Path: e.Path, Data: e.data, ACL: znode.OpenACL, Node: znode.Ephemeral, Parents: true}
 	// In this operation, Version is the count: the raft leader creates "ready" if at least that many have entered.
-	open := znode.Op{Kind: znode.OpBarrierReady, Path: e.readyPath, Version: int32(e.Count), Data: []byte{}, ACL: znode.OpenACL}
+	open := znode.Op{Kind: znode.OpBarrierReady, Path: e.readyPath, Version: int32(e.request.Count), Data: []byte{}, ACL: znode.OpenACL}
 	var openSession []znode.Op
 	if e.Session == 0 {
-		record, err := b.newSession(ctx, e)
+		r := &e.request
+		op, err := b.core.OneShotOp(ctx, &e.Acquisition, lease.Options{TTL: r.TTL, Labels: r.Labels, Protocol: r.Protocol}, "barrier\x00"+r.Name+"\x00"+r.ID)
 		if err != nil {
 			return err
 		}
-		e.oneShot, e.Session, e.ttl = true, record.ID, record.TTL
-		openSession = []znode.Op{{Kind: znode.OpOpenSession, Session: record}}
+		openSession = []znode.Op{op}
 	}
 	// If the znode exists, writing it increments its version. The cleanup of an earlier Enter then does not
 	// delete it.
@@ -206,17 +207,14 @@ func (b *Barriers) join(ctx context.Context, e *participation) error {
 	for range maxTries {
 		ops := append(openSession[:len(openSession):len(openSession)], deleteOld, create, open)
 		if exists {
-			ops = []znode.Op{{Kind: znode.OpSetData, Path: e.path, Data: e.data, Version: -1, Own: true}, open}
+			ops = []znode.Op{{Kind: znode.OpSetData, Path: e.Path, Data: e.data, Version: -1, Own: true}, open}
 		}
-		r := &znode.Request{Ops: ops}
-		if len(openSession) == 0 {
-			owner, err := b.sessions.Owner(ctx, e.Session, e.Generation)
-			if err != nil {
-				return err
+		out, _, err := b.core.Send(ctx, &e.Acquisition, ops, false, func(o znode.Outcome, err error) {
+			if err == nil && o.Code == znode.OK {
+				e.recordJoin(&o, exists)
 			}
-			r.Session, r.Owner = e.Session, owner
-		}
-		out, err := b.store.DoWithCleanup(ctx, r, func(o znode.Outcome, err error) { b.cleanUpJoin(e, &o, err) })
+			b.core.WithdrawLate(&e.Acquisition, o.Code, err, e.find, func(ctx context.Context) error { return b.withdraw(ctx, e) })
+		})
 		switch {
 		case err != nil:
 			return err
@@ -240,32 +238,31 @@ func (b *Barriers) join(ctx context.Context, e *participation) error {
 
 // recordJoin stores the result of a successful join. repeated means that the znode existed before.
 func (e *participation) recordJoin(out *znode.Outcome, repeated bool) {
-	e.joined, e.revision, e.repeated = true, out.Revision, repeated
+	e.joined, e.Revision, e.Repeated = true, out.Revision, repeated
 	last := len(out.Results) - 1
 	e.open = out.Results[last].Path != "" // the path of "ready", if it exists
-	stat := out.Results[last-1].Stat
-	e.czxid, e.version = stat.Czxid, stat.Version
+	e.Stat = out.Results[last-1].Stat
 }
 
-func (b *Barriers) newSession(ctx context.Context, e *participation) (znode.Session, error) {
-	o := lease.Options{TTL: e.TTL, Labels: e.Labels, Protocol: e.Protocol, OneShot: true}
-	if e.repeatable {
-		o.RequestID = "barrier\x00" + e.Name + "\x00" + e.ID
+// find returns the participant's znode if it belongs to the caller's session.
+func (e *participation) find(t *znode.Tree) *znode.Node {
+	if n, ok := t.Get(e.Path); ok && n.Owner() == e.Session {
+		return n
 	}
-	return b.sessions.NewRecord(ctx, o)
+	return nil
 }
 
 // isOwnParticipant reports whether the existing participant belongs to the caller's session. It returns
 // false if the znode has disappeared, and an error if the participant belongs to another session.
 func (b *Barriers) isOwnParticipant(e *participation) (own bool, err error) {
 	b.store.View(func(t *znode.Tree, _ int64) {
-		n, ok := t.Get(e.path)
+		n, ok := t.Get(e.Path)
 		switch {
 		case !ok: // own stays false
 		case n.Owner() == e.Session:
 			own = true
 		default:
-			err = &lease.InputError{Field: "id", Problem: fmt.Sprintf("%.40q is in use by another session", e.ID), Fix: "choose another id, or leave it out"}
+			err = &lease.InputError{Field: "id", Problem: fmt.Sprintf("%.40q is in use by another session", e.request.ID), Fix: "choose another id, or leave it out"}
 		}
 	})
 	return own, err
@@ -273,30 +270,28 @@ func (b *Barriers) isOwnParticipant(e *participation) (own bool, err error) {
 
 // waitUntilOpen waits until the barrier is open. On any error it withdraws the participant.
 func (b *Barriers) waitUntilOpen(ctx context.Context, e *participation, w *waiter, wait time.Duration) error {
-	c := newWaitTimer(wait, e.OnWait)
-	if e.oneShot {
-		c.keepSessionAlive(e.ttl, func() { b.store.KeepAlive(e.Session, false) })
-	}
+	c := b.core.NewTimer(wait, e.request.OnWait)
+	c.KeepAlive(&e.Acquisition)
 	for !e.open {
 		deleted := false
 		b.store.View(func(t *znode.Tree, _ int64) {
-			n, ok := t.Get(e.path)
-			deleted = !ok || n.Czxid() != e.czxid
+			n, ok := t.Get(e.Path)
+			deleted = !ok || n.Czxid() != e.Stat.Czxid
 			_, e.open = getUnlessDirectory(t, e.readyPath)
 		})
-		e.open = !deleted && e.open || b.openedSince(e.dir, e.czxid)
+		e.open = !deleted && e.open || b.openedSince(e.dir, e.Stat.Czxid)
 		switch {
 		case e.open:
 			return nil
 		case deleted:
-			if e.ownsSession() {
-				b.closeSessionInBackground(e.Session)
+			if e.OwnsSession() {
+				b.core.CloseInBackground(e.Session)
 			}
 			return b.deletedError(e)
-		case c.expired:
+		case c.Expired:
 			return b.withdrawUnlessOpen(ctx, e)
 		}
-		if _, err := c.wait(ctx, w); err != nil {
+		if _, err := c.Wait(ctx, w.woken, nil); err != nil {
 			b.withdrawInBackground(e)
 			return err
 		}
@@ -308,13 +303,13 @@ func (b *Barriers) deletedError(e *participation) error {
 	if _, _, ok := b.sessions.GetLocal(e.Session); !ok {
 		return b.sessions.Lost(e.Session)
 	}
-	return fmt.Errorf("participant %s was deleted by another client: %w", e.ID, ErrClosed)
+	return fmt.Errorf("participant %s was deleted by another client: %w", e.request.ID, ErrClosed)
 }
 
 // withdrawUnlessOpen deletes a participant whose time has run out. It returns nil if the barrier has opened
 // first.
 func (b *Barriers) withdrawUnlessOpen(ctx context.Context, e *participation) error {
-	closed := &ClosedError{Name: e.Name, Count: e.Count}
+	closed := &ClosedError{Name: e.request.Name, Count: e.request.Count}
 	b.store.View(func(t *znode.Tree, revision int64) {
 		closed.Participants, closed.Revision = countParticipants(t, e.dir), revision
 	})
@@ -326,94 +321,49 @@ func (b *Barriers) withdrawUnlessOpen(ctx context.Context, e *participation) err
 	case out.Code == znode.ErrNodeExists:
 		e.open = true
 		return nil
-	case out.Code == znode.OK && e.ownsSession():
-		b.closeSessionInBackground(e.Session)
+	case out.Code == znode.OK && e.OwnsSession():
+		b.core.CloseInBackground(e.Session)
 	}
 	return closed
 }
 
 // leaveRequest returns the request that deletes the participant, and also "ready" if no other participant is left. The
-// operations in before are evaluated first. If the participant is repeatable, the client may have repeated
-// Enter at another member, which increments the version of the participant's znode. The request then fails,
-// and the znode stays.
+// operations in before are evaluated first.
 func (e *participation) leaveRequest(before ...znode.Op) *znode.Request {
-	op := znode.Op{Kind: znode.OpDelete, Path: e.path, Version: -1, Czxid: e.czxid, Own: true}
-	if e.repeatable {
-		op.Version = e.version
-	}
+	op := znode.Op{Kind: znode.OpDelete, Path: e.Path, Version: e.WithdrawVersion(), Czxid: e.Stat.Czxid, Own: true}
 	return &znode.Request{Session: e.Session, Ops: append(before, op, znode.Op{Kind: znode.OpBarrierReady, Path: e.readyPath})}
 }
 
 // withdrawInBackground deletes the participant without blocking the caller. It retries until the outcome is
 // known. If this member dies first, the end of the session deletes the participant.
 func (b *Barriers) withdrawInBackground(e *participation) {
-	b.retrier.Do(func(ctx context.Context) error {
-		if e.czxid == 0 {
-			// The outcome of the request that creates the znode is unknown. Wait until it cannot change.
-			if err := b.store.Barrier(ctx); err != nil {
-				return err
-			}
-			b.store.View(func(t *znode.Tree, _ int64) {
-				if n, ok := t.Get(e.path); ok && n.Owner() == e.Session {
-					e.czxid, e.version = n.Czxid(), n.Stat().Version
-				}
-			})
-			if e.czxid == 0 || e.repeatable && e.version > 0 {
-				return nil // never created, or taken over by a repeated request
-			}
-		}
-		if err := b.withdrawOnce(ctx, e); err != nil || !e.ownsSession() {
-			return err
-		}
-		return b.closeSession(ctx, e.Session)
-	})
+	b.core.Do(func(ctx context.Context) error { return b.withdraw(ctx, e) })
 }
 
-// withdrawOnce deletes the participant with the client's credentials. If these do not suffice and the join has
+// withdraw deletes the participant with the client's credentials. If these do not suffice and the join has
 // succeeded, it bypasses the ACLs and deletes the participant's znode, but not "ready". The next participant to enter
 // deletes a stale "ready".
-func (b *Barriers) withdrawOnce(ctx context.Context, e *participation) error {
+func (b *Barriers) withdraw(ctx context.Context, e *participation) error {
 	out, err := b.store.Do(access.WithClient(ctx, e.client), e.leaveRequest())
 	if err == nil && out.Code == znode.ErrNoAuth && e.joined {
 		r := e.leaveRequest()
 		r.Ops = r.Ops[:1]
 		out, err = b.store.Do(access.ForCleanup(ctx), r)
 	}
-	if err != nil {
+	if err = cmp.Or(err, store.CleanupError(out.Code)); err != nil || !e.OwnsSession() {
 		return err
 	}
-	return store.CleanupError(out.Code)
-}
-
-// cleanUpJoin withdraws the participant when the outcome of a join arrives after its caller has returned.
-func (b *Barriers) cleanUpJoin(e *participation, out *znode.Outcome, err error) {
-	switch {
-	case err != nil:
-		b.withdrawInBackground(e)
-	case out.Code == znode.OK:
-		e.recordJoin(out, false)
-		b.withdrawInBackground(e)
-	}
-}
-
-func (b *Barriers) closeSessionInBackground(session lease.ID) {
-	b.retrier.Do(func(ctx context.Context) error { return b.closeSession(ctx, session) })
-}
-
-// closeSession closes a one-shot session. Unlike [lease.Sessions.Close], it returns no error if the session has ended.
-func (b *Barriers) closeSession(ctx context.Context, session lease.ID) error {
-	_, err := b.store.Do(ctx, &znode.Request{Session: session, Ops: []znode.Op{{Kind: znode.OpCloseSession}}})
-	return err
+	return b.core.CloseSession(ctx, e.Session)
 }
 
 // openState returns the participant's state after the barrier has opened. On an error it withdraws the
 // participant, because the others would wait for a client that does not know that it has entered.
 func (b *Barriers) openState(ctx context.Context, e *participation) (ParticipantState, error) {
 	p := ParticipantState{
-		Name: e.Name, ID: e.ID, Session: e.Session, Open: true, Count: e.Count,
-		OneShot: e.oneShot, Revision: e.revision, Repeated: e.repeated,
+		Name: e.request.Name, ID: e.request.ID, Session: e.Session, Open: true, Count: e.request.Count,
+		OneShot: e.OneShot, Revision: e.Revision, Repeated: e.Repeated,
 	}
-	if !e.ClientKeepsAlive {
+	if !e.request.ClientKeepsAlive {
 		kept, err := b.sessions.KeepAlive(ctx, e.Session, e.Generation)
 		if err != nil {
 			b.withdrawInBackground(e)

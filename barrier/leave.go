@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -47,32 +47,32 @@ func (b *Barriers) Leave(ctx context.Context, x Exit, wait time.Duration) (Parti
 	case checkID(dir, x.ID) != nil:
 		return ParticipantState{}, &lease.InputError{Field: "id", Problem: "is not the id of a participant", Fix: "give the one that enter returned"}
 	}
-	e := &participation{Entry: Entry{Name: x.Name, ID: x.ID, Session: x.Session, Generation: x.Generation}, dir: dir, path: znode.Join(dir, x.ID), readyPath: znode.Join(dir, readyName), client: access.ClientOf(ctx)}
+	e := newParticipation(ctx, dir, Entry{Name: x.Name, ID: x.ID, Session: x.Session, Generation: x.Generation})
 	if err := b.findParticipant(ctx, e); err != nil {
 		return ParticipantState{}, err
 	}
-	w := b.addWaiter(dir, untilEmpty, e.path)
+	w := b.addWaiter(dir, untilEmpty, e.Path)
 	defer b.removeWaiter(dir, w)
-	c := newWaitTimer(wait, x.OnWait)
-	if e.oneShot && e.czxid != 0 {
-		c.keepSessionAlive(e.ttl, func() { b.store.KeepAlive(e.Session, false) })
+	c := b.core.NewTimer(wait, x.OnWait)
+	if e.Stat.Czxid != 0 {
+		c.KeepAlive(&e.Acquisition)
 	}
-	if err := b.leaveAndWait(ctx, e, w, c); err != nil {
+	if err := b.leaveAndWait(ctx, e, w, &c); err != nil {
 		return ParticipantState{}, err
 	}
-	if e.oneShot {
+	if e.OneShot {
 		if _, err := b.sessions.Close(ctx, e.Session, znode.Owner{}); err != nil {
-			b.closeSessionInBackground(e.Session)
+			b.core.CloseInBackground(e.Session)
 		}
 	}
-	p := ParticipantState{Name: x.Name, ID: x.ID, Session: x.Session, OneShot: e.oneShot, Repeated: e.repeated}
+	p := ParticipantState{Name: x.Name, ID: x.ID, Session: x.Session, OneShot: e.OneShot, Repeated: e.Repeated}
 	b.store.View(func(t *znode.Tree, revision int64) {
 		p.Participants, p.Revision = countParticipants(t, dir), revision
 	})
 	return p, nil
 }
 
-// findParticipant reads the participant that leaves. It sets e.repeated if the participant has left before.
+// findParticipant reads the participant that leaves. It sets e.Repeated if the participant has left before.
 func (b *Barriers) findParticipant(ctx context.Context, e *participation) error {
 	if _, err := b.sessions.Owner(ctx, e.Session, e.Generation); err != nil {
 		return err
@@ -83,19 +83,19 @@ func (b *Barriers) findParticipant(ctx context.Context, e *participation) error 
 	}
 	otherSession, alive := false, false
 	b.store.View(func(t *znode.Tree, revision int64) {
-		e.revision = revision
+		e.Revision = revision
 		if s, ok := t.Session(e.Session); ok {
-			alive, e.oneShot, e.ttl = true, s.OneShot, s.TTL
+			alive, e.OneShot, e.TTL = true, s.OneShot, s.TTL
 		}
-		if n, ok := t.Get(e.path); ok {
+		if n, ok := t.Get(e.Path); ok {
 			otherSession = n.Owner() != e.Session
-			e.czxid, e.version = n.Czxid(), n.Stat().Version
+			e.Stat = n.Stat()
 		}
 	})
 	switch {
 	case otherSession:
 		return &lease.InputError{Field: "id", Problem: "belongs to another session's participant", Fix: "give the id and the session that enter returned"}
-	case e.czxid != 0:
+	case e.Stat.Czxid != 0:
 		return nil
 	case !alive:
 		// A closed session is expected: a one-shot session is closed when its participant leaves.
@@ -103,7 +103,7 @@ func (b *Barriers) findParticipant(ctx context.Context, e *participation) error 
 			return lost
 		}
 	}
-	e.repeated = true
+	e.Repeated = true
 	return nil
 }
 
@@ -122,8 +122,8 @@ func (b *Barriers) view(e *participation) (s barrierView) {
 		if !ok {
 			return
 		}
-		own, ok := t.Get(e.path)
-		s.present = ok && own.Czxid() == e.czxid && e.czxid != 0
+		own, ok := t.Get(e.Path)
+		s.present = ok && own.Czxid() == e.Stat.Czxid && e.Stat.Czxid != 0
 		_, s.open = getUnlessDirectory(t, e.readyPath)
 		s.others = countParticipants(t, e.dir)
 		if !s.present {
@@ -132,7 +132,7 @@ func (b *Barriers) view(e *participation) (s barrierView) {
 		s.others--
 		s.lowest = true
 		for c := range n.Children() {
-			if c.Path() < e.path && c.IsParticipant() {
+			if c.Path() < e.Path && c.IsParticipant() {
 				s.lowest = false
 				return
 			}
@@ -143,13 +143,13 @@ func (b *Barriers) view(e *participation) (s barrierView) {
 
 // leaveAndWait waits until the others have left or the time runs out. It deletes the participant before the wait
 // or, if the participant has the lowest name, after it.
-func (b *Barriers) leaveAndWait(ctx context.Context, e *participation, w *waiter, c *waitTimer) error {
+func (b *Barriers) leaveAndWait(ctx context.Context, e *participation, w *waiter, c *acquire.Timer) error {
 	for {
 		s := b.view(e)
 		switch {
-		case s.present && (s.others == 0 || !s.lowest || c.expired):
+		case s.present && (s.others == 0 || !s.lowest || c.Expired):
 			last := s.others == 0
-			if err := b.deleteParticipant(ctx, e); err != nil || last || c.expired {
+			if err := b.deleteParticipant(ctx, e); err != nil || last || c.Expired {
 				return err
 			}
 			continue
@@ -160,14 +160,14 @@ func (b *Barriers) leaveAndWait(ctx context.Context, e *participation, w *waiter
 			}
 			return nil
 		}
-		ok, err := c.wait(ctx, w)
+		ok, err := c.Wait(ctx, w.woken, nil)
 		switch {
 		case err != nil && s.present:
 			b.withdrawInBackground(e)
 			return err
 		case err != nil:
-			if e.oneShot {
-				b.closeSessionInBackground(e.Session)
+			if e.OneShot {
+				b.core.CloseInBackground(e.Session)
 			}
 			return err
 		case !ok && !s.present:

@@ -116,7 +116,7 @@ func (b *Barriers) Wait(ctx context.Context, name string, wait time.Duration, on
 	}
 	w := b.addWaiter(p, untilRemoved, "")
 	defer b.removeWaiter(p, w)
-	c := newWaitTimer(wait, onWait)
+	c := b.core.NewTimer(wait, onWait)
 	for {
 		s, _, _ := b.read(name, p)
 		if !s.Closed {
@@ -127,7 +127,7 @@ func (b *Barriers) Wait(ctx context.Context, name string, wait time.Duration, on
 		if opened != 0 {
 			return State{Name: name, Revision: opened}, nil
 		}
-		ok, err := c.wait(ctx, w)
+		ok, err := c.Wait(ctx, w.woken, nil)
 		switch {
 		case err != nil:
 			return State{}, err

@@ -1,11 +1,8 @@
 package barrier
 
 import (
-	"context"
 	"slices"
-	"time"
 
-	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -160,51 +157,5 @@ func (b *Barriers) Rebuilt(*znode.Tree, int64) {
 	defer b.mu.Unlock()
 	for _, at := range b.watched {
 		at.wake(func(*waiter) bool { return true })
-	}
-}
-
-// A waitTimer limits the time of a wait, and can keep a session alive during the wait.
-type waitTimer struct {
-	timeout       <-chan time.Time // nil: no time limit, or no wait
-	expired       bool             // no time is left; also if the caller does not want to wait
-	onWait        func()           // called before the first wait; nil: none, or called already
-	keepAlive     <-chan time.Time // nil: no session to keep alive
-	sendKeepAlive func()
-}
-
-func newWaitTimer(wait time.Duration, onWait func()) *waitTimer {
-	t := &waitTimer{expired: wait == 0, onWait: onWait}
-	if wait > 0 {
-		t.timeout = time.After(wait)
-	}
-	return t
-}
-
-// keepSessionAlive makes wait call send three times per TTL.
-func (t *waitTimer) keepSessionAlive(ttl time.Duration, send func()) {
-	t.keepAlive, t.sendKeepAlive = time.Tick(max(ttl, lease.MinTTL)/3), send
-}
-
-// wait blocks until w is woken. It returns false if the time runs out, and the cause if ctx ends.
-func (t *waitTimer) wait(ctx context.Context, w *waiter) (bool, error) {
-	if t.expired {
-		return false, nil
-	}
-	if t.onWait != nil {
-		t.onWait()
-		t.onWait = nil
-	}
-	for {
-		select {
-		case <-w.woken:
-			return true, nil
-		case <-t.keepAlive:
-			t.sendKeepAlive()
-		case <-t.timeout:
-			t.expired = true
-			return false, nil
-		case <-ctx.Done():
-			return false, context.Cause(ctx)
-		}
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -18,30 +17,30 @@ import (
 // queue. Its contender is the znode that represents it as a waiter or holder. Calls such as Release also use an
 // acquisition, to find and change an existing contender.
 type acquisition struct {
+	acquire.Acquisition // for permits in use, Path is the first of them
+
 	recipe     recipe
 	request    Request
-	dir        string        // the lock's znode, or the directory with a semaphore's permits in use
-	session    lease.ID      // the contender's session; also set if the request names no session
-	connection znode.Owner   // a release or a downgrade fails unless the session is attached to this connection; zero: not checked
-	ttl        time.Duration // of the session; 0: not known
-	oneShot    bool          // the session was opened for this hold
-	repeatable bool          // the client chose a request id, so it can repeat the request
+	dir        string      // the lock's znode, or the directory with a semaphore's permits in use
+	connection znode.Owner // a release or a downgrade fails unless the session is attached to this connection; zero: not checked
 
-	uuid          string // in the contender's name; empty for some ZooKeeper clients
-	path          string // the contender's znode; for permits in use, the first of them
-	stat          znode.Stat
+	uuid          string        // in the contender's name; empty for some ZooKeeper clients
 	keepAliveSent time.Duration // time of the confirmed keepalive from which the deadline counts, by clock.Boot; 0: none
-	revision      int64         // position in the replicated log; becomes Hold.Revision
-	repeated      bool          // an earlier request has made this change: it created the contender or, after addEntry, the entry
 
 	entry        string         // identifies this acquire in the data of a reentrant contender; see reentrant.go
 	useLastEntry bool           // return the ticket of the last reentrant acquire, because the request selects none
 	others       []*acquisition // for the other locks of an AcquireAll
 
-	rejectDeadlock  bool           // reject the request if its wait would close a cycle
-	deadlockChecked bool           // the check at the start of the wait is done
-	client          *access.Client // that sent the request; nil: the listener requires no account
-	leaveReason     string         // for the event when it leaves the queue; empty: none
+	rejectDeadlock  bool   // reject the request if its wait would close a cycle
+	deadlockChecked bool   // the check at the start of the wait is done
+	leaveReason     string // for the event when it leaves the queue; empty: none
+}
+
+// newAcquisition returns the acquisition for a request of the lock or semaphore at path.
+func newAcquisition(recipe recipe, path string, r Request) *acquisition {
+	a := &acquisition{recipe: recipe, request: r, dir: recipe.dir(path)}
+	a.Session, a.Generation, a.Repeatable = r.Session, r.Generation, r.RequestID != ""
+	return a
 }
 
 // forPermits reports whether the acquisition is for permits of a semaphore.
@@ -99,10 +98,10 @@ func (l *Locker) submitAll(ctx context.Context, names []string, r Request, try b
 	if err != nil {
 		return nil, err
 	}
-	a := &acquisition{}
+	a := newAcquisition(lockRecipe{}, "", r) // the loop sets its name and dir
 	ops := make([]znode.Op, 0, countOps(len(names), r.Session == 0, try))
 	if r.Session == 0 {
-		op, err := l.openOneShotSession(ctx, a, &r, strings.Join(names, "\x00"))
+		op, err := l.oneShotOp(ctx, a, strings.Join(names, "\x00"))
 		if err != nil {
 			return nil, err
 		}
@@ -111,14 +110,13 @@ func (l *Locker) submitAll(ctx context.Context, names []string, r Request, try b
 	for i, name := range names {
 		b := a
 		if i > 0 {
-			b = &acquisition{oneShot: a.oneShot, ttl: a.ttl}
+			b = &acquisition{Acquisition: a.Acquisition, recipe: a.recipe, request: r}
 			a.others = append(a.others, b)
 		}
 		if b.dir, err = PathForCreate(ctx, l.store, name); err != nil {
 			return nil, err
 		}
-		b.recipe, b.request, b.session, b.repeatable, b.uuid, b.entry = lockRecipe{}, r, r.Session, r.RequestID != "", uuid, entry
-		b.request.Name, b.rejectDeadlock = name, !try && l.rejectsDeadlock(r.Deadlock)
+		b.request.Name, b.uuid, b.entry, b.rejectDeadlock = name, uuid, entry, !try && l.rejectsDeadlock(r.Deadlock)
 		err = l.store.Confirm(ctx, func() error {
 			if !try && l.queueFull(b, b.dir) {
 				return ErrTooManyWaiters
@@ -139,12 +137,12 @@ func (l *Locker) submitAll(ctx context.Context, names []string, r Request, try b
 	if err := l.propose(ctx, a, ops); err != nil {
 		return nil, err
 	}
-	if a.repeated && modeOf(a.path) != r.Mode {
+	if a.Repeated && modeOf(a.Path) != r.Mode {
 		return nil, a.modeMismatchError()
 	}
-	if a.repeated && entry != "" {
+	if a.Repeated && entry != "" {
 		// All reentrant acquires of a session and owner have one uuid, so this may be a new acquire or a repeated
-		// one. addEntry finds out which, and corrects a.repeated.
+		// one. addEntry finds out which, and corrects a.Repeated.
 		return l.addEntry(ctx, a, try)
 	}
 	return a, nil
@@ -164,7 +162,7 @@ func countOps(locks int, opensSession, try bool) int {
 
 // modeMismatchError returns the error for a request that found its earlier contender in another mode.
 func (a *acquisition) modeMismatchError() error {
-	first := cmp.Or(modeOf(a.path), "exclusive")
+	first := cmp.Or(modeOf(a.Path), "exclusive")
 	e := &lease.InputError{Field: "mode", Problem: fmt.Sprintf("was %s when this request_id was first used", first), Fix: "repeat the request unchanged, or use a new request_id"}
 	if a.entry != "" {
 		e.Problem = fmt.Sprintf("differs from %s, the mode in which this owner already has the lock", first)
@@ -213,31 +211,26 @@ func (l *Locker) queueFull(a *acquisition, dir string) (full bool) {
 		if a.request.MaxQueue > 0 {
 			limit = min(limit, a.request.MaxQueue)
 		}
-		full = ok && n.QueueLen() >= limit && a.recipe.find(t, a.dir, a.session, a.uuid, 0) == nil
+		full = ok && n.QueueLen() >= limit && a.recipe.find(t, a.dir, a.Session, a.uuid, 0) == nil
 	})
 	return full
 }
 
-// openOneShotSession returns the operation that opens a session for a single hold, and makes it the session of
-// a and r. name identifies the locks or the semaphore, so that a repeated request for them gets the same session. The
-// error can be [lease.ErrTooManySessions].
-func (l *Locker) openOneShotSession(ctx context.Context, a *acquisition, r *Request, name string) (znode.Op, error) {
-	o := lease.Options{TTL: r.TTL, Labels: r.Labels, Protocol: r.Protocol, OneShot: true}
-	if r.RequestID != "" {
-		o.RequestID = name + "\x00" + r.RequestID
-	}
-	record, err := l.sessions.NewRecord(ctx, o)
-	if err != nil {
-		return znode.Op{}, err
-	}
-	a.oneShot, a.session, a.ttl, r.Session = true, record.ID, record.TTL, record.ID
-	return znode.Op{Kind: znode.OpOpenSession, Session: record}, nil
+// oneShotOp gives the acquisition a session of its own, and returns the operation that opens it. name identifies the
+// locks or the semaphore, so that a repeated request for them gets the same session.
+func (l *Locker) oneShotOp(ctx context.Context, a *acquisition, name string) (znode.Op, error) {
+	r := &a.request
+	return l.core.OneShotOp(ctx, &a.Acquisition, lease.Options{TTL: r.TTL, Labels: r.Labels, Protocol: r.Protocol}, name+"\x00"+r.RequestID)
 }
 
 // propose submits the operations of an acquisition and reads their outcome.
 func (l *Locker) propose(ctx context.Context, a *acquisition, ops []znode.Op) error {
-	a.client = access.ClientOf(ctx)
-	out, sent, err := l.send(ctx, &a.request, a.session, ops, func(o znode.Outcome, err error) { l.withdrawLate(a, &o, err) })
+	out, sent, err := l.core.Send(ctx, &a.Acquisition, ops, !a.request.ClientKeepsAlive, func(o znode.Outcome, err error) {
+		if err == nil && o.Code == znode.OK {
+			a.readOutcome(&o)
+		}
+		l.withdrawLate(a, o.Code, err)
+	})
 	switch {
 	case err != nil:
 		return err
@@ -252,60 +245,14 @@ func (l *Locker) propose(ctx context.Context, a *acquisition, ops []znode.Op) er
 	return nil
 }
 
-// send submits operations in a session, which the first operation may open. If the outcome is OK, send also
-// waits until a keepalive of the session is confirmed. sent is the time at which that keepalive was sent, by
-// [clock.Boot]. If the client sends its own keepalives, send waits for none, and sent is 0.
-//
-// If send returns an error although the operations may take effect, it calls undo, possibly after it has
-// returned. undo gets the outcome, or an error if the outcome cannot be known. It may run in the apply
-// loop, so it must not block.
-func (l *Locker) send(ctx context.Context, r *Request, session lease.ID, ops []znode.Op, undo func(znode.Outcome, error)) (out znode.Outcome, sent time.Duration, err error) {
-	request := &znode.Request{Ops: ops}
-	var keepAlive lease.PendingKeepAlive
-	existing := ops[0].Kind != znode.OpOpenSession // the session is open already
-	if existing {
-		owner, err := l.sessions.Owner(ctx, session, r.Generation)
-		if err != nil {
-			return znode.Outcome{}, 0, err
-		}
-		request.Session, request.Owner = session, owner
-	}
-	confirm := existing && !r.ClientKeepsAlive
-	if confirm {
-		keepAlive = l.sessions.ExpectKeepAlive(session)
-	}
-	sent = clock.Boot()
-	out, err = l.store.DoWithCleanup(ctx, request, undo)
-	if confirm && (err != nil || out.Code != znode.OK) {
-		keepAlive.Drop()
-	}
-	switch {
-	case err != nil:
-		return out, 0, err
-	case out.Code != znode.OK, !existing: // opening a session counts as its first keepalive
-		return out, sent, nil
-	case !confirm:
-		return out, 0, nil
-	}
-	if sent, err = keepAlive.Wait(ctx); err != nil {
-		undo(out, nil)
-	}
-	return out, sent, err
-}
-
 // readOutcome reads the contenders that the last operations created or found, for this acquisition and those in
 // a.others.
 func (a *acquisition) readOutcome(out *znode.Outcome) {
 	own := len(out.Results) - len(a.others) - 1
 	for i, b := range a.others {
-		b.readResult(out, own+1+i)
+		b.ReadResult(out, own+1+i)
 	}
-	a.readResult(out, own)
-}
-
-func (a *acquisition) readResult(out *znode.Outcome, index int) {
-	result := out.Results[index]
-	a.path, a.stat, a.repeated, a.revision = result.Path, result.Stat, result.Repeated, out.Revision
+	a.ReadResult(out, own)
 }
 
 // tryResult returns the hold of an acquisition that was submitted with try, or the recipe's waitingError if its
@@ -316,7 +263,7 @@ func (l *Locker) tryResult(ctx context.Context, a *acquisition) (Hold, error) {
 	h, err := l.currentHold(a)
 	if err == nil && h.State != Held {
 		err = a.recipe.waitingError(l, a)
-		if a.entry != "" && !a.repeated {
+		if a.entry != "" && !a.Repeated {
 			err = l.withdrawAndReturn(ctx, a, err)
 		}
 		return Hold{}, err
@@ -326,7 +273,7 @@ func (l *Locker) tryResult(ctx context.Context, a *acquisition) (Hold, error) {
 
 // currentHold returns the state of the acquisition's contender in this member's tree.
 func (l *Locker) currentHold(a *acquisition) (Hold, error) {
-	h := Hold{Name: a.request.Name, Revision: a.revision, Repeated: a.repeated}
+	h := Hold{Name: a.request.Name, Revision: a.Revision, Repeated: a.Repeated}
 	var p contenderSnapshot
 	l.store.View(func(t *znode.Tree, _ int64) {
 		n, ok := a.locate(t)
@@ -339,10 +286,10 @@ func (l *Locker) currentHold(a *acquisition) (Hold, error) {
 		}
 	})
 	if p.path == "" {
-		if _, _, ok := l.sessions.GetLocal(a.session); !ok {
-			return Hold{}, l.sessions.Lost(a.session)
+		if _, _, ok := l.sessions.GetLocal(a.Session); !ok {
+			return Hold{}, l.sessions.Lost(a.Session)
 		}
-		return Hold{}, l.notHeldError(a, Token(a.stat.Czxid))
+		return Hold{}, l.notHeldError(a, Token(a.Stat.Czxid))
 	}
 	h.Contender = p.contender()
 	if p.permits == 0 {
@@ -362,5 +309,5 @@ func (l *Locker) currentHold(a *acquisition) (Hold, error) {
 // matches reports whether n, at the acquisition's path, is its znode and not a later one. If the
 // acquisition does not know its czxid, any n matches.
 func (a *acquisition) matches(n *znode.Node) bool {
-	return a.stat.Czxid == 0 || a.stat.Czxid == n.Czxid()
+	return a.Stat.Czxid == 0 || a.Stat.Czxid == n.Czxid()
 }

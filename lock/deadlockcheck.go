@@ -69,7 +69,7 @@ func (l *Locker) checkDeadlock(a *acquisition, delayed bool) *DeadlockError {
 	var snapshots []linkSnapshot
 	l.store.View(func(t *znode.Tree, revision int64) {
 		e.Revision = revision
-		n, ok := t.Get(a.path)
+		n, ok := t.Get(a.Path)
 		if !ok || !a.matches(n) || !n.IsWaiting() || !l.needsCycleSearch(n) {
 			return
 		}
@@ -137,7 +137,7 @@ func (l *Locker) findCycle(n *znode.Node, newest int64) ([]chainLink, bool) {
 func (l *Locker) reportDeadlock(a *acquisition) {
 	var snapshots []linkSnapshot
 	l.store.View(func(t *znode.Tree, revision int64) {
-		n, ok := t.Get(a.path)
+		n, ok := t.Get(a.Path)
 		if !ok || !a.matches(n) || !n.IsWaiting() || !l.needsCycleSearch(n) {
 			return
 		}

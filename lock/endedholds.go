@@ -104,14 +104,14 @@ func (l *Locker) remembers(hold holdKey) bool {
 }
 
 // holdKey returns the key under which the end of the acquisition's contender is recorded.
-func (a *acquisition) holdKey() holdKey { return holdKey{Token(a.stat.Czxid), a.dir} }
+func (a *acquisition) holdKey() holdKey { return holdKey{Token(a.Stat.Czxid), a.dir} }
 
 // endOf is endError for the contender that had the token. With token 0, it selects the session's contender that
 // ended last. endOf also returns the contender's token, or 0 if this member remembers none.
 func (l *Locker) endOf(a *acquisition, token Token) (Token, error) {
 	if token == 0 {
 		l.mu.Lock()
-		token = l.ended.lastBySession[sessionLock{a.session, a.dir}]
+		token = l.ended.lastBySession[sessionLock{a.Session, a.dir}]
 		l.mu.Unlock()
 	}
 	return token, l.endError(a.request.Name, holdKey{token, a.dir})
@@ -132,8 +132,8 @@ func (l *Locker) repeatedRelease(a *acquisition, token Token) (ReleaseResult, er
 	if err == nil {
 		return ReleaseResult{Name: a.request.Name, Token: token, Revision: l.store.Revision(), Repeated: true}, nil
 	}
-	if _, _, ok := l.sessions.GetLocal(a.session); !ok && errors.Is(err, ErrNotHeld) {
-		return ReleaseResult{}, l.sessions.Lost(a.session)
+	if _, _, ok := l.sessions.GetLocal(a.Session); !ok && errors.Is(err, ErrNotHeld) {
+		return ReleaseResult{}, l.sessions.Lost(a.Session)
 	}
 	return ReleaseResult{}, err
 }

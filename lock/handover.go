@@ -39,34 +39,34 @@ const uuidLength = 36 // of a UUID in text form
 // The contender can get a new znode: in a hand-over, or when a waiter for permits gets them. locate then updates
 // the path and the stat of the acquisition.
 func (a *acquisition) locate(t *znode.Tree) (*znode.Node, bool) {
-	if n, ok := t.Get(a.path); ok && a.matches(n) {
-		return n, n.Owner() != 0 && (a.session == 0 || a.session == n.Owner()) // without a session only its lock-delay is left
+	if n, ok := t.Get(a.Path); ok && a.matches(n) {
+		return n, n.Owner() != 0 && (a.Session == 0 || a.Session == n.Owner()) // without a session only its lock-delay is left
 	}
-	if a.session == 0 || a.uuid == "" {
+	if a.Session == 0 || a.uuid == "" {
 		return nil, false
 	}
-	n := a.recipe.find(t, a.dir, a.session, a.uuid, 0)
-	if n == nil || n.Czxid() <= a.stat.Czxid || !a.hasEntryIn(n) {
+	n := a.recipe.find(t, a.dir, a.Session, a.uuid, 0)
+	if n == nil || n.Czxid() <= a.Stat.Czxid || !a.hasEntryIn(n) {
 		return nil, false
 	}
 	// Keep the znode version that this request has seen. If the znode has a greater one, the client has repeated the
 	// request since, and deleteRequest must not delete its contender.
-	version := a.stat.Version
-	a.path, a.stat = n.Path(), n.Stat()
-	a.stat.Version = version
+	version := a.Stat.Version
+	a.Path, a.Stat = n.Path(), n.Stat()
+	a.Stat.Version = version
 	return n, true
 }
 
 // followHandOver reports whether a hand-over has moved the acquisition's contender. If so, it updates the
 // acquisition. A contender that the client has created later with the same request id does not count.
 func (l *Locker) followHandOver(a *acquisition) (moved bool) {
-	before, path, stat := a.holdKey(), a.path, a.stat
+	before, path, stat := a.holdKey(), a.Path, a.Stat
 	l.store.View(func(t *znode.Tree, _ int64) {
 		n, ok := a.locate(t)
 		moved = ok && Token(n.Czxid()) != before.token && Token(n.Czxid()) == l.currentToken(before)
 	})
 	if !moved {
-		a.path, a.stat = path, stat // locate has changed them if it found a later contender
+		a.Path, a.Stat = path, stat // locate has changed them if it found a later contender
 	}
 	return moved
 }

@@ -39,6 +39,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -85,7 +86,7 @@ type Locker struct {
 	store    *store.Store
 	Stats    Stats
 
-	retrier *store.Retrier // removes abandoned contenders in the background
+	core *acquire.Core // submits requests, and removes abandoned contenders in the background
 
 	mu        sync.Mutex                   // guards the fields below; the apply loop locks the store's tree first, then mu
 	signals   map[string]*grantSignal      // for callers that wait, by the path of their contender
@@ -116,7 +117,7 @@ func New(cfg Config) *Locker {
 	cfg.DeadlockReportAfter = cmp.Or(cfg.DeadlockReportAfter, DefaultDeadlockReportAfter)
 	cfg.HoldTimesKept = cmp.Or(cfg.HoldTimesKept, DefaultHoldTimesKept)
 	l := &Locker{
-		cfg: cfg, log: cfg.Logger, sessions: cfg.Sessions, store: cfg.Store, retrier: store.NewRetrier(cfg.Logger), Stats: newStats(),
+		cfg: cfg, log: cfg.Logger, sessions: cfg.Sessions, store: cfg.Store, core: acquire.New(cfg.Store, cfg.Sessions, cfg.Logger), Stats: newStats(),
 		signals: map[string]*grantSignal{}, heldSince: map[string]int64{},
 		heldLocks: btree.NewMap[string, struct{}](0), waitStates: waitStates{}, holdTimes: newHoldTimes(cfg.HoldTimesKept),
 	}
@@ -127,13 +128,13 @@ func New(cfg Config) *Locker {
 
 // Finish blocks until all abandoned contenders are removed from their queues, or until ctx ends. A contender is
 // abandoned when its caller has given up. Cancel the contexts of all waiting calls first, and start no new ones.
-func (l *Locker) Finish(ctx context.Context) { l.retrier.Finish(ctx) }
+func (l *Locker) Finish(ctx context.Context) { l.core.Finish(ctx) }
 
 // Close ends all subscriptions and the background work. Call Finish first: Close cancels the removal of
 // abandoned contenders, and those that are left stay until their sessions end.
 func (l *Locker) Close() {
 	l.endSubscriptions()
-	l.retrier.Close()
+	l.core.Close()
 }
 
 // Path returns the path of the lock's znode: "/orders/42" for "orders/42". Its error is a

@@ -79,18 +79,19 @@ func (l *Locker) Downgrade(ctx context.Context, name string, session lease.ID, g
 	if err != nil {
 		return Hold{}, err
 	}
-	a := &acquisition{recipe: lockRecipe{}, request: Request{Name: name, Session: session}, dir: dir, session: session, connection: owner, useLastEntry: true}
+	a := newAcquisition(lockRecipe{}, dir, Request{Name: name, Session: session})
+	a.connection, a.useLastEntry = owner, true
 	if err := l.findOwn(ctx, a, token); err != nil {
 		return Hold{}, err
 	}
-	switch modeOf(a.path) {
+	switch modeOf(a.Path) {
 	case ModeRead:
-		a.repeated = true
+		a.Repeated = true
 		return l.currentHold(a)
 	case ModeExclusive:
 		return Hold{}, &lease.InputError{Field: "mode", Problem: "is exclusive; only a hold in mode write can be downgraded", Fix: "acquire with mode=write"}
 	}
-	op := znode.Op{Kind: znode.OpDowngrade, Path: a.path, Czxid: a.stat.Czxid}
+	op := znode.Op{Kind: znode.OpDowngrade, Path: a.Path, Czxid: a.Stat.Czxid}
 	out, err := l.store.Do(ctx, &znode.Request{Session: session, Owner: owner, Ops: []znode.Op{op}})
 	switch {
 	case err != nil:
@@ -98,7 +99,7 @@ func (l *Locker) Downgrade(ctx context.Context, name string, session lease.ID, g
 	case out.Code == znode.ErrNotHolder:
 		return Hold{}, &lease.InputError{Field: "token", Problem: "belongs to a waiter, not to a holder", Fix: "wait for the lock, then downgrade"}
 	case out.Code == znode.ErrNoNode:
-		return Hold{}, l.notHeldError(a, Token(a.stat.Czxid))
+		return Hold{}, l.notHeldError(a, Token(a.Stat.Czxid))
 	case out.Code != znode.OK:
 		return Hold{}, l.codeError(out.Code, session)
 	}

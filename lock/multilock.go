@@ -35,8 +35,7 @@ func (l *Locker) AcquireAll(ctx context.Context, names []string, r Request, wait
 	if err := l.waitForAll(ctx, all, wait); err != nil {
 		return nil, err
 	}
-	if a.keepAliveSent, err = l.renewKeepAlive(ctx, &r, a.session, a.keepAliveSent, start); err != nil {
-		l.withdrawInBackground(a, err)
+	if err := l.confirmGrant(ctx, a, start); err != nil {
 		return nil, err
 	}
 	holds := make([]Hold, 0, len(all))
@@ -67,7 +66,7 @@ func (l *Locker) waitForAll(ctx context.Context, all []*acquisition, wait time.D
 		if wait > 0 {
 			left = max(0, wait-time.Since(start))
 		}
-		done, _, err := l.waitForGrant(ctx, b, left, a.oneShot, b.request.OnWait)
+		done, _, err := l.waitForGrant(ctx, b, left, true, b.request.OnWait)
 		if err == nil && done {
 			_, err = l.currentHold(b) // an error if the contender is gone
 		}
@@ -114,15 +113,15 @@ func (l *Locker) releaseTogether(ctx context.Context, names []string, r *Release
 	err = l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
 		request.Ops, results = request.Ops[:0], results[:0]
 		for _, name := range names {
-			a := &acquisition{recipe: lockRecipe{}, request: Request{Name: name}, dir: "/" + name, session: r.Session}
+			a := newAcquisition(lockRecipe{}, "/"+name, Request{Name: name, Session: r.Session})
 			if !a.find(t, r.Token, r.RequestID) {
 				return false // Find then syncs the tree and tries again
 			}
-			if n, ok := t.Get(a.path); a.oneShot || ok && len(entriesOf(n.Data())) > 0 {
+			if n, ok := t.Get(a.Path); a.OneShot || ok && len(entriesOf(n.Data())) > 0 {
 				break // only Release closes a one-shot session, and counts the acquires of a reentrant hold
 			}
-			request.Ops = append(request.Ops, a.recipe.removal(a.dir, a.path, a.stat.Czxid))
-			results = append(results, ReleaseResult{Name: name, Token: Token(a.stat.Czxid)})
+			request.Ops = append(request.Ops, a.recipe.removal(a.dir, a.Path, a.Stat.Czxid))
+			results = append(results, ReleaseResult{Name: name, Token: Token(a.Stat.Czxid)})
 		}
 		return true
 	})

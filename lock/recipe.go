@@ -94,7 +94,7 @@ func (lockRecipe) rejectedError(l *Locker, a *acquisition, ops []znode.Op, out z
 	case out.Code == znode.ErrNodeExists && a.request.Compat == CompatAll: // the first request had no compat=all, so it made no extra znodes for kazoo
 		return &lease.InputError{Field: "compat", Problem: "was not set when this request_id was first used", Fix: "repeat the request unchanged, or use a new request_id"}
 	}
-	return l.codeError(out.Code, a.session)
+	return l.codeError(out.Code, a.Session)
 }
 
 // heldErrorFromOutcome returns the error for a lock that was held when the leader evaluated the request.
@@ -126,11 +126,11 @@ func (r lockRecipe) waitingError(l *Locker, a *acquisition) error {
 	turns := 0
 	l.store.View(func(t *znode.Tree, revision int64) {
 		e.Revision = revision
-		if n, ok := t.Get(a.path); ok {
+		if n, ok := t.Get(a.Path); ok {
 			e.Position, turns = r.position(n), turnsAhead(n)
 		}
 		for first := range r.contenders(t, a.dir) {
-			if first.Path() != a.path {
+			if first.Path() != a.Path {
 				e.Holder = l.DescribeHolder(t, first)
 			}
 			return

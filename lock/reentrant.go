@@ -90,9 +90,9 @@ func (l *Locker) addEntry(ctx context.Context, a *acquisition, try bool) (*acqui
 			return l.submit(ctx, a.request, try)
 		}
 		i := indexOfEntry(c.data.Entries, a.entry)
-		a.repeated = i >= 0
+		a.Repeated = i >= 0
 		switch {
-		case a.repeated:
+		case a.Repeated:
 			c.data.Entries[i] = repeatedEntry(c.data.Entries[i])
 			a.entry = c.data.Entries[i]
 		case len(c.data.Entries) >= l.cfg.MaxEntries:
@@ -100,15 +100,14 @@ func (l *Locker) addEntry(ctx context.Context, a *acquisition, try bool) (*acqui
 		default:
 			c.data.Entries = append(c.data.Entries, a.entry)
 		}
-		code, err := l.writeData(ctx, a, c)
+		code, err := l.writeData(ctx, a, c, func(o znode.Outcome, err error) { l.withdrawLate(a, o.Code, err) })
 		switch {
 		case err != nil:
-			l.withdrawUnknown(a)
 			return nil, err
 		case code == znode.OK:
 			return a, nil
 		case code != znode.ErrBadVersion && code != znode.ErrNoNode:
-			return nil, l.codeError(code, a.session)
+			return nil, l.codeError(code, a.Session)
 		}
 	}
 }
@@ -127,7 +126,7 @@ func (l *Locker) removeEntry(ctx context.Context, a *acquisition, entry string) 
 			return len(c.data.Entries), false, nil
 		}
 		c.data.Entries = slices.Delete(c.data.Entries, i, i+1)
-		code, err := l.writeData(ctx, a, c)
+		code, err := l.writeData(ctx, a, c, nil)
 		switch {
 		case err != nil:
 			return 0, false, err
@@ -136,7 +135,7 @@ func (l *Locker) removeEntry(ctx context.Context, a *acquisition, entry string) 
 		case code == znode.ErrNoNode, code == znode.ErrSessionExpired:
 			return 0, false, nil
 		case code != znode.ErrBadVersion:
-			return 0, false, l.codeError(code, a.session)
+			return 0, false, l.codeError(code, a.Session)
 		}
 	}
 }
@@ -152,8 +151,8 @@ type versionedData struct {
 func (l *Locker) readData(a *acquisition) (c versionedData, ok bool) {
 	var data []byte
 	l.store.View(func(t *znode.Tree, _ int64) {
-		n, exists := t.Get(a.path)
-		if !exists || n.Owner() != a.session || !a.matches(n) {
+		n, exists := t.Get(a.Path)
+		if !exists || n.Owner() != a.Session || !a.matches(n) {
 			return
 		}
 		data, c.version, c.czxid, ok = n.Data(), n.Stat().Version, n.Czxid(), true
@@ -163,9 +162,9 @@ func (l *Locker) readData(a *acquisition) (c versionedData, ok bool) {
 }
 
 // writeData writes a contender's data, or deletes the contender if no entry is left. It fails if the
-// znode has changed since it was read.
-func (l *Locker) writeData(ctx context.Context, a *acquisition, c versionedData) (znode.Code, error) {
-	op := znode.Op{Kind: znode.OpDelete, Path: a.path, Version: c.version, Czxid: c.czxid, Own: true}
+// znode has changed since it was read. late, if not nil, is the cleanup of [store.Store.DoWithCleanup].
+func (l *Locker) writeData(ctx context.Context, a *acquisition, c versionedData, late func(znode.Outcome, error)) (znode.Code, error) {
+	op := znode.Op{Kind: znode.OpDelete, Path: a.Path, Version: c.version, Czxid: c.czxid, Own: true}
 	if len(c.data.Entries) > 0 {
 		data, err := c.data.encode()
 		if err != nil {
@@ -173,21 +172,21 @@ func (l *Locker) writeData(ctx context.Context, a *acquisition, c versionedData)
 		}
 		op.Kind, op.Data = znode.OpSetData, data
 	}
-	out, err := l.store.Do(ctx, &znode.Request{Session: a.session, Owner: a.connection, Ops: []znode.Op{op}})
+	out, err := l.store.DoWithCleanup(ctx, &znode.Request{Session: a.Session, Owner: a.connection, Ops: []znode.Op{op}}, late)
 	if err != nil {
 		return znode.OK, err
 	}
 	if out.Code == znode.OK && op.Kind == znode.OpSetData {
-		a.stat = out.Results[0].Stat
+		a.Stat = out.Results[0].Stat
 	}
-	a.revision = out.Revision
+	a.Revision = out.Revision
 	return out.Code, nil
 }
 
 // findReentrant finds the session's reentrant contender that has an entry of the request.
 func (a *acquisition) findReentrant(t *znode.Tree, requestID string) bool {
 	entry := entryFor(requestID)
-	for n := range t.OwnChildren(a.session, a.dir, uuidPrefix("")) {
+	for n := range t.OwnChildren(a.Session, a.dir, uuidPrefix("")) {
 		if n.InQueue() && indexOfEntry(entriesOf(n.Data()), entry) >= 0 {
 			a.use(t, n)
 			return true

@@ -21,7 +21,7 @@ func (l *Locker) release(ctx context.Context, recipe recipe, r Release) (Release
 	if err != nil {
 		return ReleaseResult{}, err
 	}
-	a := &acquisition{recipe: recipe, request: Request{Name: r.Name}, dir: recipe.dir(path), session: r.Session}
+	a := newAcquisition(recipe, path, Request{Name: r.Name, Session: r.Session})
 	if r.Force {
 		return l.forceRelease(ctx, a, r)
 	}
@@ -38,7 +38,7 @@ func (l *Locker) release(ctx context.Context, recipe recipe, r Release) (Release
 	if err != nil {
 		return ReleaseResult{}, err
 	}
-	if a.path == "" {
+	if a.Path == "" {
 		return l.repeatedRelease(a, token)
 	}
 	entry := "" // of the acquire to release, if the hold is reentrant
@@ -61,7 +61,7 @@ func (l *Locker) releaseFound(ctx context.Context, a *acquisition, entry string)
 // waiter. If there is none, the error is that of notHeldError.
 func (l *Locker) findOwn(ctx context.Context, a *acquisition, token Token) error {
 	err := l.store.Find(ctx, func(t *znode.Tree, _ int64) bool { return a.find(t, token, "") })
-	if err == nil && a.path == "" {
+	if err == nil && a.Path == "" {
 		return l.notHeldError(a, token)
 	}
 	return err
@@ -74,7 +74,7 @@ func (a *acquisition) find(t *znode.Tree, token Token, requestID string) bool {
 	if requestID != "" {
 		uuid = UUIDFor(requestID)
 	}
-	n := a.recipe.find(t, a.dir, a.session, uuid, token)
+	n := a.recipe.find(t, a.dir, a.Session, uuid, token)
 	if n != nil {
 		a.use(t, n)
 	}
@@ -83,23 +83,23 @@ func (a *acquisition) find(t *znode.Tree, token Token, requestID string) bool {
 
 // use makes n the acquisition's contender.
 func (a *acquisition) use(t *znode.Tree, n *znode.Node) {
-	a.path, a.stat, a.session, a.uuid = n.Path(), n.Stat(), n.Owner(), uuidOf(n.Path())
-	if s, ok := t.Session(a.session); ok {
-		a.oneShot, a.ttl = s.OneShot, s.TTL
+	a.Path, a.Stat, a.Session, a.uuid = n.Path(), n.Stat(), n.Owner(), uuidOf(n.Path())
+	if s, ok := t.Session(a.Session); ok {
+		a.OneShot, a.TTL = s.OneShot, s.TTL
 	}
 }
 
 // releaseContender deletes the acquisition's contender; see deleteContender.
 func (l *Locker) releaseContender(ctx context.Context, a *acquisition, force bool) (ReleaseResult, error) {
 	out, err := l.deleteContender(ctx, a, force)
-	token := Token(a.stat.Czxid)
+	token := Token(a.Stat.Czxid)
 	switch {
 	case err != nil:
 		return ReleaseResult{}, err
 	case out.Code == znode.ErrNoNode, out.Code == znode.ErrSessionExpired && l.remembers(a.holdKey()):
 		return l.repeatedRelease(a, token)
 	case out.Code != znode.OK:
-		return ReleaseResult{}, l.codeError(out.Code, a.session)
+		return ReleaseResult{}, l.codeError(out.Code, a.Session)
 	}
 	return ReleaseResult{Name: a.request.Name, Token: token, Revision: out.Revision}, nil
 }
@@ -123,7 +123,7 @@ func (l *Locker) forceRelease(ctx context.Context, a *acquisition, r Release) (R
 	if err != nil {
 		return ReleaseResult{}, err
 	}
-	if a.path == "" {
+	if a.Path == "" {
 		return ReleaseResult{}, ErrNotHeld
 	}
 	a.leaveReason = r.Reason
@@ -149,7 +149,8 @@ func (l *Locker) keepAlive(ctx context.Context, recipe recipe, name string, sess
 	if err != nil {
 		return Hold{}, err
 	}
-	a := &acquisition{recipe: recipe, request: Request{Name: name}, dir: recipe.dir(path), session: session, revision: keepAlive.Revision, useLastEntry: true}
+	a := newAcquisition(recipe, path, Request{Name: name, Session: session})
+	a.Revision, a.useLastEntry = keepAlive.Revision, true
 	if err := l.findOwn(ctx, a, token); err != nil {
 		return Hold{}, err
 	}

@@ -48,10 +48,11 @@ func (l *Locker) submitPermits(ctx context.Context, r PermitRequest, try bool) (
 	if err != nil {
 		return nil, err
 	}
-	a := &acquisition{recipe: recipe, request: r.Request, dir: recipe.dir(path), session: r.Session, repeatable: r.RequestID != "", uuid: UUIDFor(r.RequestID)}
+	a := newAcquisition(recipe, path, r.Request)
+	a.uuid = UUIDFor(r.RequestID)
 	ops := make([]znode.Op, 0, 2)
-	if a.session == 0 {
-		op, err := l.openOneShotSession(ctx, a, &r.Request, "semaphore\x00"+r.Name) // the prefix keeps the session apart from that of a lock with this name
+	if a.Session == 0 {
+		op, err := l.oneShotOp(ctx, a, "semaphore\x00"+r.Name) // the prefix keeps the session apart from that of a lock with this name
 		if err != nil {
 			return nil, err
 		}

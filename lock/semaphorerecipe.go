@@ -75,7 +75,7 @@ func (semaphoreRecipe) removal(dir, path string, _ int64) znode.Op {
 func (r semaphoreRecipe) rejectedError(l *Locker, a *acquisition, _ []znode.Op, out znode.Outcome) error {
 	kind := permitCodes[out.Code]
 	if kind == nil {
-		return l.codeError(out.Code, a.session)
+		return l.codeError(out.Code, a.Session)
 	}
 	e := r.permitsError(l, a)
 	e.Err, e.Revision = kind, out.Revision

@@ -21,7 +21,7 @@ func encodeTicket(token Token, path string, session lease.ID) string {
 }
 
 func (a *acquisition) ticket() string {
-	return addEntryToTicket(encodeTicket(Token(a.stat.Czxid), a.path, a.session), a.entry)
+	return addEntryToTicket(encodeTicket(Token(a.Stat.Czxid), a.Path, a.Session), a.entry)
 }
 
 // addEntryToTicket appends a reentrant request's entry, which identifies one acquire of the hold, to its ticket.
@@ -83,7 +83,7 @@ func TicketSession(text string) lease.ID {
 	if err != nil {
 		return 0
 	}
-	return a.session
+	return a.Session
 }
 
 func badTicketError(format string, args ...any) error {
@@ -106,10 +106,8 @@ func parseTicket(text string) (*acquisition, error) {
 		return nil, err
 	}
 	dir, name := znode.Split(path)
-	a := &acquisition{
-		recipe: lockRecipe{}, request: Request{Name: lockName(dir)}, dir: dir,
-		session: session, uuid: uuidOf(path), path: path, stat: znode.Stat{Czxid: int64(token)}, entry: entry,
-	}
+	a := newAcquisition(lockRecipe{}, dir, Request{Name: lockName(dir), Session: session})
+	a.Path, a.Stat.Czxid, a.uuid, a.entry = path, int64(token), uuidOf(path), entry
 	semaphore, inSemaphore := znode.SemaphoreOf(dir)
 	_, inQueue := znode.QueueSequence(name)
 	switch {
@@ -142,7 +140,7 @@ func (l *Locker) awaitTicket(ctx context.Context, text string, wait time.Duratio
 	}
 	done, _, err := l.waitForGrant(ctx, a, wait, false, onWait)
 	if err == nil && done && !clientKeepsAlive {
-		a.keepAliveSent, err = l.confirmKeepAlive(ctx, a.session)
+		a.keepAliveSent, err = l.confirmKeepAlive(ctx, a.Session)
 	}
 	if err != nil {
 		return Hold{}, err
@@ -176,7 +174,7 @@ func (l *Locker) findTicket(ctx context.Context, text string) (*acquisition, err
 		n, ok := a.locate(t)
 		if ok {
 			a.use(t, n)
-			a.revision, found = revision, true
+			a.Revision, found = revision, true
 		}
 		return ok
 	})

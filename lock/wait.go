@@ -26,10 +26,10 @@ func (l *Locker) watch(a *acquisition) (found *grantSignal) {
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		w := l.signals[a.path]
+		w := l.signals[a.Path]
 		if w == nil {
 			w = &grantSignal{changed: make(chan struct{})}
-			l.signals[a.path] = w
+			l.signals[a.Path] = w
 		}
 		w.callers++
 		found = w
@@ -53,12 +53,11 @@ func (l *Locker) awaitHold(ctx context.Context, a *acquisition, wait time.Durati
 		return l.tryResult(ctx, a)
 	}
 	start := time.Now()
-	done, wokenAt, err := l.waitForGrant(ctx, a, wait, a.oneShot, a.request.OnWait)
+	done, wokenAt, err := l.waitForGrant(ctx, a, wait, true, a.request.OnWait)
 	if err != nil || !done {
 		return Hold{}, l.withdrawAfterWait(ctx, a, a, err)
 	}
-	if a.keepAliveSent, err = l.renewKeepAlive(ctx, &a.request, a.session, a.keepAliveSent, start); err != nil {
-		l.withdrawInBackground(a, err)
+	if err := l.confirmGrant(ctx, a, start); err != nil {
 		return Hold{}, err
 	}
 	h, err := l.currentHold(a)
@@ -72,8 +71,7 @@ func (l *Locker) awaitHold(ctx context.Context, a *acquisition, wait time.Durati
 // the time ran out. A negative wait has no limit. wokenAt is the time at which the wait ended, by
 // [clock.Boot], or 0 if there was no wait.
 //
-// With keepAlive, waitForGrant sends keepalives for the session meanwhile. That is only for one-shot sessions: they
-// were opened for this request, so the keepalives prolong no other hold. onWait, if not nil, gets the ticket before
+// With keepAlive, waitForGrant keeps a one-shot session alive meanwhile. onWait, if not nil, gets the ticket before
 // the wait begins, unless wait is 0.
 func (l *Locker) waitForGrant(ctx context.Context, a *acquisition, wait time.Duration, keepAlive bool, onWait func(string)) (done bool, wokenAt time.Duration, err error) {
 	w := l.watch(a)
@@ -82,7 +80,7 @@ func (l *Locker) waitForGrant(ctx context.Context, a *acquisition, wait time.Dur
 	}
 	defer func() {
 		if w != nil {
-			l.unwatch(a.path, w)
+			l.unwatch(a.Path, w)
 		}
 	}()
 	if !a.deadlockChecked {
@@ -93,48 +91,44 @@ func (l *Locker) waitForGrant(ctx context.Context, a *acquisition, wait time.Dur
 	if onWait != nil && wait != 0 {
 		onWait(a.ticket())
 	}
-	var timeout <-chan time.Time
-	if wait >= 0 {
-		timeout = time.After(wait)
-	}
-	var keepAliveTick <-chan time.Time
+	timer := l.core.NewTimer(wait, nil)
 	if keepAlive {
-		keepAliveTick = time.Tick(max(a.ttl, lease.MinTTL) / 3)
+		timer.KeepAlive(&a.Acquisition)
 	}
 	deadlockCheck := l.firstDelayedCheck(a)
 	for {
-		select {
-		case <-deadlockCheck:
-			if e := l.checkDeadlock(a, true); e != nil {
-				return false, 0, e
-			}
-			l.reportDeadlock(a)
-			deadlockCheck = time.After(recheckFactor * l.cfg.DeadlockReportAfter)
-		case <-w.changed:
+		changed, err := timer.Wait(ctx, w.changed, deadlockCheck)
+		switch {
+		case err != nil, timer.Expired:
+			return false, 0, err
+		case changed:
 			wokenAt = w.changedAt
-			l.unwatch(a.path, w)
+			l.unwatch(a.Path, w)
 			// The contender may still wait: a rebuilt tree wakes all callers, and a hand-over replaces the
 			// waiters' znodes.
 			if w = l.watch(a); w == nil {
 				return true, wokenAt, nil
 			}
-		case <-timeout:
-			return false, 0, nil
-		case <-keepAliveTick:
-			l.store.KeepAlive(a.session, false)
-		case <-ctx.Done():
-			return false, 0, context.Cause(ctx)
+		default:
+			if e := l.checkDeadlock(a, true); e != nil {
+				return false, 0, e
+			}
+			l.reportDeadlock(a)
+			deadlockCheck = time.After(recheckFactor * l.cfg.DeadlockReportAfter)
 		}
 	}
 }
 
-// renewKeepAlive returns the time from which a new hold's deadline counts. sent is the time of the request's
-// keepalive. If there was none (0), or if more than a millisecond has passed since start, renewKeepAlive sends another.
-func (l *Locker) renewKeepAlive(ctx context.Context, r *Request, session lease.ID, sent time.Duration, start time.Time) (time.Duration, error) {
-	if r.ClientKeepsAlive || sent != 0 && time.Since(start) <= time.Millisecond {
-		return sent, nil
+// confirmGrant sets the time from which a new hold's deadline counts. It sends a keepalive if the request had none,
+// or if more than a millisecond has passed since start. If that fails, it withdraws the acquisition.
+func (l *Locker) confirmGrant(ctx context.Context, a *acquisition, start time.Time) (err error) {
+	if a.request.ClientKeepsAlive || a.keepAliveSent != 0 && time.Since(start) <= time.Millisecond {
+		return nil
 	}
-	return l.confirmKeepAlive(ctx, session)
+	if a.keepAliveSent, err = l.confirmKeepAlive(ctx, a.Session); err != nil && !a.MayBeOutdated() {
+		l.withdrawInBackground(a, err)
+	}
+	return err
 }
 
 // confirmKeepAlive sends a keepalive and waits until it is confirmed. It returns the time at which the

@@ -260,3 +260,36 @@ func TestCleanupLeavesALaterWaiter(t *testing.T) {
 		t.Errorf("tokens %v in the queue; want %d as the second", tokens, second.Token)
 	}
 }
+
+// A member is cut off with an acquire in flight. The client repeats the request at another member and gets the
+// lock. When the first request arrives at last, its cleanup must not release that hold.
+func TestLateRequestLeavesTheHoldOfItsRepetition(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3)
+	first := membertest.WaitLeader(t, members...)
+	others := slices.DeleteFunc(slices.Clone(members), func(m *membertest.Member) bool { return m == first })
+	requests := []lock.Request{{Name: "plain", RequestID: "q"}, {Name: "reentrant", RequestID: "q", Reentrant: true}}
+	opened, err := first.Sessions.Open(patient(t), lease.Options{TTL: lease.MaxTTL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	membertest.Isolate(first)
+	for i := range requests {
+		requests[i].Session = opened.Session.ID
+		_, err := first.Locks.Acquire(membertest.Context(t, 200*time.Millisecond), requests[i], 0)
+		is(t, "the first request", err, store.ErrUncertain)
+	}
+	second := membertest.WaitLeader(t, others...)
+	for _, r := range requests {
+		if h := acquire(t, second, r); h.Repeated {
+			t.Fatalf("%s: the first request was applied without a majority", r.Name)
+		}
+	}
+	membertest.Heal(first)
+	quorumtest.Eventually(t, "the outcome of the first requests", func() bool { return first.Store.Barrier(patient(t)) == nil })
+	first.Locks.Finish(patient(t))
+	for _, r := range requests {
+		_, err := second.Locks.Acquire(patient(t), lock.Request{Name: r.Name}, 0)
+		is(t, "an acquire of "+r.Name+" by another client", err, lock.ErrHeld)
+	}
+}

@@ -26,8 +26,9 @@ var allowedImports = map[string][]string{
 	"sdk":               {"httpapi/wire", "internal/memberhttp"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"lock", "lease", "store", "znode", "internal/clock"},
-	"lock":              {"access", "lease", "notice", "store", "znode", "internal/clock"},
-	"barrier":           {"access", "lock", "lease", "store", "znode"},
+	"lock":              {"access", "internal/acquire", "lease", "notice", "store", "znode", "internal/clock"},
+	"internal/acquire":  {"lease", "store", "znode", "internal/clock"},
+	"barrier":           {"access", "internal/acquire", "lock", "lease", "store", "znode"},
 	"data":              {"access", "lock", "lease", "store", "znode"},
 	"lease":             {"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule"},
 	"store":             {"access", "lease/deadline", "notice", "store/record", "store/replication", "znode", "quorum", "internal/clock", "internal/rule"},
