@@ -6,26 +6,24 @@ import (
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
-func permitRequest(r *Request) (lock.PermitRequest, error) {
-	return lock.PermitRequest{Request: r.Request, Permits: r.Permits, Limit: r.PermitLimit}, checkNewSession(r, "hold")
+func permitRequest(r *Request) lock.PermitRequest {
+	return lock.PermitRequest{Request: r.Request, Permits: r.Permits, Limit: r.PermitLimit}
 }
 
 // AcquirePermits acquires permits of a semaphore, and waits for them.
 func (s *Service) AcquirePermits(ctx context.Context, r *Request) (lock.Hold, error) {
-	q, err := permitRequest(r)
-	if err != nil {
+	if err := checkNewSession(r, "hold"); err != nil {
 		return lock.Hold{}, err
 	}
-	return s.Locks.AcquirePermits(ctx, q, r.Wait)
+	return s.Locks.AcquirePermits(ctx, permitRequest(r), r.Wait)
 }
 
 // EnqueuePermits joins a semaphore's queue without waiting.
 func (s *Service) EnqueuePermits(ctx context.Context, r *Request) (lock.Hold, error) {
-	q, err := permitRequest(r)
-	if err != nil {
+	if err := checkNewSession(r, "hold"); err != nil {
 		return lock.Hold{}, err
 	}
-	return s.Locks.EnqueuePermits(ctx, q)
+	return s.Locks.EnqueuePermits(ctx, permitRequest(r))
 }
 
 // ReleasePermits releases all permits of a hold.

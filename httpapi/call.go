@@ -14,6 +14,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/store"
 )
 
@@ -85,7 +86,7 @@ func (c *call) run() error {
 	if c.route.class != exempt {
 		limit := int64(c.api.limits.MaxInFlight)
 		if c.route.class == ordinary {
-			limit -= limit / priorityDivisor
+			limit -= limit / api.PriorityDivisor
 		}
 		if !c.takeSlot(&c.api.inFlight, limit) {
 			return store.ErrBusy

@@ -110,10 +110,7 @@ func (o *jsonWriter) dataErrorFields(err error) (revision int64) {
 	if e, ok := errors.AsType[*data.NotHolderError](err); ok {
 		o.str("name", e.Lock)
 		o.optNum("token", int64(e.Token))
-		if e.Holder.Token != 0 {
-			o.key("holder")
-			o.contender(&e.Holder)
-		}
+		o.optContender("holder", &e.Holder)
 		return e.Revision
 	}
 	if e, ok := errors.AsType[*data.VersionError](err); ok {

@@ -91,10 +91,7 @@ func (o *jsonWriter) errorFields(err error) (revision int64) {
 	}
 	if e, ok := errors.AsType[*lock.HeldError](err); ok {
 		o.str("name", e.Name)
-		if e.Holder.Token != 0 {
-			o.key("holder")
-			o.contender(&e.Holder)
-		}
+		o.optContender("holder", &e.Holder)
 		o.num("position", int64(e.Position))
 		o.optNum("ahead", int64(e.Position))
 		o.optExpectedWait(e.ExpectedWait)

@@ -51,9 +51,6 @@ type Limits struct {
 	Heartbeat      time.Duration // interval of comments in an idle event stream; default 15s
 }
 
-// MaxInFlight/priorityDivisor slots are reserved for priority routes, such as releases and keepalives.
-const priorityDivisor = 8
-
 func (l Limits) withDefaults() Limits {
 	_ = l.complete()
 	return l

@@ -52,6 +52,13 @@ func (o *jsonWriter) contender(c *lock.Contender) {
 	o.close()
 }
 
+func (o *jsonWriter) optContender(name string, c *lock.Contender) {
+	if c.Token != 0 {
+		o.key(name)
+		o.contender(c)
+	}
+}
+
 func (o *jsonWriter) contenderFields(c *lock.Contender) {
 	o.num("token", int64(c.Token))
 	o.optSession("session", c.Session)

@@ -77,10 +77,7 @@ func (c *call) listLongest(q url.Values, prefix string, limit int, consistency l
 	o := c.beginObject()
 	o.objects("locks", len(list), func(i int) {
 		o.lockFields(&list[i].Queue)
-		if waiter := &list[i].FirstWaiter; waiter.Token != 0 {
-			o.key("first_waiter")
-			o.contender(waiter)
-		}
+		o.optContender("first_waiter", &list[i].FirstWaiter)
 	})
 	return c.ok(revision)
 }

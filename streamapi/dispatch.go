@@ -93,7 +93,7 @@ func (s *stream) admitLocked(j *job) error {
 		}
 	}
 	slots := &s.server.cfg.InFlight
-	reserve := slots.Limit / priorityDivisor
+	reserve := slots.Limit / api.PriorityDivisor
 	if handlers[kind].flags&priority != 0 {
 		reserve = 0
 	}
@@ -106,10 +106,6 @@ func (s *stream) admitLocked(j *job) error {
 	}
 	return nil
 }
-
-// One in priorityDivisor slots for requests in progress is reserved for requests with the flag priority. Otherwise
-// too many acquires could keep out keepalives, and clients would lose their locks.
-const priorityDivisor = 8
 
 func (s *stream) cancelRequestLocked(id uint64) {
 	if j := s.inFlight[id]; j != nil {
