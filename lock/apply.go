@@ -36,7 +36,7 @@ func (l *Locker) Changed(t *znode.Tree, revision int64, c *znode.Change, e *znod
 	case znode.Created:
 		l.contenderJoined(parent, revision, c, e.Node)
 	case znode.DelayStarted:
-		l.waitStates.removeFromSession(parent, e.Node, c.Session)
+		l.waitStates.RemoveFromSession(parent, e.Node, c.Session)
 		l.contenderEnded(parent, revision, c, e.Node, true)
 	case znode.Deleted:
 		l.contenderLeft(parent, revision, c, e.Node)
@@ -54,7 +54,7 @@ func (l *Locker) contenderJoined(dir *znode.Node, revision int64, c *znode.Chang
 	if c.Moved == 0 {
 		l.Stats.observeQueueLength(dir.QueueLen() - 1)
 	}
-	l.waitStates.joined(dir, n)
+	l.waitStates.Joined(dir, n)
 	if c.Token != 0 {
 		return // a downgrade: this reader replaces a writer, which is deleted next
 	}
@@ -72,7 +72,7 @@ func (l *Locker) contenderLeft(dir *znode.Node, revision int64, c *znode.Change,
 	if dir.QueueLen() == 0 {
 		l.heldLocks.Delete(dir.Path())
 	}
-	l.waitStates.left(dir, n)
+	l.waitStates.Left(dir, n)
 	if l.applyHandOver(revision, c, n) {
 		return
 	}
@@ -204,7 +204,7 @@ func (l *Locker) Rebuilt(t *znode.Tree, revision int64) {
 	for n := range t.All() {
 		if n.QueueLen() > 0 && !isSemaphoreQueue(t, n.Path()) {
 			l.heldLocks.Set(n.Path(), struct{}{})
-			l.waitStates.addQueue(n)
+			l.waitStates.AddQueue(n)
 		}
 		if _, isPermit, _ := parseSemaphorePath(n.Path()); isPermit {
 			l.permits.add(n)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/lock/deadlock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -108,28 +109,27 @@ func (l *Locker) firstDelayedCheck(a *acquisition) <-chan time.Time {
 	return time.After(l.cfg.DeadlockReportAfter)
 }
 
-// needsCycleSearch reports whether a search from n can find a cycle that searches from other waiters miss.
-// The result is false if n's session blocks no other contender, or if n is its only contender that does (see
-// blocksOnlyWith for the exact condition). This saves most searches in a long queue, where each would examine the
-// whole queue.
 func (l *Locker) needsCycleSearch(n *znode.Node) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	state := l.waitStates[n.Owner()]
-	return state.blocking > 0 && !state.blocksOnlyWith(n)
+	return l.waitStates.NeedsSearch(n)
 }
 
 // findCycle searches for a cycle through n's wait. It ignores waits with a czxid above newest. A search that
 // reaches Config.DeadlockSearch finds no cycle and is counted as "unknown".
-func (l *Locker) findCycle(n *znode.Node, newest int64) ([]chainLink, bool) {
+func (l *Locker) findCycle(n *znode.Node, newest int64) ([]deadlock.Link, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := cycleSearch{waitStates: l.waitStates, limit: l.cfg.DeadlockSearch, newest: newest}
-	cycle, ok := s.run(n)
-	if s.limitReached() {
+	cycle, complete := l.search(l.cfg.DeadlockSearch).Cycle(n, newest)
+	if !complete {
 		l.Stats.countDeadlock("unknown")
 	}
-	return cycle, ok
+	return cycle, cycle != nil
+}
+
+// search returns a search for deadlocks that examines up to limit contenders. The caller holds l.mu.
+func (l *Locker) search(limit int) deadlock.Search {
+	return deadlock.Search{Index: l.waitStates, Owner: ownerOf, Limit: limit}
 }
 
 // reportDeadlock reports the cycle that a waiter is part of, once for each cycle. It does not report an
@@ -142,7 +142,7 @@ func (l *Locker) reportDeadlock(a *acquisition) {
 			return
 		}
 		cycle, ok := l.findCycle(n, math.MaxInt64)
-		if !ok || len(cycle) < 2 || !l.recordCycle(newestWait(cycle)) {
+		if !ok || len(cycle) < 2 || !l.recordCycle(cycle) {
 			return
 		}
 		snapshots = l.snapshotLinks(t, cycle)
@@ -153,8 +153,12 @@ func (l *Locker) reportDeadlock(a *acquisition) {
 	}
 }
 
-// recordCycle records a cycle by its newest wait. It returns false if the cycle was recorded before.
-func (l *Locker) recordCycle(newest Token) bool {
+// recordCycle records a cycle by its newest wait, which closed it. It returns false if the cycle was recorded before.
+func (l *Locker) recordCycle(cycle []deadlock.Link) bool {
+	var newest Token
+	for _, link := range cycle {
+		newest = max(newest, Token(link.Waits.Czxid()))
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if _, known := l.deadlockReports.reported[newest]; known {

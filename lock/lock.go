@@ -41,6 +41,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/lock/deadlock"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -98,7 +99,7 @@ type Locker struct {
 
 	subscribers []Subscriber // notified of lost holds
 
-	waitStates      waitStates
+	waitStates      deadlock.Index
 	deadlockReports deadlockReports
 	holdTimes       holdTimes
 }
@@ -119,7 +120,7 @@ func New(cfg Config) *Locker {
 	l := &Locker{
 		cfg: cfg, log: cfg.Logger, sessions: cfg.Sessions, store: cfg.Store, core: acquire.New(cfg.Store, cfg.Sessions, cfg.Logger), Stats: newStats(),
 		signals: map[string]*grantSignal{}, heldSince: map[string]int64{},
-		heldLocks: btree.NewMap[string, struct{}](0), waitStates: waitStates{}, holdTimes: newHoldTimes(cfg.HoldTimesKept),
+		heldLocks: btree.NewMap[string, struct{}](0), waitStates: deadlock.Index{}, holdTimes: newHoldTimes(cfg.HoldTimesKept),
 	}
 	l.permits.holds = map[permitHoldKey]*permitHoldState{}
 	l.events.kept = cfg.EventsKept

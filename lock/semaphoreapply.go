@@ -104,11 +104,11 @@ func (l *Locker) semaphorePartChanged(t *znode.Tree, semaphore, part string, cre
 	defer l.mu.Unlock()
 	if created {
 		l.heldLocks.Delete(dir)
-		l.waitStates.removeQueue(locks)
+		l.waitStates.RemoveQueue(locks)
 		return
 	}
 	l.heldLocks.Set(dir, struct{}{})
-	l.waitStates.addQueue(locks)
+	l.waitStates.AddQueue(locks)
 }
 
 // keyOfPermit returns the key of the hold that the permit n belongs to.
@@ -203,13 +203,13 @@ func (l *Locker) lockWaiterChanged(t *znode.Tree, dir string, c *znode.Change, n
 	}
 	if c.Kind == znode.Created {
 		l.heldLocks.Set(dir, struct{}{})
-		l.waitStates.joined(locks, n)
+		l.waitStates.Joined(locks, n)
 		return
 	}
 	if locks.QueueLen() == 0 {
 		l.heldLocks.Delete(dir)
 	}
-	l.waitStates.left(locks, n)
+	l.waitStates.Left(locks, n)
 }
 
 // wakeMutexHolders wakes the callers whose contender now holds the mutex in a semaphore's queue. Curator's

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/lock/deadlock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -152,12 +153,12 @@ func (g *referenceGraph) components() (list []string) {
 }
 
 // requireCycle fails the test unless the links are a cycle.
-func requireCycle(t *rapid.T, links []chainLink) {
+func requireCycle(t *rapid.T, links []deadlock.Link) {
 	t.Helper()
 	for i, s := range links {
 		next := links[(i+1)%len(links)]
-		if actorOf(s.waits) != actorOf(s.blocker) || !blocks(next.blocker, s.waits) {
-			t.Fatalf("link %d of %d: %v, which holds %v, does not wait for %v", i, len(links), s.waits.Path(), s.blocker.Path(), next.blocker.Path())
+		if actorOf(s.Waits) != actorOf(s.Blocker) || !blocks(next.Blocker, s.Waits) {
+			t.Fatalf("link %d of %d: %v, which holds %v, does not wait for %v", i, len(links), s.Waits.Path(), s.Blocker.Path(), next.Blocker.Path())
 		}
 	}
 }
@@ -193,9 +194,9 @@ func TestCyclesMatchReferenceGraph(t *testing.T) {
 				}
 			},
 			"rebuild": func(*rapid.T) {
-				before := fmt.Sprint(f.l.waitStates.summary())
+				before := fmt.Sprint(summary(f.l.waitStates))
 				f.l.Rebuilt(f.tree, f.zxid)
-				if after := fmt.Sprint(f.l.waitStates.summary()); after != before {
+				if after := fmt.Sprint(summary(f.l.waitStates)); after != before {
 					rt.Fatalf("after a rebuild: %s; before: %s", after, before)
 				}
 			},
@@ -214,29 +215,6 @@ func TestCyclesMatchReferenceGraph(t *testing.T) {
 			},
 		})
 	})
-}
-
-// TestTwoUpgradingReadersAreACycle lets two readers of one lock also wait as writers. Each waits for
-// itself, but also for the other, and that cycle must be found.
-func TestTwoUpgradingReadersAreACycle(t *testing.T) {
-	const read, write = "_c_00000000-0000-4000-8000-000000000000-__READ__", "_c_00000000-0000-4000-8000-000000000000-__WRIT__"
-	for _, order := range [][]struct {
-		session lease.ID
-		form    string
-	}{
-		{{1, read}, {2, read}, {1, write}, {2, write}},
-		{{1, read}, {2, read}, {2, write}, {1, write}},
-		{{1, read}, {2, write}, {1, write}}, // one of them does not wait for its own hold
-	} {
-		f := newTreeFixture(t, 2)
-		for _, c := range order {
-			f.join("a", c.session, "", c.form)
-		}
-		cycles, actors, complete := f.l.deadlockCycles(10)
-		if len(cycles) != 1 || len(cycles[0]) != 2 || !slices.Equal(actors, []int{2}) || !complete {
-			t.Errorf("%v: cycles %v of %v actors, complete: %t; want one cycle of two actors", order, cycles, actors, complete)
-		}
-	}
 }
 
 // TestQueueBecomesSemaphoreAndLockAgain turns a lock's queue into a semaphore's and back. Its contenders
@@ -271,9 +249,9 @@ func TestQueueBecomesSemaphoreAndLockAgain(t *testing.T) {
 	requireWaitStates("a lock's queue again", 4)
 	fifth := f.join("a/locks", 5, "", permitWaiterForm)
 	requireWaitStates("after another join", 5)
-	before := fmt.Sprint(f.l.waitStates.summary())
+	before := fmt.Sprint(summary(f.l.waitStates))
 	f.l.Rebuilt(f.tree, f.zxid)
-	if after := fmt.Sprint(f.l.waitStates.summary()); after != before {
+	if after := fmt.Sprint(summary(f.l.waitStates)); after != before {
 		t.Errorf("after a rebuild: %s; before: %s", after, before)
 	}
 	for _, n := range []*znode.Node{second, fourth, first, third, fifth} {
@@ -284,49 +262,52 @@ func TestQueueBecomesSemaphoreAndLockAgain(t *testing.T) {
 
 // compareComponents compares the list of all cycles with the reference graph.
 func (f *treeFixture) compareComponents(rt *rapid.T, g *referenceGraph) {
-	w := newWaitGraph(f.l.waitStates, math.MaxInt)
-	names := make([]string, len(w.waits))
-	for a, i := range w.index {
-		names[i] = fmt.Sprint(a)
+	components, complete := f.l.deadlockComponents()
+	if !complete {
+		rt.Fatal("the list is not complete")
 	}
 	var list []string
-	for _, component := range w.components() {
+	for _, c := range components {
 		var members []string
-		for _, i := range component {
-			members = append(members, names[i])
+		for _, n := range c.Waiters {
+			members = append(members, fmt.Sprint(actorOf(n)))
 		}
 		slices.Sort(members)
+		if members = slices.Compact(members); len(members) != c.Actors {
+			rt.Fatalf("the component %v has %d actors", members, c.Actors)
+		}
 		list = append(list, fmt.Sprint(members))
+		requireCycle(rt, c.Cycle)
+		if len(c.Cycle) < 2 {
+			rt.Fatalf("a cycle of %d actors", len(c.Cycle))
+		}
 	}
 	slices.Sort(list)
 	if got, want := fmt.Sprint(list), fmt.Sprint(g.components()); got != want {
 		rt.Fatalf("components %s; want %s", got, want)
 	}
-	cycles, actors, complete := f.l.deadlockCycles(100)
-	if !complete || len(cycles) != len(list) || len(actors) != len(list) {
-		rt.Fatalf("%d cycles of %d components, complete: %v", len(cycles), len(list), complete)
-	}
-	for _, links := range cycles {
-		requireCycle(rt, links)
-		if len(links) < 2 {
-			rt.Fatalf("a cycle of %d actors", len(links))
-		}
-	}
 }
 
+type actor struct {
+	session lease.ID
+	owner   string
+}
+
+func actorOf(n *znode.Node) actor { return actor{n.Owner(), decodeContenderData(n.Data()).Owner} }
+
 // summary returns for each session how many of its contenders block others, and how many wait.
-func (states waitStates) summary() map[lease.ID][2]int {
+func summary(states deadlock.Index) map[lease.ID][2]int {
 	all := map[lease.ID][2]int{}
 	for id, state := range states {
 		queued := 0
-		state.each(func(n *znode.Node) bool {
+		state.Each(func(n *znode.Node) bool {
 			if n.IsWaiting() {
 				queued++
 			}
 			return true
 		})
-		if state.blocking > 0 || queued > 0 {
-			all[id] = [2]int{state.blocking, queued}
+		if state.Blocking > 0 || queued > 0 {
+			all[id] = [2]int{state.Blocking, queued}
 		}
 	}
 	return all

@@ -90,6 +90,15 @@ func (c *contenderData) decodeStrings(data []byte) bool {
 	}
 }
 
+// ownerOf returns the same owner as [decodeContenderData]. It avoids the slow JSON parser where it can, because
+// it runs while the tree is locked.
+func ownerOf(data []byte) []byte {
+	if owner, ok := plainOwner(data); ok {
+		return owner
+	}
+	return []byte(decodeContenderData(data).Owner)
+}
+
 // plainOwner returns the owner in data that [contenderData.encode] wrote, without a JSON parser. ok is false if the
 // owner has escaped characters, and for most other data.
 func plainOwner(data []byte) (owner []byte, ok bool) {

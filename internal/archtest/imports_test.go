@@ -26,7 +26,8 @@ var allowedImports = map[string][]string{
 	"sdk":               {"httpapi/wire", "internal/memberhttp"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"lock", "lease", "store", "znode", "internal/clock"},
-	"lock":              {"access", "internal/acquire", "lease", "notice", "store", "znode", "internal/clock"},
+	"lock":              {"access", "internal/acquire", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock"},
+	"lock/deadlock":     {"znode"},
 	"internal/acquire":  {"lease", "store", "znode", "internal/clock"},
 	"barrier":           {"access", "internal/acquire", "lock", "lease", "store", "znode"},
 	"data":              {"access", "lock", "lease", "store", "znode"},
@@ -86,6 +87,7 @@ var purePackages = map[string][]string{
 	"znode":      {"github.com/tidwall/btree"},
 	"zkapi/jute": {"github.com/tidwall/btree"}, // needed by znode
 
+	"lock/deadlock":   {},
 	"quorum/founding": {},
 	"notice":          {},
 }

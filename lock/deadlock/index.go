@@ -1,44 +1,12 @@
-package lock
+package deadlock
 
-import (
-	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
-)
-
-// An actor is a session together with the owner that its requests name; see the package comment. Its contenders are
-// its holders and waiters. All contenders of a session that name no owner belong to one actor.
-type actor struct {
-	session lease.ID
-	owner   string
-}
-
-func actorOf(n *znode.Node) actor { return actor{n.Owner(), ownerOf(n.Data())} }
-
-// owns reports whether n is a contender of a. It does not allocate for most contenders of Lockkeeper's clients.
-func (a *actor) owns(n *znode.Node) bool {
-	if n.Owner() != a.session {
-		return false
-	}
-	if owner, ok := plainOwner(n.Data()); ok {
-		return string(owner) == a.owner
-	}
-	return decodeContenderData(n.Data()).Owner == a.owner
-}
-
-// ownerOf returns the same owner as [decodeContenderData]. It avoids the slow JSON parser where it can, because
-// it runs while the tree is locked.
-func ownerOf(data []byte) string {
-	if owner, ok := plainOwner(data); ok {
-		return string(owner)
-	}
-	return decodeContenderData(data).Owner
-}
+import "github.com/lockkeeper/lockkeeper/znode"
 
 // A waitState tracks which contenders of a session block others and which might be waiting. It is updated with
 // every change of the tree. Most waits need no search for a deadlock, because the waitState shows that they
 // cannot close a cycle of waits.
 type waitState struct {
-	blocking   int                      // number of the session's contenders that have another contender behind them
+	Blocking   int                      // number of the session's contenders that have another contender behind them
 	onlyQueued *znode.Node              // the session's contender that joined behind another contender, if the session has only one such
 	allQueued  map[*znode.Node]struct{} // all such contenders, once there were several
 }
@@ -56,11 +24,11 @@ func (s *waitState) queued() int {
 // for all contenders ahead of n, so there is a cycle without n, too.
 func (s *waitState) blocksOnlyWith(n *znode.Node) bool {
 	dir := n.Parent()
-	return s.blocking == 1 && s.onlyQueued == n && dir.AllExclusive() && dir.NextInQueue(n) != nil
+	return s.Blocking == 1 && s.onlyQueued == n && dir.AllExclusive() && dir.NextInQueue(n) != nil
 }
 
-// each calls yield for the contenders that might be waiting, until yield returns false.
-func (s *waitState) each(yield func(*znode.Node) bool) {
+// Each calls yield for the contenders that might be waiting, until yield returns false.
+func (s *waitState) Each(yield func(*znode.Node) bool) {
 	if s.onlyQueued != nil {
 		yield(s.onlyQueued)
 		return
@@ -93,30 +61,40 @@ func (s *waitState) remove(n *znode.Node) {
 	delete(s.allQueued, n)
 }
 
-// waitStates has the waitState of each session that blocks others or might be waiting. The Locker's mutex guards
-// it.
-type waitStates map[lease.ID]waitState
+// An Index finds the waiters of sessions without a scan of the tree. It has an entry for each session that blocks
+// others or might be waiting. Report every change of a lock's queue to it.
+type Index map[znode.SessionID]waitState
+
+// NeedsSearch reports whether a search from n can find a cycle that searches from other waiters miss.
+// The result is false if n's session blocks no other contender, or if n is its only contender that does (see
+// blocksOnlyWith for the exact condition). This saves most searches in a long queue, where each would examine the
+// whole queue.
+func (states Index) NeedsSearch(n *znode.Node) bool {
+	state := states[n.Owner()]
+	return state.Blocking > 0 && !state.blocksOnlyWith(n)
+}
 
 // update changes the waitState of a session. Contenders without a session have none.
-func (states waitStates) update(id lease.ID, do func(s *waitState)) {
+func (states Index) update(id znode.SessionID, do func(s *waitState)) {
 	if id == 0 {
 		return
 	}
 	s := states[id]
 	do(&s)
-	if s.blocking == 0 && s.queued() == 0 {
+	if s.Blocking == 0 && s.queued() == 0 {
 		delete(states, id)
 		return
 	}
 	states[id] = s
 }
 
-func (states waitStates) joined(dir, n *znode.Node) {
+// Joined adds a contender that has joined the queue in dir.
+func (states Index) Joined(dir, n *znode.Node) {
 	ahead, behind := dir.PreviousInQueue(n), dir.NextInQueue(n)
 	if behind != nil {
 		// It joined ahead of others: in a hand-over or a downgrade, or because a ZooKeeper client chose its
 		// sequence number.
-		states.update(n.Owner(), func(s *waitState) { s.blocking++ })
+		states.update(n.Owner(), func(s *waitState) { s.Blocking++ })
 		if ahead == nil { // until now, the contender behind n was the first
 			states.update(behind.Owner(), func(s *waitState) { s.add(behind) })
 		}
@@ -126,54 +104,55 @@ func (states waitStates) joined(dir, n *znode.Node) {
 	}
 	states.update(n.Owner(), func(s *waitState) { s.add(n) })
 	if behind == nil {
-		states.update(ahead.Owner(), func(s *waitState) { s.blocking++ })
+		states.update(ahead.Owner(), func(s *waitState) { s.Blocking++ })
 	}
 }
 
-// removeFromSession removes a contender from its session's waitState, when it is deleted or when its
+// RemoveFromSession removes a contender from its session's waitState, when it is deleted or when its
 // session expires and its lock-delay starts. It reports whether another contender is behind it.
-func (states waitStates) removeFromSession(dir, n *znode.Node, session lease.ID) (behind bool) {
+func (states Index) RemoveFromSession(dir, n *znode.Node, session znode.SessionID) (behind bool) {
 	behind = dir.NextInQueue(n) != nil
 	states.update(session, func(s *waitState) {
 		s.remove(n)
 		if behind {
-			s.blocking--
+			s.Blocking--
 		}
 	})
 	return behind
 }
 
-func (states waitStates) left(dir, n *znode.Node) {
-	if states.removeFromSession(dir, n, n.Owner()) {
+// Left removes a contender that has left the queue in dir.
+func (states Index) Left(dir, n *znode.Node) {
+	if states.RemoveFromSession(dir, n, n.Owner()) {
 		return
 	}
 	if ahead := dir.PreviousInQueue(n); ahead != nil {
-		states.update(ahead.Owner(), func(s *waitState) { s.blocking-- })
+		states.update(ahead.Owner(), func(s *waitState) { s.Blocking-- })
 	}
 }
 
-// removeQueue removes the contenders of a directory that has become a semaphore's queue.
-func (states waitStates) removeQueue(dir *znode.Node) {
+// RemoveQueue removes the contenders of a directory that has become a semaphore's queue.
+func (states Index) RemoveQueue(dir *znode.Node) {
 	var before *znode.Node
 	for n := range dir.Queue() {
 		if before != nil {
-			states.update(before.Owner(), func(s *waitState) { s.blocking-- })
+			states.update(before.Owner(), func(s *waitState) { s.Blocking-- })
 		}
 		states.update(n.Owner(), func(s *waitState) { s.remove(n) })
 		before = n
 	}
 }
 
-// addQueue adds all contenders of a lock's directory, after a rebuild or when a semaphore's queue has
+// AddQueue adds all contenders of a lock's directory, after a rebuild or when a semaphore's queue has
 // become a lock's.
-func (states waitStates) addQueue(dir *znode.Node) {
+func (states Index) AddQueue(dir *znode.Node) {
 	if dir.QueueLen() < 2 {
 		return
 	}
 	var before *znode.Node
 	for n := range dir.Queue() {
 		if before != nil {
-			states.update(before.Owner(), func(s *waitState) { s.blocking++ })
+			states.update(before.Owner(), func(s *waitState) { s.Blocking++ })
 			states.update(n.Owner(), func(s *waitState) { s.add(n) })
 		}
 		before = n

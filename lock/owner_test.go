@@ -21,12 +21,12 @@ func TestOwnerOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, want := ownerOf(data), decodeContenderData(data).Owner; got != want || got != n.Owner {
+		if got, want := string(ownerOf(data)), decodeContenderData(data).Owner; got != want || got != n.Owner {
 			t.Errorf("ownerOf(%s) = %q; want %q", data, got, want)
 		}
 	}
 	for _, data := range []string{"", `{"door":"}`, `{"door":""}`, `{"owner":"}`, `{"owner":""}`, "10.0.0.7", `{"owner":"x"`, `{"a":1}`, `{"owner":"x"}`, `{"owner":"x"}}`, `{"owner":"x",}`, `,"owner":"x"}`, `{"owner":1,"door":"x"}`, "\xff"} {
-		if got, want := ownerOf([]byte(data)), decodeContenderData([]byte(data)).Owner; got != want {
+		if got, want := string(ownerOf([]byte(data))), decodeContenderData([]byte(data)).Owner; got != want {
 			t.Errorf("ownerOf(%q) = %q; want %q", data, got, want)
 		}
 	}
@@ -44,7 +44,7 @@ func FuzzOwnerOf(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, want := ownerOf(data), decodeContenderData(data).Owner; got != want {
+			if got, want := string(ownerOf(data)), decodeContenderData(data).Owner; got != want {
 				t.Errorf("ownerOf(%s) = %q; want %q", data, got, want)
 			}
 		}

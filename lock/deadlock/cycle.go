@@ -1,0 +1,100 @@
+package deadlock
+
+import (
+	"slices"
+
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// Cycle returns the shortest cycle through the waiter n, starting with n, or nil if it finds none. The first link's
+// Blocker is the contender that the last link waits for. Cycle ignores waits with a czxid above newest.
+//
+// A contender's blockers only become fewer, because later contenders queue behind it. So the newest wait
+// closes a cycle, at the moment when that wait begins. A search that starts at a wait and ignores newer ones finds
+// exactly the cycles that this wait has closed. There are two exceptions: an election's hand-over moves a waiter to
+// the head of the queue, and a ZooKeeper client can join ahead of others. Cycles that these close are found when a
+// waiter checks again.
+func (search Search) Cycle(n *znode.Node, newest int64) (cycle []Link, complete bool) {
+	s := cycleSearch{walk: walk{Search: search}, newest: newest}
+	cycle = s.run(n)
+	return cycle, s.complete()
+}
+
+// A cycleSearch finds the shortest cycle through one waiting contender, with a breadth-first search over
+// the actors that block each other.
+type cycleSearch struct {
+	walk
+	newest          int64 // ignore waits with a higher czxid
+	ignoreSelfWaits bool  // ignore an actor that waits only for its own hold
+
+	self    actor
+	seen    map[actor]struct{}
+	covered map[*znode.Node]*znode.Node // by the lock's znode: a contender such that all ahead of it were examined
+	links   []Link
+}
+
+// run returns the cycle through n as [Cycle] does, or nil.
+func (s *cycleSearch) run(n *znode.Node) []Link {
+	s.self = s.actorOf(n)
+	s.seen, s.covered = map[actor]struct{}{}, map[*znode.Node]*znode.Node{}
+	s.links = append(s.links[:0], Link{Waits: n, previous: -1})
+	for i := 0; i < len(s.links) && s.complete(); i++ {
+		if last := s.expand(i); last != nil {
+			return s.cycleFrom(i, last)
+		}
+	}
+	return nil
+}
+
+// expand adds the links that block link i. If a blocker belongs to the actor at which the search began,
+// expand returns it, and the cycle is complete.
+func (s *cycleSearch) expand(i int) (last *znode.Node) {
+	n := s.links[i].Waits
+	dir := n.Parent()
+	// With ignoreSelfWaits, the first step skips the first actor's own contenders ahead of n. Another actor that is
+	// queued between these contenders and n may wait for them, and so close a cycle. So this step must also follow
+	// the waits in n's queue, which the other steps need not follow.
+	first := i == 0 && s.ignoreSelfWaits
+	if before := s.covered[dir]; before != nil && !before.IsAheadOf(n) {
+		return nil
+	}
+	if !n.Shared() && !first {
+		s.covered[dir] = n
+	}
+	for b := range dir.Blockers(n) {
+		if !s.examine() {
+			return nil
+		}
+		if s.owns(s.self, b) {
+			if first {
+				continue
+			}
+			return b
+		}
+		if state := s.Index[b.Owner()]; state.queued() == 0 || state.onlyQueued == b && !n.Shared() && !first {
+			continue // its actor does not wait, or waits only for contenders that this loop examines
+		}
+		a := s.actorOf(b)
+		if _, seen := s.seen[a]; seen {
+			continue
+		}
+		s.seen[a] = struct{}{}
+		s.eachWaiter(a, func(w *znode.Node) {
+			if w.Czxid() <= s.newest {
+				s.links = append(s.links, Link{Waits: w, Blocker: b, previous: i})
+			}
+		})
+	}
+	return nil
+}
+
+// cycleFrom returns the links from the first one to link i. Link i waits for last, a contender of the first
+// link's actor.
+func (s *cycleSearch) cycleFrom(i int, last *znode.Node) (cycle []Link) {
+	for ; i >= 0; i = s.links[i].previous {
+		cycle = append(cycle, s.links[i])
+	}
+	slices.Reverse(cycle)
+	cycle[0].Blocker = last
+	return cycle
+}

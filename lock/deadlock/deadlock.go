@@ -1,0 +1,62 @@
+// Package deadlock searches the queues of locks in a [znode.Tree] for chains and cycles of waits.
+//
+// A contender is a znode in a lock's queue: a holder or a waiter. An actor is a session together with the owner that
+// its requests name. An actor waits for another one if a contender of the other one blocks one of its waiters.
+//
+// The caller keeps the tree and the [Index] unchanged during a search. This delays the apply loop, so each search
+// has a limit: the number of contenders that it may examine. Its result complete is false if it needed more.
+package deadlock
+
+import "github.com/lockkeeper/lockkeeper/znode"
+
+// A Search has the inputs that all searches share.
+type Search struct {
+	Index Index
+	Owner func(data []byte) []byte // returns the owner in a contender's data; it should not allocate
+	Limit int                      // of the contenders that one search examines
+}
+
+// A Link is one actor in a chain or cycle of waits.
+type Link struct {
+	Waits    *znode.Node // the actor's waiter; nil at the end of a chain
+	Blocker  *znode.Node // the actor's contender that the previous link waits for; nil if a chain starts with a waiter
+	previous int         // in a cycleSearch: index of the previous link; -1: none
+}
+
+type actor struct {
+	session znode.SessionID
+	owner   string
+}
+
+// A walk is one run of a Search.
+type walk struct {
+	Search
+	examined int
+}
+
+// examine counts one more contender. It returns false if that exceeds the limit.
+func (w *walk) examine() bool {
+	w.examined++
+	return w.complete()
+}
+
+func (w *walk) complete() bool { return w.examined <= w.Limit }
+
+func (w *walk) actorOf(n *znode.Node) actor { return actor{n.Owner(), string(w.Owner(n.Data()))} }
+
+func (w *walk) owns(a actor, n *znode.Node) bool {
+	return n.Owner() == a.session && string(w.Owner(n.Data())) == a.owner
+}
+
+// eachWaiter calls do for the actor's waiters, in no particular order, until the limit is exceeded.
+func (w *walk) eachWaiter(a actor, do func(*znode.Node)) {
+	state := w.Index[a.session]
+	for n := range state.Each {
+		if !w.examine() {
+			return
+		}
+		if w.owns(a, n) && n.IsWaiting() {
+			do(n)
+		}
+	}
+}

@@ -1,0 +1,175 @@
+package deadlock
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// A Component is a set of two or more actors that all wait for each other, directly or through others.
+type Component struct {
+	Actors  int
+	Waiters []*znode.Node // of all its actors, newest first
+	Cycle   []Link        // one of its cycles; nil if the search has reached its limit
+}
+
+// List returns all components. The one whose newest wait is oldest comes first. Limit applies twice: to the search
+// for the components, and to the search for their cycles.
+func (search Search) List() (list []Component, complete bool) {
+	g := newWaitGraph(search)
+	list = g.components()
+	slices.SortFunc(list, func(a, b Component) int { return cmp.Compare(a.Waiters[0].Czxid(), b.Waiters[0].Czxid()) })
+	s := cycleSearch{walk: walk{Search: search}, newest: math.MaxInt64, ignoreSelfWaits: true}
+	for i := range list {
+		// Search from the newest wait first, because the deadlock most likely began with it. If that
+		// wait leads only to actors outside the component, try the next one.
+		for _, n := range list[i].Waiters {
+			if list[i].Cycle = s.run(n); list[i].Cycle != nil {
+				break
+			}
+		}
+	}
+	return list, g.complete() && s.complete()
+}
+
+// A waitGraph is the wait-for graph of the actors that both block others and wait. An actor has edges
+// only to its nearest blockers. The other blockers can be reached through these.
+type waitGraph struct {
+	walk
+	actors map[actor]int   // indexes in waits and edges
+	waits  [][]*znode.Node // waiting contenders by actor index
+	edges  [][]int         // indexes of the actors that an actor waits for
+}
+
+func newWaitGraph(s Search) *waitGraph {
+	g := &waitGraph{walk: walk{Search: s}, actors: map[actor]int{}}
+	dirs := map[*znode.Node]struct{}{}
+	for _, state := range s.Index {
+		if state.Blocking == 0 {
+			continue
+		}
+		for n := range state.Each {
+			if !g.examine() {
+				return g
+			}
+			if n.IsWaiting() {
+				dirs[n.Parent()] = struct{}{}
+				i := g.actorIndex(g.actorOf(n))
+				g.waits[i] = append(g.waits[i], n)
+			}
+		}
+	}
+	for dir := range dirs {
+		g.addQueue(dir)
+	}
+	return g
+}
+
+// actorIndex returns the actor's index in waits and edges, and adds the actor if it is new.
+func (g *waitGraph) actorIndex(a actor) int {
+	i, ok := g.actors[a]
+	if !ok {
+		i = len(g.waits)
+		g.actors[a] = i
+		g.waits, g.edges = append(g.waits, nil), append(g.edges, nil)
+	}
+	return i
+}
+
+func (g *waitGraph) addQueue(dir *znode.Node) {
+	exclusive := -1   // actor of the nearest exclusive contender ahead; -1: none
+	var readers []int // actors of the readers behind that contender
+	for n := range dir.Queue() {
+		if !g.examine() {
+			return
+		}
+		i, ok := g.actors[g.actorOf(n)]
+		if !ok {
+			continue // its actor does not wait or blocks no other actor, so it is in no cycle
+		}
+		if exclusive >= 0 && exclusive != i {
+			g.edges[i] = append(g.edges[i], exclusive)
+		}
+		if n.Shared() {
+			readers = append(readers, i)
+			continue
+		}
+		for _, r := range readers {
+			if r != i {
+				g.edges[i] = append(g.edges[i], r)
+			}
+		}
+		exclusive, readers = i, readers[:0]
+	}
+}
+
+// components returns the strongly connected components with more than one actor, found by Tarjan's
+// algorithm without recursion. It does not set their Cycle.
+func (g *waitGraph) components() (list []Component) {
+	type frame struct{ node, edge int }
+	var (
+		order   = make([]int, len(g.edges)) // order in which the actors were reached, from 1
+		low     = make([]int, len(g.edges))
+		onStack = make([]bool, len(g.edges))
+		next    = 1
+		stack   []int
+		calls   []frame
+	)
+	reach := func(i int) {
+		order[i], low[i], onStack[i] = next, next, true
+		next++
+		stack, calls = append(stack, i), append(calls, frame{i, 0})
+	}
+	for root := range g.edges {
+		if order[root] != 0 {
+			continue
+		}
+		for reach(root); len(calls) > 0; {
+			top := &calls[len(calls)-1]
+			i := top.node
+			if top.edge < len(g.edges[i]) {
+				to := g.edges[i][top.edge]
+				top.edge++
+				if order[to] == 0 {
+					reach(to)
+				} else if onStack[to] {
+					low[i] = min(low[i], order[to])
+				}
+				continue
+			}
+			calls = calls[:len(calls)-1]
+			if len(calls) > 0 {
+				parent := calls[len(calls)-1].node
+				low[parent] = min(low[parent], low[i])
+			}
+			if low[i] != order[i] {
+				continue
+			}
+			start := len(stack) - 1
+			for stack[start] != i { // from the top: a search from the bottom would be quadratic for a long chain
+				start--
+			}
+			if component := stack[start:]; len(component) > 1 {
+				list = append(list, Component{Actors: len(component), Waiters: g.waitsOf(component)})
+			}
+			for _, j := range stack[start:] {
+				onStack[j] = false
+			}
+			stack = stack[:start]
+		}
+	}
+	return list
+}
+
+// waitsOf returns the waiting contenders of a component's actors, newest first.
+func (g *waitGraph) waitsOf(component []int) (list []*znode.Node) {
+	for _, i := range component {
+		list = append(list, g.waits[i]...)
+	}
+	slices.SortFunc(list, func(a, b *znode.Node) int {
+		return cmp.Or(cmp.Compare(b.Czxid(), a.Czxid()), cmp.Compare(a.Path(), b.Path()))
+	})
+	return list
+}
