@@ -43,11 +43,12 @@ var fieldTable = [...]field{
 	scalar("limit", numberKind, countOf("permits"), func(in *input) *int { return &in.PermitLimit }),
 	{name: "peer", kind: stringKind, setText: (*input).setPeer},
 	scalar("max_queue", numberKind, countOf("holders and waiters at which the queue is too long"), func(in *input) *int { return &in.MaxQueue }),
+	scalar("last_token", numberKind, parseNumber, func(in *input) *lock.Token { return &in.LastToken }),
 }
 
 // The fields of requests that join a queue. All of them accept queueFields. Routes that can wait add "wait".
 var (
-	queueFields    = fields("session", "generation", "ttl", "owner", "reason", "request_id", "labels", "metadata", "max_queue")
+	queueFields    = fields("session", "generation", "ttl", "owner", "reason", "request_id", "labels", "metadata", "max_queue", "last_token")
 	acquireFields  = queueFields | fields("compat", "deadlock", "mode", "lock_delay", "reentrant")
 	permitFields   = queueFields | fields("permits", "limit")
 	campaignFields = queueFields | fields("compat", "deadlock", "value", "priority")

@@ -223,8 +223,27 @@ func (l *Locker) oneShotOp(ctx context.Context, a *acquisition, name string) (zn
 	return l.core.OneShotOp(ctx, &a.Acquisition, lease.Options{TTL: r.TTL, Labels: r.Labels, Protocol: r.Protocol}, name+"\x00"+r.RequestID)
 }
 
+// checkLastToken returns an error if the cluster could issue a token that is not above last. The client then has last
+// from another cluster, for example from one whose data was lost.
+func (l *Locker) checkLastToken(ctx context.Context, last Token) error {
+	reached := func() (ok bool) {
+		l.store.View(func(t *znode.Tree, _ int64) { ok = int64(last) <= t.Zxid() })
+		return ok || uint64(last)>>32 < l.store.Epoch() // a token's high 32 bits are its epoch
+	}
+	if last == 0 || reached() {
+		return nil
+	}
+	if err := l.store.Barrier(ctx); err != nil || reached() { // this member may have been behind
+		return err
+	}
+	return &lease.InputError{Field: "last_token", Problem: fmt.Sprintf("is %d, which this cluster has not reached", last), Fix: "use the cluster that issued the token; if its data is lost, start the new one with --first-token-above"}
+}
+
 // propose submits the operations of an acquisition and reads their outcome.
 func (l *Locker) propose(ctx context.Context, a *acquisition, ops []znode.Op) error {
+	if err := l.checkLastToken(ctx, a.request.LastToken); err != nil {
+		return err
+	}
 	out, sent, err := l.core.Send(ctx, &a.Acquisition, ops, !a.request.ClientKeepsAlive, func(o znode.Outcome, err error) {
 		if err == nil && o.Code == znode.OK {
 			a.readOutcome(&o)

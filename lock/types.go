@@ -108,6 +108,7 @@ type Request struct {
 	// After any other end of the hold there is no delay. The maximum is [Config.MaxLockDelay].
 	LockDelay time.Duration
 	MaxQueue  int          // do not join a queue that has at least this many holders and waiters; 0: only [Config.MaxWaiters] applies
+	LastToken Token        // reject the request unless the cluster's new tokens are above this one; 0: not checked
 	Deadlock  DeadlockMode // how to handle a deadlock that this wait would cause; must not be DeadlockOff
 	Candidacy *Candidacy   // of an election's candidate; nil for a lock
 

@@ -22,6 +22,7 @@ type lockConfig struct {
 	reentrant        bool
 	lockDelay        time.Duration
 	maxQueue         int
+	lastToken        Token
 	deadlock         DeadlockMode
 	metadata         map[string]string
 	maxHold          time.Duration // 0: no limit
@@ -64,6 +65,7 @@ func (m *Mutex) addOptions(f *wire.Frame) {
 	f.Name, f.Owner, f.Reason, f.Metadata = m.name, cfg.owner, cfg.reason, cfg.metadata
 	f.Compat, f.Mode, f.Deadlock = cfg.compat, cfg.mode, cfg.deadlockMode()
 	f.LockDelayMS, f.MaxQueue = (cfg.lockDelay + time.Millisecond - 1).Milliseconds(), int64(cfg.maxQueue) // the delay is rounded up
+	f.LastToken = int64(cfg.lastToken)
 	// Campaigns leave out the client's default owner, because the service encodes a value with an owner as JSON. A
 	// value alone is the znode's data, where ZooKeeper clients can read it.
 	if f.Owner == "" && f.Kind != wire.Campaign {
@@ -126,6 +128,11 @@ func WithMaxQueue(n int) LockOption {
 		}
 	}
 }
+
+// WithLastToken makes a request fail with an [*InputError] unless the cluster's new tokens are above token. Pass the
+// highest token that the protected resource has seen. The program then takes no lock from the wrong cluster, or from
+// one that has lost its data. Members of earlier versions ignore the option.
+func WithLastToken(token Token) LockOption { return func(c *lockConfig) { c.lastToken = token } }
 
 // WithMaxHold limits how long the lock may be held. After d the hold's context ends with [ErrMaxHold], and
 // the lock is released. The limit includes time for which the machine was suspended. Work that continues

@@ -61,7 +61,7 @@ func (s *stream) readRequest(j *job) error {
 		Request: lock.Request{
 			Name: f.Name, Session: lease.ID(f.Session), Owner: f.Owner, Reason: f.Reason, Metadata: f.Metadata, RequestID: f.RequestID,
 			Mode: lock.Mode(f.Mode), Compat: lock.Compat(f.Compat), Deadlock: lock.DeadlockMode(f.Deadlock), LockDelay: millis(f.LockDelayMS), Reentrant: f.Reentrant, MaxQueue: int(min(max(f.MaxQueue, 0), math.MaxInt32)),
-			Protocol: apiName, ClientKeepsAlive: true, OnWait: j.onWait,
+			LastToken: lock.Token(f.LastToken), Protocol: apiName, ClientKeepsAlive: true, OnWait: j.onWait,
 		},
 		Names: f.Names, Wait: millis(f.WaitMS), RemoteAddr: s.remoteAddr, Needs: j.needs, RenewsOrReleases: j.flags&priority != 0, Token: lock.Token(f.Token), Ticket: f.Ticket, Force: f.Force,
 		Permits: int(f.Permits), PermitLimit: int(f.PermitLimit), Count: int(min(f.Count, math.MaxInt32)), Participant: f.Participant,

@@ -8,3 +8,4 @@ owner: {$ref: "#/components/schemas/Text"}
 reason: {$ref: "#/components/schemas/Text"}
 request_id: {$ref: "#/components/schemas/RequestID"}
 max_queue: {type: integer, minimum: 1, maximum: 2147483647, description: "The request fails with too_many_waiters instead of joining a queue that has so many holders and waiters."}
+last_token: {$ref: "#/components/schemas/Token", description: "The highest token that the protected resource has seen. The request fails with bad_request unless the cluster's new tokens are higher."}

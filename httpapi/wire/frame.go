@@ -161,6 +161,7 @@ type Frame struct {
 	Reentrant   bool     `wire:"34"`
 	LockDelayMS int64    `wire:"35"`
 	MaxQueue    int64    `wire:"48"`
+	LastToken   int64    `wire:"56"`
 	PausedMS    int64    `wire:"49"`
 
 	// Answers and pushes.
