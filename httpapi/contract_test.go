@@ -29,8 +29,8 @@ var contract = []struct {
 	frame      wire.Frame
 }{
 	{
-		"Acquire", "POST /v1/locks/a/acquire", `{"session":"7","generation":3,"owner":"o","reason":"r","metadata":{"k":"v"},"request_id":"q","wait":"2s","mode":"write","lock_delay":"3s","deadlock":"report","compat":"all","max_queue":5}`,
-		wire.Frame{Kind: wire.Acquire, Owner: "o", Reason: "r", Metadata: map[string]string{"k": "v"}, RequestID: "q", WaitMS: 2000, Mode: "write", LockDelayMS: 3000, Deadlock: "report", Compat: "all", MaxQueue: 5},
+		"Acquire", "POST /v1/locks/a/acquire", `{"session":"7","generation":3,"owner":"o","reason":"r","metadata":{"k":"v"},"request_id":"q","wait":"2s","mode":"write","lock_delay":"3s","deadlock":"report","compat":"all","max_queue":5,"last_token":9}`,
+		wire.Frame{Kind: wire.Acquire, Owner: "o", Reason: "r", Metadata: map[string]string{"k": "v"}, RequestID: "q", WaitMS: 2000, Mode: "write", LockDelayMS: 3000, Deadlock: "report", Compat: "all", MaxQueue: 5, LastToken: 9},
 	},
 	{"Enqueue", "POST /v1/locks/a/enqueue", `{"session":"7","generation":3,"reentrant":true}`, wire.Frame{Kind: wire.Enqueue, Reentrant: true}},
 	{"Await", "GET /v1/tickets/t?wait=2s", "", wire.Frame{Kind: wire.Await, Ticket: "t", WaitMS: 2000}},

@@ -25,3 +25,19 @@ func TestMaxQueueRejectsALongQueue(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestLastTokenRejectsAClusterWithLowerTokens(t *testing.T) {
+	ctx, c := testContext(t), client("last-token")
+	defer c.Close(ctx)
+	h, err := c.Mutex("last-token/a").Lock(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Mutex("last-token/b", sdk.WithLastToken(h.Token())).Lock(ctx); err != nil {
+		t.Errorf("Lock with a token of this cluster: %v", err)
+	}
+	_, err = c.Election("last-token/c", sdk.WithLastToken(1<<52)).Campaign(ctx, "v")
+	if e, ok := errors.AsType[*sdk.InputError](err); !ok || e.Field != "last_token" {
+		t.Errorf("Campaign with a token of another cluster: %v; want an error about last_token", err)
+	}
+}

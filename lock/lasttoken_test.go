@@ -1,0 +1,31 @@
+package lock_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/membertest"
+	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/lock"
+)
+
+func TestLastTokenRejectsAClusterWithLowerTokens(t *testing.T) {
+	t.Parallel()
+	const above = 7<<32 + 5
+	m := membertest.StartOne(t, func(c *membertest.Config) { c.Store.TokensAbove = above })
+	first := acquire(t, m, lock.Request{Name: "first", LastToken: above})
+	second := acquire(t, m, lock.Request{Name: "second", LastToken: first.Token})
+	if first.Token <= above || second.Token <= first.Token {
+		t.Errorf("tokens %d and %d; want each above its request's LastToken", first.Token, second.Token)
+	}
+	for _, last := range []lock.Token{second.Token + 1, second.Token + 1<<32} {
+		r := lock.Request{Name: "third", LastToken: last}
+		_, lockErr := m.Locks.Acquire(patient(t), r, 0)
+		_, permitErr := m.Locks.AcquirePermits(patient(t), lock.PermitRequest{Request: r, Limit: 1}, 0)
+		for _, err := range []error{lockErr, permitErr} {
+			if e, ok := errors.AsType[*lease.InputError](err); !ok || e.Field != "last_token" {
+				t.Errorf("LastToken %d after token %d: %v; want an error about last_token", last, second.Token, err)
+			}
+		}
+	}
+}
