@@ -13,6 +13,9 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 build check plain fuzz: export CGO_ENABLED := 0
 
+# Compilers and linkers are faster if they collect less garbage. See also scripts/go-test.sh.
+build check: export GOGC := 200
+
 # The versions of the tools. They run from the caches of Go and npm, and are not in go.mod.
 GOFUMPT     := $(GO) run mvdan.cc/gofumpt@v0.12.0
 STATICCHECK := $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -68,15 +71,15 @@ dist: ## build tarballs and Debian packages in bin/dist (reproducible)
 .PHONY: test
 test: test-deps build ## run everything that must pass before a push; installs missing test programs first
 	@rm -f bin/test-results.txt
-	@$(MAKE) --no-print-directory -j3 PROGRAM=$(BUILT) race modules-beside background
 	@$(MAKE) --no-print-directory PROGRAM=$(BUILT) measured
+	@$(MAKE) --no-print-directory -j3 PROGRAM=$(BUILT) race modules-beside background
 	@scripts/slowest.sh
 
 # These steps run beside "race". Only those without time-outs get a low priority: they use the CPU
 # while the other tests wait.
 .PHONY: background modules-beside
 background:
-	@MAKEFLAGS= nice -n 10 $(MAKE) --no-print-directory -j2 --output-sync=target plain check fuzz
+	@MAKEFLAGS= nice -n 10 $(MAKE) --no-print-directory -j3 --output-sync=target plain check fuzz
 modules-beside:
 	@MAKEFLAGS= $(MAKE) --no-print-directory PROGRAM=$(PROGRAM) modules readme
 
@@ -95,7 +98,7 @@ check: ## check formatting and the console's types, run vet and staticcheck
 .PHONY: unit
 unit: build ## run all tests, without checks, README and fuzzing
 	@rm -f bin/test-results.txt
-	@$(MAKE) --no-print-directory PROGRAM=$(BUILT) race plain modules measured
+	@$(MAKE) --no-print-directory PROGRAM=$(BUILT) measured race plain modules
 	@scripts/slowest.sh
 
 .PHONY: race

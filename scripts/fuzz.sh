@@ -44,7 +44,7 @@ go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}} {{.ImportPath}}{{end}}'
 	[ -n "$dir" ] || continue
 	targets=$({ grep -hoE '^func Fuzz[A-Za-z0-9_]+' "$dir"/*_test.go || true; } | sed 's/^func //' | sort -u)
 	[ -n "$targets" ] || continue
-	go test -c -vet=off "${guide[@]}" -o "$built/test" "$dir"
+	GOGC=300 go test -c -vet=off -ldflags='-s -w' "${guide[@]}" -o "$built/test" "$dir"
 	for target in $targets; do
 		name=${dir#"$PWD"/}/$target
 		echo "fuzz $name"
