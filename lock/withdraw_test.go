@@ -273,13 +273,25 @@ func TestLateRequestLeavesTheHoldOfItsRepetition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	permit := lock.PermitRequest{Request: lock.Request{Name: "permits", Session: opened.Session.ID, RequestID: "q"}, Limit: 1}
+	ctx, giveUp := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
 	membertest.Isolate(first)
+	errs := make([]error, len(requests)+1)
+	wg.Go(func() { _, errs[len(requests)] = first.Locks.AcquirePermits(ctx, permit, 0) })
 	for i := range requests {
 		requests[i].Session = opened.Session.ID
-		_, err := first.Locks.Acquire(membertest.Context(t, 200*time.Millisecond), requests[i], 0)
-		is(t, "the first request", err, store.ErrUncertain)
+		wg.Go(func() { _, errs[i] = first.Locks.Acquire(ctx, requests[i], 0) })
 	}
 	second := membertest.WaitLeader(t, others...)
+	giveUp()
+	wg.Wait()
+	for _, err := range errs {
+		is(t, "the first request", err, store.ErrUncertain)
+	}
+	if _, err := second.Locks.AcquirePermits(patient(t), permit, 0); err != nil {
+		t.Fatal(err)
+	}
 	for _, r := range requests {
 		if h := acquire(t, second, r); h.Repeated {
 			t.Fatalf("%s: the first request was applied without a majority", r.Name)
@@ -292,4 +304,6 @@ func TestLateRequestLeavesTheHoldOfItsRepetition(t *testing.T) {
 		_, err := second.Locks.Acquire(patient(t), lock.Request{Name: r.Name}, 0)
 		is(t, "an acquire of "+r.Name+" by another client", err, lock.ErrHeld)
 	}
+	_, err = second.Locks.AcquirePermits(patient(t), lock.PermitRequest{Request: lock.Request{Name: permit.Name}}, 0)
+	is(t, "a request for the permit by another client", err, lock.ErrNoPermits)
 }
