@@ -36,11 +36,10 @@ func AppendBatch(dst []byte, b *Batch) []byte {
 // DecodeBatch decodes the value of [BatchKey]. Strings that the tree keeps (paths of created znodes,
 // fence names, ACLs and sessions) are separate copies. All other strings share one copy of the whole
 // batch. A caller that keeps one of them for long should clone it.
-func DecodeBatch(v []byte) (Batch, error) { return DecodeBatchInto(nil, v) }
-
-// DecodeBatchInto is DecodeBatch, but uses the memory of spare for the changes if they fit. All elements of spare, up to its
+//
+// DecodeBatch uses the memory of spare for the changes if they fit. spare may be nil. All its elements, up to its
 // capacity, must be zero.
-func DecodeBatchInto(spare []znode.Change, v []byte) (Batch, error) {
+func DecodeBatch(v []byte, spare []znode.Change) (Batch, error) {
 	r, format := newFormatReader("batch", v)
 	b := Batch{Format: format, Checkpoint: format == Format2 && r.bool()}
 	b.Epoch, b.Number, b.Zxid = r.uvarint(), r.uvarint(), r.int64()

@@ -57,7 +57,7 @@ func TestPathsThatTheTreeKeepsAreCopied(t *testing.T) {
 		{Kind: znode.FenceRaised, Path: "/b" + long},
 		{Kind: znode.DataSet, Path: "/c" + long},
 	}})
-	b, err := DecodeBatch(v)
+	b, err := DecodeBatch(v, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func benchmarkDecode(b *testing.B, batch *Batch) {
 	b.SetBytes(int64(len(v)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := DecodeBatch(v); err != nil {
+		if _, err := DecodeBatch(v, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

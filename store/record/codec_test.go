@@ -32,7 +32,7 @@ var (
 	guards        = codec[Guard]{name: "guard", append: AppendGuard, decode: DecodeGuard}
 	identity      = codec[Identity]{name: "identity", append: AppendIdentity, decode: DecodeIdentity}
 	registrations = codec[Registration]{name: "registration", append: AppendRegistration, decode: DecodeRegistration, manyEncodings: true}
-	batches       = codec[Batch]{name: "batch", append: byPointer(AppendBatch), decode: DecodeBatch}
+	batches       = codec[Batch]{name: "batch", append: byPointer(AppendBatch), decode: func(v []byte) (Batch, error) { return DecodeBatch(v, nil) }}
 	messages      = codec[Message]{name: "message", append: byPointer(AppendMessage), decode: DecodeMessage}
 )
 

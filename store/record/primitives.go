@@ -35,21 +35,13 @@ func newFormatReader(record string, v []byte) (r reader, format Format) {
 	return r, format
 }
 
-// finish returns the first error. Remaining bytes are an error.
-func (r *reader) finish() error {
-	if r.err == nil && r.pos != len(r.b) {
+// finished returns the decoded value v, or the first error of r. Remaining bytes are an error.
+func finished[T any](r *reader, v T) (zero T, err error) {
+	if r.remaining() > 0 {
 		r.fail("trailing bytes")
 	}
 	if r.err != nil {
-		return r.err
-	}
-	return nil
-}
-
-// finished calls r.finish and returns its error, or the decoded value v if there is none.
-func finished[T any](r *reader, v T) (zero T, err error) {
-	if err := r.finish(); err != nil {
-		return zero, err
+		return zero, r.err
 	}
 	return v, nil
 }
@@ -219,9 +211,7 @@ func appendInt64(dst []byte, v int64) []byte { return binary.AppendUvarint(dst, 
 func appendInt32(dst []byte, v int32) []byte { return binary.AppendUvarint(dst, uint64(uint32(v))) }
 
 // appendDelta appends a zigzag varint. [reader.delta] reads it.
-func appendDelta(dst []byte, v int64) []byte {
-	return binary.AppendUvarint(dst, uint64(v)<<1^uint64(v>>63))
-}
+func appendDelta(dst []byte, v int64) []byte { return binary.AppendVarint(dst, v) }
 
 // appendCount appends the length of a list. [reader.count] reads it.
 func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, uint64(n)) }

@@ -28,10 +28,7 @@ func AppendSession(dst []byte, s *znode.Session) []byte {
 func DecodeSession(v []byte) (znode.Session, error) {
 	r := newReader("session", v)
 	s := r.session()
-	if err := r.finish(); err != nil {
-		return znode.Session{}, err
-	}
-	return s, nil
+	return finished(&r, s)
 }
 
 // appendSession appends a session as a part of another record. [reader.session] reads it.

@@ -150,7 +150,7 @@ func (r *Replica) Apply(rev quorum.Revision, self, incarnation uint64) (*Applied
 			spare := r.spareChanges
 			r.spareChanges = nil // after an error, it is no longer zeroed
 			var err error
-			if batch, err = record.DecodeBatchInto(spare, e.Value); err != nil {
+			if batch, err = record.DecodeBatch(e.Value, spare); err != nil {
 				return nil, fmt.Errorf("revision %d: %w", rev.Number, err)
 			}
 			a.HasBatch, a.epoch, a.number, a.Changes = true, batch.Epoch, batch.Number, len(batch.Changes)

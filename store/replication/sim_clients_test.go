@@ -461,7 +461,7 @@ func (w *world) checkRevision(rev quorumRevision) {
 		if e.Key != record.BatchKey {
 			continue
 		}
-		b, err := record.DecodeBatch(e.Value)
+		b, err := record.DecodeBatch(e.Value, nil)
 		if err != nil {
 			w.failf("revision %d: %v", rev.Number, err)
 			return
