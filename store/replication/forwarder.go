@@ -82,17 +82,17 @@ func (f *Forwarder) Withdraw(p *Pending) bool {
 	if p.sent {
 		return false
 	}
-	for i, q := range f.outstanding {
-		if q == p {
-			f.remove(i)
-			return true
-		}
-	}
+	f.remove(p)
 	return true
 }
 
-func (f *Forwarder) remove(i int) {
-	delete(f.byNumber, f.outstanding[i].Request.ID.Number)
+// remove forgets a request. It does nothing if the request is not outstanding.
+func (f *Forwarder) remove(p *Pending) {
+	i := slices.Index(f.outstanding, p)
+	if i < 0 {
+		return
+	}
+	delete(f.byNumber, p.Request.ID.Number)
 	if i == 0 {
 		f.outstanding[0] = nil
 		f.outstanding = f.outstanding[1:]
@@ -245,12 +245,7 @@ func (f *Forwarder) answer(o *znode.Outcome) {
 	if p == nil {
 		return // FailAll has already answered it
 	}
-	for i, q := range f.outstanding {
-		if q == p {
-			f.remove(i)
-			break
-		}
-	}
+	f.remove(p)
 	if o.Code == znode.OK && len(o.Results) == 1 {
 		// A negative TTL means that further batches must delete the closed session's ephemerals. Answer the
 		// close after the last of them, because an answered client expects that all its locks are released.

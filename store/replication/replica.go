@@ -3,6 +3,7 @@ package replication
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"math"
 	"sync"
 
@@ -57,7 +58,7 @@ type Replica struct {
 	tree          *znode.Tree
 	watches       *znode.Watches
 	pos           Position
-	registrations map[string]record.Registration // by the member's id in hex
+	registrations map[uint64]record.Registration // by member id
 	observers     []Observer
 	begun         checkpointBegin // the last checkpoint that was begun
 }
@@ -77,7 +78,7 @@ type AppliedRevision struct {
 
 // NewReplica returns a replica with an empty tree. Its observers are called in the given order.
 func NewReplica(observers ...Observer) *Replica {
-	return &Replica{observers: observers, tree: znode.NewTree(), watches: znode.NewWatches(), registrations: map[string]record.Registration{}}
+	return &Replica{observers: observers, tree: znode.NewTree(), watches: znode.NewWatches(), registrations: map[uint64]record.Registration{}}
 }
 
 // View calls fn with the tree and the revision that it has reached. The tree does not change while fn runs.
@@ -98,13 +99,7 @@ func (r *Replica) Watches(fn func(t *znode.Tree, w *znode.Watches, revision int6
 func (r *Replica) Registrations() map[uint64]record.Registration {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	all := make(map[uint64]record.Registration, len(r.registrations))
-	for hex, registration := range r.registrations {
-		if id, err := record.ParseID(hex); err == nil {
-			all[id] = registration
-		}
-	}
-	return all
+	return maps.Clone(r.registrations)
 }
 
 // Replace replaces the contents of r with those of a replica that has just been loaded. All watches are lost.
@@ -214,10 +209,11 @@ func (r *Replica) applyKey(revision int64, e *quorum.Event) error {
 			err = r.markerWritten(revision, t)
 		}
 	case record.RegistrationKind:
+		member, _ := record.ParseID(rest) // ParseKey has checked it
 		if e.Delete {
-			delete(r.registrations, rest)
+			delete(r.registrations, member)
 		} else if registration, decodeErr := record.DecodeRegistration(e.Value); decodeErr == nil {
-			r.registrations[rest] = registration // ignore one that cannot be decoded: a newer version wrote it
+			r.registrations[member] = registration // ignore one that cannot be decoded: a newer version wrote it
 		}
 	}
 	return err

@@ -70,14 +70,7 @@ func (w *Writer) hasInflight(member uint64) bool {
 // dropQueued drops a member's queued requests, except those that arrived over keepStream. The member sends
 // the dropped ones again.
 func (w *Writer) dropQueued(member uint64, keepStream StreamID) {
-	kept := w.queue[:0]
-	for _, q := range w.queue {
-		if q.member != member || q.stream == keepStream {
-			kept = append(kept, q)
-		}
-	}
-	clear(w.queue[len(kept):])
-	w.queue = kept
+	w.queue = slices.DeleteFunc(w.queue, func(q queuedRequest) bool { return q.member == member && q.stream != keepStream })
 }
 
 // Receive handles a message from a member. It ignores messages over streams that are not welcomed or
