@@ -85,12 +85,10 @@ type revisionWaiters struct {
 	mu      sync.Mutex
 	reached int64 // by the tree
 	closed  bool
-	waiting map[*revisionWaiter]struct{}
-}
 
-type revisionWaiter struct {
-	revision int64
-	ready    chan struct{} // closed when the tree has reached revision, or the store closes
+	// waiting has a channel for each caller, and the revision that it waits for. The channel is closed when the tree
+	// has reached that revision, or the store closes.
+	waiting map[chan struct{}]int64
 }
 
 func (q *revisionWaiters) wait(ctx context.Context, revision int64) error {
@@ -103,14 +101,14 @@ func (q *revisionWaiters) wait(ctx context.Context, revision int64) error {
 		q.mu.Unlock()
 		return nil
 	}
-	w := &revisionWaiter{revision: revision, ready: make(chan struct{})}
+	ready := make(chan struct{})
 	if q.waiting == nil {
-		q.waiting = map[*revisionWaiter]struct{}{}
+		q.waiting = map[chan struct{}]int64{}
 	}
-	q.waiting[w] = struct{}{}
+	q.waiting[ready] = revision
 	q.mu.Unlock()
 	select {
-	case <-w.ready:
+	case <-ready:
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		if q.reached < revision {
@@ -119,7 +117,7 @@ func (q *revisionWaiters) wait(ctx context.Context, revision int64) error {
 		return nil
 	case <-ctx.Done():
 		q.mu.Lock()
-		delete(q.waiting, w)
+		delete(q.waiting, ready)
 		q.mu.Unlock()
 		return errors.Join(ErrUnavailable, context.Cause(ctx))
 	}
@@ -129,10 +127,10 @@ func (q *revisionWaiters) reach(revision int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.reached = revision
-	for w := range q.waiting {
-		if w.revision <= revision {
-			close(w.ready)
-			delete(q.waiting, w)
+	for ready, awaited := range q.waiting {
+		if awaited <= revision {
+			close(ready)
+			delete(q.waiting, ready)
 		}
 	}
 }
@@ -141,8 +139,8 @@ func (q *revisionWaiters) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.closed = true
-	for w := range q.waiting {
-		close(w.ready)
+	for ready := range q.waiting {
+		close(ready)
 	}
 	clear(q.waiting)
 }

@@ -38,7 +38,7 @@ func (s *Store) reapLoop() {
 
 // reap removes up to maxReaped of the znodes that find returns. It returns how many it tried to remove.
 func (s *Store) reap(find func(t *znode.Tree, now int64, limit int) []string) int {
-	now := time.Now().UnixMilli()
+	now := wallClock()
 	var paths []string
 	s.View(func(t *znode.Tree, _ int64) { paths = find(t, now, maxReaped) })
 	done := make(chan struct{}, len(paths))

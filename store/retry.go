@@ -55,10 +55,7 @@ func (r *Retrier) After(pause time.Duration, fn func(ctx context.Context) error)
 			if err == nil || errors.Is(err, ErrClosed) {
 				return
 			}
-			select {
-			case <-time.After(cleanupRetryPause):
-			case <-r.ctx.Done():
-			}
+			sleep(r.ctx, cleanupRetryPause)
 		}
 	})
 }

@@ -67,16 +67,14 @@ func (s *Store) Register(r prometheus.Registerer) {
 		}
 		return float64(free)
 	})
-	gauge("lockkeeper_store_znodes", "Znodes in the tree.", func() float64 { return s.count(func(t *znode.Tree) int { return t.Len() }) })
+	gauge("lockkeeper_store_znodes", "Znodes in the tree.", func() (n float64) {
+		s.View(func(t *znode.Tree, _ int64) { n = float64(t.Len()) })
+		return n
+	})
 	gauge("lockkeeper_store_storage_full", "1 while the disk has less free space than --min-free-disk or the data exceeds --max-database-bytes, else 0.", func() float64 {
 		if s.Stats.full.Load() {
 			return 1
 		}
 		return 0
 	})
-}
-
-func (s *Store) count(fn func(t *znode.Tree) int) (n float64) {
-	s.View(func(t *znode.Tree, _ int64) { n = float64(fn(t)) })
-	return n
 }

@@ -206,19 +206,16 @@ func (s *Store) DoWithCleanup(ctx context.Context, r *znode.Request, cleanup fun
 	s.mu.Lock()
 	s.drainInbox()
 	withdrawn := s.forwarder.Withdraw(p)
-	var arrived *answer
 	select {
 	case a := <-answers: // the answer arrived while ctx ended
-		arrived = &a
+		s.mu.Unlock()
+		return a.result(cleanup)
 	default:
 		if cleanup != nil {
 			p.Done = cleanup
 		}
 	}
 	s.mu.Unlock()
-	if arrived != nil {
-		return arrived.result(cleanup)
-	}
 	if withdrawn {
 		return znode.Outcome{}, errors.Join(ErrUnavailable, context.Cause(ctx))
 	}
