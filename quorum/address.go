@@ -3,6 +3,7 @@ package quorum
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/url"
 	"slices"
@@ -15,6 +16,10 @@ type resolvedConfig struct {
 	peerListen, peerAdvertise     *url.URL
 	clientListen, clientAdvertise *url.URL
 	join                          []*url.URL
+
+	// memberList is InitialCluster, or this member alone if that is empty, in etcd's notation:
+	// "m1=http://192.0.2.1:2380,m2=http://192.0.2.2:2380". It is equal at all founders.
+	memberList string
 }
 
 // listenerFlags are the flags of one listener, for error messages.
@@ -36,6 +41,7 @@ func (c *Config) resolve() (*resolvedConfig, error) {
 		return nil, err
 	}
 	r := &resolvedConfig{Config: *c}
+	r.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	r.Heartbeat = cmp.Or(c.Heartbeat, DefaultHeartbeat)
 	r.Election = cmp.Or(c.Election, DefaultElection)
 	r.CompactEvery = cmp.Or(c.CompactEvery, DefaultCompactEvery)
@@ -55,20 +61,26 @@ func (c *Config) resolve() (*resolvedConfig, error) {
 	if !isLoopback(r.peerAdvertise.Hostname()) && isLoopback(r.clientAdvertise.Hostname()) {
 		return nil, fmt.Errorf("--client-listen: other members cannot reach the loopback address %v; set this flag and --advertise-client to an address of this machine in their network", r.clientAdvertise)
 	}
-	for _, addr := range splitList(c.Join) {
+	for addr := range strings.SplitSeq(c.Join, ",") {
+		if strings.TrimSpace(addr) == "" {
+			continue
+		}
 		u, err := parseAddress("--join", addr, c.ClientTLS)
 		if err != nil {
 			return nil, err
 		}
 		r.join = append(r.join, u)
 	}
-	return r, r.checkInitialCluster()
+	return r, r.resolveInitialCluster()
 }
 
-func (r *resolvedConfig) checkInitialCluster() error {
+// resolveInitialCluster checks InitialCluster and sets memberList.
+func (r *resolvedConfig) resolveInitialCluster() error {
 	if len(r.InitialCluster) == 0 {
+		r.memberList = r.Name + "=" + r.peerAdvertise.String()
 		return nil
 	}
+	var list []string
 	for name, addr := range r.InitialCluster {
 		u, err := parseAddress("--initial-cluster", addr, r.PeerTLS)
 		if err != nil {
@@ -80,27 +92,14 @@ func (r *resolvedConfig) checkInitialCluster() error {
 		if name == r.Name && u.String() != r.peerAdvertise.String() {
 			return fmt.Errorf("--initial-cluster gives %q the address %v, but this member advertises %v: correct --initial-cluster, or set --advertise-peer to the same address", name, u, r.peerAdvertise)
 		}
+		list = append(list, name+"="+u.String())
 	}
 	if _, ok := r.InitialCluster[r.Name]; !ok {
 		return fmt.Errorf("--initial-cluster must include this member, %q", r.Name)
 	}
-	return nil
-}
-
-// initialCluster returns InitialCluster, or this member alone if it is empty, in etcd's notation:
-// "m1=http://192.0.2.1:2380,m2=http://192.0.2.2:2380".
-func (r *resolvedConfig) initialCluster() string {
-	if len(r.InitialCluster) == 0 {
-		return r.Name + "=" + r.peerAdvertise.String()
-	}
-	var list []string
-	for name, addr := range r.InitialCluster {
-		if u, err := parseAddress("--initial-cluster", addr, r.PeerTLS); err == nil { // always: resolve has checked it
-			list = append(list, name+"="+u.String())
-		}
-	}
 	slices.Sort(list)
-	return strings.Join(list, ",")
+	r.memberList = strings.Join(list, ",")
+	return nil
 }
 
 // resolve parses and checks the listen address and the advertised address of a listener. An empty
@@ -162,19 +161,5 @@ func parseAddress(flag, s string, tls TLS) (*url.URL, error) {
 }
 
 func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback()
-}
-
-func splitList(s string) []string {
-	var list []string
-	for part := range strings.SplitSeq(s, ",") {
-		if part = strings.TrimSpace(part); part != "" {
-			list = append(list, part)
-		}
-	}
-	return list
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -26,7 +26,7 @@ var ErrDataLost = errors.New("the cluster already has this member, but its data 
 
 // A startMode is how to start etcd.
 type startMode struct {
-	members      string // the members in etcd's notation: see initialCluster
+	members      string // the members in etcd's notation: see resolvedConfig.memberList
 	state        string // embed.ClusterStateFlagNew or embed.ClusterStateFlagExisting
 	clusterToken string // etcd derives the ids of a new cluster and its members from it; empty for a running cluster
 }
@@ -75,9 +75,9 @@ func (r *resolvedConfig) singleMember(rec *foundingRecord) startMode {
 // runs a cluster.
 type founder struct {
 	*resolvedConfig
-	record     *foundingRecord
-	memberList string                        // --initial-cluster in etcd's notation; equal at all founders
-	others     map[string]*membership.Member // the other founders, by name
+	record *foundingRecord
+	urls   types.URLsMap                 // memberList, parsed
+	others map[string]*membership.Member // the other founders, by name
 
 	mu           sync.Mutex        // guards decider, unsaved and record.Agreed
 	decider      *founding.Founder // decides when this member may start
@@ -100,11 +100,11 @@ const (
 // one of these is possible or ctx ends. It returns ErrDataLost if a running cluster already has
 // this member.
 func (r *resolvedConfig) foundOrJoin(ctx context.Context, rec *foundingRecord) (startMode, error) {
-	f := &founder{resolvedConfig: r, record: rec, memberList: r.initialCluster(), others: map[string]*membership.Member{}, stateChanged: make(chan struct{}, 1)}
-	urls, err := types.NewURLsMap(f.memberList)
+	urls, err := types.NewURLsMap(r.memberList)
 	if err != nil {
 		return startMode{}, fmt.Errorf("--initial-cluster: %w", err)
 	}
+	f := &founder{resolvedConfig: r, record: rec, urls: urls, others: map[string]*membership.Member{}, stateChanged: make(chan struct{}, 1)}
 	var names []string
 	for name, u := range urls {
 		names = append(names, name)
@@ -202,15 +202,11 @@ func (f *founder) leave(r *founding.Round) bool {
 // member has agreed to found. It also returns "" if this member has already started in c: then the member's log is
 // lost, although the founding record is not.
 func (f *founder) tokenOf(c *membership.RaftCluster, agreed []string) string {
-	urls, err := types.NewURLsMap(f.memberList)
-	if err != nil {
-		return ""
-	}
 	if own := memberByPeerURL(c, f.peerAdvertise.String()); own == nil || len(own.ClientURLs) > 0 {
 		return ""
 	}
 	for _, token := range agreed {
-		if planned, err := membership.NewClusterFromURLsMap(nil, token, urls); err == nil && planned.ID() == c.ID() {
+		if planned, err := membership.NewClusterFromURLsMap(nil, token, f.urls); err == nil && planned.ID() == c.ID() {
 			return token
 		}
 	}

@@ -44,7 +44,7 @@ func (r *resolvedConfig) checkCluster(ctx context.Context, rec *foundingRecord) 
 		// members. So each removed member may be on the list.
 		unknown = removed
 	}
-	list := r.initialCluster()
+	list := r.memberList
 	if !listMatchesCluster(list, rec.InitialCluster, members, unknown) {
 		return fmt.Errorf("%w: its members are %s, but --initial-cluster names %s: to keep the data, start this member without --initial-cluster, "+
 			"and add others with an empty --data-dir and --join %v instead of --initial-cluster; for a new cluster, use an empty --data-dir", ErrOtherCluster, formatMembers(members), list, r.clientAdvertise)

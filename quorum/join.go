@@ -192,7 +192,7 @@ func newJoinReply(all []*membership.Member) *joinReply {
 }
 
 // requestJoin asks the members at r.join until one adds this member or rejects it for good, or ctx ends.
-// It returns the cluster's members in the notation of initialCluster.
+// It returns the cluster's members in the notation of memberList.
 func (r *resolvedConfig) requestJoin(ctx context.Context, rec *foundingRecord) (string, error) {
 	reporter := r.newWaitReporter("the cluster of --join needs a quorum to add this member: check the addresses, and the cluster with 'lockkeeper doctor'")
 	defer reporter.done()
@@ -235,7 +235,7 @@ func isPermanent(err error) bool {
 	return c == codes.AlreadyExists || c == codes.InvalidArgument
 }
 
-// clusterString returns a reply's members in the notation of initialCluster. Etcd matches members by
+// clusterString returns a reply's members in the notation of memberList. Etcd matches members by
 // address; their names only have to differ.
 func (r *resolvedConfig) clusterString(reply *joinReply) string {
 	var list []string

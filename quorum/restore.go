@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -53,9 +52,6 @@ func Restore(ctx context.Context, cfg Config, from RestoreOptions) (revision int
 	if err != nil {
 		return 0, err
 	}
-	if r.Logger == nil {
-		r.Logger = slog.New(slog.DiscardHandler)
-	}
 	s, err := OpenSnapshot(ctx, from.Snapshot)
 	if err != nil {
 		return 0, err
@@ -76,7 +72,7 @@ func Restore(ctx context.Context, cfg Config, from RestoreOptions) (revision int
 	bumps := max(from.Bumps, 1)
 	revision, err = r.buildDataDir(snapshot.RestoreConfig{
 		SnapshotPath: from.Snapshot, Name: r.Name, OutputDataDir: workDir,
-		PeerURLs: []string{r.peerAdvertise.String()}, InitialCluster: r.initialCluster(),
+		PeerURLs: []string{r.peerAdvertise.String()}, InitialCluster: r.memberList,
 		InitialClusterToken: fmt.Sprintf("lockkeeper-%x-%d", s.Checksum[:8], bumps),
 		RevisionBump:        uint64(bumps * RevisionBump), MarkCompacted: true,
 	}, from.Ops)
