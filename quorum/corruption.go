@@ -79,11 +79,10 @@ func (m *Member) hashToCompare() (h mvcc.KeyValueHash, ok bool) {
 // do not answer or no longer have the hash. It reads the certificates each time, because they may
 // have been replaced, and returns an error only if it cannot read them.
 func (m *Member) fetchHashes(h mvcc.KeyValueHash) (map[uint64]uint32, error) {
-	conf, err := m.cfg.PeerTLS.ClientConfig()
+	transport, err := m.cfg.peerTransport()
 	if err != nil {
 		return nil, err
 	}
-	transport := &http.Transport{TLSClientConfig: conf}
 	defer transport.CloseIdleConnections()
 	hashes := map[uint64]uint32{}
 	var mu sync.Mutex

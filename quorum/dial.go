@@ -22,11 +22,7 @@ import (
 // callMember calls a method of joinService at another member. addr is that member's --client-listen, which despite
 // its name serves other members.
 func (r *resolvedConfig) callMember(ctx context.Context, addr *url.URL, method string, req joinRequest) (*joinReply, error) {
-	creds, err := r.clientCredentials(addr.Scheme)
-	if err != nil {
-		return nil, err
-	}
-	conn, err := grpc.NewClient(addr.Host, grpc.WithNoProxy(), grpc.WithTransportCredentials(creds))
+	conn, err := r.dial(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -48,16 +44,17 @@ func (r *resolvedConfig) callMember(ctx context.Context, addr *url.URL, method s
 	return &reply, nil
 }
 
-// clientCredentials returns the credentials for calls to another member's --client-listen.
-func (r *resolvedConfig) clientCredentials(scheme string) (credentials.TransportCredentials, error) {
-	if scheme != "https" {
-		return insecure.NewCredentials(), nil
+// dial returns a connection to addr, another member's --client-listen. It uses no proxy.
+func (r *resolvedConfig) dial(addr *url.URL, options ...grpc.DialOption) (*grpc.ClientConn, error) {
+	creds := insecure.NewCredentials()
+	if addr.Scheme == "https" {
+		conf, err := r.ClientTLS.ClientConfig()
+		if err != nil {
+			return nil, err
+		}
+		creds = credentials.NewTLS(conf)
 	}
-	conf, err := r.ClientTLS.ClientConfig()
-	if err != nil {
-		return nil, err
-	}
-	return credentials.NewTLS(conf), nil
+	return grpc.NewClient(addr.Host, append(options, grpc.WithNoProxy(), grpc.WithTransportCredentials(creds))...)
 }
 
 // ClientConfig reads the files of t, which belong to one of this member's listeners, and returns the TLS
@@ -95,11 +92,7 @@ func (m *Member) Dial(member uint64) (*grpc.ClientConn, error) {
 		if err != nil {
 			return nil, fmt.Errorf("address of member %s: %w", hexID(member), err)
 		}
-		creds, err := m.cfg.clientCredentials(addr.Scheme)
-		if err != nil {
-			return nil, err
-		}
-		return grpc.NewClient(addr.Host, grpc.WithNoProxy(), grpc.WithTransportCredentials(creds),
+		return m.cfg.dial(addr,
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxTxnBytes), grpc.MaxCallSendMsgSize(MaxTxnBytes)),
 			grpc.WithConnectParams(grpc.ConnectParams{Backoff: dialBackoff, MinConnectTimeout: time.Second}))
 	}

@@ -229,10 +229,7 @@ func changeError(ctx context.Context, err error) error {
 			return ours
 		}
 	}
-	if cause := context.Cause(ctx); cause != nil {
-		return fmt.Errorf("%w: %w: %w", ErrUnknown, cause, err)
-	}
-	return fmt.Errorf("%w: %w", ErrUnknown, err)
+	return unknownError(ctx, err)
 }
 
 // label returns the member's name for messages, or its id until the name is known.

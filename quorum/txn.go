@@ -161,15 +161,19 @@ type (
 
 // txnError maps an error of etcd to ErrDropped, ErrTooLarge or ErrUnknown.
 func txnError(ctx context.Context, err error) error {
-	kind := ErrUnknown
 	switch {
 	case errors.Is(err, raft.ErrProposalDropped), errors.Is(err, etcderrors.ErrTooManyRequests):
-		kind = ErrDropped
+		return fmt.Errorf("%w: %w", ErrDropped, err)
 	case errors.Is(err, etcderrors.ErrRequestTooLarge):
-		kind = ErrTooLarge
+		return fmt.Errorf("%w: %w", ErrTooLarge, err)
 	}
-	if cause := context.Cause(ctx); cause != nil && kind == ErrUnknown {
-		return fmt.Errorf("%w: %w: %w", kind, cause, err)
+	return unknownError(ctx, err)
+}
+
+// unknownError returns an error that wraps ErrUnknown, err, and the cause of ctx if ctx has ended.
+func unknownError(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); cause != nil {
+		return fmt.Errorf("%w: %w: %w", ErrUnknown, cause, err)
 	}
-	return fmt.Errorf("%w: %w", kind, err)
+	return fmt.Errorf("%w: %w", ErrUnknown, err)
 }
