@@ -85,7 +85,7 @@ func (fn HistoryFunc) callAll(ctx context.Context, revision int64, keys, values 
 		if err := proto.Unmarshal(values[i], kv); err != nil {
 			return revision, fmt.Errorf("revision %d: %w", at, err)
 		}
-		e := Event{Key: string(kv.Key), Value: kv.Value, Version: kv.Version, Delete: mvcc.IsTombstone(key)}
+		e := Event{Key: string(kv.Key), Value: kv.Value, Delete: mvcc.IsTombstone(key)}
 		if err := fn(at, e); err != nil {
 			return revision, err
 		}

@@ -103,14 +103,6 @@ func (e *exitState) setCause(err error) {
 	})
 }
 
-// callError returns the error for calls on a stopped member. Call it only after setCause.
-func (e *exitState) callError() error {
-	if e.err != nil {
-		return e.err
-	}
-	return ErrClosed
-}
-
 // cause returns the recorded error. It is nil while the member runs, and after a normal Close.
 func (e *exitState) cause() error {
 	select {

@@ -125,33 +125,28 @@ func prepareDataDir(dir string) (workDir string, err error) {
 
 // buildDataDir lets etcd create the data directory, and then applies ops. On a fatal error, such as
 // a full disk, etcd panics or ends the calling goroutine, so it runs in a separate goroutine.
-func (r *resolvedConfig) buildDataDir(config snapshot.RestoreConfig, ops []Op) (int64, error) {
+func (r *resolvedConfig) buildDataDir(config snapshot.RestoreConfig, ops []Op) (revision int64, err error) {
 	exit := newExitState()
 	log := newZap(r.Logger, exit)
-	type outcome struct {
-		revision int64
-		err      error
-	}
-	result := make(chan outcome, 1)
+	err = ErrStopped // remains if a fatal log entry ends the goroutine
+	done := make(chan struct{})
 	go func() { // the receive below waits for it
-		res := outcome{err: ErrStopped}
+		defer close(done)
 		defer func() {
 			if p := recover(); p != nil {
-				res.err = fmt.Errorf("%w: %v", ErrStopped, p)
+				err = fmt.Errorf("%w: %v", ErrStopped, p)
 			}
-			result <- res
 		}()
-		if err := snapshot.NewV3(log).Restore(config); err != nil {
-			res.err = err
+		if restoreErr := snapshot.NewV3(log).Restore(config); restoreErr != nil {
+			err = restoreErr
 			return
 		}
 		db := backend.DefaultBackendConfig(log)
 		db.Path = filepath.Join(config.OutputDataDir, memberDir, "snap", "db")
-		res.revision = applyOps(backend.New(db), ops)
-		res.err = nil
+		revision, err = applyOps(backend.New(db), ops), nil
 	}()
-	res := <-result
-	return res.revision, errors.Join(res.err, exit.cause())
+	<-done
+	return revision, errors.Join(err, exit.cause())
 }
 
 // applyOps applies ops to the database in one transaction, closes the database and returns its revision.

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,10 +23,9 @@ type Revision struct {
 
 // An Event is the change of one key.
 type Event struct {
-	Key     string
-	Value   []byte // must not be modified; nil for a deletion
-	Version int64  // number of puts, the key's creation included; 0 for a deletion
-	Delete  bool
+	Key    string
+	Value  []byte // must not be modified; nil for a deletion
+	Delete bool
 }
 
 // A Watch follows all keys, one revision at a time. Only one goroutine may call NextBatch.
@@ -70,7 +70,7 @@ func (m *Member) Watch(ctx context.Context, from int64) (*Watch, error) {
 		defer stop()
 		select {
 		case <-m.exit.done:
-			w.cancel(m.exit.callError())
+			w.cancel(cmp.Or(m.Err(), ErrClosed))
 		case <-w.ctx.Done():
 		}
 	}()
@@ -135,7 +135,7 @@ func (w *Watch) appendRevisions(list []Revision, resp mvcc.WatchResponse, ok boo
 	for i, e := range resp.Events {
 		events[i] = Event{Key: string(e.Kv.Key), Delete: true}
 		if e.Type != mvccpb.Event_DELETE {
-			events[i] = Event{Key: events[i].Key, Value: e.Kv.Value, Version: e.Kv.Version}
+			events[i] = Event{Key: events[i].Key, Value: e.Kv.Value}
 		}
 	}
 	for start := 0; start < len(events); {

@@ -27,9 +27,9 @@ func TestWatchOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []quorum.Revision{
-		{Number: 2, Events: []quorum.Event{{Key: "a", Value: []byte("1"), Version: 1}}},
-		{Number: 3, Events: []quorum.Event{{Key: "a", Value: []byte("2"), Version: 2}}},
-		{Number: 4, Events: []quorum.Event{{Key: "z", Value: []byte("3"), Version: 1}, {Key: "a", Delete: true}, {Key: "b", Version: 1}}},
+		{Number: 2, Events: []quorum.Event{{Key: "a", Value: []byte("1")}}},
+		{Number: 3, Events: []quorum.Event{{Key: "a", Value: []byte("2")}}},
+		{Number: 4, Events: []quorum.Event{{Key: "z", Value: []byte("3")}, {Key: "a", Delete: true}, {Key: "b"}}},
 	}
 	if diff := cmp.Diff(want, nextRevisions(t, w, len(want))); diff != "" {
 		t.Errorf("live watch (-want +got):\n%s", diff)
