@@ -65,14 +65,9 @@ type omittedRules struct {
 // New returns the Founder for the member name. founders has the names of all founders, including name.
 // state is the one stored in the member's data directory.
 func New(name string, founders []string, state State) *Founder {
-	f := &Founder{name: name, state: state, known: map[string]string{}}
-	for _, other := range founders {
-		if other != name {
-			f.others = append(f.others, other)
-		}
-	}
-	slices.Sort(f.others)
-	return f
+	others := slices.DeleteFunc(slices.Clone(founders), func(other string) bool { return other == name })
+	slices.Sort(others)
+	return &Founder{name: name, others: others, state: state, known: map[string]string{}}
 }
 
 // State returns the state that must be stored before the next answer is sent.
