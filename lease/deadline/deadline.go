@@ -157,7 +157,7 @@ func (d *Set) Closed(id znode.SessionID) {
 // in the tree, which decides the deadline, or false if the tree does not have the session.
 func (d *Set) Due(now time.Duration, limit int, ttl func(znode.SessionID) (time.Duration, bool)) []znode.SessionID {
 	var due []znode.SessionID
-	for len(d.queue) > 0 && d.queue[0].due <= now && len(due) < limit {
+	for d.Overdue(now) && len(due) < limit {
 		e := heap.Pop(&d.queue).(*entry)
 		t, ok := ttl(e.id)
 		if !ok {
@@ -171,8 +171,7 @@ func (d *Set) Due(now time.Duration, limit int, ttl func(znode.SessionID) (time.
 		end := e.lastKeepAlive + e.ttl + d.grace(e.ttl)
 		if end > now {
 			d.late.extended(e)
-			e.due = end
-			heap.Push(&d.queue, e)
+			d.push(e)
 			continue
 		}
 		e.closing = true
