@@ -14,7 +14,6 @@ import (
 type Stats struct {
 	batches, batchedRequests, changes, takeovers atomic.Uint64 // batchedRequests: in the proposed batches
 	differences                                  atomic.Uint64 // times that the tree differed from the leader's, and was loaded again
-	revision                                     atomic.Int64  // of the tree
 	full                                         atomic.Bool   // the disk or the database is at its limit: see Store.DiskFull
 	commit, apply, batchSize                     prometheus.Histogram
 }
@@ -34,7 +33,6 @@ func (st *Stats) init() {
 }
 
 func (st *Stats) applied(a *replication.AppliedRevision) {
-	st.revision.Store(a.Revision)
 	if a.HasBatch { // other revisions register members or write checkpoints
 		st.changes.Add(uint64(a.Changes))
 		st.batchSize.Observe(float64(a.Changes))
@@ -58,7 +56,7 @@ func (s *Store) Register(r prometheus.Registerer) {
 		return float64(s.Stats.differences.Load() + s.q.Differences())
 	})
 	gauge("lockkeeper_store_lag_revisions", "Revisions that this member's etcd has applied and its tree has not.", func() float64 {
-		return float64(max(0, s.q.Revision()-s.Stats.revision.Load()))
+		return float64(s.Lag())
 	})
 	gauge("lockkeeper_store_free_disk_bytes", "Free space on the disk of --data-dir; NaN if it is not known.", func() float64 {
 		free, err := s.q.FreeDisk()
