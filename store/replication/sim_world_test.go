@@ -259,7 +259,7 @@ func (w *world) commit(p *simProposal) TxnResult {
 		} else {
 			w.keys[op.Key] = simKey{mod: rev.Number, version: k.version + 1}
 		}
-		rev.Events = append(rev.Events, quorum.Event{Key: op.Key, Value: op.Value, Delete: op.Delete})
+		rev.Events = append(rev.Events, quorum.Event(op))
 	}
 	if len(rev.Events) == 0 {
 		return TxnResult{Committed: true, Revision: w.revision()}
