@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/url"
+	"slices"
 	"sync"
 	"testing"
 
@@ -131,7 +132,10 @@ func TestSilentConnectionToTheLeaderIsReplaced(t *testing.T) {
 	for _, r := range relays {
 		r.silence(true)
 	}
-	quorumtest.Eventually(t, "the follower reports a silent leader", follower.Store.LeaderSilent)
+	quorumtest.Eventually(t, "a follower reports a silent leader", func() bool {
+		// On a slow machine, the first follower may have become the leader.
+		return slices.ContainsFunc(members, func(m *membertest.Member) bool { return m.Store.LeaderSilent() })
+	})
 	for _, r := range relays {
 		r.heal()
 	}
