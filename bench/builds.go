@@ -12,7 +12,7 @@ import (
 
 // builds compares the lockkeeper binary with those of the flag -others, to show what a change brings. Its rounds are
 // short, so that all binaries are measured while the machine has about the same speed.
-func (b *bench) builds(ctx context.Context) (err error) {
+func (b *bench) builds(ctx context.Context) error {
 	if b.others == "" {
 		b.logf("builds: nothing to compare; give binaries with -others")
 		return nil
@@ -23,11 +23,27 @@ func (b *bench) builds(ctx context.Context) (err error) {
 	if err := b.buildBinary(ctx); err != nil {
 		return err
 	}
+	err := b.compareBuilds(ctx, func() (*system, error) { return startLockkeeper(ctx, b, 1) },
+		newLocksComparison("builds, locks"), newHotComparison("builds, hot"), newSingleComparison("builds, single"))
+	if err != nil {
+		return err
+	}
+	return b.compareBuilds(ctx, func() (*system, error) {
+		s, err := startLockkeeperForZK(ctx, b, 1)
+		if err != nil {
+			return nil, err
+		}
+		return s.system, nil
+	}, newZKLocksComparison("builds, zk-locks", 64))
+}
+
+// compareBuilds calls start with each binary as b.binary, and runs the comparisons.
+func (b *bench) compareBuilds(ctx context.Context, start func() (*system, error), comparisons ...*comparison) (err error) {
 	own := b.binary
 	defer func() { b.binary = own }()
 	var systems []*system
 	for _, b.binary = range append([]string{own}, strings.Split(b.others, ",")...) {
-		p, startErr := startLockkeeper(ctx, b, 1)
+		p, startErr := start()
 		if startErr != nil {
 			return startErr
 		}
@@ -35,7 +51,7 @@ func (b *bench) builds(ctx context.Context) (err error) {
 		p.name = filepath.Base(b.binary)
 		systems = append(systems, p)
 	}
-	for _, c := range []*comparison{newLocksComparison("builds, locks"), newHotComparison("builds, hot"), newSingleComparison("builds, single")} {
+	for _, c := range comparisons {
 		c.duration = 2 * time.Second
 		if err := c.run(ctx, b, systems...); err != nil {
 			return err

@@ -58,8 +58,8 @@ func TestBuildsComparesBinaries(t *testing.T) {
 		t.Fatal(err)
 	}
 	report := runScaledScenario(t, "builds", "0.02", "-others", other)
-	if n := strings.Count(report, "divided by those of other"); n != 3 {
-		t.Errorf("the report has %d comparisons; want 3:\n%s", n, report)
+	if n := strings.Count(report, "divided by those of other"); n != 4 {
+		t.Errorf("the report has %d comparisons; want 4:\n%s", n, report)
 	}
 }
 

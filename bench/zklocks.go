@@ -43,11 +43,15 @@ func (b *bench) zkThree(ctx context.Context) error {
 	return nil
 }
 
-func (b *bench) compareZKLocks(ctx context.Context, name string, sessions int, want float64, ours, apache *zkSystem) error {
-	c := &comparison{
+func newZKLocksComparison(name string, sessions int) *comparison {
+	return &comparison{
 		name: name, workers: sessions, duration: roundTime,
 		title: fmt.Sprintf("%s: %d sessions of go-zookeeper in one process, each with its own lock; a cycle is Lock and Unlock; latency is that of a cycle", name, sessions),
 	}
+}
+
+func (b *bench) compareZKLocks(ctx context.Context, name string, sessions int, want float64, ours, apache *zkSystem) error {
+	c := newZKLocksComparison(name, sessions)
 	if err := c.run(ctx, b, apache.system, ours.system); err != nil {
 		return err
 	}
