@@ -7,7 +7,7 @@ import (
 )
 
 // fillHold copies a hold, or a place in the queue, to the answer for the client that it belongs to.
-func fillHold(j *job, h *lock.Hold) {
+func fillHold(j *job, h lock.Hold) {
 	f := &j.answer
 	f.State, f.Token, f.Position = wireState(h.State), int64(h.Token), int64(h.Position)
 	f.SinceMS, f.TTLMS = unixMillis(h.Since), h.TTL.Milliseconds()
@@ -20,28 +20,28 @@ func fillHold(j *job, h *lock.Hold) {
 }
 
 // fillPlace is fillHold for a place in the queue, which has a ticket.
-func fillPlace(j *job, h *lock.Hold) {
+func fillPlace(j *job, h lock.Hold) {
 	fillHold(j, h)
 	j.answer.Ticket = h.Ticket
 }
 
 // fillAwaited is fillHold for AWAIT, whose request has only a ticket.
-func fillAwaited(j *job, h *lock.Hold) {
+func fillAwaited(j *job, h lock.Hold) {
 	fillHold(j, h)
 	j.answer.Name, j.answer.Session, j.answer.Ticket = h.Name, uint64(h.Session), j.request.Ticket
 }
 
-func fillRelease(j *job, d *lock.ReleaseResult) {
+func fillRelease(j *job, d lock.ReleaseResult) {
 	a := &j.answer
 	a.Name, a.Token, a.Revision, a.RepeatedRequest, a.Count = d.Name, int64(d.Token), d.Revision, d.Repeated, int64(d.Count)
 }
 
 // fillHolds puts the holds of an ACQUIRE_ALL into the answer's field Contenders, sorted by the locks' names.
-func fillHolds(j *job, holds *[]lock.Hold) {
+func fillHolds(j *job, holds []lock.Hold) {
 	a := &j.answer
-	a.State, a.TTLMS, a.Mode = wire.Held, (*holds)[0].TTL.Milliseconds(), string(j.in.Mode)
-	for i := range *holds {
-		h := &(*holds)[i]
+	a.State, a.TTLMS, a.Mode = wire.Held, holds[0].TTL.Milliseconds(), string(j.in.Mode)
+	for i := range holds {
+		h := &holds[i]
 		a.Contenders = append(a.Contenders, wire.Contender{Token: int64(h.Token), State: wireState(h.State), SinceMS: unixMillis(h.Since), Znode: h.Znode})
 		a.Names = append(a.Names, h.Name)
 		a.Revision = max(a.Revision, h.Revision)
@@ -49,36 +49,36 @@ func fillHolds(j *job, holds *[]lock.Hold) {
 	}
 }
 
-func fillAllReleased(j *job, results *[]lock.ReleaseResult) {
+func fillAllReleased(j *job, results []lock.ReleaseResult) {
 	a := &j.answer
-	for _, d := range *results {
+	for _, d := range results {
 		a.Contenders = append(a.Contenders, wire.Contender{Token: int64(d.Token)})
 		a.Names = append(a.Names, d.Name)
 		a.Revision = max(a.Revision, d.Revision)
 	}
 }
 
-func fillQueue(j *job, q *lock.Queue) {
+func fillQueue(j *job, q lock.Queue) {
 	j.answer.Name, j.answer.Total, j.answer.Revision = q.Name, int64(q.Total), q.Revision
 	j.answer.Contenders = j.stream.wireContenders(q.Contenders)
 }
 
-func fillFence(j *job, f *lock.Fence) {
+func fillFence(j *job, f lock.Fence) {
 	j.answer.Name, j.answer.Token, j.answer.Revision = f.Name, int64(f.Token), f.Revision
 }
 
-func fillSemaphore(j *job, v *lock.Semaphore) {
+func fillSemaphore(j *job, v lock.Semaphore) {
 	a := &j.answer
 	a.Name, a.PermitLimit, a.InUse, a.Revision = v.Name, int64(v.Limit), int64(v.InUse), v.Revision
 	a.Total, a.Waiters = int64(v.Holding+v.Waiting), int64(v.Waiting)
 	a.Contenders = j.stream.wireContenders(append(v.Holders, v.Waiters...))
 }
 
-func fillLimit(j *job, set *lock.LimitSet) {
+func fillLimit(j *job, set lock.LimitSet) {
 	j.answer.Name, j.answer.PermitLimit, j.answer.Revision = set.Name, int64(set.Limit), set.Revision
 }
 
-func fillRevision(j *job, revision *int64) { j.answer.Revision = *revision }
+func fillRevision(j *job, revision int64) { j.answer.Revision = revision }
 
 // wireContenders converts the holders and waiters in list, as many as contentLimit allows, but at least one.
 func (s *stream) wireContenders(list []lock.Contender) []wire.Contender {

@@ -5,13 +5,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
-func fillBarrier(j *job, s *barrier.State) {
+func fillBarrier(j *job, s barrier.State) {
 	a := &j.answer
 	a.Name, a.Closed, a.Owner, a.SinceMS = s.Name, s.Closed, s.Owner, unixMillis(s.Since)
 	a.Revision, a.RepeatedRequest = s.Revision, s.Repeated
 }
 
-func fillParticipant(j *job, p *barrier.ParticipantState) {
+func fillParticipant(j *job, p barrier.ParticipantState) {
 	a := &j.answer
 	a.Name, a.Participant, a.Count, a.Total = p.Name, p.ID, int64(p.Count), int64(p.Participants)
 	a.Revision, a.RepeatedRequest = p.Revision, p.Repeated
@@ -19,7 +19,7 @@ func fillParticipant(j *job, p *barrier.ParticipantState) {
 
 // fillDoubleBarrier fills in the state of a double barrier, and puts the participants into the field Contenders, each
 // with its id in Znode.
-func fillDoubleBarrier(j *job, g *barrier.DoubleBarrierState) {
+func fillDoubleBarrier(j *job, g barrier.DoubleBarrierState) {
 	a := &j.answer
 	a.Name, a.Closed, a.Count, a.Total, a.Revision = g.Name, !g.Open, int64(g.Count), int64(g.Total), g.Revision
 	room := j.stream.contentLimit()

@@ -22,13 +22,13 @@ func (s *stream) getValue(j *job) error {
 			return v, fmt.Errorf("%w for this stream: it has %d bytes, and a message has room for %d; read it with GET /v1/data", data.ErrTooLong, len(v.Data), room)
 		}
 		return v, err
-	}, func(j *job, v *data.Value) {
+	}, func(j *job, v data.Value) {
 		fillValue(j, v)
 		j.answer.Data = v.Data
 	})
 }
 
-func fillValue(j *job, v *data.Value) {
+func fillValue(j *job, v data.Value) {
 	a := &j.answer
 	a.Name, a.DataVersion, a.Mzxid, a.Session = v.Name, int64(v.Version), v.Mzxid, uint64(v.Owner)
 	a.SinceMS, a.TimeMS, a.Revision = unixMillis(v.Created), unixMillis(v.Modified), v.Revision

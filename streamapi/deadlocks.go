@@ -12,7 +12,7 @@ const (
 	maxLinkBytes = 16 << 10
 )
 
-func fillDeadlocks(j *job, d *lock.Deadlocks) {
+func fillDeadlocks(j *job, d lock.Deadlocks) {
 	a := &j.answer
 	a.Total, a.Limit, a.Revision = int64(d.Total), int64(d.Limit), d.Revision
 	room := j.stream.contentLimit()
@@ -30,7 +30,7 @@ func fillDeadlocks(j *job, d *lock.Deadlocks) {
 	}
 }
 
-func fillChain(j *job, c *lock.Chain) {
+func fillChain(j *job, c lock.Chain) {
 	a := &j.answer
 	a.Name, a.Limit, a.Revision, a.Links = c.Name, int64(c.Limit), c.Revision, wireLinks(c.Links)
 	switch n := len(a.Links); {

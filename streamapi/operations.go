@@ -14,7 +14,7 @@ import (
 const apiName = "stream"
 
 // call returns a handler that carries out an operation. fill copies the result to the answer.
-func call[T any](op api.Operation[T], fill func(*job, *T)) func(*stream, *job) error {
+func call[T any](op api.Operation[T], fill func(*job, T)) func(*stream, *job) error {
 	return func(s *stream, j *job) error {
 		if err := s.readRequest(j); err != nil {
 			return err
@@ -24,7 +24,7 @@ func call[T any](op api.Operation[T], fill func(*job, *T)) func(*stream, *job) e
 }
 
 // list is like call, for an operation that reads a list.
-func list[T any](op api.Operation[T], fill func(*job, *T)) func(*stream, *job) error {
+func list[T any](op api.Operation[T], fill func(*job, T)) func(*stream, *job) error {
 	return func(s *stream, j *job) error {
 		if err := s.readRequest(j); err != nil {
 			return err
@@ -35,10 +35,10 @@ func list[T any](op api.Operation[T], fill func(*job, *T)) func(*stream, *job) e
 }
 
 // execute carries out an operation with the request in j.in, and fills in the answer.
-func execute[T any](j *job, op api.Operation[T], fill func(*job, *T)) error {
+func execute[T any](j *job, op api.Operation[T], fill func(*job, T)) error {
 	result, err := api.Do(j, j.stream.server.cfg.Service, op, &j.in)
 	if err == nil {
-		fill(j, &result)
+		fill(j, result)
 	}
 	return err
 }

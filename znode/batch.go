@@ -40,6 +40,7 @@ type Batch struct {
 	changesSettings bool
 	dueSemaphores   []string            // semaphores that may have permits to grant
 	dueSet          map[string]struct{} // the same as dueSemaphores
+	pivot           batchNode           // the start of a search by path; a field, so that a search does not allocate it
 
 	// The current request.
 	request        *Request

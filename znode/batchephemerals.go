@@ -86,7 +86,8 @@ func (b *Batch) protectedEphemerals(owner SessionID, dir, id string) []*batchNod
 	})
 	for batch := b; batch != nil; batch = batch.previous {
 		if created := batch.createdEphemerals(owner); created != nil {
-			created.ascendFrom(&batchNode{path: stem}, func(n *batchNode) bool {
+			b.pivot.path = stem
+			created.ascendFrom(&b.pivot, func(n *batchNode) bool {
 				matches := strings.HasPrefix(n.path, stem)
 				if matches && isChildOf(n.path, dir) {
 					paths = append(paths, n.path)
