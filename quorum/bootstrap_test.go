@@ -64,9 +64,9 @@ func (w *pendingStart) stop(t *testing.T) {
 	}
 }
 
-// TestFounderWithoutDataRejoinsOnlyAfterItsRemoval starts a founder without its data and with
-// unchanged settings. Start rejects it while the cluster still has the member. After the removal,
-// it joins.
+// TestFounderWithoutDataRejoinsOnlyAfterItsRemoval starts a founder without its data, with edited
+// lists of founders and with unchanged settings. Start rejects it while the cluster still has the
+// member. After the removal, it joins.
 func TestFounderWithoutDataRejoinsOnlyAfterItsRemoval(t *testing.T) {
 	t.Parallel()
 	configs := quorumtest.Configs(t, 3)
@@ -79,8 +79,22 @@ func TestFounderWithoutDataRejoinsOnlyAfterItsRemoval(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
 	defer cancel()
 
-	if _, err := quorum.Start(ctx, configs[2]); !errors.Is(err, quorum.ErrDataLost) || !strings.Contains(err.Error(), "lockkeeper member remove m3") {
-		t.Fatalf("Start = %v; want ErrDataLost and the command that solves it", err)
+	m1, m2, m3, m4 := configs[0].PeerURL, configs[1].PeerURL, configs[2].PeerURL, quorumtest.Config(t, "m4").PeerURL
+	for _, tc := range []struct {
+		list     string
+		founders map[string]string
+	}{
+		{"has one more member", map[string]string{"m1": m1, "m2": m2, "m3": m3, "m4": m4}},
+		{"lacks a member", map[string]string{"m1": m1, "m3": m3}},
+		{"replaces a member", map[string]string{"m1": m1, "m3": m3, "m4": m4}},
+		{"renames the others", map[string]string{"a": m1, "b": m2, "m3": m3}},
+		{"is unchanged", configs[2].InitialCluster},
+	} {
+		cfg := configs[2]
+		cfg.InitialCluster = tc.founders
+		if _, err := quorum.Start(ctx, cfg); !errors.Is(err, quorum.ErrDataLost) || !strings.Contains(err.Error(), "lockkeeper member remove m3") {
+			t.Fatalf("Start with a list that %s = %v; want ErrDataLost and the command that solves it", tc.list, err)
+		}
 	}
 	if err := members[0].RemoveMember(ctx, gone.ID(), false); err != nil {
 		t.Fatal(err)
