@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"runtime"
 	"testing"
 	"time"
@@ -48,6 +49,33 @@ func TestDefragIsRejectedDuringASnapshot(t *testing.T) {
 	}
 	if _, _, err := m.Defrag(t.Context()); err != nil {
 		t.Errorf("Defrag after the snapshot = %v", err)
+	}
+}
+
+// TestSnapshotIsRejectedDuringADefrag calls Snapshot and Defrag while etcd has locked the database to rewrite it.
+func TestSnapshotIsRejectedDuringADefrag(t *testing.T) {
+	defrag, cfg := quorumtest.NewDefragPause(), quorumtest.Config(t, "m1")
+	cfg.Logger = slog.New(defrag)
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	finishDefrag := defrag.Start(t, m)
+	rejected := make(chan [2]error, 1)
+	go func() {
+		_, snapshotErr := m.Snapshot(t.Context(), io.Discard)
+		_, _, defragErr := m.Defrag(t.Context())
+		rejected <- [2]error{snapshotErr, defragErr}
+	}()
+	select {
+	case errs := <-rejected:
+		if !errors.Is(errs[0], quorum.ErrDefragRunning) || !errors.Is(errs[1], quorum.ErrDefragRunning) {
+			t.Errorf("during a defragmentation, Snapshot = %v and Defrag = %v; want ErrDefragRunning from both", errs[0], errs[1])
+		}
+	case <-time.After(quorumtest.WaitTimeout):
+		t.Error("Snapshot or Defrag waits for the end of a defragmentation")
+	}
+	finishDefrag()
+	if _, err := m.Snapshot(t.Context(), io.Discard); err != nil {
+		t.Errorf("Snapshot after the defragmentation = %v", err)
 	}
 }
 
