@@ -7,12 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
 	"github.com/lockkeeper/lockkeeper/internal/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
 // TestHistoryIsCompleteDuringCompaction changes two distant keys in the same way in every transaction, while the
-// log is compacted all the time. So History has returned the state of one revision if all pairs are equal.
+// log is compacted all the time. So History has returned the state of one revision if all pairs are equal. The last
+// call of History pauses until compaction has overtaken it.
 func TestHistoryIsCompleteDuringCompaction(t *testing.T) {
 	const keys, size = 2000, 1 << 10
 	cfg := quorumtest.Config(t, "m1")
@@ -57,7 +60,7 @@ func TestHistoryIsCompleteDuringCompaction(t *testing.T) {
 	}()
 	state := map[string]string{}
 	var w *quorum.Watch
-	for range 5 {
+	for left := 4; left >= 0; left-- {
 		clear(state)
 		var err error
 		if w, err = m.Watch(t.Context(), 0); err != nil {
@@ -68,6 +71,10 @@ func TestHistoryIsCompleteDuringCompaction(t *testing.T) {
 		_, err = m.History(t.Context(), w, func(revision int64, e quorum.Event) error {
 			if revision < last {
 				return fmt.Errorf("revision %d comes after %d", revision, last)
+			}
+			if left == 0 && last == 0 {
+				beyond := m.Revision() + int64(mvcc.ChanBufLen()) + 10 // more revisions than etcd buffers for w
+				quorumtest.Eventually(t, "compaction overtakes History", func() bool { return m.CompactedRevision() > beyond })
 			}
 			last = revision
 			if state[e.Key] = string(e.Value); e.Delete {

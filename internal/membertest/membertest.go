@@ -34,6 +34,9 @@ type Config struct {
 
 	// BeforeStore, if not nil, is called once, when the quorum is ready and before the store starts.
 	BeforeStore func(q *quorum.Member)
+
+	// Observers are notified of each change of the tree, after the member's own parts.
+	Observers []store.Observer
 }
 
 // A Member is one running member. Restart replaces its parts, so do not use them during a restart.
@@ -124,7 +127,7 @@ func (m *Member) start() (err error) {
 	err = m.Store.Open(ctx, store.OpenConfig{
 		Quorum: m.Quorum, Registration: record.Registration{Name: m.Name()},
 		Tracker: m.Sessions.Deadlines, OnConfirmed: m.Sessions.Confirmed, OnReload: func() { m.reloads.Add(1) },
-		Observers: []store.Observer{store.ChangeFunc(m.Sessions.Changed), m.Locks, m.Barriers, m.Elections},
+		Observers: append([]store.Observer{store.ChangeFunc(m.Sessions.Changed), m.Locks, m.Barriers, m.Elections}, c.Observers...),
 	})
 	if err != nil {
 		return fmt.Errorf("open the store of %s: %w", m.Name(), err)
