@@ -3,6 +3,7 @@ package store_test
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -138,11 +139,14 @@ func TestRequestsOfADisconnectedLeaderAreAppliedOnce(t *testing.T) {
 	}
 }
 
-// The test compacts the log past a disconnected member.
+// The test compacts the log past a disconnected member. The leader's snapshot arrives while that member defragments
+// its database. The defragmentation must not replace the snapshot with a copy of the old database.
 func TestMemberReloadsItsTreeAfterAGapInTheLog(t *testing.T) {
 	t.Parallel()
+	defrag := quorumtest.NewDefragPause()
 	members := membertest.Start(t, 3, func(c *membertest.Config) {
 		c.Quorum.CompactEvery, c.Quorum.KeepRevisions = 200*time.Millisecond, 10
+		c.Quorum.Logger = slog.New(defrag)
 	})
 	for _, m := range members {
 		awaitServing(t, m)
@@ -170,8 +174,11 @@ func TestMemberReloadsItsTreeAfterAGapInTheLog(t *testing.T) {
 	mustDo(t, leader, create("/a/b"))
 	mustDo(t, leader, remove("/a/b"))
 	mustDo(t, leader, create("/a/c"))
+	finishDefrag := defrag.Start(t, cut.Quorum)
 	membertest.ForceLogGap(t, leader)
 	membertest.Heal(cut)
+	quorumtest.Eventually(t, "the leader's snapshot arrives", defrag.SnapshotArrived)
+	finishDefrag()
 
 	if err := <-uncertain; !errors.Is(err, store.ErrUncertain) {
 		t.Errorf("the request whose outcome is in the gap: %v; want ErrUncertain", err)
@@ -180,8 +187,18 @@ func TestMemberReloadsItsTreeAfterAGapInTheLog(t *testing.T) {
 	if cut.Reloads() == 0 {
 		t.Error("the member did not report the gap")
 	}
+	if n := metric(t, cut, differencesMetric); n != 0 {
+		t.Errorf("%s = %v after a gap; want 0", differencesMetric, n)
+	}
 	membertest.CheckSameTrees(t, members...)
 	mustDo(t, cut, create("/a/d"))
+	membertest.CheckSameTrees(t, members...)
+
+	cut.Restart() // a running member keeps its database open, so only a start shows which file is on the disk
+	if _, ok := dataAt(cut, "/a/c"); !ok {
+		t.Fatal("after a restart, the member lacks a znode of the leader's snapshot")
+	}
+	awaitServing(t, cut)
 	membertest.CheckSameTrees(t, members...)
 }
 
