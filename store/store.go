@@ -130,9 +130,6 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	s.forwarder = replication.NewForwarder(s.self, newRandomID(), rule.All)
 	setCaughtUp := s.catchUp.begin()
 	watch, err := s.loadTree(ctx)
-	for errors.Is(err, quorum.ErrGap) && sleep(ctx, pollInterval) {
-		watch, err = s.loadTree(ctx) // a snapshot from the leader has replaced the keys in the meantime
-	}
 	if err != nil {
 		return err
 	}
