@@ -226,7 +226,8 @@ func plainError(err error) error {
 		return errors.New("connection refused")
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return errors.New("the member uses HTTP, not HTTPS; write http://")
-	case strings.Contains(err.Error(), "malformed HTTP"): // net/http has no type for it
+	case strings.Contains(err.Error(), "malformed HTTP"), strings.Contains(err.Error(), "readLoopPeekFail"):
+		// net/http has no types for these errors. It returns the second if the server sends data before the request.
 		return errors.New("this is not Lockkeeper's HTTP port; " + portHint)
 	case errors.Is(err, io.EOF):
 		return errors.New("the connection was closed without an answer; " + portHint)

@@ -5,14 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -175,6 +179,45 @@ func TestClientErrorsHaveAnExitCodeAndOneLine(t *testing.T) {
 				t.Errorf("exit code of %v = %d; want %d", err, got, tc.code)
 			}
 		})
+	}
+}
+
+// An endpoint without a port means port 80, which does not belong to the test. So the transport opens no connection.
+func TestClientErrorNamesTheDefaultPort(t *testing.T) {
+	refuse := func(context.Context, string, string) (net.Conn, error) {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	for endpoint, want := range map[string]string{
+		"127.0.0.1":      "http://127.0.0.1: connection refused; add the port, by default 7070",
+		"127.0.0.1:7071": "http://127.0.0.1:7071: connection refused",
+	} {
+		cfg := clientConfig{endpoints: []string{endpoint}}
+		if err := cfg.checkEndpoints(); err != nil {
+			t.Fatal(err)
+		}
+		c := newTestClient(t, cfg.endpoints...)
+		c.http.Transport = &http.Transport{DialContext: refuse}
+		_, err := c.get(t.Context(), "/v1/status", nil, &status{})
+		if err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("the error for %s is %v; want it to end with %q", endpoint, err, want)
+		}
+	}
+}
+
+// A member's client port sends HTTP/2 settings without waiting for a request. With a real member, they arrive before the
+// request is sent only now and then. This test always holds the request back until net/http has rejected them.
+func TestClientErrorNamesThePortIfTheServerSendsFirst(t *testing.T) {
+	local, remote := net.Pipe()
+	defer remote.Close()
+	c := newTestClient(t, "http://127.0.0.1:2379")
+	c.http.Transport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return local, nil }}
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+		fmt.Fprint(remote, "\x00\x00\x00\x04\x00\x00\x00\x00\x00")
+		_, _ = io.Copy(io.Discard, remote) // returns when net/http closes the connection
+	}})
+	_, err := c.get(ctx, "/v1/status", nil, &status{})
+	if want := "this is not Lockkeeper's HTTP port; the port is 7070"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("the error is %v; want %q", err, want)
 	}
 }
 
