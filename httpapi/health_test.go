@@ -35,6 +35,7 @@ func TestReadiness(t *testing.T) {
 	}{
 		{"just started", Health{}, 503, `"status":"unavailable","reason":"no_quorum"`},
 		{"no quorum", Health{CaughtUp: true, Revision: 5}, 503, `"reason":"no_quorum"`},
+		{"silent leader", Health{Quorum: true, CaughtUp: true, LeaderUnreachable: true}, 503, `"status":"unavailable","reason":"leader_unreachable"`},
 		{"not caught up", Health{Quorum: true, Lag: 900, Revision: 5}, 503, `"reason":"not_caught_up"`},
 		{"disk full", Health{Quorum: true, CaughtUp: true, StorageFull: true}, 200, `"status":"degraded","reason":"storage_full"`},
 		{"healthy", Health{Quorum: true, CaughtUp: true}, 200, `"status":"ready","quorum":true`},
