@@ -15,7 +15,7 @@ import (
 // which takes a fifth of a busy member's processor time.
 const heapFloor = 64 << 20
 
-// reserveHeap configures the garbage collector, unless GOMEMLIMIT is set.
+// reserveHeap configures the garbage collector, unless GOMEMLIMIT is set. root is the root of the file system.
 //
 // Unless GOGC is set, it allocates heapFloor bytes, which Go counts as heap in use. The next collection then
 // starts only after at least as many new bytes. The reserved bytes take no memory, because the program never
@@ -24,7 +24,7 @@ const heapFloor = 64 << 20
 // If the process has a memory limit, from its container or systemd unit, reserveHeap sets Go's own limit to
 // nine tenths of it. Go then collects garbage more often before the limit is reached, and the kernel does
 // not kill the process. The last tenth is for memory that Go does not count.
-func reserveHeap() []byte {
+func reserveHeap(root fs.FS) []byte {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return nil
 	}
@@ -32,7 +32,7 @@ func reserveHeap() []byte {
 	if os.Getenv("GOGC") == "" {
 		reserved = make([]byte, heapFloor)
 	}
-	if memory := memoryLimit(os.DirFS("/")); memory > 0 {
+	if memory := memoryLimit(root); memory > 0 {
 		debug.SetMemoryLimit(memory/10*9 + int64(len(reserved))) // Go counts the reserved bytes
 	}
 	return reserved

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"runtime/debug"
 	"testing"
 	"testing/fstest"
 )
@@ -37,6 +38,36 @@ func TestMemoryLimitIsTheLowestOfAllControlGroups(t *testing.T) {
 			}
 			if limit := memoryLimit(files); limit != test.limit {
 				t.Errorf("memoryLimit = %d; want %d", limit, test.limit)
+			}
+		})
+	}
+}
+
+// The test changes the memory limit of its own process, so it must not run in parallel.
+func TestGoMemoryLimitIsBelowThatOfTheContainer(t *testing.T) {
+	const before = 1 << 40
+	container := fstest.MapFS{
+		"proc/self/cgroup":         {Data: []byte("0::/\n")},
+		"sys/fs/cgroup/memory.max": {Data: []byte("4000000000\n")},
+	}
+	for _, test := range []struct {
+		name             string
+		root             fstest.MapFS
+		gogc, gomemlimit string
+		want             int64
+	}{
+		{"the limit is nine tenths and the reserved bytes", container, "", "", 3_600_000_000 + heapFloor},
+		{"with GOGC no bytes are reserved", container, "50", "", 3_600_000_000},
+		{"GOMEMLIMIT takes precedence", container, "", "1TiB", before},
+		{"without a control group the limit stays", fstest.MapFS{}, "", "", before},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Setenv("GOGC", test.gogc)
+			t.Setenv("GOMEMLIMIT", test.gomemlimit)
+			original := debug.SetMemoryLimit(before)
+			reserveHeap(test.root)
+			if limit := debug.SetMemoryLimit(original); limit != test.want {
+				t.Errorf("Go's memory limit is %d; want %d", limit, test.want)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -86,7 +87,7 @@ func (m *member) run(ctx context.Context, ready func(Addresses)) (err error) {
 	m.audit = access.StartAudit(m.cfg.Audit, m.cfg.AuditFile, m.log)
 	defer m.audit.Close()
 
-	reserved := reserveHeap()
+	reserved := reserveHeap(os.DirFS("/"))
 	defer runtime.KeepAlive(reserved)
 	defer func() { err = errors.Join(err, m.close()) }()
 	if err := m.open(ctx); err != nil {
