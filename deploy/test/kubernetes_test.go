@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
@@ -134,6 +135,21 @@ func TestManifestsKeepTheQuorumSafe(t *testing.T) {
 	founders := flagValue(t, c.Args, "--initial-cluster")
 	if n := int32(strings.Count(founders, ",") + 1); n != *set.Spec.Replicas {
 		t.Errorf("%d replicas, but --initial-cluster has %d members", *set.Spec.Replicas, n)
+	}
+}
+
+// TestDatabaseLimitFitsTheMemoryLimit checks that a member rejects new data before Kubernetes kills it. Small znodes
+// need up to six times as much memory as space in the database.
+func TestDatabaseLimitFitsTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	c := getObject[*appsv1.StatefulSet](t, baseManifests(t), "StatefulSet/lockkeeper").Spec.Template.Spec.Containers[0]
+	size := flagValue(t, c.Args, "--max-database-bytes")
+	database, err := resource.ParseQuantity(strings.TrimSuffix(size, "B")) // Kubernetes writes 512MiB as 512Mi
+	if err != nil {
+		t.Fatalf("--max-database-bytes=%s: %v", size, err)
+	}
+	if memory := c.Resources.Limits.Memory(); database.Value() > memory.Value()/8 {
+		t.Errorf("--max-database-bytes is %s; want at most an eighth of the memory limit %v", size, memory)
 	}
 }
 

@@ -153,6 +153,19 @@ func TestPackageSaysWhatToDoNext(t *testing.T) {
 	}
 }
 
+// Go reads the listen backlog from /proc/sys/net/core/somaxconn. If the unit hides that file, the backlog is 128 instead
+// of 4096, and the kernel drops connections when many clients reconnect at once.
+func TestSystemdUnitKeepsTheListenBacklog(t *testing.T) {
+	t.Parallel()
+	unit, err := os.ReadFile(filepath.Join(repositoryRoot, "deploy", "systemd", "lockkeeper.service"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if regexp.MustCompile(`(?m)^\s*ProcSubset\s*=\s*pid`).Match(unit) {
+		t.Error("the unit has ProcSubset=pid, which hides /proc/sys; remove the line")
+	}
+}
+
 // TestSystemdFiles checks the systemd unit with systemd-analyze, without starting it. It also creates the
 // user and the directories of the package below a temporary root directory.
 func TestSystemdFiles(t *testing.T) {
