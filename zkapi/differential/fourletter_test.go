@@ -51,6 +51,10 @@ func TestFourLetterWordsHaveTheKeysOfZooKeeper(t *testing.T) {
 						t.Errorf("%s of Lockkeeper has %s %q, but Apache ZooKeeper has %q", word, key, lockkeeper[key], apache[key])
 					}
 				}
+				// ZooKeeper 3.6 renamed zk_followers to zk_learners, but monitoring still reads the old key.
+				if got, want := lockkeeper["zk_followers"], apache["zk_learners"]; got != want {
+					t.Errorf("%s of Lockkeeper has zk_followers %q, but Apache ZooKeeper has zk_learners %q", word, got, want)
+				}
 			}
 			for _, word := range []string{"gtmk", "isro", "ruok"} {
 				if apache, lockkeeper := zktest.FourLetterWord(p.apache, word), zktest.FourLetterWord(p.lockkeeper, word); apache != lockkeeper {
