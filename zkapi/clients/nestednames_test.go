@@ -220,6 +220,13 @@ func TestKazooFindsItsDirectoryAgain(t *testing.T) {
 			}
 		}
 	}
+	waitDeleted := func(directory string) {
+		t.Helper()
+		clustertest.Eventually(t, waitTimeout, "the empty directory "+directory+" is deleted", func() bool {
+			exists, _, err := conn.Exists(directory)
+			return err == nil && !exists
+		})
+	}
 	release := acquire("again") // creates the directory; kazoo ignores the holder
 	client := startClient(t, cluster, kazoo("lock-again"), "/again")
 	for i := range 3 {
@@ -232,11 +239,20 @@ func TestKazooFindsItsDirectoryAgain(t *testing.T) {
 		// The lock named "marker" is released after the client's lock. Once the empty znode /marker is deleted,
 		// the member has had the time to delete /again, too.
 		acquire("marker")()
-		clustertest.Eventually(t, waitTimeout, "the empty directory /marker is deleted", func() bool {
-			exists, _, err := conn.Exists("/marker")
-			return err == nil && !exists
-		})
+		waitDeleted("/marker")
 		client.send(t, "acquire")
 	}
 	client.expect(t, "held")
+
+	// A known limit: contenders() also checks the directory, but only reads. The member cannot tell these reads from
+	// those of other clients, and to keep every directory that was read would close the barrier at its path.
+	release = acquire("listed")
+	client = startClient(t, cluster, kazoo("lock-after-contenders"), "/listed")
+	client.expect(t, "listed")
+	release()
+	waitDeleted("/listed")
+	for _, step := range []struct{ line, want string }{{"acquire", "NoNodeError"}, {"acquire", "NoNodeError"}, {"ensure_path", "held"}} {
+		client.send(t, step.line)
+		client.expect(t, step.want)
+	}
 }

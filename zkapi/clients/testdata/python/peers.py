@@ -63,6 +63,7 @@ RECIPES = {
     "WriteLock": recipes.lock("WriteLock"),
     "PatternLock": recipes.lock("Lock", extra_lock_patterns=["-lock-"]),
     "lock-again": recipes.lock_again,
+    "lock-after-contenders": recipes.lock_after_contenders,
     "election": recipes.election,
     "barrier": recipes.barrier,
     "double": recipes.double_barrier,

@@ -2,6 +2,8 @@
 
 import threading
 
+from kazoo.exceptions import NoNodeError
+
 
 def lock(kind, **options):
     """Returns a recipe that holds a lock: Lock, ReadLock or WriteLock. It reports "held". The test's lines are
@@ -41,6 +43,22 @@ def lock_again(talk, z, path):
         one.release()
         talk.say("released")
         talk.next_line()
+
+
+def lock_after_contenders(talk, z, path):
+    """Lists a Lock's contenders. For each line from the test, it then tries to acquire the same object. The line
+    "ensure_path" creates the directory first."""
+    one = z.Lock(path, "kazoo")
+    one.contenders()
+    talk.say("listed")
+    while True:
+        if talk.next_line() == "ensure_path":
+            z.ensure_path(path)
+        try:
+            one.acquire(timeout=60)
+            talk.say("held")
+        except NoNodeError:
+            talk.say("NoNodeError")
 
 
 def election(talk, z, path):
