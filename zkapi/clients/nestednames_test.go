@@ -4,8 +4,10 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,8 +17,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/clustertest"
 )
 
-// TestNestedNamesAreIndependent uses each recipe at a name together with each recipe below that name. All of
-// Lockkeeper's recipes are used over REST, over the SDK, and above and below those of ZooKeeper clients.
+// TestNestedNamesAreIndependent uses each recipe at a name together with each recipe below that name, for each pair
+// of the protocols REST, stream (the SDK) and ZooKeeper.
 func TestNestedNamesAreIndependent(t *testing.T) {
 	t.Parallel()
 	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--zookeeper-container-check-interval", "1s"}})
@@ -24,30 +26,55 @@ func TestNestedNamesAreIndependent(t *testing.T) {
 	if _, err := overREST.conn.Create("/matrix", nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
 		t.Fatal(err)
 	}
-	for _, test := range []struct {
-		protocols string
-		clients   *recipeClients
-		recipes   []recipe
+	protocols := []struct {
+		name    string
+		clients *recipeClients
+		recipes []recipe
 	}{
-		{"REST and ZooKeeper", overREST, slices.Concat(lockkeeperRecipes, zooKeeperRecipes)},
+		{"REST", overREST, lockkeeperRecipes},
 		{"SDK", overSDK, lockkeeperRecipes},
-	} {
-		t.Run(test.protocols, func(t *testing.T) {
-			for i, above := range test.recipes {
-				t.Run(above.name, func(t *testing.T) {
-					t.Parallel()
-					for j, below := range test.recipes {
-						name := fmt.Sprintf("matrix/%.1s-%d-%d", test.protocols, i, j)
-						for _, pair := range []nestedPair{
-							{above, below, name + "-above", "b", "above"},
-							{above, below, name + "-below", "b", "below"},
-							{above, below, name + "-queue", queueLikeName, "above"},
-						} {
-							pair.check(t, test.clients)
+		{"ZooKeeper", overSDK, zooKeeperRecipes}, // the SDK only checks whether a name is in use
+	}
+	for u, upper := range protocols {
+		for l, lower := range protocols {
+			t.Run(upper.name+" above "+lower.name, func(t *testing.T) {
+				for i, above := range upper.recipes {
+					t.Run(above.name, func(t *testing.T) {
+						t.Parallel()
+						for j, below := range lower.recipes {
+							name := fmt.Sprintf("matrix/%s-%s-%d-%d", upper.name, lower.name, i, j)
+							pairs := []nestedPair{
+								{above, below, name + "-above", "b", "above"},
+								{above, below, name + "-queue-below", queueLikeName, "below"},
+								{above, below, name + "-below", "b", "below"},
+								{above, below, name + "-queue-above", queueLikeName, "above"},
+							}
+							if !above.zooKeeper || !below.zooKeeper {
+								// To save time, run half of the cases. The same recipes run the other half when
+								// one of them changes between REST and the SDK.
+								half := (i + j + u + l) % 2
+								pairs = pairs[2*half : 2*half+2]
+							}
+							for _, pair := range pairs {
+								pair.check(t, upper.clients, lower.clients)
+							}
 						}
-					}
-				})
+					})
+				}
+			})
+		}
+	}
+	// The pairs above only imitate the znodes of Curator and kazoo. Here the libraries read the children themselves.
+	for name, mutex := range map[string]zkRecipe{"Curator": curator("mutex"), "kazoo": kazoo("Lock")} {
+		t.Run(name+" acquires a lock above all recipes", func(t *testing.T) {
+			for i, below := range slices.Concat(lockkeeperRecipes, zooKeeperRecipes) {
+				if _, err := below.use(t.Context(), overSDK, fmt.Sprintf("matrix/%s/b%d", name, i)); err != nil {
+					t.Fatalf("%s: %v", below.name, err)
+				}
 			}
+			client := startClient(t, cluster, mutex, "/matrix/"+name)
+			client.expect(t, "held")
+			client.release(t)
 		})
 	}
 }
@@ -62,12 +89,10 @@ type nestedPair struct {
 	first        string // the level that is used first: above or below
 }
 
-// check uses and ends both recipes in several orders. Neither may affect the other.
-func (p *nestedPair) check(t *testing.T, clients *recipeClients) {
+// check uses and ends both recipes in several orders. Neither may affect the other, except as ZooKeeper's own
+// recipes do.
+func (p *nestedPair) check(t *testing.T, clientsAbove, clientsBelow *recipeClients) {
 	t.Helper()
-	if p.above.below == noneBelow && p.first == "below" || p.above.below != anyBelow && p.last == queueLikeName {
-		return // the ZooKeeper client above would fail, or wait for ever
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 	defer cancel()
 	description := fmt.Sprintf("%s at a, %s at a/%s, first %s", p.above.name, p.below.name, p.last, p.first)
@@ -78,53 +103,75 @@ func (p *nestedPair) check(t *testing.T, clients *recipeClients) {
 		}
 	}
 	nested := p.name + "/" + p.last
-	if p.last == queueLikeName {
-		if !p.below.zooKeeper {
-			_, err := p.below.use(ctx, clients, nested)
-			if err == nil || !strings.Contains(err.Error(), "part") {
-				t.Fatalf("%s: a name like that of a waiter: %v; want it rejected", description, err)
-			}
-		}
-		if p.below.isZnode {
-			return // the znode that is created next would be such a barrier or value
-		}
-		// A ZooKeeper client can create such a name.
-		_, err := clients.conn.CreateContainer("/"+p.name, []byte{}, zk.FlagContainer, zk.WorldACL(zk.PermAll))
-		must(err)
-		_, err = clients.conn.Create("/"+nested, []byte{}, 0, zk.WorldACL(zk.PermAll))
-		must(err)
-	}
 	names := map[string]string{"above": p.name, "below": nested}
 	recipes := map[string]recipe{"above": p.above, "below": p.below}
+	clients := map[string]*recipeClients{"above": clientsAbove, "below": clientsBelow}
+	use := func(level string) (func(context.Context) error, error) {
+		return recipes[level].use(ctx, clients[level], names[level])
+	}
 	checkInUse := func(level string, want bool) {
 		t.Helper()
-		if got, err := recipes[level].inUse(ctx, clients, names[level]); err != nil || got != want {
+		if got, err := recipes[level].inUse(ctx, clients[level], names[level]); err != nil || got != want {
 			t.Fatalf("%s: the recipe %s is in use: %t, %v; want %t", description, level, got, err, want)
 		}
 	}
 	first, second := p.first, map[string]string{"above": "below", "below": "above"}[p.first]
-	endFirst, err := recipes[first].use(ctx, clients, names[first])
+	queueLike := p.last == queueLikeName
+	if queueLike && !p.below.zooKeeper {
+		if _, err := use("below"); err == nil || !strings.Contains(err.Error(), "part") {
+			t.Fatalf("%s: a name like that of a waiter: %v; want it rejected", description, err)
+		}
+		if p.below.isZnode {
+			return // the name is accepted only if its znode exists, and then the barrier or value is in use already
+		}
+	}
+	if queueLike && first == "below" && errors.Is(p.above.errWithChildren, strconv.ErrSyntax) {
+		return // go-zookeeper takes the name for a waiter, and waits for ever if its own number is higher
+	}
+	// Only a ZooKeeper client can create such a name. Its barriers and data do that themselves.
+	createsName := queueLike && !p.below.isZnode
+	createNameIfFirst := func(level string) {
+		t.Helper()
+		if createsName && first == level {
+			_, err := container.create(clientsBelow.conn, "/"+nested, "", 0)
+			must(err)
+		}
+	}
+
+	createNameIfFirst("below")
+	endFirst, err := use(first)
 	must(err)
-	if p.below.zooKeeper && p.above.isZnode && first == "below" {
-		// go-zookeeper and kazoo create missing directories as persistent znodes. Such a znode is a closed
-		// barrier until a client of Lockkeeper opens it.
-		must(clients.user.openBarrier(ctx, p.name))
+	createNameIfFirst("above")
+	if first == "below" && p.above.isZnode && p.below.persistentParents && !createsName {
+		// The persistent parent is a closed barrier and an empty value, until a client of Lockkeeper deletes it.
+		if closed, err := lockkeeperBarrier.inUse(ctx, clientsAbove, p.name); err != nil || !closed {
+			t.Fatalf("%s: the persistent parent closes the barrier: %t, %v; want true", description, closed, err)
+		}
+		must(clientsAbove.user.openBarrier(ctx, p.name))
 	}
 	checkInUse(first, true)
 	checkInUse(second, false)
-	endSecond, err := recipes[second].use(ctx, clients, names[second])
+	endSecond, err := use(second)
+	if first == "below" && p.above.errWithChildren != nil {
+		if !errors.Is(err, p.above.errWithChildren) {
+			t.Fatalf("%s: the recipe above returns %v; want %v, as on ZooKeeper", description, err, p.above.errWithChildren)
+		}
+		checkInUse("below", true)
+		must(endFirst(ctx))
+		return
+	}
 	must(err)
 	checkInUse("above", true)
 	checkInUse("below", true)
 	must(endFirst(ctx))
 	checkInUse(first, false)
 	checkInUse(second, true)
-	if p.above.below == noneBelow { // then first is above
+	if p.above.errWithChildren != nil { // the recipe above cannot be used again
 		must(endSecond(ctx))
 		checkInUse("below", false)
 		return
 	}
-	endFirst, err = recipes[first].use(ctx, clients, names[first])
+	endFirst, err = use(first)
 	must(err)
 	must(endSecond(ctx))
 	checkInUse(second, false)
@@ -156,7 +203,7 @@ func testParts(t *testing.T, clients *recipeClients, dir string) {
 	} {
 		for _, pair.first = range []string{"above", "below"} {
 			pair.name = fmt.Sprintf("%s/parts/%d-%s", dir, i, pair.first)
-			pair.check(t, clients)
+			pair.check(t, clients, clients)
 		}
 	}
 	checkRejected := func(description string, err error) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"strconv"
 	"testing"
 
 	"github.com/go-zookeeper/zk"
@@ -24,19 +25,11 @@ type recipe struct {
 	// inUse reports whether another client of Lockkeeper sees the name in use.
 	inUse func(ctx context.Context, clients *recipeClients, name string) (bool, error)
 
-	zooKeeper bool       // a ZooKeeper client uses the name
-	isZnode   bool       // the name is in use while its znode exists, unless that is only a directory
-	below     namesBelow // zero for Lockkeeper's recipes
+	zooKeeper         bool  // a ZooKeeper client uses the name
+	isZnode           bool  // the name is in use while its znode exists, unless that is only a directory
+	persistentParents bool  // use creates missing directories as persistent znodes
+	errWithChildren   error // the error of use if names exist below the name; nil: use works
 }
-
-// namesBelow are the names that may exist below a name when a client starts to use the recipe there.
-type namesBelow int
-
-const (
-	anyBelow      namesBelow = iota
-	ordinaryBelow            // but not queueLikeName, for which the client would wait
-	noneBelow
-)
 
 type useFunc func(ctx context.Context, clients *recipeClients, name string) (end func(context.Context) error, err error)
 
@@ -218,22 +211,28 @@ const (
 )
 
 // zooKeeperRecipes are recipes of ZooKeeper clients. The znodes of Curator's and kazoo's are created with
-// go-zookeeper.
+// go-zookeeper, so they never wait. Curator's real mutex and LeaderSelector can wait for queueLikeName, as on ZooKeeper.
+//
+// go-zookeeper's Lock fails on a child without a sequence number. Barriers and data cannot create their znode if it
+// exists as the parent of other names.
 var zooKeeperRecipes = []recipe{
-	zooKeeperRecipe("go-zookeeper's Lock", useGoZooKeeperLock, lockkeeperLock, noneBelow),
-	zooKeeperRecipe("Curator's InterProcessMutex", createEphemeral(container, curatorLock), lockkeeperLock, ordinaryBelow),
-	zooKeeperRecipe("Curator's LeaderSelector", createEphemeral(container, curatorLock), lockkeeperElection, ordinaryBelow),
-	zooKeeperRecipe("Curator's InterProcessSemaphoreV2", useCuratorSemaphore, lockkeeperSemaphore, anyBelow),
-	zooKeeperRecipe("Curator's DistributedBarrier", createZnode(container, "10.0.0.1"), lockkeeperBarrier, noneBelow),
-	zooKeeperRecipe("kazoo's Lock", createEphemeral(persistent, kazooLock), lockkeeperLock, anyBelow),
-	zooKeeperRecipe("kazoo's Election", createEphemeral(persistent, kazooLock), lockkeeperElection, anyBelow),
-	zooKeeperRecipe("kazoo's Barrier", createZnode(persistent, ""), lockkeeperBarrier, noneBelow),
-	zooKeeperRecipe("a ZooKeeper client's data", createZnode(persistent, "1"), lockkeeperValue, noneBelow),
+	zooKeeperRecipe("go-zookeeper's Lock", persistent, useGoZooKeeperLock, lockkeeperLock, strconv.ErrSyntax),
+	zooKeeperRecipe("Curator's InterProcessMutex", container, createEphemeral(container, curatorLock), lockkeeperLock, nil),
+	zooKeeperRecipe("Curator's LeaderSelector", container, createEphemeral(container, curatorLock), lockkeeperElection, nil),
+	zooKeeperRecipe("Curator's InterProcessSemaphoreV2", container, useCuratorSemaphore, lockkeeperSemaphore, nil),
+	zooKeeperRecipe("Curator's DistributedBarrier", container, createZnode(container, "192.0.2.1"), lockkeeperBarrier, zk.ErrNodeExists),
+	zooKeeperRecipe("kazoo's Lock", persistent, createEphemeral(persistent, kazooLock), lockkeeperLock, nil),
+	zooKeeperRecipe("kazoo's Election", persistent, createEphemeral(persistent, kazooLock), lockkeeperElection, nil),
+	zooKeeperRecipe("kazoo's Barrier", persistent, createZnode(persistent, ""), lockkeeperBarrier, zk.ErrNodeExists),
+	zooKeeperRecipe("a ZooKeeper client's data", persistent, createZnode(persistent, "1"), lockkeeperValue, zk.ErrNodeExists),
 }
 
 // zooKeeperRecipe returns a ZooKeeper client's recipe, which Lockkeeper's clients see as their recipe same.
-func zooKeeperRecipe(name string, use useFunc, same recipe, below namesBelow) recipe {
-	return recipe{name: name, use: use, inUse: same.inUse, zooKeeper: true, isZnode: same.isZnode, below: below}
+func zooKeeperRecipe(name string, parents directoryKind, use useFunc, same recipe, errWithChildren error) recipe {
+	return recipe{
+		name: name, use: use, inUse: same.inUse,
+		zooKeeper: true, isZnode: same.isZnode, persistentParents: parents == persistent, errWithChildren: errWithChildren,
+	}
 }
 
 func useGoZooKeeperLock(_ context.Context, clients *recipeClients, name string) (func(context.Context) error, error) {
