@@ -108,7 +108,7 @@ func (m *member) zkConfig() (zkapi.Config, error) {
 		Serving: func() bool { return m.store.CaughtUp() && m.currentHealth().Quorum },
 	}
 	if m.certificate != nil {
-		cfg.TLS = m.certificate.config()
+		cfg.TLS, cfg.ClientCerts = m.certificate.config(), m.cfg.HTTPTLS.CAFile != ""
 	}
 	return cfg, nil
 }

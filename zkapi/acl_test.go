@@ -1,9 +1,12 @@
 package zkapi_test
 
 import (
+	"path/filepath"
 	"reflect"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/certtest"
+	"github.com/lockkeeper/lockkeeper/server"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -63,6 +66,41 @@ func TestACL(t *testing.T) {
 	who := a.do(jute.Operation{Op: jute.OpWhoAmI}, znode.OK).Who
 	if want := []znode.Credential{{Scheme: "ip", ID: "127.0.0.1"}, {Scheme: "digest", ID: "user"}}; !reflect.DeepEqual(who, want) {
 		t.Errorf("62: whoAmI returned %v", who)
+	}
+}
+
+// Without a CA for clients, no client can prove an identity of the scheme x509. TestCertificateIdentifiesAccount
+// uses such an ACL at a member with a CA.
+func TestX509ACLIsRejectedWithoutClientCertificates(t *testing.T) {
+	emptyTree(t)
+	dir := t.TempDir()
+	files := server.TLS{CertFile: filepath.Join(dir, "crt"), KeyFile: filepath.Join(dir, "key")}
+	cert, key := certtest.NewCA(t, "members").Issue(t, "member")
+	certtest.Write(t, files.CertFile, cert)
+	certtest.Write(t, files.KeyFile, key)
+	withTLS, stop, err := startMember(func(cfg *server.Config) { cfg.HTTPTLS, cfg.Anonymous = files, "user" })
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	for name, address := range map[string]string{"without TLS": member.ZooKeeper, "with TLS but no CA for clients": withTLS.ZooKeeper} {
+		t.Run(name, func(t *testing.T) {
+			c := dialAt(t, address).open()
+			own := create("/x509", 0)
+			own.ACL = []znode.ACL{{Perms: znode.PermRead, Scheme: "world", ID: "anyone"}, {Perms: znode.PermAll, Scheme: "x509", ID: "CN=patroni"}}
+			c.do(own, znode.ErrInvalidACL)
+			r := c.call(jute.Request{Operation: jute.Operation{Op: jute.OpMulti}, Ops: []jute.Operation{create("/before", 0), own}})
+			if len(r.Results) != 2 || r.Results[0].Code != znode.OK || r.Results[1].Code != znode.ErrInvalidACL {
+				t.Errorf("multi returned %+v, want InvalidACL for its second operation", r)
+			}
+			c.do(create("/x509", 0), znode.OK)
+			c.do(jute.Operation{Op: jute.OpSetACL, Path: "/x509", ACL: own.ACL, Version: -1}, znode.ErrInvalidACL)
+			c.do(set("/x509", "x"), znode.OK)
+		})
 	}
 }
 

@@ -39,6 +39,7 @@ type Config struct {
 	FourLetterWords   []string      // commands to answer, such as "ruok"; nil: those of DefaultFourLetterWords
 	SuperDigest       string        // user:digest; a client that authenticates as this user bypasses all ACLs; empty: no such user
 	TLS               *tls.Config   // for clients that use TLS, on the same port as the others; nil: TLS is refused
+	ClientCerts       bool          // TLS verifies the certificates of clients; false: ACLs of the scheme x509 are rejected
 
 	Accounts *access.Accounts // required if Policy.RequireAccount is set
 	Policy   access.Policy    // which clients are served

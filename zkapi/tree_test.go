@@ -83,7 +83,6 @@ func TestTree(t *testing.T) {
 			{{Perms: znode.PermAll, Scheme: "nonsense", ID: "x"}},
 			{{Perms: znode.PermAll, Scheme: "auth"}},
 			{{Perms: znode.PermAll, Scheme: "sasl", ID: "ann"}}, // no client can authenticate with it
-			{{Perms: znode.PermAll, Scheme: "x509", ID: "ann"}}, // this is no distinguished name
 		} {
 			o := create("/missing/x", 0)
 			o.ACL = list

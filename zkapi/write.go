@@ -3,6 +3,7 @@ package zkapi
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/store"
@@ -39,6 +40,9 @@ func (c *conn) startWrite(p *call) error {
 		p.reply.Code = code
 		return c.pushCompleted(p)
 	}
+	if !c.server.cfg.ClientCerts {
+		invalidateX509ACLs(r.Ops)
+	}
 	p.pending = true
 	c.push(p)
 	var err error
@@ -49,6 +53,17 @@ func (c *conn) startWrite(p *call) error {
 		return errLastReply
 	}
 	return err
+}
+
+// invalidateX509ACLs empties each ACL that has an entry of the scheme x509, so that the leader rejects its operation
+// with InvalidACL. Without client certificates, such an ACL would lock its own client out. The member does not answer
+// by itself, because an earlier operation of a multi may fail first.
+func invalidateX509ACLs(ops []znode.Op) {
+	for i := range ops {
+		if slices.ContainsFunc(ops[i].ACL, func(a znode.ACL) bool { return a.Scheme == "x509" }) {
+			ops[i].ACL = nil
+		}
+	}
 }
 
 // errBusy is the reason for closing a connection whose write the store did not accept in time.

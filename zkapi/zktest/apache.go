@@ -82,7 +82,7 @@ func startApache(tb testing.TB, path string, id, port int, ensemble string) (add
 	// The server does not sync to disk, because no test simulates a power failure.
 	cmd := exec.Command("java", append(JavaFlags(), "-Dzookeeper.forceSync=no", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+SuperDigest,
 		"-Dznode.container.checkIntervalMs=3600000", "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.enforceQuota=true",
-		"-Dzookeeper.authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider", "-cp", path, mainClass, config)...)
+		"-cp", path, mainClass, config)...)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
