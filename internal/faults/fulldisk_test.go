@@ -29,7 +29,7 @@ func TestFullDiskRejectsOnlyWhatNeedsSpace(t *testing.T) {
 	defer client.Close()
 	ctx := t.Context()
 
-	session, err := client.OpenSession(ctx, time.Minute)
+	session, err := client.OpenSession(ctx, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestFullDiskRejectsOnlyWhatNeedsSpace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	waiter, err := client.Enqueue(ctx, "disk/held", clustertest.Acquire{TTL: time.Minute})
+	waiter, err := client.Enqueue(ctx, "disk/held", clustertest.Acquire{TTL: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

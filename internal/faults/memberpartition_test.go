@@ -80,7 +80,7 @@ func (x *partition) run(t *testing.T) {
 
 	x.network.Disconnect(t, x.namespace)
 	start := time.Now()
-	first, err := x.outside.Acquire(ctx, x.name+"new", clustertest.Acquire{TTL: time.Minute})
+	first, err := x.outside.Acquire(ctx, x.name+"new", clustertest.Acquire{TTL: time.Hour})
 	if err != nil {
 		t.Fatalf("acquire a lock from the majority: %v", err)
 	}
@@ -134,7 +134,7 @@ func (x *partition) acquire(t *testing.T, name string, into *clustertest.Hold) {
 // waitForIsolatedLock waits at the majority for the isolated client's lock. It must pass on after the TTL,
 // not before.
 func (x *partition) waitForIsolatedLock(ctx context.Context, t *testing.T) (err error) {
-	x.next, err = x.outside.Acquire(ctx, x.name+"isolated", clustertest.Acquire{TTL: time.Minute, Wait: 20 * time.Second})
+	x.next, err = x.outside.Acquire(ctx, x.name+"isolated", clustertest.Acquire{TTL: time.Hour, Wait: 20 * time.Second})
 	if err != nil {
 		return err
 	}

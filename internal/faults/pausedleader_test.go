@@ -44,7 +44,7 @@ func TestPausedLeaderAnswersCorrectlyAfterItResumes(t *testing.T) {
 	})
 	owners := make([]clustertest.SessionInfo, requests)
 	forEach(t, requests, 16, func(ctx context.Context, i int) (err error) {
-		owners[i], err = healthy.OpenSession(ctx, time.Minute)
+		owners[i], err = healthy.OpenSession(ctx, time.Hour) // they get no keepalives
 		return err
 	})
 
@@ -81,7 +81,7 @@ func TestPausedLeaderAnswersCorrectlyAfterItResumes(t *testing.T) {
 	t.Logf("%s replaced %s as the leader after %v", successor.Name, leader.Name, time.Since(paused))
 
 	// Meanwhile, another client acquires a lock from the new leader.
-	rival, err := healthy.Acquire(ctx, "pause/rival", clustertest.Acquire{TTL: time.Minute})
+	rival, err := healthy.Acquire(ctx, "pause/rival", clustertest.Acquire{TTL: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}
