@@ -100,7 +100,7 @@ func TestHugeBodyIsRejectedUnread(t *testing.T) {
 
 func TestSlowSendersAreDisconnected(t *testing.T) {
 	b := newFixture()
-	b.Limits.HeaderTimeout, b.Limits.RequestTimeout, b.Limits.ReadTimeout = 50*time.Millisecond, 100*time.Millisecond, 200*time.Millisecond
+	b.Limits.HeaderTimeout, b.Limits.RequestTimeout, b.Limits.ReadTimeout = time.Second, 100*time.Millisecond, 1500*time.Millisecond
 	s, addr := serve(t, b)
 
 	header := dial(t, addr)

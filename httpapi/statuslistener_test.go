@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
 )
@@ -28,7 +29,9 @@ func serveAlso(t *testing.T, s *Server, l Listener) string {
 }
 
 func TestStatusListenerServesOnlyProbesAndMetrics(t *testing.T) {
-	s, _ := serve(t, newFixture())
+	b := newFixture()
+	b.Limits.RequestTimeout, b.Limits.ReadTimeout = time.Minute, 2*time.Minute // the race detector slows /metrics down
+	s, _ := serve(t, b)
 	url := "http://" + serveAlso(t, s, Listener{Policy: access.Policy{StatusOnly: true}})
 	for path, want := range map[string]int{
 		"/healthz": http.StatusOK, "/readyz": http.StatusOK, "/metrics": http.StatusOK,

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -45,7 +46,7 @@ const (
 func TestGoZooKeeperItself(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // goZooKeeperLongTest takes six on a busy machine
 	defer cancel()
 	program := filepath.Join(dir, "zk.test")
 	if out, err := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", program, goZooKeeperModule).CombinedOutput(); err != nil {
@@ -61,6 +62,9 @@ func TestGoZooKeeperItself(t *testing.T) {
 	runTests := func(network []string, args ...string) (string, error) {
 		args = append(append(network, program, "-test.v"), args...)
 		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+		// A time-out must also end the members that the tests have started. They keep the output open.
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 		cmd.Dir = dir
 		cmd.Env = append(os.Environ(), "LOCKKEEPER="+binary, "ZOOKEEPER_BIN_PATH="+scripts)
 		out, err := cmd.CombinedOutput()
