@@ -29,6 +29,10 @@ var goZooKeeperSkipped = map[string]string{
 // goZooKeeperLongTest creates 10,000 znodes one after the other. It takes a third of the total time.
 const goZooKeeperLongTest = "TestIntegration_Children"
 
+// goZooKeeperAbsentTest deletes 1,000 znodes while its other client is disconnected. On a slow machine, that takes
+// longer than the 15 s that the client requests for its session. So this test's member grants a longer timeout.
+const goZooKeeperAbsentTest = "TestIntegration_SetWatchers"
+
 // goZooKeeperGroups is the number of processes that run the other tests side by side.
 const goZooKeeperGroups = 3
 
@@ -78,14 +82,17 @@ func TestGoZooKeeperItself(t *testing.T) {
 		}
 		groups := make([][]string, goZooKeeperGroups)
 		for i, name := range strings.Fields(list) {
-			if name != goZooKeeperLongTest && name != goZooKeeperRacyTest {
+			if name != goZooKeeperLongTest && name != goZooKeeperRacyTest && name != goZooKeeperAbsentTest {
 				groups[i%len(groups)] = append(groups[i%len(groups)], name)
 			}
 		}
-		groups = append(groups, []string{goZooKeeperLongTest})
+		groups = append(groups, []string{goZooKeeperLongTest}, []string{goZooKeeperAbsentTest})
 		outputs := make(chan string, len(groups))
 		for _, names := range groups {
 			network := clustertest.NewNetwork(t, 0).Hub.Exec()
+			if names[0] == goZooKeeperAbsentTest {
+				network = append(network, "env", "LOCKKEEPER_ZOOKEEPER_MIN_SESSION_TIMEOUT=2m", "LOCKKEEPER_ZOOKEEPER_MAX_SESSION_TIMEOUT=2m")
+			}
 			go func() {
 				out, err := runTests(network, "-test.run", "^("+strings.Join(names, "|")+")$")
 				outputs <- fmt.Sprintln(out, err)
@@ -127,8 +134,10 @@ func TestGoZooKeeperItself(t *testing.T) {
 			t.Fatalf("%s, try %d: %v\n%s", goZooKeeperRacyTest, try, err, out[max(0, len(out)-5000):])
 		}
 	}
-	if passed[goZooKeeperLongTest] == "" {
-		t.Errorf("%s has not run", goZooKeeperLongTest)
+	for _, name := range []string{goZooKeeperLongTest, goZooKeeperAbsentTest} {
+		if passed[name] == "" {
+			t.Errorf("%s has not run", name)
+		}
 	}
 	t.Logf("passed: %v", passed)
 }
