@@ -130,8 +130,8 @@ func WithMaxQueue(n int) LockOption {
 }
 
 // WithLastToken makes a request fail with an [*InputError] unless the cluster's new tokens are above token. Pass the
-// highest token that the protected resource has seen. The program then takes no lock from the wrong cluster, or from
-// one that has lost its data. Members of earlier versions ignore the option.
+// highest token that the protected resource has seen. The program then takes no lock from a cluster whose tokens are lower,
+// such as one that has lost its data. Members of earlier versions ignore the option.
 func WithLastToken(token Token) LockOption { return func(c *lockConfig) { c.lastToken = token } }
 
 // WithMaxHold limits how long the lock may be held. After d the hold's context ends with [ErrMaxHold], and
