@@ -32,8 +32,8 @@ PARALLEL ?= 4
 
 # The packages with the slowest tests, slowest first. They start first, so that none of them runs alone at the
 # end.
-LONGEST := internal/faults zkapi/clients cmd/lockkeeper httpapi internal/operationstest zkapi/differential \
-           internal/compattest quorum store lock streamapi lease internal/robustness internal/sidecartest
+LONGEST := internal/e2e/faults internal/e2e/zkclients cmd/lockkeeper httpapi internal/e2e/operations zkapi/differential \
+           internal/e2e/compat quorum store lock streamapi lease internal/e2e/robustness internal/e2e/sidecar
 
 # How long "make soak" takes, roughly in hours.
 SOAK ?= 1
@@ -43,13 +43,8 @@ PROGRAM ?=
 BUILT   := $(CURDIR)/bin/lockkeeper
 export LK_TEST_PROGRAM := $(PROGRAM)
 
-# The tests that internal/racetest skips under the race detector. PLAIN lists tests with a single goroutine,
-# MEASURED lists tests that measure times.
-PLAIN    := TestCommandAndSDKCompileOnMacOSAndWindows|TestFoundersFormOneClusterOnceAllAreReachable|TestEachRuleIsNeeded|TestLongQueue|TestMemory|TestNoDataIsForgotten|TestPositionsInAChangingQueue|TestRulesTakenOut|TestSimulation
-MEASURED := TestExpiryIsPunctual|TestMassExpiryIsPunctual|TestSilentSessionsExpireInTime|TestBadClientsDoNotSlowDownOthers|TestPartialRequestsDoNotSlowDownOthers|TestBadStreamsDoNotSlowDownOthers|TestStreamsThatDoNotReadAreClosed
-
 # Separate modules. Users of Lockkeeper do not need their requirements.
-MODULES := internal/fencesql bench deploy/test examples httpapi/console/test
+MODULES := internal/e2e/fencesql bench deploy/test examples httpapi/console/test
 
 .PHONY: help
 help: ## list the targets
@@ -103,19 +98,19 @@ unit: build ## run all tests, without checks, README and fuzzing
 
 .PHONY: race
 race: # all packages in random order, with the race detector
-	scripts/go-test.sh -race -shuffle=on -p $(PARALLEL) -parallel 4 -timeout 20m $(LONGEST:%=./%) ./...
+	scripts/go-test.sh -race -shuffle=on -p $(PARALLEL) -parallel 4 -timeout 20m -skip '^Test(NoRace|Timed)' $(LONGEST:%=./%) ./...
 
 .PHONY: plain
 plain: # tests with a single goroutine, without the race detector, which would only slow them down
-	scripts/go-test.sh -shuffle=on -timeout 20m -run '^($(PLAIN))$$' ./internal/archtest ./store/replication ./quorum/founding ./znode
+	scripts/go-test.sh -shuffle=on -timeout 20m -run '^TestNoRace' ./...
 
 .PHONY: measured
 measured: # tests that measure times, one package after the other and without the race detector
-	scripts/go-test.sh -shuffle=on -p 1 -parallel 4 -timeout 20m -run '^($(MEASURED))$$' ./lease ./internal/faults
+	scripts/go-test.sh -shuffle=on -p 1 -parallel 4 -timeout 20m -run '^TestTimed' ./...
 
 .PHONY: modules
 modules: # tests of the separate modules
-	cd internal/fencesql && $(CURDIR)/scripts/go-test.sh -race -shuffle=on -timeout 20m ./...
+	cd internal/e2e/fencesql && $(CURDIR)/scripts/go-test.sh -race -shuffle=on -timeout 20m ./...
 	cd bench && CGO_ENABLED=0 $(CURDIR)/scripts/go-test.sh -shuffle=on -timeout 20m ./...
 	cd deploy/test && CGO_ENABLED=0 $(CURDIR)/scripts/go-test.sh -shuffle=on -timeout 20m ./...
 	cd examples && CGO_ENABLED=0 $(CURDIR)/scripts/go-test.sh -shuffle=on -p $(PARALLEL) -timeout 20m ./...

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 )
 
 // A browser sends the requests of a page, with the cookie that it has.

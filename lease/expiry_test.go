@@ -7,9 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/quorumtest"
-	"github.com/lockkeeper/lockkeeper/internal/racetest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
 )
 
@@ -18,8 +17,7 @@ func TestSessionsDoNotExpireEarly(t *testing.T) {
 	expireAtAllMembers(t)
 }
 
-func TestExpiryIsPunctual(t *testing.T) {
-	racetest.Skip(t, "it measures time")
+func TestTimedExpiryIsPunctual(t *testing.T) {
 	if late := expireAtAllMembers(t); late > slack {
 		t.Errorf("a session ended %v after its TTL; want at most %v", late, slack)
 	}
@@ -71,9 +69,8 @@ func TestMassExpiry(t *testing.T) {
 	}
 }
 
-// TestMassExpiryIsPunctual does the same with 20,000 sessions, and measures when the last one ends.
-func TestMassExpiryIsPunctual(t *testing.T) {
-	racetest.Skip(t, "it measures time")
+// TestTimedMassExpiryIsPunctual does the same with 20,000 sessions, and measures when the last one ends.
+func TestTimedMassExpiryIsPunctual(t *testing.T) {
 	const many = 20_000
 	if late, _ := expireTogether(t, many); late > slack {
 		t.Errorf("the last of %d sessions ended %v after its TTL; want at most %v", many, late, slack)

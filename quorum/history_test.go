@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"github.com/lockkeeper/lockkeeper/internal/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 

@@ -8,7 +8,7 @@ need() { # need COMMAND PACKAGE
 	command -v "$1" >/dev/null 2>&1 || missing+=("$2")
 }
 need ip iproute2                     # network namespaces
-need mkfs.ext4 e2fsprogs             # slow and full disks in internal/robustness
+need mkfs.ext4 e2fsprogs             # slow and full disks in internal/e2e/robustness
 need curl curl                       # the commands in README.md
 need jq jq                           # examples/languages
 need node nodejs                     # examples/languages
@@ -24,7 +24,7 @@ need promtool prometheus             # checks the alert rules
 need redis-server redis-server       # for comparison in bench/, which starts its own server
 need javac default-jdk-headless      # compiles the clients that use Apache Curator
 need mvn maven                       # downloads Apache Kafka, which Debian does not package
-command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for internal/fencesql, which starts its own server
+command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for internal/e2e/fencesql, which starts its own server
 [ -e /usr/lib/rabbitmq/bin/rabbitmq-server ] || missing+=(rabbitmq-server) # examples/consumer
 [ -e /usr/share/java/curator-recipes.jar ] || missing+=(libcurator-recipes-java)
 /usr/bin/python3 -c 'import kazoo' 2>/dev/null || missing+=(python3-kazoo)

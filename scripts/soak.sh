@@ -18,7 +18,7 @@ for package in "${packages[@]}"; do
 done
 
 echo "== simulation: $((3000 * factor)) runs"
-go test -timeout 2h -run '^TestSimulation$' ./store/replication -sim.runs="$((3000 * factor))"
+go test -timeout 2h -run '^TestNoRaceSimulation$' ./store/replication -sim.runs="$((3000 * factor))"
 
 echo "== leader changes and restarts: $((4 * factor)) times"
 go test -race -timeout 2h -count "$((4 * factor))" \
@@ -30,7 +30,7 @@ go test -race -timeout 6h ./zkapi/differential -scripts "$((200 * factor))"
 export LK_TEST_FULL_LOAD=1 # the clients of the following tests do not pause
 
 echo "== fault tests: $((3 * factor)) times"
-go test -race -shuffle=on -timeout 6h -count "$((3 * factor))" ./internal/faults ./internal/operationstest
+go test -race -skip '^TestTimed' -shuffle=on -timeout 6h -count "$((3 * factor))" ./internal/e2e/faults ./internal/e2e/operations
 
 echo "== notices: steady load for $((10 * factor)) minutes"
-LK_TEST_STEADY_LOAD=$((10 * factor))m go test -timeout 6h -run '^(TestSteadyLoadGivesNoNotices|TestSlowDiskGivesANotice)$' ./internal/operationstest
+LK_TEST_STEADY_LOAD=$((10 * factor))m go test -timeout 6h -run '^(TestSteadyLoadGivesNoNotices|TestSlowDiskGivesANotice)$' ./internal/e2e/operations

@@ -15,8 +15,8 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/lockkeeper/lockkeeper/internal/certtest"
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // certificateFiles has the files of a member's certificate, in a temporary directory.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/certtest"
-	"github.com/lockkeeper/lockkeeper/internal/issuertest"
-	"github.com/lockkeeper/lockkeeper/internal/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/issuertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 

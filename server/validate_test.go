@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
 	"github.com/lockkeeper/lockkeeper/store"
 )
 

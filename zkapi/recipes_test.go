@@ -13,7 +13,7 @@ const (
 )
 
 // clientTestDirs are the directories of the tests that use ZooKeeper's clients.
-var clientTestDirs = []string{"clients", "../internal/faults"}
+var clientTestDirs = []string{"../internal/e2e/zkclients", "../internal/e2e/faults"}
 
 // TestRecipes checks that the table in the documentation matches the recipes, that each cell has either
 // tests or a reason for having none, and that the tests exist.
@@ -42,8 +42,8 @@ func TestRecipes(t *testing.T) {
 			b.WriteString(" " + c.cell() + " |")
 			tests = append(tests, c.tests...)
 		}
-		// The page names the package clients once, above the table.
-		b.WriteString(" " + strings.ReplaceAll(listTests(tests), "`clients ", "`"))
+		// The page names the package zkclients once, above the table.
+		b.WriteString(" " + strings.ReplaceAll(listTests(tests), "`zkclients ", "`"))
 		if r.protocols != allProtocols {
 			b.WriteString(" (only " + r.protocols + ")")
 		}

@@ -5,14 +5,11 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
-
-	"github.com/lockkeeper/lockkeeper/internal/racetest"
 )
 
-// TestMemory limits the memory for a million znodes to 450 MiB. They have 32 bytes of data and paths of
+// TestNoRaceMemory limits the memory for a million znodes to 450 MiB. They have 32 bytes of data and paths of
 // 40 bytes, and each directory has a thousand.
-func TestMemory(t *testing.T) {
-	racetest.Skip(t, "it measures memory")
+func TestNoRaceMemory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes several seconds")
 	}

@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/lockkeeper/lockkeeper/internal/racetest"
 )
 
 func TestQueueOrder(t *testing.T) {
@@ -75,9 +73,8 @@ func TestQueueOrder(t *testing.T) {
 	}
 }
 
-// TestLongQueue adds 100,000 queue entries, looks up the one before each, and deletes them.
-func TestLongQueue(t *testing.T) {
-	racetest.Skip(t, "it has a single goroutine")
+// TestNoRaceLongQueue adds 100,000 queue entries, looks up the one before each, and deletes them.
+func TestNoRaceLongQueue(t *testing.T) {
 	const many = 100_000
 	r := newReplica()
 	r.evaluate(&Request{Ops: []Op{{Kind: OpOpenSession, Session: Session{ID: 1}}, create("/l")}})
@@ -233,8 +230,7 @@ func TestPositionInALongQueueNeedsNoIteration(t *testing.T) {
 	}
 }
 
-func TestPositionsInAChangingQueue(t *testing.T) {
-	racetest.Skip(t, "it has a single goroutine")
+func TestNoRacePositionsInAChangingQueue(t *testing.T) {
 	w := newTestTree(t)
 	w.must(create("/l"))
 	w.open(1)

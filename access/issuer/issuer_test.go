@@ -21,7 +21,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/issuertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/issuertest"
 )
 
 // start returns an Issuer for the keys of s, without pauses between fetches.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/lockkeeper/lockkeeper/internal/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 )
 
 // TestMain makes this test binary available to the scripts as the programs "lockkeeper" and "rest".

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
 func TestMain(m *testing.M) { clustertest.Main(m) }

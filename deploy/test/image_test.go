@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // repositoryRoot is the path of the repository's root.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // nfpmCommand returns the command that the Makefile uses for nfpm.

@@ -14,8 +14,8 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/lockkeeper/lockkeeper/internal/certtest"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
 )
 
 // startTLS starts a server with a certificate for 127.0.0.1. It returns the name of the client's certificate, or "none".

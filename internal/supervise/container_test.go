@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // runContainer is the process that TestContainerIsClearedWhenTheGuardIsKilled starts. It runs twice with the

@@ -5,8 +5,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-
-	"github.com/lockkeeper/lockkeeper/internal/racetest"
 )
 
 var (
@@ -30,11 +28,10 @@ func simulate(seed uint64, omit omittedRules) *world {
 	return w
 }
 
-// TestNoDataIsForgotten lets members found and join clusters, stop, lose their disks and lose
+// TestNoRaceNoDataIsForgotten lets members found and join clusters, stop, lose their disks and lose
 // connections, in random order. No majority that lacks a committed entry may ever elect a leader, and no
 // member may found a cluster while another has data of an earlier one. So there are never two majorities.
-func TestNoDataIsForgotten(t *testing.T) {
-	racetest.Skip(t, "one goroutine")
+func TestNoRaceNoDataIsForgotten(t *testing.T) {
 	founded, joined := 0, 0
 	for i := range *simRuns {
 		seed := *simSeed + uint64(i)
@@ -59,9 +56,8 @@ func TestNoDataIsForgotten(t *testing.T) {
 	}
 }
 
-// TestEachRuleIsNeeded disables one rule at a time and finds the accident that the rule prevents.
-func TestEachRuleIsNeeded(t *testing.T) {
-	racetest.Skip(t, "one goroutine")
+// TestNoRaceEachRuleIsNeeded disables one rule at a time and finds the accident that the rule prevents.
+func TestNoRaceEachRuleIsNeeded(t *testing.T) {
 	for name, omit := range map[string]omittedRules{
 		"a founder that does not answer counts as having no data": {silenceMeansNoData: true},
 		"the token does not depend on the directories":            {constantToken: true},
@@ -82,10 +78,9 @@ func TestEachRuleIsNeeded(t *testing.T) {
 	}
 }
 
-// TestFoundersFormOneClusterOnceAllAreReachable starts members without data after random faults.
+// TestNoRaceFoundersFormOneClusterOnceAllAreReachable starts members without data after random faults.
 // Once all run and reach each other, all must soon be in one cluster.
-func TestFoundersFormOneClusterOnceAllAreReachable(t *testing.T) {
-	racetest.Skip(t, "one goroutine")
+func TestNoRaceFoundersFormOneClusterOnceAllAreReachable(t *testing.T) {
 	for i := range *simRuns / 4 {
 		seed := *simSeed + uint64(i)
 		w := simulate(seed, omittedRules{})

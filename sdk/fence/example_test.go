@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/objecttest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/objecttest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/fence"
 )

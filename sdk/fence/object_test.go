@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/lockkeeper/lockkeeper/internal/objecttest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/objecttest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/fence"
 )

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/racetest"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 )
 
@@ -69,9 +68,8 @@ var ruleCases = []struct {
 	{name: "the clock is read before the keepalive arrives", scene: silentHolder, want: "two holders", rules: rule.All.Without(rule.ReadClockAfterArrival), profile: sessionProfile},
 }
 
-// TestRulesTakenOut disables one rule at a time and requires an accident.
-func TestRulesTakenOut(t *testing.T) {
-	racetest.Skip(t, "one goroutine")
+// TestNoRaceRulesTakenOut disables one rule at a time and requires an accident.
+func TestNoRaceRulesTakenOut(t *testing.T) {
 	for _, c := range ruleCases {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/racetest"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
@@ -65,8 +64,7 @@ func describeAccident(seeds []uint64, rules rule.Set, p profile, start scene) st
 }
 
 // With all rules in force, there must be no accident.
-func TestSimulation(t *testing.T) {
-	racetest.Skip(t, "one goroutine")
+func TestNoRaceSimulation(t *testing.T) {
 	for part := range simProfiles {
 		t.Run(fmt.Sprintf("profile %d", part+1), func(t *testing.T) {
 			t.Parallel()

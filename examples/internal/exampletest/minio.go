@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // The credentials of the server that [MinIO] starts.

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/postgrestest"
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/postgrestest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // Postgres starts a PostgreSQL server until the test ends, and returns its connection string.

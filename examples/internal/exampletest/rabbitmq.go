@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // rabbitMQProgram is where Debian's package installs the server. The command in PATH would run it as another user.

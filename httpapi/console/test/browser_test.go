@@ -19,8 +19,8 @@ import (
 	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
 
-	"github.com/lockkeeper/lockkeeper/internal/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // disabledFeatures lists the features of Chromium that the tests turn off. Chromium ignores names that it does not know.

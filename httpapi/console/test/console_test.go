@@ -20,8 +20,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lockkeeper/lockkeeper/internal/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 func TestMain(m *testing.M) { clustertest.Main(m) }

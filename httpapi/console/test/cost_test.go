@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lockkeeper/lockkeeper/internal/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
 // BenchmarkOpenPage measures the CPU time of a member without a page and with one, in percent of a core. The member has

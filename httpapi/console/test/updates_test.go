@@ -8,7 +8,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/lockkeeper/lockkeeper/internal/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
 // becomeVisible lets the page load its data again, as after its tab was hidden.

@@ -1,0 +1,170 @@
+package arch
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// allowedImports lists the packages of this module that each package may import. Imports go one way, and
+// the packages of the client protocols never import each other. Each new package needs a line here.
+var allowedImports = map[string][]string{
+	"cmd/lockkeeper": {"server", "httpapi", "sidecar", "sdk", "notice", "internal/clock", "internal/memberhttp", "internal/supervise"},
+	"server": {
+		"api", "httpapi", "zkapi", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
+		"internal/clock", "internal/memberhttp", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline",
+	},
+	"api": {"access", "election", "lock", "lease", "znode", "barrier", "data"},
+	// httpapi imports quorum for its errors, which the member routes return.
+	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice"},
+	"httpapi/console":   {},
+	"httpapi/wire":      {},
+	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data"},
+	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock"}, // no lock or election: ZooKeeper clients have their own recipes
+	"zkapi/jute":        {"znode"},
+	"sidecar":           {"sdk", "internal/memberhttp"},
+	"sdk":               {"httpapi/wire", "internal/memberhttp"},
+	"sdk/fence":         {"sdk"}, // for tokens and errors
+	"election":          {"lock", "lease", "store", "znode", "internal/clock"},
+	"lock":              {"access", "internal/acquire", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock"},
+	"lock/deadlock":     {"znode"},
+	"internal/acquire":  {"lease", "store", "znode", "internal/clock"},
+	"barrier":           {"access", "internal/acquire", "lock", "lease", "store", "znode"},
+	"data":              {"access", "lock", "lease", "store", "znode"},
+	"lease":             {"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule"},
+	"store":             {"access", "lease/deadline", "notice", "store/record", "store/replication", "znode", "quorum", "internal/clock", "internal/rule"},
+	"store/replication": {"lease/deadline", "store/record", "znode", "quorum", "internal/rule"},
+	"store/record":      {"notice", "znode"},
+	"notice":            {},
+	"quorum":            {"quorum/founding", "internal/clock"},
+	"znode":             {"internal/rule"}, // the rules that the simulation can disable
+	"access":            {"znode"},
+	"access/issuer":     {"access"},
+
+	"lease/deadline":  {"znode", "internal/rule"},
+	"quorum/founding": {},
+
+	"internal/clock":      {},
+	"internal/memberhttp": {},
+	"internal/rule":       {},
+
+	"internal/supervise": {"internal/clock"},
+}
+
+// isTestPackage reports whether a package exists for tests only: sdktest, the ZooKeeper tests, and every
+// internal package without a line in allowedImports. Test packages may import anything, package testing
+// included, but must not be linked into the binary.
+func isTestPackage(name string) bool {
+	_, production := allowedImports[name]
+	return strings.HasPrefix(name, "internal/") && !production || name == "sdk/sdktest" || slices.Contains(zooKeeperTestPackages, name)
+}
+
+// zooKeeperTestPackages run ZooKeeper's clients and server against the ZooKeeper API.
+var zooKeeperTestPackages = []string{"zkapi/differential", "zkapi/zktest"}
+
+// restrictedImports lists the packages that may import certain third-party modules. Such a module is
+// costly, or its types must not spread through the code.
+var restrictedImports = []struct {
+	path string
+	pkgs []string
+}{
+	{"go.etcd.io/etcd/server/v3", []string{"quorum"}},
+	{"go.etcd.io/raft/v3", []string{"quorum"}},
+	{"go.uber.org/zap", []string{"quorum"}},
+	{"go.etcd.io/etcd/client/v3", []string{"quorum"}},
+	{"google.golang.org/grpc", []string{"quorum", "store"}},
+	{"github.com/gin-gonic/gin", []string{"httpapi"}},
+	{"github.com/spf13/cobra", []string{"cmd/lockkeeper"}},
+	{"github.com/spf13/pflag", []string{"cmd/lockkeeper"}},
+	{"github.com/lmittmann/tint", []string{"cmd/lockkeeper"}},
+	{"sigs.k8s.io/yaml", []string{"cmd/lockkeeper"}},
+	{"github.com/coreos/go-oidc/v3", []string{"access/issuer"}},
+	{"github.com/go-jose/go-jose/v4", []string{"access/issuer"}},
+}
+
+// purePackages do no I/O. They import only the standard library and the packages listed here.
+var purePackages = map[string][]string{
+	"znode":      {"github.com/tidwall/btree"},
+	"zkapi/jute": {"github.com/tidwall/btree"}, // needed by znode
+
+	"lock/deadlock":   {},
+	"quorum/founding": {},
+	"notice":          {},
+}
+
+// ioPackages are the packages of the standard library that pure packages must not import.
+var ioPackages = []string{"os", "net", "net/http", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "sync"}
+
+func TestPackagesImportOnlyWhatTheTableAllows(t *testing.T) {
+	for _, p := range modulePackages(t) {
+		name := p.name()
+		if isTestPackage(name) {
+			continue
+		}
+		allowed, known := allowedImports[name]
+		if !known {
+			t.Errorf("package %s is missing in allowedImports: add it with the packages that it may import", name)
+			continue
+		}
+		for _, path := range p.Imports {
+			if below, ours := strings.CutPrefix(path, module+"/"); ours && !slices.Contains(allowed, below) {
+				t.Errorf("%s imports %s; allowed are %v", name, below, allowed)
+			}
+			if path == "testing" {
+				t.Errorf("%s imports testing; only test files and test packages may", name)
+			}
+		}
+	}
+}
+
+func TestThirdPartyImportsStayInTheirPackages(t *testing.T) {
+	for _, p := range modulePackages(t) {
+		for _, path := range p.Imports {
+			for _, rule := range restrictedImports {
+				if isBelow(path, rule.path) && !slices.Contains(rule.pkgs, p.name()) && !isTestPackage(p.name()) {
+					t.Errorf("%s imports %s; only %v may import it", p.name(), path, rule.pkgs)
+				}
+			}
+			allowed, isPure := purePackages[p.name()]
+			if isPure && (slices.Contains(ioPackages, path) || (isThirdParty(path) && !slices.Contains(allowed, path))) {
+				t.Errorf("%s imports %s; a pure package may import only %v and the standard library without I/O", p.name(), path, allowed)
+			}
+		}
+	}
+}
+
+// TestBinaryHasNoTestPackages checks the direct and indirect imports of the command.
+func TestBinaryHasNoTestPackages(t *testing.T) {
+	for _, p := range goList(t, "-deps", "./cmd/lockkeeper") {
+		if p.ImportPath == "testing" {
+			t.Error("the binary contains package testing")
+		}
+		if strings.HasPrefix(p.ImportPath, module+"/") && isTestPackage(p.name()) {
+			t.Errorf("the binary contains %s, which is a test package", p.name())
+		}
+	}
+}
+
+// isBelow reports whether path is root or a package below it.
+func isBelow(path, root string) bool {
+	return path == root || strings.HasPrefix(path, root+"/")
+}
+
+// TestSDKHasOneDependency checks the direct and indirect imports of packages sdk and sdk/fence. They must
+// not bring database drivers or vendor SDKs into a user's program.
+func TestSDKHasOneDependency(t *testing.T) {
+	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
+		switch {
+		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"):
+		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp"}, p.name()):
+		default:
+			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/memberhttp and one WebSocket library", p.ImportPath)
+		}
+	}
+}
+
+// isThirdParty reports whether path is outside both this module and the standard library.
+func isThirdParty(path string) bool {
+	first, _, _ := strings.Cut(path, "/")
+	return strings.Contains(first, ".") && !isBelow(path, module)
+}

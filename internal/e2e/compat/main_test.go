@@ -1,0 +1,21 @@
+//go:build linux
+
+// Package compat checks that this version is compatible with the release. It opens the release's data,
+// and its members work together with those of the release. Programs, commands and configurations that were
+// written for the release still work.
+package compat
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+const module = "github.com/lockkeeper/lockkeeper"
+
+var sourceTree = filepath.Join("..", "..", "..")
+
+func TestMain(m *testing.M) {
+	clustertest.Main(m)
+}

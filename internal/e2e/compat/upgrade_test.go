@@ -1,0 +1,120 @@
+//go:build linux
+
+package compat
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clienttest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+// TestRollingUpgrade upgrades the members of the release one by one while clients of every protocol work, and
+// kills each once after its upgrade. One of the clients is compiled with the SDK of the release. No request
+// may fail, and no stored data may change. Programs and commands of the release must work with the upgraded
+// members, whose REST API and metrics must be complete.
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	r := buildtest.Release(t)
+	programs := buildExamples(t, r, r.Tree)
+	c := clustertest.Start(t, 3, clustertest.Options{Binary: r.Binary, Flags: longSessions})
+	zookeeper := dialZooKeeper(t, c)
+	stored := storeData(t, c, zookeeper)
+	before := readInterface(t, c.Members[0])
+	load := clienttest.Start(t, c, buildReleasedClient(t, r))
+	for i, m := range c.Members {
+		m.Stop(t)
+		load.WaitProgress(t)
+		m.SetBinary(clustertest.Binary(t))
+		m.Restart(t)
+		c.WaitReady(t, m)
+		load.WaitProgress(t)
+		m.Kill(t)
+		load.WaitProgress(t)
+		m.Restart(t)
+		c.WaitReady(t, m)
+		load.WaitProgress(t)
+		t.Logf("%s is upgraded", m.Name)
+		if i == 0 { // one upgraded member beside two of the release
+			runExamples(t, programs, m)
+		}
+	}
+	load.Finish(t)
+	stored.checkUnchanged(t, c, zookeeper)
+	before.checkKept(t, readInterface(t, c.Members[0]))
+	checkCommands(t, c, r)
+	stored.checkUsable(t, c)
+}
+
+// longSessions are flags of members that allow ZooKeeper sessions to outlive the tests.
+var longSessions = []string{"--zookeeper-max-session-timeout", sessionTTL.String()}
+
+// TestReleasedDataOpens stores data in a member of the release, saves a snapshot and kills the member. This
+// version must find all data in the data directory, and also after a restore from the snapshot. Programs that
+// were written for the release must work with this version's SDK, at members of both versions.
+func TestReleasedDataOpens(t *testing.T) {
+	t.Parallel()
+	r := buildtest.Release(t)
+	c := clustertest.Start(t, 1, clustertest.Options{Binary: r.Binary, Flags: longSessions})
+	m := c.Members[0]
+	zookeeper := dialZooKeeper(t, c)
+	stored := storeData(t, c, zookeeper)
+	session := zookeeper.SessionID()
+	snapshot := filepath.Join(t.TempDir(), "release.snapshot")
+	if result := c.RunBinary(t, r.Binary, "snapshot", "save", snapshot); result.Code != 0 {
+		t.Fatalf("save a snapshot with the release: %s%s", result.Out, result.Err)
+	}
+	programs := buildExamples(t, r, sourceTree)
+	runExamples(t, programs, m)
+
+	m.Kill(t)
+	m.SetBinary(clustertest.Binary(t))
+	m.Restart(t)
+	c.WaitReady(t, m)
+	stored.checkUnchanged(t, c, zookeeper)
+	if now := zookeeper.SessionID(); now != session {
+		t.Errorf("the ZooKeeper client has session %x; want %x, as before the upgrade", now, session)
+	}
+	stored.checkUsable(t, c)
+
+	restored := clustertest.NewMember(t, "restored", longSessions...)
+	c.MustRun(t, "snapshot", "restore", snapshot, "--name", restored.Name, "--data-dir", restored.DataDir, "--peer-listen", restored.Peer)
+	restored.Restart(t)
+	c = clustertest.NewCluster(restored)
+	c.WaitReady(t, restored)
+	stored.checkUnchanged(t, c, dialZooKeeper(t, c))
+	stored.checkUsable(t, c)
+	runExamples(t, programs, restored)
+}
+
+// TestReturnToTheRelease starts the release with the data of this version. It must refuse a data directory in
+// a later storage format, and find all data after a restore from a snapshot.
+func TestReturnToTheRelease(t *testing.T) {
+	t.Parallel()
+	r := buildtest.Release(t)
+	c := clustertest.Start(t, 1, clustertest.Options{Flags: longSessions})
+	m := c.Members[0]
+	stored := storeData(t, c, dialZooKeeper(t, c))
+	snapshot := filepath.Join(t.TempDir(), "new.snapshot")
+	c.MustRun(t, "snapshot", "save", snapshot)
+
+	m.Kill(t)
+	m.SetBinary(r.Binary)
+	m.Restart(t)
+	if err := m.WaitExit(t); err == nil || !strings.Contains(m.Log(t), "unknown version") {
+		t.Errorf("the release runs with a data directory in a later storage format: %v", err)
+	}
+
+	restored := clustertest.NewMember(t, "restored", longSessions...)
+	c.MustRun(t, "snapshot", "restore", snapshot, "--name", restored.Name, "--data-dir", restored.DataDir, "--peer-listen", restored.Peer)
+	restored.SetBinary(r.Binary)
+	restored.Restart(t)
+	c = clustertest.NewCluster(restored)
+	c.WaitReady(t, restored)
+	stored.resources = nil // this version returns additional fields
+	stored.checkUnchanged(t, c, dialZooKeeper(t, c))
+	stored.checkUsable(t, c)
+}

@@ -1,0 +1,15 @@
+//go:build linux
+
+// Package operations tests the tasks of operators on running clusters: membership changes, restarts,
+// snapshots, lost disks and maintenance. The members and the commands are real processes.
+package operations
+
+import (
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+func TestMain(m *testing.M) {
+	clustertest.Main(m)
+}

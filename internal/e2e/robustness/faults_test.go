@@ -1,0 +1,112 @@
+//go:build linux
+
+package robustness
+
+import (
+	"encoding/binary"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+// inject begins a fault of a member. The returned function ends it.
+func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()) {
+	t.Helper()
+	namespace := s.network.Members[slices.Index(s.cluster.Members, m)]
+	nothing := func() {}
+	switch f.Kind {
+	case killMember:
+		m.Kill(t)
+		return func() { m.Restart(t) }
+	case pauseMember:
+		m.Pause(t)
+		return func() { m.Resume(t) }
+	case cutOff:
+		s.network.Disconnect(t, namespace)
+		return func() { s.network.Reconnect(t, namespace) }
+	case cutSending:
+		return s.network.CutSending(t, namespace)
+	case cutReceiving:
+		return s.network.CutReceiving(t, namespace)
+	case slowNetwork:
+		return s.network.SlowDown(t, namespace, "1mbit", 400*time.Millisecond)
+	case slowDisk:
+		return clustertest.SlowDisk(t, m.DataDir, 300*time.Millisecond)
+	case fullDisk:
+		return fillDisk(t, m, 50<<20)
+	case noFreeByte:
+		return fillDisk(t, m, 0)
+	case restartMember:
+		m.Stop(t)
+		return func() { m.Restart(t) }
+	case killAll:
+		s.cluster.KillAll(t)
+		return func() {
+			for _, m := range s.cluster.Members {
+				m.Restart(t)
+			}
+		}
+	case moveLeader:
+		s.moveLeader(t, m)
+	case clockJump:
+		s.moveLeader(t, s.cluster.Members[2]) // the only member whose clock can be set
+		s.setClock(t, f.Jump)
+		return func() { s.setClock(t, 0) }
+	case replaceMember:
+		m.Kill(t)
+		clearDirectory(t, m.DataDir)
+		s.cluster.MustRun(t, "member", "remove", m.Name)
+		return func() { m.Restart(t) }
+	case saveSnapshot:
+		s.save(t, t.TempDir())
+	case upgradeMember:
+		if len(s.outdated) == 0 { // no earlier round has saved a snapshot
+			return nothing
+		}
+		i := f.Target % len(s.outdated)
+		m = s.outdated[i]
+		s.outdated = slices.Delete(s.outdated, i, i+1)
+		m.Stop(t)
+		m.SetBinary(s.binary(m))
+		return func() { m.Restart(t) }
+	}
+	return nothing
+}
+
+// moveLeader asks for a transfer of the leadership. That may fail right after another fault.
+func (s *suite) moveLeader(t *testing.T, to *clustertest.Member) {
+	t.Helper()
+	if result := s.cluster.Run(t, "member", "move-leader", to.Name); result.Code != 0 {
+		s.report.logf(t, "%s did not become the leader: %s", to.Name, result.Err)
+	}
+}
+
+// fillDisk fills the disk of a member until the returned function is called. If the member has ended, that
+// function restarts it, as a supervisor does.
+func fillDisk(t *testing.T, m *clustertest.Member, free uint64) (end func()) {
+	t.Helper()
+	filler := filepath.Join(m.DataDir, "filler")
+	clustertest.FillDisk(t, filler, free)
+	return func() {
+		if err := os.Remove(filler); err != nil {
+			t.Fatal(err)
+		}
+		if m.Ended() {
+			_ = m.WaitExit(t) // the member's log has the error
+			m.Restart(t)
+		}
+	}
+}
+
+// setClock makes the wall clock of m3 differ from the machine's by a duration.
+func (s *suite) setClock(t *testing.T, difference time.Duration) {
+	t.Helper()
+	seconds := int64(difference / time.Second)
+	if _, err := s.clockFile.WriteAt(binary.NativeEndian.AppendUint64(nil, uint64(seconds)), 0); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,52 @@
+//go:build linux
+
+// Package robustness runs clients of every protocol on the same locks, while it injects faults that are chosen at
+// random from a seed. It checks what docs/guarantees.md promises. See docs/robustness.md.
+package robustness
+
+import (
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+func TestMain(m *testing.M) { clustertest.Main(m) }
+
+// The environment variables that configure a run.
+const (
+	durationVariable = "ROBUSTNESS_DURATION" // how long clients and faults run, such as "30m"; empty: one short round
+	seedVariable     = "ROBUSTNESS_SEED"     // a number; empty: a random one
+)
+
+// readSettings returns the duration and the seed of the run. The duration is 0 if it is not set.
+func readSettings(t *testing.T) (duration time.Duration, seed uint64) {
+	t.Helper()
+	var err error
+	if text := os.Getenv(durationVariable); text != "" {
+		if duration, err = time.ParseDuration(text); err != nil {
+			t.Fatalf("%s: %v", durationVariable, err)
+		}
+	}
+	seed = uint64(rand.Uint32())
+	if text := os.Getenv(seedVariable); text != "" {
+		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			t.Fatalf("%s: %v", seedVariable, err)
+		}
+	}
+	return duration, seed
+}
+
+// TestRobustness runs the suite. Without a duration, it runs one short round without the clients and faults that
+// need other programs, other builds or disks of their own.
+func TestRobustness(t *testing.T) {
+	duration, seed := readSettings(t)
+	s := newSuite(t, seed, duration > 0)
+	if duration == 0 {
+		duration = 20 * time.Second
+	}
+	s.run(t, duration)
+}
