@@ -16,7 +16,7 @@ const registrationTTL = 10 * time.Second
 // encodeRegistration returns the value of this member's registration.
 func (s *Store) encodeRegistration(report notice.Report) []byte {
 	registration := s.parts.Registration
-	registration.Format, registration.Report = record.Format2, report
+	registration.Format, registration.Report = record.NewestFormat, report
 	return record.AppendRegistration(nil, registration)
 }
 

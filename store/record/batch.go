@@ -19,7 +19,7 @@ type Batch struct {
 // AppendBatch appends the value of [BatchKey].
 func AppendBatch(dst []byte, b *Batch) []byte {
 	dst = append(dst, byte(b.Format))
-	if b.Format == Format2 {
+	if b.Format >= Format2 {
 		dst = appendBool(dst, b.Checkpoint)
 	}
 	dst = appendInt64(dst, int64(b.Epoch))
@@ -41,7 +41,7 @@ func AppendBatch(dst []byte, b *Batch) []byte {
 // capacity, must be zero.
 func DecodeBatch(v []byte, spare []znode.Change) (Batch, error) {
 	r, format := newFormatReader("batch", v)
-	b := Batch{Format: format, Checkpoint: format == Format2 && r.bool()}
+	b := Batch{Format: format, Checkpoint: format >= Format2 && r.bool()}
 	b.Epoch, b.Number, b.Zxid = r.uvarint(), r.uvarint(), r.int64()
 	if n := r.count(minChange); n > 0 {
 		if cap(spare) < n {

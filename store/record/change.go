@@ -36,7 +36,7 @@ const (
 	changeRecord   uint32 = 1 << 26
 	changeRepeated uint32 = 1 << 27
 	changeNote     uint32 = 1 << 28
-	changeData     uint32 = 1 << 29 // not nil; in format 2 only
+	changeData     uint32 = 1 << 29 // not nil; not in format 1
 	changeUnused   uint32 = 1 << 30 // must be 0
 	changeMoved    uint32 = 0x80000000
 
@@ -122,7 +122,7 @@ func (prev *changeContext) append(dst []byte, c *znode.Change) []byte {
 	}
 	f := fields{dst: dst, flags: head}
 	f.changeFields(c)
-	if prev.format == Format2 {
+	if prev.format >= Format2 {
 		f.bytes(changeData, &c.Data)
 	}
 	binary.LittleEndian.PutUint32(f.dst[at:], f.flags)

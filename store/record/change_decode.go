@@ -48,7 +48,7 @@ func (prev *changeContext) decode(r *reader, c *znode.Change) {
 	f := fields{decode: r, flags: head}
 	f.changeFields(c)
 	if head&changeData != 0 {
-		if prev.format != Format2 {
+		if prev.format < Format2 {
 			r.fail("unknown flags")
 		}
 		c.Data = append([]byte{}, r.bytes()...) // a copy, because the tree keeps it longer than the batch

@@ -79,7 +79,7 @@ func (c codec[T]) checkTruncated(t rapid.TB, b []byte) {
 	}
 	c.checkCorrupt(t, append(bytes.Clone(b), 0))
 	other := bytes.Clone(b)
-	other[0] = byte(Format2 + 1)
+	other[0] = byte(NewestFormat + 1)
 	c.checkCorrupt(t, other)
 }
 
@@ -156,7 +156,7 @@ func generate[T any]() *rapid.Generator[T] {
 			reflect.TypeFor[[]znode.ACL]():      list.AsAny(),
 			reflect.TypeFor[znode.Kind]():       rapid.SampledFrom(upTo(znode.Persistent, znode.TTL)).AsAny(),
 			reflect.TypeFor[znode.ChangeKind](): rapid.SampledFrom(upTo(znode.Created, znode.KindSet)).AsAny(),
-			reflect.TypeFor[Format]():           rapid.SampledFrom([]Format{Format1, Format2}).AsAny(),
+			reflect.TypeFor[Format]():           rapid.SampledFrom([]Format{Format1, Format2, Format3}).AsAny(),
 			reflect.TypeFor[znode.OpKind]():     rapid.SampledFrom(upTo(znode.OpCreate, znode.OpSetPermits)).AsAny(),
 		},
 	})

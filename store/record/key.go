@@ -18,7 +18,7 @@ const (
 	EpochKey    = Prefix + "e" // [Epoch]: the last takeover by a leader
 	GuardKey    = Prefix + "w" // [Guard]: each batch compares and replaces it, so batches of former leaders fail
 	BatchKey    = Prefix + "b" // [Batch]: the changes of the last batch
-	MarkerKey   = Prefix + "t" // [Marker]: the last complete checkpoint; only in storage format 2
+	MarkerKey   = Prefix + "t" // [Marker]: the last complete checkpoint; not in storage format 1
 )
 
 // A Kind is the kind of a key. The zero Kind means that the key does not belong to the store.

@@ -3,13 +3,13 @@ package record
 // A Marker, stored at [MarkerKey], marks a checkpoint as complete. It records which batches the table includes. The table is
 // the copy of the tree in etcd: the keys of znodes, counters, sessions and fences.
 //
-// The marker exists only in storage format 2, in which batches do not write the table. Instead, the leader writes
+// The marker exists from storage format 2 on, in which batches do not write the table. Instead, the leader writes
 // checkpoints in the background. A checkpoint writes the state after one batch to the table, and then the marker.
 //
 // So when the marker is written, the table has the whole state after the batch at Revision. Later
 // revisions of the table's keys belong to the next checkpoint, which may never be finished.
 type Marker struct {
-	// Revision is that of the last batch in the table. It is 0 in the marker that switches the cluster to format 2.
+	// Revision is that of the last batch in the table. It is 0 in the marker with which the cluster leaves format 1.
 	// The table is then current as of the marker's own revision, because every earlier batch also wrote the table.
 	Revision int64
 }

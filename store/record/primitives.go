@@ -29,7 +29,7 @@ func newReader(record string, v []byte) reader {
 // newFormatReader is newReader for values that begin with the storage format.
 func newFormatReader(record string, v []byte) (r reader, format Format) {
 	r = reader{record: record, b: v}
-	if format = Format(r.byte()); r.err == nil && format != Format1 && format != Format2 {
+	if format = Format(r.byte()); r.err == nil && (format < Format1 || format > NewestFormat) {
 		r.fail(fmt.Sprintf("storage format %d, which needs a newer version of Lockkeeper", format))
 	}
 	return r, format

@@ -33,6 +33,9 @@ type Format byte
 const (
 	Format1 Format = 1 // a batch also writes the keys of all znodes, sessions and fences that it changes
 	Format2 Format = 2 // checkpoints write these keys later; see [Marker]
+	Format3 Format = 3 // as format 2, and the leader records the attempts of repeated requests
+
+	NewestFormat = Format3 // this version reads all formats up to this one
 )
 
 // ErrCorrupt matches every error of the Decode and Parse functions.

@@ -16,7 +16,7 @@ const (
 	sessionLabels              // Labels
 	sessionOpened              // Opened
 	sessionCzxid               // Czxid
-	sessionClient              // Protocol and Account; only in storage format 2
+	sessionClient              // Protocol and Account; not in storage format 1
 )
 
 // AppendSession appends the value of a session's key. It sorts labels by name.

@@ -44,7 +44,7 @@ func (w *Writer) checkpointDue(now time.Duration) bool {
 		every = min(every, diskFullInterval)
 	}
 	log := w.replica.pos.LogBytes
-	return w.format == record.Format2 && w.checkpoint == nil && (log >= w.checkpointAfter || log > 0 && now-w.checkpointBegun >= every)
+	return w.format >= record.Format2 && w.checkpoint == nil && (log >= w.checkpointAfter || log > 0 && now-w.checkpointBegun >= every)
 }
 
 // startCheckpoint starts to write the checkpoint that a batch of this writer has announced.
@@ -131,10 +131,10 @@ func (r *Replica) beginCheckpoint(revision int64) {
 // errUnknownCheckpoint means that a marker completes a checkpoint other than the last one that this replica saw begin.
 var errUnknownCheckpoint = errors.New("the table belongs to another checkpoint")
 
-// markerWritten handles a revision that has written the marker: a checkpoint is complete, or storage
-// format 2 begins.
+// markerWritten handles a revision that has written the marker: a checkpoint is complete, or the cluster
+// leaves storage format 1.
 func (r *Replica) markerWritten(revision int64, marker record.Marker) error {
-	if marker.Revision == 0 { // storage format 2 begins
+	if marker.Revision == 0 { // the cluster leaves format 1
 		r.tree.TrackChanges()
 		r.pos.TableRev = revision
 		return nil

@@ -63,7 +63,7 @@ func (l *Loader) Add(revision int64, e quorum.Event) error {
 }
 
 // checkpointDone moves the values of the checkpoint that was completed at revision to the table. If t.Revision is 0,
-// the cluster changed to format 2 at revision, and the table includes everything up to then.
+// the cluster left format 1 at revision, and the table includes everything up to then.
 func (l *Loader) checkpointDone(revision int64, t record.Marker) {
 	if l.tableRev = t.Revision; t.Revision == 0 {
 		l.tableRev = revision

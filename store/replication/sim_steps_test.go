@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/rule"
+	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -34,7 +35,7 @@ const (
 	stepWrite             // a member writes to ZooKeeper connections
 	stepSemaphore         // a client uses the semaphore
 	stepCompact           // a leader compacts the log
-	stepUpgrade           // a member restarts with the new version
+	stepUpgrade           // a member restarts with a later version
 	steps
 )
 
@@ -59,7 +60,7 @@ func (p profile) with(changes map[int]int) profile {
 // their own seeds so that shrink can remove some without changing the others. At the end run lets all
 // requests finish.
 func run(seeds []uint64, rules rule.Set, p profile, start scene, trace bool) *world {
-	w := newWorld(rules, p, seeds[0]%4 == 0)
+	w := newWorld(rules, p, min(record.Format(seeds[0]%4)+1, record.NewestFormat))
 	defer w.stop()
 	w.warmUp()
 	if trace {
@@ -156,11 +157,11 @@ func (w *world) runStep(kind int, n *simMember) bool {
 	case stepCompact:
 		return w.compact(n)
 	case stepUpgrade:
-		if !n.old {
+		if n.reads == record.NewestFormat {
 			return false
 		}
-		w.tracef("member %d is upgraded", n.id)
-		n.old = false
+		n.reads += 1 + record.Format(w.rng.IntN(int(record.NewestFormat-n.reads)))
+		w.tracef("member %d is upgraded to storage format %d", n.id, n.reads)
 		w.crash(n)
 	case stepSemaphore:
 		return w.stepSemaphore(w.clients[w.rng.IntN(len(w.clients))], n)

@@ -18,18 +18,25 @@ import (
 // storageProfile has more changes of leader, crashes and compactions.
 var storageProfile = evenProfile.with(map[int]int{stepCrash: 4, stepLead: 4, stepCompact: 8})
 
-// commonFormat returns the newest storage format that all members read.
+// commonFormat returns the newest storage format that all members read. A paused member counts as one whose
+// registration has expired.
 func (w *world) commonFormat() record.Format {
-	if w.rules.On(rule.AgreeOnFormat) && slices.ContainsFunc(w.members, func(n *simMember) bool { return n.old }) {
-		return record.Format1
+	common := record.NewestFormat
+	for _, n := range w.members {
+		if n.paused {
+			return record.Format1
+		}
+		if w.rules.On(rule.AgreeOnFormat) {
+			common = min(common, n.reads)
+		}
 	}
-	return record.Format2
+	return common
 }
 
 // checkFormat checks that a member can read a revision.
 func (w *world) checkFormat(n *simMember, rev quorum.Revision) {
 	for _, e := range rev.Events {
-		if n.old && e.Key == record.GuardKey && record.Format(e.Value[0]) != record.Format1 {
+		if e.Key == record.GuardKey && record.Format(e.Value[0]) > n.reads {
 			w.failf("member %d cannot read the storage format of revision %d", n.id, rev.Number)
 		}
 	}

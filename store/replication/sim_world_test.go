@@ -76,9 +76,9 @@ type simMember struct {
 	forwarder     *Forwarder
 	leader        bool // the quorum's answer to IsLeader
 	paused        bool
-	cutOff        bool   // receives almost nothing from the log
-	boots         uint64 // number of starts of its process
-	old           bool   // runs an earlier version: it closes a session in one batch, does not know closing sessions, and reads only storage format 1
+	cutOff        bool          // receives almost nothing from the log
+	boots         uint64        // number of starts of its process
+	reads         record.Format // the newest storage format of its version; one of format 1 also closes a session in one batch, and does not know closing sessions
 	outcomes      []simOutcome
 	readIndexes   []simRead
 	lastConfirmed map[znode.SessionID]time.Duration // by session: when its last confirmed keepalive was sent
@@ -122,8 +122,8 @@ type simProposal struct {
 	takeover bool
 }
 
-// newWorld returns a world without a leader. If upgrading is true, the second member runs an earlier version.
-func newWorld(rules rule.Set, p profile, upgrading bool) *world {
+// newWorld returns a world without a leader. The second member reads the storage formats up to oldest.
+func newWorld(rules rule.Set, p profile, oldest record.Format) *world {
 	w := &world{
 		rng: rand.New(rand.NewPCG(0, 0)), rules: rules, profile: p,
 		keys: map[string]simKey{}, decisions: map[znode.RequestID]decision{}, lastDecided: map[origin]uint64{},
@@ -132,8 +132,8 @@ func newWorld(rules rule.Set, p profile, upgrading bool) *world {
 		pathChanges: map[string][]int64{}, now: time.Hour,
 	}
 	w.reference = NewReplica()
-	for i := range 3 {
-		n := &simMember{id: uint64(i + 1), old: upgrading && i == 1}
+	for i, reads := range []record.Format{record.NewestFormat, oldest, record.NewestFormat} {
+		n := &simMember{id: uint64(i + 1), reads: reads}
 		w.members = append(w.members, n)
 		w.boot(n)
 	}
@@ -165,7 +165,7 @@ func (w *world) boot(n *simMember) {
 	n.replica = NewReplica()
 	n.replica.Replace(w.load(n))
 	rules, maxEphemerals := w.rules, 1 // one ephemeral for each batch, so that closing a session takes two
-	if n.old {
+	if n.reads == record.Format1 {
 		rules, maxEphemerals = rules.Without(rule.RejectEndedSessions), math.MaxInt
 	}
 	n.writer = NewWriter(WriterConfig{
@@ -265,7 +265,11 @@ func (w *world) commit(p *simProposal) TxnResult {
 		return TxnResult{Committed: true, Revision: w.revision()}
 	}
 	w.log = append(w.log, rev)
+	before := w.reference.pos.Guard.Format
 	w.checkRevision(rev)
+	if after := w.reference.pos.Guard.Format; after < before {
+		w.failf("the storage format goes back from %d to %d", before, after)
+	}
 	return TxnResult{Committed: true, Revision: rev.Number}
 }
 

@@ -50,11 +50,7 @@ func (w *Writer) takeOver(now time.Duration) {
 	epoch := record.Epoch{Number: last + 1, Member: w.self}
 	// guard is the new value of the guard key. The conditions of the transaction are in txn.Guards. In a new
 	// cluster, the tree has no guard yet, so the format in at.Guard is 0.
-	guard := record.Guard{Format: max(at.Guard.Format, record.Format1), Epoch: epoch.Number, Zxid: int64(epoch.Number) * ZxidsPerEpoch}
-	changeFormat := guard.Format < record.Format2 && w.commonFormat() == record.Format2
-	if changeFormat {
-		guard.Format = record.Format2
-	}
+	guard := record.Guard{Format: max(at.Guard.Format, w.commonFormat()), Epoch: epoch.Number, Zxid: int64(epoch.Number) * ZxidsPerEpoch}
 	txn := quorum.Txn{
 		Guards: []quorum.Guard{quorum.ModRevisionIs(record.EpochKey, at.EpochRev)},
 		Ops: []quorum.Op{
@@ -65,7 +61,8 @@ func (w *Writer) takeOver(now time.Duration) {
 	if w.rules.On(rule.GuardTakeovers) {
 		txn.Guards = append(txn.Guards, quorum.ModRevisionIs(record.GuardKey, at.GuardRev))
 	}
-	if changeFormat { // mark a checkpoint as complete: in format 1, every batch has already saved its changes in etcd's keys
+	if at.Guard.Format < record.Format2 && guard.Format >= record.Format2 {
+		// Mark a checkpoint as complete: in format 1, every batch has already saved its changes in etcd's keys.
 		txn.Ops = append(txn.Ops, quorum.Op{Key: record.MarkerKey, Value: record.AppendMarker(nil, record.Marker{})})
 	}
 	if at.Identity.ID == 0 { // a new cluster, which has no id and secret yet

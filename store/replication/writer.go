@@ -18,7 +18,7 @@ const (
 	grantsPerBatch      = 512                    // maximum number of semaphore grants in one batch
 	semaphoresPerBatch  = 4096                   // one batch checks at most this many semaphores left over by earlier batches
 	maxTickGap          = 500 * time.Millisecond // a longer gap between ticks does not count against the sessions' TTLs
-	formatCheckInterval = time.Second            // between checks whether all members read a newer format
+	formatCheckInterval = 50 * time.Millisecond  // between checks whether all members read a newer format
 	retryPauseDropped   = 10 * time.Millisecond  // after a batch that etcd did not accept
 	ZxidsPerEpoch       = int64(1) << 32         // the high 32 bits of a zxid are its epoch
 	zxidReserve         = int64(1) << 20         // remaining zxids at which the writer raises the epoch
@@ -175,7 +175,7 @@ func (w *Writer) Tick(now time.Duration) {
 	if w.lastTick = now; w.serving {
 		w.tracker.CheckLate(now)
 	}
-	if w.serving && w.format == record.Format1 && now >= w.nextFormat {
+	if w.serving && w.format < record.NewestFormat && now >= w.nextFormat {
 		w.nextFormat = now + formatCheckInterval
 		w.forceTakeover = w.forceTakeover || w.commonFormat() > w.format // the takeover changes the format
 	}

@@ -87,6 +87,9 @@ func Start(tb testing.TB, n int, tweaks ...func(*Config)) []*Member {
 	if tb.Failed() {
 		tb.FailNow()
 	}
+	for _, m := range members { // so that the takeover that changes the format does not fall into the test
+		quorumtest.Eventually(tb, "the newest storage format", m.Store.SupportsAttempts)
+	}
 	return members
 }
 
