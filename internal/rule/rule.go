@@ -69,6 +69,8 @@ const (
 	IgnoreClosingSessions      // the leader ignores keepalives of a closing session
 	ReportExpiryAfterCommit    // a client learns that its session expired only after the close is committed
 	UseNewTTL                  // a deadline uses the TTL in the tree, not the one at the last keepalive
+	TrackSessionsInOrder       // the leader sets and removes deadlines in the order in which the log opens and closes sessions
+	RenewReopenedSessions      // a session that is opened again does not inherit the deadline of the closed one
 	OnlyRaiseTTL               // while a session stays attached to its connection, its TTL can only grow
 	AddGrace                   // a session expires only after its TTL and a grace period for late messages
 

@@ -164,7 +164,9 @@ func (w *Writer) closeOverdue(now time.Duration, wall int64, txn *inflightTxn) {
 	for len(txn.closes) < limit && deleted < w.maxEphemerals {
 		due := w.tracker.Due(now, 1, func(id znode.SessionID) (time.Duration, bool) {
 			s, ok := txn.batch.Session(id) // with the TTL that this writer's earlier batches have set
-			if !ok {
+			// If the previous batch has closed the session and opened it again, the deadline is that of the closed one.
+			reopened := ok && s.Czxid > w.replica.pos.Guard.Zxid && w.rules.On(rule.RenewReopenedSessions)
+			if !ok || reopened {
 				return 0, false
 			}
 			return s.TTL, true

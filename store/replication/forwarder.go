@@ -223,8 +223,9 @@ func (f *Forwarder) Applied(a *AppliedRevision) (confirmed []ConfirmedKeepAlive)
 	for i := range a.outcomes {
 		f.answer(&a.outcomes[i])
 	}
-	for _, id := range a.closed {
-		if c, ok := f.closing[id]; ok {
+	for i := range a.sessions {
+		id := a.sessions[i].record.ID
+		if c, ok := f.closing[id]; ok && a.sessions[i].kind == znode.SessionClosed {
 			delete(f.closing, id)
 			c.outcome.Revision = a.Revision
 			c.Done(c.outcome, nil)

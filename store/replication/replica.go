@@ -70,10 +70,16 @@ type AppliedRevision struct {
 	epoch, number uint64          // of the batch
 	Changes       int             // number of changes in the batch
 	bytes         int             // approximate size of the batch in the database
-	opened, moved []znode.Session // moved: has another connection or TTL, or has begun to close
-	closed        []znode.SessionID
+	sessions      []sessionChange // in the order of the log
 	outcomes      []znode.Outcome // of this member's requests
 	results       []znode.Result  // memory for the results of all outcomes
+}
+
+// A sessionChange is the opening, move or close of a session. A moved session has another connection or TTL, or has
+// begun to close.
+type sessionChange struct {
+	kind   znode.ChangeKind
+	record znode.Session // after a close, it has only the id
 }
 
 // NewReplica returns a replica with an empty tree. Its observers are called in the given order.
@@ -243,12 +249,10 @@ func (r *Replica) applyBatch(a *AppliedRevision, b *record.Batch, self, incarnat
 			o.Changed(r.tree, a.Revision, c, &effect)
 		}
 		switch c.Kind {
-		case znode.SessionOpened:
-			a.opened = append(a.opened, c.Record)
-		case znode.SessionMoved:
-			a.moved = append(a.moved, c.Record)
+		case znode.SessionOpened, znode.SessionMoved:
+			a.sessions = append(a.sessions, sessionChange{c.Kind, c.Record})
 		case znode.SessionClosed:
-			a.closed = append(a.closed, c.Session)
+			a.sessions = append(a.sessions, sessionChange{c.Kind, znode.Session{ID: c.Session}})
 		}
 		if c.Request.Member != self || c.Request.Incarnation != incarnation {
 			continue

@@ -507,7 +507,10 @@ func (w *world) checkChange(revision int64, c *znode.Change, sameRequest bool) {
 		}
 		w.lastZxid = c.Zxid
 	}
+	w.checkExpiry(c)
 	switch c.Kind {
+	case znode.SessionOpened:
+		delete(w.closed, c.Record.ID)
 	case znode.Created, znode.Deleted:
 		w.pathChanges[c.Path] = append(w.pathChanges[c.Path], revision)
 		if c.Kind == znode.Created && w.closed[c.Owner] && c.Request.Member != 0 {

@@ -36,6 +36,7 @@ const (
 	stepSemaphore         // a client uses the semaphore
 	stepCompact           // a leader compacts the log
 	stepUpgrade           // a member restarts with a later version
+	stepReopen            // a member gets a request that opens or closes reopenedSession
 	steps
 )
 
@@ -163,6 +164,8 @@ func (w *world) runStep(kind int, n *simMember) bool {
 		n.reads += 1 + record.Format(w.rng.IntN(int(record.NewestFormat-n.reads)))
 		w.tracef("member %d is upgraded to storage format %d", n.id, n.reads)
 		w.crash(n)
+	case stepReopen:
+		w.reopen(n)
 	case stepSemaphore:
 		return w.stepSemaphore(w.clients[w.rng.IntN(len(w.clients))], n)
 	}

@@ -299,6 +299,7 @@ func (w *world) applyNext(n *simMember) bool {
 	}
 	w.updateLeadership(n)
 	n.writer.Applied(w.now, a)
+	w.checkDeadlines(n)
 	w.runActions(n)
 	return true
 }

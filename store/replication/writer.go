@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/rule"
@@ -325,15 +327,20 @@ func (w *Writer) Applied(now time.Duration, a *AppliedRevision) {
 	w.step(now)
 }
 
-// updateTracker reports the sessions that a revision has opened, moved and closed to the tracker.
+// updateTracker reports the sessions that a revision has opened, moved and closed to the tracker. The order matters:
+// one batch can close a session and open it again, because a repeated request derives the same session id.
 func (w *Writer) updateTracker(now time.Duration, a *AppliedRevision) {
-	for i := range a.opened {
-		w.tracker.Opened(&a.opened[i], now)
+	if w.rules.Off(rule.TrackSessionsInOrder) {
+		slices.SortStableFunc(a.sessions, func(x, y sessionChange) int { return cmp.Compare(x.kind, y.kind) })
 	}
-	for i := range a.moved {
-		w.tracker.Moved(&a.moved[i])
-	}
-	for _, id := range a.closed {
-		w.tracker.Closed(id)
+	for i := range a.sessions {
+		switch c := &a.sessions[i]; c.kind {
+		case znode.SessionOpened:
+			w.tracker.Opened(&c.record, now)
+		case znode.SessionMoved:
+			w.tracker.Moved(&c.record)
+		default:
+			w.tracker.Closed(c.record.ID)
+		}
 	}
 }
