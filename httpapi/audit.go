@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -35,7 +36,7 @@ func (c *call) audit() {
 		Holder: in.Released.Owner, Session: in.Released.Session, Result: c.auditResult(), Revision: c.sentRevision, Refused: refused,
 	}
 	if len(in.Names) == 0 { // a request for several locks has no single token
-		e.Names, e.Token = c.auditName(), int64(c.out.token)
+		e.Names, e.Token = c.auditName(), int64(c.sentToken)
 	}
 	log.Report(access.ClientOf(c.r.Context()), e)
 }
@@ -62,7 +63,7 @@ func (c *call) auditResult() string {
 	case c.sentStatus == http.StatusAccepted:
 		return access.StillWaiting
 	case c.sentStatus == statusClientGone:
-		return "uncertain"
+		return wire.CodeUncertain
 	case c.truncated:
 		return "incomplete"
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
 )
 
@@ -34,6 +35,7 @@ type call struct {
 	slot         *atomic.Int64 // the counter in which this call is counted, such as api.inFlight; nil: none
 	sentStatus   int           // the response status; 0: nothing has been sent
 	sentRevision int64         // the revision in the response
+	sentToken    lock.Token    // the token of the hold or release in the response
 	errorCode    string        // the code of the error in the response; empty: none
 	truncated    bool          // the response is incomplete
 	ownDeadlines bool          // the deadlines of http.Server do not apply; sendBytes sets a new write deadline
@@ -60,8 +62,8 @@ func (a *API) serve(g *gin.Context, r *route, param string) {
 	c := callPool.Get().(*call)
 	c.api, c.route, c.w, c.r, c.param = a, r, g.Writer, g.Request, param
 	c.sentStatus, c.truncated, c.ownDeadlines, c.started = 0, false, false, time.Now()
-	c.sentRevision, c.errorCode = 0, ""
-	c.out.ttlWarning, c.out.token = "", 0
+	c.sentRevision, c.sentToken, c.errorCode = 0, 0, ""
+	c.out.ttlWarning = ""
 	defer c.finish()
 	if a.shutdownAnnounced.Load() {
 		c.w.Header()["Connection"] = closeConnection

@@ -27,6 +27,7 @@ func (c *call) sendElection(q lock.Queue) error {
 // sendTerm is sendHold for elections: it sends a leader's term, which is a hold, or a candidate's place in
 // the queue.
 func (c *call) sendTerm(h lock.Hold) error {
+	c.sentToken = h.Token
 	o := c.beginObject()
 	o.holdFields(&h)
 	o.candidacyFields(&h.Contender)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -32,7 +33,7 @@ func (c *call) writeError(err error) {
 		}
 		p = problemOf(context.DeadlineExceeded) // the client is still there, but the outcome is unknown
 	}
-	if p.code == "internal" && !errors.Is(err, errInternal) {
+	if p.code == wire.CodeInternal && !errors.Is(err, errInternal) {
 		c.api.log.Error("internal error", "route", c.route.pattern, "err", err)
 		err = errInternal // the original text may contain internal details
 	}

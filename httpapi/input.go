@@ -57,7 +57,8 @@ var (
 // The fields of requests about a lock that a session already holds or waits for.
 var (
 	holdFields    = fields("session", "generation")
-	releaseFields = holdFields | fields("token", "request_id", "force", "reason")
+	forceField    = fields("force")
+	releaseFields = holdFields | forceField | fields("token", "request_id", "reason")
 )
 
 // A field describes one field of a write request. It has either setText or target.
@@ -94,12 +95,15 @@ var (
 // A fieldSet has one bit for each row of fieldTable.
 type fieldSet uint64
 
-// fields returns the set of the fields with the given names. It ignores unknown names.
+// fields returns the set of the fields with the given names. An unknown name is a mistake in this package, so fields
+// panics; the program then fails at its start, as does every test.
 func fields(names ...string) (set fieldSet) {
-	for i := range fieldTable {
-		if slices.Contains(names, fieldTable[i].name) {
-			set |= 1 << i
+	for _, name := range names {
+		i := slices.IndexFunc(fieldTable[:], func(f field) bool { return f.name == name })
+		if i < 0 {
+			panic("fieldTable has no field " + name)
 		}
+		set |= 1 << i
 	}
 	return set
 }
@@ -127,7 +131,7 @@ func (c *call) readInput(allowed fieldSet) error {
 	if err := c.in.read(c, allowed); err != nil {
 		return err
 	}
-	if c.in.Reason != "" && !c.in.Force && allowed&fields("force") != 0 {
+	if c.in.Reason != "" && !c.in.Force && allowed&forceField != 0 {
 		return badInput("reason", "is only for a forced release", "leave it out, or set force")
 	}
 	if c.in.TTL != 0 {

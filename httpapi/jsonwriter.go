@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/lock"
 )
 
 // A jsonWriter builds JSON in a buffer. On the hot path of acquire and release, it avoids the reflection
@@ -19,8 +18,7 @@ import (
 // the value is empty.
 type jsonWriter struct {
 	b          []byte
-	ttlWarning string     // written after each granted TTL; empty: the request's ttl is within the limits, or there is none
-	token      lock.Token // fencing token of the last hold or release written, for the audit log
+	ttlWarning string // written after each granted TTL; empty: the request's ttl is within the limits, or there is none
 }
 
 func (o *jsonWriter) reset() { o.b = o.b[:0] }

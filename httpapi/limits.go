@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/data"
+	"github.com/lockkeeper/lockkeeper/internal/defaults"
 	"github.com/lockkeeper/lockkeeper/streamapi"
 )
 
@@ -59,25 +61,25 @@ func (l Limits) withDefaults() Limits {
 // complete sets the fields that are zero to their defaults, except the limits of WebSocket streams. It returns an
 // error for each negative field, with the same exception.
 func (l *Limits) complete() (problems []error) {
-	set(&problems, "MaxBodyBytes", &l.MaxBodyBytes, 64<<10)
+	set(&problems, "MaxBodyBytes", &l.MaxBodyBytes, defaults.MaxBodyBytes)
 	set(&problems, "MaxNameBytes", &l.MaxNameBytes, api.DefaultLimits.MaxNameBytes)
 	set(&problems, "MaxTextBytes", &l.MaxTextBytes, api.DefaultLimits.MaxTextBytes)
 	set(&problems, "MaxRequestIDBytes", &l.MaxRequestIDBytes, api.DefaultLimits.MaxRequestIDBytes)
 	set(&problems, "MaxLabelBytes", &l.MaxLabelBytes, api.DefaultLimits.MaxLabelBytes)
 	set(&problems, "MaxMetadataBytes", &l.MaxMetadataBytes, api.DefaultLimits.MaxMetadataBytes)
-	set(&problems, "PageLimit", &l.PageLimit, 1000)
-	set(&problems, "MaxValueBytes", &l.MaxValueBytes, 64<<10)
-	set(&problems, "MaxInFlight", &l.MaxInFlight, 8192)
-	set(&problems, "MaxWaiting", &l.MaxWaiting, 8192)
-	set(&problems, "MaxEventStreams", &l.MaxEventStreams, 256)
-	set(&problems, "MaxConns", &l.MaxConns, 10000)
-	set(&problems, "MaxWait", &l.MaxWait, time.Hour)
-	set(&problems, "RequestTimeout", &l.RequestTimeout, 10*time.Second)
-	set(&problems, "HeaderTimeout", &l.HeaderTimeout, 5*time.Second)
-	set(&problems, "ReadTimeout", &l.ReadTimeout, 30*time.Second)
-	set(&problems, "WriteTimeout", &l.WriteTimeout, 15*time.Second)
-	set(&problems, "IdleTimeout", &l.IdleTimeout, 2*time.Minute)
-	set(&problems, "Heartbeat", &l.Heartbeat, 15*time.Second)
+	set(&problems, "PageLimit", &l.PageLimit, defaults.PageLimit)
+	set(&problems, "MaxValueBytes", &l.MaxValueBytes, data.DefaultMaxBytes)
+	set(&problems, "MaxInFlight", &l.MaxInFlight, defaults.MaxInFlight)
+	set(&problems, "MaxWaiting", &l.MaxWaiting, defaults.MaxWaiting)
+	set(&problems, "MaxEventStreams", &l.MaxEventStreams, defaults.MaxEventStreams)
+	set(&problems, "MaxConns", &l.MaxConns, defaults.MaxConns)
+	set(&problems, "MaxWait", &l.MaxWait, defaults.MaxWait)
+	set(&problems, "RequestTimeout", &l.RequestTimeout, defaults.RequestTimeout)
+	set(&problems, "HeaderTimeout", &l.HeaderTimeout, defaults.HeaderTimeout)
+	set(&problems, "ReadTimeout", &l.ReadTimeout, defaults.ReadTimeout)
+	set(&problems, "WriteTimeout", &l.WriteTimeout, defaults.WriteTimeout)
+	set(&problems, "IdleTimeout", &l.IdleTimeout, defaults.IdleTimeout)
+	set(&problems, "Heartbeat", &l.Heartbeat, defaults.EventHeartbeat)
 	return problems
 }
 

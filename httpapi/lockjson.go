@@ -12,7 +12,6 @@ func (o *jsonWriter) holdFields(h *lock.Hold) {
 	o.str("name", h.Name)
 	o.optSession("session", h.Session)
 	o.num("token", int64(h.Token))
-	o.token = h.Token
 	o.str("state", string(h.State))
 	o.optNum("permits", int64(h.Permits))
 	o.ttl(h.TTL)
@@ -35,7 +34,6 @@ func (o *jsonWriter) holdFields(h *lock.Hold) {
 func (o *jsonWriter) releaseFields(d *lock.ReleaseResult) {
 	o.str("name", d.Name)
 	o.optNum("token", int64(d.Token))
-	o.token = d.Token
 	if d.Count > 0 { // a reentrant hold that needs more releases
 		o.str("state", string(lock.Held))
 		o.num("count", int64(d.Count))

@@ -122,6 +122,7 @@ func (c *call) sendQueue(q lock.Queue) error {
 
 // sendHold sends the state of a holder (status 200) or a waiter (status 202).
 func (c *call) sendHold(h lock.Hold) error {
+	c.sentToken = h.Token
 	c.beginObject().holdFields(&h)
 	return c.reply(holdStatus(h.State), h.Revision)
 }
@@ -134,6 +135,7 @@ func holdStatus(s lock.State) int {
 }
 
 func (c *call) sendReleased(d lock.ReleaseResult) error {
+	c.sentToken = d.Token
 	c.beginObject().releaseFields(&d)
 	return c.ok(d.Revision)
 }

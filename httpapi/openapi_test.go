@@ -109,9 +109,9 @@ var specPatterns = sync.OnceValue(func() (list []specPattern) {
 	return list
 })
 
-// operation returns the description of a request. It has its own routing, so that it also tests that of the
+// findOperation returns the description of a request. It has its own routing, so that it also tests that of the
 // API.
-func operation(t testing.TB, method, path string) (*routers.Route, map[string]string) {
+func findOperation(t testing.TB, method, path string) (*routers.Route, map[string]string) {
 	t.Helper()
 	doc, err := loadSpec()
 	if err != nil {
@@ -155,7 +155,7 @@ func do(t testing.TB, a *API, method, target, body string, header ...string) *ht
 
 func checkResponse(t testing.TB, req *http.Request, body string, status int, header http.Header, answer []byte) {
 	t.Helper()
-	route, params := operation(t, req.Method, req.URL.Path)
+	route, params := findOperation(t, req.Method, req.URL.Path)
 	if route == nil {
 		checkUnmatched(t, status, header, answer)
 		return

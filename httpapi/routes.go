@@ -6,6 +6,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/operation"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -38,63 +39,72 @@ type route struct {
 	metrics  *routeMetrics
 }
 
+// shared returns the route of an operation whose rules also apply to streams.
+func shared(method, pattern string, op operation.Rules, handle func(*call) error) route {
+	r := route{method: method, pattern: pattern, handle: handle, needs: op.Needs, action: op.Action}
+	if op.Priority {
+		r.class = priority
+	}
+	return r
+}
+
 func routes() []route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	return []route{
-		{method: post, pattern: "/v1/sessions", needs: znode.User, handle: change(fields("ttl", "labels", "request_id"), (*api.Service).OpenSession, (*call).sendSession)},
+		shared(post, "/v1/sessions", operation.OpenSession, change(fields("ttl", "labels", "request_id"), (*api.Service).OpenSession, (*call).sendSession)),
 		{method: get, pattern: "/v1/sessions", needs: znode.Operator, handle: (*call).listSessions},
 		{method: get, pattern: "/v1/sessions/{id}", needs: znode.User, handle: (*call).getSession},
-		{method: del, pattern: "/v1/sessions/{id}", needs: znode.User, action: access.CloseSession, handle: (*call).closeSession, class: priority},
+		shared(del, "/v1/sessions/{id}", operation.CloseSession, (*call).closeSession),
 		{method: get, pattern: "/v1/sessions/{id}/holds", needs: znode.User, handle: (*call).getSessionHolds},
-		{method: post, pattern: "/v1/sessions/{id}/keepalive", needs: znode.User, handle: (*call).keepSessionAlive, class: priority},
+		shared(post, "/v1/sessions/{id}/keepalive", operation.KeepAlive, (*call).keepSessionAlive),
 
 		{method: get, pattern: "/v1/locks", needs: znode.Viewer, handle: (*call).listLocks},
-		{method: get, pattern: "/v1/locks/{name}", needs: znode.Viewer, handle: list((*api.Service).Queue, (*call).sendQueue)},
-		{method: post, pattern: "/v1/locks/{name}/acquire", needs: znode.User, action: access.Acquire, handle: change(acquireFields|fields("wait"), (*api.Service).Acquire, (*call).sendHold)},
-		{method: post, pattern: "/v1/locks/{name}/enqueue", needs: znode.User, action: access.Acquire, handle: change(acquireFields, (*api.Service).Enqueue, (*call).sendHold)},
-		{method: post, pattern: "/v1/locks/{name}/release", needs: znode.User, action: access.Release, handle: change(releaseFields, (*api.Service).Release, (*call).sendReleased), class: priority},
-		{method: post, pattern: "/v1/locks/{name}/keepalive", needs: znode.User, handle: change(holdFields, (*api.Service).KeepAlive, (*call).sendHold), class: priority},
-		{method: post, pattern: "/v1/locks/{name}/downgrade", needs: znode.User, handle: change(holdFields|fields("token"), (*api.Service).Downgrade, (*call).sendHold), class: priority},
-		{method: get, pattern: "/v1/locks/{name}/blockers", needs: znode.Viewer, handle: (*call).getBlockers},
-		{method: get, pattern: "/v1/deadlocks", needs: znode.Viewer, handle: search((*api.Service).Deadlocks, (*call).sendDeadlocks)},
-		{method: post, pattern: "/v1/multilocks/acquire", needs: znode.User, action: access.Acquire, handle: change(acquireFields&^fields("reentrant")|fields("wait", "names"), (*api.Service).AcquireAll, (*call).sendHolds)},
-		{method: post, pattern: "/v1/multilocks/release", needs: znode.User, action: access.Release, handle: change(holdFields|fields("token", "request_id", "names"), (*api.Service).ReleaseAll, (*call).sendAllReleased), class: priority},
+		shared(get, "/v1/locks/{name}", operation.Read, list((*api.Service).Queue, (*call).sendQueue)),
+		shared(post, "/v1/locks/{name}/acquire", operation.Acquire, change(acquireFields|fields("wait"), (*api.Service).Acquire, (*call).sendHold)),
+		shared(post, "/v1/locks/{name}/enqueue", operation.Acquire, change(acquireFields, (*api.Service).Enqueue, (*call).sendHold)),
+		shared(post, "/v1/locks/{name}/release", operation.Release, change(releaseFields, (*api.Service).Release, (*call).sendReleased)),
+		shared(post, "/v1/locks/{name}/keepalive", operation.KeepAlive, change(holdFields, (*api.Service).KeepAlive, (*call).sendHold)),
+		shared(post, "/v1/locks/{name}/downgrade", operation.Downgrade, change(holdFields|fields("token"), (*api.Service).Downgrade, (*call).sendHold)),
+		shared(get, "/v1/locks/{name}/blockers", operation.Read, (*call).getBlockers),
+		shared(get, "/v1/deadlocks", operation.Read, search((*api.Service).Deadlocks, (*call).sendDeadlocks)),
+		shared(post, "/v1/multilocks/acquire", operation.Acquire, change(acquireFields&^fields("reentrant")|fields("wait", "names"), (*api.Service).AcquireAll, (*call).sendHolds)),
+		shared(post, "/v1/multilocks/release", operation.Release, change(holdFields|fields("token", "request_id", "names"), (*api.Service).ReleaseAll, (*call).sendAllReleased)),
 
-		{method: get, pattern: "/v1/semaphores/{name}", needs: znode.Viewer, handle: list((*api.Service).Semaphore, (*call).sendSemaphore)},
-		{method: put, pattern: "/v1/semaphores/{name}", needs: znode.Operator, action: access.SetLimit, handle: change(fields("limit"), (*api.Service).SetLimit, (*call).sendLimit)},
-		{method: post, pattern: "/v1/semaphores/{name}/acquire", needs: znode.User, action: access.Acquire, handle: change(permitFields|fields("wait"), (*api.Service).AcquirePermits, (*call).sendHold)},
-		{method: post, pattern: "/v1/semaphores/{name}/enqueue", needs: znode.User, action: access.Acquire, handle: change(permitFields, (*api.Service).EnqueuePermits, (*call).sendHold)},
-		{method: post, pattern: "/v1/semaphores/{name}/release", needs: znode.User, action: access.Release, handle: change(releaseFields, (*api.Service).ReleasePermits, (*call).sendReleased), class: priority},
-		{method: post, pattern: "/v1/semaphores/{name}/keepalive", needs: znode.User, handle: change(holdFields|fields("token"), (*api.Service).KeepPermitsAlive, (*call).sendHold), class: priority},
+		shared(get, "/v1/semaphores/{name}", operation.Read, list((*api.Service).Semaphore, (*call).sendSemaphore)),
+		shared(put, "/v1/semaphores/{name}", operation.SetLimit, change(fields("limit"), (*api.Service).SetLimit, (*call).sendLimit)),
+		shared(post, "/v1/semaphores/{name}/acquire", operation.Acquire, change(permitFields|fields("wait"), (*api.Service).AcquirePermits, (*call).sendHold)),
+		shared(post, "/v1/semaphores/{name}/enqueue", operation.Acquire, change(permitFields, (*api.Service).EnqueuePermits, (*call).sendHold)),
+		shared(post, "/v1/semaphores/{name}/release", operation.Release, change(releaseFields, (*api.Service).ReleasePermits, (*call).sendReleased)),
+		shared(post, "/v1/semaphores/{name}/keepalive", operation.KeepAlive, change(holdFields|fields("token"), (*api.Service).KeepPermitsAlive, (*call).sendHold)),
 
-		{method: get, pattern: "/v1/tickets/{ticket}", needs: znode.User, action: access.Acquire, handle: (*call).await},
-		{method: del, pattern: "/v1/tickets/{ticket}", needs: znode.User, action: access.Release, handle: change(0, (*api.Service).Leave, (*call).sendReleased), class: priority},
+		shared(get, "/v1/tickets/{ticket}", operation.Acquire, (*call).await),
+		shared(del, "/v1/tickets/{ticket}", operation.Release, change(0, (*api.Service).Leave, (*call).sendReleased)),
 
-		{method: get, pattern: "/v1/fences/{name}", needs: znode.Viewer, handle: read((*api.Service).Fence, (*call).sendFence)},
-		{method: post, pattern: "/v1/fences/{name}/check", needs: znode.User, handle: change(fields("token"), (*api.Service).CheckFence, (*call).sendFence)},
+		shared(get, "/v1/fences/{name}", operation.Read, read((*api.Service).Fence, (*call).sendFence)),
+		shared(post, "/v1/fences/{name}/check", operation.CheckFence, change(fields("token"), (*api.Service).CheckFence, (*call).sendFence)),
 
-		{method: get, pattern: "/v1/barriers/{name}", needs: znode.Viewer, handle: read((*api.Service).Barrier, (*call).sendBarrier)},
-		{method: put, pattern: "/v1/barriers/{name}", needs: znode.User, handle: change(fields("owner"), (*api.Service).SetBarrier, (*call).sendBarrier)},
-		{method: del, pattern: "/v1/barriers/{name}", needs: znode.User, handle: change(0, (*api.Service).RemoveBarrier, (*call).sendBarrier), class: priority},
-		{method: post, pattern: "/v1/barriers/{name}/wait", needs: znode.User, handle: change(fields("wait"), (*api.Service).WaitBarrier, (*call).sendBarrier)},
-		{method: get, pattern: "/v1/double-barriers/{name}", needs: znode.Viewer, handle: list((*api.Service).DoubleBarrier, (*call).sendDoubleBarrier)},
-		{method: post, pattern: "/v1/double-barriers/{name}/enter", needs: znode.User, handle: change(holdFields|fields("ttl", "labels", "wait", "owner", "count", "id"), (*api.Service).EnterBarrier, (*call).sendEntered)},
-		{method: post, pattern: "/v1/double-barriers/{name}/leave", needs: znode.User, handle: change(holdFields|fields("wait", "id"), (*api.Service).LeaveBarrier, (*call).sendLeft), class: priority},
+		shared(get, "/v1/barriers/{name}", operation.Read, read((*api.Service).Barrier, (*call).sendBarrier)),
+		shared(put, "/v1/barriers/{name}", operation.SetBarrier, change(fields("owner"), (*api.Service).SetBarrier, (*call).sendBarrier)),
+		shared(del, "/v1/barriers/{name}", operation.RemoveBarrier, change(0, (*api.Service).RemoveBarrier, (*call).sendBarrier)),
+		shared(post, "/v1/barriers/{name}/wait", operation.WaitBarrier, change(fields("wait"), (*api.Service).WaitBarrier, (*call).sendBarrier)),
+		shared(get, "/v1/double-barriers/{name}", operation.Read, list((*api.Service).DoubleBarrier, (*call).sendDoubleBarrier)),
+		shared(post, "/v1/double-barriers/{name}/enter", operation.EnterBarrier, change(holdFields|fields("ttl", "labels", "wait", "owner", "count", "id"), (*api.Service).EnterBarrier, (*call).sendEntered)),
+		shared(post, "/v1/double-barriers/{name}/leave", operation.LeaveBarrier, change(holdFields|fields("wait", "id"), (*api.Service).LeaveBarrier, (*call).sendLeft)),
 
-		{method: get, pattern: "/v1/data/{name}", needs: znode.Viewer, handle: read((*api.Service).GetValue, (*call).sendValue)},
-		{method: put, pattern: "/v1/data/{name}", needs: znode.User, handle: (*call).putValue, rawBody: true},
-		{method: del, pattern: "/v1/data/{name}", needs: znode.User, handle: (*call).deleteValue},
+		shared(get, "/v1/data/{name}", operation.Read, read((*api.Service).GetValue, (*call).sendValue)),
+		{method: put, pattern: "/v1/data/{name}", needs: operation.WriteValue.Needs, handle: (*call).putValue, rawBody: true},
+		shared(del, "/v1/data/{name}", operation.WriteValue, (*call).deleteValue),
 
-		{method: get, pattern: "/v1/elections/{name}", needs: znode.Viewer, handle: list((*api.Service).Candidates, (*call).sendElection)},
-		{method: get, pattern: "/v1/elections/{name}/observe", needs: znode.Viewer, handle: (*call).observe, class: exempt},
-		{method: post, pattern: "/v1/elections/{name}/campaign", needs: znode.User, action: access.Acquire, handle: change(campaignFields|fields("wait"), (*api.Service).Campaign, (*call).sendTerm)},
-		{method: post, pattern: "/v1/elections/{name}/enqueue", needs: znode.User, action: access.Acquire, handle: change(campaignFields, (*api.Service).EnqueueCandidate, (*call).sendTerm)},
-		{method: post, pattern: "/v1/elections/{name}/proclaim", needs: znode.User, handle: change(holdFields|fields("token", "value"), (*api.Service).Proclaim, (*call).sendProclaimed)},
-		{method: post, pattern: "/v1/elections/{name}/resign", needs: znode.User, action: access.Release, handle: change(releaseFields, (*api.Service).Release, (*call).sendReleased), class: priority},
-		{method: post, pattern: "/v1/elections/{name}/handover", needs: znode.User, action: access.Release, handle: change(holdFields|fields("token", "candidate"), (*api.Service).HandOver, (*call).sendReleased), class: priority},
-		{method: post, pattern: "/v1/elections/{name}/keepalive", needs: znode.User, handle: change(holdFields, (*api.Service).KeepAlive, (*call).sendHold), class: priority},
+		shared(get, "/v1/elections/{name}", operation.Read, list((*api.Service).Candidates, (*call).sendElection)),
+		{method: get, pattern: "/v1/elections/{name}/observe", needs: operation.Subscribe.Needs, handle: (*call).observe, class: exempt},
+		shared(post, "/v1/elections/{name}/campaign", operation.Acquire, change(campaignFields|fields("wait"), (*api.Service).Campaign, (*call).sendTerm)),
+		shared(post, "/v1/elections/{name}/enqueue", operation.Acquire, change(campaignFields, (*api.Service).EnqueueCandidate, (*call).sendTerm)),
+		shared(post, "/v1/elections/{name}/proclaim", operation.Proclaim, change(holdFields|fields("token", "value"), (*api.Service).Proclaim, (*call).sendProclaimed)),
+		shared(post, "/v1/elections/{name}/resign", operation.Release, change(releaseFields, (*api.Service).Release, (*call).sendReleased)),
+		shared(post, "/v1/elections/{name}/handover", operation.Release, change(holdFields|fields("token", "candidate"), (*api.Service).HandOver, (*call).sendReleased)),
+		shared(post, "/v1/elections/{name}/keepalive", operation.KeepAlive, change(holdFields, (*api.Service).KeepAlive, (*call).sendHold)),
 
-		{method: get, pattern: "/v1/events", needs: znode.Viewer, handle: (*call).events, class: exempt},
+		{method: get, pattern: "/v1/events", needs: operation.Subscribe.Needs, handle: (*call).events, class: exempt},
 		{method: get, pattern: "/v1/history/{name}", needs: znode.Viewer, handle: search((*api.Service).History, (*call).sendHistory)},
 		{method: get, pattern: wire.Path, needs: znode.Viewer, handle: (*call).serveStream, class: exempt, upgrades: true},
 		{method: get, pattern: "/v1/status", needs: znode.Viewer, handle: (*call).status, skipsCatchUp: true},

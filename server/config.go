@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/barrier"
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/httpapi"
+	"github.com/lockkeeper/lockkeeper/internal/defaults"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -171,26 +173,26 @@ func DefaultConfig() Config {
 // DefaultLimits returns the limits of [DefaultConfig].
 func DefaultLimits() Limits {
 	return Limits{
-		MaxBodyBytes:      64 << 10,
-		MaxNameBytes:      1024,
-		MaxTextBytes:      1024,
-		MaxRequestIDBytes: 128,
-		MaxLabelBytes:     4 << 10,
-		MaxMetadataBytes:  8 << 10,
-		MaxConns:          10_000,
-		MaxInFlight:       8192,
-		MaxWaiting:        8192,
-		MaxEventStreams:   256,
-		PageLimit:         1000,
+		MaxBodyBytes:      defaults.MaxBodyBytes,
+		MaxNameBytes:      api.DefaultLimits.MaxNameBytes,
+		MaxTextBytes:      api.DefaultLimits.MaxTextBytes,
+		MaxRequestIDBytes: api.DefaultLimits.MaxRequestIDBytes,
+		MaxLabelBytes:     api.DefaultLimits.MaxLabelBytes,
+		MaxMetadataBytes:  api.DefaultLimits.MaxMetadataBytes,
+		MaxConns:          defaults.MaxConns,
+		MaxInFlight:       defaults.MaxInFlight,
+		MaxWaiting:        defaults.MaxWaiting,
+		MaxEventStreams:   defaults.MaxEventStreams,
+		PageLimit:         defaults.PageLimit,
 
-		MaxStreams:             4096,
-		MaxStreamInFlight:      1024,
-		MaxStreamWaiting:       4096,
-		MaxStreamSessions:      10_000,
-		MaxStreamSubscriptions: 16,
-		MaxStreamFrameBytes:    256 << 10,
-		MaxStreamUnsentBytes:   4 << 20,
-		StreamSilence:          2 * time.Minute,
+		MaxStreams:             defaults.MaxStreams,
+		MaxStreamInFlight:      defaults.MaxStreamInFlight,
+		MaxStreamWaiting:       defaults.MaxStreamWaiting,
+		MaxStreamSessions:      defaults.MaxStreamSessions,
+		MaxStreamSubscriptions: defaults.MaxStreamSubscriptions,
+		MaxStreamFrameBytes:    defaults.MaxStreamFrameBytes,
+		MaxStreamUnsentBytes:   defaults.MaxStreamUnsentBytes,
+		StreamSilence:          defaults.StreamSilence,
 
 		MaxSessions:      lease.DefaultMaxSessions,
 		MaxWaiters:       lock.DefaultMaxWaiters,
@@ -202,13 +204,13 @@ func DefaultLimits() Limits {
 		DeadlockReport:   lock.DefaultDeadlockReportAfter,
 		MinTTL:           lease.MinTTL,
 		MaxTTL:           lease.MaxTTL,
-		MaxWait:          time.Hour,
-		RequestTimeout:   10 * time.Second,
-		HeaderTimeout:    5 * time.Second,
-		ReadTimeout:      30 * time.Second,
-		WriteTimeout:     15 * time.Second,
-		IdleTimeout:      2 * time.Minute,
-		EventHeartbeat:   15 * time.Second,
+		MaxWait:          defaults.MaxWait,
+		RequestTimeout:   defaults.RequestTimeout,
+		HeaderTimeout:    defaults.HeaderTimeout,
+		ReadTimeout:      defaults.ReadTimeout,
+		WriteTimeout:     defaults.WriteTimeout,
+		IdleTimeout:      defaults.IdleTimeout,
+		EventHeartbeat:   defaults.EventHeartbeat,
 		MinFreeDisk:      512 << 20,
 		MaxDatabaseBytes: 8 << 30,
 		MaxParticipants:  barrier.DefaultMaxParticipants,

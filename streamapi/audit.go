@@ -7,23 +7,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
-// auditedKinds maps kinds of requests to their actions in the audit log. Other kinds get an entry only if the client has no
-// right to the request.
-var auditedKinds = [wire.MaxRequest + 1]string{
-	wire.Acquire: access.Acquire, wire.Enqueue: access.Acquire, wire.Await: access.Acquire, wire.AcquireAll: access.Acquire,
-	wire.AcquirePermits: access.Acquire, wire.EnqueuePermits: access.Acquire, wire.Campaign: access.Acquire,
-	wire.Leave: access.Release, wire.Release: access.Release, wire.ReleaseAll: access.Release,
-	wire.ReleasePermits: access.Release, wire.HandOver: access.Release,
-	wire.Close: access.CloseSession, wire.SetLimit: access.SetLimit,
-}
-
 // audit adds a request and its answer to the audit log, if the log records the action or the client lacked the right.
 func (s *stream) audit(j *job) {
 	log, q, answer := s.server.cfg.Service.Audit, &j.request, &j.answer
 	if log == nil {
 		return
 	}
-	action := auditedKinds[q.Kind]
+	action := handlers[q.Kind].Action
 	if action == access.Release && q.Force {
 		action = access.ForceRelease
 	}

@@ -94,7 +94,7 @@ func (s *stream) admitLocked(j *job) error {
 	}
 	slots := &s.server.cfg.InFlight
 	reserve := slots.Limit / api.PriorityDivisor
-	if handlers[kind].flags&priority != 0 {
+	if handlers[kind].Priority {
 		reserve = 0
 	}
 	if !slots.acquire(reserve) {

@@ -7,75 +7,74 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/operation"
 )
 
 // flags describe how the stream treats a kind of request, besides calling its handler.
 type flags uint8
 
 const (
-	priority       flags = 1 << iota // is needed to renew or release something, so it may use the reserved part of Config.InFlight
-	selfCleaning                     // undoes its own work when it is cancelled, for example leaves the queue
+	selfCleaning   flags = 1 << iota // undoes its own work when it is cancelled, for example leaves the queue
 	returnsSession                   // its answer names a session, which may have been lost in the meantime
 	returnsHold                      // its answer names holds, which may have been lost in the meantime
 	usesSession                      // its session must be attached to the stream, except in a forced release
 )
 
 // handlers has an entry for each kind of request except CANCEL, which startRequest handles: its name in the
-// metrics, the role that it needs, the function that fills in the answer or returns an error, and its flags.
+// metrics, its rules, the function that fills in the answer or returns an error, and its flags.
 var handlers = [wire.MaxRequest + 1]struct {
-	name   string
-	needs  znode.Role // lowest role that may send it; 0: admin
+	name string
+	operation.Rules
 	handle func(*stream, *job) error
 	flags  flags
 }{
-	wire.Hello: {"hello", znode.Viewer, (*stream).hello, priority},
+	wire.Hello: {"hello", operation.Hello, (*stream).hello, 0},
 
-	wire.Open:   {"open", znode.User, (*stream).openSession, returnsSession},
-	wire.Attach: {"attach", znode.User, (*stream).attachSession, returnsSession | priority},
-	wire.Close:  {"close", znode.User, (*stream).closeSession, priority},
-	wire.Touch:  {"touch", znode.Viewer, (*stream).keepAlive, priority},
+	wire.Open:   {"open", operation.OpenSession, (*stream).openSession, returnsSession},
+	wire.Attach: {"attach", operation.AttachSession, (*stream).attachSession, returnsSession},
+	wire.Close:  {"close", operation.CloseSession, (*stream).closeSession, 0},
+	wire.Touch:  {"touch", operation.Touch, (*stream).keepAlive, 0},
 
-	wire.Acquire:    {"acquire", znode.User, call((*api.Service).Acquire, fillHold), usesSession | returnsHold | selfCleaning},
-	wire.Enqueue:    {"enqueue", znode.User, call((*api.Service).Enqueue, fillPlace), usesSession | returnsHold | selfCleaning},
-	wire.Await:      {"await", znode.User, call((*api.Service).Await, fillAwaited), returnsHold | selfCleaning},
-	wire.Leave:      {"leave", znode.User, call((*api.Service).Leave, fillRelease), priority},
-	wire.Release:    {"release", znode.User, call((*api.Service).Release, fillRelease), usesSession | priority},
-	wire.Queue:      {"queue", znode.Viewer, list((*api.Service).Queue, fillQueue), 0},
-	wire.Downgrade:  {"downgrade", znode.User, call((*api.Service).Downgrade, fillHold), usesSession | returnsHold | priority},
-	wire.AcquireAll: {"acquire_all", znode.User, call((*api.Service).AcquireAll, fillHolds), usesSession | returnsHold | selfCleaning},
-	wire.ReleaseAll: {"release_all", znode.User, call((*api.Service).ReleaseAll, fillAllReleased), usesSession | priority},
-	wire.Deadlocks:  {"deadlocks", znode.Viewer, (*stream).deadlocks, 0},
-	wire.Blockers:   {"blockers", znode.Viewer, call((*api.Service).Blockers, fillChain), 0},
+	wire.Acquire:    {"acquire", operation.Acquire, call((*api.Service).Acquire, fillHold), usesSession | returnsHold | selfCleaning},
+	wire.Enqueue:    {"enqueue", operation.Acquire, call((*api.Service).Enqueue, fillPlace), usesSession | returnsHold | selfCleaning},
+	wire.Await:      {"await", operation.Acquire, call((*api.Service).Await, fillAwaited), returnsHold | selfCleaning},
+	wire.Leave:      {"leave", operation.Release, call((*api.Service).Leave, fillRelease), 0},
+	wire.Release:    {"release", operation.Release, call((*api.Service).Release, fillRelease), usesSession},
+	wire.Queue:      {"queue", operation.Read, list((*api.Service).Queue, fillQueue), 0},
+	wire.Downgrade:  {"downgrade", operation.Downgrade, call((*api.Service).Downgrade, fillHold), usesSession | returnsHold},
+	wire.AcquireAll: {"acquire_all", operation.Acquire, call((*api.Service).AcquireAll, fillHolds), usesSession | returnsHold | selfCleaning},
+	wire.ReleaseAll: {"release_all", operation.Release, call((*api.Service).ReleaseAll, fillAllReleased), usesSession},
+	wire.Deadlocks:  {"deadlocks", operation.Read, (*stream).deadlocks, 0},
+	wire.Blockers:   {"blockers", operation.Read, call((*api.Service).Blockers, fillChain), 0},
 
-	wire.Fence: {"fence", znode.Viewer, call((*api.Service).Fence, fillFence), 0},
-	wire.Check: {"check", znode.User, call((*api.Service).CheckFence, fillFence), 0},
+	wire.Fence: {"fence", operation.Read, call((*api.Service).Fence, fillFence), 0},
+	wire.Check: {"check", operation.CheckFence, call((*api.Service).CheckFence, fillFence), 0},
 
-	wire.Subscribe:   {"subscribe", znode.Viewer, (*stream).subscribe, 0},
-	wire.Unsubscribe: {"unsubscribe", znode.Viewer, (*stream).unsubscribe, priority},
+	wire.Subscribe:   {"subscribe", operation.Subscribe, (*stream).subscribe, 0},
+	wire.Unsubscribe: {"unsubscribe", operation.Unsubscribe, (*stream).unsubscribe, 0},
 
-	wire.AcquirePermits: {"acquire_permits", znode.User, call((*api.Service).AcquirePermits, fillHold), usesSession | returnsHold | selfCleaning},
-	wire.EnqueuePermits: {"enqueue_permits", znode.User, call((*api.Service).EnqueuePermits, fillPlace), usesSession | returnsHold | selfCleaning},
-	wire.ReleasePermits: {"release_permits", znode.User, call((*api.Service).ReleasePermits, fillRelease), usesSession | priority},
-	wire.Semaphore:      {"semaphore", znode.Viewer, list((*api.Service).Semaphore, fillSemaphore), 0},
-	wire.SetLimit:       {"set_limit", znode.Operator, call((*api.Service).SetLimit, fillLimit), 0},
+	wire.AcquirePermits: {"acquire_permits", operation.Acquire, call((*api.Service).AcquirePermits, fillHold), usesSession | returnsHold | selfCleaning},
+	wire.EnqueuePermits: {"enqueue_permits", operation.Acquire, call((*api.Service).EnqueuePermits, fillPlace), usesSession | returnsHold | selfCleaning},
+	wire.ReleasePermits: {"release_permits", operation.Release, call((*api.Service).ReleasePermits, fillRelease), usesSession},
+	wire.Semaphore:      {"semaphore", operation.Read, list((*api.Service).Semaphore, fillSemaphore), 0},
+	wire.SetLimit:       {"set_limit", operation.SetLimit, call((*api.Service).SetLimit, fillLimit), 0},
 
-	wire.SetBarrier:    {"set_barrier", znode.User, call((*api.Service).SetBarrier, fillBarrier), 0},
-	wire.RemoveBarrier: {"remove_barrier", znode.User, call((*api.Service).RemoveBarrier, fillBarrier), priority},
-	wire.AwaitBarrier:  {"await_barrier", znode.User, call((*api.Service).WaitBarrier, fillBarrier), 0},
-	wire.Enter:         {"enter", znode.User, call((*api.Service).EnterBarrier, fillParticipant), usesSession | selfCleaning},
-	wire.Exit:          {"exit", znode.User, call((*api.Service).LeaveBarrier, fillParticipant), usesSession | priority},
-	wire.Barrier:       {"barrier", znode.Viewer, (*stream).getBarrier, 0},
+	wire.SetBarrier:    {"set_barrier", operation.SetBarrier, call((*api.Service).SetBarrier, fillBarrier), 0},
+	wire.RemoveBarrier: {"remove_barrier", operation.RemoveBarrier, call((*api.Service).RemoveBarrier, fillBarrier), 0},
+	wire.AwaitBarrier:  {"await_barrier", operation.WaitBarrier, call((*api.Service).WaitBarrier, fillBarrier), 0},
+	wire.Enter:         {"enter", operation.EnterBarrier, call((*api.Service).EnterBarrier, fillParticipant), usesSession | selfCleaning},
+	wire.Exit:          {"exit", operation.LeaveBarrier, call((*api.Service).LeaveBarrier, fillParticipant), usesSession},
+	wire.Barrier:       {"barrier", operation.Read, (*stream).getBarrier, 0},
 
-	wire.GetValue:    {"get_value", znode.Viewer, (*stream).getValue, 0},
-	wire.PutValue:    {"put_value", znode.User, call((*api.Service).PutValue, fillValue), 0},
-	wire.DeleteValue: {"delete_value", znode.User, call((*api.Service).DeleteValue, fillRevision), 0},
+	wire.GetValue:    {"get_value", operation.Read, (*stream).getValue, 0},
+	wire.PutValue:    {"put_value", operation.WriteValue, call((*api.Service).PutValue, fillValue), 0},
+	wire.DeleteValue: {"delete_value", operation.WriteValue, call((*api.Service).DeleteValue, fillRevision), 0},
 
-	wire.Campaign:   {"campaign", znode.User, call((*api.Service).Campaign, fillHold), usesSession | returnsHold | selfCleaning},
-	wire.Candidates: {"candidates", znode.Viewer, list((*api.Service).Candidates, fillQueue), 0},
-	wire.Proclaim:   {"proclaim", znode.User, call((*api.Service).Proclaim, fillRelease), usesSession},
-	wire.HandOver:   {"handover", znode.User, call((*api.Service).HandOver, fillRelease), usesSession | priority},
-	wire.Observe:    {"observe", znode.Viewer, (*stream).observe, 0},
+	wire.Campaign:   {"campaign", operation.Acquire, call((*api.Service).Campaign, fillHold), usesSession | returnsHold | selfCleaning},
+	wire.Candidates: {"candidates", operation.Read, list((*api.Service).Candidates, fillQueue), 0},
+	wire.Proclaim:   {"proclaim", operation.Proclaim, call((*api.Service).Proclaim, fillRelease), usesSession},
+	wire.HandOver:   {"handover", operation.Release, call((*api.Service).HandOver, fillRelease), usesSession},
+	wire.Observe:    {"observe", operation.Subscribe, (*stream).observe, 0},
 }
 
 // process carries out a request, and encodes the answer for finishLocked.
@@ -103,8 +102,8 @@ func (s *stream) callHandler(j *job) (err error) {
 		}
 	}()
 	h := &handlers[j.request.Kind]
-	j.flags, j.needs = h.flags, h.needs
-	if err := s.server.cfg.Service.Accounts.CheckAny(s.client, access.RequiredRole(h.needs)); err != nil {
+	j.flags, j.rules = h.flags, h.Rules
+	if err := s.server.cfg.Service.Accounts.CheckAny(s.client, access.RequiredRole(h.Needs)); err != nil {
 		return err
 	}
 	return h.handle(s, j)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/operation"
 )
 
 // A job is one request in progress. It is also the request's context, which ends early when the client cancels
@@ -31,7 +31,7 @@ type job struct {
 
 	request wire.Frame
 	flags   flags               // of the request's kind
-	needs   znode.Role          // of the request's kind
+	rules   operation.Rules     // of the request's kind
 	in      api.Request         // made from request by readRequest
 	onWait  func(ticket string) // calls reportWait; made once for all requests that use the job
 	answer  wire.Frame

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/defaults"
 )
 
 // Limits are the maximums for the resources of each stream and of all streams together. A field that is zero takes its
@@ -38,18 +40,18 @@ func (l Limits) withDefaults() Limits {
 // setDefaults sets the fields that are zero to their defaults. It returns an error for each negative field, except
 // MaxFrameBytes and MaxUnsentBytes, which Validate checks.
 func (l *Limits) setDefaults() (problems []error) {
-	setDefault(&problems, "MaxStreams", &l.MaxStreams, 4096)
-	setDefault(&problems, "MaxInFlight", &l.MaxInFlight, 1024)
-	setDefault(&problems, "MaxWaiting", &l.MaxWaiting, 4096)
-	setDefault(&problems, "MaxSessions", &l.MaxSessions, 10000)
-	setDefault(&problems, "MaxSubscriptions", &l.MaxSubscriptions, 16)
-	l.MaxFrameBytes = cmp.Or(l.MaxFrameBytes, 256<<10)
-	l.MaxUnsentBytes = cmp.Or(l.MaxUnsentBytes, 4<<20)
-	setDefault(&problems, "PageLimit", &l.PageLimit, 1000)
-	setDefault(&problems, "RequestTimeout", &l.RequestTimeout, 10*time.Second)
-	setDefault(&problems, "HelloTimeout", &l.HelloTimeout, 5*time.Second)
-	setDefault(&problems, "Silence", &l.Silence, 2*time.Minute)
-	setDefault(&problems, "WriteTimeout", &l.WriteTimeout, 15*time.Second)
+	setDefault(&problems, "MaxStreams", &l.MaxStreams, defaults.MaxStreams)
+	setDefault(&problems, "MaxInFlight", &l.MaxInFlight, defaults.MaxStreamInFlight)
+	setDefault(&problems, "MaxWaiting", &l.MaxWaiting, defaults.MaxStreamWaiting)
+	setDefault(&problems, "MaxSessions", &l.MaxSessions, defaults.MaxStreamSessions)
+	setDefault(&problems, "MaxSubscriptions", &l.MaxSubscriptions, defaults.MaxStreamSubscriptions)
+	l.MaxFrameBytes = cmp.Or(l.MaxFrameBytes, defaults.MaxStreamFrameBytes)
+	l.MaxUnsentBytes = cmp.Or(l.MaxUnsentBytes, defaults.MaxStreamUnsentBytes)
+	setDefault(&problems, "PageLimit", &l.PageLimit, defaults.PageLimit)
+	setDefault(&problems, "RequestTimeout", &l.RequestTimeout, defaults.RequestTimeout)
+	setDefault(&problems, "HelloTimeout", &l.HelloTimeout, defaults.HeaderTimeout)
+	setDefault(&problems, "Silence", &l.Silence, defaults.StreamSilence)
+	setDefault(&problems, "WriteTimeout", &l.WriteTimeout, defaults.WriteTimeout)
 	return problems
 }
 

@@ -43,7 +43,7 @@ func execute[T any](j *job, op api.Operation[T], fill func(*job, T)) error {
 	return err
 }
 
-// readRequest converts the frame of a request to j.in. Handlers with the flag priority renew or release something. For
+// readRequest converts the frame of a request to j.in. Operations with priority renew or release something. For
 // them it sets RenewsOrReleases, which lets a client do so with its own holds even if its account has lost the right to their names.
 func (s *stream) readRequest(j *job) error {
 	f := &j.request
@@ -63,7 +63,7 @@ func (s *stream) readRequest(j *job) error {
 			Mode: lock.Mode(f.Mode), Compat: lock.Compat(f.Compat), Deadlock: lock.DeadlockMode(f.Deadlock), LockDelay: millis(f.LockDelayMS), Reentrant: f.Reentrant, MaxQueue: int(min(max(f.MaxQueue, 0), math.MaxInt32)),
 			LastToken: lock.Token(f.LastToken), Protocol: apiName, ClientKeepsAlive: true, OnWait: j.onWait,
 		},
-		Names: f.Names, Wait: millis(f.WaitMS), RemoteAddr: s.remoteAddr, Needs: j.needs, RenewsOrReleases: j.flags&priority != 0, Token: lock.Token(f.Token), Ticket: f.Ticket, Force: f.Force,
+		Names: f.Names, Wait: millis(f.WaitMS), RemoteAddr: s.remoteAddr, Needs: j.rules.Needs, RenewsOrReleases: j.rules.Priority, Token: lock.Token(f.Token), Ticket: f.Ticket, Force: f.Force,
 		Permits: int(f.Permits), PermitLimit: int(f.PermitLimit), Count: int(min(f.Count, math.MaxInt32)), Participant: f.Participant,
 		Value: f.Value, Priority: f.Priority, Candidate: lock.Token(f.Candidate),
 		Data: f.Data, Version: int32(f.DataVersion), Lock: f.Lock,

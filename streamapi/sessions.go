@@ -36,7 +36,7 @@ func (s *stream) openSession(j *job) error {
 	// A new session's first attachment has the generation 1.
 	j.in = api.Request{
 		Request:    lock.Request{TTL: millis(f.TTLMS), Labels: f.Labels, RequestID: f.RequestID, Protocol: apiName},
-		Connection: s.ownerOf(1), Needs: j.needs,
+		Connection: s.ownerOf(1), Needs: j.rules.Needs,
 	}
 	t, err := api.Do(j, s.server.cfg.Service, (*api.Service).OpenSession, &j.in)
 	if err != nil {

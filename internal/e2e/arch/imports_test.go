@@ -12,14 +12,14 @@ var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {"server", "httpapi", "sidecar", "sdk", "notice", "internal/clock", "internal/memberhttp", "internal/supervise"},
 	"server": {
 		"api", "httpapi", "zkapi", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
-		"internal/clock", "internal/memberhttp", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline",
+		"internal/clock", "internal/memberhttp", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults",
 	},
 	"api": {"access", "election", "lock", "lease", "znode", "barrier", "data"},
 	// httpapi imports quorum for its errors, which the member routes return.
-	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice"},
+	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation"},
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
-	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data"},
+	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation"},
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
 	"sidecar":           {"sdk", "internal/memberhttp"},
@@ -45,22 +45,20 @@ var allowedImports = map[string][]string{
 	"quorum/founding": {},
 
 	"internal/clock":      {},
+	"internal/defaults":   {},
 	"internal/memberhttp": {},
+	"internal/operation":  {"access", "znode"},
 	"internal/rule":       {},
 
 	"internal/supervise": {"internal/clock"},
 }
 
-// isTestPackage reports whether a package exists for tests only: sdktest, the ZooKeeper tests, and every
-// internal package without a line in allowedImports. Test packages may import anything, package testing
+// isTestPackage reports whether a package exists for tests only. Test packages may import anything, package testing
 // included, but must not be linked into the binary.
 func isTestPackage(name string) bool {
-	_, production := allowedImports[name]
-	return strings.HasPrefix(name, "internal/") && !production || name == "sdk/sdktest" || slices.Contains(zooKeeperTestPackages, name)
+	return isBelow(name, "internal/testkit") || isBelow(name, "internal/e2e") ||
+		slices.Contains([]string{"sdk/sdktest", "zkapi/differential", "zkapi/zktest"}, name)
 }
-
-// zooKeeperTestPackages run ZooKeeper's clients and server against the ZooKeeper API.
-var zooKeeperTestPackages = []string{"zkapi/differential", "zkapi/zktest"}
 
 // restrictedImports lists the packages that may import certain third-party modules. Such a module is
 // costly, or its types must not spread through the code.
@@ -87,9 +85,11 @@ var purePackages = map[string][]string{
 	"znode":      {"github.com/tidwall/btree"},
 	"zkapi/jute": {"github.com/tidwall/btree"}, // needed by znode
 
-	"lock/deadlock":   {},
-	"quorum/founding": {},
-	"notice":          {},
+	"store/replication": {"sync"}, // for the mutex that lets other goroutines read the tree
+	"lease/deadline":    {},
+	"lock/deadlock":     {},
+	"quorum/founding":   {},
+	"notice":            {},
 }
 
 // ioPackages are the packages of the standard library that pure packages must not import.
@@ -126,7 +126,7 @@ func TestThirdPartyImportsStayInTheirPackages(t *testing.T) {
 				}
 			}
 			allowed, isPure := purePackages[p.name()]
-			if isPure && (slices.Contains(ioPackages, path) || (isThirdParty(path) && !slices.Contains(allowed, path))) {
+			if isPure && (slices.Contains(ioPackages, path) || isThirdParty(path)) && !slices.Contains(allowed, path) {
 				t.Errorf("%s imports %s; a pure package may import only %v and the standard library without I/O", p.name(), path, allowed)
 			}
 		}
