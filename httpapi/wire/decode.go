@@ -1,12 +1,10 @@
 package wire
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"unicode/utf8"
-	"unsafe"
 )
 
 // The maximum lengths of the lists and maps in one frame. They limit the memory that a small message can make its
@@ -49,7 +47,7 @@ func (d *Decoder) Next(f *Frame) error {
 			continue
 		}
 		f.Reset()
-		if number, err := frameMessage.decode(body, unsafe.Pointer(f)); err != nil {
+		if number, err := decodeMessage(body, f.decodeField); err != nil {
 			return d.fail("frame", number, err)
 		}
 		return nil
@@ -77,8 +75,10 @@ func (e *FormatError) Error() string {
 // Unwrap returns Err.
 func (e *FormatError) Unwrap() error { return e.Err }
 
-// decode decodes body into the struct at p, which must be zero. With an error it returns the field's number.
-func (m *message) decode(body []byte, p unsafe.Pointer) (number int, err error) {
+// decodeMessage calls decodeField for each field in body, with its tag (number<<3 | wire type) and its value: the
+// number v or the bytes data, depending on the wire type. decodeField ignores unknown tags. With an error,
+// decodeMessage returns the field's number.
+func decodeMessage(body []byte, decodeField func(tag int, v uint64, data []byte) error) (number int, err error) {
 	r := reader{b: body}
 	for len(r.b) > 0 {
 		number, wireType := r.tag()
@@ -86,57 +86,11 @@ func (m *message) decode(body []byte, p unsafe.Pointer) (number int, err error) 
 		if r.err != nil {
 			return number, r.err
 		}
-		if number >= len(m.byNumber) {
-			continue
-		}
-		f := &m.byNumber[number]
-		// Protocol buffers require readers to accept lists of numbers in the unpacked form, too.
-		if wireType != f.wireType && (f.kind != kindFixed64s || wireType != typeFixed64) {
-			continue
-		}
-		if err := f.decode(unsafe.Add(p, f.offset), v, data); err != nil {
+		if err := decodeField(number<<3|wireType, v, data); err != nil {
 			return number, err
 		}
 	}
 	return 0, nil
-}
-
-// decode stores a value in the field at p: the number v or the bytes data, depending on the wire type. It adds to
-// lists and maps. A zero f, which stands for an unknown field number, ignores the value.
-func (f *field) decode(p unsafe.Pointer, v uint64, data []byte) error {
-	switch f.kind {
-	case kindInteger:
-		*(*uint64)(p) = v
-	case kindEnum:
-		*(*int32)(p) = int32(v)
-	case kindBoolean:
-		*(*bool)(p) = v != 0
-	case kindFixed64:
-		*(*uint64)(p) = binary.LittleEndian.Uint64(data)
-	case kindText:
-		s, err := decodeText(data)
-		*(*string)(p) = s
-		return err
-	case kindData:
-		*(*[]byte)(p) = bytes.Clone(data)
-	case kindTextMap:
-		return decodePair(data, (*map[string]string)(p), f.limit)
-	case kindTexts:
-		s, err := decodeText(data)
-		if err != nil {
-			return err
-		}
-		return appendLimited((*[]string)(p), s, f.limit)
-	case kindFixed64s:
-		return decodeFixed64s(data, (*[]uint64)(p), f.limit)
-	case kindContenders:
-		return decodeElement(data, &contenderMessage, (*[]Contender)(p), f.limit)
-	case kindLinks:
-		return decodeElement(data, &linkMessage, (*[]Link)(p), f.limit)
-	case kindLost:
-		return decodeElement(data, &lostMessage, (*[]Lost)(p), f.limit)
-	}
-	return nil
 }
 
 func decodeText(data []byte) (string, error) {
@@ -146,28 +100,46 @@ func decodeText(data []byte) (string, error) {
 	return string(data), nil
 }
 
-// decodePair decodes an element of a map, and adds it to m.
-func decodePair(data []byte, m *map[string]string, limit int) error {
-	var p pair
-	if _, err := pairMessage.decode(data, unsafe.Pointer(&p)); err != nil {
+// decodeTexts decodes an element of a list of texts, and appends it to list.
+func decodeTexts(data []byte, list *[]string) error {
+	s, err := decodeText(data)
+	if *list = append(*list, s); err == nil && len(*list) > MaxNames {
+		return ErrTooMany
+	}
+	return err
+}
+
+// decodePair decodes an element of a map, which is a message with a key and a value, and adds it to m.
+func decodePair(data []byte, m *map[string]string) error {
+	var key, value string
+	_, err := decodeMessage(data, func(tag int, _ uint64, data []byte) (err error) {
+		switch tag {
+		case 1<<3 | typeBytes:
+			key, err = decodeText(data)
+		case 2<<3 | typeBytes:
+			value, err = decodeText(data)
+		}
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	if *m == nil {
 		*m = make(map[string]string)
 	}
-	if (*m)[p.key] = p.value; len(*m) > limit {
+	if (*m)[key] = value; len(*m) > MaxPairs {
 		return ErrTooMany
 	}
 	return nil
 }
 
 // decodeFixed64s decodes numbers in packed form, and appends them to list.
-func decodeFixed64s(data []byte, list *[]uint64, limit int) error {
+func decodeFixed64s(data []byte, list *[]uint64) error {
 	n := len(data) / 8
 	switch {
 	case len(data)%8 != 0:
 		return ErrTruncated
-	case len(*list)+n > limit:
+	case len(*list)+n > MaxSessions:
 		return ErrTooMany
 	}
 	if *list == nil && n > 0 {
@@ -180,17 +152,12 @@ func decodeFixed64s(data []byte, list *[]uint64, limit int) error {
 }
 
 // decodeElement decodes an element of a list of messages, and appends it to list.
-func decodeElement[T any](data []byte, m *message, list *[]T, limit int) error {
-	var v T
-	if _, err := m.decode(data, unsafe.Pointer(&v)); err != nil {
-		return err
-	}
-	return appendLimited(list, v, limit)
-}
-
-func appendLimited[T any](list *[]T, v T, limit int) error {
-	if *list = append(*list, v); len(*list) > limit {
+func decodeElement[T any](data []byte, list *[]T, limit int, decodeField func(*T, int, uint64, []byte) error) error {
+	if len(*list) == limit {
 		return ErrTooMany
 	}
-	return nil
+	*list = append(*list, *new(T))
+	element := &(*list)[len(*list)-1]
+	_, err := decodeMessage(data, func(tag int, v uint64, data []byte) error { return decodeField(element, tag, v, data) })
+	return err
 }

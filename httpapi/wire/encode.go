@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
-	"unsafe"
 )
 
 // AppendFrame appends f to b as an element of a batch, and returns b. A batch is the concatenation of its
@@ -14,83 +13,81 @@ import (
 // U+FFFD replaces invalid bytes in text. A name that is changed in this way would select another lock, so callers must
 // reject names that are not UTF-8. AppendFrame does not keep f.
 func AppendFrame(b []byte, f *Frame) []byte {
-	return frameMessage.append(b, batchFrames, unsafe.Pointer(f))
+	return f.append(b, batchFrames)
 }
 
-// append appends the struct at p as the field with the given number of the enclosing message.
-func (m *message) append(b []byte, number int, p unsafe.Pointer) []byte {
-	b, start := beginMessage(b, number)
-	for i, offset := range m.probes {
-		// A quick test: if these 8 bytes are zero, the field is empty. Otherwise f.append makes the exact test.
-		if *(*uint64)(unsafe.Add(p, offset)) != 0 {
-			f := &m.fields[i]
-			b = f.append(b, unsafe.Add(p, f.offset))
-		}
+// Each of the following functions appends one field, unless it is zero or empty. Most fields of a frame are, so the
+// functions for the common types are short enough to be inlined.
+
+func appendVarint(b []byte, number int, v uint64) []byte {
+	if v == 0 {
+		return b
 	}
-	return endMessage(b, start)
+	return putVarint(b, number, v)
 }
 
-// append appends the field at p, unless it is zero or empty.
-func (f *field) append(b []byte, p unsafe.Pointer) []byte {
-	switch f.kind {
-	case kindInteger:
-		b = appendVarint(b, f.number, *(*uint64)(p))
-	case kindEnum:
-		b = appendVarint(b, f.number, uint64(*(*int32)(p)))
-	case kindBoolean:
-		if *(*bool)(p) {
-			b = appendVarint(b, f.number, 1)
-		}
-	case kindFixed64:
-		if v := *(*uint64)(p); v != 0 {
-			b = binary.LittleEndian.AppendUint64(appendTag(b, f.number, typeFixed64), v)
-		}
-	case kindText:
-		if s := *(*string)(p); s != "" {
-			b = appendText(b, f.number, s)
-		}
-	case kindData:
-		if v := *(*[]byte)(p); len(v) > 0 {
-			b = append(appendLength(b, f.number, len(v)), v...)
-		}
-	case kindTextMap:
-		if m := *(*map[string]string)(p); len(m) > 0 {
-			b = appendMap(b, f.number, m)
-		}
-	case kindTexts:
-		for _, s := range *(*[]string)(p) {
-			b = appendText(b, f.number, s)
-		}
-	case kindFixed64s: // in packed form, the default of proto3
-		if list := *(*[]uint64)(p); len(list) > 0 {
-			b = appendLength(b, f.number, 8*len(list))
-			for _, v := range list {
-				b = binary.LittleEndian.AppendUint64(b, v)
-			}
-		}
-	case kindContenders:
-		b = appendList(b, f.number, &contenderMessage, *(*[]Contender)(p))
-	case kindLinks:
-		b = appendList(b, f.number, &linkMessage, *(*[]Link)(p))
-	case kindLost:
-		b = appendList(b, f.number, &lostMessage, *(*[]Lost)(p))
+func appendText(b []byte, number int, s string) []byte {
+	if s == "" {
+		return b
+	}
+	return putText(b, number, s)
+}
+
+func appendBool(b []byte, number int, v bool) []byte {
+	if !v {
+		return b
+	}
+	return putVarint(b, number, 1)
+}
+
+func appendFixed64(b []byte, number int, v uint64) []byte {
+	if v == 0 {
+		return b
+	}
+	return binary.LittleEndian.AppendUint64(appendTag(b, number, typeFixed64), v)
+}
+
+func appendBytes(b []byte, number int, v []byte) []byte {
+	if len(v) == 0 {
+		return b
+	}
+	return append(appendLength(b, number, len(v)), v...)
+}
+
+// appendFixed64s uses the packed form, the default of proto3.
+func appendFixed64s(b []byte, number int, list []uint64) []byte {
+	if len(list) == 0 {
+		return b
+	}
+	b = appendLength(b, number, 8*len(list))
+	for _, v := range list {
+		b = binary.LittleEndian.AppendUint64(b, v)
 	}
 	return b
 }
 
-// appendMap appends a map, sorted by key, so that equal frames have equal encodings.
+func appendTexts(b []byte, number int, list []string) []byte {
+	for _, s := range list {
+		b = putText(b, number, s)
+	}
+	return b
+}
+
+// appendMap sorts the map by key, so that equal frames have equal encodings.
 func appendMap(b []byte, number int, m map[string]string) []byte {
-	var p pair // outside the loop, so that it is allocated only once
-	for _, p.key = range slices.Sorted(maps.Keys(m)) {
-		p.value = m[p.key]
-		b = pairMessage.append(b, number, unsafe.Pointer(&p))
+	if len(m) == 0 {
+		return b
+	}
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		pair, start := beginMessage(b, number)
+		b = endMessage(appendText(appendText(pair, 1, key), 2, m[key]), start)
 	}
 	return b
 }
 
-func appendList[T any](b []byte, number int, m *message, list []T) []byte {
+func appendList[T any](b []byte, number int, list []T, appendElement func(*T, []byte, int) []byte) []byte {
 	for i := range list {
-		b = m.append(b, number, unsafe.Pointer(&list[i]))
+		b = appendElement(&list[i], b, number)
 	}
 	return b
 }
@@ -123,10 +120,7 @@ func appendTag(b []byte, number, wireType int) []byte {
 	return binary.AppendUvarint(b, uint64(number)<<3|uint64(wireType))
 }
 
-func appendVarint(b []byte, number int, v uint64) []byte {
-	if v == 0 {
-		return b
-	}
+func putVarint(b []byte, number int, v uint64) []byte {
 	return binary.AppendUvarint(appendTag(b, number, typeVarint), v)
 }
 
@@ -134,7 +128,7 @@ func appendLength(b []byte, number, n int) []byte {
 	return binary.AppendUvarint(appendTag(b, number, typeBytes), uint64(n))
 }
 
-func appendText(b []byte, number int, s string) []byte {
+func putText(b []byte, number int, s string) []byte {
 	if !utf8.ValidString(s) {
 		s = strings.ToValidUTF8(s, string(utf8.RuneError))
 	}

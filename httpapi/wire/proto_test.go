@@ -21,7 +21,7 @@ import (
 // compileProto returns the definitions of stream.proto.
 func compileProto(t testing.TB) protoreflect.FileDescriptor {
 	t.Helper()
-	c := protocompile.Compiler{Resolver: &protocompile.SourceResolver{}}
+	c := protocompile.Compiler{Resolver: &protocompile.SourceResolver{}, SourceInfoMode: protocompile.SourceInfoStandard}
 	files, err := c.Compile(context.Background(), "stream.proto")
 	if err != nil {
 		t.Fatal(err)

@@ -26,6 +26,9 @@ const (
 	typeFixed32 = 5
 )
 
+// batchFrames is the field number of Batch.frames in stream.proto. Each WebSocket message is one Batch.
+const batchFrames = 1
+
 // maxField is the highest field number of protocol buffers.
 const maxField = 1<<29 - 1
 
