@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
-
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
 )
 
 // envPrefix begins the names of variables: LOCKKEEPER_HTTP_LISTEN sets --http-listen.
@@ -27,7 +25,6 @@ var kubernetesVariable = regexp.MustCompile(`^LOCKKEEPER_(.*_)?(SERVICE_(HOST|PO
 // otherVariables are allowed besides the variables of serve's flags.
 var otherVariables = append([]string{
 	"LOCKKEEPER_ENDPOINTS", "LOCKKEEPER_TIMEOUT", "LOCKKEEPER_CA_FILE", "LOCKKEEPER_CERT_FILE", "LOCKKEEPER_KEY_FILE", "LOCKKEEPER_SECRET_FILE",
-	supervise.InitVariable,
 }, holdVariables...)
 
 // holdVariables are the variables that lock, elect and barrier enter set for the user's command, and that sidecar

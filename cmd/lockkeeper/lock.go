@@ -20,9 +20,9 @@ func newLock(a *app) *cobra.Command {
 			"all processes of its group have ended. COMMAND runs without a shell. It gets the lock's name in\n" +
 			"LOCKKEEPER_LOCK and the fencing token in LOCKKEEPER_TOKEN. It inherits standard input, output and error,\n" +
 			"and signals are forwarded to it.\n\n" +
-			"If the lock is lost or cannot be renewed, COMMAND's process group gets SIGTERM, and SIGKILL after\n" +
-			"--grace, before another client can get the lock. After a forced release, two holders may work for a\n" +
-			"while. docs/run-under-a-lock.md has the details and the limits.\n\n" + lockExitHelp,
+			"If the lock is lost or cannot be renewed, COMMAND and all its descendants get SIGTERM, and SIGKILL\n" +
+			"after --grace, before another client can get the lock. After a forced release, two holders may work for\n" +
+			"a while. docs/run-under-a-lock.md has the details and the limits.\n\n" + lockExitHelp,
 		Example: "  lockkeeper lock nightly-report -- ./report.sh --all\n" +
 			"  lockkeeper lock deploy/web --try --reason 'release 42' -- make deploy\n" +
 			"  lockkeeper lock nightly --try --quiet --conflict-exit-code 0 --keep 1m -- ./nightly.sh\n" +

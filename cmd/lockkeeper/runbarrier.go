@@ -103,7 +103,7 @@ func (w *watcher) leaveBarrier(ctx context.Context, runErr error) error {
 	case runErr != nil:
 		return runErr // closing the session leaves the barrier
 	case w.lost:
-		return &codedError{exitLost, fmt.Errorf("the session at %s was lost, so the command was ended (exit code %d); the others count this participant as gone", w.cfg.subject(), w.code)}
+		return &codedError{exitLost, fmt.Errorf("the session at %s was lost, %s; the others count this participant as gone", w.cfg.subject(), w.endText())}
 	case err != nil:
 		w.reportLoss(err)
 		return &codedError{exitLost, fmt.Errorf("the session at %s was lost while the command ran: %s; the command ended by itself (exit code %d)", w.cfg.subject(), lossCause(err), w.code)}

@@ -10,9 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -45,7 +43,9 @@ type watcher struct {
 	code      int                  // the command's exit code
 	groupGone bool                 // all processes of the command have ended
 
-	terminated bool // SIGTERM was forwarded to the command
+	terminated  bool // SIGTERM was forwarded to the command
+	exited      bool // the command itself has ended
+	interrupted bool // the guard began to end the command while it ran, and so ends all its descendants
 }
 
 // runCommand runs the command while the lock is held. It releases the lock after all processes of the
@@ -109,10 +109,7 @@ func (w *watcher) bootDeadline() (time.Duration, bool) {
 
 // commandEnvironment returns this process's environment with the lock's name and token.
 func (w *watcher) commandEnvironment() []string {
-	env := slices.DeleteFunc(withoutHoldVariables(w.app.environ), func(entry string) bool {
-		return strings.HasPrefix(entry, supervise.InitVariable+"=") // describes only this process
-	})
-	env = append(env, w.cfg.kind().variable+"="+w.cfg.name)
+	env := append(withoutHoldVariables(w.app.environ), w.cfg.kind().variable+"="+w.cfg.name)
 	if w.token != 0 {
 		env = append(env, "LOCKKEEPER_TOKEN="+strconv.FormatInt(int64(w.token), 10))
 	}
@@ -160,14 +157,18 @@ func (w *watcher) handleReport(r supervise.Report) error {
 	case supervise.Stopped:
 		w.onStopped(r.Signal)
 	case supervise.Ending:
-		switch r.Why {
-		case supervise.Overdue:
+		w.interrupted = !w.exited
+		if r.Why == supervise.Overdue {
 			w.onLost(errNoRenewal)
-		case supervise.LeftBehind:
-			w.printf("%s; they are ended before the lock is released", w.cfg.leftoverText())
 		}
+	case supervise.Left:
+		where := "in its group"
+		if r.All {
+			where = "behind"
+		}
+		w.printf("the command has ended, but has left processes %s; they are ended before the lock is released", where)
 	case supervise.Exited:
-		w.code = r.Code
+		w.code, w.exited = r.Code, true
 		w.events.write(runEvent{Event: "ended", Token: w.token, ExitCode: &w.code})
 	case supervise.Gone:
 		w.groupGone = true
@@ -227,7 +228,7 @@ func (w *watcher) onStateChange(s sdk.State) {
 }
 
 // guardDiedError is the result if the guard was killed. The kernel then kills the command, and
-// closeGuard kills the rest of its group.
+// closeGuard kills its descendants.
 func (w *watcher) guardDiedError() error {
 	return &codedError{exitRunFailure, fmt.Errorf("the process 'lockkeeper guard' was killed, and the command with it; %s is released. Find out what killed the guard", w.cfg.subject())}
 }

@@ -75,7 +75,7 @@ type runConfig struct {
 	onLostCommand []string // words of onLost
 
 	again          bool // after a loss, wait for the lock and run the command again
-	endDescendants bool // end all descendants with the command, not only its process group
+	endDescendants bool // end the descendants outside the command's process group after a normal end, too
 
 	elect   *electConfig   // nil: not an election
 	barrier *barrierConfig // nil: not a double barrier
@@ -294,12 +294,4 @@ func (c *runConfig) kind() runKind {
 // subject returns what the command holds, for messages.
 func (c *runConfig) subject() string {
 	return fmt.Sprintf("%s %q", c.kind().subject, printable(c.name))
-}
-
-// leftoverText reports that the command has ended, but other processes have not.
-func (c *runConfig) leftoverText() string {
-	if c.endDescendants {
-		return "the command has ended, but has left processes behind"
-	}
-	return "the command has ended, but has left processes in its group"
 }

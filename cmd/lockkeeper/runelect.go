@@ -79,5 +79,5 @@ func (w *watcher) handedOverError(err error) error {
 	if err != nil {
 		w.printf("the hand-over of %s is not confirmed: %v; another candidate can lead after at most %v", w.cfg.subject(), err, w.hold.Session().TTL())
 	}
-	return &codedError{exitLost, fmt.Errorf("the command was ended (exit code %d) because a candidate of higher priority, %s, asked for %s", w.code, printable(w.successor.Who()), w.cfg.subject())}
+	return &codedError{exitLost, fmt.Errorf("a candidate of higher priority, %s, asked for %s, %s", printable(w.successor.Who()), w.cfg.subject(), w.endText())}
 }

@@ -93,7 +93,7 @@ func (w *watcher) release(ctx context.Context, runErr error) error {
 	case w.successor.Token != 0 && !w.lost && !errors.Is(err, sdk.ErrLost):
 		return w.handedOverError(err)
 	case w.lost:
-		return &codedError{exitLost, fmt.Errorf("%s was lost, so the command was ended (exit code %d); others may hold the lock now. Check what the command has done, or run it again", w.cfg.subject(), w.code)}
+		return &codedError{exitLost, fmt.Errorf("%s was lost, %s; others may hold the lock now. Check what the command has done, or run it again", w.cfg.subject(), w.endText())}
 	case heldUntilEnd && hasExpired(err): // no member has accepted the release
 		w.printf("%s was not released, but has expired since the command ended", w.cfg.subject())
 		return w.unconfirmedResult()
@@ -105,6 +105,15 @@ func (w *watcher) release(ctx context.Context, runErr error) error {
 		return w.unconfirmedResult()
 	}
 	return w.commandResult()
+}
+
+// endText says how the command ended after a loss or a request to hand over.
+// If the command exited first, its daemons may still run.
+func (w *watcher) endText() string {
+	if w.interrupted {
+		return fmt.Sprintf("so the command was ended (exit code %d)", w.code)
+	}
+	return fmt.Sprintf("and the command ended by itself (exit code %d)", w.code)
 }
 
 // hasExpired reports whether err is the loss of a hold whose session has expired.

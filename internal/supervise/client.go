@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -35,14 +36,15 @@ const selfPath = "/proc/self/exe"
 var ErrGuardGone = errors.New("the guard is gone")
 
 // A Guard is the caller's handle for the guard process that runs one command. Its methods are safe for
-// concurrent use.
+// concurrent use, except Run and Close.
 type Guard struct {
-	cmd            *exec.Cmd
-	socket         *os.File
-	reports        chan Report
-	wg             sync.WaitGroup
-	pgid           atomic.Int64 // the command's process group, until it is known to be gone; 0: none
-	endDescendants atomic.Bool  // Command.EndDescendants is set, and its processes are not known to be gone
+	cmd       *exec.Cmd
+	socket    *os.File
+	reports   chan Report
+	wg        sync.WaitGroup
+	pgid      atomic.Int64 // the command's process group; 0: not known
+	running   atomic.Bool  // Run was called, and the command's processes are not known to be gone
+	unrelated []int        // the children of this process when Run was called
 
 	mu  sync.Mutex // guards enc: one call at a time
 	enc *json.Encoder
@@ -101,8 +103,7 @@ func (g *Guard) read() {
 		case Started:
 			g.pgid.Store(int64(r.PID))
 		case Gone, Failed:
-			g.pgid.Store(0)
-			g.endDescendants.Store(false)
+			g.running.Store(false)
 		}
 		g.reports <- r
 	}
@@ -112,9 +113,12 @@ func (g *Guard) read() {
 // is [Gone] or [Failed], unless the guard itself was killed.
 func (g *Guard) Reports() <-chan Report { return g.reports }
 
-// Run runs the command. Call it only once. It does not wait for [Started].
+// Run runs the command. Call it only once. It does not wait for [Started]. Until Close, this process is a
+// subreaper, so that the command's processes become its children if the guard dies.
 func (g *Guard) Run(c Command) error {
-	g.endDescendants.Store(c.EndDescendants)
+	setSubreaper(true)
+	g.unrelated = findChildren()(os.Getpid())
+	g.running.Store(true)
 	return g.call(call{Run: &c})
 }
 
@@ -129,8 +133,8 @@ func (g *Guard) Continue(foreground bool) error {
 	return g.call(call{Continue: true, Foreground: foreground})
 }
 
-// Stop sends SIGTERM to the command, and SIGKILL after [Command.Grace] or when only [Command.Margin] remains until
-// the deadline, whichever is first. It does not wait.
+// Stop ends the command and all its descendants: it sends SIGTERM, and SIGKILL after [Command.Grace] or when only
+// [Command.Margin] remains until the deadline, whichever is first. It does not wait.
 func (g *Guard) Stop() error { return g.call(call{Stop: true}) }
 
 func (g *Guard) call(c call) error {
@@ -143,32 +147,26 @@ func (g *Guard) call(c call) error {
 	return nil
 }
 
-// Close ends the guard and kills the rest of the command's process group. It waits until both are gone. If
-// ctx ends first, Close also kills the guard. It returns an error if the group may still exist.
+// Close ends the guard. Unless the guard has reported [Gone] or [Failed], Close kills the command and all its
+// descendants, and waits until they are gone. If ctx ends first, Close also kills the guard. It returns an error if
+// some of these processes may still exist.
 //
-// With [Command.EndDescendants], the guard kills the command's other descendants too. If the guard dies before it
-// has confirmed that, and [UnderInit] is true, Close kills all processes of the container except pid 1 and
-// this one. Otherwise such descendants may survive.
+// Without the guard, Close cannot tell the command's orphans from other children that this process got after Run,
+// so it kills those too.
 func (g *Guard) Close(ctx context.Context) error {
 	g.closeWrite()
 	stop := context.AfterFunc(ctx, func() { _ = g.cmd.Process.Kill() })
 	for range g.reports {
 	}
-	_ = g.cmd.Wait() // the exit code does not matter, only whether the group is gone
+	_ = g.cmd.Wait() // the exit code does not matter, only whether the command's processes are gone
 	stop()
 	g.wg.Wait()
 	_ = g.socket.Close()
-	if pgid := int(g.pgid.Load()); pgid != 0 && !killUntilGone(-pgid) { // the guard has ended before the group
-		return fmt.Errorf("the guard is gone, and processes of group %d still run %v after SIGKILL", pgid, killTimeout)
+	defer setSubreaper(false)
+	if g.running.Load() && !g.killOrphans() {
+		return fmt.Errorf("processes of the command still run %v after SIGKILL", killTimeout)
 	}
-	g.pgid.Store(0)
-	if !g.endDescendants.Load() || !UnderInit() {
-		return nil
-	}
-	if !killUntilGone(-1) { // all processes except pid 1 and this one
-		return fmt.Errorf("the guard is gone, and processes of this container still run %v after SIGKILL", killTimeout)
-	}
-	g.endDescendants.Store(false)
+	g.running.Store(false)
 	return nil
 }
 
@@ -182,17 +180,29 @@ func (g *Guard) closeWrite() {
 	_ = raw.Control(func(fd uintptr) { _ = unix.Shutdown(int(fd), unix.SHUT_WR) })
 }
 
-// killUntilGone sends SIGKILL to the processes that pid selects (see kill(2)) until none is left, not even a zombie that
-// must still be reaped. It returns false if that takes longer than killTimeout.
-func killUntilGone(pid int) bool {
+// killOrphans kills and reaps the processes that the dead guard has left. It returns false if some remain after
+// killTimeout.
+func (g *Guard) killOrphans() bool {
 	timeout := time.After(killTimeout)
 	poll := time.Tick(pollInterval)
-	for !errors.Is(unix.Kill(pid, unix.SIGKILL), unix.ESRCH) {
+	for {
+		// The group needs its own signal if the kernel has refused to make this process a subreaper.
+		if pgid := int(g.pgid.Load()); pgid != 0 && errors.Is(unix.Kill(-pgid, unix.SIGKILL), unix.ESRCH) {
+			g.pgid.Store(0) // the kernel may reuse the number
+		}
+		orphans := slices.DeleteFunc(findChildren()(os.Getpid()), func(pid int) bool { return slices.Contains(g.unrelated, pid) })
+		if len(orphans) == 0 && g.pgid.Load() == 0 {
+			return true
+		}
+		for _, pid := range orphans {
+			_ = unix.Kill(pid, unix.SIGKILL)
+			visitDescendants(pid, func(p process) { p.signal(syscall.SIGKILL) })
+			_, _ = unix.Wait4(pid, nil, unix.WNOHANG, nil)
+		}
 		select {
 		case <-poll:
 		case <-timeout:
 			return false
 		}
 	}
-	return true
 }

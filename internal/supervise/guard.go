@@ -33,6 +33,8 @@ type guard struct {
 // A signalTarget receives the guard's signals: a process group, or a fake one in tests.
 type signalTarget interface {
 	signal(sig syscall.Signal)
+	// includeStrays makes the descendants outside the group end with it. It is called unless the end is normal.
+	includeStrays()
 	// moveTerminal moves the terminal from callerGroup to the target, or back.
 	moveTerminal(callerGroup int, toGroup bool)
 }
@@ -71,6 +73,7 @@ func (g *guard) run(t signalTarget, events <-chan Report) {
 		select {
 		case c, ok := <-calls:
 			if !ok {
+				t.includeStrays()
 				g.schedule.end(Orphaned, true)
 				calls = nil
 				continue
@@ -88,6 +91,9 @@ func (g *guard) run(t signalTarget, events <-chan Report) {
 // sendSignal sends a signal that is due. SIGCONT follows SIGTERM, because a stopped process does not handle
 // SIGTERM.
 func (g *guard) sendSignal(t signalTarget, sig syscall.Signal) {
+	if g.schedule.reason == Overdue {
+		t.includeStrays()
+	}
 	t.signal(sig)
 	if sig == syscall.SIGTERM {
 		t.signal(syscall.SIGCONT)
@@ -103,12 +109,16 @@ func (g *guard) handleCall(t signalTarget, c call) {
 	case c.Deadline != 0:
 		g.schedule.extend(c.Deadline)
 	case c.Stop:
+		t.includeStrays()
 		g.schedule.end(StopRequested, false)
 	case c.Continue:
 		if c.Foreground {
 			t.moveTerminal(g.callerGroup, true)
 		}
 		t.signal(syscall.SIGCONT)
+	case c.Signal == syscall.SIGINT, c.Signal == syscall.SIGQUIT, c.Signal == syscall.SIGTERM:
+		t.includeStrays()
+		t.signal(c.Signal)
 	case c.Signal != 0:
 		t.signal(c.Signal)
 	}

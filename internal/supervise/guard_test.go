@@ -115,6 +115,8 @@ func (s *guardFixture) signal(sig syscall.Signal) {
 	}
 }
 
+func (s *guardFixture) includeStrays() {}
+
 func (s *guardFixture) moveTerminal(int, bool) {}
 
 // expect waits for the duration after, and compares the log since the last call.

@@ -19,8 +19,7 @@ import (
 const maxSignal = 64
 
 // Init does the work of pid 1 and nothing else. It starts this program again as a worker, with the same
-// arguments and [InitVariable] in its environment, forwards signals to it, and reaps orphaned processes, so
-// that no zombies remain.
+// arguments, forwards signals to it, and reaps orphaned processes, so that no zombies remain.
 //
 // Init blocks until the worker ends, and returns its status. The caller must then exit too, and the kernel
 // kills all remaining processes. The error reports that the worker could not be started or waited for.
@@ -36,12 +35,12 @@ func Init(ctx context.Context) (syscall.WaitStatus, error) {
 	runtime.LockOSThread() // for startInGroup
 	defer runtime.UnlockOSThread()
 	if os.Getpid() != 1 {
-		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+		setSubreaper(true)
 	}
 	signals := make(chan os.Signal, maxSignal)
 	signal.Notify(signals, forwardableSignals()...)
 	defer signal.Stop(signals)
-	worker, err := startInGroup(selfPath, os.Args, append(os.Environ(), InitVariable+"=1"), Foreground(int(os.Stdin.Fd())))
+	worker, err := startInGroup(selfPath, os.Args, os.Environ(), Foreground(int(os.Stdin.Fd())))
 	if err != nil {
 		return 0, fmt.Errorf("start %s again: %w", os.Args[0], err)
 	}
@@ -102,19 +101,4 @@ func reap(worker *os.Process) (syscall.WaitStatus, error) {
 			return status, nil
 		}
 	}
-}
-
-// UnderInit reports whether pid 1 of the container runs [Init] and has started this process. The caller may
-// then end all other processes of the container.
-func UnderInit() bool {
-	if os.Getenv(InitVariable) == "" || os.Getppid() != 1 {
-		return false
-	}
-	// The variable alone proves nothing: any process can set it.
-	first, err := os.Stat("/proc/1/exe")
-	if err != nil {
-		return false
-	}
-	ours, err := os.Stat(selfPath)
-	return err == nil && os.SameFile(first, ours)
 }

@@ -28,10 +28,17 @@ func init() {
 	}
 }
 
+// isWorker reports whether Init has started this process. The process that calls Init must call isWorker first.
+func isWorker() bool {
+	const variable = "LK_TEST_WORKER"
+	defer os.Setenv(variable, "1")
+	return os.Getenv(variable) != ""
+}
+
 // runInit is the process that startInit starts. It runs twice with the same arguments: as init, and as its
 // worker, which becomes a shell.
 func runInit(script string) int {
-	if os.Getenv(InitVariable) != "" {
+	if isWorker() {
 		fmt.Fprintln(os.Stderr, syscall.Exec("/bin/sh", []string{"sh", "-c", script}, os.Environ()))
 		return 1
 	}
@@ -184,7 +191,7 @@ func TestEarlySignalChild(t *testing.T) {
 	if os.Getenv("SUPERVISE_EARLY") == "" {
 		t.Skip("runs only as a child of another test")
 	}
-	if os.Getenv(InitVariable) != "" { // the worker, which SIGTERM kills
+	if isWorker() { // the worker, which SIGTERM kills
 		_ = unix.Pause()
 		return
 	}

@@ -22,8 +22,6 @@ func TestMain(m *testing.M) {
 	case len(os.Args) == 3 && os.Args[1] == "caller":
 		runCaller(os.Args[2])
 		os.Exit(0)
-	case len(os.Args) == 3 && os.Args[1] == "container":
-		os.Exit(runContainer(os.Args[2]))
 	case len(os.Args) == 3 && os.Args[1] == "init":
 		os.Exit(runInit(os.Args[2]))
 	}

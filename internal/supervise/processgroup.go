@@ -19,13 +19,13 @@ const (
 	pollsBeforeLeft = 5
 )
 
-// A processGroup is the command's process group. With Command.EndDescendants it also controls the command's
-// descendants that have left the group.
+// A processGroup is the command's process group. It also controls the command's descendants that have left the
+// group.
 type processGroup struct {
 	command *os.Process // the command itself
 	pgid    int         // number of the group, which is the command's pid
 	events  chan Report // Stopped, Exited, Left, Gone; closed after Gone
-	strays  *strays     // nil without Command.EndDescendants
+	strays  *strays
 
 	mu   sync.Mutex
 	gone bool // the group is empty; the kernel may reuse its number
@@ -52,14 +52,10 @@ func startGroup(c *Command) (*processGroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &processGroup{command: p, pgid: p.Pid, events: make(chan Report)}
-	if c.EndDescendants {
-		g.strays = newStrays(p.Pid)
-	}
-	return g, nil
+	return &processGroup{command: p, pgid: p.Pid, events: make(chan Report), strays: newStrays(p.Pid, c.EndDescendants)}, nil
 }
 
-// signal sends a signal to the whole group. SIGTERM and SIGKILL also reach the strays, which have left the group.
+// signal sends a signal to the whole group. SIGTERM and SIGKILL also reach the strays, if they are included.
 func (g *processGroup) signal(sig syscall.Signal) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -69,10 +65,10 @@ func (g *processGroup) signal(sig syscall.Signal) {
 	if sig == syscall.SIGKILL {
 		_ = g.command.Kill() // the command may have moved to another group; the handle never refers to a later process
 	}
-	if g.strays != nil {
-		g.strays.signal(sig)
-	}
+	g.strays.signal(sig)
 }
+
+func (g *processGroup) includeStrays() { g.strays.include() }
 
 // moveTerminal moves the terminal from callerGroup to the group, or back. It does nothing unless the terminal belongs
 // to the group that is to give it up.
@@ -96,9 +92,7 @@ func (g *processGroup) isEmpty() bool {
 // gone.
 func (g *processGroup) waitAll() {
 	defer close(g.events)
-	if g.strays != nil {
-		defer g.strays.close()
-	}
+	defer g.strays.close()
 	for {
 		var status unix.WaitStatus
 		// Wait for any child: this process is a subreaper, so it also gets orphans.
@@ -110,6 +104,7 @@ func (g *processGroup) waitAll() {
 			g.events <- Report{Kind: Stopped, Signal: status.StopSignal()}
 			continue
 		case err == nil && status.Signaled():
+			g.strays.include()
 			g.events <- Report{Kind: Exited, Code: 128 + int(status.Signal()), Signal: status.Signal()}
 		default: // err is nil, because this process always has a child here
 			g.events <- Report{Kind: Exited, Code: status.ExitStatus()}
@@ -133,14 +128,12 @@ func (g *processGroup) waitOthers() {
 		// Orphaned descendants become children of this process, because it is a subreaper. So without
 		// children there are no descendants.
 		childless := errors.Is(err, unix.ECHILD)
-		if g.isEmpty() && (childless || g.strays == nil) {
+		if g.isEmpty() && (childless || !g.strays.isIncluded()) {
 			return
 		}
 		if polls == pollsBeforeLeft {
-			g.events <- Report{Kind: Left}
-			if g.strays != nil {
-				g.strays.onCommandExit()
-			}
+			g.events <- Report{Kind: Left, All: g.strays.isIncluded()}
+			g.strays.onCommandExit()
 		}
 		<-poll
 	}

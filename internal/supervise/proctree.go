@@ -8,7 +8,19 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
+
+// setSubreaper sets whether orphans among the descendants of this process become its children. If they do not, or if
+// the kernel refuses, they become children of pid 1.
+func setSubreaper(on bool) {
+	var value uintptr
+	if on {
+		value = 1
+	}
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, value, 0, 0, 0)
+}
 
 // A process is an entry of /proc.
 type process struct {
@@ -39,10 +51,7 @@ func readProcess(pid int) (process, bool) {
 // because a process with threads is shown as a zombie before all its threads have ended. Processes that start
 // or become orphans in the meantime may be missing.
 func visitDescendants(pid int, visit func(process)) {
-	children := childrenOf
-	if _, err := os.Stat("/proc/thread-self/children"); err != nil { // the kernel was built without this file
-		children = snapshotChildren()
-	}
+	children := findChildren()
 	seen := map[int]bool{pid: true} // the reads happen at different times, so they could show a cycle
 	for level := []int{pid}; len(level) > 0; {
 		var found []int
@@ -59,6 +68,14 @@ func visitDescendants(pid int, visit func(process)) {
 		}
 		level = found
 	}
+}
+
+// findChildren returns a function that finds the children of a process. Its results may be as old as this call.
+func findChildren() func(pid int) []int {
+	if _, err := os.Stat("/proc/thread-self/children"); err != nil { // the kernel was built without this file
+		return snapshotChildren()
+	}
+	return childrenOf
 }
 
 func childrenOf(pid int) []int {

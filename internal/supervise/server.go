@@ -41,9 +41,9 @@ func Notify(c chan<- os.Signal) {
 	}
 }
 
-// Serve runs the guard, in the process that [Start] has started, with fd as its socket. It blocks until the
-// command's process group is gone and, with [Command.EndDescendants], all other descendants of the command too. If
-// the caller (the parent process, which called Start) ends without sending a command, Serve returns at once.
+// Serve runs the guard, in the process that [Start] has started, with fd as its socket. It blocks until it has
+// reported [Gone] or [Failed]. If the caller (the parent process, which called Start) ends without sending a
+// command, Serve returns at once.
 func Serve(fd int) error {
 	// The kernel kills the command when the thread that started it ends.
 	runtime.LockOSThread()
@@ -62,8 +62,7 @@ func Serve(fd int) error {
 	signal.Notify(dropped, syscall.SIGPIPE) // a closed standard error must not end the guard
 	defer signal.Stop(dropped)
 
-	// Orphans of the command become children of this process. If the kernel refuses that, pid 1 reaps them.
-	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+	setSubreaper(true)
 
 	dec := json.NewDecoder(socket)
 	var first call

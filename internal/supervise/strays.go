@@ -25,51 +25,60 @@ type strays struct {
 	done  chan struct{} // ends killAll
 
 	mu            sync.Mutex
+	included      bool // the strays end with the group; until then, they get no signal
 	commandExited bool
 	termRequested bool // the group was sent SIGTERM
 	termSent      bool // the strays were sent SIGTERM
-	sweeping      bool // killAll runs
+	killRequested bool // the group was sent SIGKILL
+	sweeping      bool // killAll runs, or must no longer start
 }
 
-func newStrays(group int) *strays { return &strays{group: group, done: make(chan struct{})} }
+func newStrays(group int, included bool) *strays {
+	return &strays{group: group, included: included, done: make(chan struct{})}
+}
 
-// signal is called after each signal to the command's group. Strays get SIGTERM only after the command has
-// ended, because a program that starts others in groups of their own may want to end them itself, in its own
-// order. Strays get SIGKILL at once.
-func (s *strays) signal(sig syscall.Signal) {
+// include makes the strays end with the group. They also get the signals that the group has already received.
+func (s *strays) include() { s.set(&s.included) }
+
+func (s *strays) isIncluded() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.included
+}
+
+// signal is called after each signal to the command's group.
+func (s *strays) signal(sig syscall.Signal) {
 	switch sig {
 	case syscall.SIGTERM:
-		s.termRequested = true
-		s.sendTermLocked()
+		s.set(&s.termRequested)
 	case syscall.SIGKILL:
-		if !s.sweeping {
-			s.sweeping = true
-			s.wg.Go(s.killAll)
-		}
+		s.set(&s.killRequested)
 	}
 }
 
 // onCommandExit is called when the command has ended and has left processes behind.
-func (s *strays) onCommandExit() {
+func (s *strays) onCommandExit() { s.set(&s.commandExited) }
+
+// set sets a field of s, and sends the signal that is then due. Strays get SIGTERM only after the command has
+// ended, because a program that starts others in groups of their own may want to end them itself, in its own
+// order. Strays get SIGKILL at once.
+func (s *strays) set(field *bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.commandExited = true
-	s.sendTermLocked()
-}
-
-// sendTermLocked sends SIGTERM to the strays once, when the command has ended and its group was sent SIGTERM.
-func (s *strays) sendTermLocked() {
-	if !s.commandExited || !s.termRequested || s.termSent {
-		return
+	*field = true
+	switch {
+	case !s.included || s.sweeping:
+	case s.killRequested:
+		s.sweeping = true
+		s.wg.Go(s.killAll)
+	case s.termRequested && s.commandExited && !s.termSent:
+		s.termSent = true
+		visitDescendants(os.Getpid(), func(p process) {
+			if p.group != s.group {
+				p.signal(syscall.SIGTERM, syscall.SIGCONT)
+			}
+		})
 	}
-	s.termSent = true
-	visitDescendants(os.Getpid(), func(p process) {
-		if p.group != s.group {
-			p.signal(syscall.SIGTERM, syscall.SIGCONT)
-		}
-	})
 }
 
 // killAll kills all descendants of this process until close is called. While it finds new ones, it searches again at
@@ -103,6 +112,7 @@ func (s *strays) killAll() {
 
 // close stops killAll and waits for its end.
 func (s *strays) close() {
+	s.set(&s.sweeping)
 	close(s.done)
 	s.wg.Wait()
 }

@@ -5,16 +5,18 @@ package supervise
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
-// shellCommandWithStrays returns a shellCommand whose guard also ends processes that have left the group.
+// shellCommandWithStrays returns a shellCommand whose guard ends the strays after a normal end, too.
 func shellCommandWithStrays(script string, args ...string) Command {
 	c := shellCommand(script, args...)
 	c.EndDescendants = true
@@ -50,7 +52,7 @@ func TestStrayIsEndedAfterTheCommand(t *testing.T) {
 	}
 }
 
-func TestStrayRunsOnWithoutEverything(t *testing.T) {
+func TestStraySurvivesANormalEnd(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	g := start(t, shellCommand(startDaemon("exit")+`exit 4`, dir))
@@ -74,7 +76,7 @@ func TestStrayRunsOnWithoutEverything(t *testing.T) {
 func TestStrayGetsSIGTERMAfterTheCommand(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	g := start(t, shellCommandWithStrays(`trap 'echo command >> $1/order; exit 3' TERM; `+startDaemon("echo daemon >> $1/order; exit")+`echo ready > $1/ready; while :; do sleep 0.02; done`, dir))
+	g := start(t, shellCommand(`trap 'echo command >> $1/order; exit 3' TERM; `+startDaemon("echo daemon >> $1/order; exit")+`echo ready > $1/ready; while :; do sleep 0.02; done`, dir))
 	nextReport(t, g, Started)
 	waitForFile(t, dir+"/ready")
 	if err := g.Stop(); err != nil {
@@ -94,7 +96,7 @@ func TestStrayGetsSIGTERMAfterTheCommand(t *testing.T) {
 func TestStrayThatIgnoresSIGTERMEndsBeforeTheDeadline(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	c := shellCommandWithStrays(`trap '' TERM; `+startDaemon("")+`while :; do sleep 1; done`, dir)
+	c := shellCommand(`trap '' TERM; `+startDaemon("")+`while :; do sleep 1; done`, dir)
 	c.Deadline, c.Grace, c.Margin = clock.Boot()+6*time.Second, time.Second, time.Second
 	g := start(t, c)
 	nextReport(t, g, Started)
@@ -140,7 +142,7 @@ func TestForkingStrayIsEnded(t *testing.T) {
 func TestStrayEndsWhenTheCallerDies(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	g := start(t, shellCommandWithStrays(startDaemon("")+`while :; do sleep 1; done`, dir))
+	g := start(t, shellCommand(startDaemon("")+`while :; do sleep 1; done`, dir))
 	nextReport(t, g, Started)
 	pid := waitForFile(t, dir+"/daemon")[0]
 	g.closeWrite() // has the same effect as the death of the caller
@@ -151,6 +153,75 @@ func TestStrayEndsWhenTheCallerDies(t *testing.T) {
 	nextReport(t, g, Gone)
 	if isRunning(pid) {
 		t.Error("the stray still runs")
+	}
+}
+
+// The command exits with 0 on SIGINT and SIGTERM, and dies of SIGUSR1.
+func TestStrayEndsAfterASignalEndsTheCommand(t *testing.T) {
+	t.Parallel()
+	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGUSR1} {
+		dir := t.TempDir()
+		c := shellCommand(`trap 'exit 0' INT TERM; `+startDaemon("exit")+`echo > $1/ready; while :; do sleep 0.02; done`, dir)
+		c.Path, c.Args = "/usr/bin/env", append([]string{"env", "--default-signal=INT"}, c.Args...) // background jobs ignore SIGINT
+		g := start(t, c)
+		nextReport(t, g, Started)
+		waitForFile(t, dir+"/ready")
+		if err := g.Signal(sig); err != nil {
+			t.Fatal(err)
+		}
+		nextReport(t, g, Exited)
+		if r := nextReport(t, g, Left); !r.All {
+			t.Errorf("%v: report = %+v; want All", sig, r)
+		}
+		nextReport(t, g, Ending)
+		nextReport(t, g, Gone)
+		if isRunning(waitForFile(t, dir+"/daemon")[0]) {
+			t.Errorf("%v: the stray still runs", sig)
+		}
+	}
+}
+
+// The command has exited, and the guard waits for a process of its group that ignores SIGTERM.
+func TestStrayEndsIfStopComesAfterTheCommand(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := shellCommand(startDaemon("echo > $1/terminated; exit")+`trap '' TERM; while ! [ -e $1/terminated ]; do sleep 0.02; done &`, dir)
+	g := start(t, c)
+	nextReport(t, g, Started)
+	nextReport(t, g, Exited)
+	nextReport(t, g, Left)
+	nextReport(t, g, Ending)
+	if err := g.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	nextReport(t, g, Gone)
+	if isRunning(waitForFile(t, dir+"/daemon")[0]) {
+		t.Error("the stray still runs")
+	}
+}
+
+// Not parallel: Close would kill the guards of other tests.
+func TestCloseKillsStraysButNoOlderChildAfterTheGuardIsKilled(t *testing.T) {
+	older := exec.CommandContext(t.Context(), "sleep", "60")
+	if err := older.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = older.Wait() })
+	dir := t.TempDir()
+	g := start(t, shellCommand(startDaemon("")+`while :; do sleep 1; done`, dir))
+	nextReport(t, g, Started)
+	pid := waitForFile(t, dir+"/daemon")[0]
+	if err := g.cmd.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	if err := g.Close(t.Context()); err != nil {
+		t.Error(err)
+	}
+	if isRunning(pid) {
+		t.Error("the stray still runs")
+	}
+	if !isRunning(strconv.Itoa(older.Process.Pid)) {
+		t.Error("a process that does not belong to the command was killed")
 	}
 }
 

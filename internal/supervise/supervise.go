@@ -15,10 +15,10 @@
 //     remains. Its clock also runs while the machine is suspended. If the machine wakes up past the deadline,
 //     the guard sends SIGKILL at once.
 //   - Only the caller has the other end of the socket. When the caller dies, the guard reads EOF from the socket and
-//     kills the command's process group, because no process is left that would notice the loss of the lock.
-//   - If the guard dies, the kernel kills the command (PR_SET_PDEATHSIG), and the caller kills the rest of the
-//     group. PR_SET_PDEATHSIG is tied to the thread that started the command, so the guard's main goroutine
-//     stays on its thread.
+//     kills the command's processes, because no process is left that would notice the loss of the lock.
+//   - If the guard dies, the kernel kills the command (PR_SET_PDEATHSIG), and the caller, which is a subreaper
+//     too, kills its descendants. PR_SET_PDEATHSIG is tied to the thread that started the command, so the guard's
+//     main goroutine stays on its thread.
 //
 // # Process groups
 //
@@ -26,8 +26,9 @@
 // get every signal that the command gets. When the command has ended, the guard ends them too, and then
 // reports [Gone].
 //
-// The guard does not end processes that leave the group (setsid, daemons, jobs of an interactive shell),
-// unless [Command.EndDescendants] is set: then it ends all descendants of the command.
+// Some descendants leave the group: daemons, but also the jobs of timeout, su and interactive shells. They survive
+// only a normal end: the command exits by itself, and was not asked to by SIGINT, SIGQUIT or SIGTERM. After every
+// other end, and always with [Command.EndDescendants], the guard ends all descendants of the command.
 //
 // No signal ends a process in uninterruptible sleep, and processes may run for a moment when a frozen
 // container or a suspended machine wakes up. Protect work that must not happen twice with fencing tokens.
@@ -45,17 +46,13 @@ import (
 	"time"
 )
 
-// InitVariable is the environment variable that [Init] sets for the process that it starts. That process must
-// remove it from [Command.Env], because it means "started by Init", which is not true for the command.
-const InitVariable = "LOCKKEEPER_INIT"
-
 // A Command describes the command to run and how long it may run. Path, Args, Env and Deadline are required.
 type Command struct {
 	Path string   // path of the program; PATH is not searched
 	Args []string // including the program's name as the first
 	Env  []string
 
-	// Deadline is when the whole group must be gone, as the time since the machine started: see
+	// Deadline is when the command's processes must be gone, as the time since the machine started: see
 	// [github.com/lockkeeper/lockkeeper/internal/clock.Boot].
 	Deadline time.Duration
 	// Grace is the time between SIGTERM and SIGKILL.
@@ -63,8 +60,7 @@ type Command struct {
 	// Margin is the time between SIGKILL and the deadline. The kernel needs it to end the group.
 	Margin time.Duration
 
-	// EndDescendants makes the guard end all descendants of the command, including those in other groups and
-	// sessions. [Gone] then means that none of them is left.
+	// EndDescendants makes the guard end the descendants in other groups and sessions after a normal end, too.
 	EndDescendants bool
 
 	// Foreground gives the terminal on standard input to the command's group. The caller's group gets it
@@ -84,7 +80,7 @@ const (
 	Ending  ReportKind = "ending"  // the guard has sent its first signal to end the command or its processes; Why is set
 	Exited  ReportKind = "exited"  // the command has ended; Code is set, and Signal if a signal has ended it
 	Left    ReportKind = "left"    // the command has ended by itself, but processes that it started still run; the guard will end them
-	Gone    ReportKind = "gone"    // all processes are gone; the last report
+	Gone    ReportKind = "gone"    // all processes are gone, except those that survive a normal end; the last report
 )
 
 // An EndReason is the reason why the guard ends a command.
@@ -109,6 +105,7 @@ type Report struct {
 	Signal syscall.Signal `json:",omitempty"`
 	Why    EndReason      `json:",omitempty"` // of Ending
 	Errno  syscall.Errno  `json:",omitempty"` // of Failed
+	All    bool           `json:",omitempty"` // of Left: the guard ends all descendants, not only the group
 }
 
 // A call is a message to the guard from one method of [Guard].

@@ -152,7 +152,7 @@ func TestSidecarAsContainerEntryPoint(t *testing.T) {
 
 func testExitCodes(t *testing.T, c *clustertest.Cluster) {
 	runContainer(t, c, `exit 0`, "--lock", "codes").checkExit(t, 0)
-	runContainer(t, c, `test $$ != 1 && test "$LOCKKEEPER_LOCK" = codes && test -n "$LOCKKEEPER_TOKEN" && test -z "$LOCKKEEPER_INIT" && exit 7`, "--lock", "codes").checkExit(t, 7)
+	runContainer(t, c, `test $$ != 1 && test "$LOCKKEEPER_LOCK" = codes && test -n "$LOCKKEEPER_TOKEN" && exit 7`, "--lock", "codes").checkExit(t, 7)
 	runContainer(t, c, `kill -KILL $$`, "--lock", "codes").checkExit(t, 137)
 	runContainer(t, c, `exit 0`).checkExit(t, 125)
 }
