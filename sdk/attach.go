@@ -66,6 +66,9 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 	if k.maybeDone { // an attempt without a clear answer may still take effect; see handleMovedLocked
 		s.lateAttaches, s.lastLateAttach = s.lateAttaches+1, k.lastSent
 	}
+	if err == nil {
+		s.cleanup.attachment = answer.Attachment // needed to close a session that this client considers expired, but the service still has
+	}
 	switch {
 	case st.removed || s.phase == sessionEnded:
 		return // onConnect attaches the session again, unless it has ended
@@ -95,7 +98,6 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 		s.deadline.Store(min(s.deadline.Load(), int64(sent+ttl-ttl/1000)))
 	}
 	s.ttl.Store(int64(ttl))
-	s.cleanup.attachment = answer.Attachment // needed to close a session that this client considers expired, but the service still has
 	if asked, granted := s.cfg.ttl, s.TTL(); granted != asked && k.frame.Kind == wire.Open {
 		c.cfg.log.Warn("the service changed the TTL", "session", s.ID(), "asked", asked, "granted", granted)
 	}

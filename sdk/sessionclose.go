@@ -205,8 +205,8 @@ type lostSessionCleanup struct {
 
 // closeLostSessionLocked closes a lost default session at the service when the client has a new one and the
 // program has called Unlock for each lost hold. Before that it does nothing, because the program may still be
-// working; the lost session then ends by its TTL. The service rejects the close if another program has attached
-// the session since.
+// working; the lost session then ends by its TTL. A session that another program has attached since stays open,
+// with the exception that closeAttachmentLocked describes.
 func (c *Client) closeLostSessionLocked(s *Session) {
 	cleanup := &s.cleanup
 	if s.phase != sessionEnded || !s.timedOut.Load() || !cleanup.replaced {
@@ -221,8 +221,33 @@ func (c *Client) closeLostSessionLocked(s *Session) {
 		}
 	}
 	cleanup.closeSent = true
-	k := newCall(nil, wire.Frame{Kind: wire.Close, Session: s.id.Load(), Attachment: cleanup.attachment})
-	k.abandoned, k.onFinish = true, func(*wire.Frame, error) {} // nothing waits for the answer
+	c.closeAttachmentLocked(s, cleanup.attachment)
+}
+
+// closeAttachmentLocked closes a lost session at the service, if this is still its attachment. If it is not, the
+// reason may be an attach of this client that took effect without an answer. As in handleMovedLocked, the client then
+// attaches the session again, at most once for each such attach, and closes the new attachment.
+func (c *Client) closeAttachmentLocked(s *Session, attachment string) {
+	k := newCall(nil, wire.Frame{Kind: wire.Close, Session: s.id.Load(), Attachment: attachment})
+	k.abandoned = true // nothing waits for the answer
+	k.onFinish = func(_ *wire.Frame, err error) { c.reattachLostSessionLocked(s, err) }
+	c.startLocked(k)
+}
+
+// reattachLostSessionLocked attaches and closes a lost session if err may result from an unanswered attach.
+func (c *Client) reattachLostSessionLocked(s *Session, err error) {
+	if !errors.Is(err, ErrSessionMoved) || s.lateAttaches == 0 || s.lastLateAttach < s.attached {
+		return
+	}
+	s.lateAttaches--
+	k := newCall(nil, wire.Frame{Kind: wire.Attach, Session: s.id.Load()}) // not abandoned, so the next stream repeats it
+	k.onFinish = func(answer *wire.Frame, err error) {
+		if err != nil {
+			c.reattachLostSessionLocked(s, err)
+			return
+		}
+		c.closeAttachmentLocked(s, answer.Attachment)
+	}
 	c.startLocked(k)
 }
 

@@ -45,6 +45,38 @@ func TestClientClosesItsLostSessionAfterAnOutage(t *testing.T) {
 	})
 }
 
+// Each ATTACH during the outage takes effect, so the attachment that the client knows is out of date.
+func TestClientClosesItsLostSessionAfterUnansweredAttaches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		h := lock(t, c.Mutex("x"))
+		f.locked(func() {
+			f.afterRequest = func(_ *fakeStream, r *wire.Frame) bool { return r.Kind == wire.Hello }
+		})
+		f.cut()
+		<-h.Lost()
+		wantError(t, "Unlock", h.Unlock(t.Context()), ErrLost)
+
+		breaks := 1 // the first ATTACH after the outage gets no answer either
+		f.locked(func() {
+			f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
+				if r.Kind != wire.Attach || breaks == 0 {
+					return true
+				}
+				breaks--
+				s.breakLocked()
+				return false
+			}
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := c.Mutex("x").Lock(ctx); err != nil {
+			t.Fatalf("Lock after an outage = %v; want the lock", err)
+		}
+	})
+}
+
 func TestLostSessionStaysOpenWhenAnotherProgramAttachedIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)
