@@ -23,7 +23,9 @@ func subscribe(ctx context.Context, connection *amqp.Connection, queue string) (
 			return nil, err
 		}
 		const exclusive = true
-		messages, err := channel.ConsumeWithContext(ctx, queue, "", false, exclusive, false, false, nil)
+		// Not ConsumeWithContext: it unsubscribes when the lock is lost. The next consumer would then receive later
+		// orders while this one still has an unacknowledged one.
+		messages, err := channel.Consume(queue, "", false, exclusive, false, false, nil)
 		refused, ok := errors.AsType[*amqp.Error](err)
 		if !ok || refused.Code != amqp.AccessRefused {
 			return messages, err
