@@ -54,6 +54,12 @@ help: ## list the targets
 build: ## build the static binary bin/lockkeeper
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/lockkeeper ./cmd/lockkeeper
 
+.PHONY: run
+run: build ## start a member on loopback, and show how to take the first lock
+	@bin/lockkeeper serve | { read -r ready; url=$${ready#* http=}; url=$${url%% *}; printf '%s\n' "$$ready" '' \
+		"The web console is at $$url/. Ctrl-C stops the member. Take a lock in a second terminal:" '' \
+		"curl -X POST '$$url/v1/locks/orders/42/acquire?ttl=1m'" ''; }
+
 .PHONY: image
 image: ## build the container image for amd64 and arm64 with buildah (reproducible)
 	VERSION='$(VERSION)' scripts/build-image.sh lockkeeper:$(VERSION)

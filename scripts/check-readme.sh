@@ -42,11 +42,11 @@ curl() { command curl --silent --show-error --fail-with-body --max-time 30 "$@";
 started=0
 await_members() { # await_members TEXT: waits until all members that TEXT starts have printed that they are ready
 	local tries=0
-	started=$((started + $(grep -c 'lockkeeper serve' <<<"$1" || true)))
+	started=$((started + $(grep -c -e 'lockkeeper serve' -e '^make run' <<<"$1" || true)))
 	until [ "$(grep -c '^lockkeeper ready' background.log || true)" -ge "$started" ]; do
 		tries=$((tries + 1))
-		if [ "$tries" -ge 600 ]; then
-			echo "check-readme: not all members are ready after 60 s" >&2
+		if [ "$tries" -ge 6000 ] || [ -z "$(jobs -r)" ]; then # "make run" may have to compile everything
+			echo "check-readme: not all members got ready" >&2
 			cat background.log >&2
 			return 1
 		fi
@@ -96,5 +96,8 @@ while IFS= read -r line <&3; do
 	esac
 	kind=''
 done 3<"$repo"/README.md
+# The README's keepalive and release have succeeded, so this line gives a held lock.
+printed=$(grep '^curl ' background.log) && grep -qF -- "$printed | tee hold.json" "$repo"/README.md ||
+	{ echo "check-readme: the README's first lock differs from the line that 'make run' prints: $printed" >&2; exit 1; }
 [ "$blocks" -gt 0 ] || { echo "check-readme: README.md has no commands to run" >&2; exit 1; }
 echo "check-readme: $blocks blocks ran"
