@@ -71,9 +71,10 @@ var ErrInvalidSnapshot = errors.New("not a whole snapshot")
 
 // A SnapshotFile is an open, verified snapshot file. Its methods are safe for concurrent use.
 type SnapshotFile struct {
-	Size     int64             // in bytes, including the checksum
-	Checksum [sha256.Size]byte // SHA-256 of everything before the checksum
-	Revision int64             // of the newest transaction in the file
+	Size      int64             // in bytes, including the checksum
+	Checksum  [sha256.Size]byte // SHA-256 of everything before the checksum
+	Revision  int64             // of the newest transaction in the file
+	Compacted int64             // see [Member.CompactedRevision]
 
 	db *bbolt.DB
 }
@@ -111,6 +112,11 @@ func OpenSnapshot(ctx context.Context, path string) (*SnapshotFile, error) {
 		}
 		if k, _ := bucket.Cursor().Last(); k != nil {
 			s.Revision = mvcc.BytesToBucketKey(k).Main
+		}
+		if meta := tx.Bucket(schema.Meta.Name()); meta != nil {
+			if v := meta.Get(schema.ScheduledCompactKeyName); v != nil {
+				s.Compacted = mvcc.BytesToRev(v).Main
+			}
 		}
 		return nil
 	})

@@ -120,7 +120,7 @@ func (s *Store) loadTree(ctx context.Context) (*quorum.Watch, error) {
 	if err != nil {
 		return nil, fmt.Errorf("watch the log: %w", err)
 	}
-	var loader replication.Loader
+	loader := replication.Loader{Compacted: s.q.CompactedRevision()}
 	var loaded *replication.Replica
 	revision, err := s.q.History(ctx, watch, loader.Add)
 	if err == nil {

@@ -27,7 +27,7 @@ type SnapshotSummary struct {
 // Summarize reads a whole snapshot. If it returns an error, a member could not load the snapshot
 // either.
 func Summarize(ctx context.Context, f *quorum.SnapshotFile) (*SnapshotSummary, error) {
-	var loader replication.Loader
+	loader := replication.Loader{Compacted: f.Compacted}
 	revision, err := f.History(ctx, loader.Add)
 	var r *replication.Replica
 	if err == nil {

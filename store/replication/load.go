@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -12,6 +14,10 @@ import (
 // sessions and fences) as of the last complete checkpoint, and applies the later batches; see [record.Marker]. In
 // storage format 1, the table already has the changes of all batches. The zero Loader is ready for use.
 type Loader struct {
+	// Compacted is the revision up to which compaction has removed all but the last change of each key; 0: none.
+	Compacted int64
+
+	oldest   int64                      // revision of the oldest batch; 0: none
 	table    map[string][]byte          // values of the table's keys
 	later    map[string][]byte          // values that an unfinished checkpoint has written; nil: deleted
 	log      []quorum.Revision          // batches after the table
@@ -42,6 +48,7 @@ func (l *Loader) Add(revision int64, e quorum.Event) error {
 			l.table[e.Key] = e.Value
 		}
 	case record.BatchKind:
+		l.oldest = cmp.Or(l.oldest, revision)
 		if l.tableRev != 0 {
 			l.log = append(l.log, quorum.Revision{Number: revision, Events: []quorum.Event{e}})
 		}
@@ -81,9 +88,15 @@ func (l *Loader) checkpointDone(revision int64, t record.Marker) {
 	}
 }
 
+// errGap means that a tree loaded from the history could lack changes.
+var errGap = errors.New("compaction has removed batches that no checkpoint contains")
+
 // Finish returns the replica. revision is the newest of the history. The Loader must not be used again.
 func (l *Loader) Finish(revision int64) (*Replica, error) {
 	r := NewReplica()
+	if l.tableRev != 0 && l.tableRev < l.oldest && l.oldest <= l.Compacted {
+		return nil, fmt.Errorf("%w: the last checkpoint is at revision %d, and the oldest batch at %d", errGap, l.tableRev, l.oldest)
+	}
 	for key, value := range l.table {
 		if err := r.loadKey(key, value); err != nil {
 			return nil, fmt.Errorf("key %q: %w", key, err)

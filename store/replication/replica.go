@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"math"
 	"sync"
 
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -40,11 +39,8 @@ type Position struct {
 
 // Compactable returns the revision up to which compaction may remove batches, because the table has their changes.
 func (p *Position) Compactable() int64 {
-	switch {
-	case p.TableRev == 0: // storage format 1: the table has all batches
-		return math.MaxInt64
-	case p.LogBytes == 0: // no batch is newer than the table
-		return p.Revision
+	if p.TableRev == 0 || p.LogBytes == 0 { // storage format 1, or no batch is newer than the table
+		return p.Revision // later revisions, which the replica does not show yet, may be missing in the table
 	}
 	return p.TableRev
 }

@@ -40,7 +40,7 @@ var ruleCases = []struct {
 	{name: "an answer does not wait for the member's tree", rules: rule.All.Without(rule.AnswerAfterApply), profile: evenProfile},
 	{name: "a takeover does not check semaphores", scene: grantsLeftOver, want: "never made", rules: rule.All.Without(rule.CheckSemaphores), profile: evenProfile},
 	{name: "a member loads an unfinished checkpoint", want: "load", rules: rule.All.Without(rule.LoadWholeCheckpoint), profile: storageProfile},
-	{name: "compaction removes batches that are not in the table", want: "load", rules: rule.All.Without(rule.KeepLog), profile: storageProfile},
+	{name: "compaction removes batches that are not in the table", want: errGap.Error(), rules: rule.All.Without(rule.KeepLog), profile: storageProfile},
 	{name: "a checkpoint counts as complete too early", want: "load", rules: rule.All.Without(rule.FinishCheckpointLast), profile: storageProfile},
 	{name: "a checkpoint has no guard", want: "load", rules: rule.All.Without(rule.GuardCheckpoints), profile: storageProfile},
 	{name: "a checkpoint omits the keys of an unfinished one", want: "load", rules: rule.All.Without(rule.RepeatUnfinishedCheckpoint), profile: storageProfile},

@@ -66,7 +66,7 @@ func (w *world) load(n *simMember) *Replica {
 			}
 		}
 	}
-	var l Loader
+	l := Loader{Compacted: w.compacted}
 	for _, rev := range w.log {
 		for _, e := range rev.Events {
 			if rev.Number <= w.compacted && (last[e.Key] != rev.Number || e.Delete) {
