@@ -24,6 +24,10 @@ import (
 // directory is empty. The member may have voted, and without its log it could vote again, differently.
 var ErrDataLost = errors.New("the cluster already has this member, but its data directory is empty")
 
+// ErrFewerFounders is returned by [Start] if it would found a cluster of fewer members than an earlier start with this
+// data directory has named. The omitted members may run a cluster, and both clusters would grant the same locks.
+var ErrFewerFounders = errors.New("an earlier start with this data directory named more members")
+
 // A startMode is how to start etcd.
 type startMode struct {
 	members      string // the members in etcd's notation: see resolvedConfig.memberList
@@ -37,17 +41,14 @@ func (r *resolvedConfig) chooseStartMode(ctx context.Context, rec *foundingRecor
 	if r.initialized() {
 		return r.singleMember(rec), r.checkCluster(ctx, rec) // etcd ignores the mode and reads the members from its log
 	}
+	if err := r.recordFounders(rec); err != nil {
+		return startMode{}, err
+	}
 	if len(r.InitialCluster) > 1 {
 		return r.foundOrJoin(ctx, rec)
 	}
-	if rec.InitialCluster != "" { // left by an earlier start that founded no cluster; this start names no other founders
-		rec.InitialCluster = ""
-		if err := rec.save(); err != nil {
-			return startMode{}, err
-		}
-	}
 	if len(r.join) == 0 {
-		return r.singleMember(rec), nil
+		return r.singleMember(rec), r.checkFounders(rec)
 	}
 	members, err := r.requestJoin(ctx, rec)
 	if err != nil {
@@ -95,6 +96,8 @@ const (
 	slowPollInterval = 2 * time.Second
 )
 
+const foundAnywayWarning = "founding a cluster without the other members because of --found-anyway; data that only they have is lost"
+
 // foundOrJoin returns how to start with an empty data directory: together with the other founders,
 // by joining a cluster that runs without this member, or, with FoundAnyway, alone. It blocks until
 // one of these is possible or ctx ends. It returns ErrDataLost if a running cluster already has
@@ -113,10 +116,6 @@ func (r *resolvedConfig) foundOrJoin(ctx context.Context, rec *foundingRecord) (
 		}
 	}
 	f.decider = founding.New(r.Name, names, rec.State)
-	rec.InitialCluster = f.memberList
-	if err := rec.save(); err != nil {
-		return startMode{}, err
-	}
 	stop, err := f.serve()
 	if err != nil {
 		return startMode{}, err
@@ -160,7 +159,7 @@ func (f *founder) run(ctx context.Context) (startMode, error) {
 		f.mu.Unlock()
 		switch {
 		case token != "":
-			return startMode{members: f.memberList, state: embed.ClusterStateFlagNew, clusterToken: token}, nil
+			return startMode{members: f.memberList, state: embed.ClusterStateFlagNew, clusterToken: token}, f.checkFounders(f.record)
 		case outdated:
 			continue
 		case len(running) > 0:
@@ -174,7 +173,7 @@ func (f *founder) run(ctx context.Context) (startMode, error) {
 				}
 			}
 		case f.FoundAnyway && len(f.missingFounders(replies)) > 0 && time.Since(reporter.started) >= foundAnywayDelay && f.leave(round):
-			f.Logger.Warn("founding a cluster without the other members because of --found-anyway; data that only they have is lost")
+			f.Logger.Warn(foundAnywayWarning)
 			return f.singleMember(f.record), nil
 		}
 		reporter.report(f.missingFounders(replies))

@@ -290,6 +290,61 @@ func TestFoundAnyway(t *testing.T) {
 	}
 }
 
+// TestFewerFoundersNeedFoundAnyway starts a member without data, which waits for others, and then omits them.
+func TestFewerFoundersNeedFoundAnyway(t *testing.T) {
+	t.Parallel()
+	for name, nameOthers := range map[string]func(cfg *quorum.Config, other quorum.Config){
+		"after --initial-cluster": func(*quorum.Config, quorum.Config) {},
+		"after --join":            func(cfg *quorum.Config, other quorum.Config) { cfg.InitialCluster, cfg.Join = nil, other.ClientURL },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			configs := quorumtest.Configs(t, 2)
+			cfg, first := configs[0], configs[0]
+			nameOthers(&first, configs[1])
+			w, _ := startWaiting(t, first)
+			w.stop(t)
+			for _, cfg.InitialCluster = range []map[string]string{{cfg.Name: cfg.PeerURL}, nil} {
+				if _, err := quorum.Start(t.Context(), cfg); !errors.Is(err, quorum.ErrFewerFounders) || !strings.Contains(err.Error(), "--found-anyway") {
+					t.Fatalf("Start with the founders %v = %v; want ErrFewerFounders and the flag", cfg.InitialCluster, err)
+				}
+			}
+			for _, cfg.FoundAnyway = range []bool{true, false} { // only the first start needs the flag
+				m := quorumtest.Start(t, cfg)
+				quorumtest.WaitReady(t, m)
+				quorumtest.Close(t, m)
+			}
+		})
+	}
+}
+
+// TestTwoOfThreeFoundersDoNotFoundACluster starts two founders, which wait for the third, and then omits the third.
+func TestTwoOfThreeFoundersDoNotFoundACluster(t *testing.T) {
+	t.Parallel()
+	configs := quorumtest.Configs(t, 3)[:2]
+	for i := range configs {
+		w, _ := startWaiting(t, configs[i])
+		w.stop(t)
+		configs[i].InitialCluster = map[string]string{"m1": configs[0].PeerURL, "m2": configs[1].PeerURL}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
+	defer cancel()
+	results := make(chan error)
+	for _, cfg := range configs {
+		go func() {
+			_, err := quorum.Start(ctx, cfg)
+			results <- err
+		}()
+	}
+	if err := <-results; !errors.Is(err, quorum.ErrFewerFounders) {
+		t.Errorf("Start = %v; want ErrFewerFounders", err)
+	}
+	cancel() // the other founder may wait for the one that has given up
+	if err := <-results; err == nil {
+		t.Error("the other founder has started")
+	}
+}
+
 // TestStartRejectsDataOfAnotherCluster takes members that have each founded their own cluster, and
 // starts them as one cluster, with InitialCluster and with Join.
 func TestStartRejectsDataOfAnotherCluster(t *testing.T) {

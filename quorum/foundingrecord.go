@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/lockkeeper/lockkeeper/quorum/founding"
 )
@@ -21,6 +22,9 @@ type foundingRecord struct {
 	// InitialCluster is the --initial-cluster of the last start, in etcd's notation. checkCluster accepts the same
 	// list again. Empty: none.
 	InitialCluster string `json:"cluster,omitempty"`
+
+	// MostMembers is the size of the largest cluster that a start without data has named. Join names at least two.
+	MostMembers int `json:"most_members,omitempty"`
 
 	path   string
 	noSync bool
@@ -42,6 +46,32 @@ func (r *resolvedConfig) openRecord() (*foundingRecord, error) {
 		return nil, fmt.Errorf("%s is damaged: run 'lockkeeper member remove %s', then start this member with an empty --data-dir; if it is the only member, or has never been in a cluster, delete only this file", rec.path, r.Name)
 	}
 	return rec, nil
+}
+
+// recordFounders saves the members that this start, which has no data, names.
+func (r *resolvedConfig) recordFounders(rec *foundingRecord) error {
+	earlier := strings.Count(rec.InitialCluster, ",") + 1 // earlier versions saved only the list
+	rec.MostMembers, rec.InitialCluster = max(rec.MostMembers, earlier, len(r.InitialCluster)), ""
+	if len(r.InitialCluster) > 1 {
+		rec.InitialCluster = r.memberList
+	}
+	if len(r.join) > 0 {
+		rec.MostMembers = max(rec.MostMembers, 2)
+	}
+	return rec.save()
+}
+
+// checkFounders returns ErrFewerFounders if this member must not found the cluster that this start names.
+func (r *resolvedConfig) checkFounders(rec *foundingRecord) error {
+	if max(len(r.InitialCluster), 1) >= rec.MostMembers {
+		return nil
+	}
+	if r.FoundAnyway {
+		r.Logger.Warn(foundAnywayWarning)
+		return nil
+	}
+	return fmt.Errorf("%w, and a new cluster without them could grant their locks again: start with the earlier --initial-cluster or --join; "+
+		"if the other members never ran or their data is lost for good, start once with --found-anyway", ErrFewerFounders)
 }
 
 // save writes the record durably and atomically.

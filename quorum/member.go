@@ -89,9 +89,9 @@ type Member struct {
 //     already run a cluster without this member, this member joins it.
 //
 // Start returns [ErrDataLost] if the cluster of InitialCluster already has this member but the data directory
-// is empty, [ErrOtherCluster] if the data directory belongs to another cluster, and [ErrDataDiffers] if the
-// member once stopped because its data differed from the majority's. If ctx ends first, Start returns ctx's cause and
-// stops etcd in the background.
+// is empty, [ErrFewerFounders] if an earlier start named more members, [ErrOtherCluster] if the data directory
+// belongs to another cluster, and [ErrDataDiffers] if the member once stopped because its data differed from the
+// majority's. If ctx ends first, Start returns ctx's cause and stops etcd in the background.
 func Start(ctx context.Context, cfg Config) (*Member, error) {
 	r, err := cfg.resolve()
 	if err != nil {
