@@ -2,6 +2,8 @@
 // and the stream API are codecs: they convert what a client sends into a [Request], call [Do] with a method of
 // [Service], and send the result. So both accept the same requests, and a check or a limit needs to be written only
 // once.
+//
+// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
 package api
 
 import (

@@ -1,5 +1,7 @@
 // Package data reads and writes values. A value is the data of a znode. A write can depend on a lock.
 //
+// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+//
 // # Guarantees
 //
 // A guarded write names a lock and the fencing token of a hold. The write succeeds only while that hold lasts. The

@@ -82,6 +82,9 @@ type Config struct {
 
 	Version string       // of the program; published to the other members, and in /v1/status
 	Logger  *slog.Logger // nil: no log
+
+	// Deprecated: Use ForceStop, which this field replaces unless it is nil.
+	Hurry <-chan struct{}
 }
 
 // A TLS names certificate files in PEM format. The zero TLS means plain text.

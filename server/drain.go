@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -18,7 +19,7 @@ func (m *member) drainContext(d time.Duration) (context.Context, context.CancelF
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	m.wg.Go(func() {
 		select {
-		case <-m.cfg.ForceStop:
+		case <-cmp.Or(m.cfg.Hurry, m.cfg.ForceStop):
 			cancel()
 		case <-ctx.Done():
 		}

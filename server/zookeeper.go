@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -27,6 +28,9 @@ type ZooKeeper struct {
 	ContainerCheck    time.Duration // --zookeeper-container-check-interval [znode.container.checkIntervalMs]: interval between removals of empty containers and expired TTL znodes
 	EnforceQuota      bool          // --zookeeper-enforce-quota [enforceQuota]: reject writes above a quota's hard limit; must be the same at every member
 	SuperDigestFile   string        // --zookeeper-super-digest-file [DigestAuthenticationProvider.superDigest]: contains user:digest, usually super:digest; empty: there is no super user
+
+	// Deprecated: Use FourLetterWords, which this field replaces unless it is empty.
+	Words string
 }
 
 // DefaultZooKeeper returns the settings of [DefaultConfig].
@@ -63,7 +67,7 @@ func (z *ZooKeeper) validate(bad addProblem) {
 		bad("zookeeper-min-session-timeout", "%v and --zookeeper-max-session-timeout %v must be from %v to %v, and the minimum not above the maximum",
 			z.MinSessionTimeout, z.MaxSessionTimeout, lease.MinTTL, lease.MaxTTL)
 	}
-	if _, err := zkapi.ParseFourLetterWords(z.FourLetterWords); err != nil {
+	if _, err := zkapi.ParseFourLetterWords(cmp.Or(z.Words, z.FourLetterWords)); err != nil {
 		bad("zookeeper-4lw-whitelist", "%w", err)
 	}
 }
@@ -90,7 +94,7 @@ func (m *member) zkConfig() (zkapi.Config, error) {
 	if err != nil {
 		return zkapi.Config{}, err
 	}
-	words, err := zkapi.ParseFourLetterWords(z.FourLetterWords)
+	words, err := zkapi.ParseFourLetterWords(cmp.Or(z.Words, z.FourLetterWords))
 	if err != nil {
 		return zkapi.Config{}, err
 	}

@@ -33,6 +33,11 @@ type Claim struct {
 	CompatAll   bool   // kazoo clients without extra_lock_patterns wait, too, while the claim is held
 	OnGain      Hook   // runs before the event Gained; if it fails, the claim is released and retried
 	OnLoss      Hook   // runs after a loss or the session's close; on shutdown, hand-over or failed OnGain, it runs before the release
+
+	// Deprecated: Use CompatLatch.
+	Latch bool
+	// Deprecated: Use CompatAll.
+	All bool
 }
 
 func (c *Claim) validate() error {

@@ -45,9 +45,15 @@ type Config struct {
 	Limits Limits
 
 	Logger *slog.Logger // nil: no log
+
+	// Deprecated: Use InsecureListen.
+	Insecure bool
+	// Deprecated: It has no effect.
+	Version string
 }
 
-// Limits are the maximums of what a sidecar handles at a time, and its timeouts. Every field must be above 0.
+// Limits are the maximums of what a sidecar handles at a time, and its timeouts. Every field that is not deprecated must be
+// above 0.
 type Limits struct {
 	MaxConns         int           // open connections of each listener
 	MaxRequests      int           // concurrent requests of the application to /v1/…
@@ -58,6 +64,17 @@ type Limits struct {
 	RetryTimeout     time.Duration // how long to look for a member that answers a request
 	StartTimeout     time.Duration // how long a request waits for the application to be detected
 	StopTimeout      time.Duration // for releasing locks when the application is gone or the sidecar stops; a shutdown then waits this long again for remaining events and requests
+
+	// Deprecated: Use MaxBodyBytes, which this field replaces unless it is zero.
+	MaxBody int
+	// Deprecated: Use MaxResponseBytes, which this field replaces unless it is zero.
+	MaxAnswer int
+	// Deprecated: Use RetryTimeout, which this field replaces unless it is zero.
+	Retry time.Duration
+	// Deprecated: Use StartTimeout, which this field replaces unless it is zero.
+	Start time.Duration
+	// Deprecated: Use StopTimeout, which this field replaces unless it is zero.
+	Stop time.Duration
 }
 
 // DefaultConfig returns the defaults. App.Watch has no default and must be set.
@@ -97,6 +114,17 @@ type App struct {
 	CheckInterval time.Duration // interval between checks
 	HealthTimeout time.Duration // of a request to HealthURL
 	MaxFailures   int           // consecutive failures of HealthURL after which the application is gone
+
+	// Deprecated: Use HeartbeatFile, which this field replaces unless it is zero.
+	Heartbeat string
+	// Deprecated: Use HeartbeatAge, which this field replaces unless it is zero.
+	Age time.Duration
+	// Deprecated: Use CheckInterval, which this field replaces unless it is zero.
+	Every time.Duration
+	// Deprecated: Use HealthTimeout, which this field replaces unless it is zero.
+	Timeout time.Duration
+	// Deprecated: Use MaxFailures, which this field replaces unless it is zero.
+	Failures int
 }
 
 // A Notify configures who receives events, besides the clients of GET /app and GET /events.
@@ -128,6 +156,7 @@ func (c *Config) logger() *slog.Logger {
 
 // Validate returns an [*InputError] for the first invalid setting.
 func (c *Config) Validate() error {
+	c = c.resolved()
 	_, err := sdk.ParseEndpoints(c.Endpoints)
 	if input, ok := errors.AsType[*sdk.InputError](err); ok {
 		return &InputError{Field: "endpoints", Problem: input.Problem, Fix: input.Fix}

@@ -2,6 +2,8 @@
 // carries many concurrent requests, whose answers come in any order, and reports lost sessions and holds
 // immediately. Package wire defines the messages, and docs/stream.md describes the protocol.
 //
+// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+//
 // Like the REST API, the package contains no lock logic: most requests become one call of [api.Do] with a
 // method of [api.Service]. The handlers for attached sessions and for subscriptions bypass api.Do, and check the
 // client's rights themselves.

@@ -3,6 +3,8 @@
 // protocols also share locks; kazoo's Lock needs an option for that (docs/zookeeper-compatibility.md). The package
 // implements no recipes, such as locks: ZooKeeper's clients bring their own.
 //
+// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+//
 // # Connections
 //
 // Two goroutines serve each connection. The reader receives requests, and answers reads and pings itself if

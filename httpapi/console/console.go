@@ -1,5 +1,7 @@
 // Package console has the files of the web console: a page that shows locks, sessions and members, and that uses only
 // the REST API. Browsers run the files as they are, so there is no build step.
+//
+// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
 package console
 
 import (

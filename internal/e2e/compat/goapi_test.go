@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"bytes"
 	"encoding/json"
 	"go/importer"
 	"go/token"
@@ -18,49 +19,66 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 )
 
-// allowedChanges maps incompatible changes of the Go API that break no program to the reason why. The key is
+// allowedChanges maps incompatible changes of the Go API to the reason why they are accepted. The key is the start of
 // the change as the test reports it.
 var allowedChanges = map[string]string{}
 
-// TestGoAPIRemains compares the exported names of package sdk and the packages below it with those of the
-// release.
+// TestGoAPIRemains compares the exported names of the packages that programs can import with those of the releases.
 func TestGoAPIRemains(t *testing.T) {
 	t.Parallel()
-	before := exportedPackages(t, buildtest.Release(t).Tree)
-	now := exportedPackages(t, sourceTree)
-	if len(before) < 3 || before[module+"/sdk"].Scope().Lookup("Dial") == nil {
-		t.Fatalf("the release has the packages %v; want sdk and those below it", before)
+	now := exportedPackages(t, sourceTree, "./...")
+	second := exportedPackages(t, buildtest.Tree(t, buildtest.Second), "./...")
+	// The engine's packages changed between the releases, so only these can match both.
+	first := exportedPackages(t, buildtest.Tree(t, buildtest.First), "./sdk/...", "./server", "./sidecar", "./httpapi/wire")
+	if len(first) < 6 || second["lock"] == nil {
+		t.Fatalf("the releases have the packages %v and %v; want more", first, second)
+	}
+	for name := range now {
+		if second[name] == nil && !strings.HasPrefix(name, "sdk/") {
+			t.Errorf("package %s is new, and could never change again: move it below internal", name)
+		}
 	}
 	used := map[string]bool{}
-	for path, old := range before {
-		current, ok := now[path]
-		if !ok {
-			t.Errorf("package %s is missing", path)
-			continue
-		}
-		for _, change := range apidiff.Changes(old, current).Changes {
-			message := strings.TrimPrefix(path, module+"/") + ": " + change.Message
-			switch {
-			case change.Compatible:
-			case allowedChanges[message] != "":
-				used[message] = true
-			default:
-				t.Errorf("programs written for the release may no longer compile: %s", message)
+	for commit, packages := range map[string]map[string]*types.Package{buildtest.First: first, buildtest.Second: second} {
+	changes:
+		for _, change := range incompatibleChanges(packages, now) {
+			for start := range allowedChanges {
+				if strings.HasPrefix(change, start) {
+					used[start] = true
+					continue changes
+				}
 			}
+			t.Errorf("programs written for commit %.7s may no longer compile: %s", commit, change)
 		}
 	}
-	for message := range allowedChanges {
-		if !used[message] {
-			t.Errorf("remove this entry of allowedChanges, which matches no change: %s", message)
+	for start := range allowedChanges {
+		if !used[start] {
+			t.Errorf("remove this entry of allowedChanges, which matches no change: %s", start)
 		}
 	}
 }
 
-// exportedPackages returns package sdk and those below it in a source tree, by path, with their exported
-// names.
-func exportedPackages(t *testing.T, tree string) map[string]*types.Package {
+func incompatibleChanges(before, now map[string]*types.Package) (list []string) {
+	for name, old := range before {
+		if now[name] == nil {
+			list = append(list, name+": removed")
+			continue
+		}
+		for _, change := range apidiff.Changes(old, now[name]).Changes {
+			// The array wire.Codes grows with each new error code, which changes its type.
+			if !change.Compatible && (name != "httpapi/wire" || !strings.HasPrefix(change.Message, "Codes: changed from [")) {
+				list = append(list, name+": "+change.Message)
+			}
+		}
+	}
+	return list
+}
+
+// exportedPackages returns the packages of a source tree that match the patterns and that programs can import. The
+// keys are their paths in the module, such as "sdk/fence".
+func exportedPackages(t *testing.T, tree string, patterns ...string) map[string]*types.Package {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-json=ImportPath,Export", "./sdk/...")
+	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly,GoFiles"}, patterns...)...)
 	cmd.Dir = tree
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath", "GOWORK=off")
 	cmd.Stderr = t.Output()
@@ -68,21 +86,22 @@ func exportedPackages(t *testing.T, tree string) map[string]*types.Package {
 	if err != nil {
 		t.Fatalf("list the packages of %s: %v", tree, err)
 	}
-	files := map[string]string{}
-	for d := json.NewDecoder(strings.NewReader(string(out))); d.More(); {
-		var p struct{ ImportPath, Export string }
+	files, pkgs := map[string]string{}, map[string]*types.Package{}
+	from := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); { // go list prints a package after its imports
+		var p struct {
+			ImportPath, Name, Export string
+			DepOnly                  bool
+			GoFiles                  []string
+		}
 		if err := d.Decode(&p); err != nil {
 			t.Fatal(err)
 		}
 		files[p.ImportPath] = p.Export
-	}
-	from := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
-	pkgs := map[string]*types.Package{}
-	for path := range files {
-		if path != module+"/sdk" && !strings.HasPrefix(path, module+"/sdk/") {
+		if p.DepOnly || p.Name == "main" || len(p.GoFiles) == 0 || strings.Contains(p.ImportPath+"/", "/internal/") {
 			continue
 		}
-		if pkgs[path], err = from.Import(path); err != nil {
+		if pkgs[strings.TrimPrefix(p.ImportPath, module+"/")], err = from.Import(p.ImportPath); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package buildtest builds programs for tests: the released version of Lockkeeper, from the repository's history,
+// Package buildtest builds programs for tests: the released versions of Lockkeeper, from the repository's history,
 // and versions with changed files.
 package buildtest
 
@@ -17,54 +17,66 @@ import (
 	"testing"
 )
 
-// releasedCommit is the commit of the released version. All later versions must be compatible with it.
-const releasedCommit = "14a4f6037c3999421b7244ab8296b62dc400bda9"
+// The commits of the released versions. All later versions must be compatible with them.
+const (
+	First  = "14a4f6037c3999421b7244ab8296b62dc400bda9"
+	Second = "91e89943378c06de7cf36b76e91572c1955e5096"
+)
 
-// A Version is the source tree of the released version and the binary built from it.
+// A Version is the source tree of a released version and the binary built from it.
 type Version struct {
 	Tree   string
 	Binary string
 }
 
-// release extracts and builds the released version once for all tests.
-var release = sync.OnceValues(buildRelease)
+// building keeps the tests of a process from building the same thing at once.
+var building sync.Mutex
 
-// Release returns the released version. The first call of a process extracts and builds it, unless an earlier process
-// has done so.
+// Release returns the first released version.
 func Release(tb testing.TB) *Version {
 	tb.Helper()
-	r, err := release()
-	if err != nil {
+	return ReleaseAt(tb, First)
+}
+
+// ReleaseAt returns a released version. It builds the binary beside the source tree, unless an earlier call has.
+func ReleaseAt(tb testing.TB, commit string) *Version {
+	tb.Helper()
+	tree := Tree(tb, commit)
+	r := &Version{Tree: tree, Binary: filepath.Join(filepath.Dir(tree), "lockkeeper")}
+	if err := buildOnce(r.Binary, func(output string) error { return Run(tree, "go", "build", "-o", output, "./cmd/lockkeeper") }); err != nil {
 		tb.Fatal(err)
 	}
 	return r
 }
 
-// buildRelease builds the released version in the user's cache directory, where later runs find it.
-func buildRelease() (*Version, error) {
-	if err := exec.Command("git", "cat-file", "-e", releasedCommit+"^{commit}").Run(); err != nil {
-		return nil, fmt.Errorf("the released commit %.7s is not in this clone: run 'git fetch --unshallow' (%w)", releasedCommit, err)
+// Tree returns the source tree of a released version. It extracts the tree into the user's cache directory, where
+// later runs find it.
+func Tree(tb testing.TB, commit string) string {
+	tb.Helper()
+	if err := Run(".", "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
+		tb.Fatalf("the released commit %.7s is not in this clone: run 'git fetch --unshallow' (%v)", commit, err)
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return nil, err
+		tb.Fatal(err)
 	}
-	dir := filepath.Join(cache, "lockkeeper-compattest", releasedCommit)
-	r := &Version{Tree: filepath.Join(dir, "tree"), Binary: filepath.Join(dir, "lockkeeper")}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
+	tree := filepath.Join(cache, "lockkeeper-compattest", commit, "tree")
+	if err := buildOnce(tree, func(path string) error { return extract(commit, path) }); err != nil {
+		tb.Fatal(err)
 	}
-	// Another process may build at the same time. So each step writes to a new directory and renames its result.
-	if err := buildOnce(r.Tree, extract); err != nil {
-		return nil, err
-	}
-	return r, buildOnce(r.Binary, func(output string) error { return Run(r.Tree, "go", "build", "-o", output, "./cmd/lockkeeper") })
+	return tree
 }
 
-// buildOnce calls build to create path unless path exists.
+// buildOnce calls build to create path unless path exists. Another process may do the same at the same time, so build
+// writes to a new directory, and buildOnce renames the result.
 func buildOnce(path string, build func(path string) error) error {
+	building.Lock()
+	defer building.Unlock()
 	if _, err := os.Stat(path); err == nil {
 		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
 	}
 	dir, err := os.MkdirTemp(filepath.Dir(path), "new-")
 	if err != nil {
@@ -81,8 +93,8 @@ func buildOnce(path string, build func(path string) error) error {
 	return nil
 }
 
-// extract writes the released source tree into a new directory.
-func extract(tree string) error {
+// extract writes the source tree of a commit into a new directory.
+func extract(commit, tree string) error {
 	if err := os.Mkdir(tree, 0o700); err != nil {
 		return err
 	}
@@ -92,7 +104,7 @@ func extract(tree string) error {
 	if err != nil {
 		return fmt.Errorf("find the root of the repository: %w", err)
 	}
-	return errors.Join(Run(strings.TrimSpace(string(root)), "git", "archive", "--output", archive, releasedCommit), Run(tree, "tar", "-xf", archive))
+	return errors.Join(Run(strings.TrimSpace(string(root)), "git", "archive", "--output", archive, commit), Run(tree, "tar", "-xf", archive))
 }
 
 // Run runs a command in a directory, without cgo and without the flags of this test run.
