@@ -13,6 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // An account is the body of the requests and responses at /v1/accounts.
@@ -72,15 +76,15 @@ func newAccountCreate(a *app) *cobra.Command {
 	}
 	f.bind(cmd.Flags())
 	cmd.Flags().BoolVar(&noSecret, "no-secret", false, "create no secret, because clients have certificates or JWTs")
-	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *client, args []string) error {
-		err := c.do(ctx, http.MethodGet, accountPath(args[0]), nil, nil, &account{})
+	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
+		err := c.Do(ctx, http.MethodGet, accountPath(args[0]), nil, nil, &account{})
 		if err == nil {
-			return &usageError{err: fmt.Errorf("the account %s exists already; change it with 'lockkeeper account set', or get a new secret with 'lockkeeper account rotate'", printable(args[0]))}
+			return &exit.UsageError{Err: fmt.Errorf("the account %s exists already; change it with 'lockkeeper account set', or get a new secret with 'lockkeeper account rotate'", terminal.Printable(args[0]))}
 		}
-		if problem, ok := errors.AsType[*problemError](err); !ok || problem.Code != "no_account" {
+		if problem, ok := errors.AsType[*restclient.ProblemError](err); !ok || problem.Code != "no_account" {
 			return err
 		}
-		if err := c.do(ctx, http.MethodPut, accountPath(args[0]), nil, &f, &account{}); err != nil {
+		if err := c.Do(ctx, http.MethodPut, accountPath(args[0]), nil, &f, &account{}); err != nil {
 			return err
 		}
 		if noSecret {
@@ -94,11 +98,11 @@ func newAccountCreate(a *app) *cobra.Command {
 }
 
 // addSecret creates a secret and prints it.
-func addSecret(ctx context.Context, a *app, c *client, name string, body map[string]any) error {
+func addSecret(ctx context.Context, a *app, c *restclient.Client, name string, body map[string]any) error {
 	var created struct {
 		Secret string `json:"secret"`
 	}
-	if err := c.do(ctx, http.MethodPost, accountPath(name)+"/secrets", nil, body, &created); err != nil {
+	if err := c.Do(ctx, http.MethodPost, accountPath(name)+"/secrets", nil, body, &created); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(a.stdout, created.Secret)
@@ -107,23 +111,23 @@ func addSecret(ctx context.Context, a *app, c *client, name string, body map[str
 
 func newAccountList(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the accounts", Args: noArgs}
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, _ []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
 		var list struct {
 			Accounts []account `json:"accounts"`
 		}
-		raw, err := c.get(ctx, "/v1/accounts", nil, &list)
+		raw, err := c.Get(ctx, "/v1/accounts", nil, &list)
 		if err != nil {
 			return err
 		}
 		if cfg.json {
-			return writeJSON(a.stdout, raw)
+			return terminal.WriteJSON(a.stdout, raw)
 		}
 		return printAccounts(a.stdout, list.Accounts, time.Now())
 	})
 }
 
 func printAccounts(w io.Writer, list []account, now time.Time) error {
-	t := newTable(w)
+	t := terminal.NewTable(w)
 	fmt.Fprintln(t, "ACCOUNT\tROLE\tNAMES\tPROOF\tNOTE")
 	for i := range list {
 		p := &list[i]
@@ -139,7 +143,7 @@ func printAccounts(w io.Writer, list []account, now time.Time) error {
 			proof = append(proof, text)
 		}
 		proof = append(append(proof, p.Certificates...), p.Claims...)
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", p.Account, p.Role, printable(strings.Join(p.Names, ",")), printable(strings.Join(proof, "; ")), printable(p.Note))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", p.Account, p.Role, terminal.Printable(strings.Join(p.Names, ",")), terminal.Printable(strings.Join(proof, "; ")), terminal.Printable(p.Note))
 	}
 	return t.Flush()
 }
@@ -154,9 +158,9 @@ func newAccountSet(a *app) *cobra.Command {
 		Args:    oneArg("name the account", "billing --role operator"),
 	}
 	f.bind(cmd.Flags())
-	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
 		var current account
-		if err := c.do(ctx, http.MethodGet, accountPath(args[0]), nil, nil, &current); err != nil {
+		if err := c.Do(ctx, http.MethodGet, accountPath(args[0]), nil, nil, &current); err != nil {
 			return err
 		}
 		changed := current.accountFields
@@ -169,7 +173,7 @@ func newAccountSet(a *app) *cobra.Command {
 				change()
 			}
 		}
-		return c.do(ctx, http.MethodPut, accountPath(args[0]), nil, &changed, &current)
+		return c.Do(ctx, http.MethodPut, accountPath(args[0]), nil, &changed, &current)
 	})
 }
 
@@ -183,7 +187,7 @@ func newAccountRotate(a *app) *cobra.Command {
 	}
 	cmd.Flags().DurationVar(&grace, "grace", 24*time.Hour, "time for which the old secrets stay valid")
 	cmd.Flags().DurationVar(&expires, "expires", 0, "time for which the new secret is valid; 0: no limit")
-	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
 		return addSecret(ctx, a, c, args[0], map[string]any{"grace": grace.String(), "expires": expires.String()})
 	})
 }
@@ -195,8 +199,8 @@ func newAccountRemove(a *app) *cobra.Command {
 		Long:  "Members refuse its clients from then on. Its sessions expire, and so release their locks.",
 		Args:  oneArg("name the account", "billing"),
 	}
-	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *client, args []string) error {
-		return c.do(ctx, http.MethodDelete, accountPath(args[0]), nil, nil, &struct{}{})
+	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
+		return c.Do(ctx, http.MethodDelete, accountPath(args[0]), nil, nil, &struct{}{})
 	})
 }
 
@@ -206,25 +210,25 @@ func newWhoAmI(a *app) *cobra.Command {
 		Short: "Show your account and role",
 		Args:  noArgs,
 	}
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, _ []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
 		var who struct {
 			Accounts []account `json:"accounts"`
 			Proof    string    `json:"proof"`
 			Role     string    `json:"role"`
 			Open     bool      `json:"open"`
 		}
-		raw, err := c.get(ctx, "/v1/whoami", nil, &who)
+		raw, err := c.Get(ctx, "/v1/whoami", nil, &who)
 		switch {
 		case err != nil:
 			return err
 		case cfg.json:
-			return writeJSON(a.stdout, raw)
+			return terminal.WriteJSON(a.stdout, raw)
 		case who.Open:
 			_, err = fmt.Fprintln(a.stdout, "this member requires no account: every client may do everything")
 			return err
 		}
 		for _, p := range who.Accounts {
-			fmt.Fprintf(a.stdout, "account %s, proven by %s: %s for %s\n", p.Account, who.Proof, p.Role, printable(strings.Join(p.Names, ", ")))
+			fmt.Fprintf(a.stdout, "account %s, proven by %s: %s for %s\n", p.Account, who.Proof, p.Role, terminal.Printable(strings.Join(p.Names, ", ")))
 		}
 		if len(who.Accounts) == 0 {
 			_, err = fmt.Fprintf(a.stdout, "no account: %s for all names\n", who.Role)

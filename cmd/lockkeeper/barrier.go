@@ -10,6 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // A barrierState is the response to a change of a barrier.
@@ -43,7 +48,7 @@ func newBarrierSet(a *app) *cobra.Command {
 		Args:    oneArg("name the barrier", "deploys"),
 	}
 	cmd.Flags().StringVar(&owner, "owner", "", "`text` that says who closed the barrier, for the REST API and the web console")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		query := url.Values{}
 		if owner != "" {
 			query.Set("owner", owner)
@@ -59,25 +64,25 @@ func newBarrierRemove(a *app) *cobra.Command {
 		Example: "  lockkeeper barrier remove deploys",
 		Args:    oneArg("name the barrier", "deploys"),
 	}
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		return changeBarrier(ctx, a, cfg, c, http.MethodDelete, lockName(args[0]), nil)
 	})
 }
 
 // changeBarrier closes a barrier (PUT) or opens it (DELETE), and prints its state. Both are safe to repeat.
-func changeBarrier(ctx context.Context, a *app, cfg *clientConfig, c *client, method, name string, query url.Values) error {
+func changeBarrier(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, method, name string, query url.Values) error {
 	var s barrierState
-	if err := c.do(ctx, method, routePath("barriers", name, ""), query, nil, &s); err != nil {
+	if err := c.Do(ctx, method, restclient.RoutePath("barriers", name, ""), query, nil, &s); err != nil {
 		return err
 	}
 	if cfg.json {
-		return writeJSON(a.stdout, s)
+		return terminal.WriteJSON(a.stdout, s)
 	}
 	text := s.State
 	if s.Repeated {
 		text += " (unchanged)"
 	}
-	_, err := fmt.Fprintf(a.stdout, "barrier %s is %s\n", printable(name), text)
+	_, err := fmt.Fprintf(a.stdout, "barrier %s is %s\n", terminal.Printable(name), text)
 	return err
 }
 
@@ -96,10 +101,10 @@ func newBarrierWait(a *app) *cobra.Command {
 	cmd.Flags().DurationVar(&wait, "wait", 0, "time to wait (default: no limit)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cfg.load(cmd.Flags(), a.environ); err != nil {
-			return &usageError{err: err}
+			return &exit.UsageError{Err: err}
 		}
 		if cmd.Flags().Changed("wait") && wait <= 0 {
-			return &usageError{err: errors.New("--wait: must be greater than 0; to wait without limit, leave it out")}
+			return &exit.UsageError{Err: errors.New("--wait: must be greater than 0; to wait without limit, leave it out")}
 		}
 		return waitForBarrier(cmd.Context(), cfg, lockName(args[0]), wait)
 	}
@@ -131,24 +136,16 @@ func waitForBarrier(ctx context.Context, cfg *clientConfig, name string, wait ti
 	defer cancel()
 	switch closed, err := c.Barrier(name).Closed(checkCtx); {
 	case err != nil:
-		return &codedError{exitUnavailable, fmt.Errorf("barrier %q may be open or closed: there is no quorum, or no member answers; see 'lockkeeper status'", name)}
+		return exit.With(exit.Unavailable, fmt.Errorf("barrier %q may be open or closed: there is no quorum, or no member answers; see 'lockkeeper status'", name))
 	case closed:
-		return &codedError{exitHeld, fmt.Errorf("barrier %q is still closed after %v", name, wait)}
+		return exit.With(exit.Held, fmt.Errorf("barrier %q is still closed after %v", name, wait))
 	}
 	return nil // it was opened just now
 }
 
-// exitOthersRemain is the exit code of 'barrier enter' if the command returned 0, but the others had not
-// left when the time of --leave-wait was over.
-const exitOthersRemain = 116
-
-// A barrierConfig has the flags that only 'barrier enter' has.
-type barrierConfig struct {
-	count     int
-	leaveWait time.Duration // 0: do not wait; negative: no limit
+func newEnterConfig() *runConfig {
+	return &runConfig{Config: runner.Config{Barrier: &runner.Barrier{}}}
 }
-
-func newEnterConfig() *runConfig { return &runConfig{barrier: &barrierConfig{}} }
 
 const enterExitHelp = `Exit codes: that of the command, 128 + n if signal n ended the command or a wait, or
   112  too few participants came within --wait; the command was not run
@@ -176,19 +173,19 @@ func newBarrierEnter(a *app) *cobra.Command {
 	return setUpRun(a, cmd, newEnterConfig())
 }
 
-func (c *barrierConfig) bind(fs *pflag.FlagSet) {
-	fs.IntVar(&c.count, "count", 0, "`number` of participants, the same for all (required)")
-	fs.DurationVar(&c.leaveWait, "leave-wait", 0, "time to wait until the others have left; 0s does not wait (default: no limit)")
+func bindBarrier(fs *pflag.FlagSet, c *runner.Barrier) {
+	fs.IntVar(&c.Count, "count", 0, "`number` of participants, the same for all (required)")
+	fs.DurationVar(&c.LeaveWait, "leave-wait", 0, "time to wait until the others have left; 0s does not wait (default: no limit)")
 }
 
-// validate checks the flags, and sets leaveWait to -1 if --leave-wait is not given.
-func (c *barrierConfig) validate(fs *pflag.FlagSet) error {
+// validateBarrier checks the flags, and sets LeaveWait to -1 if --leave-wait is not given.
+func validateBarrier(fs *pflag.FlagSet, c *runner.Barrier) error {
 	switch {
-	case c.count < 1:
+	case c.Count < 1:
 		return errors.New("--count: give the number of participants, at least 1")
 	case !fs.Changed("leave-wait"):
-		c.leaveWait = -1
-	case c.leaveWait < 0:
+		c.LeaveWait = -1
+	case c.LeaveWait < 0:
 		return errors.New("--leave-wait: must not be negative; to wait without limit, leave it out")
 	}
 	return nil

@@ -1,9 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/certs"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 func newCert(a *app) *cobra.Command {
@@ -36,28 +45,28 @@ func newCertCreate(a *app) *cobra.Command {
 	fs.StringArrayVar(&clients, "client", nil, "`name` of a client, for its certificate (CN=name); repeat the flag for each client")
 	bindLifetimes(cmd, &days, &caDays)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		subjects, err := parseSubjects(members, clients)
+		subjects, err := certs.ParseSubjects(members, clients)
 		if err == nil {
 			err = checkLifetimes(days, caDays)
 		}
 		if err != nil {
-			return &usageError{err: err}
+			return &exit.UsageError{Err: err}
 		}
-		created, err := createCerts(args[0], subjects, days, caDays)
+		created, err := certs.Create(args[0], subjects, days, caDays)
 		for _, path := range created {
 			fmt.Fprintln(a.stdout, "created", path)
 		}
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(a.stdout, "\nCopy each directory to its machine. The flags for %s:\n\n%s", subjects[0].name, subjects[0].flags(args[0]))
+		fmt.Fprintf(a.stdout, "\nCopy each directory to its machine. The flags for %s:\n\n%s", subjects[0].Name, subjects[0].Flags(args[0]))
 		return nil
 	}
 	return cmd
 }
 
 func newCertRenew(a *app) *cobra.Command {
-	o := renewOptions{}
+	o := certs.RenewOptions{}
 	cmd := &cobra.Command{
 		Use:   "renew DIR",
 		Short: "Renew certificates, or replace the CAs",
@@ -72,19 +81,19 @@ func newCertRenew(a *app) *cobra.Command {
 		Args:    oneArg("name the directory of 'cert create'", "tls"),
 	}
 	fs := cmd.Flags()
-	fs.IntVar(&o.withinDays, "within-days", 30, "renew certificates that expire within this `number` of days")
-	fs.BoolVar(&o.all, "all", false, "renew all certificates")
-	fs.StringVar(&o.newCA, "new-ca", "", "`step` of the replacement of the CAs: add, use or only (default: keep the CAs)")
-	bindLifetimes(cmd, &o.days, &o.caDays)
+	fs.IntVar(&o.WithinDays, "within-days", 30, "renew certificates that expire within this `number` of days")
+	fs.BoolVar(&o.All, "all", false, "renew all certificates")
+	fs.StringVar(&o.NewCA, "new-ca", "", "`step` of the replacement of the CAs: add, use or only (default: keep the CAs)")
+	bindLifetimes(cmd, &o.Days, &o.CADays)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		err := checkLifetimes(o.days, o.caDays)
-		if _, ok := afterStep[o.newCA]; !ok {
-			err = fmt.Errorf("--new-ca: %q is not a step; use add, use or only", o.newCA)
+		err := checkLifetimes(o.Days, o.CADays)
+		if _, ok := afterStep[o.NewCA]; !ok {
+			err = fmt.Errorf("--new-ca: %q is not a step; use add, use or only", o.NewCA)
 		}
 		if err != nil {
-			return &usageError{err: err}
+			return &exit.UsageError{Err: err}
 		}
-		changed, err := renewCerts(args[0], &o)
+		changed, err := certs.Renew(args[0], &o)
 		for _, path := range changed {
 			fmt.Fprintln(a.stdout, "wrote", path)
 		}
@@ -95,7 +104,7 @@ func newCertRenew(a *app) *cobra.Command {
 			fmt.Fprintln(a.stdout, "nothing to renew")
 			return nil
 		}
-		fmt.Fprintf(a.stdout, "\nCopy each directory to its machine%s\n", afterStep[o.newCA])
+		fmt.Fprintf(a.stdout, "\nCopy each directory to its machine%s\n", afterStep[o.NewCA])
 		return nil
 	}
 	return cmd
@@ -121,6 +130,62 @@ func checkLifetimes(days, caDays int) error {
 		return fmt.Errorf("--days: must be from 1 to %d", most)
 	case caDays < days || caDays > most:
 		return fmt.Errorf("--ca-days: must be from --days (%d) to %d", days, most)
+	}
+	return nil
+}
+
+func newCertShow(a *app) *cobra.Command {
+	asJSON := false
+	cmd := &cobra.Command{
+		Use:   "show FILE|DIR|HOST:PORT",
+		Short: "Show certificates and their problems",
+		Long: "Show prints the names, issuer, uses and expiry of the certificates in a file, in a directory, or of a\n" +
+			"running server. It reports what 'lockkeeper serve' would refuse, and then exits with 1.",
+		Example: "  lockkeeper cert show tls\n  lockkeeper cert show 192.0.2.1:7070",
+		Args:    oneArg("name a file, a directory or an address", "tls"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			shown, err := certs.Inspect(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if asJSON {
+				err = terminal.WriteJSON(a.stdout, map[string]any{"certificates": shown})
+			} else {
+				err = printCerts(a.stdout, shown)
+			}
+			if err == nil && slices.ContainsFunc(shown, func(c certs.Report) bool { return len(c.Problems) > 0 }) {
+				err = exit.With(exit.Failure, exit.ErrSilent)
+			}
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return cmd
+}
+
+func printCerts(w io.Writer, shown []certs.Report) error {
+	table := terminal.NewTable(w)
+	fmt.Fprintln(table, "FROM\tSUBJECT\tISSUER\tUSES\tEXPIRES\tNAMES")
+	for _, c := range shown {
+		if c.SHA256 == "" { // the file has no certificate
+			continue
+		}
+		var names []string // made printable one by one, because printable would shorten the joined list
+		for _, name := range c.Names {
+			names = append(names, terminal.Printable(name))
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", c.From, terminal.Printable(c.Subject), terminal.Printable(c.Issuer),
+			strings.Join(c.Uses, ", "), c.Expires.Format(time.DateOnly), cmp.Or(strings.Join(names, ", "), "-"))
+	}
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	for _, c := range shown {
+		for _, problem := range c.Problems {
+			if _, err := fmt.Fprintf(w, "%s: %s\n", c.From, problem); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

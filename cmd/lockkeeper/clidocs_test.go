@@ -12,21 +12,24 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 )
 
 var update = flag.Bool("update", false, "write the tables of flags to docs/cli.md")
 
 func TestSettingsInDocs(t *testing.T) {
-	var settings, limits [][]string
+	var others, limits [][]string
 	for _, f := range docFlags(newServeConfig().bind) {
 		name := "`" + f.name + "`"
 		if limited, ok := strings.CutPrefix(f.usage, "maximum number of "); ok {
 			limits = append(limits, []string{name, f.value, limited})
 		} else {
-			settings = append(settings, []string{name, f.value, f.usage})
+			others = append(others, []string{name, f.value, f.usage})
 		}
 	}
-	inDocs(t, "settings", []string{"setting", "default", "meaning"}, settings)
+	inDocs(t, "settings", []string{"setting", "default", "meaning"}, others)
 	inDocs(t, "limits", []string{"setting", "default", "maximum number of"}, limits)
 }
 
@@ -147,7 +150,7 @@ func docFlags(bind func(*pflag.FlagSet)) (list []docFlag) {
 	flags.SortFlags = false
 	bind(flags)
 	flags.VisitAll(func(f *pflag.Flag) {
-		if slices.Contains(notInFile, f.Name) {
+		if slices.Contains(settings.NotInFile, f.Name) {
 			return
 		}
 		value := "none"
@@ -271,7 +274,7 @@ func TestExitCodesInDocs(t *testing.T) {
 		help string
 		docs []string
 	}{
-		{exitHelp, codes(section(t, text, "## Exit codes"))},
+		{exit.Help, codes(section(t, text, "## Exit codes"))},
 		{lockExitHelp, ofLock},
 		{electExitHelp, ofLock},
 		{enterExitHelp, append(codes(section(t, text, "## barrier enter: a command together with others")), ofLock...)},
@@ -282,7 +285,7 @@ func TestExitCodesInDocs(t *testing.T) {
 			t.Errorf("the help has the exit codes %q, docs/cli.md has %q:\n%s", got, want, tt.help)
 		}
 	}
-	for _, want := range []int{exitOthersRemain, exitNotAcquired, exitUncertain} {
+	for _, want := range []int{exit.OthersRemain, exit.NotAcquired, exit.Uncertain} {
 		if !strings.Contains(text, fmt.Sprintf("| %d |", want)) {
 			t.Errorf("docs/cli.md lacks the exit code %d", want)
 		}

@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -52,7 +55,7 @@ func (c *clientConfig) bind(fs *pflag.FlagSet) {
 func (c *clientConfig) load(fs *pflag.FlagSet, environ []string) error {
 	// 'lockkeeper lock' sets LOCKKEEPER_TOKEN for the user's command. If that command runs 'lockkeeper release', the
 	// variable must not set --token.
-	if err := applyEnv(fs, withoutHoldVariables(environ), map[string]string{}); err != nil {
+	if err := settings.ApplyEnv(fs, serveFlags(), settings.WithoutHoldVariables(environ), map[string]string{}); err != nil {
 		return err
 	}
 	if c.timeout <= 0 {
@@ -72,10 +75,10 @@ func (c *clientConfig) checkEndpoints() error {
 }
 
 // newClient returns a client for the REST API. The error names the flag to correct.
-func (c *clientConfig) newClient() (*client, error) {
-	members, err := newClient(c.endpoints, c.files, http.ProxyFromEnvironment)
+func (c *clientConfig) newClient() (*restclient.Client, error) {
+	members, err := restclient.New(c.endpoints, c.files, http.ProxyFromEnvironment)
 	if input, ok := errors.AsType[*memberhttp.Error](err); ok {
-		return nil, &usageError{err: fmt.Errorf("--%s: %s; %s", input.Field, input.Problem, input.Fix)}
+		return nil, &exit.UsageError{Err: fmt.Errorf("--%s: %s; %s", input.Field, input.Problem, input.Fix)}
 	}
 	return members, err
 }
@@ -97,20 +100,20 @@ func (c *clientConfig) dial(ctx context.Context, opts ...sdk.Option) (*sdk.Clien
 func sdkError(err error) error {
 	switch {
 	case errors.Is(err, sdk.ErrInput):
-		return &usageError{err: err}
+		return &exit.UsageError{Err: err}
 	case errors.Is(err, sdk.ErrUnavailable), errors.Is(err, sdk.ErrUnreachable), errors.Is(err, sdk.ErrShuttingDown):
-		return &codedError{exitUnavailable, err}
+		return exit.With(exit.Unavailable, err)
 	}
 	return err
 }
 
 // A clientRun is the work of a command that uses the REST API.
-type clientRun = func(ctx context.Context, cfg *clientConfig, c *client, args []string) error
+type clientRun = func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error
 
 // clientCommand adds the flags of [clientConfig] to cmd and lets it call run with a client. The context of
 // run ends after --timeout.
 func clientCommand(a *app, cmd *cobra.Command, run clientRun) *cobra.Command {
-	return longClientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return longClientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		ctx, cancel := context.WithTimeout(ctx, cfg.timeout)
 		defer cancel()
 		return run(ctx, cfg, c, args)
@@ -123,7 +126,7 @@ func longClientCommand(a *app, cmd *cobra.Command, run clientRun) *cobra.Command
 	cfg.bind(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cfg.load(cmd.Flags(), a.environ); err != nil {
-			return &usageError{err: err}
+			return &exit.UsageError{Err: err}
 		}
 		c, err := cfg.newClient()
 		if err != nil {
@@ -180,7 +183,7 @@ func completeLocks(a *app) cobra.CompletionFunc {
 		ctx, cancel := context.WithTimeout(cmd.Context(), min(cfg.timeout, time.Second))
 		defer cancel()
 		var page lockPage // the member answers from its local data, so this works without a quorum
-		if err := c.do(ctx, http.MethodGet, "/v1/locks", pageQuery(typed, "", 100), nil, &page); err != nil {
+		if err := c.Do(ctx, http.MethodGet, "/v1/locks", pageQuery(typed, "", 100), nil, &page); err != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
 		names := make([]cobra.Completion, 0, len(page.Locks))
@@ -190,3 +193,6 @@ func completeLocks(a *app) cobra.CompletionFunc {
 		return names, cobra.ShellCompDirectiveNoFileComp
 	}
 }
+
+// lockName removes the leading slash of a znode path, which lock names do not have.
+func lockName(arg string) string { return strings.TrimPrefix(arg, "/") }

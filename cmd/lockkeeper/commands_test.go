@@ -11,7 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
 )
 
 // command runs one command line against a fake member.
@@ -28,7 +36,7 @@ const held = `{"name":"orders/42","state":"held","holder":{"token":4294967299,"s
 "contenders":3,"waiters":[{"token":4294967300,"session":"00000000000000a2","position":1,"door":"zookeeper","enqueued":"2026-01-02T03:04:06Z"}],"revision":9}`
 
 func TestInspectPrintsHolderAndWaiters(t *testing.T) {
-	endpoint, _ := startMember(t, answer(held))
+	endpoint, _ := fakemember.Start(t, fakemember.Answer(held))
 	got, err := command(t, endpoint, "inspect", "/orders/42")
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +54,7 @@ func TestInspectPrintsHolderAndWaiters(t *testing.T) {
 
 // Readers that hold the lock together are not waiters.
 func TestInspectPrintsAllReaders(t *testing.T) {
-	endpoint, _ := startMember(t, answer(`{"name":"prices","state":"held","holder":{"token":1,"owner":"host-7"},
+	endpoint, _ := fakemember.Start(t, fakemember.Answer(`{"name":"prices","state":"held","holder":{"token":1,"owner":"host-7"},
 		"holders":[{"token":1,"owner":"host-7"},{"token":2,"owner":"host-8"}],
 		"contenders":3,"waiters":[{"token":3,"owner":"host-9","position":2}],"revision":9}`))
 	got, err := command(t, endpoint, "inspect", "prices")
@@ -56,23 +64,23 @@ func TestInspectPrintsAllReaders(t *testing.T) {
 }
 
 func TestInspectOfAFreeLock(t *testing.T) {
-	endpoint, _ := startMember(t, answer(`{"name":"x","state":"free","contenders":0,"waiters":[],"revision":9}`))
+	endpoint, _ := fakemember.Start(t, fakemember.Answer(`{"name":"x","state":"free","contenders":0,"waiters":[],"revision":9}`))
 	got, err := command(t, endpoint, "inspect", "x")
-	if diff := cmp.Diff("lock:   x\nstate:  free\n", got); diff != "" || exitCode(err) != exitNotFound || !errors.Is(err, errSilent) {
+	if diff := cmp.Diff("lock:   x\nstate:  free\n", got); diff != "" || exit.Code(err) != exit.NotFound || !errors.Is(err, exit.ErrSilent) {
 		t.Errorf("inspect = %v (-want +got):\n%s", err, diff)
 	}
 }
 
 // The lock is free, but NAME may be a semaphore, which the member cannot read.
 func TestInspectFailsIfTheSemaphoreIsUnknown(t *testing.T) {
-	endpoint, _ := startMember(t, func(w http.ResponseWriter, r *http.Request) {
+	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/v1/semaphores/") {
-			problem(http.StatusServiceUnavailable, `{"code":"unavailable","title":"no quorum"}`)(w, r)
+			fakemember.Problem(http.StatusServiceUnavailable, `{"code":"unavailable","title":"no quorum"}`)(w, r)
 			return
 		}
 		fmt.Fprint(w, `{"name":"x","state":"free","contenders":0,"waiters":[],"revision":9}`)
 	})
-	if got, err := command(t, endpoint, "inspect", "x", "--timeout", "1s"); got != "" || exitCode(err) != exitUnavailable {
+	if got, err := command(t, endpoint, "inspect", "x", "--timeout", "1s"); got != "" || exit.Code(err) != exit.Unavailable {
 		t.Errorf("inspect prints %q and returns %v", got, err)
 	}
 }
@@ -80,7 +88,7 @@ func TestInspectFailsIfTheSemaphoreIsUnknown(t *testing.T) {
 // The member sends only the first of three candidates.
 func TestLeaderCountsTheCandidatesThatItDoesNotShow(t *testing.T) {
 	for leader, want := range map[string]string{"": "and 2 more\n", `"leader":{"token":1},`: "and 1 more\n"} {
-		endpoint, _ := startMember(t, answer(`{"name":"x",`+leader+`"total":3,"candidates":[{"token":2,"position":1}]}`))
+		endpoint, _ := fakemember.Start(t, fakemember.Answer(`{"name":"x",`+leader+`"total":3,"candidates":[{"token":2,"position":1}]}`))
 		if got, _ := command(t, endpoint, "leader", "x"); !strings.HasSuffix(got, want) {
 			t.Errorf("leader prints\n%swant %q at the end", got, want)
 		}
@@ -88,7 +96,7 @@ func TestLeaderCountsTheCandidatesThatItDoesNotShow(t *testing.T) {
 }
 
 func TestLocksReadsAllPages(t *testing.T) {
-	endpoint, requests := startMember(t, func(w http.ResponseWriter, r *http.Request) {
+	endpoint, requests := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		switch {
 		case q.Get("prefix") != "orders/":
@@ -120,7 +128,7 @@ func TestLocksReadsAllPages(t *testing.T) {
 
 func TestReleaseSendsTheTokenThatItHasRead(t *testing.T) {
 	var body string
-	endpoint, _ := startMember(t, func(w http.ResponseWriter, r *http.Request) {
+	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			fmt.Fprint(w, held)
 			return
@@ -139,7 +147,7 @@ func TestReleaseSendsTheTokenThatItHasRead(t *testing.T) {
 }
 
 func TestReleaseNamesTheReaderThatTokenSelects(t *testing.T) {
-	endpoint, _ := startMember(t, func(w http.ResponseWriter, r *http.Request) {
+	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			fmt.Fprint(w, `{"name":"prices","holder":{"token":1,"owner":"host-7"},"holders":[{"token":1,"owner":"host-7"},{"token":2,"owner":"host-8"}],"contenders":2,"waiters":[]}`)
 			return
@@ -152,14 +160,14 @@ func TestReleaseNamesTheReaderThatTokenSelects(t *testing.T) {
 }
 
 func TestReleaseOfAFreeLock(t *testing.T) {
-	endpoint, requests := startMember(t, answer(`{"name":"x","state":"free","contenders":0,"waiters":[],"revision":9}`))
-	if _, err := command(t, endpoint, "release", "x", "--force"); exitCode(err) != exitNotFound || requests.Load() != 2 {
-		t.Errorf("release = %v after %d requests; want exit code %d after reading the lock and the semaphore", err, requests.Load(), exitNotFound)
+	endpoint, requests := fakemember.Start(t, fakemember.Answer(`{"name":"x","state":"free","contenders":0,"waiters":[],"revision":9}`))
+	if _, err := command(t, endpoint, "release", "x", "--force"); exit.Code(err) != exit.NotFound || requests.Load() != 2 {
+		t.Errorf("release = %v after %d requests; want exit code %d after reading the lock and the semaphore", err, requests.Load(), exit.NotFound)
 	}
 }
 
 func TestStatusPrintsLeaderAndMembers(t *testing.T) {
-	endpoint, _ := startMember(t, answer(`{"member":"a","member_id":"1","version":"v1","leader":"b","epoch":3,"revision":9,"sessions":2,"locks":1,
+	endpoint, _ := fakemember.Start(t, fakemember.Answer(`{"member":"a","member_id":"1","version":"v1","leader":"b","epoch":3,"revision":9,"sessions":2,"locks":1,
 		"members":[{"name":"a","id":"1","online":true,"leader":false,"addresses":{"http":"127.0.0.1:7070"}},{"name":"b","id":"2","leader":true,"online":true}]}`))
 	got, err := command(t, endpoint, "status")
 	if err != nil {
@@ -170,14 +178,14 @@ func TestStatusPrintsLeaderAndMembers(t *testing.T) {
 			t.Errorf("status lacks %q:\n%s", want, got)
 		}
 	}
-	headless, _ := startMember(t, answer(`{"member":"a","leader":"","members":[]}`))
-	if got, err := command(t, headless, "status"); exitCode(err) != exitUnavailable || !strings.Contains(got, "leader:    none") {
+	headless, _ := fakemember.Start(t, fakemember.Answer(`{"member":"a","leader":"","members":[]}`))
+	if got, err := command(t, headless, "status"); exit.Code(err) != exit.Unavailable || !strings.Contains(got, "leader:    none") {
 		t.Errorf("status without a leader = %v:\n%s", err, got)
 	}
 }
 
 func TestCompleteLocks(t *testing.T) {
-	endpoint, _ := startMember(t, func(w http.ResponseWriter, r *http.Request) {
+	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"locks":[{"name":"%s42"},{"name":"%[1]s43"}],"revision":1}`, r.URL.Query().Get("prefix"))
 	})
 	for _, args := range [][]string{
@@ -191,21 +199,6 @@ func TestCompleteLocks(t *testing.T) {
 	}
 }
 
-func TestAgo(t *testing.T) {
-	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	for _, tc := range []struct {
-		since time.Duration
-		want  string
-	}{{-time.Second, "now"}, {0, "now"}, {90*time.Second + 1, "1m30s"}, {25*time.Hour + 61*time.Second, "25h1m0s"}} {
-		if got := ago(now, now.Add(-tc.since)); got != tc.want {
-			t.Errorf("ago(%v) = %q; want %q", tc.since, got, tc.want)
-		}
-	}
-	if got := ago(now, time.Time{}); got != "-" {
-		t.Errorf("ago(never) = %q; want -", got)
-	}
-}
-
 func TestInspectShowsALockDelay(t *testing.T) {
 	for state, want := range map[string]string{"held": "held", "": "held", "resting": "lock-delay"} {
 		var out strings.Builder
@@ -216,4 +209,33 @@ func TestInspectShowsALockDelay(t *testing.T) {
 			t.Errorf("state %q is shown as\n%s\nwant %s, and a holder without a session", state, out.String(), want)
 		}
 	}
+}
+
+// The command of 'lockkeeper lock' can call lockkeeper. The variables that it gets must not set flags of that
+// call.
+func TestVariablesOfLockDoNotSetFlags(t *testing.T) {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	cfg := &clientConfig{}
+	cfg.bind(flags)
+	token := flags.Int64("token", 0, "")
+	var environ []string
+	for _, variable := range settings.HoldVariables {
+		environ = append(environ, variable+"=7")
+	}
+	if err := cfg.load(flags, environ); err != nil {
+		t.Error(err)
+	}
+	if *token != 0 {
+		t.Errorf("the environment set --token to %d", *token)
+	}
+}
+
+// newTestClient returns a client that uses no proxy.
+func newTestClient(t *testing.T, endpoints ...string) *restclient.Client {
+	t.Helper()
+	c, err := restclient.New(endpoints, memberhttp.Files{}, http.ProxyURL(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }

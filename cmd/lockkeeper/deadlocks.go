@@ -9,6 +9,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // A lockRef is a lock that a [blockedActor] holds or waits for.
@@ -34,16 +38,16 @@ func (a *blockedActor) holdsText(now time.Time) string {
 	case a.Holds == nil:
 		return "-"
 	case a.Holds.State == "waiting":
-		return printable(a.Holds.Name) + " (ahead in its queue)"
+		return terminal.Printable(a.Holds.Name) + " (ahead in its queue)"
 	}
-	return fmt.Sprintf("%s (for %s)", printable(a.Holds.Name), durationText(now, a.Holds.Since))
+	return fmt.Sprintf("%s (for %s)", terminal.Printable(a.Holds.Name), terminal.DurationText(now, a.Holds.Since))
 }
 
 func (a *blockedActor) waitsText(now time.Time) string {
 	if a.Waits == nil {
 		return "-"
 	}
-	return fmt.Sprintf("%s (for %s)", printable(a.Waits.Name), durationText(now, a.Waits.Since))
+	return fmt.Sprintf("%s (for %s)", terminal.Printable(a.Waits.Name), terminal.DurationText(now, a.Waits.Since))
 }
 
 // A deadlockList is the response of GET /v1/deadlocks.
@@ -68,19 +72,19 @@ func newDeadlocks(a *app) *cobra.Command {
 		Args:    noArgs,
 	}
 	cmd.Flags().IntVar(&limit, "limit", 100, "maximum `number` of deadlocks to list")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, _ []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
 		if limit < 1 {
-			return &usageError{err: fmt.Errorf("--limit: must be greater than 0")}
+			return &exit.UsageError{Err: fmt.Errorf("--limit: must be greater than 0")}
 		}
-		query := linearizable()
+		query := restclient.Linearizable()
 		query.Set("limit", strconv.Itoa(limit))
 		var list deadlockList
-		raw, err := c.get(ctx, "/v1/deadlocks", query, &list)
+		raw, err := c.Get(ctx, "/v1/deadlocks", query, &list)
 		if err != nil {
 			return err
 		}
 		if cfg.json {
-			err = writeJSON(a.stdout, raw)
+			err = terminal.WriteJSON(a.stdout, raw)
 		} else {
 			err = list.print(a.stdout, time.Now())
 		}
@@ -88,26 +92,26 @@ func newDeadlocks(a *app) *cobra.Command {
 		case err != nil:
 			return err
 		case list.Total > 0:
-			return &codedError{exitDeadlock, errSilent}
+			return exit.With(exit.Deadlock, exit.ErrSilent)
 		case list.SearchLimit > 0:
-			return &codedError{exitUncertain, errSilent}
+			return exit.With(exit.Uncertain, exit.ErrSilent)
 		}
 		return nil
 	})
 }
 
 func (l *deadlockList) print(w io.Writer, now time.Time) error {
-	table := newTable(w)
+	table := terminal.NewTable(w)
 	for i := range l.Deadlocks {
 		d := &l.Deadlocks[i]
 		if i > 0 {
 			fmt.Fprintln(table)
 		}
-		fmt.Fprintf(table, "deadlock %d:\t%d actors\tfor %s\n", i+1, d.Actors, durationText(now, d.Since))
+		fmt.Fprintf(table, "deadlock %d:\t%d actors\tfor %s\n", i+1, d.Actors, terminal.DurationText(now, d.Since))
 		fmt.Fprintln(table, "WHO\tSESSION\tHOLDS\tWAITS FOR\tPROTOCOL")
 		printActors(table, d.Cycle, now)
 	}
-	printOmitted(table, l.Total-len(l.Deadlocks))
+	terminal.PrintOmitted(table, l.Total-len(l.Deadlocks))
 	if l.SearchLimit > 0 {
 		fmt.Fprintf(table, "the search stopped after %d holders and waiters; there may be more deadlocks\n", l.SearchLimit)
 	} else if l.Total == 0 {
@@ -119,7 +123,7 @@ func (l *deadlockList) print(w io.Writer, now time.Time) error {
 func printActors(w io.Writer, list []blockedActor, now time.Time) {
 	for i := range list {
 		a := &list[i]
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", whoText(a.Owner, a.Session), printable(a.Session), a.holdsText(now), a.waitsText(now), printable(a.Protocol))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", whoText(a.Owner, a.Session), terminal.Printable(a.Session), a.holdsText(now), a.waitsText(now), terminal.Printable(a.Protocol))
 	}
 }
 
@@ -132,14 +136,14 @@ type blockerChain struct {
 
 // getBlockers reads the chain of blockers: the holder of a lock, the session that blocks the holder, and so
 // on. It also returns the whole response, for --json.
-func getBlockers(ctx context.Context, c *client, name string) (json.RawMessage, *blockerChain, error) {
+func getBlockers(ctx context.Context, c *restclient.Client, name string) (json.RawMessage, *blockerChain, error) {
 	chain := &blockerChain{}
-	raw, err := c.get(ctx, lockPath(name, "blockers"), linearizable(), chain)
+	raw, err := c.Get(ctx, restclient.LockPath(name, "blockers"), restclient.Linearizable(), chain)
 	return raw, chain, err
 }
 
 func (b *blockerChain) print(w io.Writer, now time.Time) error {
-	table := newTable(w)
+	table := terminal.NewTable(w)
 	fmt.Fprintln(table, "\nBLOCKED BY\tSESSION\tHOLDS\tWAITS FOR\tPROTOCOL")
 	printActors(table, b.Chain, now)
 	switch {

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // A defragResult is the response of POST /v1/defrag.
@@ -35,8 +38,8 @@ func newDefrag(a *app) *cobra.Command {
 		Example: "  lockkeeper defrag --endpoints m1.example.com:7070,m2.example.com:7070,m3.example.com:7070",
 		Args:    noArgs,
 	}
-	return clientCommandWithTimeout(a, cmd, defragTimeout, func(ctx context.Context, cfg *clientConfig, c *client, _ []string) error {
-		order, leader, err := c.leaderLast(ctx)
+	return clientCommandWithTimeout(a, cmd, defragTimeout, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
+		order, leader, err := leaderLast(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -46,19 +49,19 @@ func newDefrag(a *app) *cobra.Command {
 				fmt.Fprintf(a.stderr, "warning: %s is the leader; locks cannot be acquired or released until it is done\n", endpoint)
 			}
 			var d defragResult
-			if err := c.only(endpoint).do(ctx, http.MethodPost, "/v1/defrag", nil, nil, &d); err != nil {
+			if err := c.Only(endpoint).Do(ctx, http.MethodPost, "/v1/defrag", nil, nil, &d); err != nil {
 				return err
 			}
 			all = append(all, d)
 			if cfg.json {
 				continue
 			}
-			if _, err := fmt.Fprintf(a.stdout, "%s: from %d to %d bytes in %s\n", printable(d.Member), d.Before, d.After, d.Took); err != nil {
+			if _, err := fmt.Fprintf(a.stdout, "%s: from %d to %d bytes in %s\n", terminal.Printable(d.Member), d.Before, d.After, d.Took); err != nil {
 				return err
 			}
 		}
 		if cfg.json {
-			return writeJSON(a.stdout, all)
+			return terminal.WriteJSON(a.stdout, all)
 		}
 		return nil
 	})
@@ -66,17 +69,17 @@ func newDefrag(a *app) *cobra.Command {
 
 // leaderLast returns the endpoints with the quorum's leader last, and the leader's endpoint, or "" if it is
 // not among them. It fails if a member does not answer.
-func (c *client) leaderLast(ctx context.Context) (order []string, leader string, err error) {
-	for _, endpoint := range c.endpoints {
+func leaderLast(ctx context.Context, c *restclient.Client) (order []string, leader string, err error) {
+	for _, endpoint := range c.Endpoints {
 		var s status
-		if _, err := c.only(endpoint).get(ctx, "/v1/status", nil, &s); err != nil {
+		if _, err := c.Only(endpoint).Get(ctx, "/v1/status", nil, &s); err != nil {
 			return nil, "", err
 		}
 		if s.Leader == s.Member {
 			leader = endpoint
 		}
 	}
-	order = slices.DeleteFunc(slices.Clone(c.endpoints), func(e string) bool { return e == leader })
+	order = slices.DeleteFunc(slices.Clone(c.Endpoints), func(e string) bool { return e == leader })
 	if leader != "" {
 		order = append(order, leader)
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 )
 
 // docs returns the texts of docs/*.md and README.md, by file name.
@@ -234,8 +236,8 @@ func TestExitCodesInRunbook(t *testing.T) {
 			}
 			continue
 		}
-		p := &problemError{Status: status[m[1]], Code: m[1]}
-		if got := strconv.Itoa(p.exitCode()); got != m[2] || p.Status == 0 {
+		p := &restclient.ProblemError{Status: status[m[1]], Code: m[1]}
+		if got := strconv.Itoa(p.ExitStatus()); got != m[2] || p.Status == 0 {
 			t.Errorf("docs/runbook.md: %s (status %d) has the exit code %s; want %s", m[1], p.Status, m[2], got)
 		}
 	}

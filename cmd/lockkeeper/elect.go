@@ -5,16 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
 )
 
-// An electConfig has the flags of an election that locks do not have.
-type electConfig struct {
-	value    string // the text that observers of the election see; empty: the owner
-	priority int    // 0 to 1,000,000
-	keep     bool   // do not hand over to candidates of higher priority
+func newElectConfig() *runConfig {
+	return &runConfig{Config: runner.Config{Elect: &runner.Election{}}}
 }
-
-func newElectConfig() *runConfig { return &runConfig{elect: &electConfig{}} }
 
 func newElect(a *app) *cobra.Command {
 	cmd := &cobra.Command{
@@ -43,16 +40,16 @@ const electExitHelp = `Exit codes: that of the command, 128 + n if signal n ende
   126  the command cannot be run
   127  the command does not exist`
 
-// bind declares the flags. again is the flag --again of the [runConfig].
-func (c *electConfig) bind(fs *pflag.FlagSet, again *bool) {
-	fs.StringVar(&c.value, "value", "", valueUsage)
-	fs.IntVar(&c.priority, "priority", 0, priorityUsage)
+// bindElection declares the flags of c. again is the flag --again of the [runConfig].
+func bindElection(fs *pflag.FlagSet, c *runner.Election, again *bool) {
+	fs.StringVar(&c.Value, "value", "", valueUsage)
+	fs.IntVar(&c.Priority, "priority", 0, priorityUsage)
 	fs.BoolVar(again, "again", false, againUsage)
-	fs.BoolVar(&c.keep, "keep", false, keepLeadUsage)
+	fs.BoolVar(&c.Keep, "keep", false, keepLeadUsage)
 }
 
-func (c *electConfig) validate() error {
-	if c.priority < 0 || c.priority > 1_000_000 {
+func validateElection(c *runner.Election) error {
+	if c.Priority < 0 || c.Priority > 1_000_000 {
 		return errors.New("--priority: must be from 0 to 1000000")
 	}
 	return nil

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -52,7 +54,7 @@ func newEvents(a *app) *cobra.Command {
 	cmd.Flags().StringVar(&since, "since", "", "begin after the event with this `id`, which --json prints (default: begin now)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cfg.load(cmd.Flags(), a.environ); err != nil {
-			return &usageError{err: err}
+			return &exit.UsageError{Err: err}
 		}
 		prefix := ""
 		if len(args) > 0 {
@@ -78,7 +80,7 @@ func showEvents(ctx context.Context, a *app, cfg *clientConfig, prefix, since st
 	case ctx.Err() != nil:
 		return nil
 	case input != nil && input.Field == "after":
-		return &usageError{err: fmt.Errorf(`--since: %s; use an id that --json prints, such as "1042-0"`, input.Problem)}
+		return &exit.UsageError{Err: fmt.Errorf(`--since: %s; use an id that --json prints, such as "1042-0"`, input.Problem)}
 	}
 	return sdkError(err)
 }
@@ -148,7 +150,7 @@ func (p *eventPrinter) print(e *eventView) error {
 		return line.Encode(e)
 	}
 	p.printHead()
-	cells := []any{e.Time.Format("2006-01-02T15:04:05.000Z07:00"), printable(string(e.Kind)), printable(e.Name), whoText(e.Owner, e.Session), fmt.Sprint(e.Token), e.causeText()}
+	cells := []any{e.Time.Format("2006-01-02T15:04:05.000Z07:00"), terminal.Printable(string(e.Kind)), terminal.Printable(e.Name), whoText(e.Owner, e.Session), fmt.Sprint(e.Token), e.causeText()}
 	if e.Kind == eventGap {
 		cells = []any{"-", e.Kind, "-", "-", "-", "events may be missing here: the member no longer has them. 'lockkeeper locks' shows the holders"}
 	}
@@ -158,9 +160,9 @@ func (p *eventPrinter) print(e *eventView) error {
 
 // causeText returns the cause with its reason, such as "forced (host-7 is gone)".
 func (e *eventView) causeText() string {
-	text := printable(string(e.Cause))
+	text := terminal.Printable(string(e.Cause))
 	if e.Reason != "" {
-		text += " (" + escaped(e.Reason) + ")"
+		text += " (" + terminal.Escaped(e.Reason) + ")"
 	}
 	return text
 }

@@ -8,24 +8,27 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
 )
 
 // A gateConfig has the flags of sidecar in gate mode. In this mode, sidecar is the entry point of a
 // container, and runs the application only while it holds a lock or leads an election.
 type gateConfig struct {
 	runConfig
-	election electConfig // used with --elect: runConfig.elect then points to it
+	election runner.Election // used with --elect: the field Election then points to it
 }
 
 // bind declares the flags that only gate mode has.
 func (c *gateConfig) bind(fs *pflag.FlagSet) {
-	fs.DurationVar(&c.wait, "wait", 0, "gate mode: "+waitUsage)
-	fs.DurationVar(&c.grace, "grace", 0, "gate mode: "+graceUsage)
-	fs.StringVar(&c.reason, "reason", "", "gate mode: "+reasonUsage)
-	fs.BoolVar(&c.again, "again", false, "gate mode: "+againUsage)
-	fs.BoolVar(&c.election.keep, "keep", false, "gate mode: "+keepLeadUsage)
+	fs.DurationVar(&c.Wait, "wait", 0, "gate mode: "+waitUsage)
+	fs.DurationVar(&c.Grace, "grace", 0, "gate mode: "+graceUsage)
+	fs.StringVar(&c.Reason, "reason", "", "gate mode: "+reasonUsage)
+	fs.BoolVar(&c.Again, "again", false, "gate mode: "+againUsage)
+	fs.BoolVar(&c.election.Keep, "keep", false, "gate mode: "+keepLeadUsage)
 	fs.StringVar(&c.onLost, "on-lost", "", "gate mode: "+onLostUsage)
-	fs.StringVar(&c.events, "events", "", "gate mode: "+eventsUsage)
+	fs.StringVar(&c.Events, "events", "", "gate mode: "+eventsUsage)
 	fs.DurationVar(&c.members.timeout, "timeout", 5*time.Second, "gate mode: "+connectUsage)
 }
 
@@ -63,16 +66,16 @@ func (c *gateConfig) load(cmd *cobra.Command, sidecar *sidecarConfig, args, envi
 	case len(sidecar.locks)+len(sidecar.elections) != 1:
 		return errors.New("--lock and --elect: the command after -- needs exactly one of them, with one name")
 	}
-	c.command, c.endDescendants, c.owner = args, true, sidecar.Owner
-	c.ttl, c.ttlMax = sidecar.TTL, sidecar.TTLMax
+	c.Command, c.EndDescendants, c.Owner = args, true, sidecar.Owner
+	c.TTL, c.TTLMax = sidecar.TTL, sidecar.TTLMax
 	if len(sidecar.locks) == 1 {
-		c.name = lockName(sidecar.locks[0])
+		c.Name = lockName(sidecar.locks[0])
 	} else {
-		c.name, c.elect = lockName(sidecar.elections[0]), &c.election
-		c.election.value, c.election.priority = sidecar.value, sidecar.priority
+		c.Name, c.Elect = lockName(sidecar.elections[0]), &c.election
+		c.election.Value, c.election.Priority = sidecar.value, sidecar.priority
 	}
 	for _, flag := range []string{"value", "priority", "keep"} {
-		if c.elect == nil && fs.Changed(flag) {
+		if c.Elect == nil && fs.Changed(flag) {
 			return fmt.Errorf("--%s: needs --elect; leave it out for a lock", flag)
 		}
 	}
@@ -81,7 +84,7 @@ func (c *gateConfig) load(cmd *cobra.Command, sidecar *sidecarConfig, args, envi
 
 func (c *gateConfig) run(cmd *cobra.Command, a *app, sidecar *sidecarConfig, args []string) error {
 	if err := c.load(cmd, sidecar, args, a.environ); err != nil {
-		return &codedError{exitRunFailure, &usageError{command: cmd.CommandPath(), err: err}}
+		return exit.With(exit.RunFailure, &exit.UsageError{Command: cmd.CommandPath(), Err: err})
 	}
-	return runGate(cmd.Context(), a, &c.runConfig)
+	return runner.RunGate(cmd.Context(), c.forRunner(a))
 }

@@ -11,6 +11,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // A queueEntry is a holder or a waiter of a lock.
@@ -36,7 +40,7 @@ func (e *queueEntry) who() string { return whoText(e.Owner, e.Session) }
 func whoText(owner, session string) string {
 	switch {
 	case owner != "":
-		return printable(owner)
+		return terminal.Printable(owner)
 	case session != "":
 		return "session " + session
 	}
@@ -69,9 +73,9 @@ func (l *lockView) numWaiting() int {
 
 // row returns the lock's line in the output of 'lockkeeper locks'.
 func (l *lockView) row(now time.Time) string {
-	cells := []string{printable(l.Name), "-", "-", "-", fmt.Sprint(l.numWaiting()), "-"}
+	cells := []string{terminal.Printable(l.Name), "-", "-", "-", fmt.Sprint(l.numWaiting()), "-"}
 	if h := l.Holder; h != nil {
-		cells[1], cells[2], cells[3], cells[5] = h.who(), ago(now, h.Since), fmt.Sprint(h.Token), printable(h.Reason)
+		cells[1], cells[2], cells[3], cells[5] = h.who(), terminal.Ago(now, h.Since), fmt.Sprint(h.Token), terminal.Printable(h.Reason)
 	}
 	return strings.Join(cells, "\t")
 }
@@ -90,7 +94,7 @@ func newInspect(a *app) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&blockers, "blockers", false, "also show what the holder itself waits for, who holds that, and so on")
 	cmd.Flags().BoolVar(&asSemaphore, "semaphore", false, "show the semaphore NAME, even if there is a lock of that name")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		name := lockName(args[0])
 		if asSemaphore {
 			raw, s, err := getSemaphore(ctx, c, name)
@@ -121,16 +125,16 @@ func newInspect(a *app) *cobra.Command {
 		}
 		switch {
 		case cfg.json && blockers:
-			err = writeJSON(a.stdout, map[string]json.RawMessage{"lock": raw, "blockers": rawChain})
+			err = terminal.WriteJSON(a.stdout, map[string]json.RawMessage{"lock": raw, "blockers": rawChain})
 		case cfg.json:
-			err = writeJSON(a.stdout, raw)
+			err = terminal.WriteJSON(a.stdout, raw)
 		default:
 			if err = printLock(a.stdout, l, time.Now()); err == nil && chain != nil && len(chain.Chain) > 0 {
 				err = chain.print(a.stdout, time.Now())
 			}
 		}
 		if err == nil && l.Holder == nil {
-			return &codedError{exitNotFound, errSilent}
+			return exit.With(exit.NotFound, exit.ErrSilent)
 		}
 		return err
 	})
@@ -149,15 +153,15 @@ func expectedText(text string) string {
 }
 
 // getLock reads the latest state of a lock. It also returns the whole response, for --json.
-func getLock(ctx context.Context, c *client, name string) (json.RawMessage, *lockView, error) {
+func getLock(ctx context.Context, c *restclient.Client, name string) (json.RawMessage, *lockView, error) {
 	l := &lockView{}
-	raw, err := c.get(ctx, lockPath(name, ""), linearizable(), l)
+	raw, err := c.Get(ctx, restclient.LockPath(name, ""), restclient.Linearizable(), l)
 	return raw, l, err
 }
 
 func printLock(w io.Writer, l *lockView, now time.Time) error {
-	table := newTable(w)
-	fmt.Fprintf(table, "lock:\t%s\n", printable(l.Name))
+	table := terminal.NewTable(w)
+	fmt.Fprintf(table, "lock:\t%s\n", terminal.Printable(l.Name))
 	if l.Holder == nil {
 		fmt.Fprintf(table, "state:\tfree\n")
 	} else {
@@ -168,17 +172,17 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 		}
 		fmt.Fprintf(table, "state:\t%s\n", state)
 		fmt.Fprintf(table, "holder:\t%s\n", h.who())
-		fmt.Fprintf(table, "since:\t%s (%s)\n", h.Since.Format(time.RFC3339), ago(now, h.Since))
-		fmt.Fprintf(table, "session:\t%s\n", printable(h.Session))
+		fmt.Fprintf(table, "since:\t%s (%s)\n", h.Since.Format(time.RFC3339), terminal.Ago(now, h.Since))
+		fmt.Fprintf(table, "session:\t%s\n", terminal.Printable(h.Session))
 		fmt.Fprintf(table, "token:\t%d\n", h.Token)
-		fmt.Fprintf(table, "reason:\t%s\n", printable(h.Reason))
-		fmt.Fprintf(table, "protocol:\t%s\n", printable(h.Protocol))
+		fmt.Fprintf(table, "reason:\t%s\n", terminal.Printable(h.Reason))
+		fmt.Fprintf(table, "protocol:\t%s\n", terminal.Printable(h.Protocol))
 		for _, key := range slices.Sorted(maps.Keys(h.Metadata)) {
-			fmt.Fprintf(table, "metadata:\t%s=%s\n", printable(key), printable(h.Metadata[key]))
+			fmt.Fprintf(table, "metadata:\t%s=%s\n", terminal.Printable(key), terminal.Printable(h.Metadata[key]))
 		}
 	}
 	for i := 1; i < len(l.Holders); i++ { // the first one is l.Holder
-		fmt.Fprintf(table, "also held by:\t%s (for %s)\n", l.Holders[i].who(), durationText(now, l.Holders[i].Since))
+		fmt.Fprintf(table, "also held by:\t%s (for %s)\n", l.Holders[i].who(), terminal.DurationText(now, l.Holders[i].Since))
 	}
 	if err := table.Flush(); err != nil {
 		return err
@@ -189,9 +193,9 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 	}
 	for i := range l.Waiters {
 		e := &l.Waiters[i]
-		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%s\t%s\n", e.Position, e.who(), ago(now, e.Enqueued), expectedText(e.Expected), e.Token, printable(e.Protocol), printable(e.Reason))
+		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%s\t%s\n", e.Position, e.who(), terminal.Ago(now, e.Enqueued), expectedText(e.Expected), e.Token, terminal.Printable(e.Protocol), terminal.Printable(e.Reason))
 	}
-	printOmitted(table, l.numWaiting()-len(l.Waiters))
+	terminal.PrintOmitted(table, l.numWaiting()-len(l.Waiters))
 	return table.Flush()
 }
 
@@ -209,26 +213,26 @@ type semaphoreView struct {
 // showSemaphore prints a semaphore. It returns an error with exit code 3 if no permits are in use.
 func showSemaphore(a *app, cfg *clientConfig, raw json.RawMessage, s *semaphoreView) (err error) {
 	if cfg.json {
-		err = writeJSON(a.stdout, raw)
+		err = terminal.WriteJSON(a.stdout, raw)
 	} else {
 		err = printSemaphore(a.stdout, s, time.Now())
 	}
 	if err == nil && s.InUse == 0 {
-		return &codedError{exitNotFound, errSilent}
+		return exit.With(exit.NotFound, exit.ErrSilent)
 	}
 	return err
 }
 
 // getSemaphore reads the latest state of a semaphore. It also returns the whole response, for --json.
-func getSemaphore(ctx context.Context, c *client, name string) (json.RawMessage, *semaphoreView, error) {
+func getSemaphore(ctx context.Context, c *restclient.Client, name string) (json.RawMessage, *semaphoreView, error) {
 	s := &semaphoreView{}
-	raw, err := c.get(ctx, routePath("semaphores", name, ""), linearizable(), s)
+	raw, err := c.Get(ctx, restclient.RoutePath("semaphores", name, ""), restclient.Linearizable(), s)
 	return raw, s, err
 }
 
 func printSemaphore(w io.Writer, s *semaphoreView, now time.Time) error {
-	table := newTable(w)
-	fmt.Fprintf(table, "semaphore:\t%s\n", printable(s.Name))
+	table := terminal.NewTable(w)
+	fmt.Fprintf(table, "semaphore:\t%s\n", terminal.Printable(s.Name))
 	if s.Limit > 0 {
 		fmt.Fprintf(table, "permits:\t%d of %d in use\n", s.InUse, s.Limit)
 	} else {
@@ -240,18 +244,18 @@ func printSemaphore(w io.Writer, s *semaphoreView, now time.Time) error {
 		fmt.Fprintln(table, "PERMITS\tHOLDER\tFOR\tTOKEN\tPROTOCOL\tREASON")
 		for i := range s.Holders {
 			h := &s.Holders[i]
-			fmt.Fprintf(table, "%d\t%s\t%s\t%d\t%s\t%s\n", h.Permits, h.who(), ago(now, h.Since), h.Token, printable(h.Protocol), printable(h.Reason))
+			fmt.Fprintf(table, "%d\t%s\t%s\t%d\t%s\t%s\n", h.Permits, h.who(), terminal.Ago(now, h.Since), h.Token, terminal.Printable(h.Protocol), terminal.Printable(h.Reason))
 		}
-		printOmitted(table, s.Holding-len(s.Holders))
+		terminal.PrintOmitted(table, s.Holding-len(s.Holders))
 	}
 	if len(s.Waiters) > 0 {
 		fmt.Fprintln(table)
 		fmt.Fprintln(table, "POSITION\tPERMITS\tWAITER\tFOR\tTOKEN\tPROTOCOL\tREASON")
 		for i := range s.Waiters {
 			e := &s.Waiters[i]
-			fmt.Fprintf(table, "%d\t%d\t%s\t%s\t%d\t%s\t%s\n", e.Position, e.Permits, e.who(), ago(now, e.Enqueued), e.Token, printable(e.Protocol), printable(e.Reason))
+			fmt.Fprintf(table, "%d\t%d\t%s\t%s\t%d\t%s\t%s\n", e.Position, e.Permits, e.who(), terminal.Ago(now, e.Enqueued), e.Token, terminal.Printable(e.Protocol), terminal.Printable(e.Reason))
 		}
-		printOmitted(table, s.Waiting-len(s.Waiters))
+		terminal.PrintOmitted(table, s.Waiting-len(s.Waiters))
 	}
 	return table.Flush()
 }

@@ -7,6 +7,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // A candidate takes part in an election: it leads or waits.
@@ -19,7 +23,7 @@ type candidate struct {
 // who returns the owner or, without one, the value or the session.
 func (c *candidate) who() string {
 	if c.Owner == "" && c.Value != "" {
-		return printable(c.Value)
+		return terminal.Printable(c.Value)
 	}
 	return c.queueEntry.who()
 }
@@ -44,41 +48,41 @@ func newLeader(a *app) *cobra.Command {
 		ValidArgsFunction: completeLocks(a),
 	}
 	cmd.Flags().BoolVar(&valueOnly, "value", false, "print only the leader's value")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		var e electionView
-		raw, err := c.get(ctx, routePath("elections", lockName(args[0]), ""), linearizable(), &e)
+		raw, err := c.Get(ctx, restclient.RoutePath("elections", lockName(args[0]), ""), restclient.Linearizable(), &e)
 		if err != nil {
 			return err
 		}
 		switch {
 		case cfg.json:
-			err = writeJSON(a.stdout, raw)
+			err = terminal.WriteJSON(a.stdout, raw)
 		case !valueOnly:
 			err = printElection(a.stdout, &e, time.Now())
 		case e.Leader != nil:
 			_, err = fmt.Fprintln(a.stdout, e.Leader.Value)
 		}
 		if err == nil && e.Leader == nil {
-			return &codedError{exitNotFound, errSilent}
+			return exit.With(exit.NotFound, exit.ErrSilent)
 		}
 		return err
 	})
 }
 
 func printElection(w io.Writer, e *electionView, now time.Time) error {
-	table := newTable(w)
-	fmt.Fprintf(table, "election:\t%s\n", printable(e.Name))
+	table := terminal.NewTable(w)
+	fmt.Fprintf(table, "election:\t%s\n", terminal.Printable(e.Name))
 	if l := e.Leader; l == nil {
 		fmt.Fprintf(table, "state:\tnobody leads\n")
 	} else {
 		fmt.Fprintf(table, "leader:\t%s\n", l.who())
-		fmt.Fprintf(table, "value:\t%s\n", printable(l.Value))
+		fmt.Fprintf(table, "value:\t%s\n", terminal.Printable(l.Value))
 		fmt.Fprintf(table, "priority:\t%d\n", l.Priority)
-		fmt.Fprintf(table, "since:\t%s (%s)\n", l.Since.Format(time.RFC3339), ago(now, l.Since))
-		fmt.Fprintf(table, "session:\t%s\n", printable(l.Session))
+		fmt.Fprintf(table, "since:\t%s (%s)\n", l.Since.Format(time.RFC3339), terminal.Ago(now, l.Since))
+		fmt.Fprintf(table, "session:\t%s\n", terminal.Printable(l.Session))
 		fmt.Fprintf(table, "token:\t%d\n", l.Token)
-		fmt.Fprintf(table, "reason:\t%s\n", printable(l.Reason))
-		fmt.Fprintf(table, "protocol:\t%s\n", printable(l.Protocol))
+		fmt.Fprintf(table, "reason:\t%s\n", terminal.Printable(l.Reason))
+		fmt.Fprintf(table, "protocol:\t%s\n", terminal.Printable(l.Protocol))
 	}
 	if err := table.Flush(); err != nil || len(e.Candidates) == 0 {
 		return err
@@ -87,12 +91,12 @@ func printElection(w io.Writer, e *electionView, now time.Time) error {
 	fmt.Fprintln(table, "POSITION\tCANDIDATE\tPRIORITY\tFOR\tTOKEN\tPROTOCOL\tREASON")
 	for i := range e.Candidates {
 		c := &e.Candidates[i]
-		fmt.Fprintf(table, "%d\t%s\t%d\t%s\t%d\t%s\t%s\n", c.Position, c.who(), c.Priority, ago(now, c.Enqueued), c.Token, printable(c.Protocol), printable(c.Reason))
+		fmt.Fprintf(table, "%d\t%s\t%d\t%s\t%d\t%s\t%s\n", c.Position, c.who(), c.Priority, terminal.Ago(now, c.Enqueued), c.Token, terminal.Printable(c.Protocol), terminal.Printable(c.Reason))
 	}
 	hidden := e.Total - len(e.Candidates)
 	if e.Leader != nil {
 		hidden--
 	}
-	printOmitted(table, hidden)
+	terminal.PrintOmitted(table, hidden)
 	return table.Flush()
 }

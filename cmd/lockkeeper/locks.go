@@ -11,6 +11,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // pageSize is the maximum number of locks that one request asks for.
@@ -35,9 +39,9 @@ func newLocks(a *app) *cobra.Command {
 		ValidArgsFunction: completeLocks(a),
 	}
 	cmd.Flags().IntVar(&limit, "limit", 10_000, "maximum `number` of locks to list")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		if limit < 1 {
-			return &usageError{err: fmt.Errorf("--limit: must be greater than 0")}
+			return &exit.UsageError{Err: fmt.Errorf("--limit: must be greater than 0")}
 		}
 		prefix := ""
 		if len(args) > 0 {
@@ -52,7 +56,7 @@ func newLocks(a *app) *cobra.Command {
 			return err
 		}
 		if l.stale {
-			return &codedError{exitUnavailable, errors.New("there is no quorum, so this list may be outdated; see 'lockkeeper status'")}
+			return exit.With(exit.Unavailable, errors.New("there is no quorum, so this list may be outdated; see 'lockkeeper status'"))
 		}
 		return nil
 	})
@@ -60,7 +64,7 @@ func newLocks(a *app) *cobra.Command {
 
 // A lockLister reads the list of locks page by page.
 type lockLister struct {
-	client *client
+	client *restclient.Client
 	prefix string
 	stale  bool // there is no quorum, so one member's view is listed
 }
@@ -72,15 +76,15 @@ func (l *lockLister) fetchPage(ctx context.Context, after string, limit int, pag
 	query := pageQuery(l.prefix, after, limit)
 	if !l.stale {
 		query.Set("consistency", "linearizable")
-		first, cancel := withShare(ctx, 2) // leaves half of the time for the second request
-		err := l.client.do(first, http.MethodGet, "/v1/locks", query, nil, page)
+		first, cancel := restclient.WithShare(ctx, 2) // leaves half of the time for the second request
+		err := l.client.Do(first, http.MethodGet, "/v1/locks", query, nil, page)
 		cancel()
-		if exitCode(err) != exitUnavailable {
+		if exit.Code(err) != exit.Unavailable {
 			return err
 		}
 		query.Del("consistency")
 	}
-	err := l.client.do(ctx, http.MethodGet, "/v1/locks", query, nil, page)
+	err := l.client.Do(ctx, http.MethodGet, "/v1/locks", query, nil, page)
 	l.stale = err == nil
 	return err
 }
@@ -98,7 +102,7 @@ func pageQuery(prefix, after string, limit int) url.Values {
 
 // printTable prints each page as it arrives.
 func (l *lockLister) printTable(ctx context.Context, a *app, limit int) error {
-	table := newTable(a.stdout)
+	table := terminal.NewTable(a.stdout)
 	fmt.Fprintln(table, "LOCK\tHOLDER\tSINCE\tTOKEN\tWAITING\tREASON")
 	for after := ""; limit > 0; {
 		var page lockPage
@@ -139,7 +143,7 @@ func (l *lockLister) printJSON(ctx context.Context, a *app, limit int) error {
 		all.Locks = append(all.Locks, page.Locks...)
 		all.Next, all.Revision, all.Stale = page.Next, page.Revision, l.stale
 		if limit -= len(page.Locks); page.Next == "" || limit <= 0 {
-			return writeJSON(a.stdout, all)
+			return terminal.WriteJSON(a.stdout, all)
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 )
 
 // version is set by the linker: -ldflags "-X main.version=v1.2.3". If it is empty, [readBuild] uses the module's
@@ -24,10 +26,10 @@ func main() {
 	context.AfterFunc(ctx, stop)
 	err := run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
 	stop()
-	if err != nil && !errors.Is(err, errSilent) {
+	if err != nil && !errors.Is(err, exit.ErrSilent) {
 		fmt.Fprintln(os.Stderr, "lockkeeper:", err)
 	}
-	os.Exit(exitCode(err))
+	os.Exit(exit.Code(err))
 }
 
 // run runs one command line until it is done or ctx ends. environ is the whole environment, so that unknown
@@ -42,11 +44,11 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	if err == nil {
 		return nil
 	}
-	if _, coded := errors.AsType[*codedError](err); !a.accepted && !coded { // cobra rejected a flag or an argument; the command set no exit code
-		return &usageError{command: cmd.CommandPath(), err: err}
+	if _, coded := errors.AsType[*exit.Error](err); !a.accepted && !coded { // cobra rejected a flag or an argument; the command set no exit code
+		return &exit.UsageError{Command: cmd.CommandPath(), Err: err}
 	}
-	if usage, ok := errors.AsType[*usageError](err); ok && usage.command == "" {
-		usage.command = cmd.CommandPath()
+	if usage, ok := errors.AsType[*exit.UsageError](err); ok && usage.Command == "" {
+		usage.Command = cmd.CommandPath()
 	}
 	return err
 }

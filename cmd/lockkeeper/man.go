@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 )
 
 // newMan returns the hidden command that writes the man pages, which are shipped with each version of Lockkeeper.
@@ -68,7 +70,7 @@ func manPage(cmd *cobra.Command) []byte {
 	}
 	if !cmd.HasParent() {
 		page.WriteString(".SH \"EXIT STATUS\"\n")
-		verbatim(&page, exitHelp)
+		verbatim(&page, exit.Help)
 	}
 	page.WriteString(".SH \"SEE ALSO\"\n")
 	var others []string

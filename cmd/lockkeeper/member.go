@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/httpapi"
 )
 
@@ -32,14 +34,14 @@ func newMember(a *app) *cobra.Command {
 
 func newMemberList(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the members", Args: noArgs}
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, _ []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
 		var list membership
-		raw, err := c.get(ctx, "/v1/members", linearizable(), &list)
+		raw, err := c.Get(ctx, "/v1/members", restclient.Linearizable(), &list)
 		if err != nil {
 			return err
 		}
 		if cfg.json {
-			return writeJSON(a.stdout, raw)
+			return terminal.WriteJSON(a.stdout, raw)
 		}
 		return list.print(a.stdout)
 	})
@@ -55,7 +57,7 @@ func newMemberAdd(a *app) *cobra.Command {
 		Example: "  lockkeeper member add m4.example.com:2380",
 		Args:    oneArg("give the address of its --peer-listen", "m4.example.com:2380"),
 	}
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		return changeMembers(ctx, a, cfg, c, http.MethodPost, "/v1/members", url.Values{"peer": {args[0]}}, "was added as a learner; start it with --join")
 	})
 }
@@ -69,7 +71,7 @@ func newMemberPromote(a *app) *cobra.Command {
 		Args:  oneArg("name the member", "m3"),
 	}
 	bindForce(cmd, &force)
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		return changeMembers(ctx, a, cfg, c, http.MethodPost, memberPath(args[0], "promote"), forceQuery(force), "has a vote now")
 	})
 }
@@ -88,8 +90,8 @@ func newMemberRemove(a *app) *cobra.Command {
 		Args:    oneArg("name the member", "m3"),
 	}
 	bindForce(cmd, &force)
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
-		c.endpoints = c.targetLast(ctx, args[0])
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
+		c.Endpoints = targetLast(ctx, c, args[0])
 		return changeMembers(ctx, a, cfg, c, http.MethodDelete, memberPath(args[0], ""), forceQuery(force), "is removed")
 	})
 }
@@ -101,7 +103,7 @@ func newMoveLeader(a *app) *cobra.Command {
 		Example: "  lockkeeper member move-leader m2",
 		Args:    oneArg("name the member", "m2"),
 	}
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		return changeMembers(ctx, a, cfg, c, http.MethodPost, memberPath(args[0], "lead"), nil, "leads")
 	})
 }
@@ -111,21 +113,21 @@ const identifyTimeout = time.Second
 
 // targetLast returns the endpoints, with that of the member to be removed at the end: the member may stop before it
 // can confirm its removal. target is its name or id.
-func (c *client) targetLast(ctx context.Context, target string) []string {
+func targetLast(ctx context.Context, c *restclient.Client, target string) []string {
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 	defer cancel()
-	isTarget := make([]bool, len(c.endpoints))
+	isTarget := make([]bool, len(c.Endpoints))
 	var wg sync.WaitGroup
-	for i, endpoint := range c.endpoints {
+	for i, endpoint := range c.Endpoints {
 		wg.Go(func() {
 			var s status
-			_, err := c.only(endpoint).get(ctx, "/v1/status", nil, &s)
+			_, err := c.Only(endpoint).Get(ctx, "/v1/status", nil, &s)
 			isTarget[i] = err == nil && (s.Member == target || s.MemberID == target)
 		})
 	}
 	wg.Wait()
 	var order, last []string
-	for i, endpoint := range c.endpoints {
+	for i, endpoint := range c.Endpoints {
 		if isTarget[i] {
 			last = append(last, endpoint)
 		} else {
@@ -156,13 +158,13 @@ func memberPath(member, action string) string {
 }
 
 // changeMembers sends a change, and prints its effect, such as "has a vote now", and the new list of members.
-func changeMembers(ctx context.Context, a *app, cfg *clientConfig, c *client, method, path string, query url.Values, effect string) error {
+func changeMembers(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, method, path string, query url.Values, effect string) error {
 	var raw json.RawMessage
-	if err := c.do(ctx, method, path, query, nil, &raw); err != nil {
+	if err := c.Do(ctx, method, path, query, nil, &raw); err != nil {
 		return err
 	}
 	if cfg.json {
-		return writeJSON(a.stdout, raw)
+		return terminal.WriteJSON(a.stdout, raw)
 	}
 	var list membership
 	if err := json.Unmarshal(raw, &list); err != nil {
@@ -174,7 +176,7 @@ func changeMembers(ctx context.Context, a *app, cfg *clientConfig, c *client, me
 			member = m.Name + " (" + m.ID + ")"
 		}
 	}
-	if _, err := fmt.Fprintf(a.stdout, "member %s %s\n\n", printable(member), effect); err != nil {
+	if _, err := fmt.Fprintf(a.stdout, "member %s %s\n\n", terminal.Printable(member), effect); err != nil {
 		return err
 	}
 	return list.print(a.stdout)
@@ -209,12 +211,12 @@ func memberState(m *memberInfo, onlyKnown string) (role, state string) {
 
 // printMembers prints a list of members. For onlyKnown, see [memberState].
 func printMembers(w io.Writer, members []memberInfo, onlyKnown string) error {
-	table := newTable(w)
+	table := terminal.NewTable(w)
 	fmt.Fprintln(table, "MEMBER\tROLE\tSTATE\tVERSION\tREST\tPEER\tID")
 	for _, m := range members {
 		role, state := memberState(&m, onlyKnown)
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", printable(m.Name), role, state, printable(m.Version),
-			printable(m.Addresses["http"]), printable(m.Addresses["peer"]), printable(m.ID))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", terminal.Printable(m.Name), role, state, terminal.Printable(m.Version),
+			terminal.Printable(m.Addresses["http"]), terminal.Printable(m.Addresses["peer"]), terminal.Printable(m.ID))
 	}
 	return table.Flush()
 }

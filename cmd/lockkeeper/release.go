@@ -9,6 +9,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // A releaseRequest is the body of a forced release.
@@ -55,12 +59,12 @@ func newRelease(a *app) *cobra.Command {
 	cmd.Flags().StringVar(&r.reason, "reason", "", "`text` that the old holder gets")
 	cmd.Flags().BoolVar(&r.semaphore, "semaphore", false, "take permits of the semaphore NAME, not the lock")
 	cmd.Flags().Int64Var(&r.token, "token", 0, "take only the hold or the place in the queue with this `token` (default: the holder's; of several readers, the first one's)")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		switch {
 		case !r.force:
-			return &usageError{err: errors.New("release takes a lock from a holder that may still be working; confirm with --force")}
+			return &exit.UsageError{Err: errors.New("release takes a lock from a holder that may still be working; confirm with --force")}
 		case cmd.Flags().Changed("token") && r.token <= 0:
-			return &usageError{err: errors.New("--token: must be greater than 0; 'lockkeeper inspect NAME' shows tokens")}
+			return &exit.UsageError{Err: errors.New("--token: must be greater than 0; 'lockkeeper inspect NAME' shows tokens")}
 		}
 		name, collection := lockName(args[0]), "locks"
 		find := r.findHold
@@ -77,12 +81,12 @@ func newRelease(a *app) *cobra.Command {
 			request.Token = from.Token
 		}
 		var done releaseResult
-		if err := c.do(ctx, http.MethodPost, routePath(collection, name, "release"), nil, request, &done); err != nil {
+		if err := c.Do(ctx, http.MethodPost, restclient.RoutePath(collection, name, "release"), nil, request, &done); err != nil {
 			return err
 		}
 		done.From = from
 		if cfg.json {
-			return writeJSON(a.stdout, done)
+			return terminal.WriteJSON(a.stdout, done)
 		}
 		_, err = fmt.Fprintln(a.stdout, done.text(r.semaphore, time.Now()))
 		return err
@@ -91,7 +95,7 @@ func newRelease(a *app) *cobra.Command {
 
 // findHold returns the hold to release: the current one or, with --token, the one with that token. It returns
 // nil if the member did not list that token. The output then cannot name the holder.
-func (r *releaseOptions) findHold(ctx context.Context, c *client, name string) (*queueEntry, error) {
+func (r *releaseOptions) findHold(ctx context.Context, c *restclient.Client, name string) (*queueEntry, error) {
 	_, l, err := getLock(ctx, c, name)
 	switch {
 	case err != nil:
@@ -109,11 +113,11 @@ func (r *releaseOptions) findHold(ctx context.Context, c *client, name string) (
 	if _, s, failed := getSemaphore(ctx, c, name); failed == nil && s.InUse > 0 {
 		err = fmt.Errorf("%w, but permits of the semaphore %q are; to take them, add --semaphore", err, name)
 	}
-	return nil, &codedError{exitNotFound, err}
+	return nil, exit.With(exit.NotFound, err)
 }
 
 // findPermits is findHold for a semaphore.
-func (r *releaseOptions) findPermits(ctx context.Context, c *client, name string) (*queueEntry, error) {
+func (r *releaseOptions) findPermits(ctx context.Context, c *restclient.Client, name string) (*queueEntry, error) {
 	_, s, err := getSemaphore(ctx, c, name)
 	switch {
 	case err != nil:
@@ -121,9 +125,9 @@ func (r *releaseOptions) findPermits(ctx context.Context, c *client, name string
 	case r.token != 0:
 		return withToken(s.Holders, r.token), nil
 	case s.Holding == 0:
-		return nil, &codedError{exitNotFound, fmt.Errorf("no permits of semaphore %q are held", name)}
+		return nil, exit.With(exit.NotFound, fmt.Errorf("no permits of semaphore %q are held", name))
 	case s.Holding > 1:
-		return nil, &usageError{err: fmt.Errorf("semaphore %q has %d holders; select one with --token ('lockkeeper inspect %s --semaphore' shows the tokens)", name, s.Holding, name)}
+		return nil, &exit.UsageError{Err: fmt.Errorf("semaphore %q has %d holders; select one with --token ('lockkeeper inspect %s --semaphore' shows the tokens)", name, s.Holding, name)}
 	}
 	return &s.Holders[0], nil
 }
@@ -136,9 +140,9 @@ func withToken(list []queueEntry, token int64) *queueEntry {
 }
 
 func (d *releaseResult) text(semaphore bool, now time.Time) string {
-	subject, pronoun := "lock "+printable(d.Name), "it"
+	subject, pronoun := "lock "+terminal.Printable(d.Name), "it"
 	if semaphore {
-		subject, pronoun = "permits of semaphore "+printable(d.Name), "them"
+		subject, pronoun = "permits of semaphore "+terminal.Printable(d.Name), "them"
 		if d.From != nil {
 			subject = fmt.Sprint(d.From.Permits, " ", subject)
 		}
@@ -147,7 +151,7 @@ func (d *releaseResult) text(semaphore bool, now time.Time) string {
 	case d.From == nil:
 		return fmt.Sprintf("%s taken (token %d)", subject, d.Token)
 	case d.From.Since.IsZero():
-		return fmt.Sprintf("%s: queue place taken from %s, who waited for %s (token %d)", subject, d.From.who(), durationText(now, d.From.Enqueued), d.Token)
+		return fmt.Sprintf("%s: queue place taken from %s, who waited for %s (token %d)", subject, d.From.who(), terminal.DurationText(now, d.From.Enqueued), d.Token)
 	}
-	return fmt.Sprintf("%s taken from %s, who held %s for %s (token %d)", subject, d.From.who(), pronoun, durationText(now, d.From.Since), d.Token)
+	return fmt.Sprintf("%s taken from %s, who held %s for %s (token %d)", subject, d.From.who(), pronoun, terminal.DurationText(now, d.From.Since), d.Token)
 }

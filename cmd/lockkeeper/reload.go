@@ -3,12 +3,15 @@ package main
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
 	"syscall"
 
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 )
 
 // A reloader reloads the settings of serve on SIGHUP.
@@ -24,7 +27,7 @@ type reloader struct {
 
 // newReloader handles SIGHUP from now on. The caller must call run.
 func newReloader(a *app, flags *pflag.FlagSet, level *slog.LevelVar, log *slog.Logger) *reloader {
-	r := &reloader{app: a, level: level, log: log, inUse: settings(flags), signal: make(chan os.Signal, 1), files: make(chan struct{}, 1)}
+	r := &reloader{app: a, level: level, log: log, inUse: settings.Values(flags), signal: make(chan os.Signal, 1), files: make(chan struct{}, 1)}
 	r.tty = !signal.Ignored(syscall.SIGHUP) && hasTerminal()
 	signal.Notify(r.signal, syscall.SIGHUP)
 	return r
@@ -68,8 +71,8 @@ func (r *reloader) reload() {
 		return
 	}
 	var restart []string
-	values := settings(flags)
-	for _, name := range sortedKeys(values) {
+	values := settings.Values(flags)
+	for _, name := range slices.Sorted(maps.Keys(values)) {
 		switch {
 		case values[name] == r.inUse[name]: // unchanged
 		case name == "log-level":
@@ -83,17 +86,6 @@ func (r *reloader) reload() {
 		r.log.Warn("some changed settings need a restart", "settings", restart)
 	}
 	r.log.Info("settings reloaded", "log-level", cfg.log.level)
-}
-
-// settings returns the value of each setting.
-func settings(flags *pflag.FlagSet) map[string]string {
-	values := map[string]string{}
-	flags.VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(notInFile, f.Name) {
-			values[f.Name] = f.Value.String()
-		}
-	})
-	return values
 }
 
 // hasTerminal reports whether this process has a controlling terminal.

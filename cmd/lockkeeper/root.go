@@ -2,9 +2,12 @@ package main
 
 import (
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 )
 
 // An app is the state that all commands of one process share.
@@ -38,7 +41,7 @@ func newRoot(a *app) *cobra.Command {
 		PersistentPreRun: func(*cobra.Command, []string) { a.accepted = true },
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.SetHelpTemplate(root.HelpTemplate() + "{{if not .HasParent}}\n" + exitHelp + "\n{{end}}")
+	root.SetHelpTemplate(root.HelpTemplate() + "{{if not .HasParent}}\n" + exit.Help + "\n{{end}}")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		// An unknown command with flags: report the command, not its first flag.
 		depth := len(strings.Fields(cmd.CommandPath())) - 1 // number of arguments that name cmd
@@ -71,4 +74,12 @@ func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command)
 		cmd.GroupID = id
 	}
 	root.AddCommand(commands...)
+}
+
+// hasEnv reports whether the variable is set and not empty.
+func (a *app) hasEnv(variable string) bool {
+	return slices.ContainsFunc(a.environ, func(entry string) bool {
+		name, value, _ := strings.Cut(entry, "=")
+		return name == variable && value != ""
+	})
 }

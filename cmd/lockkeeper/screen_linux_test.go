@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
@@ -49,8 +50,8 @@ func startServe(t *testing.T) (endpoint string, member *exec.Cmd) {
 	}
 }
 
-// A terminal is a pseudo-terminal on which a command runs.
-type terminal struct {
+// A terminalProcess is a pseudo-terminal on which a command runs.
+type terminalProcess struct {
 	keyboard *os.File // also the source of the output
 	device   *os.File
 	cmd      *exec.Cmd
@@ -59,7 +60,7 @@ type terminal struct {
 }
 
 // startOnTerminal runs lockkeeper on a new terminal of 100 columns and 30 lines.
-func startOnTerminal(t *testing.T, args ...string) *terminal {
+func startOnTerminal(t *testing.T, args ...string) *terminalProcess {
 	t.Helper()
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
@@ -89,14 +90,14 @@ func startOnTerminal(t *testing.T, args ...string) *terminal {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { device.Close() })
-	p := &terminal{keyboard: keyboard, device: device, cmd: exec.CommandContext(t.Context(), "lockkeeper", args...)}
+	p := &terminalProcess{keyboard: keyboard, device: device, cmd: exec.CommandContext(t.Context(), "lockkeeper", args...)}
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = device, device, device
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	p.cmd.Env = append(os.Environ(), "TERM=xterm")
 	return p
 }
 
-func (p *terminal) mode(t *testing.T) *unix.Termios {
+func (p *terminalProcess) mode(t *testing.T) *unix.Termios {
 	t.Helper()
 	mode, err := unix.IoctlGetTermios(int(p.device.Fd()), unix.TCGETS)
 	if err != nil {
@@ -106,7 +107,7 @@ func (p *terminal) mode(t *testing.T) *unix.Termios {
 }
 
 // waitFor reads the output until text appears, after the text of the previous call.
-func (p *terminal) waitFor(t *testing.T, text string) {
+func (p *terminalProcess) waitFor(t *testing.T, text string) {
 	t.Helper()
 	if err := p.keyboard.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 		t.Fatal(err)
@@ -128,12 +129,12 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 	endpoint, _ := startServe(t)
 	for _, tc := range []struct {
 		name string
-		end  func(p *terminal) error
+		end  func(p *terminalProcess) error
 	}{
-		{"q", func(p *terminal) error { _, err := p.keyboard.WriteString("q"); return err }},
-		{"Ctrl-C", func(p *terminal) error { _, err := p.keyboard.WriteString("\x03"); return err }},
-		{"SIGTERM", func(p *terminal) error { return p.cmd.Process.Signal(syscall.SIGTERM) }},
-		{"SIGHUP", func(p *terminal) error { return p.cmd.Process.Signal(syscall.SIGHUP) }},
+		{"q", func(p *terminalProcess) error { _, err := p.keyboard.WriteString("q"); return err }},
+		{"Ctrl-C", func(p *terminalProcess) error { _, err := p.keyboard.WriteString("\x03"); return err }},
+		{"SIGTERM", func(p *terminalProcess) error { return p.cmd.Process.Signal(syscall.SIGTERM) }},
+		{"SIGHUP", func(p *terminalProcess) error { return p.cmd.Process.Signal(syscall.SIGHUP) }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			p := startOnTerminal(t, "top", "--endpoints", endpoint)
@@ -141,7 +142,7 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 			if err := p.cmd.Start(); err != nil {
 				t.Fatal(err)
 			}
-			p.waitFor(t, enterScreen)
+			p.waitFor(t, terminal.EnterScreen)
 			p.waitFor(t, "member1")
 			if cmp.Equal(before, p.mode(t)) {
 				t.Error("top does not read single keys")
@@ -149,7 +150,7 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 			if err := tc.end(p); err != nil {
 				t.Fatal(err)
 			}
-			p.waitFor(t, leaveScreen)
+			p.waitFor(t, terminal.LeaveScreen)
 			if err := p.cmd.Wait(); err != nil {
 				t.Errorf("top ended with %v", err)
 			}
@@ -176,7 +177,7 @@ func TestTopKeepsTheLastDataWhenNoMemberAnswers(t *testing.T) {
 	if _, err := p.keyboard.WriteString("q"); err != nil {
 		t.Fatal(err)
 	}
-	p.waitFor(t, leaveScreen)
+	p.waitFor(t, terminal.LeaveScreen)
 	if err := p.cmd.Wait(); err != nil {
 		t.Errorf("top ended with %v", err)
 	}

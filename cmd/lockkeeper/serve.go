@@ -18,6 +18,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -44,10 +46,10 @@ func newServe(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			origins, err := cfg.load(cmd.Flags(), a.environ)
 			if err != nil {
-				return &usageError{err: err}
+				return &exit.UsageError{Err: err}
 			}
 			if cfg.print {
-				return printConfig(a.stdout, cmd.Flags(), origins)
+				return settings.PrintConfig(a.stdout, cmd.Flags(), origins)
 			}
 			return serve(cmd.Context(), a, cfg, cmd.Flags())
 		},
@@ -177,9 +179,9 @@ func startError(err error, cfg *server.Config) error {
 		return fmt.Errorf("--data-dir %s is not the directory that this member had, so the member has forgotten its votes; bring the old directory back, or replace the member: "+
 			"'lockkeeper member remove %s', then serve with an empty directory and %s (%w)", cfg.DataDir, cfg.Name, rejoinFlags(cfg), err)
 	case errors.Is(err, server.ErrRemoved):
-		return &codedError{exitDataUnusable, fmt.Errorf("this member was removed from the cluster, so --data-dir %s is unusable; to return, serve with an empty directory and %s (%w)", cfg.DataDir, rejoinFlags(cfg), err)}
+		return exit.With(exit.DataUnusable, fmt.Errorf("this member was removed from the cluster, so --data-dir %s is unusable; to return, serve with an empty directory and %s (%w)", cfg.DataDir, rejoinFlags(cfg), err))
 	case errors.Is(err, server.ErrDiffers):
-		return &codedError{exitDataUnusable, fmt.Errorf("--data-dir %s: %w; run 'lockkeeper member remove %s', delete the directory, and serve with %s", cfg.DataDir, err, cfg.Name, rejoinFlags(cfg))}
+		return exit.With(exit.DataUnusable, fmt.Errorf("--data-dir %s: %w; run 'lockkeeper member remove %s', delete the directory, and serve with %s", cfg.DataDir, err, cfg.Name, rejoinFlags(cfg)))
 	}
 	if _, ok := errors.AsType[*net.OpError](err); ok && errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%s needs privileges that this process does not have; choose a port above 1023 (%w)", listenerFlag(err, cfg), err)

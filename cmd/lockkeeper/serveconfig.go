@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -20,6 +21,13 @@ type serveConfig struct {
 
 func newServeConfig() *serveConfig {
 	return &serveConfig{Config: server.DefaultConfig(), log: defaultLogConfig()}
+}
+
+// serveFlags returns the flags of serve, whose variables every command accepts.
+func serveFlags() *pflag.FlagSet {
+	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+	newServeConfig().bind(fs)
+	return fs
 }
 
 // bind declares the flags. The values in c are the defaults.
@@ -40,7 +48,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.BrowserHosts, "browser-hosts", "", "DNS `names` under which browsers may use --http-listen, separated by commas. IP addresses, names without a dot and advertised names are always allowed, and all names with --http-cert-file")
 	fs.StringVar(&c.AdvertiseClient, "advertise-client", c.AdvertiseClient, "`address` at which other members reach --client-listen, if it differs")
 	fs.StringVar(&c.AdvertisePeer, "advertise-peer", c.AdvertisePeer, "`address` at which other members reach --peer-listen, if it differs")
-	fs.Var(&clusterValue{&c.InitialCluster}, "initial-cluster", "founding members as `name=peer-url,…`, including this one (default: only this one)")
+	fs.Var(&settings.Cluster{Members: &c.InitialCluster}, "initial-cluster", "founding members as `name=peer-url,…`, including this one (default: only this one)")
 	fs.BoolVar(&c.FoundAnyway, "found-anyway", false, "found a cluster of this member alone, even if other members of --initial-cluster do not answer. DANGER: everything that they know is lost, and locks that are held are granted again with old tokens. Use it only if their data is lost for good, and for one start only")
 	fs.StringVar(&c.Join, "join", c.Join, "join a running cluster through its members' --client-listen `addresses`, separated by commas")
 	fs.Int64Var(&c.FirstTokenAbove, "first-token-above", c.FirstTokenAbove, "issue only tokens above this `token`, in a new cluster after all data was lost (default: none)")
@@ -98,8 +106,8 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.DurationVar(&l.WriteTimeout, "write-timeout", l.WriteTimeout, "time limit for a client to read a response")
 	fs.DurationVar(&l.IdleTimeout, "idle-timeout", l.IdleTimeout, "close idle HTTP connections after this time")
 	fs.DurationVar(&l.EventHeartbeat, "event-heartbeat", l.EventHeartbeat, "time between heartbeats on a silent event stream")
-	fs.Var((*sizeValue)(&l.MinFreeDisk), "min-free-disk", "minimum free `size` on the disk of --data-dir; with less, new locks, new sessions and growing data are rejected")
-	fs.Var((*sizeValue)(&l.MaxDatabaseBytes), "max-database-bytes", "maximum `size` of the data; with more, new locks, new sessions and growing data are rejected")
+	fs.Var((*settings.Size)(&l.MinFreeDisk), "min-free-disk", "minimum free `size` on the disk of --data-dir; with less, new locks, new sessions and growing data are rejected")
+	fs.Var((*settings.Size)(&l.MaxDatabaseBytes), "max-database-bytes", "maximum `size` of the data; with more, new locks, new sessions and growing data are rejected")
 	fs.IntVar(&l.MaxParticipants, "max-participants", l.MaxParticipants, "maximum `number` of participants of one double barrier")
 	fs.IntVar(&l.MaxValueBytes, "max-value-bytes", l.MaxValueBytes, "maximum `bytes` that REST and stream requests can write to one znode")
 
@@ -128,13 +136,13 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 func (c *serveConfig) load(fs *pflag.FlagSet, environ []string) (origins map[string]string, err error) {
 	origins = map[string]string{}
 	fs.Visit(func(f *pflag.Flag) { origins[f.Name] = "--" + f.Name })
-	if err := applyEnv(fs, environ, origins); err != nil {
+	if err := settings.ApplyEnv(fs, serveFlags(), environ, origins); err != nil {
 		return nil, err
 	}
 	if c.file != "" {
-		keys, err := readFile(c.file)
+		keys, err := settings.ReadFile(c.file)
 		if err == nil {
-			err = applyKeys(fs, "serve", c.file, keys, origins)
+			err = settings.ApplyKeys(fs, "serve", c.file, keys, origins)
 		}
 		if err != nil {
 			return nil, err

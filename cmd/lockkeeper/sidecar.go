@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/sidecar"
 )
 
@@ -40,15 +41,15 @@ func newSidecar(a *app) *cobra.Command {
 				return cfg.gate.run(cmd, a, cfg, args)
 			}
 			if err := cfg.load(cmd.Flags(), a.environ); err != nil {
-				return &usageError{err: err}
+				return &exit.UsageError{Err: err}
 			}
 			return runSidecar(cmd.Context(), a, cfg, cmd.Flags())
 		},
 	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		usage := &usageError{command: cmd.CommandPath(), err: flagError(err)}
+		usage := &exit.UsageError{Command: cmd.CommandPath(), Err: flagError(err)}
 		if slices.Contains(a.args, "--") {
-			return &codedError{exitRunFailure, usage} // not exitUsage, which the command after -- may return, too
+			return exit.With(exit.RunFailure, usage) // not exit.Usage, which the command after -- may return, too
 		}
 		return usage
 	})
@@ -81,7 +82,7 @@ func runSidecar(ctx context.Context, a *app, cfg *sidecarConfig, flags *pflag.Fl
 		_, _ = fmt.Fprintln(a.stdout, strings.Join(line, " "))
 	})
 	if input, ok := errors.AsType[*sidecar.InputError](err); ok {
-		return &usageError{err: settingError(flags, input)}
+		return &exit.UsageError{Err: settingError(flags, input)}
 	}
 	return err
 }

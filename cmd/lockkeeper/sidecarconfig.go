@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/sidecar"
 )
 
@@ -45,7 +46,7 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.file, "config", "", "YAML `file` with settings, locks and elections; flags take precedence")
 	c.gate.members.bindMembers(fs)
 	fs.StringVar(&c.Listen, "listen", c.Listen, "`address` for the application: host:port, unix:PATH or off")
-	fs.Var((*modeValue)(&c.SocketMode), "socket-mode", "`permissions` of a unix socket")
+	fs.Var((*settings.Mode)(&c.SocketMode), "socket-mode", "`permissions` of a unix socket")
 	fs.StringVar(&c.StatusListen, "status-listen", c.StatusListen, "`address` of probes and metrics only, which other machines may reach, or off")
 	fs.BoolVar(&c.InsecureListen, "insecure-listen", false, "allow other machines to reach --listen; every client acts as the application")
 	fs.DurationVar(&c.TTL, "ttl", c.TTL, ttlUsage)
@@ -102,14 +103,14 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 	if slices.ContainsFunc(environ, func(entry string) bool { return strings.HasPrefix(entry, "LOCKKEEPER_TOKEN=") }) {
 		// Another command, such as 'lockkeeper lock', has started this sidecar. It has set LOCKKEEPER_LOCK to the
 		// name of its own lock. Ignore this variable, because it would set --lock.
-		environ = withoutHoldVariables(environ)
+		environ = settings.WithoutHoldVariables(environ)
 	}
-	if err := applyEnv(fs, environ, origins); err != nil {
+	if err := settings.ApplyEnv(fs, serveFlags(), environ, origins); err != nil {
 		return err
 	}
 	var fileClaims []sidecar.Claim
 	if c.file != "" {
-		keys, err := readFile(c.file)
+		keys, err := settings.ReadFile(c.file)
 		if err != nil {
 			return err
 		}
@@ -121,7 +122,7 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 				c.ignoredKeys = append(c.ignoredKeys, key)
 			}
 		}
-		if err := applyKeys(fs, "sidecar", c.file, keys, origins); err != nil {
+		if err := settings.ApplyKeys(fs, "sidecar", c.file, keys, origins); err != nil {
 			return err
 		}
 	}

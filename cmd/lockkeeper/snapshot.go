@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -37,13 +40,13 @@ func newSnapshotSave(a *app) *cobra.Command {
 		Args:    oneArg("name the file to write", "locks.snapshot"),
 	}
 	cmd.Flags().BoolVar(&local, "local", false, "accept a member without a quorum, whose data may be outdated")
-	longClientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, args []string) error {
-		saved, err := saveSnapshot(ctx, c, cfg.timeout, args[0], local)
+	longClientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
+		saved, err := restclient.SaveSnapshot(ctx, c, cfg.timeout, args[0], local)
 		if err != nil {
 			return err
 		}
 		if cfg.json {
-			return writeJSON(a.stdout, saved)
+			return terminal.WriteJSON(a.stdout, saved)
 		}
 		_, err = fmt.Fprintf(a.stdout, "%s: %d bytes from %s, SHA-256 %s\n", saved.File, saved.Bytes, saved.From, saved.SHA256)
 		return err
@@ -96,13 +99,13 @@ func newSnapshotRestore(a *app) *cobra.Command {
 		Args:    oneArg("name the file", "locks.snapshot"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := cfg.load(cmd.Flags(), a.environ); err != nil {
-				return &usageError{err: err}
+				return &exit.UsageError{Err: err}
 			}
 			switch {
 			case before < 0 || before > 1000:
-				return &usageError{err: errors.New("--restored-before: must be from 0 to 1000")}
+				return &exit.UsageError{Err: errors.New("--restored-before: must be from 0 to 1000")}
 			case cfg.Join != "":
-				return &usageError{err: errors.New("--join: a restored member starts a new cluster; restore one member, then let the others join it with empty data directories")}
+				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; restore one member, then let the others join it with empty data directories")}
 			}
 			cfg.Logger, _ = a.newLogger(cfg.log)
 			info, err := server.RestoreSnapshot(cmd.Context(), cfg.Config, args[0], before)
@@ -122,13 +125,13 @@ func newSnapshotRestore(a *app) *cobra.Command {
 // printSnapshot prints the contents of a snapshot and, after a restore, the new data directory.
 func printSnapshot(w io.Writer, info *server.SnapshotInfo, asJSON bool) error {
 	if asJSON {
-		return writeJSON(w, info)
+		return terminal.WriteJSON(w, info)
 	}
-	table := newTable(w)
+	table := terminal.NewTable(w)
 	fmt.Fprintf(table, "file:\t%s\n", info.File)
 	fmt.Fprintf(table, "bytes:\t%d\n", info.Bytes)
 	fmt.Fprintf(table, "SHA-256:\t%s\n", info.SHA256)
-	fmt.Fprintf(table, "cluster:\t%s\n", printable(info.Cluster))
+	fmt.Fprintf(table, "cluster:\t%s\n", terminal.Printable(info.Cluster))
 	fmt.Fprintf(table, "epoch:\t%d\n", info.Epoch)
 	fmt.Fprintf(table, "revision:\t%d\n", info.Revision)
 	fmt.Fprintf(table, "znodes:\t%d\n", info.Znodes)
@@ -140,32 +143,4 @@ func printSnapshot(w io.Writer, info *server.SnapshotInfo, asJSON bool) error {
 		fmt.Fprintf(table, "new revision:\t%d\n", info.RestoredRevision)
 	}
 	return table.Flush()
-}
-
-// A savedSnapshot is the result of 'snapshot save'.
-type savedSnapshot struct {
-	File   string `json:"file"`
-	From   string `json:"from"`
-	Bytes  int64  `json:"bytes"`
-	SHA256 string `json:"sha256"` // of all bytes but the last 32, which contain it
-}
-
-// saveSnapshot tries the members in turn until one has sent a whole snapshot.
-func saveSnapshot(ctx context.Context, c *client, timeout time.Duration, file string, local bool) (*savedSnapshot, error) {
-	path := "/v1/snapshot"
-	if !local {
-		path += "?" + linearizable().Encode()
-	}
-	var errs []error
-	for _, endpoint := range c.endpoints {
-		saved, err := saveFrom(ctx, c, timeout, endpoint, path, file)
-		if err == nil {
-			return saved, nil
-		}
-		if _, ofFile := errors.AsType[*fileError](err); ofFile || isFinal(err) || ctx.Err() != nil {
-			return nil, err
-		}
-		errs = append(errs, withEndpoint(endpoint, err))
-	}
-	return nil, unavailableError(errs)
 }

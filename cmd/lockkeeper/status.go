@@ -10,6 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/httpapi"
 )
 
@@ -27,19 +30,19 @@ func newStatus(a *app) *cobra.Command {
 			"Exit code 5: that member knows no leader, so locks cannot be acquired or released.",
 		Args: noArgs,
 	}
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, _ []string) error {
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
 		var s status
-		raw, err := c.get(ctx, "/v1/status", nil, &s)
+		raw, err := c.Get(ctx, "/v1/status", nil, &s)
 		if err != nil {
 			return err
 		}
 		if cfg.json {
-			err = writeJSON(a.stdout, raw)
+			err = terminal.WriteJSON(a.stdout, raw)
 		} else {
 			err = s.print(a.stdout)
 		}
 		if err == nil && s.Leader == "" {
-			return &codedError{exitUnavailable, errSilent}
+			return exit.With(exit.Unavailable, exit.ErrSilent)
 		}
 		return err
 	})
@@ -47,12 +50,12 @@ func newStatus(a *app) *cobra.Command {
 
 func (s *status) print(w io.Writer) error {
 	leader := cmp.Or(s.Leader, "none: locks cannot be acquired or released")
-	table := newTable(w)
-	fmt.Fprintf(table, "member:\t%s (version %s)\n", printable(s.Member), printable(s.Version))
+	table := terminal.NewTable(w)
+	fmt.Fprintf(table, "member:\t%s (version %s)\n", terminal.Printable(s.Member), terminal.Printable(s.Version))
 	if s.Cluster != "" {
-		fmt.Fprintf(table, "cluster:\t%s\n", printable(s.Cluster))
+		fmt.Fprintf(table, "cluster:\t%s\n", terminal.Printable(s.Cluster))
 	}
-	fmt.Fprintf(table, "leader:\t%s\n", printable(leader))
+	fmt.Fprintf(table, "leader:\t%s\n", terminal.Printable(leader))
 	fmt.Fprintf(table, "epoch:\t%d\n", s.Epoch)
 	fmt.Fprintf(table, "revision:\t%d\n", s.Revision)
 	fmt.Fprintf(table, "sessions:\t%d\n", s.Sessions)
@@ -87,7 +90,7 @@ func (s *status) onlyKnown() string {
 func (s *status) printWaiting(w io.Writer) error {
 	var text strings.Builder
 	for _, a := range s.WaitingFor {
-		fmt.Fprintf(&text, "\nwaits for: %s at %s: %s", printable(cmp.Or(a.Name, "a member")), printable(a.Address), printable(a.Problem))
+		fmt.Fprintf(&text, "\nwaits for: %s at %s: %s", terminal.Printable(cmp.Or(a.Name, "a member")), terminal.Printable(a.Address), terminal.Printable(a.Problem))
 	}
 	_, err := fmt.Fprintf(w, "%s\nThis member has no data yet. Start the other members. If members of --initial-cluster have lost their data\n"+
 		"for good, see --found-anyway in 'lockkeeper serve --help'.\n", text.String())

@@ -11,6 +11,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // minTopInterval is the minimum of --interval. It keeps many instances of 'lockkeeper top' from slowing down the members.
@@ -33,26 +37,26 @@ func newTop(a *app) *cobra.Command {
 	}
 	cmd.Flags().DurationVar(&interval, "interval", 2*time.Second, "time between updates")
 	cmd.Flags().BoolVar(&once, "once", false, "print the tables once")
-	longClientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *client, _ []string) error {
+	longClientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
 		if interval < minTopInterval {
-			return &usageError{err: errors.New("--interval: must be at least " + minTopInterval.String())}
+			return &exit.UsageError{Err: errors.New("--interval: must be at least " + minTopInterval.String())}
 		}
 		r := &overviewReader{client: c, timeout: cfg.timeout}
 		o, err := r.read(ctx)
 		if err != nil {
 			return err
 		}
-		terminal, _ := a.stdout.(*os.File)
+		tty, _ := a.stdout.(*os.File)
 		switch {
 		case cfg.json:
-			err = writeJSON(a.stdout, o.document())
-		case !once && isTerminal(a.stdout) && !slices.Contains(a.environ, "TERM=dumb"):
-			return watchTop(ctx, terminal, !a.hasEnv("NO_COLOR"), r, o, interval)
+			err = terminal.WriteJSON(a.stdout, o.document())
+		case !once && terminal.IsTerminal(a.stdout) && !slices.Contains(a.environ, "TERM=dumb"):
+			return watchTop(ctx, tty, !a.hasEnv("NO_COLOR"), r, o, interval)
 		default:
 			err = o.print(a.stdout)
 		}
 		if err == nil && o.status.Leader == "" {
-			return &codedError{exitUnavailable, errSilent}
+			return exit.With(exit.Unavailable, exit.ErrSilent)
 		}
 		return err
 	})
@@ -67,7 +71,7 @@ type overviewUpdate struct {
 }
 
 // watchTop shows o and its updates on a terminal, until the user or a signal ends it.
-func watchTop(ctx context.Context, terminal *os.File, color bool, r *overviewReader, o *overview, interval time.Duration) error {
+func watchTop(ctx context.Context, tty *os.File, color bool, r *overviewReader, o *overview, interval time.Duration) error {
 	// main catches only the first signal. A second one must not end the process before the terminal is restored.
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	defer stop()
@@ -75,21 +79,21 @@ func watchTop(ctx context.Context, terminal *os.File, color bool, r *overviewRea
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s, err := openScreen(terminal, color)
+	s, err := terminal.OpenScreen(tty, color)
 	if err != nil {
 		return err
 	}
-	defer s.close()
+	defer s.Close()
 	updates := make(chan overviewUpdate)
 	wg.Go(func() { r.poll(ctx, interval, updates) })
 	second := time.Tick(time.Second) // redraws the age of the data
 	for lastErr := error(nil); ; {
-		columns, height := s.size()
-		if err := s.draw(o.screenLines(columns, height, time.Now(), lastErr), height); err != nil {
+		columns, height := s.Size()
+		if err := s.Draw(o.screenLines(columns, height, time.Now(), lastErr), height); err != nil {
 			return err
 		}
 		select {
-		case key, open := <-s.keys:
+		case key, open := <-s.Keys:
 			if !open || key == 'q' || key == 'Q' || key == ctrlC {
 				return nil
 			}
@@ -97,7 +101,7 @@ func watchTop(ctx context.Context, terminal *os.File, color bool, r *overviewRea
 			if lastErr = update.err; lastErr == nil {
 				o = update.overview
 			}
-		case <-s.resized:
+		case <-s.Resized:
 		case <-second:
 		case <-ctx.Done():
 			return nil

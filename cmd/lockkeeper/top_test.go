@@ -2,20 +2,22 @@ package main
 
 import (
 	"fmt"
-	"math"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
 )
 
 // text returns lines without their styles.
-func text(lines []line) string {
+func text(lines []terminal.Line) string {
 	var all strings.Builder
 	for _, l := range lines {
-		all.WriteString(l.text + "\n")
+		all.WriteString(l.Text + "\n")
 	}
 	return all.String()
 }
@@ -36,14 +38,14 @@ var overviewParts = map[string]string{
 // overviewOf returns the overview of a fake member that has only the given parts.
 func overviewOf(t *testing.T, parts map[string]string) *overview {
 	t.Helper()
-	endpoint, _ := startMember(t, func(w http.ResponseWriter, r *http.Request) {
+	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
 		if part, ok := parts[r.URL.RequestURI()]; ok {
 			fmt.Fprint(w, part)
 		} else {
-			problem(http.StatusNotFound, `{"code":"unknown_route","title":"There is no such path"}`)(w, r)
+			fakemember.Problem(http.StatusNotFound, `{"code":"unknown_route","title":"There is no such path"}`)(w, r)
 		}
 	})
-	o, err := newTestClient(t, endpoint).getOverview(t.Context(), endpoint)
+	o, err := getOverview(t.Context(), newTestClient(t, endpoint), endpoint)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,8 +106,8 @@ func TestTopFitsTheTerminal(t *testing.T) {
 			}
 			for _, l := range lines {
 				// A table of seven columns needs 19 characters.
-				if textWidth(l.text) > max(columns, 19) {
-					t.Fatalf("the line %q is wider than %d", l.text, columns)
+				if terminal.TextWidth(l.Text) > max(columns, 19) {
+					t.Fatalf("the line %q is wider than %d", l.Text, columns)
 				}
 			}
 		}
@@ -120,54 +122,14 @@ func TestTopFitsTheTerminal(t *testing.T) {
 
 // The first endpoint does not answer, and the second one knows no leader.
 func TestTopAsksForAMemberWithALeader(t *testing.T) {
-	leaderless, _ := startMember(t, answer(`{"member":"a","leader":""}`))
-	led, _ := startMember(t, answer(`{"member":"b","leader":"b"}`))
-	r := &overviewReader{client: newTestClient(t, closedEndpoint(t), leaderless, led), timeout: 30 * time.Second}
+	leaderless, _ := fakemember.Start(t, fakemember.Answer(`{"member":"a","leader":""}`))
+	led, _ := fakemember.Start(t, fakemember.Answer(`{"member":"b","leader":"b"}`))
+	r := &overviewReader{client: newTestClient(t, fakemember.ClosedEndpoint(t), leaderless, led), timeout: 30 * time.Second}
 	if o, err := r.read(t.Context()); err != nil || o.status.Member != "b" || r.last != 2 {
 		t.Errorf("read = %+v, %v; want the answer of b", o, err)
 	}
-	r = &overviewReader{client: newTestClient(t, closedEndpoint(t), leaderless), timeout: 30 * time.Second}
+	r = &overviewReader{client: newTestClient(t, fakemember.ClosedEndpoint(t), leaderless), timeout: 30 * time.Second}
 	if o, err := r.read(t.Context()); err != nil || !strings.Contains(o.summary(), "NO LEADER") {
 		t.Errorf("read = %+v, %v; want the answer of a, without a leader", o, err)
-	}
-}
-
-func TestTitledTableLines(t *testing.T) {
-	s := titledTable{title: "NOTICES", head: []string{"FOR", "NOTICE"}, wrap: true, rows: []row{{cells: []string{"1m", "the disk of 日本 is slow"}}, {cells: []string{"2m", "x"}}}}
-	for columns, want := range map[int]string{
-		math.MaxInt: "NOTICES\nFOR  NOTICE\n1m   the disk of 日本 is slow\n2m   x\n",
-		20:          "NOTICES\nFOR  NOTICE\n1m   the disk of\n     日本 is slow\n2m   x\n",
-		8:           "NOTICES\nFOR  NO…\n1m   the\n     di…\n     of\n     日…\n     is\n     sl…\n2m   x\n",
-	} {
-		if diff := cmp.Diff(want, text(s.lines(columns))); diff != "" {
-			t.Errorf("%d columns (-want +got):\n%s", columns, diff)
-		}
-	}
-	s.wrap = false
-	if diff := cmp.Diff("NOTICES\nFOR  NOTICE\n1m   the disk of 日…\n2m   x\n", text(s.lines(20))); diff != "" {
-		t.Errorf("without wrap (-want +got):\n%s", diff)
-	}
-}
-
-func TestFitHeight(t *testing.T) {
-	parts := [][]line{{{text: "a1"}, {text: "a2"}, {text: "a3"}}, {{text: "b1"}}, {{text: "c1"}, {text: "c2"}}}
-	for height, want := range map[int]string{0: "", 2: "a1\nb1\n", 5: "a1\na2\nb1\nc1\nc2\n", 9: "a1\na2\na3\nb1\nc1\nc2\n"} {
-		if got := text(fitHeight(parts, height)); got != want {
-			t.Errorf("height %d: %q; want %q", height, got, want)
-		}
-	}
-}
-
-func TestPrintableReplacesCharactersThatMoveText(t *testing.T) {
-	for text, want := range map[string]string{
-		"":                         "-",
-		"\x1b[2J\tx\n\u009b1m":     "?[2J?x??1m",
-		"a\u202eb\u2066c":          "a?b?c",
-		strings.Repeat("é", 81):    strings.Repeat("é", 79) + "…",
-		"日本 \u0915\u094d\u0937 ok": "日本 \u0915\u094d\u0937 ok",
-	} {
-		if got := printable(text); got != want {
-			t.Errorf("printable(%q) = %q; want %q", text, got, want)
-		}
 	}
 }

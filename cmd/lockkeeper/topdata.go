@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/notice"
 )
 
@@ -54,7 +55,7 @@ func (o *overview) document() any {
 }
 
 // getOverview reads the overview of one member. It needs no quorum.
-func (c *client) getOverview(ctx context.Context, endpoint string) (*overview, error) {
+func getOverview(ctx context.Context, c *restclient.Client, endpoint string) (*overview, error) {
 	o := &overview{endpoint: endpoint, answers: map[string]json.RawMessage{}, missing: map[string]string{}}
 	for _, part := range []struct {
 		name, path string
@@ -66,9 +67,9 @@ func (c *client) getOverview(ctx context.Context, endpoint string) (*overview, e
 		{partHolds, "/v1/locks?order=held&limit=20", &o.holds},
 		{partDeadlocks, "/v1/deadlocks?limit=20", &o.deadlocks},
 	} {
-		answer, err := c.request(ctx, http.MethodGet, endpoint, part.path, nil)
-		if problem, ok := errors.AsType[*problemError](err); ok && part.name != partStatus {
-			o.missing[part.name] = problem.missingText()
+		answer, err := c.Request(ctx, http.MethodGet, endpoint, part.path, nil)
+		if problem, ok := errors.AsType[*restclient.ProblemError](err); ok && part.name != partStatus {
+			o.missing[part.name] = missingText(problem)
 			continue
 		}
 		if err != nil {
@@ -84,7 +85,7 @@ func (c *client) getOverview(ctx context.Context, endpoint string) (*overview, e
 }
 
 // missingText says why the member did not return a part of the overview.
-func (p *problemError) missingText() string {
+func missingText(p *restclient.ProblemError) string {
 	if p.Code == "unknown_route" || p.Code == "bad_request" {
 		return "this member has an earlier version"
 	}
@@ -93,7 +94,7 @@ func (p *problemError) missingText() string {
 
 // An overviewReader reads overviews from the members of a cluster.
 type overviewReader struct {
-	client  *client
+	client  *restclient.Client
 	timeout time.Duration // for each overview
 	last    int           // index of the latest endpoint that answered and knew a leader
 }
@@ -103,13 +104,13 @@ type overviewReader struct {
 func (r *overviewReader) read(ctx context.Context) (*overview, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	endpoints := r.client.endpoints
+	endpoints := r.client.Endpoints
 	var errs []error
 	var leaderless *overview
 	for i := range endpoints {
 		at := (r.last + i) % len(endpoints)
-		memberCtx, cancel := withShare(ctx, len(endpoints)-i)
-		o, err := r.client.getOverview(memberCtx, endpoints[at])
+		memberCtx, cancel := restclient.WithShare(ctx, len(endpoints)-i)
+		o, err := getOverview(memberCtx, r.client, endpoints[at])
 		cancel()
 		switch {
 		case err == nil && o.status.Leader != "":
@@ -118,16 +119,16 @@ func (r *overviewReader) read(ctx context.Context) (*overview, error) {
 		case err == nil && leaderless == nil:
 			leaderless = o
 		case err == nil:
-		case isFinal(err):
+		case restclient.IsFinal(err):
 			return nil, err
 		default:
-			errs = append(errs, withEndpoint(endpoints[at], err))
+			errs = append(errs, restclient.WithEndpoint(endpoints[at], err))
 		}
 	}
 	if leaderless != nil {
 		return leaderless, nil
 	}
-	return nil, unavailableError(errs)
+	return nil, restclient.UnavailableError(errs)
 }
 
 // activeNotices returns the notices that have not ended.

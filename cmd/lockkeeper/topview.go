@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // print prints all tables.
@@ -15,8 +17,8 @@ func (o *overview) print(w io.Writer) error {
 	fmt.Fprintln(&text, o.summary())
 	for _, s := range o.tables() {
 		fmt.Fprintln(&text)
-		for _, l := range s.lines(math.MaxInt) {
-			fmt.Fprintln(&text, l.text)
+		for _, l := range s.Lines(math.MaxInt) {
+			fmt.Fprintln(&text, l.Text)
 		}
 	}
 	_, err := io.WriteString(w, text.String())
@@ -24,35 +26,35 @@ func (o *overview) print(w io.Writer) error {
 }
 
 // screenLines returns the text for a terminal of the given size. lastErr is why the last update failed, or nil.
-func (o *overview) screenLines(columns, height int, now time.Time, lastErr error) []line {
-	top := []line{{text: fmt.Sprintf("updated %s (q quits), %s", agoText(now, o.time), o.summary())}}
+func (o *overview) screenLines(columns, height int, now time.Time, lastErr error) []terminal.Line {
+	top := []terminal.Line{{Text: fmt.Sprintf("updated %s (q quits), %s", agoText(now, o.time), o.summary())}}
 	if o.status.Leader == "" {
-		top[0].style = styleRed
+		top[0].Style = terminal.StyleRed
 	}
 	if lastErr != nil {
-		top = append(top, line{"the last update failed, so this is old:", styleRed})
+		top = append(top, terminal.Line{Text: "the last update failed, so this is old:", Style: terminal.StyleRed})
 		for text := range strings.SplitSeq(lastErr.Error(), "\n") {
-			top = append(top, line{escaped(text), styleRed})
+			top = append(top, terminal.Line{Text: terminal.Escaped(text), Style: terminal.StyleRed})
 		}
 	}
 	for i := range top {
-		top[i].text = cut(top[i].text, columns)
+		top[i].Text = terminal.Cut(top[i].Text, columns)
 	}
 	top = top[:min(len(top), height)]
 	tables := o.tables()
-	parts := make([][]line, len(tables))
+	parts := make([][]terminal.Line, len(tables))
 	for i := range tables {
-		parts[i] = tables[i].lines(columns)
+		parts[i] = tables[i].Lines(columns)
 		if height >= 8*len(tables) { // else there are no lines to spare
-			parts[i] = slices.Insert(parts[i], 0, line{})
+			parts[i] = slices.Insert(parts[i], 0, terminal.Line{})
 		}
 	}
-	return append(top, fitHeight(parts, height-len(top))...)
+	return append(top, terminal.FitHeight(parts, height-len(top))...)
 }
 
-// agoText is [ago] for sentences: "3s ago".
+// agoText is [terminal.Ago] for sentences: "3s ago".
 func agoText(now, t time.Time) string {
-	if text := ago(now, t); text != "now" {
+	if text := terminal.Ago(now, t); text != "now" {
 		return text + " ago"
 	}
 	return "now"
@@ -60,77 +62,77 @@ func agoText(now, t time.Time) string {
 
 func (o *overview) summary() string {
 	s := &o.status
-	leader := "leader " + printable(s.Leader)
+	leader := "leader " + terminal.Printable(s.Leader)
 	if s.Leader == "" {
 		leader = "NO LEADER (locks cannot be acquired or released)"
 	}
-	return fmt.Sprintf("%s, answered by %s, sessions: %d, locks held: %d", leader, printable(s.Member), s.Sessions, s.Locks)
+	return fmt.Sprintf("%s, answered by %s, sessions: %d, locks held: %d", leader, terminal.Printable(s.Member), s.Sessions, s.Locks)
 }
 
 // tables returns all tables. Their durations are counted up to the time of the member's answer, not up to now.
-func (o *overview) tables() []titledTable {
-	list := []titledTable{o.noticeTable(), o.waitTable(), o.holdTable(), o.deadlockTable(), o.memberTable()}
+func (o *overview) tables() []terminal.TitledTable {
+	list := []terminal.TitledTable{o.noticeTable(), o.waitTable(), o.holdTable(), o.deadlockTable(), o.memberTable()}
 	for i, part := range []string{partNotices, partWaits, partHolds, partDeadlocks, partStatus} {
 		if reason, ok := o.missing[part]; ok {
-			list[i].empty = "not available: " + escaped(reason)
+			list[i].Empty = "not available: " + terminal.Escaped(reason)
 		}
 	}
 	return list
 }
 
-func (o *overview) noticeTable() titledTable {
-	s := titledTable{title: "NOTICES", empty: "none", head: []string{"FOR", "KIND", "NOTICE"}, wrap: true}
+func (o *overview) noticeTable() terminal.TitledTable {
+	s := terminal.TitledTable{Title: "NOTICES", Empty: "none", Head: []string{"FOR", "KIND", "NOTICE"}, Wrap: true}
 	active := o.activeNotices()
-	s.count(len(active))
+	s.Count(len(active))
 	for _, n := range active {
-		s.rows = append(s.rows, row{[]string{ago(o.time, n.Since), printable(string(n.Kind)), escaped(n.Text)}, styleYellow})
+		s.Rows = append(s.Rows, terminal.Row{Cells: []string{terminal.Ago(o.time, n.Since), terminal.Printable(string(n.Kind)), terminal.Escaped(n.Text)}, Style: terminal.StyleYellow})
 		if n.Fix != "" {
-			s.rows = append(s.rows, row{cells: []string{"", "", escaped(n.Fix)}})
+			s.Rows = append(s.Rows, terminal.Row{Cells: []string{"", "", terminal.Escaped(n.Fix)}})
 		}
 	}
 	return s
 }
 
-func (o *overview) waitTable() titledTable {
-	s := titledTable{title: "LONGEST WAITS", empty: "none", head: []string{"FOR", "LOCK", "FIRST WAITER", "WAITING", "HOLDER", "HELD FOR", "REASON"}}
+func (o *overview) waitTable() terminal.TitledTable {
+	s := terminal.TitledTable{Title: "LONGEST WAITS", Empty: "none", Head: []string{"FOR", "LOCK", "FIRST WAITER", "WAITING", "HOLDER", "HELD FOR", "REASON"}}
 	for i := range o.waits.Locks {
 		l := &o.waits.Locks[i]
 		if l.FirstWaiter == nil {
 			continue
 		}
-		cells := []string{ago(o.time, l.FirstWaiter.Enqueued), printable(l.Name), l.FirstWaiter.who(), fmt.Sprint(l.numWaiting()), "-", "-", "-"}
+		cells := []string{terminal.Ago(o.time, l.FirstWaiter.Enqueued), terminal.Printable(l.Name), l.FirstWaiter.who(), fmt.Sprint(l.numWaiting()), "-", "-", "-"}
 		if h := l.Holder; h != nil {
-			cells[4], cells[5], cells[6] = h.who(), ago(o.time, h.Since), printable(h.Reason)
+			cells[4], cells[5], cells[6] = h.who(), terminal.Ago(o.time, h.Since), terminal.Printable(h.Reason)
 		}
-		s.rows = append(s.rows, row{cells: cells})
+		s.Rows = append(s.Rows, terminal.Row{Cells: cells})
 	}
 	return s
 }
 
-func (o *overview) holdTable() titledTable {
-	s := titledTable{title: "LONGEST HOLDS", empty: "none", head: []string{"FOR", "LOCK", "HOLDER", "WAITING", "REASON"}}
+func (o *overview) holdTable() terminal.TitledTable {
+	s := terminal.TitledTable{Title: "LONGEST HOLDS", Empty: "none", Head: []string{"FOR", "LOCK", "HOLDER", "WAITING", "REASON"}}
 	for i := range o.holds.Locks {
 		l := &o.holds.Locks[i]
 		if h := l.Holder; h != nil {
-			s.rows = append(s.rows, row{cells: []string{ago(o.time, h.Since), printable(l.Name), h.who(), fmt.Sprint(l.numWaiting()), printable(h.Reason)}})
+			s.Rows = append(s.Rows, terminal.Row{Cells: []string{terminal.Ago(o.time, h.Since), terminal.Printable(l.Name), h.who(), fmt.Sprint(l.numWaiting()), terminal.Printable(h.Reason)}})
 		}
 	}
 	return s
 }
 
-func (o *overview) deadlockTable() titledTable {
-	s := titledTable{title: "DEADLOCKS", empty: "none", head: []string{"FOR", "ACTORS", "CYCLE"}, wrap: true}
-	s.count(o.deadlocks.Total)
+func (o *overview) deadlockTable() terminal.TitledTable {
+	s := terminal.TitledTable{Title: "DEADLOCKS", Empty: "none", Head: []string{"FOR", "ACTORS", "CYCLE"}, Wrap: true}
+	s.Count(o.deadlocks.Total)
 	for i := range o.deadlocks.Deadlocks {
 		d := &o.deadlocks.Deadlocks[i]
 		waits := make([]string, len(d.Cycle))
 		for i := range d.Cycle {
 			waits[i] = d.Cycle[i].waitText()
 		}
-		s.rows = append(s.rows, row{[]string{ago(o.time, d.Since), fmt.Sprint(d.Actors), strings.Join(waits, ", ")}, styleRed})
+		s.Rows = append(s.Rows, terminal.Row{Cells: []string{terminal.Ago(o.time, d.Since), fmt.Sprint(d.Actors), strings.Join(waits, ", ")}, Style: terminal.StyleRed})
 	}
 	if o.deadlocks.SearchLimit > 0 {
-		s.empty = "unknown: the search was incomplete"
+		s.Empty = "unknown: the search was incomplete"
 	}
 	return s
 }
@@ -139,21 +141,21 @@ func (o *overview) deadlockTable() titledTable {
 func (a *blockedActor) waitText() string {
 	lock := "-"
 	if a.Waits != nil {
-		lock = printable(a.Waits.Name)
+		lock = terminal.Printable(a.Waits.Name)
 	}
 	return whoText(a.Owner, a.Session) + " waits for " + lock
 }
 
-func (o *overview) memberTable() titledTable {
-	s := titledTable{title: "MEMBERS", empty: "none", head: []string{"MEMBER", "ROLE", "STATE", "VERSION", "REST"}}
-	s.count(len(o.status.Members))
+func (o *overview) memberTable() terminal.TitledTable {
+	s := terminal.TitledTable{Title: "MEMBERS", Empty: "none", Head: []string{"MEMBER", "ROLE", "STATE", "VERSION", "REST"}}
+	s.Count(len(o.status.Members))
 	for _, m := range o.status.sortedMembers() {
 		role, state := memberState(&m, o.status.onlyKnown())
-		r := row{cells: []string{printable(m.Name), role, state, printable(m.Version), printable(m.Addresses["http"])}}
+		r := terminal.Row{Cells: []string{terminal.Printable(m.Name), role, state, terminal.Printable(m.Version), terminal.Printable(m.Addresses["http"])}}
 		if state == "offline" {
-			r.style = styleRed
+			r.Style = terminal.StyleRed
 		}
-		s.rows = append(s.rows, r)
+		s.Rows = append(s.Rows, r)
 	}
 	return s
 }

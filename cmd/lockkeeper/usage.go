@@ -3,13 +3,14 @@ package main
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // commandSynonyms maps the command names of other tools to ours, for suggestions.
@@ -68,50 +69,9 @@ func oneArg(instruction, example string) cobra.PositionalArgs {
 // flagError explains an error of a flag on the command line.
 func flagError(err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		return fmt.Errorf("--%s: %w", invalid.GetFlag().Name, valueError(invalid))
+		return fmt.Errorf("--%s: %w", invalid.GetFlag().Name, settings.ValueError(invalid))
 	}
 	return err
-}
-
-// valueError explains a wrong value. It omits the flag's name, because the value may
-// come from a variable or file.
-func valueError(err error) error {
-	invalid, ok := errors.AsType[*pflag.InvalidValueError](err)
-	if !ok {
-		return err
-	}
-	value := invalid.GetValue()
-	switch invalid.GetFlag().Value.Type() {
-	case "duration":
-		return durationError(value)
-	case "int", "int64":
-		return fmt.Errorf("%q is not a whole number", value)
-	case "bool":
-		return fmt.Errorf("%q is neither true nor false", value)
-	}
-	return fmt.Errorf("%q is not valid: %w", value, errors.Unwrap(invalid))
-}
-
-// dayOrWeek matches durations in units that Go does not support.
-var dayOrWeek = regexp.MustCompile(`^([0-9]{1,4}) ?(d|day|days|w|week|weeks)$`)
-
-// durationError explains how to write the duration that text seems to mean.
-func durationError(text string) error {
-	if m := dayOrWeek.FindStringSubmatch(text); m != nil {
-		count, _ := strconv.Atoi(m[1]) // at most four digits
-		unit, hours := "day", 24
-		if m[2][0] == 'w' {
-			unit, hours = "week", 7*24
-		}
-		if count == 1 {
-			return fmt.Errorf("write %dh for a %s", hours, unit)
-		}
-		return fmt.Errorf("write %dh for %d %ss", count*hours, count, unit)
-	}
-	if _, err := strconv.ParseFloat(text, 64); err == nil {
-		return fmt.Errorf("%q has no unit; write 30s, 5m or 1h", text)
-	}
-	return fmt.Errorf("%q is not a duration; write 30s, 5m or 1h", text)
 }
 
 // insertDashes returns the command line with the missing "--" before the command to run: "lockkeeper lock
@@ -137,7 +97,7 @@ func insertDashes(cmd *cobra.Command, args []string) string {
 		if skip--; skip < 0 {
 			line := []string{cmd.Root().Name()}
 			for _, word := range slices.Concat(args[:i], []string{"--"}, args[i:]) {
-				line = append(line, shellQuote(word))
+				line = append(line, terminal.ShellQuote(word))
 			}
 			return strings.Join(line, " ")
 		}

@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
 // A build describes this binary.
@@ -27,7 +29,7 @@ func newVersion(a *app) *cobra.Command {
 		RunE: func(*cobra.Command, []string) error {
 			b := readBuild()
 			if asJSON {
-				return writeJSON(a.stdout, b)
+				return terminal.WriteJSON(a.stdout, b)
 			}
 			_, err := fmt.Fprintln(a.stdout, b)
 			return err

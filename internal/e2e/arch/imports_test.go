@@ -6,10 +6,25 @@ import (
 	"testing"
 )
 
+// cli begins the names of the packages that only the command uses.
+const cli = "cmd/lockkeeper/internal/"
+
 // allowedImports lists the packages of this module that each package may import. Imports go one way, and
 // the packages of the client protocols never import each other. Each new package needs a line here.
 var allowedImports = map[string][]string{
-	"cmd/lockkeeper": {"server", "httpapi", "sidecar", "sdk", "notice", "internal/clock", "internal/memberhttp", "internal/supervise"},
+	"cmd/lockkeeper": {
+		"server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp",
+		cli + "certs", cli + "doctor", cli + "exit", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
+	},
+	cli + "atomicfile": {"server"},
+	cli + "certs":      {"server", cli + "atomicfile", cli + "terminal"},
+	cli + "doctor":     {"httpapi", "notice", cli + "restclient"},
+	cli + "exit":       {},
+	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
+	cli + "runner":     {"sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal"},
+	cli + "settings":   {"server"},
+	cli + "terminal":   {},
+
 	"server": {
 		"api", "httpapi", "zkapi", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
 		"internal/clock", "internal/memberhttp", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults",
@@ -73,9 +88,9 @@ var restrictedImports = []struct {
 	{"google.golang.org/grpc", []string{"quorum", "store"}},
 	{"github.com/gin-gonic/gin", []string{"httpapi"}},
 	{"github.com/spf13/cobra", []string{"cmd/lockkeeper"}},
-	{"github.com/spf13/pflag", []string{"cmd/lockkeeper"}},
+	{"github.com/spf13/pflag", []string{"cmd/lockkeeper", cli + "settings"}},
 	{"github.com/lmittmann/tint", []string{"cmd/lockkeeper"}},
-	{"sigs.k8s.io/yaml", []string{"cmd/lockkeeper"}},
+	{"sigs.k8s.io/yaml", []string{cli + "settings"}},
 	{"github.com/coreos/go-oidc/v3", []string{"access/issuer"}},
 	{"github.com/go-jose/go-jose/v4", []string{"access/issuer"}},
 }

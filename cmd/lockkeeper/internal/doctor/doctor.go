@@ -1,0 +1,124 @@
+// Package doctor asks the members of a cluster to measure themselves, and finds problems in their answers.
+package doctor
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/httpapi"
+)
+
+// Levels of findings. Only problems change the exit code.
+const (
+	LevelOK      = "ok"
+	LevelNote    = "note"
+	LevelProblem = "problem"
+)
+
+// A Finding is the result of one check.
+type Finding struct {
+	Check  string `json:"check"`
+	Member string `json:"member,omitempty"` // empty: the whole cluster
+	Level  string `json:"level"`
+	Text   string `json:"text"`
+	Do     string `json:"do,omitempty"` // the remedy
+}
+
+// A diagnosis is the response of GET /v1/diagnosis, with the facts that [diagnose] adds.
+type diagnosis struct {
+	httpapi.Diagnosis // UnprotectedListeners is nil if the member has an older version, which does not report them
+
+	cluster     string        // id of the member's cluster; empty: unknown
+	learner     bool          // the member has no vote
+	clockOffset time.Duration // the member's clock minus this machine's
+	roundTrip   time.Duration // clockOffset is accurate to half of it
+}
+
+// recheckDelay is the pause before a second check.
+const recheckDelay = 3 * time.Second
+
+// Check checks the members of c, and returns all findings. Errors of requests are findings, too.
+func Check(ctx context.Context, c *restclient.Client) []Finding {
+	return checkMembersTwice(ctx, c, recheckDelay)
+}
+
+// checkMembersTwice checks the members, and again after pause if the first check finds a problem of the quorum. A
+// member that has just started is not connected to all others yet, and must not be reported as lost.
+func checkMembersTwice(ctx context.Context, c *restclient.Client, pause time.Duration) []Finding {
+	found := checkMembers(ctx, c)
+	if !slices.ContainsFunc(found, func(f Finding) bool {
+		return f.Level == LevelProblem && (f.Check == "quorum" || f.Check == "leader")
+	}) {
+		return found
+	}
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*pause {
+		return found // not enough time for a second check
+	}
+	select {
+	case <-time.After(pause):
+		return checkMembers(ctx, c)
+	case <-ctx.Done():
+		return found
+	}
+}
+
+// checkMembers asks all endpoints at once and evaluates their answers.
+func checkMembers(ctx context.Context, c *restclient.Client) []Finding {
+	endpoints := c.Endpoints
+	diagnoses := make([]*diagnosis, len(endpoints))
+	errs := make([]error, len(endpoints))
+	var wg sync.WaitGroup
+	for i, endpoint := range endpoints {
+		wg.Go(func() { diagnoses[i], errs[i] = diagnose(ctx, c.Only(endpoint)) })
+	}
+	wg.Wait()
+	var found []Finding
+	var all []*diagnosis
+	clusters := make([]string, len(endpoints))
+	for i, d := range diagnoses {
+		if errs[i] == nil {
+			all, clusters[i] = append(all, d), d.cluster
+			continue
+		}
+		found = append(found, Finding{
+			Check: "reach", Member: endpoints[i], Level: LevelProblem, Text: failureText(endpoints[i], errs[i]),
+			Do: "start the member, or repair the network; check --endpoints",
+		})
+	}
+	if differ := restclient.CompareClusterIDs(endpoints, clusters); differ != nil { // skip the other checks, which assume one cluster
+		return append(found, Finding{"cluster", "", LevelProblem, differ.Error(), restclient.OneClusterHint})
+	}
+	return append(append(found, evaluate(all)...), findNotices(ctx, c)...)
+}
+
+// diagnose asks a member to measure itself, and compares its clock with this machine's. As the measurement takes
+// seconds, a separate request measures the round trip. The response to that request also names the member's cluster, and
+// says whether the member is a learner.
+func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
+	d := &diagnosis{}
+	if _, err := c.Get(ctx, "/v1/diagnosis", nil, d); err != nil {
+		return nil, err
+	}
+	got := time.Now()
+	var s httpapi.Status
+	if _, err := c.Get(ctx, "/v1/status", nil, &s); err != nil {
+		return nil, err
+	}
+	d.roundTrip, d.cluster = time.Since(got), s.Cluster
+	d.learner = slices.ContainsFunc(s.Members, func(m httpapi.Member) bool { return m.ID == d.MemberID && m.Learner })
+	d.clockOffset = d.Time.Sub(got) + d.roundTrip/2 // the response was half a round trip old
+	return d, nil
+}
+
+// failureText returns err in one line, without the endpoint, which has a column of its own.
+func failureText(endpoint string, err error) string {
+	text := err.Error()
+	if i := strings.LastIndex(text, endpoint+": "); i >= 0 {
+		text = text[i+len(endpoint)+2:]
+	}
+	return strings.ReplaceAll(text, "\n", " ")
+}

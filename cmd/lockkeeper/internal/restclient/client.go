@@ -1,0 +1,303 @@
+// Package restclient sends the commands' requests to the REST API of members, and explains their errors.
+package restclient
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+)
+
+// maxResponseBytes limits a response. A page of 1,000 locks with all metadata fits.
+const maxResponseBytes = 32 << 20
+
+// A Client sends a request to the members of a cluster in turn until one can answer. A member that did not answer may
+// have executed the request too. So use a client only for requests that are safe to repeat, such as reads, and
+// releases that name a fencing token.
+type Client struct {
+	Endpoints []string
+	http      *http.Client
+	proxy     func(*http.Request) (*url.URL, error) // returns nil for a direct connection
+}
+
+// New returns a client that uses the CAs and credentials in files. proxy is like [http.Transport].Proxy.
+func New(endpoints []string, files memberhttp.Files, proxy func(*http.Request) (*url.URL, error)) (*Client, error) {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.Proxy = memberhttp.ProxyExceptSockets(proxy)
+	c, err := memberhttp.NewClient(transport, endpoints, files)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{Endpoints: endpoints, http: c, proxy: transport.Proxy}, nil
+}
+
+// Only returns a client for a single endpoint.
+func (c *Client) Only(endpoint string) *Client {
+	return &Client{Endpoints: []string{endpoint}, http: c.http, proxy: c.proxy}
+}
+
+// Do sends a request to the first member that can answer it, and decodes the response into result, which
+// may be a *json.RawMessage. The members share the time that ctx has left, so that a silent one does not
+// use it up. If a member rejects the request, the error is a [*ProblemError].
+//
+// If the first member cannot answer, Do sends a request other than GET to another member only if all endpoints that
+// answer belong to one cluster.
+func (c *Client) Do(ctx context.Context, method, path string, query url.Values, body, result any) error {
+	var encoded []byte
+	if body != nil {
+		var err error
+		if encoded, err = json.Marshal(body); err != nil {
+			return fmt.Errorf("encode the request: %w", err)
+		}
+	}
+	if len(query) > 0 {
+		path += "?" + query.Encode()
+	}
+	var errs []error
+	for i, endpoint := range c.Endpoints {
+		if i == 1 && method != http.MethodGet {
+			checkCtx, cancel := WithShare(ctx, len(c.Endpoints))
+			err := c.compareClusters(checkCtx)
+			cancel()
+			if err != nil {
+				errs = append(errs, fmt.Errorf("%w; %s", err, OneClusterHint))
+				break
+			}
+		}
+		memberCtx, cancel := WithShare(ctx, len(c.Endpoints)-i)
+		response, err := c.Request(memberCtx, method, endpoint, path, encoded)
+		cancel()
+		if err == nil {
+			if err := json.Unmarshal(response, result); err != nil {
+				return fmt.Errorf("%s: read the answer: %w", endpoint, err)
+			}
+			return nil
+		}
+		if IsFinal(err) {
+			return err
+		}
+		errs = append(errs, WithEndpoint(endpoint, err))
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return UnavailableError(errs)
+}
+
+// compareClusters returns an error if endpoints that answer belong to different clusters.
+func (c *Client) compareClusters(ctx context.Context) error {
+	clusters := make([]string, len(c.Endpoints))
+	var wg sync.WaitGroup
+	for i, endpoint := range c.Endpoints {
+		wg.Go(func() { clusters[i] = c.Probe(ctx, endpoint, "/readyz").cluster })
+	}
+	wg.Wait()
+	return CompareClusterIDs(c.Endpoints, clusters)
+}
+
+// CompareClusterIDs returns an error if the clusters of two endpoints differ. An empty id is unknown and matches
+// all others: the member did not answer, has an older version, or has never had a leader.
+func CompareClusterIDs(endpoints, clusters []string) error {
+	first := slices.IndexFunc(clusters, func(id string) bool { return id != "" })
+	for i, id := range clusters {
+		if id != "" && id != clusters[first] {
+			return fmt.Errorf("the endpoints belong to different clusters: %s to %s, %s to %s", endpoints[first], clusters[first], endpoints[i], id)
+		}
+	}
+	return nil
+}
+
+// OneClusterHint is the remedy for an error of CompareClusterIDs.
+const OneClusterHint = "list the members of only one cluster in --endpoints"
+
+// Get reads path and decodes the response into result. It also returns the whole response, for --json.
+func (c *Client) Get(ctx context.Context, path string, query url.Values, result any) (json.RawMessage, error) {
+	var raw json.RawMessage
+	if err := c.Do(ctx, http.MethodGet, path, query, nil, &raw); err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(raw, result); err != nil {
+		return nil, fmt.Errorf("read the answer: %w", err)
+	}
+	return raw, nil
+}
+
+// Linearizable returns the query for a read that sees every change that was confirmed before it.
+func Linearizable() url.Values { return url.Values{"consistency": {"linearizable"}} }
+
+// IsFinal reports whether to return an error instead of trying the next member: a member has rejected the request, or the
+// endpoint is not a member, which the user should correct. The next member is tried after a 503 of a member, a 5xx of a
+// load balancer or an error of a configured proxy, and if an http:// address belongs to a member that uses HTTPS: while a
+// cluster gets its certificates, the endpoints list each member with both http:// and https://.
+func IsFinal(err error) bool {
+	if problem, ok := errors.AsType[*ProblemError](err); ok {
+		return problem.Status != http.StatusServiceUnavailable
+	}
+	other, ok := errors.AsType[*notMemberError](err)
+	return ok && other.status < 500 && other.proxy == "" && !other.https
+}
+
+// WithShare returns a context for the next of n attempts, which share ctx's remaining time.
+func WithShare(ctx context.Context, n int) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok || n <= 1 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Until(deadline)/time.Duration(n))
+}
+
+// Request sends a request to one member and returns the body of a successful response.
+func (c *Client) Request(ctx context.Context, method, endpoint, path string, body []byte) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, method, memberhttp.URL(endpoint)+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", endpoint, err)
+	}
+	if body != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	req.Header.Set("Accept", "application/json, application/problem+json")
+	resp, err := c.send(req)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", endpoint, err)
+	}
+	defer resp.Body.Close()
+	response, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: read the answer: %w", endpoint, plainError(err))
+	case len(response) > maxResponseBytes:
+		return nil, fmt.Errorf("%s: the answer is larger than %d MiB", endpoint, maxResponseBytes>>20)
+	case resp.StatusCode/100 == 2:
+		return response, nil
+	default:
+		return nil, c.readProblem(endpoint, resp, response)
+	}
+}
+
+// send sends a request. Its error is short and names the proxy, if any.
+func (c *Client) send(req *http.Request) (*http.Response, error) {
+	resp, err := c.http.Do(req)
+	if err == nil {
+		return resp, nil
+	}
+	if explained, ok := errors.AsType[*memberhttp.Error](err); ok {
+		return nil, explained
+	}
+	plain := plainError(err)
+	if proxy := c.proxyOf(req); proxy != "" {
+		return nil, fmt.Errorf("%w, through the proxy %s; %s", plain, proxy, noProxyHint(req))
+	}
+	if errors.Is(err, syscall.ECONNREFUSED) && req.URL.Port() == "" {
+		return nil, fmt.Errorf("%w; add the port, by default 7070", plain)
+	}
+	return nil, plain
+}
+
+// proxyOf returns the proxy for a request, without its password, or "" if there is none.
+func (c *Client) proxyOf(req *http.Request) string {
+	if u, err := c.proxy(req); err == nil && u != nil {
+		return u.Redacted()
+	}
+	return ""
+}
+
+func noProxyHint(req *http.Request) string {
+	return "set no_proxy=" + req.URL.Hostname() + " to connect directly"
+}
+
+// plainError replaces errors of net/http by short messages.
+func plainError(err error) error {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return errors.New("no answer in time; the member may be unreachable, or without a quorum")
+	case errors.Is(err, context.Canceled):
+		return errors.New("interrupted")
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return errors.New("connection refused")
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return errors.New("the member uses HTTP, not HTTPS; write http://")
+	case strings.Contains(err.Error(), "malformed HTTP"), strings.Contains(err.Error(), "readLoopPeekFail"):
+		// net/http has no types for these errors. It returns the second if the server sends data before the request.
+		return errors.New("this is not Lockkeeper's HTTP port; " + portHint)
+	case errors.Is(err, io.EOF):
+		return errors.New("the connection was closed without an answer; " + portHint)
+	}
+	if outer, ok := errors.AsType[*url.Error](err); ok {
+		return outer.Err
+	}
+	return err
+}
+
+// WithEndpoint adds the endpoint to errors that do not name it.
+func WithEndpoint(endpoint string, err error) error {
+	if _, ok := errors.AsType[*ProblemError](err); ok {
+		return fmt.Errorf("%s: %w", endpoint, err)
+	}
+	return err
+}
+
+// UnavailableError lists why each member could not answer. If the only error is a member's problem document, or says
+// that the member expects HTTPS, it returns that error instead.
+func UnavailableError(errs []error) error {
+	if len(errs) == 1 {
+		if problem, ok := errors.AsType[*ProblemError](errs[0]); ok {
+			return problem
+		}
+		if other, ok := errors.AsType[*notMemberError](errs[0]); ok && other.https {
+			return other
+		}
+	}
+	var list strings.Builder
+	code := exit.Unavailable
+	for _, err := range errs {
+		fmt.Fprintf(&list, "\n  %v", err)
+		if problem, ok := errors.AsType[*ProblemError](err); ok && problem.ExitStatus() == exit.Uncertain {
+			code = exit.Uncertain // this member may have executed the request
+		}
+	}
+	return exit.With(code, fmt.Errorf("no member can answer (start one with 'lockkeeper serve', or name others with --endpoints):%s", list.String()))
+}
+
+// portHint completes errors that a wrong port may cause.
+const portHint = "the port is 7070 unless the member has another --http-listen"
+
+// LockPath returns the REST path of a lock or, if action is not empty, of an action on it.
+func LockPath(name, action string) string { return RoutePath("locks", name, action) }
+
+// RoutePath is [LockPath] for any collection of the REST API, such as "semaphores".
+func RoutePath(collection, name, action string) string {
+	parts := strings.Split(name, "/")
+	for i, p := range parts {
+		parts[i] = url.PathEscape(p)
+	}
+	path := "/v1/" + collection + "/" + strings.Join(parts, "/")
+	switch {
+	case action != "":
+		path += "/" + action
+	case slices.Contains(routeActions[collection], parts[len(parts)-1]):
+		path += "/" // marks the last segment as part of the name
+	}
+	return path
+}
+
+// routeActions lists, for each collection, the last segments that the REST API reads as an action.
+var routeActions = map[string][]string{
+	"locks":           {"acquire", "blockers", "downgrade", "enqueue", "keepalive", "release"},
+	"semaphores":      {"acquire", "enqueue", "keepalive", "release"},
+	"elections":       {"campaign", "enqueue", "handover", "keepalive", "observe", "proclaim", "resign"},
+	"fences":          {"check"},
+	"barriers":        {"wait"},
+	"double-barriers": {"enter", "leave"},
+}

@@ -1,0 +1,151 @@
+package restclient
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+)
+
+// A SavedSnapshot is the result of 'snapshot save'.
+type SavedSnapshot struct {
+	File   string `json:"file"`
+	From   string `json:"from"`
+	Bytes  int64  `json:"bytes"`
+	SHA256 string `json:"sha256"` // of all bytes but the last 32, which contain it
+}
+
+// SaveSnapshot tries the members in turn until one has sent a whole snapshot.
+func SaveSnapshot(ctx context.Context, c *Client, timeout time.Duration, file string, local bool) (*SavedSnapshot, error) {
+	path := "/v1/snapshot"
+	if !local {
+		path += "?" + Linearizable().Encode()
+	}
+	var errs []error
+	for _, endpoint := range c.Endpoints {
+		saved, err := saveFrom(ctx, c, timeout, endpoint, path, file)
+		if err == nil {
+			return saved, nil
+		}
+		if _, ofFile := errors.AsType[*fileError](err); ofFile || IsFinal(err) || ctx.Err() != nil {
+			return nil, err
+		}
+		errs = append(errs, WithEndpoint(endpoint, err))
+	}
+	return nil, UnavailableError(errs)
+}
+
+// A fileError reports a problem with the local file, so that trying another member is useless.
+type fileError struct{ err error }
+
+func (e *fileError) Error() string { return e.err.Error() }
+func (e *fileError) Unwrap() error { return e.err }
+
+// errStalled cancels a download that has stopped receiving data.
+var errStalled = errors.New("the member sent no data within --timeout")
+
+// saveFrom downloads a member's snapshot to a temporary file, checks it, and renames the file. It gives up
+// when no data has arrived for timeout.
+func saveFrom(ctx context.Context, c *Client, timeout time.Duration, endpoint, urlPath, file string) (*SavedSnapshot, error) {
+	if _, err := os.Lstat(file); err == nil {
+		return nil, &fileError{fmt.Errorf("%s already exists; choose another name", file)}
+	}
+	if dir := filepath.Dir(file); !isDir(dir) {
+		return nil, &fileError{fmt.Errorf("the directory %s does not exist", dir)}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(timeout, func() { cancel(errStalled) })
+	defer stalled.Stop()
+
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, memberhttp.URL(endpoint)+urlPath, http.NoBody)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", endpoint, err)
+	}
+	resp, err := c.send(req)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", endpoint, downloadError(ctx, err))
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
+		if err != nil {
+			return nil, fmt.Errorf("%s: read the answer: %w", endpoint, downloadError(ctx, err))
+		}
+		return nil, c.readProblem(endpoint, resp, body)
+	}
+	temp, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".")
+	if err != nil {
+		return nil, &fileError{err}
+	}
+	defer os.Remove(temp.Name()) // fails after the rename
+	defer temp.Close()
+	sum, n, err := download(temp, resp.Body, func() { stalled.Reset(timeout) })
+	if err != nil {
+		if _, local := errors.AsType[*fs.PathError](err); local {
+			return nil, &fileError{err}
+		}
+		return nil, fmt.Errorf("%s: %w", endpoint, downloadError(ctx, err))
+	}
+	if err := errors.Join(temp.Sync(), temp.Close()); err != nil {
+		return nil, &fileError{err}
+	}
+	if err := atomicfile.MoveToNew(temp.Name(), file); err != nil {
+		return nil, &fileError{err}
+	}
+	return &SavedSnapshot{File: file, From: endpoint, Bytes: n, SHA256: hex.EncodeToString(sum)}, nil
+}
+
+// download copies a snapshot and returns its checksum. The last bytes must be the SHA-256 of all bytes
+// before them. download calls onData whenever data arrives.
+func download(to io.Writer, from io.Reader, onData func()) (sum []byte, n int64, err error) {
+	hash := sha256.New()
+	buf := make([]byte, 256<<10)
+	kept := 0 // bytes at the start of buf that may belong to the checksum
+	for {
+		k, err := from.Read(buf[kept:])
+		if k > 0 {
+			onData()
+			if _, err := to.Write(buf[kept : kept+k]); err != nil {
+				return nil, n, err
+			}
+			n += int64(k)
+			kept += k
+			if past := kept - sha256.Size; past > 0 {
+				hash.Write(buf[:past])
+				kept = copy(buf, buf[past:kept])
+			}
+		}
+		switch {
+		case err == io.EOF && (kept < sha256.Size || string(hash.Sum(nil)) != string(buf[:kept])):
+			return nil, n, errors.New("the download does not match its checksum")
+		case err == io.EOF:
+			return buf[:kept], n, nil
+		case err != nil:
+			return nil, n, err
+		}
+	}
+}
+
+// downloadError is [plainError] that also reports a stalled download.
+func downloadError(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); errors.Is(cause, errStalled) {
+		return cause
+	}
+	return plainError(err)
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}

@@ -1,0 +1,265 @@
+//go:build linux
+
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// maxExtendInterval is the longest time between a renewal and its report to the guard; it is less for a short TTL.
+const maxExtendInterval = 500 * time.Millisecond
+
+// A watcher runs the user's command once, and watches the hold, the guard and signals meanwhile. The guard is the
+// command's parent process. It ends the command before a deadline, which each renewal of the session extends.
+type watcher struct {
+	*runner
+	hold      grant
+	token     sdk.Token
+	started   time.Time            // when the command started
+	grace     time.Duration        // between SIGTERM and SIGKILL
+	margin    time.Duration        // between SIGKILL and the session's expiry
+	deadline  time.Duration        // last deadline sent to the guard, as the time since the machine started
+	jeopardy  bool                 // a renewal is overdue, and this has been reported
+	lost      bool                 // the loss is reported, and the command is being ended
+	requests  <-chan sdk.Contender // candidates that ask for leadership; nil if they are ignored
+	successor sdk.Contender        // candidate that gets leadership after the command; zero if none
+	lostHold  <-chan struct{}      // closed when the hold is lost; nil after it was read
+	giveUp    <-chan time.Time     // fires if the command's processes survive SIGKILL
+	code      int                  // the command's exit code
+	groupGone bool                 // all processes of the command have ended
+
+	terminated  bool // SIGTERM was forwarded to the command
+	exited      bool // the command itself has ended
+	interrupted bool // the guard began to end the command while it ran, and so ends all its descendants
+}
+
+// runCommand runs the command while the lock is held. It releases the lock after all processes of the
+// command have ended. Its error has an exit code.
+func (r *runner) runCommand(ctx context.Context, hold grant) error {
+	w := &watcher{runner: r, hold: hold, token: hold.Token(), lostHold: hold.Lost()}
+	w.requests = r.handOverRequests()
+	until := hold.Deadline()
+	r.events.write(runEvent{Event: r.cfg.kind().startEvent, Token: w.token, Deadline: until})
+	err := w.startCommand()
+	if err == nil {
+		err = w.watch()
+	}
+	if survivors := r.closeGuard(); survivors != nil {
+		// Keep the lock for as long as possible: until the session expires.
+		r.stopping, r.keepSession = true, true
+		return exit.With(exit.Lost, fmt.Errorf("%w; %s is not released, and expires within %v", survivors, r.cfg.subject(), hold.Session().TTL()))
+	}
+	return w.release(ctx, err)
+}
+
+// startCommand sends the command to the guard, which starts it.
+func (w *watcher) startCommand() error {
+	ttl := w.hold.Session().TTL()
+	grace, margin, err := w.cfg.killTimes(ttl)
+	if err != nil {
+		return exit.With(exit.RunFailure, fmt.Errorf("the service granted a TTL of %v: %w", ttl, err))
+	}
+	deadline, ok := w.bootDeadline()
+	if !ok {
+		return w.lostBeforeStart()
+	}
+	w.grace, w.margin, w.deadline = grace, margin, deadline
+	// Forward these signals only from now on. A SIGCONT that was meant for this process during its wait for
+	// the lock could otherwise continue a command that has just been stopped.
+	for _, sig := range []os.Signal{syscall.SIGTSTP, syscall.SIGCONT} {
+		if !signal.Ignored(sig) {
+			signal.Notify(w.signals, sig)
+		}
+	}
+	w.started = time.Now()
+	err = w.guard.Run(supervise.Command{
+		Path: w.cfg.program, Args: w.cfg.Command, Env: w.commandEnvironment(),
+		Deadline: deadline, Grace: grace, Margin: margin,
+		Foreground: supervise.Foreground(int(os.Stdin.Fd())), EndDescendants: w.cfg.EndDescendants,
+	})
+	if err != nil {
+		return exit.With(exit.RunFailure, fmt.Errorf("%w; the command was not run", err))
+	}
+	return nil
+}
+
+// bootDeadline returns the hold's deadline as the time since the machine started, or false if the hold is
+// lost.
+func (w *watcher) bootDeadline() (time.Duration, bool) {
+	// Read the clock first. If this process is stopped in between, the deadline is early, not late.
+	now := clock.Boot()
+	until := w.hold.Deadline()
+	return now + time.Until(until), !until.IsZero()
+}
+
+// commandEnvironment returns this process's environment with the lock's name and token.
+func (w *watcher) commandEnvironment() []string {
+	env := append(slices.Clone(w.cfg.Environ), w.cfg.kind().variable+"="+w.cfg.Name)
+	if w.token != 0 {
+		env = append(env, "LOCKKEEPER_TOKEN="+strconv.FormatInt(int64(w.token), 10))
+	}
+	return env
+}
+
+// watch forwards renewals and signals to the guard and handles its reports until the
+// command's group has ended.
+func (w *watcher) watch() error {
+	ttl := w.hold.Session().TTL()
+	extend := time.Tick(min(maxExtendInterval, ttl/40))
+	for {
+		select {
+		case r, ok := <-w.guard.Reports():
+			if !ok {
+				return w.guardDiedError()
+			}
+			if err := w.handleReport(r); err != nil || w.groupGone {
+				return err
+			}
+		case sig := <-w.signals:
+			w.forwardSignal(sig)
+		case <-extend:
+			if until, ok := w.bootDeadline(); ok && until > w.deadline {
+				w.deadline = until
+				_ = w.guard.Extend(until) // fails if the guard has died; Reports is then closed
+			}
+		case s := <-w.states:
+			w.onStateChange(s)
+		case <-w.lostHold:
+			w.lostHold = nil
+			w.onLost(w.hold.Err())
+		case by := <-w.requests:
+			w.onHandOverRequest(by)
+		case <-w.giveUp:
+			return nil // closeGuard returns the error
+		}
+	}
+}
+
+func (w *watcher) handleReport(r supervise.Report) error {
+	switch r.Kind {
+	case supervise.Failed:
+		return programError(w.cfg.Command[0], r.Errno)
+	case supervise.Stopped:
+		w.onStopped(r.Signal)
+	case supervise.Ending:
+		w.interrupted = !w.exited
+		if r.Why == supervise.Overdue {
+			w.onLost(errNoRenewal)
+		}
+	case supervise.Left:
+		where := "in its group"
+		if r.All {
+			where = "behind"
+		}
+		w.printf("the command has ended, but has left processes %s; they are ended before the lock is released", where)
+	case supervise.Exited:
+		w.code, w.exited = r.Code, true
+		w.events.write(runEvent{Event: "ended", Token: w.token, ExitCode: &w.code})
+	case supervise.Gone:
+		w.groupGone = true
+	}
+	return nil
+}
+
+// forwardSignal sends a signal to the command's group.
+func (w *watcher) forwardSignal(sig os.Signal) {
+	if endsPrograms(sig) && sig != syscall.SIGHUP { // many programs reload their files on SIGHUP
+		w.stopping = true
+	}
+	switch {
+	case sig == syscall.SIGCONT:
+		_ = w.guard.Continue(supervise.Foreground(int(os.Stdin.Fd())))
+	case sig == syscall.SIGTERM: // a suspended command would not handle it, and would keep the lock for ever
+		w.terminated = true
+		_ = w.guard.Signal(syscall.SIGTERM)
+		_ = w.guard.Signal(syscall.SIGCONT)
+	case sig == syscall.SIGTSTP && w.terminated:
+		// Drop it. It may have been sent before the SIGTERM, because Go reports pending signals in numerical order.
+	default:
+		_ = w.guard.Signal(sig.(syscall.Signal))
+	}
+}
+
+// onStopped stops this process when the terminal has stopped the command, so that the shell shows its
+// prompt. The lock is then not renewed: unless the user continues both processes in time, the guard ends the command.
+func (w *watcher) onStopped(by syscall.Signal) {
+	fromTerminal := by == syscall.SIGTSTP || by == syscall.SIGTTIN || by == syscall.SIGTTOU
+	if !fromTerminal || !terminal.IsTerminal(os.Stdin) {
+		return // the command was not stopped from a terminal
+	}
+	w.printf("stopped: the lock is not renewed, and the command is ended at %s unless you continue it", w.killTime())
+	if !supervise.Suspend() { // no shell could continue this process
+		_ = w.guard.Continue(supervise.Foreground(int(os.Stdin.Fd())))
+	}
+}
+
+// killTime returns the time of day at which the guard ends the command unless a renewal succeeds.
+func (w *watcher) killTime() string {
+	return time.Now().Add(w.deadline - w.grace - w.margin - clock.Boot()).Format(time.TimeOnly)
+}
+
+// onStateChange reports an overdue renewal, and the next one that succeeds.
+func (w *watcher) onStateChange(s sdk.State) {
+	switch {
+	case s == sdk.Jeopardy:
+		w.jeopardy = true
+		w.events.write(runEvent{Event: "jeopardy", Token: w.token, Deadline: w.hold.Deadline()})
+		w.printf("a renewal of the lock is overdue; unless one succeeds, the command is ended at %s", w.killTime())
+	case s == sdk.Held && w.jeopardy:
+		w.jeopardy = false
+		w.events.write(runEvent{Event: "held", Token: w.token, Deadline: w.hold.Deadline()})
+		w.printf("the lock is renewed again")
+	}
+}
+
+// guardDiedError is the result if the guard was killed. The kernel then kills the command, and
+// closeGuard kills its descendants.
+func (w *watcher) guardDiedError() error {
+	return exit.With(exit.RunFailure, fmt.Errorf("the process 'lockkeeper guard' was killed, and the command with it; %s is released. Find out what killed the guard", w.cfg.subject()))
+}
+
+// ServeGuard runs the guard process with the socket fd. It blocks until the user's command has ended.
+func ServeGuard(fd int) error { return supervise.Serve(fd) }
+
+// lookUpProgram finds the command in PATH, so that a typing error is reported before the wait for the lock.
+func (c *Config) lookUpProgram() error {
+	path, err := exec.LookPath(c.Command[0])
+	if err == nil || errors.Is(err, exec.ErrDot) { // PATH may include the working directory
+		c.program = path
+		return nil
+	}
+	if outer, ok := errors.AsType[*exec.Error](err); ok {
+		err = outer.Err
+	}
+	return programError(c.Command[0], err)
+}
+
+// programError explains why a program cannot run, with the exit code that shells use.
+func programError(program string, err error) error {
+	switch {
+	case errors.Is(err, exec.ErrNotFound):
+		return exit.With(exit.NoProgram, fmt.Errorf("there is no program %q in PATH; the command was not run", program))
+	case errors.Is(err, fs.ErrNotExist):
+		return exit.With(exit.NoProgram, fmt.Errorf("%s, or the interpreter in its first line, does not exist; the command was not run", program))
+	case errors.Is(err, syscall.ENOEXEC):
+		return exit.With(exit.CannotRun, fmt.Errorf("%s cannot be run: a script must begin with a line such as #!/bin/sh", program))
+	default:
+		return exit.With(exit.CannotRun, fmt.Errorf("%s cannot be run: %w", program, err))
+	}
+}

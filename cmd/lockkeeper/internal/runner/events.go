@@ -1,0 +1,90 @@
+//go:build linux
+
+package runner
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// eventWriteTimeout limits the write of an event to a pipe that is not read. The event is then dropped: a
+// slow reader must not delay renewals of the lock.
+const eventWriteTimeout = 500 * time.Millisecond
+
+// A runEvent is one line of --events, described in docs/run-under-a-lock.md.
+type runEvent struct {
+	Time     time.Time `json:"time"`
+	Event    string    `json:"event"` // waiting, acquired, entered, jeopardy, held, lost, asked, ended, leaving, left, released
+	Lock     string    `json:"lock"`
+	Token    sdk.Token `json:"token,omitempty"`
+	Position int       `json:"position,omitempty"` // number of clients ahead; at a barrier, number of missing participants
+	Holder   string    `json:"holder,omitempty"`   // who holds the lock; in the event "asked", the candidate that asks for leadership
+	Since    time.Time `json:"since,omitzero"`     // when Holder got the lock
+	Cause    string    `json:"cause,omitempty"`    // of a loss: an [sdk.Cause], or "overdue" if no renewal succeeded in time
+	Reason   string    `json:"reason,omitempty"`   // why Holder needs the lock, or the reason of a forced release
+	Deadline time.Time `json:"deadline,omitzero"`  // when the lock counts as lost unless it is renewed
+	ExitCode *int      `json:"exit_code,omitempty"`
+}
+
+// An eventLog writes events as JSON lines. The zero eventLog writes nothing. It is safe for concurrent use.
+type eventLog struct {
+	lock string // name in each event
+
+	mu   sync.Mutex
+	out  io.Writer
+	file *os.File // closed by close; nil: none
+}
+
+// openEventLog opens the file of --events. If file is "", the eventLog writes nothing; "-" is standard error.
+func openEventLog(file, lock string, stderr io.Writer) (*eventLog, error) {
+	switch file {
+	case "":
+		return &eventLog{}, nil
+	case "-":
+		return &eventLog{lock: lock, out: stderr}, nil
+	}
+	// O_NONBLOCK: a FIFO without a reader is an error, not an endless wait.
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, 0o644)
+	if err != nil {
+		return nil, fmt.Errorf("--events: %w", err)
+	}
+	return &eventLog{lock: lock, out: f, file: f}, nil
+}
+
+func (e *eventLog) write(event runEvent) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.out == nil {
+		return
+	}
+	event.Time, event.Lock = time.Now(), e.lock
+	line, err := json.Marshal(event)
+	if err != nil {
+		return
+	}
+	if e.file != nil {
+		_ = e.file.SetWriteDeadline(time.Now().Add(eventWriteTimeout)) // regular files do not support it
+	}
+	_, _ = e.out.Write(append(line, '\n')) // a lost event must not end the command
+}
+
+func (e *eventLog) waiting(w sdk.Wait) {
+	event := runEvent{Event: "waiting", Position: w.Position, Since: w.Holder.Since, Reason: w.Holder.Reason}
+	if w.Holder.Owner != "" || w.Holder.Session != 0 {
+		event.Holder = w.Holder.Who()
+	}
+	e.write(event)
+}
+
+func (e *eventLog) close() {
+	if e.file != nil {
+		_ = e.file.Close()
+	}
+}

@@ -1,0 +1,23 @@
+//go:build !linux
+
+package runner
+
+import (
+	"context"
+	"errors"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+)
+
+// errNeedsLinux is the error of lock, elect, barrier enter and gate mode on other systems.
+var errNeedsLinux = errors.New("this command needs Linux, because only Linux can end COMMAND before another client gets the lock; " +
+	"use the Go SDK, the REST API or a Linux container. COMMAND was not run")
+
+// Run returns an error: it needs Linux.
+func Run(context.Context, *Config) error { return exit.With(exit.RunFailure, errNeedsLinux) }
+
+// RunGate returns an error: it needs Linux.
+func RunGate(ctx context.Context, cfg *Config) error { return Run(ctx, cfg) }
+
+// ServeGuard returns an error: it needs Linux.
+func ServeGuard(int) error { return errNeedsLinux }

@@ -1,0 +1,89 @@
+// Package terminal formats text for people and their shells: tables, durations, quoted words and whole screens.
+package terminal
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"golang.org/x/term"
+)
+
+// WriteJSON writes v as indented JSON.
+func WriteJSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", "  ")
+	return enc.Encode(v)
+}
+
+// NewTable returns a writer that aligns tab-separated columns. The caller must call Flush.
+func NewTable(w io.Writer) *tabwriter.Writer {
+	return tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+}
+
+// PrintOmitted ends a truncated list with the number of its missing rows, if there are any.
+func PrintOmitted(w io.Writer, n int) {
+	if n > 0 {
+		fmt.Fprintf(w, "and %d more\n", n)
+	}
+}
+
+// IsTerminal reports whether w is a terminal.
+func IsTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// Printable returns a client's text for a table or a message: at most 80 characters, and "-" for an empty text.
+// See [Escaped].
+func Printable(text string) string {
+	if text == "" {
+		return "-"
+	}
+	text = Escaped(text)
+	if runes := []rune(text); len(runes) > 80 {
+		return string(runes[:79]) + "…"
+	}
+	return text
+}
+
+// Escaped replaces the characters of a client's text that would move the cursor or the columns, or change the
+// direction of the text after them.
+func Escaped(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
+			return '?'
+		}
+		return r
+	}, text)
+}
+
+// Ago returns the time since t, such as "1m30s", or "now" for less than a second, and "-" for the zero time.
+func Ago(now, t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	d := max(now.Sub(t), 0)
+	switch {
+	case d < time.Second:
+		return "now"
+	case d < time.Hour:
+		return d.Truncate(time.Second).String()
+	default:
+		return d.Truncate(time.Minute).String()
+	}
+}
+
+// DurationText is [Ago] for sentences: "held for a moment".
+func DurationText(now, since time.Time) string {
+	if now.Sub(since) < time.Second {
+		return "a moment"
+	}
+	return Ago(now, since)
+}
