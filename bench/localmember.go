@@ -36,10 +36,10 @@ type localMember struct {
 	sessions        *lease.Sessions
 	locks           *lock.Locker
 	checkpointEvery time.Duration // see store.Config
-	ballast         []byte        // never written; makes garbage collection as rare as in a real member; see server/heap.go
+	ballast         []byte        // never written; makes garbage collection as rare as in a real member
 }
 
-// ballastBytes must equal heapFloor in package server.
+// ballastBytes must equal floor in package cmd/lockkeeper/internal/heap.
 const ballastBytes = 64 << 20
 
 // ports are the ports of a server. For a member, Client is the port of quorum.Config.ClientURL, to which other

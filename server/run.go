@@ -8,8 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -87,8 +85,6 @@ func (m *member) run(ctx context.Context, ready func(Addresses)) (err error) {
 	m.audit = access.StartAudit(m.cfg.Audit, m.cfg.AuditFile, m.log)
 	defer m.audit.Close()
 
-	reserved := reserveHeap(os.DirFS("/"))
-	defer runtime.KeepAlive(reserved)
 	defer func() { err = errors.Join(err, m.close()) }()
 	if err := m.open(ctx); err != nil {
 		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/heap"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/server"
 )
@@ -72,6 +74,8 @@ func serve(ctx context.Context, a *app, cfg *serveConfig, flags *pflag.FlagSet) 
 	logger.Info("starting", "version", cfg.Version, "member", cfg.Name, "data-dir", cfg.DataDir)
 	warnInsecure(logger, cfg)
 	warnAdvertisedHTTP(logger, cfg)
+
+	defer runtime.KeepAlive(heap.Reserve(os.DirFS("/")))
 
 	force := make(chan struct{})
 	cfg.ForceStop, cfg.ReloadFiles = force, reload.files

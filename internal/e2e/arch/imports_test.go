@@ -14,12 +14,13 @@ const cli = "cmd/lockkeeper/internal/"
 var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp",
-		cli + "certs", cli + "doctor", cli + "exit", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
+		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
 	cli + "certs":      {"server", cli + "atomicfile", cli + "terminal"},
 	cli + "doctor":     {"httpapi", "notice", cli + "restclient"},
 	cli + "exit":       {},
+	cli + "heap":       {},
 	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
 	cli + "runner":     {"sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal"},
 	cli + "settings":   {"server"},

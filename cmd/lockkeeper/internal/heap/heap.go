@@ -1,4 +1,5 @@
-package server
+// Package heap configures the garbage collector of a process that runs only a member.
+package heap
 
 import (
 	"io/fs"
@@ -10,27 +11,27 @@ import (
 	"strings"
 )
 
-// heapFloor is the minimum number of bytes that a member allocates between two garbage collections. A lock
-// service with little data has a small heap. Without heapFloor Go would collect it many times a second,
+// floor is the minimum number of bytes that a member allocates between two garbage collections. A lock
+// service with little data has a small heap. Without floor Go would collect it many times a second,
 // which takes a fifth of a busy member's processor time.
-const heapFloor = 64 << 20
+const floor = 64 << 20
 
-// reserveHeap configures the garbage collector, unless GOMEMLIMIT is set. root is the root of the file system.
+// Reserve configures the garbage collector, unless GOMEMLIMIT is set. root is the root of the file system.
 //
-// Unless GOGC is set, it allocates heapFloor bytes, which Go counts as heap in use. The next collection then
+// Unless GOGC is set, it allocates floor bytes, which Go counts as heap in use. The next collection then
 // starts only after at least as many new bytes. The reserved bytes take no memory, because the program never
 // writes to them. The caller must keep the result reachable.
 //
-// If the process has a memory limit, from its container or systemd unit, reserveHeap sets Go's own limit to
+// If the process has a memory limit, from its container or systemd unit, Reserve sets Go's own limit to
 // nine tenths of it. Go then collects garbage more often before the limit is reached, and the kernel does
 // not kill the process. The last tenth is for memory that Go does not count.
-func reserveHeap(root fs.FS) []byte {
+func Reserve(root fs.FS) []byte {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return nil
 	}
 	var reserved []byte
 	if os.Getenv("GOGC") == "" {
-		reserved = make([]byte, heapFloor)
+		reserved = make([]byte, floor)
 	}
 	if memory := memoryLimit(root); memory > 0 {
 		debug.SetMemoryLimit(memory/10*9 + int64(len(reserved))) // Go counts the reserved bytes
