@@ -44,7 +44,12 @@ type Hold struct {
 
 	Endpoint string    `json:"-"` // URL of the member that answered
 	Sent     time.Time `json:"-"` // when the client sent the request that was answered
+	Status   int       `json:"-"` // the answer's HTTP status
+	Attempts int       `json:"-"` // how often the client has sent the request; also set after an error
 }
+
+// String describes the hold for a test's messages.
+func (h Hold) String() string { return fmt.Sprintf("%s %s with token %d", h.Name, h.State, h.Token) }
 
 // An Acquire has the options for acquiring a lock. The zero value does not wait, and opens a new session.
 type Acquire struct {
@@ -175,10 +180,26 @@ func (c *Client) Release(ctx context.Context, name, session string, token int64)
 }
 
 func (c *Client) hold(ctx context.Context, r request) (Hold, error) {
-	var h Hold
-	a, err := c.do(ctx, r, &h)
-	h.Endpoint, h.Sent = a.endpoint, a.sent
+	var answer struct {
+		Hold
+		Holds []Hold `json:"holds"` // of a request for several locks
+	}
+	a, err := c.do(ctx, r, &answer)
+	h := append(answer.Holds, answer.Hold)[0]
+	h.Endpoint, h.Sent, h.Status, h.Attempts = a.endpoint, a.sent, a.status, a.attempts
 	return h, err
+}
+
+// Request is like [Client.Do] for a request whose answer has fields of a [Hold]. Of several holds, it returns the first.
+func (c *Client) Request(ctx context.Context, method, path string, body map[string]any, wait time.Duration) (Hold, error) {
+	return c.hold(ctx, request{method: method, path: path, body: body, wait: wait})
+}
+
+// SessionHolds returns a session's holds and waits with a linearizable read.
+func (c *Client) SessionHolds(ctx context.Context, session string) ([]Hold, error) {
+	var answer struct{ Holds []Hold }
+	_, err := c.do(ctx, request{method: http.MethodGet, path: "/v1/sessions/" + session + "/holds?consistency=linearizable"}, &answer)
+	return answer.Holds, err
 }
 
 // Queue returns a lock's queue with a linearizable read.

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -87,6 +88,9 @@ func (c *Cluster) Client(o ClientOptions) *Client {
 	if o.Dial == nil {
 		o.Dial = c.dial
 	}
+	if o.HTTP == nil {
+		o.HTTP = c.adminHTTP
+	}
 	return NewClient(o)
 }
 
@@ -136,35 +140,47 @@ func ErrorCode(err error) string {
 // RequestID returns a new unique request id.
 func RequestID() string { return rand.Text() }
 
-// A request is an API request. All its attempts are equal.
+// A request is an API request. Its attempts are equal, except that a field "attempt" in the body counts up.
 type request struct {
 	method, path string
 	body         map[string]any
 	wait         time.Duration // how long the server may wait for a lock
 }
 
+// encode returns the body of the request's nth attempt, or nil if it has none.
+func (r *request) encode(n int) ([]byte, error) {
+	if r.body == nil {
+		return nil, nil
+	}
+	body := maps.Clone(r.body)
+	if first, ok := body["attempt"].(int); ok {
+		body["attempt"] = first + n - 1
+	}
+	return json.Marshal(body)
+}
+
 // A response describes the attempt that was answered.
 type response struct {
 	endpoint       string
+	status         int       // of the answer
+	attempts       int       // how many the client has sent, with this one
 	sent, received time.Time // when the attempt was sent and answered
 }
 
 // do sends a request until it gets a final answer, and decodes the answer's JSON. into must be a pointer.
 func (c *Client) do(ctx context.Context, r request, into any) (response, error) {
-	var body []byte
-	if r.body != nil {
-		var err error
-		if body, err = json.Marshal(r.body); err != nil {
+	start := time.Now()
+	for attempts := 1; ; attempts++ {
+		body, err := r.encode(attempts)
+		if err != nil {
 			return response{}, err
 		}
-	}
-	start := time.Now()
-	for {
 		c.mu.Lock()
 		index := c.current
 		c.mu.Unlock()
 		endpoint := c.options.Endpoints[index]
 		a, err := c.send(ctx, endpoint, &r, body, into)
+		a.attempts = attempts
 		p, answered := errors.AsType[*Problem](err)
 		retry := answered && (p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests)
 		if err == nil || answered && !retry || c.options.NoRetry {
@@ -223,7 +239,7 @@ func (c *Client) send(ctx context.Context, endpoint string, r *request, body []b
 		}
 		return a, err
 	}
-	if resp.StatusCode/100 == 2 {
+	if a.status = resp.StatusCode; a.status/100 == 2 {
 		c.recordResponse(r, resp, a, nil)
 		return a, json.Unmarshal(text, into)
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 )
 
@@ -28,11 +29,17 @@ type Options struct {
 	Binary  string   // path of the lockkeeper binary to run; empty: [Binary]
 	Env     []string // additional environment variables, as NAME=VALUE
 	Certs   string   // output directory of 'cert create' for m1, m2 and so on; empty: no TLS between the members
+
+	// Protected creates certificates instead of Certs, and makes the members require TLS and an account from clients.
+	Protected bool
 }
 
 // A Cluster is a set of members that run as processes until the test ends.
 type Cluster struct {
 	Members []*Member
+	Admin   memberhttp.Files // with Options.Protected: the CA, and the secret of an account with the role admin
+
+	adminHTTP *http.Client // uses Admin; nil: the cluster is not protected
 
 	dial Dial
 	http *http.Client // for status requests to single members
@@ -62,7 +69,7 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 	}
 	c.http = &http.Client{Timeout: statusTimeout, Transport: &http.Transport{DialContext: c.dial, DisableKeepAlives: true}}
 	dir, scheme := tb.TempDir(), "http://"
-	if o.Certs != "" {
+	if o.Certs != "" || o.Protected {
 		scheme = "https://"
 	}
 	var founders []string
@@ -85,6 +92,9 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		c.Members = append(c.Members, m)
 		founders = append(founders, m.Name+"="+scheme+m.Peer)
 	}
+	if o.Protected {
+		o.Certs = c.createCertificates(tb)
+	}
 	for _, m := range c.Members {
 		m.command = append(m.command, "serve", "--name", m.Name, "--data-dir", m.DataDir,
 			"--http-listen", m.HTTP, "--client-listen", m.Client, "--peer-listen", m.Peer, "--zookeeper-listen", m.ZooKeeper)
@@ -95,6 +105,9 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 			certs := filepath.Join(o.Certs, m.Name)
 			m.command = append(m.command, "--tls-cert-file", filepath.Join(certs, "member.crt"),
 				"--tls-key-file", filepath.Join(certs, "member.key"), "--tls-ca-file", filepath.Join(certs, "members-ca.crt"))
+			if o.Protected {
+				m.command = append(m.command, "--http-cert-file", filepath.Join(certs, "http.crt"), "--http-key-file", filepath.Join(certs, "http.key"))
+			}
 		} else if o.Network != nil {
 			m.command = append(m.command, "--insecure-client-listen") // needed without TLS, except on loopback
 		}
@@ -105,6 +118,9 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		m.start(tb)
 	}
 	c.WaitReady(tb, c.Members...)
+	if o.Protected {
+		c.createAdmin(tb)
+	}
 	c.WaitLeader(tb)
 	return c
 }

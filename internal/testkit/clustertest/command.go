@@ -43,6 +43,9 @@ func (c *Cluster) RunBinary(tb testing.TB, binary string, args ...string) Result
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	cmd.Env = append(cleanEnvironment(), "LOCKKEEPER_ENDPOINTS="+strings.Join(endpoints, ","))
+	if c.Admin.Secret != "" {
+		cmd.Env = append(cmd.Env, "LOCKKEEPER_CA_FILE="+c.Admin.CA, "LOCKKEEPER_SECRET_FILE="+c.Admin.Secret)
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	err := cmd.Run()
 	exit, failed := errors.AsType[*exec.ExitError](err)

@@ -33,6 +33,7 @@ type Member struct {
 	command     []string
 	binaryIndex int      // index of the binary's path in command
 	env         []string // additional environment variables
+	https       bool
 
 	mu     sync.Mutex
 	cmd    *exec.Cmd
@@ -51,7 +52,12 @@ func (p ReadyPeriod) Covers(from, until time.Time) bool {
 }
 
 // URL returns the URL of the member's REST API.
-func (m *Member) URL() string { return "http://" + m.HTTP }
+func (m *Member) URL() string {
+	if m.https {
+		return "https://" + m.HTTP
+	}
+	return "http://" + m.HTTP
+}
 
 // Running reports whether the member has a process. A paused process counts. One that has exited by itself
 // counts until Kill, Stop or WaitExit is called.
