@@ -1,19 +1,20 @@
-# Settings of golangci-lint, which "make lint" runs after "make check". Only linters whose findings we always
-# fix are enabled.
+# Settings of golangci-lint. "make lint" applies them to new code, which must have no findings.
 version: "2"
 run:
   timeout: 10m
 linters:
-  default: standard # errcheck, govet, ineffassign, staticcheck, unused
+  default: none # "make check" runs vet and staticcheck on all code
   enable:
     - asciicheck      # identifiers have only ASCII letters
     - bidichk         # no invisible characters that change the direction of text
     - bodyclose       # HTTP response bodies are closed
     - copyloopvar     # no copies of loop variables; unnecessary since Go 1.22
+    - errcheck
     - errorlint       # errors.Is and errors.AsType instead of == and type assertions
     - exptostd        # the standard library instead of golang.org/x/exp
     - forbidigo       # see settings
     - gocheckcompilerdirectives
+    - ineffassign
     - intrange
     - misspell
     - noctx           # requests and commands have a context
@@ -51,5 +52,9 @@ linters:
         linters: [forbidigo]
       - path: _test\.go
         linters: [errcheck, noctx, bodyclose]
-formatters:
-  enable: [gofumpt]
+      - path: _test\.go # inside synctest, time.Sleep is the way to let time pass
+        text: time\.Sleep
+        linters: [forbidigo]
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0

@@ -4,6 +4,9 @@ SHELL       := /usr/bin/env bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
+# Each step uses the whole machine. Beside another one, its tests would miss their time-outs.
+.NOTPARALLEL:
+
 GO      ?= go
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS := -s -w -X main.version=$(VERSION)
@@ -11,10 +14,10 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 # There are only two kinds of builds: release builds, and builds with the race detector, which needs cgo. With
 # -trimpath, all directories and targets share the build cache.
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
-build check plain fuzz: export CGO_ENABLED := 0
+build check lint fuzz: export CGO_ENABLED := 0
 
 # Compilers and linkers are faster if they collect less garbage. See also scripts/go-test.sh.
-build check: export GOGC := 200
+build check lint: export GOGC := 200
 
 # The versions of the tools. They run from the caches of Go and npm, and are not in go.mod.
 GOFUMPT     := $(GO) run mvdan.cc/gofumpt@v0.12.0
@@ -26,22 +29,28 @@ TSC         := npx --yes --prefer-offline --package typescript@5.9.3 tsc
 # How long each fuzz target runs, as a number of inputs (20000x) or a time (1m). Empty: a second or two.
 FUZZTIME ?=
 
-# How many packages are tested concurrently. It may exceed the number of cores, because most tests wait for
-# time-outs.
-PARALLEL ?= 4
+# How many packages are tested at once. Their tests mostly wait, so one more than there are cores. A suite starts
+# several processes for each test, and needs a core for itself.
+CORES    ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
+PARALLEL ?= $(shell echo $$(($(CORES) + 1)))
 
-# The packages with the slowest tests, slowest first. They start first, so that none of them runs alone at the
-# end.
-LONGEST := internal/e2e/faults internal/e2e/zkclients cmd/lockkeeper httpapi internal/e2e/operations zkapi/differential \
-           internal/e2e/compat quorum store lock streamapi lease internal/e2e/robustness internal/e2e/sidecar
+# golangci-lint reports findings only in code that is newer than this commit.
+LINT_SINCE := 91e89943
 
 # How long "make soak" takes, roughly in hours.
 SOAK ?= 1
 
-# The lockkeeper binary that the tests run. Empty: each package builds its own.
-PROGRAM ?=
-BUILT   := $(CURDIR)/bin/lockkeeper
-export LK_TEST_PROGRAM := $(PROGRAM)
+# The main module's packages. Suites run real processes, and need Java, root or the repository's history. The others
+# need only Go, except for their tests named TestSystem….
+ALL    = $(patsubst github.com/lockkeeper/lockkeeper/%,./%,$(shell $(GO) list ./...))
+SUITES = $(filter-out ./internal/e2e/arch,$(filter ./internal/e2e/% ./zkapi/differential,$(ALL)))
+UNITS  = $(filter-out $(SUITES),$(ALL))
+
+# $(call having,PREFIX,PACKAGES) returns the packages that have a test with this prefix. Linking the others takes time.
+having = $(patsubst %/,%,$(sort $(dir $(shell grep -l '^func $(1)' $(wildcard $(2:%=%/*_test.go))))))
+
+# All tests run the binary of "make build".
+GO_TEST := LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' '$(CURDIR)/scripts/go-test.sh'
 
 # Separate modules. Users of Lockkeeper do not need their requirements.
 MODULES := internal/e2e/fencesql bench deploy/test examples httpapi/console/test
@@ -70,19 +79,13 @@ dist: ## build tarballs and Debian packages in bin/dist (reproducible)
 	VERSION='$(VERSION)' scripts/dist.sh $(NFPM)
 
 .PHONY: test
-test: test-deps build ## run everything that must pass before a push; installs missing test programs first
+test: build ## run the tests that need only Go
 	@rm -f bin/test-results.txt
-	@$(MAKE) --no-print-directory PROGRAM=$(BUILT) measured
-	@$(MAKE) --no-print-directory -j3 PROGRAM=$(BUILT) race modules-beside background
-	@scripts/slowest.sh
+	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 4 -skip '^Test(System|Timed)' $(UNITS)
 
-# These steps run beside "race". Only those without time-outs get a low priority: they use the CPU
-# while the other tests wait.
-.PHONY: background modules-beside
-background:
-	@MAKEFLAGS= nice -n 10 $(MAKE) --no-print-directory -j3 --output-sync=target plain check fuzz
-modules-beside:
-	@MAKEFLAGS= $(MAKE) --no-print-directory PROGRAM=$(PROGRAM) modules readme
+.PHONY: test-all
+test-all: test-deps alone race suites modules readme fuzz check lint ## run all other tests and checks; installs missing programs (Debian, root)
+	@scripts/slowest.sh
 
 .PHONY: test-deps
 test-deps: ## install missing test programs (Debian only)
@@ -96,31 +99,29 @@ check: ## check formatting and the console's types, run vet and staticcheck
 	$(STATICCHECK) ./...
 	for module in $(MODULES); do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
 
-.PHONY: unit
-unit: build ## run all tests, without checks, README and fuzzing
-	@rm -f bin/test-results.txt
-	@$(MAKE) --no-print-directory PROGRAM=$(BUILT) measured race plain modules
-	@scripts/slowest.sh
+.PHONY: lint
+lint: ## run golangci-lint on the new code of all modules
+	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --new-from-rev $(LINT_SINCE) ./...) || failed=1; done; exit $$failed
+
+.PHONY: alone
+alone: build # the tests that assert durations, one package at a time, and those of the suites that need no race detector
+	$(GO_TEST) -p 1 -parallel 4 -run '^TestTimed' $(call having,TestTimed,$(ALL))
+	$(GO_TEST) -p 1 -run '^TestNoRace' $(call having,TestNoRace,$(SUITES))
 
 .PHONY: race
-race: # all packages in random order, with the race detector
-	scripts/go-test.sh -race -shuffle=on -p $(PARALLEL) -parallel 4 -timeout 20m -skip '^Test(NoRace|Timed)' $(LONGEST:%=./%) ./...
+race: build # the packages of "make test" with the race detector, and their tests that need other programs
+	$(GO_TEST) -race -p $(PARALLEL) -parallel 4 -skip '^Test(NoRace|Timed)' $(UNITS)
 
-.PHONY: plain
-plain: # tests with a single goroutine, without the race detector, which would only slow them down
-	scripts/go-test.sh -shuffle=on -timeout 20m -run '^TestNoRace' ./...
-
-.PHONY: measured
-measured: # tests that measure times, one package after the other and without the race detector
-	scripts/go-test.sh -shuffle=on -p 1 -parallel 4 -timeout 20m -run '^TestTimed' ./...
+.PHONY: suites
+suites: build # the suites, with the race detector
+	$(GO_TEST) -race -p $(CORES) -parallel 4 -skip '^Test(NoRace|Timed)' $(SUITES)
 
 .PHONY: modules
-modules: # tests of the separate modules
-	cd internal/e2e/fencesql && $(CURDIR)/scripts/go-test.sh -race -shuffle=on -timeout 20m ./...
-	cd bench && CGO_ENABLED=0 $(CURDIR)/scripts/go-test.sh -shuffle=on -timeout 20m ./...
-	cd deploy/test && CGO_ENABLED=0 $(CURDIR)/scripts/go-test.sh -shuffle=on -timeout 20m ./...
-	cd examples && CGO_ENABLED=0 $(CURDIR)/scripts/go-test.sh -shuffle=on -p $(PARALLEL) -timeout 20m ./...
-	cd httpapi/console/test && CGO_ENABLED=0 $(CURDIR)/scripts/go-test.sh -shuffle=on -timeout 20m ./...
+modules: build # the tests of the separate modules
+	failed=0; for module in $(MODULES); do \
+		race=; [ $$module != internal/e2e/fencesql ] || race=-race; \
+		(cd $$module && $(GO_TEST) $$race -p $(PARALLEL) ./...) || failed=1; \
+	done; exit $$failed
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target for a second or two, or for FUZZTIME
@@ -144,10 +145,6 @@ robustness-rules: # show that "robustness" finds errors: take out three safety r
 readme: ## run the commands in README.md
 	@scripts/check-readme.sh
 
-.PHONY: lint
-lint: check ## run "check" and golangci-lint
-	$(GOLANGCI) run ./...
-
 .PHONY: vuln
 vuln: ## check the linked code for known vulnerabilities (needs the internet)
 	@scripts/vuln.sh
@@ -163,7 +160,7 @@ console-deps: ## fetch the JavaScript libraries of the web console again
 .PHONY: cover
 cover: ## measure test coverage; details are in bin/cover.html
 	@mkdir -p bin
-	$(GO) test -p $(PARALLEL) -coverpkg=./... -coverprofile=bin/cover.out ./...
+	$(GO) test -p $(PARALLEL) -coverpkg=./... -coverprofile=bin/cover.out -skip '^TestTimed' ./...
 	$(GO) tool cover -func=bin/cover.out | tail -n 1
 	$(GO) tool cover -html=bin/cover.out -o bin/cover.html
 

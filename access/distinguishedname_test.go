@@ -50,7 +50,7 @@ var (
 	oidEmail = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 1}
 )
 
-// subjects are unusual subjects, with the names that Java prints for them. TestJavaPrintsTheseNames checks the names.
+// subjects are unusual subjects, with the names that Java prints for them. TestSystemJavaPrintsTheseNames checks the names.
 var subjects = []struct {
 	what string
 	der  []byte
@@ -129,7 +129,7 @@ public class Subjects {
 	}
 }`
 
-func TestJavaPrintsTheseNames(t *testing.T) {
+func TestSystemJavaPrintsTheseNames(t *testing.T) {
 	skiptest.RequirePrograms(t, "java", "javac")
 	dir, ca := t.TempDir(), certtest.NewCA(t, "CA")
 	program := filepath.Join(dir, "Subjects.java")

@@ -101,7 +101,7 @@ func fields(names ...string) (set fieldSet) {
 	for _, name := range names {
 		i := slices.IndexFunc(fieldTable[:], func(f field) bool { return f.name == name })
 		if i < 0 {
-			panic("fieldTable has no field " + name)
+			panic("fieldTable has no field " + name) //nolint:forbidigo // a mistake in a constant, as with regexp.MustCompile
 		}
 		set |= 1 << i
 	}

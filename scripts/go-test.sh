@@ -1,7 +1,18 @@
 #!/usr/bin/env bash
-# Runs "go test" with the given arguments, and appends the output to a file for scripts/slowest.sh. It does not
-# run vet, because "make check" does. GOGC makes compiling and linking faster; the tests run without it.
+# Runs "go test" with the given flags and packages (./…) in random order, and appends the output to a file for
+# scripts/slowest.sh. It compiles all packages first, because tests that share the machine with the compiler miss their
+# time-outs. It does not run vet, because "make check" does.
 set -euo pipefail
 results=$(cd "$(dirname "$0")/.." && pwd)/bin/test-results.txt
 mkdir -p "${results%/*}"
-GOGC=300 "${GO:-go}" test -vet=off -exec "env -u GOGC" "$@" | tee -a "$results"
+
+export CGO_ENABLED=0 GOGC=300 # compiling and linking are faster with this GOGC; the tests run without it
+race=-race=false packages=()
+for arg; do
+	case $arg in
+	-race) race=-race CGO_ENABLED=1 ;;
+	./*) packages+=("$arg") ;;
+	esac
+done
+"${GO:-go}" list -export -deps -test "$race" "${packages[@]}" >/dev/null
+"${GO:-go}" test -vet=off -exec "env -u GOGC" -shuffle=on -timeout 20m "$@" | tee -a "$results"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the ten slowest packages of the current "make test" or "make unit".
+# Prints the ten slowest packages since "make test" was last started.
 set -euo pipefail
 results=$(dirname "$0")/../bin/test-results.txt
 [ -s "$results" ] || exit 0

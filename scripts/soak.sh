@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Searches longer for bugs than "make test" does: scripts/soak.sh [FACTOR]
+# Searches longer for bugs than "make test-all" does: scripts/soak.sh [FACTOR]
 #
 # It runs all fuzz targets with guidance, the property tests and the simulation with many more cases, and the fault
 # tests several times. This takes about FACTOR hours on two cores.
@@ -31,6 +31,7 @@ export LK_TEST_FULL_LOAD=1 # the clients of the following tests do not pause
 
 echo "== fault tests: $((3 * factor)) times"
 go test -race -skip '^TestTimed' -shuffle=on -timeout 6h -count "$((3 * factor))" ./internal/e2e/faults ./internal/e2e/operations
+go test -timeout 6h -count "$((3 * factor))" -run '^TestTimedRollingRestart$' ./internal/e2e/operations
 
 echo "== notices: steady load for $((10 * factor)) minutes"
-LK_TEST_STEADY_LOAD=$((10 * factor))m go test -timeout 6h -run '^(TestSteadyLoadGivesNoNotices|TestSlowDiskGivesANotice)$' ./internal/e2e/operations
+LK_TEST_STEADY_LOAD=$((10 * factor))m go test -timeout 6h -run '^(TestTimedSteadyLoadGivesNoNotices|TestSlowDiskGivesANotice)$' ./internal/e2e/operations

@@ -44,7 +44,7 @@ func statusOf(dial func() (net.Conn, error), path string) int {
 	return resp.StatusCode
 }
 
-func TestAdminSocket(t *testing.T) {
+func TestSystemAdminSocket(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "curl")
 	cfg := memberConfig(t, "m1")

@@ -80,7 +80,7 @@ func run(t *testing.T, input, name string, args ...string) string {
 	return string(out)
 }
 
-func TestCertificateForClients(t *testing.T) {
+func TestSystemCertificateForClients(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "openssl", "curl")
 	m := startTLSMember(t)

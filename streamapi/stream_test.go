@@ -247,12 +247,8 @@ func TestOneRequestKeepsManySessionsAlive(t *testing.T) {
 	t.Logf("%d bytes of heap for each session, including etcd and the client", (after.HeapAlloc-before.HeapAlloc)/sessions)
 	begun := time.Now()
 	for time.Since(begun) < 8*time.Second { // two TTLs
-		sent := time.Now()
 		if f := p.mustOK(wire.Frame{Kind: wire.Touch}); len(f.Lost) > 0 {
 			t.Fatalf("%d sessions were lost", len(f.Lost))
-		}
-		if took := time.Since(sent); took > time.Second {
-			t.Logf("a keepalive took %v", took)
 		}
 		<-time.After(time.Second)
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // OpenSSL must accept the certificates for each use and name, also by strict rules.
-func TestOpenSSLAcceptsCertificates(t *testing.T) {
+func TestSystemOpenSSLAcceptsCertificates(t *testing.T) {
 	skiptest.RequirePrograms(t, "openssl")
 	dir := t.TempDir()
 	if _, err := command(t, "", "cert", "create", dir, "--member", "a=lock1.example.com,192.0.2.1", "--client", "billing"); err != nil {

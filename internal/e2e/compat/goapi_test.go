@@ -23,8 +23,8 @@ import (
 // the change as the test reports it.
 var allowedChanges = map[string]string{}
 
-// TestGoAPIRemains compares the exported names of the packages that programs can import with those of the releases.
-func TestGoAPIRemains(t *testing.T) {
+// TestNoRaceGoAPIRemains compares the exported names of the packages that programs can import with those of the releases.
+func TestNoRaceGoAPIRemains(t *testing.T) {
 	t.Parallel()
 	now := exportedPackages(t, sourceTree, "./...")
 	second := exportedPackages(t, buildtest.Tree(t, buildtest.Second), "./...")

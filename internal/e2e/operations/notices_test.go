@@ -17,16 +17,16 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// steadyLoadVariable has the time for which TestSteadyLoadGivesNoNotices runs, such as "10m". scripts/soak.sh sets it.
+// steadyLoadVariable has the time for which TestTimedSteadyLoadGivesNoNotices runs, such as "10m". scripts/soak.sh sets it.
 const steadyLoadVariable = "LK_TEST_STEADY_LOAD"
 
 // slowMachineNotices can be right about this machine while it does other work, too.
 var slowMachineNotices = []string{"member_paused", "disk_slow", "election_timeout", "keepalive_late"}
 
-// TestSteadyLoadGivesNoNotices restarts the members one after the other while clients of every protocol work, and an
-// election has standby candidates. The members must report nothing but changes of the leader.
-func TestSteadyLoadGivesNoNotices(t *testing.T) {
-	t.Parallel()
+// TestTimedSteadyLoadGivesNoNotices restarts the members one after the other while clients of every protocol work, and an
+// election has standby candidates. The members must report nothing but changes of the leader. Notices
+// report delays, so the test runs alone.
+func TestTimedSteadyLoadGivesNoNotices(t *testing.T) {
 	duration := 20 * time.Second
 	if text := os.Getenv(steadyLoadVariable); text != "" {
 		var err error

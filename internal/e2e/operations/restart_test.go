@@ -13,10 +13,10 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// TestRollingRestart restarts the members one after the other while clients of every protocol work. No
-// request may fail.
-func TestRollingRestart(t *testing.T) {
-	t.Parallel()
+// TestTimedRollingRestart restarts the members one after the other while clients of every protocol work. No
+// request may fail, and the leader may change only when it is stopped. That needs members that answer within the
+// election timeout, so the test runs alone.
+func TestTimedRollingRestart(t *testing.T) {
 	c := clustertest.Start(t, 3, clustertest.Options{})
 	load := clienttest.Start(t, c)
 	epoch := readEpoch(t, c)
@@ -35,7 +35,7 @@ func TestRollingRestart(t *testing.T) {
 		load.WaitProgress(t)
 	}
 	if now := readEpoch(t, c); now != epoch+handovers {
-		t.Logf("the leader changed %d times; %d leaders were stopped", now-epoch, handovers)
+		t.Errorf("the leader changed %d times; %d leaders were stopped", now-epoch, handovers)
 	}
 	load.Finish(t)
 }

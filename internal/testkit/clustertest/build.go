@@ -35,7 +35,7 @@ func Main(m *testing.M) {
 	m.Run()
 }
 
-// binaryVariable is the environment variable with the path of the lockkeeper binary to test. "make test" sets
+// binaryVariable is the environment variable with the path of the lockkeeper binary to test. The Makefile sets
 // it, so that all packages share one build.
 const binaryVariable = "LK_TEST_PROGRAM"
 

@@ -27,6 +27,9 @@ func SkipMissing(tb testing.TB, name string) {
 // RequirePrograms skips the test as Skip does if one of the programs is not in PATH.
 func RequirePrograms(tb testing.TB, names ...string) {
 	tb.Helper()
+	if os.Getenv("LK_TEST_ONLY_GO") != "" { // set by "make test"
+		tb.Fatalf("this test needs %v: begin its name with TestSystem, so that only \"make test-all\" runs it", names)
+	}
 	for _, name := range names {
 		if _, err := exec.LookPath(name); err != nil {
 			SkipMissing(tb, name)
