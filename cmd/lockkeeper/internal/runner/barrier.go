@@ -139,7 +139,7 @@ func (w *watcher) leaveBarrier(ctx context.Context, runErr error) error {
 			return exit.With(exit.OthersRemain, exit.ErrSilent)
 		}
 	case interrupted:
-		return exit.With(by.exitCode(), fmt.Errorf("%v while waiting for the others to leave %s; the command had ended (exit code %d)", by, w.cfg.subject(), w.code))
+		return exit.With(by.exitCode(), fmt.Errorf("%w while waiting for the others to leave %s; the command had ended (exit code %d)", by, w.cfg.subject(), w.code))
 	default:
 		w.printf("cannot confirm that the others have left %s: %v", w.cfg.subject(), err)
 		if w.code == 0 {

@@ -52,7 +52,7 @@ func (c *Config) conflictError(err error) error {
 // acquireError adds the exit code and a remedy to an error of [runner.acquire].
 func (r *runner) acquireError(ctx context.Context, err error) error {
 	if by, ok := errors.AsType[*signalError](context.Cause(ctx)); ok {
-		return exit.With(by.exitCode(), fmt.Errorf("%v while waiting for %s; the command was not run", by, r.cfg.subject()))
+		return exit.With(by.exitCode(), fmt.Errorf("%w while waiting for %s; the command was not run", by, r.cfg.subject()))
 	}
 	held, isHeld := errors.AsType[*sdk.HeldError](err)
 	switch {
