@@ -177,8 +177,10 @@ func (b *Batch) deletedAsRelated(path string) bool {
 
 // createAliases creates the aliases of n at paths. The current operation has just created n.
 func (b *Batch) createAliases(parent, n *batchNode, paths []string) {
+	content := n.Content
+	content.Attempts = nil
 	for _, path := range paths {
-		b.insertNode(parent, path, n.Content)
+		b.insertNode(parent, path, content)
 		b.lastChange().SideEffect = true
 	}
 }

@@ -49,12 +49,20 @@ func (t *Tree) Apply(c *Change) Effect {
 			fits = false
 			break
 		}
-		t.setSession(c.Record)
+		record := c.Record
+		if old, moved := t.Session(record.ID); moved {
+			record.Ended = old.Ended
+		}
+		t.setSession(record)
 		e.Result.Session = c.Record
 	case DelayStarted:
 		fits = t.applyDelayStarted(c, &e)
 	case KindSet:
 		fits = t.applyKindSet(c, &e)
+	case AttemptsSet:
+		fits = t.applyAttemptsSet(c)
+	case RequestEnded:
+		fits = t.applyRequestEnded(c)
 	case SessionClosed:
 		fits = t.applyClosed(c)
 	case FenceRaised:
@@ -87,7 +95,7 @@ func (t *Tree) applyCreated(c *Change, e *Effect) bool {
 		}
 	}
 	n := t.newNode(c.Path)
-	n.data, n.acl = c.Data, shareOpenACL(c.ACL)
+	n.data, n.acl, n.attempts = c.Data, shareOpenACL(c.ACL), c.Attempts
 	n.kind, n.ttl, n.owner = c.Node, c.TTL, c.Owner
 	n.czxid, n.mzxid, n.pzxid = c.Zxid, c.Zxid, c.Zxid
 	if c.Token != 0 { // in an OpDowngrade, the new reader gets the writer's czxid

@@ -96,6 +96,8 @@ func (b *Batch) authorize(op *Op) Code {
 		return OK
 	case OpAttachSession, OpCloseSession, OpReap:
 		return OK
+	case OpWithdraw, OpEndRequest: // they change only the request's own session and its znodes
+		return OK
 	case OpCheck:
 		if b.tree.MaySee(b.auth, path) {
 			return OK

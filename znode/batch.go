@@ -50,6 +50,7 @@ type Batch struct {
 	sessionID      SessionID    // the request's session, or the one that it has opened
 	sessionChecked bool         // checkSession has accepted the session, or the request has opened it
 	zxid, now      int64
+	found          int    // queue entries of an earlier attempt that the request has found
 	expired        bool   // the leader closes the session because it is overdue
 	zxidUsed       bool   // a change has the zxid
 	rejectPath     string // Path of the Rejected change, if the request is rejected
@@ -141,6 +142,9 @@ func (b *Batch) Evaluate(r *Request, zxid, now int64) (code Code, used bool) {
 			break
 		}
 	}
+	if code == OK && b.waitsForAPart() {
+		code = ErrRequestEnded
+	}
 	if code != OK {
 		b.reject(code)
 	}
@@ -198,7 +202,7 @@ func (b *Batch) LastZxid() int64 { return b.lastZxid }
 func (b *Batch) beginRequest(r *Request, zxid, now int64) {
 	b.request, b.sessionID, b.zxid, b.now = r, r.Session, zxid, now
 	b.opIndex, b.sessionChecked, b.expired, b.zxidUsed = 0, false, false, false
-	b.rejectPath, b.rejectValue = "", 0
+	b.rejectPath, b.rejectValue, b.found = "", 0, 0
 	// Only these requests can fail after their first change.
 	b.needsUndo = len(r.Ops) > 1 || len(r.Ops) == 1 && (r.Ops[0].Parents || r.Ops[0].Kind == OpAcquirePermits || r.Ops[0].Kind == OpSetPermits)
 	b.setAuth(r.Auth)

@@ -99,12 +99,14 @@ func (b *Batch) addNodeChange(kind ChangeKind, n *batchNode) *Change {
 	c.Path, c.Version, c.Aversion, c.Length = n.path, n.Version, n.Aversion, n.dataLength()
 	switch kind {
 	case Created:
-		c.Data, c.ACL = n.Data, n.ACL
+		c.Data, c.ACL, c.Attempts = n.Data, n.ACL, n.Attempts
+	case AttemptsSet:
+		c.Attempts = n.Attempts
 	case DataSet:
 		c.Data = n.Data
 	case ACLSet:
 		c.ACL = n.ACL
 	}
-	b.size += len(n.path)
+	b.size += len(n.path) + attemptSize*len(c.Attempts)
 	return c
 }

@@ -21,6 +21,8 @@ const (
 	// they ignored the change, they could delete a persistent znode that was once a container. An [ACLSet] can also
 	// make a container persistent; see tokenMadePersistent.
 	KindSet
+	AttemptsSet  // the attempts that use a znode have changed; only in storage format 3
+	RequestEnded // the session Owner remembers the end of the request with the key Token; only in storage format 3
 )
 
 // A Change is one entry of a batch's change list. Applied in order to the same tree, a change list gives
@@ -45,6 +47,7 @@ type Change struct {
 	Data     []byte    // for Created and DataSet: after the change
 	ACL      []ACL     // for Created and ACLSet: after the change
 	Code     Code      // for Rejected
+	Attempts []Attempt // for Created and AttemptsSet: after the change
 
 	// Token depends on the kind. For FenceRaised, and for an Unchanged or Rejected fence, it is the highest
 	// token seen. For Created, it is the czxid if that is not Zxid. For ACLSet, see tokenMadePersistent.
@@ -71,6 +74,7 @@ type Content struct {
 	Czxid, Mzxid      int64
 	Ctime, Mtime      int64
 	Version, Aversion int32
+	Attempts          []Attempt
 }
 
 // Counters is the value of a znode's child-counter key in etcd. The key exists from the first child on.

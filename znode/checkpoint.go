@@ -113,13 +113,15 @@ func (t *Tree) savedNode(path string) savedNode {
 	return savedNode{Content: n.Content(), Counters: n.Counters(), exists: true}
 }
 
-// ForgetClients clears Protocol and Account in all sessions. Members of earlier versions cannot read these fields.
+// ForgetClients clears Protocol, Account and Ended in all sessions, and the attempts of all znodes. Members of earlier
+// versions cannot read these fields.
 func (t *Tree) ForgetClients() {
+	t.forgetAttempts()
 	for _, s := range slices.Collect(t.sessions.all) {
-		if s.Protocol != UnknownProtocol || s.Account != "" {
+		if s.Protocol != UnknownProtocol || s.Account != "" || s.Ended != nil {
 			t.diff.sessions.change(s.ID, false)
 			old := *s
-			old.Protocol, old.Account = UnknownProtocol, ""
+			old.Protocol, old.Account, old.Ended = UnknownProtocol, "", nil
 			t.setSession(old)
 		}
 	}
@@ -151,10 +153,12 @@ func (d *tableDiff) recordChange(c *Change) {
 		} else {
 			d.nodes.remove(c.Path)
 		}
-	case DataSet, ACLSet, DelayStarted, KindSet:
+	case DataSet, ACLSet, DelayStarted, KindSet, AttemptsSet:
 		d.nodes.change(c.Path, false)
 	case SessionOpened, SessionMoved:
 		d.sessions.change(c.Record.ID, c.Kind == SessionOpened)
+	case RequestEnded:
+		d.sessions.change(c.Owner, false)
 	case SessionClosed:
 		d.sessions.remove(c.Session)
 	case FenceRaised:

@@ -41,6 +41,10 @@ const (
 	ErrNotHolder     Code = 7 // OpCheckHolder, OpDowngrade, OpHandOver: the token's queue entry does not hold the lock
 	ErrImmovable     Code = 8 // OpHandOver: a waiter's znode cannot be recreated with a new token
 
+	ErrInUse        Code = 10 // OpWithdraw with TimeUp: the client may still wait in another attempt
+	ErrRequestEnded Code = 11 // the attempt belongs to a request that has ended, as a whole or in part
+	ErrAtLimit      Code = 12 // Op.Limit is reached
+
 	ErrNoPermits      Code = 20 // OpAcquirePermits with Try: too few permits are free, or others wait
 	ErrNoLimit        Code = 21 // OpAcquirePermits: the semaphore has no limit, and the request sets none
 	ErrLimitDiffers   Code = 22 // OpAcquirePermits: the semaphore's limit differs from that in the request
@@ -83,6 +87,10 @@ var codeTexts = map[Code]string{
 	ErrTooLarge:      "request is too large",
 	ErrNotHolder:     "no holder has this token",
 	ErrImmovable:     "a waiter cannot be moved",
+
+	ErrInUse:        "another attempt of the request uses the znode",
+	ErrRequestEnded: "the request with this request_id has ended",
+	ErrAtLimit:      "limit is reached",
 
 	ErrNoPermits:      "not enough permits are free",
 	ErrNoLimit:        "semaphore has no limit",

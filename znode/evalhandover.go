@@ -130,6 +130,7 @@ func (b *Batch) createEntry(dir *batchNode, paths []string, content Content, old
 	for _, path := range paths {
 		b.insertNode(dir, path, content)
 		b.markMoved(oldToken)
+		content.Attempts = nil // for the aliases
 	}
 }
 

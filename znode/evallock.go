@@ -128,6 +128,9 @@ func (b *Batch) downgrade(op *Op) Code {
 	for i, path := range paths {
 		content := n.Content
 		content.Version, content.Aversion = 0, 0
+		if i > 0 {
+			content.Attempts = nil
+		}
 		reader := b.insertNode(parent, path, content)
 		reader.Czxid, reader.pzxid = n.Czxid, n.Czxid
 		c := b.lastChange()

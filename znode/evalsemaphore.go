@@ -22,9 +22,11 @@ func (b *Batch) acquirePermits(op *Op) Code {
 	paths := pathsOfSemaphore(op.Path)
 	for _, dir := range []string{paths.leases, paths.locks} {
 		if earlier := b.findProtectedChild(dir, op.Protected); earlier != "" {
-			b.answerRepeated(b.find(earlier))
-			return OK
+			return b.answerRepeated(op, b.find(earlier))
 		}
+	}
+	if b.hasEnded(op, nil) {
+		return ErrRequestEnded
 	}
 	acl, ok := expandACL(op.ACL, b.auth)
 	if !ok {
@@ -41,7 +43,7 @@ func (b *Batch) acquirePermits(op *Op) Code {
 		b.rejectPath, b.rejectValue = op.Path, inUse
 		return ErrNoPermits
 	}
-	content := Content{Data: op.Data, ACL: acl, Kind: Ephemeral, Owner: b.sessionID}
+	content := Content{Data: op.Data, ACL: acl, Kind: Ephemeral, Owner: b.sessionID, Attempts: op.attempts()}
 	if free {
 		leases, code := b.makeParents(paths.leases)
 		if code != OK {
@@ -58,6 +60,8 @@ func (b *Batch) acquirePermits(op *Op) Code {
 	}
 	path := appendSequence(waiterStem(paths.locks, op.Protected, p.Count), locks.creates)
 	switch {
+	case op.isAtLimit(locks.queueLen):
+		return ErrAtLimit
 	case b.find(path) != nil:
 		return ErrNodeExists
 	case !b.withinQuota(path, 1, len(op.Data)):
@@ -163,7 +167,7 @@ func (b *Batch) createLeases(leases *batchNode, id string, count int32, content 
 		seq++
 		b.insertNode(leases, path, content)
 		b.lastChange().SideEffect = i > 0
-		content.Data, content.Version = []byte{}, 0 // for the further permits
+		content.Data, content.Version, content.Attempts = []byte{}, 0, nil // for the further permits
 	}
 }
 
@@ -195,6 +199,7 @@ func (b *Batch) releasePermits(op *Op) Code {
 		for i, n := range list {
 			b.removeNode(parent, n, op.Note).SideEffect = i > 0
 		}
+		b.rememberRepeated(owner, list[0].Attempts)
 		return OK
 	}
 	return ErrNoNode

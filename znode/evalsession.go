@@ -21,6 +21,9 @@ func (b *Batch) openSession(op *Op) Code {
 	if b.Full {
 		return ErrFull
 	}
+	if b.hasSessions(int(op.Limit)) {
+		return ErrAtLimit
+	}
 	record.Opened, record.Czxid, record.Account = b.now, b.zxid, accountOf(b.auth)
 	if b.OldFormat {
 		record.Protocol, record.Account = UnknownProtocol, ""
@@ -29,6 +32,35 @@ func (b *Batch) openSession(op *Op) Code {
 	b.addChange(SessionOpened).Record = record
 	b.sessionChecked = true
 	return OK
+}
+
+// hasSessions reports whether there are limit sessions or more. 0 means no limit.
+func (b *Batch) hasSessions(limit int) bool {
+	var earlier map[SessionID]*batchSession
+	if b.previous != nil {
+		earlier = b.previous.sessions
+	}
+	count := b.tree.NumSessions()
+	if limit == 0 || count+len(b.sessions)+len(earlier) < limit {
+		return false
+	}
+	correct := func(s *batchSession) {
+		if _, inTree := b.tree.sessionRecord(s.id); inTree {
+			count--
+		}
+		if s.record != nil {
+			count++
+		}
+	}
+	for _, s := range b.sessions {
+		correct(s)
+	}
+	for id, s := range earlier {
+		if b.sessions[id] == nil {
+			correct(s)
+		}
+	}
+	return count >= limit
 }
 
 // attachSession moves a session to another connection and may change its TTL. Or it raises the TTL and changes
@@ -51,10 +83,17 @@ func (b *Batch) attachSession(op *Op) Code {
 	if op.Session.TTL != 0 {
 		record.TTL = op.Session.TTL
 	}
-	b.setRecord(s, &record)
-	b.addChange(SessionMoved).Record = record
+	b.moveSession(s, record)
 	b.sessionChecked = false // the session may no longer belong to the request's connection
 	return OK
+}
+
+// moveSession replaces a session's record with a [SessionMoved] change.
+func (b *Batch) moveSession(s *batchSession, record Session) {
+	b.setRecord(s, &record)
+	c := b.addChange(SessionMoved)
+	c.Record = record
+	c.Record.Ended = nil // the tree keeps them
 }
 
 // raisesTTL reports whether an OpAttachSession raises the TTL of a session that stays attached to its connection.
@@ -87,6 +126,11 @@ func (b *Batch) closeSession(op *Op) Code {
 	s := b.session(id)
 	if !b.isOpen(s.record) {
 		return ErrSessionExpired
+	}
+	if op.Path != "" {
+		if n := b.find(op.Path); n == nil || n.Czxid != op.Czxid {
+			return ErrNoNode
+		}
 	}
 	b.sessionID = id
 	b.endSession(s)
@@ -152,8 +196,7 @@ func (b *Batch) endSession(s *batchSession) {
 		if record.TTL = closedTTL; b.expired {
 			record.TTL = expiredTTL
 		}
-		b.setRecord(s, &record)
-		b.addChange(SessionMoved).Record = record
+		b.moveSession(s, record)
 		return
 	}
 	earlier, all := b.earlierEphemerals(s)

@@ -44,6 +44,12 @@ func (b *Batch) evaluateOp(op *Op) Code {
 		evaluate = (*Batch).releasePermits
 	case OpSetPermits:
 		evaluate = (*Batch).setPermits
+	case OpWithdraw:
+		evaluate = (*Batch).withdraw
+	case OpCheckWaiting:
+		evaluate = (*Batch).checkWaiting
+	case OpEndRequest:
+		evaluate = (*Batch).endAttempts
 	default:
 		return ErrUnimplemented
 	}
@@ -72,7 +78,7 @@ func (b *Batch) create(op *Op) Code {
 		if b.sessionID == 0 {
 			return ErrSessionExpired
 		}
-		content.Owner, content.TTL = b.sessionID, op.LockDelay
+		content.Owner, content.TTL, content.Attempts = b.sessionID, op.LockDelay, op.attempts()
 	case TTL:
 		content.TTL = op.TTL
 	case Container:
@@ -94,8 +100,8 @@ func (b *Batch) create(op *Op) Code {
 		if op.KazooAlias && len(b.aliasesOf(b.find(dir), n)) == 0 {
 			return ErrNodeExists
 		}
-		b.answerRepeated(n)
-		return OK
+		b.found++
+		return b.answerRepeated(op, n)
 	}
 	acl, ok := b.newACL(op)
 	if !ok {
@@ -129,6 +135,10 @@ func (b *Batch) create(op *Op) Code {
 		return b.directoryToPersistent(b.find(path), op.Data)
 	case b.find(path) != nil, b.anyExists(aliases):
 		return ErrNodeExists
+	case b.hasEnded(op, nil):
+		return ErrRequestEnded
+	case op.Sequential && op.isAtLimit(parent.queueLen), !op.Sequential && op.isAtLimit(parent.numParticipants):
+		return ErrAtLimit
 	case parent.Kind == Ephemeral:
 		return ErrNoChildrenForEphemerals
 	case !b.withinQuota(path, all, all*len(op.Data)):
@@ -145,10 +155,18 @@ func (b *Batch) create(op *Op) Code {
 // answerRepeated answers a repeated create with the znode that the first one made. It also increments
 // the znode's version, to keep the znode for the second caller: the member of the first caller may still try to
 // delete it because that caller has gone. That delete expects the old version, so it fails.
-func (b *Batch) answerRepeated(n *batchNode) {
+func (b *Batch) answerRepeated(op *Op, n *batchNode) Code {
+	if b.hasEnded(op, n.Attempts) {
+		return ErrRequestEnded
+	}
 	b.saveForUndo(n)
 	b.incrementVersion(DataSet, n).Repeated = true
+	b.recordUse(op, n)
+	return OK
 }
+
+// isAtLimit reports whether count leaves no room below op.Limit.
+func (op *Op) isAtLimit(count int32) bool { return op.Limit > 0 && count >= op.Limit }
 
 // makeParents returns the znode at path for the creation of a child. It creates the znode and its parents if
 // they are missing, as containers. They get [OpenACL] or, at and below [AccountsPath], accountACL.
@@ -222,10 +240,20 @@ func (b *Batch) delete(op *Op) Code {
 	case n.children > 0:
 		return ErrNotEmpty
 	}
-	related := append(b.aliasesOf(parent, n), b.permitsGrantedWith(parent, n)...)
-	b.removeNode(parent, n, op.Note)
-	b.removeRelated(parent, related, op.Note)
+	related := b.removeWithRelated(parent, n, op.Note)
+	b.rememberRepeated(n.Owner, n.Attempts)
+	for _, o := range related {
+		b.rememberRepeated(o.Owner, o.Attempts)
+	}
 	return OK
+}
+
+// removeWithRelated deletes a znode, its aliases and the permits that were granted with it. It returns the others.
+func (b *Batch) removeWithRelated(parent, n *batchNode, note string) (related []*batchNode) {
+	related = append(b.aliasesOf(parent, n), b.permitsGrantedWith(parent, n)...)
+	b.removeNode(parent, n, note)
+	b.removeRelated(parent, related, note)
+	return related
 }
 
 func (b *Batch) setData(op *Op) Code {
@@ -247,8 +275,11 @@ func (b *Batch) setData(op *Op) Code {
 		return ErrNotOwner
 	case op.Version != -1 && op.Version != n.Version:
 		return ErrBadVersion
+	case b.hasEnded(op, n.Attempts):
+		return ErrRequestEnded
 	}
 	b.writeData(n, op.Data)
+	b.recordUse(op, n)
 	return OK
 }
 

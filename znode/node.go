@@ -50,6 +50,7 @@ type Node struct {
 	path            string
 	data            []byte
 	acl             []ACL
+	attempts        []Attempt
 	parent          *Node
 	children        *orderedSet[*Node] // nil before the first child
 	exclusiveIndex  *orderedSet[*Node] // exclusive queue entries; see addToQueue
@@ -127,7 +128,7 @@ func (n *Node) Content() Content {
 	return Content{
 		Data: n.data, ACL: n.acl, Kind: n.kind, TTL: n.ttl, Owner: n.owner,
 		Czxid: n.czxid, Mzxid: n.mzxid, Ctime: n.ctime, Mtime: n.mtime,
-		Version: n.version, Aversion: n.aversion,
+		Version: n.version, Aversion: n.aversion, Attempts: n.attempts,
 	}
 }
 
@@ -138,5 +139,5 @@ func (n *Node) Counters() Counters { return Counters{Creates: n.creates, Pzxid: 
 func (n *Node) setContent(c *Content) {
 	n.data, n.acl, n.kind, n.ttl, n.owner = c.Data, shareOpenACL(c.ACL), c.Kind, c.TTL, c.Owner
 	n.czxid, n.mzxid, n.ctime, n.mtime = c.Czxid, c.Mzxid, c.Ctime, c.Mtime
-	n.version, n.aversion = c.Version, c.Aversion
+	n.version, n.aversion, n.attempts = c.Version, c.Aversion, c.Attempts
 }

@@ -30,11 +30,11 @@ type OpKind uint8
 // correspond to operations of ZooKeeper.
 const (
 	// OpCreate creates a znode. Fields: Path, Data, ACL, Node, Sequential, TTL, Parents, Protected,
-	// KazooAlias, LockDelay, TreatDirectoryAsMissing.
+	// KazooAlias, LockDelay, TreatDirectoryAsMissing, Attempt, Limit.
 	OpCreate OpKind = iota + 1
 	// OpDelete deletes a znode. Fields: Path, Version, Czxid, Own, TreatDirectoryAsMissing, Note.
 	OpDelete
-	// OpSetData sets the data of a znode. Fields: Path, Data, Version, Czxid, Own, TreatDirectoryAsMissing.
+	// OpSetData sets the data of a znode. Fields: Path, Data, Version, Czxid, Own, TreatDirectoryAsMissing, Attempt.
 	OpSetData
 	// OpSetACL sets the ACL of a znode. Fields: Path, ACL, and Version for the znode's aversion.
 	OpSetACL
@@ -46,7 +46,7 @@ const (
 	// has an entry with the id Protected. Otherwise it fails with [ErrHeld]. Fields: Path, Protected, Shared, Node.
 	// Set Node to Ephemeral. Otherwise the leader assumes a member of an earlier version; see blocksOlderMember.
 	OpCheckFree
-	// OpOpenSession opens a session. Field: Session, the new record.
+	// OpOpenSession opens a session. Fields: Session, the new record, and Limit.
 	OpOpenSession
 	// OpAttachSession moves a session to another connection, which must have a greater Generation. Fields:
 	// Session.ID, Session.Owner and Session.TTL, where 0 keeps the TTL. If Session.Owner and Request.Owner both equal
@@ -54,7 +54,8 @@ const (
 	// [ErrSessionMoved].
 	OpAttachSession
 	// OpCloseSession closes a session and deletes its ephemerals. If there are many, this takes several batches, and the
-	// client gets its answer after the last one. Field: Session.ID, where 0 means the request's session.
+	// client gets its answer after the last one. Fields: Session.ID, where 0 means the request's session. With Path,
+	// it fails with [ErrNoNode] unless that znode has the czxid Czxid. Leaders of earlier versions do not check that.
 	OpCloseSession
 	// OpFence raises the fence called Path to the token Czxid. It fails with [ErrStaleToken] if the
 	// fence has seen a higher one.
@@ -80,7 +81,7 @@ const (
 	//   - -1 changes nothing, and fails with [ErrNodeExists] if the znode exists.
 	OpBarrierReady
 	// OpAcquirePermits acquires permits of the semaphore Path or joins its queue. The result is the znode
-	// of the first permit or of the waiter. Fields: Path, Permits, Data, ACL, Protected.
+	// of the first permit or of the waiter. Fields: Path, Permits, Data, ACL, Protected, Attempt, Limit.
 	OpAcquirePermits
 	// OpReleasePermits releases the permits that were acquired under the id Protected, or leaves the
 	// queue. Fields: Path, Protected, Version, Czxid, Note, and Session.ID, where 0 means the request's
@@ -88,6 +89,18 @@ const (
 	OpReleasePermits
 	// OpSetPermits sets the limit of the semaphore Path. Field: Permits.Limit.
 	OpSetPermits
+
+	// The following kinds need storage format 3.
+
+	// OpWithdraw removes Attempt from the session's znode Path, which has the czxid Czxid and the version Version. If
+	// the request has no other attempt there, it deletes the znode or, if Data is not nil, sets the znode's data. With
+	// TimeUp, it removes the request's other attempts, too, or fails with [ErrInUse]. Further field: Note.
+	OpWithdraw
+	// OpCheckWaiting fails with [ErrNoNode] unless the queue entry Path has the czxid Czxid and waits for its lock.
+	OpCheckWaiting
+	// OpEndRequest makes the session remember that the request Attempt.Key has ended. Numbered attempts then cannot
+	// begin that request again: they fail with [ErrRequestEnded].
+	OpEndRequest
 )
 
 // An Op is one operation of a [Request]. [OpKind] says which kind uses which fields.
@@ -116,6 +129,9 @@ type Op struct {
 	//   - OpDelete turns a persistent znode that has children into a directory.
 	TreatDirectoryAsMissing bool
 
+	// TimeUp says that the client no longer waits for the request of an OpWithdraw.
+	TimeUp bool
+
 	Version int32 // expected version; -1 matches any; OpBarrierReady uses it differently
 	Path    string
 	Data    []byte // nil is ZooKeeper's null, which differs from empty data
@@ -138,6 +154,14 @@ type Op struct {
 	Note      string // why OpDelete or OpReleasePermits ends a hold or a wait; shown in lock events
 	Successor int64  // token of the next holder in OpHandOver
 	Permits   SemaphoreOp
+
+	// Limit makes the operation fail with [ErrAtLimit] if it would add a queue entry, a participant or a session
+	// although there are this many. 0: no limit. It needs storage format 3.
+	Limit int32
+
+	// Attempt is recorded in the znode that the operation creates, finds or writes. Without an ID, but with Reentrant,
+	// it makes OpSetData remove all attempts with its Key. It needs storage format 3.
+	Attempt Attempt
 }
 
 // A Request is a list of operations. Either all of them happen or none. They share one zxid, with two exceptions: an
@@ -161,6 +185,7 @@ type Session struct {
 	Labels   map[string]string // describe the client: host, pid, name; never changed after the open
 	Opened   int64             // time of the open, in milliseconds since 1970, by the leader's clock
 	Czxid    int64             // zxid of the open
+	Ended    []uint64          // keys of its last ended requests, the oldest first; see OpEndRequest; nil in a Change
 }
 
 // A Protocol is a client protocol.

@@ -63,7 +63,7 @@ func (b *Batch) grantFirst(semaphore string, zxid, now int64) bool {
 	}
 	// The first permit keeps the waiter's version. A member that cleans up after an acquire sees from the version
 	// whether the client has repeated the acquire; see answerRepeated.
-	b.createLeases(leases, id, count, Content{Data: first.Data, ACL: first.ACL, Kind: Ephemeral, Owner: first.Owner, Version: first.Version})
+	b.createLeases(leases, id, count, Content{Data: first.Data, ACL: first.ACL, Kind: Ephemeral, Owner: first.Owner, Version: first.Version, Attempts: first.Attempts})
 	b.removeNode(locks, first, "").SideEffect = true
 	b.endRequest()
 	return true

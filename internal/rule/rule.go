@@ -1,6 +1,6 @@
-// Package rule lists the safety rules of the replication and session protocol. The simulation in package
-// store/replication disables one rule at a time, or two that prevent the same failure, and must then find that
-// failure, such as two holders of one lock. In production, all rules are in force.
+// Package rule lists the safety rules of replication, sessions and requests. The simulations in packages
+// store/replication and internal/attempt disable one rule at a time, or two that prevent the same failure, and must
+// then find that failure, such as two holders of one lock. In production, all rules are in force.
 //
 // See docs/adr/0005-a-simulation-tests-each-protocol-rule.md.
 package rule
@@ -80,10 +80,27 @@ const (
 	CountAgeFromSending   // the age of a keepalive counts from its sending, not from the arrival of its confirmation
 	CountTTLFromSending   // a client counts its TTL from the sending of the keepalive, not from the answer
 	ReadClockAfterArrival // the leader reads its clock after a keepalive has arrived
+
+	// Attempts of requests, in all storage formats. Package attempt has the simulation of these and the next rules.
+	RefuseAfterRemoval // a member refuses a request only after the removal of its waiter is committed
+	JoinBeforeAnswer   // an attempt returns a hold only if the log shows that it uses the hold's znode
+	ChooseAgain        // a release whose znode has changed or is gone selects again
+	CloseOnlyWithHold  // a release closes a one-shot session only while the session has the selected hold
+
+	// Attempts of requests, before storage format 3.
+	RemoveFoundOnlyWhileWaiting // an attempt removes a znode that it has not created only while that waits
+	WithdrawTogether            // all locks of a request are withdrawn in one commit
+
+	// Attempts of requests, in storage format 3.
+	WithdrawOwnAttempt    // a caller that has gone removes only its own attempt, and the znode only with the last one
+	GrantBeatsTimeout     // a request whose time is up is removed only while it waits
+	MarkUnknownAttempts   // a znode that attempts without ids have used stays when a known attempt is withdrawn
+	RejectEndedRequests   // a numbered attempt does not begin a request again that has ended
+	RejectPartialRequests // a request for several locks does not wait for a lock that it has lost or released
 )
 
 // A Set says which rules are in force. In the zero Set, all are.
-type Set struct{ off uint64 }
+type Set struct{ off [2]uint64 }
 
 // All is the Set for production.
 var All Set
@@ -91,13 +108,13 @@ var All Set
 // Without returns a copy of s in which these rules are disabled, too. Only the simulation uses it.
 func (s Set) Without(rules ...Rule) Set {
 	for _, r := range rules {
-		s.off |= 1 << r
+		s.off[r/64] |= 1 << (r % 64)
 	}
 	return s
 }
 
 // On reports whether a rule is in force.
-func (s Set) On(r Rule) bool { return s.off&(1<<r) == 0 }
+func (s Set) On(r Rule) bool { return s.off[r/64]&(1<<(r%64)) == 0 }
 
 // Off reports whether the simulation has disabled a rule.
 func (s Set) Off(r Rule) bool { return !s.On(r) }

@@ -37,7 +37,7 @@ const (
 	changeRepeated uint32 = 1 << 27
 	changeNote     uint32 = 1 << 28
 	changeData     uint32 = 1 << 29 // not nil; not in format 1
-	changeUnused   uint32 = 1 << 30 // must be 0
+	changeAttempts uint32 = 1 << 30 // in format 3 only
 	changeMoved    uint32 = 0x80000000
 
 	minChange = 4 // minimum size of an entry, in bytes
@@ -144,4 +144,5 @@ func (f *fields) changeFields(c *znode.Change) {
 	f.bool(changeRepeated, &c.Repeated)
 	f.text(changeNote, &c.Note)
 	optInt64(f, changeMoved, &c.Moved)
+	f.attempts(changeAttempts, &c.Attempts)
 }

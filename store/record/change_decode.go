@@ -10,11 +10,11 @@ import (
 func (prev *changeContext) decode(r *reader, c *znode.Change) {
 	head := r.fixed32()
 	c.Kind = znode.ChangeKind(head & changeKind)
-	if c.Kind < znode.Created || c.Kind > znode.KindSet {
+	if c.Kind < znode.Created || c.Kind > znode.RequestEnded || c.Kind > znode.KindSet && prev.format < Format3 {
 		r.fail("unknown kind of change")
 		return
 	}
-	if head&changeUnused != 0 {
+	if head&changeAttempts != 0 && prev.format < Format3 {
 		r.fail("unknown flags")
 		return
 	}

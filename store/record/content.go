@@ -17,21 +17,27 @@ const (
 // AppendContent appends the value of a znode's key. It distinguishes nil data from empty data.
 func AppendContent(dst []byte, c *znode.Content) []byte {
 	at := len(dst) + 1
-	dst = appendACL(append(dst, Version, 0), c.ACL)
+	dst = appendACL(append(dst, versionFor(len(c.Attempts) > 0), 0), c.ACL)
 	f := fields{dst: appendInt64(appendInt64(dst, c.Czxid), c.Ctime)}
 	f.contentFields(c)
 	f.dst[at] = byte(f.flags)
+	if len(c.Attempts) > 0 {
+		return appendAttempts(f.dst, c.Attempts)
+	}
 	return f.dst
 }
 
 // DecodeContent decodes the value of a znode's key. Data aliases v. For the open ACL, ACL is the shared
 // [znode.OpenACL].
 func DecodeContent(v []byte) (znode.Content, error) {
-	r := newReader("content", v)
+	r, extended := newExtendedReader("content", v)
 	f := fields{decode: &r, flags: uint32(r.byte())}
 	c := znode.Content{ACL: r.acl()}
 	c.Czxid, c.Ctime = r.int64(), r.int64()
 	f.contentFields(&c)
+	if extended {
+		c.Attempts = r.attempts()
+	}
 	return finished(&r, c)
 }
 

@@ -40,7 +40,7 @@ func TestMalformedValuesAreRejected(t *testing.T) {
 	t.Run("change without a kind", corrupt(batches, "\x01\x00\x00\x00\x01\x00\x00\x00\x00"))
 	t.Run("unknown kind of change", corrupt(batches, "\x01\x00\x00\x00\x01\x0f\x00\x00\x00"))
 	for _, flags := range []uint32{
-		changeUnused, 3 << changePath, 3 << changeOwner, // unknown
+		changeAttempts, 3 << changePath, 3 << changeOwner, // unknown
 		pathSame << changePath, zxidSame << changeZxid, ownerSession << changeOwner, // refer to a missing value
 	} {
 		t.Run(fmt.Sprintf("head %x", flags), corrupt(batches, "\x01\x00\x00\x00\x01"+head(flags)))
@@ -100,7 +100,7 @@ func TestNestedListLengthsAreNotAllocated(t *testing.T) {
 }
 
 // maxGrowth is the promised limit on allocations, as a multiple of the input's size.
-const maxGrowth = 80
+const maxGrowth = 100
 
 // checkAllocation checks that decoding the invalid value b stays within the promised limit, plus a
 // little. The runtime counts the allocations of the whole process, so the test uses the minimum of

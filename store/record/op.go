@@ -33,7 +33,10 @@ const (
 
 	opPermits   = 1 << 0 // count, limit, and a byte that is 1 for Try
 	opSuccessor = 1 << 1
-	opUnused    = 0xfc
+	opAttempt   = 1 << 2 // this flag and the next two only in storage format 3
+	opLimit     = 1 << 3
+	opTimeUp    = 1 << 4 // true
+	opUnused    = 0xe0
 
 	minOp = 3 // minimum size of an operation, in bytes
 )
@@ -43,7 +46,7 @@ func appendOp(dst []byte, op *znode.Op) []byte {
 	f := fields{dst: append(dst, byte(op.Kind), 0, 0)}
 	f.opFields(op)
 	binary.LittleEndian.PutUint16(f.dst[at+1:], uint16(f.flags))
-	if op.Permits == (znode.SemaphoreOp{}) && op.Successor == 0 {
+	if op.Permits == (znode.SemaphoreOp{}) && op.Successor == 0 && op.Attempt == (znode.Attempt{}) && op.Limit == 0 && !op.TimeUp {
 		return f.dst
 	}
 	f.dst[at] |= opExtended
@@ -57,7 +60,7 @@ func appendOp(dst []byte, op *znode.Op) []byte {
 func (r *reader) op(op *znode.Op) {
 	kind := r.byte()
 	op.Kind = znode.OpKind(kind &^ opExtended)
-	if op.Kind < znode.OpCreate || op.Kind > znode.OpSetPermits {
+	if op.Kind < znode.OpCreate || op.Kind > znode.OpEndRequest {
 		r.fail("unknown kind of operation")
 		return
 	}
@@ -109,4 +112,7 @@ func (f *fields) extendedFields(op *znode.Op) {
 		f.decode.requireCanonical(op.Permits != znode.SemaphoreOp{})
 	}
 	optInt64(f, opSuccessor, &op.Successor)
+	f.attempt(opAttempt, &op.Attempt)
+	f.int32(opLimit, &op.Limit)
+	f.bool(opTimeUp, &op.TimeUp)
 }

@@ -32,10 +32,15 @@ func roundTrip[T any](t *testing.T, c codec[T]) {
 // generateBatch returns a batch that has the fields of its format.
 func generateBatch(t *rapid.T) Batch {
 	b := generate[Batch]().Draw(t, "batch")
-	if b.Format == Format1 {
-		b.Checkpoint = false
-		for i := range b.Changes {
-			b.Changes[i].Data = nil
+	b.Checkpoint = b.Checkpoint && b.Format > Format1
+	for i := range b.Changes {
+		c := &b.Changes[i]
+		c.Record.Ended = nil
+		if b.Format < Format2 {
+			c.Data = nil
+		}
+		if b.Format < Format3 {
+			c.Kind, c.Attempts = min(c.Kind, znode.KindSet), nil
 		}
 	}
 	return b
@@ -57,7 +62,8 @@ func generateMessage(t *rapid.T) Message {
 		m.Forward = generate[Forward]().Draw(t, "forward")
 		for i := range m.Forward.Requests {
 			for j := range m.Forward.Requests[i].Ops {
-				if op := &m.Forward.Requests[i].Ops[j]; op.Kind == znode.OpCheckFree {
+				op := &m.Forward.Requests[i].Ops[j]
+				if op.Session.Ended = nil; op.Kind == znode.OpCheckFree {
 					op.TreatDirectoryAsMissing = false
 				} else {
 					op.Shared = false

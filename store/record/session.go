@@ -21,17 +21,24 @@ const (
 
 // AppendSession appends the value of a session's key. It sorts labels by name.
 func AppendSession(dst []byte, s *znode.Session) []byte {
-	return appendSession(append(dst, Version), s)
+	dst = appendSession(append(dst, versionFor(len(s.Ended) > 0)), s)
+	if len(s.Ended) > 0 {
+		return appendKeys(dst, s.Ended)
+	}
+	return dst
 }
 
 // DecodeSession decodes the value of a session's key. Labels is nil if the session has none.
 func DecodeSession(v []byte) (znode.Session, error) {
-	r := newReader("session", v)
+	r, extended := newExtendedReader("session", v)
 	s := r.session()
+	if extended {
+		s.Ended = r.keys()
+	}
 	return finished(&r, s)
 }
 
-// appendSession appends a session as a part of another record. [reader.session] reads it.
+// appendSession appends a session as a part of another record, without Ended. [reader.session] reads it.
 func appendSession(dst []byte, s *znode.Session) []byte {
 	at := len(dst)
 	f := fields{dst: append(dst, 0)}
