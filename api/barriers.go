@@ -38,7 +38,7 @@ func (s *Service) EnterBarrier(ctx context.Context, r *Request) (p barrier.Parti
 		return p, BadInput("count", "is missing", "give the number of participants that open the barrier; it must be the same for all")
 	}
 	return s.Barriers.Enter(ctx, barrier.Entry{
-		Name: r.Name, ID: r.Participant, Session: r.Session, Generation: r.Generation, TTL: r.TTL, Labels: r.Labels,
+		Name: r.Name, ID: r.Participant, RequestID: r.RequestID, Attempt: r.Attempt, Session: r.Session, Generation: r.Generation, TTL: r.TTL, Labels: r.Labels,
 		Count: r.Count, Owner: r.Owner, Protocol: r.Protocol, ClientKeepsAlive: r.ClientKeepsAlive, OnWait: onWait(r),
 	}, r.Wait)
 }
@@ -47,7 +47,7 @@ func (s *Service) EnterBarrier(ctx context.Context, r *Request) (p barrier.Parti
 // for at most r.Wait.
 func (s *Service) LeaveBarrier(ctx context.Context, r *Request) (barrier.ParticipantState, error) {
 	return ifServed(s.Barriers != nil, func() (barrier.ParticipantState, error) {
-		return s.Barriers.Leave(ctx, barrier.Exit{Name: r.Name, ID: r.Participant, Session: r.Session, Generation: r.Generation, OnWait: onWait(r)}, r.Wait)
+		return s.Barriers.Leave(ctx, barrier.Exit{Name: r.Name, ID: r.Participant, Session: r.Session, Token: r.Token, Generation: r.Generation, OnWait: onWait(r)}, r.Wait)
 	})
 }
 

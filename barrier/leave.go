@@ -6,7 +6,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -18,7 +20,8 @@ type Exit struct {
 	Name       string
 	ID         string // the participant's, as Enter returned it
 	Session    lease.ID
-	Generation int64 // must be the session's current generation (see [znode.Owner]); 0: not checked
+	Token      lock.Token // as Enter returned it, so that a late Leave does not end a later round; 0: any round
+	Generation int64      // must be the session's current generation (see [znode.Owner]); 0: not checked
 	// OnWait, if not nil, is called once if Leave has to wait. It must not block.
 	OnWait func()
 }
@@ -47,34 +50,46 @@ func (b *Barriers) Leave(ctx context.Context, x Exit, wait time.Duration) (Parti
 	case checkID(dir, x.ID) != nil:
 		return ParticipantState{}, &lease.InputError{Field: "id", Problem: "is not the id of a participant", Fix: "give the one that enter returned"}
 	}
-	e := newParticipation(ctx, dir, Entry{Name: x.Name, ID: x.ID, Session: x.Session, Generation: x.Generation})
+	e := &departure{
+		Contender: attempt.Contender{Kind: attempt.Participant, Dir: dir, Session: x.Session, Path: znode.Join(dir, x.ID)},
+		request:   x, client: access.ClientOf(ctx),
+	}
 	if err := b.findParticipant(ctx, e); err != nil {
 		return ParticipantState{}, err
 	}
 	w := b.addWaiter(dir, untilEmpty, e.Path)
 	defer b.removeWaiter(dir, w)
 	c := b.core.NewTimer(wait, x.OnWait)
-	if e.Stat.Czxid != 0 {
-		c.KeepAlive(&e.Acquisition)
+	if e.Token != 0 && e.oneShot {
+		c.KeepAlive(e.Session, e.ttl)
 	}
 	if err := b.leaveAndWait(ctx, e, w, &c); err != nil {
 		return ParticipantState{}, err
 	}
-	if e.OneShot {
+	if e.oneShot {
 		if _, err := b.sessions.Close(ctx, e.Session, znode.Owner{}); err != nil {
 			b.core.CloseInBackground(e.Session)
 		}
 	}
-	p := ParticipantState{Name: x.Name, ID: x.ID, Session: x.Session, OneShot: e.OneShot, Repeated: e.Repeated}
+	p := ParticipantState{Name: x.Name, ID: x.ID, Session: x.Session, OneShot: e.oneShot, Repeated: e.Token == 0}
 	b.store.View(func(t *znode.Tree, revision int64) {
 		p.Participants, p.Revision = countParticipants(t, dir), revision
 	})
 	return p, nil
 }
 
-// findParticipant reads the participant that leaves. It sets e.Repeated if the participant has left before.
-func (b *Barriers) findParticipant(ctx context.Context, e *participation) error {
-	if _, err := b.sessions.Owner(ctx, e.Session, e.Generation); err != nil {
+// A departure is the state of one Leave. Its Token is 0 if the participant has left before.
+type departure struct {
+	attempt.Contender
+	request Exit
+	client  *access.Client // that sent the request; nil: the listener requires no account
+	oneShot bool           // the session ends with this Leave
+	ttl     time.Duration  // of the session
+}
+
+// findParticipant reads the participant that leaves.
+func (b *Barriers) findParticipant(ctx context.Context, e *departure) error {
+	if _, err := b.sessions.Owner(ctx, e.Session, e.request.Generation); err != nil {
 		return err
 	}
 	// Leave waits for all participants, so the tree must also show those that entered through other members.
@@ -82,20 +97,22 @@ func (b *Barriers) findParticipant(ctx context.Context, e *participation) error 
 		return err
 	}
 	otherSession, alive := false, false
-	b.store.View(func(t *znode.Tree, revision int64) {
-		e.Revision = revision
+	b.store.View(func(t *znode.Tree, _ int64) {
 		if s, ok := t.Session(e.Session); ok {
-			alive, e.OneShot, e.TTL = true, s.OneShot, s.TTL
+			alive, e.oneShot, e.ttl = true, s.OneShot, s.TTL
 		}
-		if n, ok := t.Get(e.Path); ok {
-			otherSession = n.Owner() != e.Session
-			e.Stat = n.Stat()
+		switch n, ok := t.Get(e.Path); {
+		case !ok:
+		case e.request.Token != 0 && n.Czxid() != int64(e.request.Token):
+			e.oneShot = false // a later round uses the id, and maybe the session
+		default:
+			otherSession, e.Token = n.Owner() != e.Session, n.Czxid()
 		}
 	})
 	switch {
 	case otherSession:
 		return &lease.InputError{Field: "id", Problem: "belongs to another session's participant", Fix: "give the id and the session that enter returned"}
-	case e.Stat.Czxid != 0:
+	case e.Token != 0:
 		return nil
 	case !alive:
 		// A closed session is expected: a one-shot session is closed when its participant leaves.
@@ -103,7 +120,6 @@ func (b *Barriers) findParticipant(ctx context.Context, e *participation) error 
 			return lost
 		}
 	}
-	e.Repeated = true
 	return nil
 }
 
@@ -116,16 +132,16 @@ type barrierView struct {
 }
 
 // view reads the state from this member's tree.
-func (b *Barriers) view(e *participation) (s barrierView) {
+func (b *Barriers) view(e *departure) (s barrierView) {
 	b.store.View(func(t *znode.Tree, _ int64) {
-		n, ok := t.Get(e.dir)
+		n, ok := t.Get(e.Dir)
 		if !ok {
 			return
 		}
 		own, ok := t.Get(e.Path)
-		s.present = ok && own.Czxid() == e.Stat.Czxid && e.Stat.Czxid != 0
-		_, s.open = getUnlessDirectory(t, e.readyPath)
-		s.others = countParticipants(t, e.dir)
+		s.present = ok && own.Czxid() == e.Token
+		_, s.open = getUnlessDirectory(t, znode.Join(e.Dir, readyName))
+		s.others = countParticipants(t, e.Dir)
 		if !s.present {
 			return
 		}
@@ -143,7 +159,7 @@ func (b *Barriers) view(e *participation) (s barrierView) {
 
 // leaveAndWait waits until the others have left or the time runs out. It deletes the participant before the wait
 // or, if the participant has the lowest name, after it.
-func (b *Barriers) leaveAndWait(ctx context.Context, e *participation, w *waiter, c *acquire.Timer) error {
+func (b *Barriers) leaveAndWait(ctx context.Context, e *departure, w *waiter, c *acquire.Timer) error {
 	for {
 		s := b.view(e)
 		switch {
@@ -155,7 +171,7 @@ func (b *Barriers) leaveAndWait(ctx context.Context, e *participation, w *waiter
 			continue
 		case !s.present && s.others == 0:
 			if s.open { // the last participant has died, or its client did not delete "ready": this operation deletes it
-				_, err := b.store.Do(ctx, &znode.Request{Ops: []znode.Op{{Kind: znode.OpBarrierReady, Path: e.readyPath}}})
+				_, err := b.store.Do(ctx, &znode.Request{Ops: []znode.Op{{Kind: znode.OpBarrierReady, Path: znode.Join(e.Dir, readyName)}}})
 				return err
 			}
 			return nil
@@ -163,10 +179,10 @@ func (b *Barriers) leaveAndWait(ctx context.Context, e *participation, w *waiter
 		ok, err := c.Wait(ctx, w.woken, nil)
 		switch {
 		case err != nil && s.present:
-			b.withdrawInBackground(e)
+			b.leaveInBackground(e)
 			return err
 		case err != nil:
-			if e.OneShot {
+			if e.oneShot {
 				b.core.CloseInBackground(e.Session)
 			}
 			return err
@@ -178,22 +194,30 @@ func (b *Barriers) leaveAndWait(ctx context.Context, e *participation, w *waiter
 }
 
 // deleteParticipant deletes the participant's znode, and also "ready" if no other participant is left.
-func (b *Barriers) deleteParticipant(ctx context.Context, e *participation) error {
-	owner, err := b.sessions.Owner(ctx, e.Session, e.Generation)
-	if err != nil {
-		return err
-	}
-	r := e.leaveRequest()
-	r.Owner = owner
-	out, err := b.store.Do(ctx, r)
+func (b *Barriers) deleteParticipant(ctx context.Context, e *departure) error {
+	r := attempt.Release{Contender: e.Contender, WithToken: e.Token}
+	state, err := b.core.Release(ctx, &r, e.request.Generation, r.Next)
 	switch {
+	case errors.Is(err, znode.ErrSessionMoved), errors.Is(err, lease.ErrLost):
 	case err != nil:
-		b.withdrawInBackground(e)
-		return err
-	case out.Code == znode.ErrNoNode, out.Code == znode.OK:
-		return nil
+		b.leaveInBackground(e)
+	case state == attempt.Rejected, r.Code == znode.ErrSessionExpired:
+		return b.codeError(r.Code, e.Session)
 	}
-	return b.codeError(out.Code, e.Session)
+	return err
+}
+
+// leaveInBackground deletes the participant without blocking the caller, and closes a one-shot session. It retries
+// until the outcome is known. If this member dies first, the end of the session deletes the participant.
+func (b *Barriers) leaveInBackground(e *departure) {
+	b.core.Do(func(ctx context.Context) error {
+		r := attempt.Release{Contender: e.Contender, WithToken: e.Token}
+		state, err := b.core.Release(access.WithClient(ctx, e.client), &r, 0, r.Next)
+		if err == nil && e.oneShot && state == attempt.Done {
+			_, err = b.store.Do(ctx, &znode.Request{Session: e.Session, Ops: []znode.Op{{Kind: znode.OpCloseSession}}})
+		}
+		return err
+	})
 }
 
 // A DoubleBarrierState describes a double barrier.

@@ -42,6 +42,7 @@ func (c *call) sendParticipant(p *barrier.ParticipantState, status int, state st
 	o.str("id", p.ID)
 	o.str("state", state)
 	o.optSession("session", p.Session)
+	o.optNum("token", int64(p.Token))
 	o.optNum("count", int64(p.Count))
 	o.num("participants", int64(p.Participants))
 	if p.TTL > 0 {

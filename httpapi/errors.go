@@ -65,6 +65,7 @@ var problems = []problem{
 	{lock.ErrStaleToken, http.StatusPreconditionFailed, wire.CodeStaleToken, "The fence has seen a higher token", false},
 	{lock.ErrNoTicket, http.StatusNotFound, wire.CodeNoTicket, "The ticket has no place in the queue", false},
 	{lock.ErrTooManyEntries, http.StatusConflict, wire.CodeTooManyEntries, "The owner has taken the lock too many times", false},
+	{znode.ErrRequestEnded, http.StatusConflict, wire.CodeRequestEnded, "The request has ended", false},
 	{barrier.ErrClosed, http.StatusLocked, wire.CodeBarrierClosed, "The barrier is closed", false},
 	{barrier.ErrCountMismatch, http.StatusConflict, wire.CodeBarrierCount, "The other participants gave another count", false},
 	{barrier.ErrNotABarrier, http.StatusConflict, wire.CodeNotABarrier, "The znode is not a barrier", false},

@@ -24,6 +24,7 @@ var fieldTable = [...]field{
 	scalar("owner", stringKind, parseText, func(in *input) *string { return &in.Owner }),
 	scalar("reason", stringKind, parseText, func(in *input) *string { return &in.Reason }),
 	scalar("request_id", stringKind, parseText, func(in *input) *string { return &in.RequestID }),
+	scalar("attempt", numberKind, countOf("times that you have sent this request_id, including this time"), func(in *input) *int { return &in.Attempt }),
 	scalar("token", numberKind, parseNumber, func(in *input) *lock.Token { return &in.Token }),
 	scalar("force", boolKind, parseBool, func(in *input) *bool { return &in.Force }),
 	{name: "labels", kind: objectKind, target: func(in *input) any { return &in.Labels }},
@@ -48,7 +49,7 @@ var fieldTable = [...]field{
 
 // The fields of requests that join a queue. All of them accept queueFields. Routes that can wait add "wait".
 var (
-	queueFields    = fields("session", "generation", "ttl", "owner", "reason", "request_id", "labels", "metadata", "max_queue", "last_token")
+	queueFields    = fields("session", "generation", "ttl", "owner", "reason", "request_id", "attempt", "labels", "metadata", "max_queue", "last_token")
 	acquireFields  = queueFields | fields("compat", "deadlock", "mode", "lock_delay", "reentrant")
 	permitFields   = queueFields | fields("permits", "limit")
 	campaignFields = queueFields | fields("compat", "deadlock", "value", "priority")

@@ -88,8 +88,8 @@ func routes() []route {
 		shared(del, "/v1/barriers/{name}", operation.RemoveBarrier, change(0, (*api.Service).RemoveBarrier, (*call).sendBarrier)),
 		shared(post, "/v1/barriers/{name}/wait", operation.WaitBarrier, change(fields("wait"), (*api.Service).WaitBarrier, (*call).sendBarrier)),
 		shared(get, "/v1/double-barriers/{name}", operation.Read, list((*api.Service).DoubleBarrier, (*call).sendDoubleBarrier)),
-		shared(post, "/v1/double-barriers/{name}/enter", operation.EnterBarrier, change(holdFields|fields("ttl", "labels", "wait", "owner", "count", "id"), (*api.Service).EnterBarrier, (*call).sendEntered)),
-		shared(post, "/v1/double-barriers/{name}/leave", operation.LeaveBarrier, change(holdFields|fields("wait", "id"), (*api.Service).LeaveBarrier, (*call).sendLeft)),
+		shared(post, "/v1/double-barriers/{name}/enter", operation.EnterBarrier, change(holdFields|fields("ttl", "labels", "wait", "owner", "count", "id", "request_id", "attempt"), (*api.Service).EnterBarrier, (*call).sendEntered)),
+		shared(post, "/v1/double-barriers/{name}/leave", operation.LeaveBarrier, change(holdFields|fields("wait", "id", "token"), (*api.Service).LeaveBarrier, (*call).sendLeft)),
 
 		shared(get, "/v1/data/{name}", operation.Read, read((*api.Service).GetValue, (*call).sendValue)),
 		{method: put, pattern: "/v1/data/{name}", needs: operation.WriteValue.Needs, handle: (*call).putValue, rawBody: true},

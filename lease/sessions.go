@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"math"
 	"sync"
 	"time"
 
@@ -73,8 +74,8 @@ func (s *Sessions) AllowedTTL(ttl time.Duration) (time.Duration, error) {
 
 // NewRecord returns the record for opening a session. The session's id is random or, with a RequestID, derived from
 // the RequestID, the client's account and the cluster's secret. The secret keeps a client from computing the id of
-// another client's session. The error is ErrTooManySessions if the cluster has reached Config.MaxSessions. Sessions
-// that are opened at the same moment can exceed the limit.
+// another client's session. The error is ErrTooManySessions if the cluster has reached Config.MaxSessions in this
+// member's tree.
 func (s *Sessions) NewRecord(ctx context.Context, o Options) (znode.Session, error) {
 	ttl, err := s.AllowedTTL(o.TTL)
 	if err != nil {
@@ -106,6 +107,17 @@ func (s *Sessions) NewRecord(ctx context.Context, o Options) (znode.Session, err
 	return record, err
 }
 
+// OpenOp returns the operation that opens the session of NewRecord. From storage format 3 on, the leader rejects it with
+// [znode.ErrAtLimit] if the cluster has reached Config.MaxSessions.
+func (s *Sessions) OpenOp(ctx context.Context, o Options) (znode.Op, error) {
+	record, err := s.NewRecord(ctx, o)
+	op := znode.Op{Kind: znode.OpOpenSession, Session: record}
+	if s.store.SupportsAttempts() {
+		op.Limit = int32(min(s.cfg.MaxSessions, math.MaxInt32))
+	}
+	return op, err
+}
+
 // toID returns an id from the first 8 bytes of b. The shift keeps it positive, and the last bit keeps
 // it from being 0, which means no session.
 func toID(b []byte) ID { return ID(binary.BigEndian.Uint64(b)>>2 | 1) }
@@ -114,12 +126,12 @@ func toID(b []byte) ID { return ID(binary.BigEndian.Uint64(b)>>2 | 1) }
 // Open keeps the existing session alive and returns it. If the repeated request has an Owner, Open also
 // attaches the session to the Owner's member again, and the Owner in the result has the new generation.
 func (s *Sessions) Open(ctx context.Context, o Options) (KeepAliveResult, error) {
-	record, err := s.NewRecord(ctx, o)
+	op, err := s.OpenOp(ctx, o)
 	if err != nil {
 		return KeepAliveResult{}, err
 	}
-	sent := clock.Boot()
-	out, err := s.store.Do(ctx, &znode.Request{Ops: []znode.Op{{Kind: znode.OpOpenSession, Session: record}}})
+	record, sent := op.Session, clock.Boot()
+	out, err := s.store.Do(ctx, &znode.Request{Ops: []znode.Op{op}})
 	if err != nil {
 		return KeepAliveResult{}, err
 	}
@@ -127,6 +139,8 @@ func (s *Sessions) Open(ctx context.Context, o Options) (KeepAliveResult, error)
 	case znode.OK:
 		record = out.Results[0].Session
 		return s.newKeepAliveResult(fromRecord(&record), sent, out.Revision), nil
+	case znode.ErrAtLimit:
+		return KeepAliveResult{}, ErrTooManySessions
 	case znode.ErrSessionExists: // the request is repeated
 		if o.Owner != (znode.Owner{}) {
 			return s.Attach(ctx, record.ID, o.Owner.Member, 0) // 0: keep the TTL

@@ -1,11 +1,11 @@
 package lock
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock/deadlock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -55,23 +55,20 @@ func (l *Locker) rejectsDeadlock(m DeadlockMode) bool {
 	return m != DeadlockReport
 }
 
-// checkDeadlock returns an error if the acquisition's wait is part of a cycle and is the newest wait in
+// checkDeadlock returns an error if the contender's wait is part of a cycle and is the newest wait in
 // it. So if several waits close a cycle together, only one of them is rejected.
 //
 // A cycle consists of actors. An actor is a session together with the owner given in its requests. An actor that
 // waits only for its own hold gets the error only if delayed is true, which means that the wait has lasted for
 // Config.DeadlockReportAfter or longer. Before that, the hold may be left from an earlier request whose caller has
 // gone, or may be a short hold of another thread.
-func (l *Locker) checkDeadlock(a *acquisition, delayed bool) *DeadlockError {
-	if !a.rejectDeadlock {
-		return nil
-	}
-	e := &DeadlockError{Name: a.request.Name}
+func (l *Locker) checkDeadlock(c *attempt.Contender, delayed bool) *DeadlockError {
+	e := &DeadlockError{Name: nameOf(c)}
 	var snapshots []linkSnapshot
 	l.store.View(func(t *znode.Tree, revision int64) {
 		e.Revision = revision
-		n, ok := t.Get(a.Path)
-		if !ok || !a.matches(n) || !n.IsWaiting() || !l.needsCycleSearch(n) {
+		n, ok := t.Get(c.Path)
+		if !ok || n.Czxid() != c.Token || !n.IsWaiting() || !l.needsCycleSearch(n) {
 			return
 		}
 		cycle, ok := l.findCycle(n, n.Czxid())
@@ -89,21 +86,13 @@ func (l *Locker) checkDeadlock(a *acquisition, delayed bool) *DeadlockError {
 	return e
 }
 
-// withdrawDeadlocked withdraws an acquisition that was rejected for a deadlock, and then returns cause.
-func (l *Locker) withdrawDeadlocked(ctx context.Context, a *acquisition, cause error) error {
-	for _, b := range append(a.others, a) {
-		b.leaveReason = "deadlock"
-	}
-	return l.withdrawAndReturn(ctx, a, cause)
-}
-
 // firstDelayedCheck returns a channel that receives a value after Config.DeadlockReportAfter, when the waiter's
 // first delayed check for cycles is due. For the later checks, see recheckFactor.
 //
 // The channel is nil if the member ignores deadlocks, or if the waiter waits for permits. A wait for permits can end
 // when any one holder releases its permits, so a cycle through one holder is no deadlock.
-func (l *Locker) firstDelayedCheck(a *acquisition) <-chan time.Time {
-	if l.cfg.Deadlocks == DeadlockOff || a.forPermits() {
+func (l *Locker) firstDelayedCheck(c *attempt.Contender) <-chan time.Time {
+	if l.cfg.Deadlocks == DeadlockOff || c.Kind == attempt.Permits {
 		return nil
 	}
 	return time.After(l.cfg.DeadlockReportAfter)
@@ -134,11 +123,11 @@ func (l *Locker) search(limit int) deadlock.Search {
 
 // reportDeadlock reports the cycle that a waiter is part of, once for each cycle. It does not report an
 // actor that waits only for itself: that is usually two threads of one program.
-func (l *Locker) reportDeadlock(a *acquisition) {
+func (l *Locker) reportDeadlock(c *attempt.Contender) {
 	var snapshots []linkSnapshot
 	l.store.View(func(t *znode.Tree, revision int64) {
-		n, ok := t.Get(a.Path)
-		if !ok || !a.matches(n) || !n.IsWaiting() || !l.needsCycleSearch(n) {
+		n, ok := t.Get(c.Path)
+		if !ok || n.Czxid() != c.Token || !n.IsWaiting() || !l.needsCycleSearch(n) {
 			return
 		}
 		cycle, ok := l.findCycle(n, math.MaxInt64)

@@ -3,6 +3,7 @@ package lock
 import (
 	"context"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock/deadlock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -21,12 +22,12 @@ func (l *Locker) Blockers(ctx context.Context, name string, session lease.ID, ti
 	if err != nil {
 		return Chain{}, err
 	}
-	var a *acquisition // the ticket's contender; nil: none was given
+	var a *attempt.Contender // the ticket's contender; nil: none was given
 	if ticket != "" {
 		if a, err = parseTicket(ticket); err != nil {
 			return Chain{}, err
 		}
-		if a.dir != dir {
+		if a.Dir != dir {
 			return Chain{}, &lease.InputError{Field: "ticket", Problem: "is for another lock", Fix: "name the lock that it was given for"}
 		}
 	}
@@ -41,7 +42,7 @@ func (l *Locker) Blockers(ctx context.Context, name string, session lease.ID, ti
 		n, ok := t.Get(dir)
 		var start *znode.Node
 		if a != nil {
-			start, ok = a.locate(t)
+			start, ok = a.Locate(t)
 			missing = !ok
 		}
 		if !ok {

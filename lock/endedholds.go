@@ -3,6 +3,7 @@ package lock
 import (
 	"errors"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -103,23 +104,23 @@ func (l *Locker) remembers(hold holdKey) bool {
 	return l.ended.byKey[hold] != nil
 }
 
-// holdKey returns the key under which the end of the acquisition's contender is recorded.
-func (a *acquisition) holdKey() holdKey { return holdKey{Token(a.Stat.Czxid), a.dir} }
+// keyOf returns the key under which the end of a contender is recorded.
+func keyOf(c *attempt.Contender) holdKey { return holdKey{Token(c.Token), c.Dir} }
 
-// endOf is endError for the contender that had the token. With token 0, it selects the session's contender that
-// ended last. endOf also returns the contender's token, or 0 if this member remembers none.
-func (l *Locker) endOf(a *acquisition, token Token) (Token, error) {
+// endOf is endError for the contender of c's lock or semaphore that had the token. With token 0, it selects the
+// contender of c's session that ended last. endOf also returns the contender's token, or 0 if this member remembers none.
+func (l *Locker) endOf(c *attempt.Contender, token Token) (Token, error) {
 	if token == 0 {
 		l.mu.Lock()
-		token = l.ended.lastBySession[sessionLock{a.Session, a.dir}]
+		token = l.ended.lastBySession[sessionLock{c.Session, c.Dir}]
 		l.mu.Unlock()
 	}
-	return token, l.endError(a.request.Name, holdKey{token, a.dir})
+	return token, l.endError(nameOf(c), holdKey{token, c.Dir})
 }
 
 // notHeldError returns the reason why the session does not hold the lock; see endOf.
-func (l *Locker) notHeldError(a *acquisition, token Token) error {
-	if _, err := l.endOf(a, token); err != nil {
+func (l *Locker) notHeldError(c *attempt.Contender, token Token) error {
+	if _, err := l.endOf(c, token); err != nil {
 		return err
 	}
 	return ErrNotHeld // the session itself has released it
@@ -127,13 +128,13 @@ func (l *Locker) notHeldError(a *acquisition, token Token) error {
 
 // repeatedRelease returns the result of a release whose contender does not exist: it was released before,
 // was lost, or never existed.
-func (l *Locker) repeatedRelease(a *acquisition, token Token) (ReleaseResult, error) {
-	token, err := l.endOf(a, token)
+func (l *Locker) repeatedRelease(c *attempt.Contender, token Token) (ReleaseResult, error) {
+	token, err := l.endOf(c, token)
 	if err == nil {
-		return ReleaseResult{Name: a.request.Name, Token: token, Revision: l.store.Revision(), Repeated: true}, nil
+		return ReleaseResult{Name: nameOf(c), Token: token, Revision: l.store.Revision(), Repeated: true}, nil
 	}
-	if _, _, ok := l.sessions.GetLocal(a.Session); !ok && errors.Is(err, ErrNotHeld) {
-		return ReleaseResult{}, l.sessions.Lost(a.Session)
+	if _, _, ok := l.sessions.GetLocal(c.Session); !ok && errors.Is(err, ErrNotHeld) {
+		return ReleaseResult{}, l.sessions.Lost(c.Session)
 	}
 	return ReleaseResult{}, err
 }

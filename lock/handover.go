@@ -1,8 +1,6 @@
 package lock
 
 import (
-	"strings"
-
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -11,65 +9,6 @@ import (
 // the exceptions. The waiter's znode is then deleted, and created again at the head of the queue. The other
 // waiters' znodes are recreated in the same order, because their tokens must be greater than the new holder's. Code
 // that knows only an old znode finds the new one by its session and UUID, which stay the same.
-
-// uuidPrefix returns the start of the name of a contender (a holder's or waiter's znode) with this UUID. If uuid is
-// empty, it returns the start that all names with a UUID have in common.
-func uuidPrefix(uuid string) string {
-	if uuid == "" {
-		return "_c_"
-	}
-	return "_c_" + uuid + "-"
-}
-
-// uuidOf returns the UUID in a contender's name, or "" if it has none.
-func uuidOf(path string) string {
-	_, name := znode.Split(path)
-	rest, ok := strings.CutPrefix(name, "_c_")
-	if !ok || len(rest) <= uuidLength || rest[uuidLength] != '-' {
-		return ""
-	}
-	return rest[:uuidLength]
-}
-
-const uuidLength = 36 // of a UUID in text form
-
-// locate finds the acquisition's contender in the tree. It returns false if the contender is gone, or if its
-// session has expired and the znode stays only for the lock-delay.
-//
-// The contender can get a new znode: in a hand-over, or when a waiter for permits gets them. locate then updates
-// the path and the stat of the acquisition.
-func (a *acquisition) locate(t *znode.Tree) (*znode.Node, bool) {
-	if n, ok := t.Get(a.Path); ok && a.matches(n) {
-		return n, n.Owner() != 0 && (a.Session == 0 || a.Session == n.Owner()) // without a session only its lock-delay is left
-	}
-	if a.Session == 0 || a.uuid == "" {
-		return nil, false
-	}
-	n := a.recipe.find(t, a.dir, a.Session, a.uuid, 0)
-	if n == nil || n.Czxid() <= a.Stat.Czxid || !a.hasEntryIn(n) {
-		return nil, false
-	}
-	// Keep the znode version that this request has seen. If the znode has a greater one, the client has repeated the
-	// request since, and deleteRequest must not delete its contender.
-	version := a.Stat.Version
-	a.Path, a.Stat = n.Path(), n.Stat()
-	a.Stat.Version = version
-	return n, true
-}
-
-// followHandOver reports whether a hand-over has moved the acquisition's contender. If so, it updates the
-// acquisition. A contender that the client has created later with the same request id does not count.
-func (l *Locker) followHandOver(a *acquisition) (moved bool) {
-	before, path, stat := a.holdKey(), a.Path, a.Stat
-	l.store.View(func(t *znode.Tree, _ int64) {
-		n, ok := a.locate(t)
-		moved = ok && Token(n.Czxid()) != before.token && Token(n.Czxid()) == l.currentToken(before)
-	})
-	if !moved {
-		a.Path, a.Stat = path, stat // locate has changed them if it found a later contender
-	}
-	return moved
-}
 
 // CurrentToken returns the current token of the contender that once had the given token. If this member
 // remembers no hand-over of the contender, the result is token itself.

@@ -143,7 +143,7 @@ func (l *Locker) ExpectedWait(ticket string) (d time.Duration) {
 		return 0
 	}
 	l.store.View(func(t *znode.Tree, _ int64) {
-		if n, ok := a.locate(t); ok && n.IsWaiting() {
+		if n, ok := a.Locate(t); ok && n.IsWaiting() {
 			d = l.expectedWait(n.Parent().Path(), turnsAhead(n))
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -79,19 +80,19 @@ func (l *Locker) Downgrade(ctx context.Context, name string, session lease.ID, g
 	if err != nil {
 		return Hold{}, err
 	}
-	a := newAcquisition(lockRecipe{}, dir, Request{Name: name, Session: session})
-	a.connection, a.useLastEntry = owner, true
-	if err := l.findOwn(ctx, a, token); err != nil {
+	c := contenderAt(attempt.Lock, dir, session)
+	if err := l.findOwn(ctx, &c, token); err != nil {
 		return Hold{}, err
 	}
-	switch modeOf(a.Path) {
+	switch modeOf(c.Path) {
 	case ModeRead:
-		a.Repeated = true
-		return l.currentHold(a)
+		h, err := l.currentHold(&c)
+		h.Repeated = err == nil
+		return h, err
 	case ModeExclusive:
 		return Hold{}, &lease.InputError{Field: "mode", Problem: "is exclusive; only a hold in mode write can be downgraded", Fix: "acquire with mode=write"}
 	}
-	op := znode.Op{Kind: znode.OpDowngrade, Path: a.Path, Czxid: a.Stat.Czxid}
+	op := znode.Op{Kind: znode.OpDowngrade, Path: c.Path, Czxid: c.Token}
 	out, err := l.store.Do(ctx, &znode.Request{Session: session, Owner: owner, Ops: []znode.Op{op}})
 	switch {
 	case err != nil:
@@ -99,10 +100,14 @@ func (l *Locker) Downgrade(ctx context.Context, name string, session lease.ID, g
 	case out.Code == znode.ErrNotHolder:
 		return Hold{}, &lease.InputError{Field: "token", Problem: "belongs to a waiter, not to a holder", Fix: "wait for the lock, then downgrade"}
 	case out.Code == znode.ErrNoNode:
-		return Hold{}, l.notHeldError(a, Token(a.Stat.Czxid))
+		return Hold{}, l.notHeldError(&c, Token(c.Token))
 	case out.Code != znode.OK:
 		return Hold{}, l.codeError(out.Code, session)
 	}
-	a.readOutcome(&out)
-	return l.currentHold(a)
+	c.Path = out.Results[0].Path
+	h, err := l.currentHold(&c)
+	if err == nil {
+		h.Revision = out.Revision
+	}
+	return h, err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -27,54 +28,15 @@ func (l *Locker) AcquireAll(ctx context.Context, names []string, r Request, wait
 	if r.Reentrant {
 		return nil, &lease.InputError{Field: "reentrant", Problem: "is not supported for several locks", Fix: "omit it, or acquire the locks one by one, sorted by name"}
 	}
-	a, err := l.submitAll(ctx, names, r, wait == 0)
+	a, err := l.prepare(ctx, names, &r, wait == 0, false)
 	if err != nil {
 		return nil, err
 	}
-	all, start := append([]*acquisition{a}, a.others...), time.Now()
-	if err := l.waitForAll(ctx, all, wait); err != nil {
+	holds := make([]Hold, len(names))
+	if err := l.acquireAll(ctx, a, wait, holds); err != nil {
 		return nil, err
-	}
-	if err := l.confirmGrant(ctx, a, start); err != nil {
-		return nil, err
-	}
-	holds := make([]Hold, 0, len(all))
-	for _, b := range all {
-		b.keepAliveSent = a.keepAliveSent
-		h, err := l.currentHold(b)
-		if err != nil {
-			l.withdrawInBackground(a, nil) // one hold was lost meanwhile: return all or none
-			return nil, err
-		}
-		holds = append(holds, h)
 	}
 	return holds, nil
-}
-
-// waitForAll waits until all acquisitions hold their locks. If that fails, it withdraws all of them.
-func (l *Locker) waitForAll(ctx context.Context, all []*acquisition, wait time.Duration) error {
-	a, start := all[0], time.Now()
-	for _, b := range all {
-		// Check all of them before the first wait: the wait for a later lock may be the one that never ends.
-		if e := l.checkDeadlock(b, false); e != nil {
-			return l.withdrawDeadlocked(ctx, a, e)
-		}
-		b.deadlockChecked = true // b needs no second check: the set of its blockers only shrinks
-	}
-	for _, b := range all {
-		left := wait
-		if wait > 0 {
-			left = max(0, wait-time.Since(start))
-		}
-		done, _, err := l.waitForGrant(ctx, b, left, true, b.request.OnWait)
-		if err == nil && done {
-			_, err = l.currentHold(b) // an error if the contender is gone
-		}
-		if err != nil || !done {
-			return l.withdrawAfterWait(ctx, a, b, err)
-		}
-	}
-	return nil
 }
 
 // ReleaseAll releases a session's holds of several locks, in one commit if possible. Otherwise, for example
@@ -110,18 +72,21 @@ func (l *Locker) releaseTogether(ctx context.Context, names []string, r *Release
 	}
 	request := &znode.Request{Session: r.Session, Owner: owner}
 	var results []ReleaseResult
+	tracked := l.store.SupportsAttempts()
 	err = l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
 		request.Ops, results = request.Ops[:0], results[:0]
 		for _, name := range names {
-			a := newAcquisition(lockRecipe{}, "/"+name, Request{Name: name, Session: r.Session})
-			if !a.find(t, r.Token, r.RequestID) {
+			one := newRelease(attempt.Lock, "/"+name, r)
+			one.Tracked = tracked
+			ops := one.Next(t).Ops
+			if one.Path == "" {
 				return false // Find then syncs the tree and tries again
 			}
-			if n, ok := t.Get(a.Path); a.OneShot || ok && len(entriesOf(n.Data())) > 0 {
+			if len(ops) == 0 || ops[0].Kind != znode.OpDelete {
 				break // only Release closes a one-shot session, and counts the acquires of a reentrant hold
 			}
-			request.Ops = append(request.Ops, a.recipe.removal(a.dir, a.Path, a.Stat.Czxid))
-			results = append(results, ReleaseResult{Name: name, Token: Token(a.Stat.Czxid)})
+			request.Ops = append(request.Ops, ops...)
+			results = append(results, ReleaseResult{Name: name, Token: Token(one.Token)})
 		}
 		return true
 	})

@@ -1,8 +1,10 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -13,123 +15,69 @@ import (
 // if this member has forgotten the first release. Other errors are a [*HoldLostError], a [*lease.LostError], a
 // [*lease.InputError], a [znode.Code] such as [znode.ErrSessionMoved], and those of [store.Store.Do].
 func (l *Locker) Release(ctx context.Context, r Release) (ReleaseResult, error) {
-	return l.release(ctx, lockRecipe{}, r)
+	return l.release(ctx, attempt.Lock, &r)
 }
 
-func (l *Locker) release(ctx context.Context, recipe recipe, r Release) (ReleaseResult, error) {
+func (l *Locker) release(ctx context.Context, kind attempt.Kind, r *Release) (ReleaseResult, error) {
 	path, err := Path(r.Name)
 	if err != nil {
 		return ReleaseResult{}, err
 	}
-	a := newAcquisition(recipe, path, Request{Name: r.Name, Session: r.Session})
-	if r.Force {
-		return l.forceRelease(ctx, a, r)
-	}
-	if r.Session == 0 {
-		return ReleaseResult{}, &lease.InputError{Field: "session", Problem: "is missing", Fix: "send the session that acquire returned, or set force"}
-	}
-	if a.connection, err = l.sessions.Owner(ctx, r.Session, r.Generation); err != nil {
-		return ReleaseResult{}, err
-	}
-	token := l.currentToken(holdKey{r.Token, a.dir}) // a hand-over may have given the contender a new one
-	err = l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
-		return a.find(t, token, r.RequestID) || r.RequestID != "" && !a.forPermits() && a.findReentrant(t, r.RequestID)
-	})
-	if err != nil {
-		return ReleaseResult{}, err
-	}
-	if a.Path == "" {
-		return l.repeatedRelease(a, token)
-	}
-	entry := "" // of the acquire to release, if the hold is reentrant
-	if r.RequestID != "" {
-		entry = entryFor(r.RequestID)
-	}
-	return l.releaseFound(ctx, a, entry)
-}
-
-// releaseFound releases the acquisition's contender, that is, its holder or waiter. Of a reentrant contender, it
-// releases only the acquire that entry identifies; see releaseEntry.
-func (l *Locker) releaseFound(ctx context.Context, a *acquisition, entry string) (ReleaseResult, error) {
-	if result, reentrant, err := l.releaseEntry(ctx, a, entry); reentrant {
-		return result, err
-	}
-	return l.releaseContender(ctx, a, false)
-}
-
-// findOwn finds the session's contender that has the token. With token 0, it finds a hold, or else the oldest
-// waiter. If there is none, the error is that of notHeldError.
-func (l *Locker) findOwn(ctx context.Context, a *acquisition, token Token) error {
-	err := l.store.Find(ctx, func(t *znode.Tree, _ int64) bool { return a.find(t, token, "") })
-	if err == nil && a.Path == "" {
-		return l.notHeldError(a, token)
-	}
-	return err
-}
-
-// find finds the session's contender that has the token and the request id, if they are given. If neither is given, it
-// finds a hold, or else the oldest waiter.
-func (a *acquisition) find(t *znode.Tree, token Token, requestID string) bool {
-	uuid := ""
-	if requestID != "" {
-		uuid = UUIDFor(requestID)
-	}
-	n := a.recipe.find(t, a.dir, a.Session, uuid, token)
-	if n != nil {
-		a.use(t, n)
-	}
-	return n != nil
-}
-
-// use makes n the acquisition's contender.
-func (a *acquisition) use(t *znode.Tree, n *znode.Node) {
-	a.Path, a.Stat, a.Session, a.uuid = n.Path(), n.Stat(), n.Owner(), uuidOf(n.Path())
-	if s, ok := t.Session(a.Session); ok {
-		a.OneShot, a.TTL = s.OneShot, s.TTL
-	}
-}
-
-// releaseContender deletes the acquisition's contender; see deleteContender.
-func (l *Locker) releaseContender(ctx context.Context, a *acquisition, force bool) (ReleaseResult, error) {
-	out, err := l.deleteContender(ctx, a, force)
-	token := Token(a.Stat.Czxid)
-	switch {
-	case err != nil:
-		return ReleaseResult{}, err
-	case out.Code == znode.ErrNoNode, out.Code == znode.ErrSessionExpired && l.remembers(a.holdKey()):
-		return l.repeatedRelease(a, token)
-	case out.Code != znode.OK:
-		return ReleaseResult{}, l.codeError(out.Code, a.Session)
-	}
-	return ReleaseResult{Name: a.request.Name, Token: token, Revision: out.Revision}, nil
-}
-
-// forceRelease removes the contender that has r.Token, or that of the acquire with r.RequestID. If neither is given, it
-// removes the first in the queue: the holder, one of several readers, or a former holder in its lock-delay.
-func (l *Locker) forceRelease(ctx context.Context, a *acquisition, r Release) (ReleaseResult, error) {
-	var from Contender
-	uuid, entry := UUIDFor(r.RequestID), entryFor(r.RequestID)
-	err := l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
-		for n := range a.recipe.contenders(t, a.dir) {
-			if (r.Token == 0 || n.Czxid() == int64(r.Token)) &&
-				(r.RequestID == "" || uuidOf(n.Path()) == uuid || indexOfEntry(entriesOf(n.Data()), entry) >= 0) {
-				a.use(t, n)
-				from = Describe(t, n)
-				return true
-			}
+	release := newRelease(kind, path, r)
+	if !r.Force {
+		if r.Session == 0 {
+			return ReleaseResult{}, &lease.InputError{Field: "session", Problem: "is missing", Fix: "send the session that acquire returned, or set force"}
 		}
-		return false
-	})
-	if err != nil {
-		return ReleaseResult{}, err
+		if _, err := l.sessions.Owner(ctx, r.Session, r.Generation); err != nil {
+			return ReleaseResult{}, err
+		}
 	}
-	if a.Path == "" {
+	result, gone, err := l.runRelease(ctx, &release, r.Generation)
+	switch {
+	case !gone:
+		return result, err
+	case r.Force && release.Path == "":
 		return ReleaseResult{}, ErrNotHeld
 	}
-	a.leaveReason = r.Reason
-	result, err := l.releaseContender(ctx, a, true)
-	result.From = from
-	return result, err
+	return l.repeatedRelease(&release.Contender, Token(cmp.Or(release.WithToken, release.Token)))
+}
+
+// newRelease returns the attempt to release a contender of the lock or semaphore at path. A forced release without a
+// token and a request id removes the first in the queue: the holder, one of several readers, or a former holder in its
+// lock-delay.
+func newRelease(kind attempt.Kind, path string, r *Release) attempt.Release {
+	release := attempt.Release{Contender: contenderAt(kind, path, r.Session), WithToken: int64(r.Token), RequestID: r.RequestID, Force: r.Force, Note: r.Reason}
+	if r.RequestID != "" {
+		release.RequestUUID = UUIDFor(r.RequestID)
+	}
+	return release
+}
+
+// runRelease runs a release. gone says that it has found nothing to release.
+func (l *Locker) runRelease(ctx context.Context, r *attempt.Release, generation int64) (result ReleaseResult, gone bool, err error) {
+	state, err := l.core.Release(ctx, r, generation, func(t *znode.Tree) attempt.Step {
+		if r.WithToken != 0 && (!r.Force || r.Path != "") { // a hand-over may have given the contender a new token
+			r.WithToken = int64(l.currentToken(holdKey{Token(r.WithToken), r.Dir}))
+		}
+		step := r.Next(t)
+		if r.Force && len(step.Ops) > 0 {
+			n, _ := t.Get(r.Path)
+			result.From = Describe(t, n)
+		}
+		return step
+	})
+	switch {
+	case err != nil:
+		return ReleaseResult{}, false, err
+	case state == attempt.Gone:
+		return ReleaseResult{}, true, nil
+	case state == attempt.Rejected:
+		return ReleaseResult{}, false, l.codeError(r.Code, r.Session)
+	case r.Repeated:
+		r.Revision = l.store.Revision()
+	}
+	result.Name, result.Token, result.Count, result.Revision, result.Repeated = nameOf(&r.Contender), Token(r.Token), r.Count, r.Revision, r.Repeated
+	return result, false, nil
 }
 
 // KeepAlive sends a keepalive for a session and returns the state of its hold of the lock, or else of its
@@ -137,10 +85,10 @@ func (l *Locker) forceRelease(ctx context.Context, a *acquisition, r Release) (R
 // The error is ErrNotHeld if the session neither holds nor waits, a [*HoldLostError] if it lost the hold, and a
 // [*lease.LostError] if the session has ended. Other errors are as for Release.
 func (l *Locker) KeepAlive(ctx context.Context, name string, session lease.ID, generation int64) (Hold, error) {
-	return l.keepAlive(ctx, lockRecipe{}, name, session, generation, 0)
+	return l.keepAlive(ctx, attempt.Lock, name, session, generation, 0)
 }
 
-func (l *Locker) keepAlive(ctx context.Context, recipe recipe, name string, session lease.ID, generation int64, token Token) (Hold, error) {
+func (l *Locker) keepAlive(ctx context.Context, kind attempt.Kind, name string, session lease.ID, generation int64, token Token) (Hold, error) {
 	path, err := Path(name)
 	if err != nil {
 		return Hold{}, err
@@ -149,14 +97,17 @@ func (l *Locker) keepAlive(ctx context.Context, recipe recipe, name string, sess
 	if err != nil {
 		return Hold{}, err
 	}
-	a := newAcquisition(recipe, path, Request{Name: name, Session: session})
-	a.Revision, a.useLastEntry = keepAlive.Revision, true
-	if err := l.findOwn(ctx, a, token); err != nil {
+	c := contenderAt(kind, path, session)
+	if err := l.findOwn(ctx, &c, token); err != nil {
 		return Hold{}, err
 	}
-	h, err := l.currentHold(a)
+	h, err := l.currentHold(&c)
 	if err == nil {
-		h.Deadline = keepAlive.Deadline
+		h.Revision, h.Deadline = keepAlive.Revision, keepAlive.Deadline
 	}
 	return h, err
 }
+
+// CloseInBackground closes a one-shot session in the background, after its hold has ended without a release. It
+// does not block, and it retries until the outcome is known.
+func (l *Locker) CloseInBackground(session lease.ID) { l.core.CloseInBackground(session) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -14,64 +15,57 @@ import (
 // error is a [*PermitsError] that matches ErrNoPermits. If ctx ends, the request leaves the queue, too.
 // All permits of the hold share its Token. Its Deadline counts as in [Locker.Acquire].
 func (l *Locker) AcquirePermits(ctx context.Context, r PermitRequest, wait time.Duration) (Hold, error) {
-	a, err := l.submitPermits(ctx, r, wait == 0)
+	a, err := l.preparePermits(ctx, &r, wait == 0, false)
 	if err != nil {
 		return Hold{}, err
 	}
-	return l.awaitHold(ctx, a, wait)
+	return l.acquireOne(ctx, a, wait)
 }
 
 // EnqueuePermits gets permits or joins the queue, and returns without waiting. The result's State says
 // whether the permits are granted already. Its Ticket is for Await and Leave. A waiter's Token is not the
 // token of the later hold.
 func (l *Locker) EnqueuePermits(ctx context.Context, r PermitRequest) (Hold, error) {
-	a, err := l.submitPermits(ctx, r, false)
+	a, err := l.preparePermits(ctx, &r, false, true)
 	if err != nil {
 		return Hold{}, err
 	}
-	return l.currentHold(a)
+	return l.acquireOne(ctx, a, 0)
 }
 
-// submitPermits submits a request for permits and reads its outcome. With try, the request fails instead of
-// joining the queue.
-func (l *Locker) submitPermits(ctx context.Context, r PermitRequest, try bool) (*acquisition, error) {
+// preparePermits is prepare for permits.
+func (l *Locker) preparePermits(ctx context.Context, r *PermitRequest, try, ticket bool) (*acquisition, error) {
 	path, err := PathForCreate(ctx, l.store, r.Name)
 	if err != nil {
 		return nil, err
 	}
-	if err := l.validatePermits(&r); err != nil {
+	if err := l.validatePermits(r); err != nil {
 		return nil, err
 	}
-	recipe := semaphoreRecipe{permits: max(1, r.Permits), limit: r.Limit}
-	content := contenderData{Owner: r.Owner, Reason: r.Reason, Metadata: r.Metadata, Protocol: r.Protocol, Permits: recipe.permits}
+	content := contenderData{Owner: r.Owner, Reason: r.Reason, Metadata: r.Metadata, Protocol: r.Protocol, Permits: max(1, r.Permits)}
 	data, err := content.encode()
 	if err != nil {
 		return nil, err
 	}
-	a := newAcquisition(recipe, path, r.Request)
-	a.uuid = UUIDFor(r.RequestID)
-	ops := make([]znode.Op, 0, 2)
-	if a.Session == 0 {
-		op, err := l.oneShotOp(ctx, a, "semaphore\x00"+r.Name) // the prefix keeps the session apart from that of a lock with this name
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, op)
-	}
-	err = l.store.Confirm(ctx, func() error {
-		if !try && l.queueFull(a, znode.SemaphoreLocks(path)) {
-			return ErrTooManyWaiters
-		}
-		return l.checkSemaphorePath(path)
-	})
+	a, err := l.newAcquisition(ctx, &r.Request)
 	if err != nil {
 		return nil, err
 	}
-	ops = append(ops, znode.Op{
-		Kind: znode.OpAcquirePermits, Path: path, Data: data, ACL: znode.OpenACL, Protected: a.uuid,
-		Permits: znode.SemaphoreOp{Count: int32(recipe.permits), Limit: int32(r.Limit), Try: try},
-	})
-	return a, l.propose(ctx, a, ops)
+	c := contenderAt(attempt.Permits, path, r.Session)
+	c.UUID = UUIDFor(r.RequestID)
+	a.Parts, a.Ticket, a.permits, a.limit = append(a.Parts, attempt.Part{Contender: c}), ticket, content.Permits, r.Limit
+	ops, err := l.firstOps(ctx, a, "semaphore\x00"+r.Name, try) // the prefix keeps the session apart from that of a lock with this name
+	if err != nil {
+		return nil, err
+	}
+	if err := l.store.Confirm(ctx, func() error { return l.checkSemaphorePath(path) }); err != nil {
+		return nil, err
+	}
+	a.Start(append(ops, znode.Op{
+		Kind: znode.OpAcquirePermits, Path: path, Data: data, ACL: znode.OpenACL, Protected: c.UUID, Limit: l.maxQueue(&r.Request, try),
+		Permits: znode.SemaphoreOp{Count: int32(a.permits), Limit: int32(r.Limit), Try: try},
+	}))
+	return a, nil
 }
 
 // ReleasePermits releases all permits of a hold, or removes a waiter from the queue. It selects the hold
@@ -81,14 +75,14 @@ func (l *Locker) ReleasePermits(ctx context.Context, r Release) (ReleaseResult, 
 	if r.Force && r.Token == 0 {
 		return ReleaseResult{}, &lease.InputError{Field: "token", Problem: "is missing", Fix: "send the token of the hold to release; the semaphore's list of holders shows it"}
 	}
-	return l.release(ctx, semaphoreRecipe{}, r)
+	return l.release(ctx, attempt.Permits, &r)
 }
 
 // KeepPermitsAlive sends a keepalive for a session and returns the state of its hold with the token. With
 // token 0 it returns the session's oldest hold, or else its oldest waiter. Errors are those of
 // [Locker.KeepAlive].
 func (l *Locker) KeepPermitsAlive(ctx context.Context, name string, session lease.ID, generation int64, token Token) (Hold, error) {
-	return l.keepAlive(ctx, semaphoreRecipe{}, name, session, generation, token)
+	return l.keepAlive(ctx, attempt.Permits, name, session, generation, token)
 }
 
 // SetLimit sets a semaphore's number of permits. A higher limit grants permits to waiters at once. A

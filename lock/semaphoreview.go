@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -19,7 +20,7 @@ func snapshotPermits(t *znode.Tree, n *znode.Node, position, permits int) conten
 // the first permit of a hold.
 func snapshotRequest(t *znode.Tree, n *znode.Node) contenderSnapshot {
 	if _, count, waits := znode.ParsePermitWaiter(n.Name()); waits {
-		return snapshotPermits(t, n, semaphoreRecipe{}.position(n), int(count))
+		return snapshotPermits(t, n, positionOf(attempt.Permits, n), int(count))
 	}
 	return snapshotPermits(t, n, 0, countPermits(t, n))
 }

@@ -9,31 +9,24 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// encodeTicket returns the ticket of a contender (a holder or waiter): its token, path and session, as
+// ticketOf returns the ticket of a contender (a holder or waiter): its token, path and session, as
 // "<decimal>.<base64>.<hexadecimal>". With the ticket, any member can find the contender, also after an
-// election's hand-over has replaced the contender's znode.
-func encodeTicket(token Token, path string, session lease.ID) string {
-	return strconv.FormatInt(int64(token), 10) + "." + base64.RawURLEncoding.EncodeToString([]byte(path)) + "." + lease.FormatID(session)
-}
-
-func (a *acquisition) ticket() string {
-	return addEntryToTicket(encodeTicket(Token(a.Stat.Czxid), a.Path, a.Session), a.entry)
-}
-
-// addEntryToTicket appends a reentrant request's entry, which identifies one acquire of the hold, to its ticket.
-// Leave then releases only this acquire. It appends nothing if the request is not reentrant.
-func addEntryToTicket(text, entry string) string {
-	if entry == "" {
-		return text
+// election's hand-over has replaced the contender's znode. The ticket of a reentrant request has its entry as a fourth
+// part, so that Leave releases only this acquire.
+func ticketOf(c *attempt.Contender) string {
+	text := strconv.FormatInt(c.Token, 10) + "." + base64.RawURLEncoding.EncodeToString([]byte(c.Path)) + "." + lease.FormatID(c.Session)
+	if c.Entry != "" {
+		text += "." + c.Entry
 	}
-	return text + "." + entryBase(entry)
+	return text
 }
 
-// cutEntryFromTicket is the inverse of addEntryToTicket. found is false if the ticket has no entry.
+// cutEntryFromTicket splits a ticket before its entry. found is false if the ticket has no entry.
 func cutEntryFromTicket(text string) (rest, entry string, found bool) {
 	if strings.Count(text, ".") < 3 {
 		return text, "", false
@@ -72,7 +65,7 @@ func TicketName(text string) string {
 	if err != nil {
 		return ""
 	}
-	return a.request.Name
+	return nameOf(a)
 }
 
 // TicketSession returns the session of a ticket's waiter or hold. It returns 0 if text is not a ticket, or if an
@@ -94,11 +87,11 @@ func misplacedPartError(text, part string) error {
 	return badTicketError("has %.40q in place of its %s", text, part)
 }
 
-// parseTicket decodes a ticket into an acquisition. A ticket stays valid when its waiter gets permits and with
+// parseTicket decodes a ticket. It stays valid when its waiter gets permits and with
 // them a new znode: the session and the UUID in the ticket stay the same.
-func parseTicket(text string) (*acquisition, error) {
+func parseTicket(text string) (*attempt.Contender, error) {
 	rest, entry, hasEntry := cutEntryFromTicket(text)
-	if hasEntry && !isEntryBase(entry) {
+	if hasEntry && !attempt.IsEntry(entry) {
 		return nil, misplacedPartError(entry, "acquire") // Leave would report an unknown entry as released
 	}
 	token, path, session, err := decodeTicket(rest)
@@ -106,13 +99,12 @@ func parseTicket(text string) (*acquisition, error) {
 		return nil, err
 	}
 	dir, name := znode.Split(path)
-	a := newAcquisition(lockRecipe{}, dir, Request{Name: lockName(dir), Session: session})
-	a.Path, a.Stat.Czxid, a.uuid, a.entry = path, int64(token), uuidOf(path), entry
+	a := &attempt.Contender{Dir: dir, Session: session, UUID: attempt.UUIDOf(path), Entry: entry, Path: path, Token: int64(token)}
 	semaphore, inSemaphore := znode.SemaphoreOf(dir)
 	_, inQueue := znode.QueueSequence(name)
 	switch {
-	case inSemaphore && session != 0 && isPermitName(name):
-		a.recipe, a.request.Name, a.dir = semaphoreRecipe{}, lockName(semaphore), znode.SemaphoreLeases(semaphore)
+	case inSemaphore && session != 0 && attempt.IsPermitName(name):
+		a.Kind, a.Dir = attempt.Permits, znode.SemaphoreLeases(semaphore)
 	case !inQueue:
 		return nil, badTicketError("names the znode %.200q, which is not in a queue", path)
 	}
@@ -134,58 +126,52 @@ func (l *Locker) AwaitNotify(ctx context.Context, text string, wait time.Duratio
 }
 
 func (l *Locker) awaitTicket(ctx context.Context, text string, wait time.Duration, clientKeepsAlive bool, onWait func(string)) (Hold, error) {
-	a, err := l.findTicket(ctx, text)
+	c, err := parseTicket(text)
 	if err != nil {
 		return Hold{}, err
 	}
-	done, _, err := l.waitForGrant(ctx, a, wait, false, onWait)
-	if err == nil && done && !clientKeepsAlive {
-		a.keepAliveSent, err = l.confirmKeepAlive(ctx, a.Session)
-	}
+	a, err := l.newAcquisition(ctx, &Request{ClientKeepsAlive: clientKeepsAlive, OnWait: onWait})
 	if err != nil {
 		return Hold{}, err
 	}
-	return l.currentHold(a)
+	a.Parts = append(a.Parts, attempt.Part{Contender: *c})
+	a.Resume()
+	found := false
+	err = l.store.Find(ctx, func(t *znode.Tree, revision int64) bool {
+		a.Revision, found = revision, a.current().Exists(t)
+		return found
+	})
+	if err != nil {
+		return Hold{}, err
+	}
+	if !found {
+		if err := l.endError(nameOf(c), keyOf(c)); err != nil && !errors.Is(err, ErrNotHeld) {
+			return Hold{}, err
+		}
+		return Hold{}, ErrNoTicket
+	}
+	var holds [1]Hold
+	if err := l.run(ctx, a, wait, holds[:]); err != nil { // the contender stays
+		return Hold{}, err
+	}
+	return holds[0], nil
 }
 
 // Leave removes a ticket's waiter from the queue, or releases the lock or the permits if they are held. Of a
 // reentrant hold or waiter, it releases only the ticket's own acquire. It can be repeated. If the contender is
 // gone, but not by a release, the error is ErrNoTicket or a [*HoldLostError].
 func (l *Locker) Leave(ctx context.Context, text string) (ReleaseResult, error) {
-	a, err := l.findTicket(ctx, text)
-	switch {
-	case errors.Is(err, ErrNoTicket) && l.remembers(a.holdKey()):
-		return l.repeatedRelease(a, l.currentToken(a.holdKey()))
-	case err != nil:
+	c, err := parseTicket(text)
+	if err != nil {
 		return ReleaseResult{}, err
 	}
-	return l.releaseFound(ctx, a, a.entry)
-}
-
-// findTicket finds a ticket's contender. If the contender is gone, findTicket returns an error together
-// with the acquisition that the ticket describes.
-func (l *Locker) findTicket(ctx context.Context, text string) (*acquisition, error) {
-	a, err := parseTicket(text)
-	if err != nil {
-		return nil, err
+	r := attempt.Release{Contender: *c, ByTicket: true}
+	result, gone, err := l.runRelease(ctx, &r, 0)
+	switch hold := keyOf(&r.Contender); {
+	case !gone:
+		return result, err
+	case l.remembers(hold):
+		return l.repeatedRelease(&r.Contender, l.currentToken(hold))
 	}
-	found := false
-	err = l.store.Find(ctx, func(t *znode.Tree, revision int64) bool {
-		n, ok := a.locate(t)
-		if ok {
-			a.use(t, n)
-			a.Revision, found = revision, true
-		}
-		return ok
-	})
-	if err != nil {
-		return nil, err
-	}
-	if !found {
-		if err := l.endError(a.request.Name, a.holdKey()); err != nil && !errors.Is(err, ErrNotHeld) {
-			return a, err
-		}
-		return a, ErrNoTicket
-	}
-	return a, nil
+	return ReleaseResult{}, ErrNoTicket
 }

@@ -83,7 +83,8 @@ const (
 	CompatLatch Compat = "latch"
 )
 
-// A Request asks for a lock.
+// A Request asks for a lock. If it has an Attempt, and arrives after the request with its RequestID has ended, it can
+// fail with [znode.ErrRequestEnded]. Without an Attempt, it begins that request again.
 type Request struct {
 	Name       string            // a znode path without its leading slash, such as orders/42
 	Session    lease.ID          // 0: open a one-shot session, which ends with this hold
@@ -94,6 +95,7 @@ type Request struct {
 	Reason     string            // why, for people
 	Metadata   map[string]string
 	RequestID  string // a repeated request with the same id finds its first contender; empty: it cannot be repeated
+	Attempt    int    // 1 for the first request with this RequestID, then 2 and so on; 0: not counted
 	Protocol   string // as in a [Contender]
 	Compat     Compat
 	Mode       Mode

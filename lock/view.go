@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -199,13 +200,13 @@ func (l *Locker) QueuePosition(ticket string) (position int, holder Contender, o
 	}
 	var first contenderSnapshot
 	l.store.View(func(t *znode.Tree, _ int64) {
-		n, found := a.locate(t)
+		n, found := a.Locate(t)
 		if ok = found; !ok {
 			return
 		}
-		position = a.recipe.position(n)
-		for c := range a.recipe.contenders(t, a.dir) {
-			if a.recipe.position(c) == 0 {
+		position = positionOf(a.Kind, n)
+		for c := range a.All(t) {
+			if !a.Kind.Waits(c) {
 				first = l.snapshot(t, c, 0)
 				break
 			}
@@ -253,11 +254,11 @@ func (l *Locker) SessionHolds(session lease.ID, limit int) (names []string, list
 			case !n.InQueue():
 			case isSemaphoreQueue(t, dir): // a Curator client, which waits for a permit
 				if add(semaphore) {
-					snapshots = append(snapshots, snapshotPermits(t, n, semaphoreRecipe{}.position(n), 1))
+					snapshots = append(snapshots, snapshotPermits(t, n, positionOf(attempt.Permits, n), 1))
 				}
 			default:
 				if add(dir) {
-					snapshots = append(snapshots, l.snapshot(t, n, lockRecipe{}.position(n)))
+					snapshots = append(snapshots, l.snapshot(t, n, positionOf(attempt.Lock, n)))
 				}
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -17,19 +19,19 @@ type grantSignal struct {
 	callers   int           // number of callers that wait on changed
 }
 
-// watch returns the signal for the acquisition's contender, or nil if the contender holds the lock or is
+// watch returns the signal for a contender, or nil if the contender holds the lock or is
 // gone. The caller must pass a signal that is not nil to unwatch.
-func (l *Locker) watch(a *acquisition) (found *grantSignal) {
+func (l *Locker) watch(c *attempt.Contender) (found *grantSignal) {
 	l.store.View(func(t *znode.Tree, _ int64) {
-		if n, ok := a.locate(t); !ok || a.recipe.position(n) == 0 {
+		if n, ok := c.Locate(t); !ok || !c.Kind.Waits(n) {
 			return
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		w := l.signals[a.Path]
+		w := l.signals[c.Path]
 		if w == nil {
 			w = &grantSignal{changed: make(chan struct{})}
-			l.signals[a.Path] = w
+			l.signals[c.Path] = w
 		}
 		w.callers++
 		found = w
@@ -45,88 +47,124 @@ func (l *Locker) unwatch(path string, w *grantSignal) {
 	}
 }
 
-// awaitHold waits until the acquisition holds the lock or the permits, and removes it from the queue if that
-// fails. A negative wait has no limit. With wait 0 the acquisition was submitted with try set, so awaitHold does
-// not wait; see [Locker.submit].
-func (l *Locker) awaitHold(ctx context.Context, a *acquisition, wait time.Duration) (Hold, error) {
-	if wait == 0 {
-		return l.tryResult(ctx, a)
-	}
-	start := time.Now()
-	done, wokenAt, err := l.waitForGrant(ctx, a, wait, true, a.request.OnWait)
-	if err != nil || !done {
-		return Hold{}, l.withdrawAfterWait(ctx, a, a, err)
-	}
-	if err := l.confirmGrant(ctx, a, start); err != nil {
-		return Hold{}, err
-	}
-	h, err := l.currentHold(a)
-	if err == nil && wokenAt != 0 {
-		l.Stats.observeHandOver(clock.Boot() - wokenAt)
-	}
-	return h, err
+// A waitState is the state of an acquisition's wait.
+type waitState struct {
+	begun         bool
+	timer         acquire.Timer
+	deadlockCheck <-chan time.Time // ready when the next check for cycles is due
+	announced     int              // number of parts up to the last one for which OnWait was called
+	wokenAt       time.Duration    // when the last signal came, by [clock.Boot]; 0: there was none
+	refusal       error            // the answer if the waiter leaves the queue; nil: there is still time
 }
 
-// waitForGrant waits until the contender holds the lock or is gone. done is true in both cases, and false if
-// the time ran out. A negative wait has no limit. wokenAt is the time at which the wait ended, by
-// [clock.Boot], or 0 if there was no wait.
-//
-// With keepAlive, waitForGrant keeps a one-shot session alive meanwhile. onWait, if not nil, gets the ticket before
-// the wait begins, unless wait is 0.
-func (l *Locker) waitForGrant(ctx context.Context, a *acquisition, wait time.Duration, keepAlive bool, onWait func(string)) (done bool, wokenAt time.Duration, err error) {
-	w := l.watch(a)
-	if w == nil {
-		return true, 0, nil
-	}
-	defer func() {
-		if w != nil {
-			l.unwatch(a.Path, w)
-		}
-	}()
-	if !a.deadlockChecked {
-		if e := l.checkDeadlock(a, false); e != nil {
-			return false, 0, e
-		}
-	}
-	if onWait != nil && wait != 0 {
-		onWait(a.ticket())
-	}
-	timer := l.core.NewTimer(wait, nil)
-	if keepAlive {
-		timer.KeepAlive(&a.Acquisition)
-	}
-	deadlockCheck := l.firstDelayedCheck(a)
+// run advances an acquisition until all its parts are granted, and stores one hold for each part in holds. A negative
+// wait has no limit. When the time is up, an acquisition with a ticket keeps its place, and its hold has the state
+// Waiting. Any other leaves the queue.
+func (l *Locker) run(ctx context.Context, a *acquisition, wait time.Duration, holds []Hold) error {
+	var w waitState
 	for {
-		changed, err := timer.Wait(ctx, w.changed, deadlockCheck)
+		state, err := l.core.Advance(ctx, &a.Acquisition)
 		switch {
-		case err != nil, timer.Expired:
-			return false, 0, err
-		case changed:
-			wokenAt = w.changedAt
-			l.unwatch(a.Path, w)
-			// The contender may still wait: a rebuilt tree wakes all callers, and a hand-over replaces the
-			// waiters' znodes.
-			if w = l.watch(a); w == nil {
-				return true, wokenAt, nil
+		case err != nil:
+			return err
+		case state == attempt.Refused:
+			return w.refusal
+		case state == attempt.Granted:
+			if a.Confirm && (a.KeepAliveSent == 0 || w.begun) {
+				if a.KeepAliveSent, err = l.confirmKeepAlive(ctx, a.current().Session); err != nil {
+					return err
+				}
 			}
-		default:
-			if e := l.checkDeadlock(a, true); e != nil {
-				return false, 0, e
+		case state != attempt.Waiting:
+			return l.failure(a, state)
+		case !w.begun:
+			l.beginWait(a, &w, wait)
+			continue
+		case !w.timer.Expired:
+			if err := l.waitForChange(ctx, a, &w); err != nil {
+				return err
 			}
-			l.reportDeadlock(a)
-			deadlockCheck = time.After(recheckFactor * l.cfg.DeadlockReportAfter)
+			continue
+		case !a.Ticket:
+			w.refusal = l.waitingError(a)
+			a.TimeUp("")
+			continue
+		}
+		if ok, err := l.readHolds(a, state, holds); ok || err != nil {
+			if ok && state == attempt.Granted && w.wokenAt != 0 {
+				l.Stats.observeHandOver(clock.Boot() - w.wokenAt)
+			}
+			return err
 		}
 	}
 }
 
-// confirmGrant sets the time from which a new hold's deadline counts. It sends a keepalive if the request had none,
-// or if more than a millisecond has passed since start. If that fails, it withdraws the acquisition.
-func (l *Locker) confirmGrant(ctx context.Context, a *acquisition, start time.Time) (err error) {
-	if a.request.ClientKeepsAlive || a.keepAliveSent != 0 && time.Since(start) <= time.Millisecond {
+// readHolds stores the holds of an acquisition in the state Granted or Waiting. It returns false if the tree has
+// changed since, so that the acquisition must decide again.
+func (l *Locker) readHolds(a *acquisition, state attempt.State, holds []Hold) (ok bool, err error) {
+	for i := range a.Parts {
+		c, h := &a.Parts[i].Contender, &holds[i]
+		token := c.Token
+		if *h, err = l.currentHold(c); err != nil || c.Token != token || (h.State == Held) != (state == attempt.Granted) {
+			return false, err
+		}
+		h.Revision, h.Repeated = a.Revision, a.Repeated
+		if a.KeepAliveSent != 0 {
+			h.Deadline = lease.Deadline(a.KeepAliveSent, h.TTL)
+		}
+	}
+	return true, nil
+}
+
+// beginWait starts the timers of a wait, and ends the wait at once if it would close a cycle.
+func (l *Locker) beginWait(a *acquisition, w *waitState, wait time.Duration) {
+	w.begun, w.timer = true, l.core.NewTimer(wait, nil)
+	if wait != 0 {
+		w.deadlockCheck = l.firstDelayedCheck(a.current())
+	}
+	if wait != 0 && a.OneShot {
+		w.timer.KeepAlive(a.current().Session, a.TTL)
+	}
+	// Check all parts now: the wait for a later lock may be the one that never ends.
+	for i := 0; i < len(a.Parts) && w.refusal == nil; i++ {
+		l.refuseDeadlock(a, w, &a.Parts[i].Contender, false)
+	}
+}
+
+// refuseDeadlock ends the wait of an acquisition if its contender c closes a cycle; see checkDeadlock.
+func (l *Locker) refuseDeadlock(a *acquisition, w *waitState, c *attempt.Contender, delayed bool) {
+	if !a.rejectDeadlock {
+		return
+	}
+	if e := l.checkDeadlock(c, delayed); e != nil {
+		w.refusal = e
+		a.TimeUp("deadlock")
+	}
+}
+
+// waitForChange waits until the acquisition's current contender may have changed, or a timer is due. The contender may
+// still wait afterwards: a rebuilt tree wakes all callers, and a hand-over replaces the waiters' znodes.
+func (l *Locker) waitForChange(ctx context.Context, a *acquisition, w *waitState) error {
+	c := a.current()
+	signal := l.watch(c)
+	if signal == nil {
 		return nil
 	}
-	if a.keepAliveSent, err = l.confirmKeepAlive(ctx, a.Session); err != nil && !a.MayBeOutdated() {
-		l.withdrawInBackground(a, err)
+	defer l.unwatch(c.Path, signal)
+	if a.request.OnWait != nil && a.Current >= w.announced {
+		w.announced = a.Current + 1
+		a.request.OnWait(ticketOf(c))
+	}
+	changed, err := w.timer.Wait(ctx, signal.changed, w.deadlockCheck)
+	switch {
+	case err != nil, w.timer.Expired:
+	case changed:
+		w.wokenAt = signal.changedAt
+	default:
+		if l.refuseDeadlock(a, w, c, true); w.refusal == nil {
+			l.reportDeadlock(c)
+			w.deadlockCheck = time.After(recheckFactor * l.cfg.DeadlockReportAfter)
+		}
 	}
 	return err
 }

@@ -21,6 +21,7 @@ var errorsByCode = map[string]error{
 	wire.CodeHoldLost:            ErrLost,
 	wire.CodeSessionLost:         ErrSessionLost,
 	wire.CodeNotHeld:             ErrNotHeld,
+	wire.CodeRequestEnded:        ErrNotHeld, // a request for several locks was repeated after one of them was lost
 	wire.CodeStaleToken:          ErrStaleToken,
 	wire.CodeNoTicket:            ErrNoTicket,
 	wire.CodeTooManyEntries:      ErrTooManyEntries,

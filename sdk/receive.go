@@ -105,6 +105,9 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 		c.finishLocked(k, err)
 	case k.abandoned && k.acquires() && (isTemporary(err) || errors.Is(err, ErrCancelled) || errors.Is(err, ErrSessionMoved)):
 		c.releaseAbandonedLocked(k) // it may have acquired something before the error
+	case k.frame.Kind == wire.AcquireAll && errors.Is(err, ErrNotHeld): // one lock was lost; the request may have others
+		c.finishLocked(k, err)
+		c.undoAcquireLocked(k)
 	case isTemporary(err), k.releases() && errors.Is(err, ErrCancelled): // the participant of a cancelled EXIT may not have left
 		if k.renewal {
 			st.pendingRenewals++ // the call is sent again, and needs another answer

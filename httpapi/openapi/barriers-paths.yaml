@@ -138,6 +138,8 @@
         - $ref: "#/components/parameters/QueryTTL"
         - $ref: "#/components/parameters/QueryWait"
         - $ref: "#/components/parameters/QueryOwner"
+        - $ref: "#/components/parameters/QueryRequestID"
+        - $ref: "#/components/parameters/QueryAttempt"
         - $ref: "#/components/parameters/QueryParticipantCount"
         - $ref: "#/components/parameters/QueryParticipantID"
       requestBody:
@@ -153,6 +155,8 @@
                 labels: {$ref: "#/components/schemas/Strings"}
                 wait: {$ref: "#/components/schemas/Wait"}
                 owner: {$ref: "#/components/schemas/Text"}
+                request_id: {$ref: "#/components/schemas/RequestID"}
+                attempt: {$ref: "#/components/schemas/Attempt"}
                 count: {$ref: "#/components/schemas/ParticipantCount"}
                 id: {$ref: "#/components/schemas/ParticipantID"}
       responses:
@@ -184,6 +188,7 @@
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
         - $ref: "#/components/parameters/QueryWait"
+        - $ref: "#/components/parameters/QueryToken"
         - $ref: "#/components/parameters/QueryParticipantID"
       requestBody:
         content:
@@ -195,6 +200,7 @@
                 session: {$ref: "#/components/schemas/SessionID"}
                 generation: {$ref: "#/components/schemas/Generation"}
                 wait: {$ref: "#/components/schemas/Wait"}
+                token: {$ref: "#/components/schemas/Token"}
                 id: {$ref: "#/components/schemas/ParticipantID"}
       responses:
         "200": {$ref: "#/components/responses/Left"}

@@ -43,6 +43,7 @@
         name: {$ref: "#/components/schemas/Name"}
         id: {type: string, description: "Id of the participant. Leave requires it."}
         state: {enum: [entered, left]}
+        token: {$ref: "#/components/schemas/Token", description: "Identifies the participant in this round. Send it with leave."}
         session: {$ref: "#/components/schemas/SessionID"}
         count: {type: integer, minimum: 1}
         participants: {type: integer, minimum: 0, description: Current number of participants.}

@@ -7,5 +7,6 @@ ttl: {$ref: "#/components/schemas/Duration"}
 owner: {$ref: "#/components/schemas/Text"}
 reason: {$ref: "#/components/schemas/Text"}
 request_id: {$ref: "#/components/schemas/RequestID"}
+attempt: {$ref: "#/components/schemas/Attempt"}
 max_queue: {type: integer, minimum: 1, maximum: 2147483647, description: "The request fails with too_many_waiters instead of joining a queue that has so many holders and waiters."}
 last_token: {$ref: "#/components/schemas/Token", description: "The highest token that the protected resource has seen. The request fails with bad_request unless the cluster's new tokens are higher."}

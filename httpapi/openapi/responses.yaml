@@ -119,6 +119,10 @@
       name: request_id
       in: query
       schema: {$ref: "#/components/schemas/RequestID"}
+    QueryAttempt:
+      name: attempt
+      in: query
+      schema: {$ref: "#/components/schemas/Attempt"}
     QueryToken:
       name: token
       in: query
@@ -603,7 +607,7 @@
       description: The state of the lock or session does not allow the request.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [not_held, session_moved, not_a_lock, too_many_entries, no_limit, limit_differs, too_many_permits, deadlock]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [not_held, session_moved, not_a_lock, too_many_entries, request_ended, no_limit, limit_differs, too_many_permits, deadlock]}}}}}
     Gone:
       description: The session or the hold has ended. cause has the reason.
       headers:

@@ -8,6 +8,7 @@ components:
     Wait: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$|^forever$", default: "0", description: "Duration of the wait. 0 tries once. forever is the longest wait that the server allows."}
     Name: {type: string, minLength: 1, maxLength: 1024, description: "A znode path without the leading slash."}
     RequestID: {type: string, maxLength: 128, description: "Makes the request repeatable: while its hold, place in the queue or session exists, the same id returns it. In a release, the request_id of the acquire."}
+    Attempt: {type: integer, minimum: 1, maximum: 2147483647, description: "1 when a request_id is sent for the first time, then 2, 3 and so on. An attempt that arrives after its request has ended fails with request_ended."}
     Text: {type: string, maxLength: 1024}
     Permits: {type: integer, minimum: 1, maximum: 2147483647, description: "Permits held or requested. Absent for a lock."}
     PermitLimit: {type: integer, minimum: 1, maximum: 2147483647, description: Number of permits of the semaphore.}
@@ -455,7 +456,7 @@ components:
         title: {type: string}
         status: {type: integer, minimum: 400, maximum: 599}
         code:
-          enum: [bad_request, lock_held, no_permits, no_limit, limit_differs, too_many_permits, hold_lost, session_lost, not_held, stale_token, no_ticket, too_many_entries, too_many_waiters, too_many_sessions, too_many_requests, too_many_waits, too_many_streams, too_many_connections, uncertain, unavailable, shutting_down, storage_full, quota_exceeded, session_moved, not_permitted, unauthenticated, no_account, old_members, not_a_lock, body_too_large, body_timeout, unsupported_media_type, cross_origin, upgrade_required, unknown_route, method_not_allowed, deadlock, internal, barrier_closed, barrier_count, not_a_barrier, too_many_participants, not_holder, bad_version, no_value, not_a_value, no_candidate, no_member, loses_quorum, member_exists, learner_exists, learner_behind, not_a_learner, cannot_lead, defrag_running, snapshot_running]
+          enum: [bad_request, lock_held, no_permits, no_limit, limit_differs, too_many_permits, hold_lost, session_lost, not_held, stale_token, no_ticket, too_many_entries, request_ended, too_many_waiters, too_many_sessions, too_many_requests, too_many_waits, too_many_streams, too_many_connections, uncertain, unavailable, shutting_down, storage_full, quota_exceeded, session_moved, not_permitted, unauthenticated, no_account, old_members, not_a_lock, body_too_large, body_timeout, unsupported_media_type, cross_origin, upgrade_required, unknown_route, method_not_allowed, deadlock, internal, barrier_closed, barrier_count, not_a_barrier, too_many_participants, not_holder, bad_version, no_value, not_a_value, no_candidate, no_member, loses_quorum, member_exists, learner_exists, learner_behind, not_a_learner, cannot_lead, defrag_running, snapshot_running]
         detail: {type: string}
         field: {type: string, description: The invalid field or parameter.}
         fix: {type: string, description: How to correct the request.}

@@ -12,6 +12,7 @@ const (
 	CodeStaleToken      = "stale_token"
 	CodeNoTicket        = "no_ticket"
 	CodeTooManyEntries  = "too_many_entries"
+	CodeRequestEnded    = "request_ended"
 	CodeTooManyWaiters  = "too_many_waiters"
 	CodeTooManySessions = "too_many_sessions"
 	CodeTooManyRequests = "too_many_requests"
@@ -53,7 +54,7 @@ const (
 // Codes has all codes of Error frames.
 var Codes = [...]string{
 	CodeBadRequest, CodeLockHeld, CodeHoldLost, CodeSessionLost, CodeNotHeld, CodeStaleToken,
-	CodeNoTicket, CodeTooManyEntries, CodeTooManyWaiters, CodeTooManySessions, CodeTooManyRequests,
+	CodeNoTicket, CodeTooManyEntries, CodeRequestEnded, CodeTooManyWaiters, CodeTooManySessions, CodeTooManyRequests,
 	CodeTooManyWaits, CodeTooManyStreams, CodeUncertain, CodeUnavailable, CodeShuttingDown,
 	CodeStorageFull, CodeQuotaExceeded, CodeSessionMoved, CodeNotPermitted, CodeNotALock,
 	CodeBodyTooLarge, CodeInternal, CodeNoPermits, CodeNoLimit, CodeLimitDiffers, CodeTooManyPermits,

@@ -1,21 +1,25 @@
-// Package acquire has the steps that locks, elections, semaphores and double barriers share: create an ephemeral
-// znode in a session, wait, and withdraw the znode if the caller is gone.
-//
-// A recipe supplies the operations that create and delete its znode, and decides when the wait ends.
+// Package acquire runs the state machines of package attempt at a member: it sends their requests to the leader, and
+// withdraws an attempt in the background after its caller has gone. Locks, elections, semaphores and double barriers
+// share it. They supply the operations that create their znodes, and wait for changes of the tree.
 package acquire
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"math/rand/v2"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// A Core submits and withdraws acquisitions through one member. Its methods are safe for concurrent use.
+// A Core runs attempts through one member. Its methods are safe for concurrent use.
 type Core struct {
 	*store.Retrier // runs the withdrawals
 
@@ -28,24 +32,30 @@ func New(s *store.Store, sessions *lease.Sessions, log *slog.Logger) *Core {
 	return &Core{Retrier: store.NewRetrier(log), store: s, sessions: sessions}
 }
 
-// An Acquisition is the state of one request for a znode: a holder, a waiter or a participant.
+// An Acquisition is an [attempt.Acquire] with its session. Unless its client gets a hold or a ticket, the caller must
+// pass it to [Core.Abandon].
 type Acquisition struct {
-	Session    lease.ID
+	attempt.Acquire
 	Generation int64         // of the session's attachment to a connection, see [znode.Owner]; 0: not checked
-	TTL        time.Duration // of the session; 0: not known
-	OneShot    bool          // the session was opened for this acquisition
-	Repeatable bool          // the client has chosen an id, so it can repeat the request at any member
+	TTL        time.Duration // of a one-shot session
 
-	Path     string
-	Stat     znode.Stat // of the znode, as this request has seen it; zero: none, or not known yet
-	Revision int64
-	Repeated bool // an earlier request with the same id has made this change
+	// With Confirm, the step Submit also waits until a keepalive of the session is confirmed. KeepAliveSent is the
+	// time at which that keepalive was sent, by [clock.Boot], or 0 if there was none.
+	Confirm       bool
+	KeepAliveSent time.Duration
+
+	client *access.Client // nil: the listener requires no account
+	late   lateOutcome
 }
 
-// ReadResult records the znode that an operation of the request has created or found.
-func (a *Acquisition) ReadResult(out *znode.Outcome, index int) {
-	result := &out.Results[index]
-	a.Path, a.Stat, a.Repeated, a.Revision = result.Path, result.Stat, result.Repeated, out.Revision
+// Init prepares an acquisition for the client in ctx. number is the client's number of the attempt, or 0.
+func (c *Core) Init(ctx context.Context, a *Acquisition, requestID string, number int) error {
+	if number != 0 && requestID == "" {
+		return &lease.InputError{Field: "attempt", Problem: "needs a request_id", Fix: "send the same request_id with each attempt, or omit attempt"}
+	}
+	a.ID, a.Tracked, a.Rules = max(rand.Uint64(), 1), c.store.SupportsAttempts(), rule.All //nolint:gosec // unique, not secret
+	a.RequestID, a.Number, a.Repeatable, a.client = requestID, int32(number), requestID != "", access.ClientOf(ctx)
+	return nil
 }
 
 // OneShotOp gives the acquisition a new one-shot session, and returns the operation that opens it. If the
@@ -56,49 +66,105 @@ func (c *Core) OneShotOp(ctx context.Context, a *Acquisition, o lease.Options, k
 	if a.Repeatable {
 		o.RequestID = key
 	}
-	record, err := c.sessions.NewRecord(ctx, o)
-	if err != nil {
-		return znode.Op{}, err
+	op, err := c.sessions.OpenOp(ctx, o)
+	a.OneShot, a.TTL = true, op.Session.TTL
+	for i := range a.Parts {
+		a.Parts[i].Session = op.Session.ID
 	}
-	a.OneShot, a.Session, a.TTL = true, record.ID, record.TTL
-	return znode.Op{Kind: znode.OpOpenSession, Session: record}, nil
+	return op, err
 }
 
-// Send submits operations in the acquisition's session, which the first operation may open. With confirm, and if the
-// outcome is OK, Send also waits until a keepalive of the session is confirmed. sent is the time at which that
-// keepalive was sent, by [clock.Boot], or 0 if there was none.
-//
-// If Send returns an error although the operations may take effect, it calls late, possibly after it has
-// returned. late gets the outcome, or an error if the outcome cannot be known, and should call [Core.WithdrawLate].
-// It may run in the apply loop, so it must not block.
-func (c *Core) Send(ctx context.Context, a *Acquisition, ops []znode.Op, confirm bool, late func(znode.Outcome, error)) (out znode.Outcome, sent time.Duration, err error) {
-	request := &znode.Request{Ops: ops}
-	existing := ops[0].Kind != znode.OpOpenSession // the session is open already
-	if existing {
-		request.Session = a.Session
-		if request.Owner, err = c.sessions.Owner(ctx, a.Session, a.Generation); err != nil {
-			return znode.Outcome{}, 0, err
+// Advance sends the acquisition's requests until it waits or has its answer, and returns that state. It returns the
+// states Uncertain and Rejected as errors if they mean the same for all recipes.
+func (c *Core) Advance(ctx context.Context, a *Acquisition) (attempt.State, error) {
+	for {
+		var step attempt.Step
+		c.store.View(func(t *znode.Tree, _ int64) { step = a.Next(t) })
+		switch {
+		case step.State == attempt.Uncertain:
+			return 0, store.ErrUncertain
+		case step.State == attempt.Rejected && a.Rejection.Code == znode.ErrAtLimit && a.Ops[a.Rejection.Failed].Kind == znode.OpOpenSession:
+			return 0, lease.ErrTooManySessions
+		case len(step.Ops) == 0:
+			return step.State, nil
+		}
+		if err := c.send(ctx, a, step); err != nil {
+			if step.State == attempt.CleanUp { // the waiter stays, and can get its hold before it is withdrawn
+				return 0, store.ErrUncertain
+			}
+			return 0, err
 		}
 	}
-	var keepAlive lease.PendingKeepAlive
-	if confirm = confirm && existing; confirm {
-		keepAlive = c.sessions.ExpectKeepAlive(a.Session)
+}
+
+// send sends the operations of a step, and passes their outcome to the acquisition.
+func (c *Core) send(ctx context.Context, a *Acquisition, step attempt.Step) error {
+	request, err := c.request(ctx, step, a.Generation)
+	if err != nil {
+		return err
 	}
-	sent = clock.Boot()
-	out, err = c.store.DoWithCleanup(ctx, request, late)
+	if step.State == attempt.CleanUp {
+		ctx = access.ForCleanup(ctx)
+	}
+	var keepAlive lease.PendingKeepAlive
+	confirm := a.Confirm && step.State == attempt.Submit && step.Session != 0
+	if confirm {
+		keepAlive = c.sessions.ExpectKeepAlive(step.Session)
+	}
+	sent := clock.Boot()
+	out, err := c.store.DoWithCleanup(ctx, request, func(o znode.Outcome, err error) { c.arrivedLate(a, o, err) })
 	if confirm && (err != nil || out.Code != znode.OK) {
 		keepAlive.Drop()
 	}
+	if err != nil {
+		a.late.expected = errors.Is(err, store.ErrUncertain)
+		return err
+	}
+	a.Outcome(&out)
 	switch {
-	case err != nil:
-		return out, 0, err
-	case out.Code != znode.OK, !existing: // opening a session counts as its first keepalive
-		return out, sent, nil
-	case !confirm:
-		return out, 0, nil
+	case out.Code != znode.OK:
+	case confirm:
+		a.KeepAliveSent, err = keepAlive.Wait(ctx)
+	case step.State == attempt.Submit && step.Session == 0: // opening a session counts as its first keepalive
+		a.KeepAliveSent = sent
 	}
-	if sent, err = keepAlive.Wait(ctx); err != nil {
-		late(out, nil)
+	return err
+}
+
+// request returns the request with a step's operations. generation is that of the client's connection.
+func (c *Core) request(ctx context.Context, step attempt.Step, generation int64) (r *znode.Request, err error) {
+	r = &znode.Request{Session: step.Session, Ops: step.Ops}
+	if step.Session != 0 && step.State != attempt.CleanUp {
+		r.Owner, err = c.sessions.Owner(ctx, step.Session, generation)
 	}
-	return out, sent, err
+	return r, err
+}
+
+// Release runs a release, and returns Done, Gone or Rejected. generation is that of the client's connection. look is
+// called in place of r.Next, which it must call.
+func (c *Core) Release(ctx context.Context, r *attempt.Release, generation int64, look func(*znode.Tree) attempt.Step) (attempt.State, error) {
+	r.Tracked, r.Rules = c.store.SupportsAttempts(), rule.All
+	for {
+		var step attempt.Step
+		c.store.View(func(t *znode.Tree, _ int64) { step = look(t) })
+		if step.State == attempt.Sync {
+			if err := c.store.Sync(ctx); err != nil {
+				return 0, err
+			}
+			r.Synced()
+			continue
+		}
+		if len(step.Ops) == 0 {
+			return step.State, nil
+		}
+		request, err := c.request(ctx, step, generation)
+		if err != nil {
+			return 0, err
+		}
+		out, err := c.store.Do(ctx, request)
+		if err != nil {
+			return 0, err
+		}
+		r.Outcome(&out)
+	}
 }

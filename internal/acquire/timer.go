@@ -29,12 +29,10 @@ func (c *Core) NewTimer(wait time.Duration, onWait func()) Timer {
 	return t
 }
 
-// KeepAlive makes Wait send three keepalives per TTL if the acquisition has a one-shot session. Other sessions get
-// none, because keepalives would prolong their other holds.
-func (t *Timer) KeepAlive(a *Acquisition) {
-	if a.OneShot {
-		t.keepAlive, t.session = time.Tick(max(a.TTL, lease.MinTTL)/3), a.Session
-	}
+// KeepAlive makes Wait send three keepalives per TTL. It is for one-shot sessions. Other sessions get none, because
+// keepalives would prolong their other holds.
+func (t *Timer) KeepAlive(session lease.ID, ttl time.Duration) {
+	t.keepAlive, t.session = time.Tick(max(ttl, lease.MinTTL)/3), session
 }
 
 // Wait blocks until woken is ready, and then returns true. It returns false if the Timer expires or alarm, which may be

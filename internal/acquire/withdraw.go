@@ -2,63 +2,89 @@ package acquire
 
 import (
 	"context"
+	"errors"
+	"sync/atomic"
+	"time"
 
+	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// OwnsSession reports whether a withdrawal closes the session: the session was opened for this acquisition, and no
-// repetition can use it. Other one-shot sessions are left to expire.
-func (a *Acquisition) OwnsSession() bool { return a.OneShot && !a.Repeatable }
+// keepPlaceAfterStop is how long a waiter stays in the queue after this member's shutdown has ended the
+// wait. The client repeats its request at another member and finds the waiter.
+const keepPlaceAfterStop = 2 * time.Second
 
-// WithdrawVersion returns the version of the znode that a withdrawal may delete, or -1 for any. A repetition of the
-// request increments the version. The znode then stays, because the second caller may already have the lock.
-func (a *Acquisition) WithdrawVersion() int32 {
-	if a.Repeatable {
-		return a.Stat.Version
-	}
-	return -1
+// A lateOutcome is the outcome of a request whose caller has stopped waiting. The withdrawal begins when the outcome
+// has arrived and the caller has abandoned the acquisition, in either order.
+type lateOutcome struct {
+	expected bool
+	events   atomic.Int32 // how many of the two have happened
+	outcome  *znode.Outcome
 }
 
-// MayBeOutdated reports whether the request may have arrived after its own repetition. The client may then use the
-// hold that the repetition has returned, so a member must not release it. A request with a generation is never
-// outdated: the leader rejects it once the session has moved to another connection.
-func (a *Acquisition) MayBeOutdated() bool { return a.Repeated && a.Generation == 0 }
-
-// WithdrawLate cleans up after a request whose caller has gone before the outcome was known. It does not block. code
-// and err are the outcome; if it is OK, the caller must have recorded it in a. find returns the request's znode, or
-// nil. withdraw deletes the znode, and is retried until its outcome is known.
-//
-// If the znode may belong to a repetition of the request, it stays until the client releases it or the session ends.
-func (c *Core) WithdrawLate(a *Acquisition, code znode.Code, err error, find func(*znode.Tree) *znode.Node, withdraw func(context.Context) error) {
+// Abandon withdraws an acquisition without blocking, and retries until the outcome is known. If this member fails
+// first, the end of the session withdraws it. cause is the error that the client gets. The caller must not use a
+// afterwards.
+func (c *Core) Abandon(a *Acquisition, cause error) {
 	switch {
-	case err == nil && code == znode.OK && !a.MayBeOutdated():
-		c.Do(withdraw)
-	case err != nil && !a.Repeatable:
-		c.Do(func(ctx context.Context) error {
-			if err := c.store.Barrier(ctx); err != nil { // afterwards the request can no longer take effect
-				return err
-			}
-			c.store.View(func(t *znode.Tree, _ int64) {
-				if n := find(t); n != nil {
-					a.Path, a.Stat = n.Path(), n.Stat()
-				}
-			})
-			if a.Stat.Czxid == 0 {
-				return nil // it was never created
-			}
-			return withdraw(ctx)
-		})
+	case a.late.expected:
+		if a.late.events.Add(1) == 2 {
+			c.withdraw(a, 0)
+		}
+	case !a.MayHaveJoined():
+	case errors.Is(cause, store.ErrClosed) && a.Repeatable:
+		c.withdraw(a, keepPlaceAfterStop)
+	default:
+		c.withdraw(a, 0)
 	}
 }
 
-// CloseSession closes a one-shot session. Unlike [lease.Sessions.Close], it returns no error if the session has ended.
-func (c *Core) CloseSession(ctx context.Context, session lease.ID) error {
-	_, err := c.store.Do(ctx, &znode.Request{Session: session, Ops: []znode.Op{{Kind: znode.OpCloseSession}}})
-	return err
+// arrivedLate gets an outcome for which the caller has not waited, or an error if it will never be known. It may run
+// in the apply loop.
+func (c *Core) arrivedLate(a *Acquisition, out znode.Outcome, err error) {
+	if err == nil {
+		a.late.outcome = &out
+	}
+	if a.late.events.Add(1) == 2 {
+		c.withdraw(a, 0)
+	}
 }
 
-// CloseInBackground is CloseSession without blocking. It retries until the outcome is known.
+func (c *Core) withdraw(a *Acquisition, pause time.Duration) {
+	switch {
+	case a.late.outcome != nil:
+		a.Outcome(a.late.outcome)
+	case a.late.expected:
+		a.OutcomeUnknown()
+	}
+	a.CallerGone()
+	c.After(pause, func(ctx context.Context) error {
+		for {
+			var step attempt.Step
+			c.store.View(func(t *znode.Tree, _ int64) { step = a.Next(t) })
+			if step.State == attempt.Done {
+				return nil
+			}
+			as := access.ForCleanup(ctx)
+			if step.State != attempt.CleanUp {
+				as = access.WithClient(ctx, a.client)
+			}
+			out, err := c.store.Do(as, &znode.Request{Session: step.Session, Ops: step.Ops})
+			if err != nil {
+				return err // a withdrawal can be sent twice
+			}
+			a.Outcome(&out)
+		}
+	})
+}
+
+// CloseInBackground closes a one-shot session without blocking. It retries until the outcome is known.
 func (c *Core) CloseInBackground(session lease.ID) {
-	c.Do(func(ctx context.Context) error { return c.CloseSession(ctx, session) })
+	c.Do(func(ctx context.Context) error {
+		_, err := c.store.Do(ctx, &znode.Request{Session: session, Ops: []znode.Op{{Kind: znode.OpCloseSession}}})
+		return err
+	})
 }

@@ -42,10 +42,11 @@ var allowedImports = map[string][]string{
 	"sdk":               {"httpapi/wire", "internal/memberhttp"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"lock", "lease", "store", "znode", "internal/clock"},
-	"lock":              {"access", "internal/acquire", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock"},
+	"lock":              {"access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock"},
 	"lock/deadlock":     {"znode"},
-	"internal/acquire":  {"lease", "store", "znode", "internal/clock"},
-	"barrier":           {"access", "internal/acquire", "lock", "lease", "store", "znode"},
+	"internal/acquire":  {"access", "internal/attempt", "lease", "store", "znode", "internal/clock", "internal/rule"},
+	"internal/attempt":  {"znode", "internal/rule"},
+	"barrier":           {"access", "internal/acquire", "internal/attempt", "lock", "lease", "store", "znode"},
 	"data":              {"access", "lock", "lease", "store", "znode"},
 	"lease":             {"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule"},
 	"store":             {"access", "lease/deadline", "notice", "store/record", "store/replication", "znode", "quorum", "internal/clock", "internal/rule"},
@@ -98,8 +99,9 @@ var restrictedImports = []struct {
 
 // purePackages do no I/O. They import only the standard library and the packages listed here.
 var purePackages = map[string][]string{
-	"znode":      {"github.com/tidwall/btree"},
-	"zkapi/jute": {"github.com/tidwall/btree"}, // needed by znode
+	"internal/attempt": {},
+	"znode":            {"github.com/tidwall/btree"},
+	"zkapi/jute":       {"github.com/tidwall/btree"}, // needed by znode
 
 	"store/replication": {"sync"}, // for the mutex that lets other goroutines read the tree
 	"lease/deadline":    {},

@@ -1,0 +1,213 @@
+package attempt
+
+import (
+	"slices"
+
+	"github.com/lockkeeper/lockkeeper/internal/rule"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// A cleanup is the state of an attempt's withdrawal.
+type cleanup struct {
+	callerGone    bool
+	applied       bool // the log may show this attempt
+	unknown       bool // the last request may still take effect
+	removed       bool // the attempt is withdrawn
+	barrierClosed bool
+	sessionClosed bool
+	besideTicket  bool // an enqueue of the same request uses the waiter
+}
+
+// CallerGone reports that the client gets no hold and no ticket from this attempt. Next then withdraws the attempt.
+func (a *Acquire) CallerGone() { a.cleanup.callerGone = true }
+
+// OutcomeUnknown replaces Outcome if the member will never learn the outcome. Call CallerGone, too.
+func (a *Acquire) OutcomeUnknown() {
+	a.cleanup.unknown = true
+	// Before storage format 3, the tree does not show which attempt has created a znode.
+	a.cleanup.applied = a.cleanup.applied || a.Tracked || !a.Repeatable
+}
+
+// MayHaveJoined reports whether a request of this attempt may have taken effect. If not, it needs no clean-up.
+func (a *Acquire) MayHaveJoined() bool { return a.cleanup.applied }
+
+// ownsSession reports whether the session was opened for this attempt, and no other one can use it. Other one-shot
+// sessions are left to expire.
+func (a *Acquire) ownsSession() bool { return a.OneShot && !a.Repeatable }
+
+// endsWithSession reports whether closing the session is the whole withdrawal.
+func (a *Acquire) endsWithSession() bool { return a.ownsSession() && a.Parts[0].Kind != Participant }
+
+// giveUp withdraws a request whose time is up. waiter is its oldest znode that waits in t.
+func (a *Acquire) giveUp(t *znode.Tree, waiter *znode.Node) Step {
+	if a.endsWithSession() {
+		return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession})
+	}
+	a.cleanup.besideTicket = !a.Ticket && slices.ContainsFunc(waiter.Attempts(), func(o znode.Attempt) bool {
+		return o.ID != 0 && o.Ticket && (o.Key == a.attempt(&a.Parts[a.Current]).Key || !o.Reentrant)
+	})
+	var ops []znode.Op
+	if a.Rules.On(rule.GrantBeatsTimeout) {
+		ops = a.checkWaiting(waiter)
+	}
+	for i := range a.Parts {
+		p := &a.Parts[i]
+		n, _ := t.Get(p.Path)
+		// A znode that is older than the waiter belongs to an earlier grant, whose other locks have ended.
+		if n.Czxid() < waiter.Czxid() || !a.Tracked && a.isUsedLater(p, n) {
+			return a.decide(Uncertain)
+		}
+		op := a.removal(p, n)
+		op.TimeUp = a.Tracked
+		ops = append(ops, op)
+	}
+	return a.send(toGiveUp, CleanUp, ops...)
+}
+
+// checkWaiting returns operations that fail unless the request's znode n still waits.
+func (a *Acquire) checkWaiting(n *znode.Node) []znode.Op {
+	switch p := &a.Parts[0]; {
+	case p.Kind == Participant:
+		return []znode.Op{p.readyOp(failIfOpen)}
+	case p.Kind == Permits:
+		return nil // a grant deletes n, so the removal of n fails
+	case a.Tracked:
+		return []znode.Op{{Kind: znode.OpCheckWaiting, Path: n.Path(), Czxid: n.Czxid()}}
+	}
+	for ahead := range n.Parent().Blockers(n) {
+		return []znode.Op{{Kind: znode.OpCheck, Path: ahead.Path(), Version: -1}}
+	}
+	return nil
+}
+
+// removal returns the operation that withdraws the attempt from a part's znode n.
+func (a *Acquire) removal(p *Part, n *znode.Node) znode.Op {
+	op := znode.Op{Kind: znode.OpDelete, Path: n.Path(), Czxid: n.Czxid(), Version: -1, Own: true, Note: a.note}
+	if p.Entry != "" {
+		op.Data = withoutEntry(n.Data(), p.Entry)
+	}
+	if p.Entry != "" || a.Repeatable && !a.Tracked {
+		op.Version = n.Stat().Version
+	}
+	switch {
+	case a.Tracked:
+		op.Kind, op.Attempt = znode.OpWithdraw, a.attempt(p)
+	case op.Data != nil:
+		op.Kind = znode.OpSetData
+	}
+	return op
+}
+
+// isUsedLater reports whether another attempt has found n after this one. It is for storage formats 1 and 2.
+func (a *Acquire) isUsedLater(p *Part, n *znode.Node) bool {
+	if p.Entry != "" {
+		return !slices.Contains(Entries(n.Data()), a.ownEntry(p))
+	}
+	return a.Repeatable && n.Stat().Version != p.version
+}
+
+// cleanUp returns the next step after the caller has gone.
+func (a *Acquire) cleanUp(t *znode.Tree) Step {
+	c, first := &a.cleanup, &a.Parts[0]
+	switch {
+	case !c.applied:
+		return Step{State: Done}
+	case c.unknown:
+		// The leader evaluates a member's requests in order. So after this one, the earlier one cannot take effect.
+		a.sent = toSync
+		return Step{State: CleanUp, Ops: []znode.Op{{Kind: znode.OpCheck, Path: "/", Version: -1}}}
+	case !c.removed && !a.endsWithSession():
+		withdrawal := a.withdrawUntracked
+		if a.Tracked {
+			withdrawal = a.withdrawTracked
+		}
+		if ops := withdrawal(t); len(ops) > 0 {
+			return a.send(toWithdraw, CleanUp, ops...)
+		}
+	}
+	if first.Kind == Participant && !c.barrierClosed {
+		// If the client may not delete "ready", the next participant that enters does.
+		if ready, ok := t.Get(first.readyOp(0).Path); ok && ready.Parent().NumParticipants() == 0 {
+			a.sent = toCloseBarrier
+			return Step{State: Write, Ops: []znode.Op{first.readyOp(closeIfEmpty)}}
+		}
+	}
+	if a.ownsSession() && !c.sessionClosed {
+		return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession})
+	}
+	return Step{State: Done}
+}
+
+// withdrawTracked returns the operations that remove this attempt. The leader decides whether the znodes stay.
+func (a *Acquire) withdrawTracked(t *znode.Tree) (ops []znode.Op) {
+	for i := range a.Parts {
+		p := &a.Parts[i]
+		if n := p.Find(t, p.UUID, 0); n != nil && (a.isRecordedIn(n) || !a.Repeatable && p.Entry == "") {
+			op := a.removal(p, n)
+			if !a.isRecordedIn(n) { // a write has replaced the attempt by a mark, but the request has no other one
+				op.Kind, op.Attempt = znode.OpDelete, znode.Attempt{}
+			}
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}
+
+// withdrawUntracked returns the operations that withdraw the attempt in storage formats 1 and 2. The version of a
+// znode shows only whether another attempt has found it later. So an attempt that has not created its znode cannot
+// know whether an earlier one has returned it as a hold, and removes it only while it waits.
+func (a *Acquire) withdrawUntracked(t *znode.Tree) (ops []znode.Op) {
+	nodes := make([]*znode.Node, len(a.Parts))
+	var waiter *znode.Node // the oldest one
+	for i := range a.Parts {
+		p := &a.Parts[i]
+		n, ok := p.Locate(t)
+		if !ok {
+			continue
+		}
+		if a.isUsedLater(p, n) {
+			return nil
+		}
+		if nodes[i] = n; a.waits(t, p, n) && (waiter == nil || n.Czxid() < waiter.Czxid()) {
+			waiter = n
+		}
+	}
+	var checks []znode.Op
+	for i, n := range nodes {
+		switch p := &a.Parts[i]; {
+		case n == nil:
+		case !a.Repeatable, !p.found && n.Czxid() == p.joined, a.Rules.Off(rule.RemoveFoundOnlyWhileWaiting):
+			ops = append(ops, a.removal(p, n))
+		case waiter != nil && n.Czxid() >= waiter.Czxid():
+			checks, ops = a.checkWaiting(waiter), append(ops, a.removal(p, n))
+		}
+	}
+	if a.Rules.Off(rule.WithdrawTogether) {
+		ops = ops[:min(len(ops), 1)]
+	}
+	return append(checks, ops...)
+}
+
+// withdrew handles the outcome of a request that withdraws the attempt, or is part of the clean-up.
+func (a *Acquire) withdrew(out *znode.Outcome) {
+	c := &a.cleanup
+	switch {
+	case a.sent == toSync:
+		c.unknown = false
+	case a.sent == toCloseBarrier:
+		c.barrierClosed = true
+	case a.sent == toCloseSession:
+		c.sessionClosed, a.verdict = true, Refused
+	case out.Code == znode.ErrNoNode, out.Code == znode.ErrBadVersion: // Next looks again
+	case out.Code == znode.ErrNodeExists: // failIfOpen
+		a.Open = true
+	case out.Code == znode.ErrInUse && c.besideTicket: // the client knows that it keeps its place
+		a.verdict = Refused
+	case out.Code == znode.ErrInUse:
+		a.verdict = Uncertain
+	case out.Code == znode.OK:
+		c.removed, a.verdict = a.Rules.On(rule.WithdrawTogether), Refused
+	default: // the session has ended
+		c.removed, a.Rejection, a.verdict = true, *out, Rejected
+	}
+}

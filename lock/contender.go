@@ -1,0 +1,98 @@
+package lock
+
+import (
+	"context"
+
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// contenderAt returns a session's contender at the lock or semaphore at path. Its znode is not known yet.
+func contenderAt(kind attempt.Kind, path string, session lease.ID) attempt.Contender {
+	if kind == attempt.Permits {
+		path = znode.SemaphoreLeases(path)
+	}
+	return attempt.Contender{Kind: kind, Dir: path, Session: session}
+}
+
+// nameOf returns the name of a contender's lock or semaphore.
+func nameOf(c *attempt.Contender) string {
+	if c.Kind == attempt.Permits {
+		semaphore, _ := znode.Split(c.Dir)
+		return lockName(semaphore)
+	}
+	return lockName(c.Dir)
+}
+
+// positionOf returns the position of a holder or waiter, as in a [Contender].
+func positionOf(kind attempt.Kind, n *znode.Node) int {
+	if !kind.Waits(n) {
+		return 0
+	}
+	ahead, _ := n.Parent().Position(n.Name())
+	if kind == attempt.Permits {
+		return 1 + ahead
+	}
+	return ahead
+}
+
+// findOwn finds the session's contender that has the token. With token 0, it finds a hold, or else the oldest
+// waiter. The contender of a reentrant hold is that of its last acquire. If there is none, the error is that of
+// notHeldError.
+func (l *Locker) findOwn(ctx context.Context, c *attempt.Contender, token Token) error {
+	err := l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
+		n := c.Find(t, "", int64(token))
+		if n == nil {
+			return false
+		}
+		c.Use(n)
+		if entries := attempt.Entries(n.Data()); len(entries) > 0 {
+			c.Entry = attempt.EntryBase(entries[len(entries)-1])
+		}
+		return true
+	})
+	if err == nil && c.Path == "" {
+		return l.notHeldError(c, token)
+	}
+	return err
+}
+
+// currentHold returns the state of a contender in this member's tree, without Revision, Repeated and Deadline.
+func (l *Locker) currentHold(c *attempt.Contender) (Hold, error) {
+	h := Hold{Name: nameOf(c)}
+	var p contenderSnapshot
+	l.store.View(func(t *znode.Tree, _ int64) {
+		n, ok := c.Locate(t)
+		switch {
+		case !ok:
+			return
+		case c.Kind == attempt.Permits:
+			p = snapshotRequest(t, n)
+		case n.IsWaiting():
+			p = l.snapshotWaiter(t, n, positionOf(c.Kind, n), turnsAhead(n))
+		default:
+			p = l.snapshot(t, n, 0)
+		}
+		if s, ok := t.Session(n.Owner()); ok {
+			h.TTL, h.OneShot = s.TTL, s.OneShot
+		}
+	})
+	if p.path == "" {
+		return Hold{}, l.goneError(c)
+	}
+	h.Contender = p.contender()
+	if p.permits == 0 {
+		h.Count = max(1, len(attempt.Entries(p.data)))
+	}
+	h.Ticket = ticketOf(c)
+	return h, nil
+}
+
+// goneError returns the reason why a contender's znode no longer exists.
+func (l *Locker) goneError(c *attempt.Contender) error {
+	if _, _, ok := l.sessions.GetLocal(c.Session); !ok {
+		return l.sessions.Lost(c.Session)
+	}
+	return l.notHeldError(c, Token(c.Token))
+}
