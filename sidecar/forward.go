@@ -49,7 +49,7 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 	var deadline time.Time // set only when all members have failed, because p.wait has to parse the body
 	for {
 		for _, endpoint := range s.endpoints() {
-			resp, err := s.sendUntilFailover(ctx, endpoint, p)
+			resp, err := s.sendAttempt(ctx, endpoint, p)
 			switch {
 			case ctx.Err() != nil:
 				return nil, context.Cause(ctx)

@@ -24,6 +24,11 @@ type proxyRequest struct {
 	// no member answers. It is nil if the request acquires nothing or is invalid, or if the application has chosen
 	// the request_id and can therefore repeat the request.
 	undo *proxyRequest
+
+	// attemptFields is nil unless the sidecar numbers the attempts of this request. It has further fields that only
+	// members with that feature accept. attempts counts how often the request was sent.
+	attemptFields map[string]any
+	attempts      int
 }
 
 // sessionRoutes are the prefixes of the paths that use a session, with the kind of the holds that they
@@ -101,7 +106,19 @@ func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(nam
 	}
 	if id, generated := add["request_id"]; generated {
 		p.prepareUndo(session, id, add["names"])
+		p.attemptFields = map[string]any{}
 	}
+	if action == "enter" && !p.has("request_id") {
+		p.attemptFields = map[string]any{"request_id": rand.Text()}
+	}
+}
+
+// has reports whether the request's body or query has a field.
+func (p *proxyRequest) has(field string) bool {
+	var given map[string]json.RawMessage
+	_ = json.Unmarshal(p.body, &given) // the member reports invalid JSON
+	q, _ := url.ParseQuery(p.query)
+	return given[field] != nil || q.Has(field)
 }
 
 // addToQuery adds the missing parameters to the query. It deletes from add those that were already there.
@@ -170,12 +187,8 @@ func (p *proxyRequest) wait() time.Duration {
 // sessionField returns "ttl" or "labels" if the request has that field and names no session, and otherwise "".
 // These fields only make sense for a new session.
 func (p *proxyRequest) sessionField() string {
-	given := map[string]json.RawMessage{}
-	_ = json.Unmarshal(p.body, &given) // the member reports invalid JSON
-	q, _ := url.ParseQuery(p.query)
-	has := func(field string) bool { return given[field] != nil || q.Has(field) }
 	for _, field := range []string{"ttl", "labels"} {
-		if has(field) && !has("session") {
+		if p.has(field) && !p.has("session") {
 			return field
 		}
 	}

@@ -1,0 +1,30 @@
+package sidecar
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+)
+
+// sendAttempt sends a request to one member. If the sidecar has chosen the request's id, it numbers the attempts, so
+// that one which arrives late does not acquire again. A member of an earlier version rejects these fields without doing
+// anything, and gets the request again without them.
+func (s *sidecar) sendAttempt(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
+	if p.attemptFields == nil {
+		return s.sendUntilFailover(ctx, endpoint, p)
+	}
+	p.attempts++
+	numbered, add := *p, maps.Clone(p.attemptFields)
+	if add["attempt"] = p.attempts; len(p.body) == 0 {
+		numbered.addToQuery(add)
+	} else {
+		numbered.addToBody(add)
+	}
+	resp, err := s.sendUntilFailover(ctx, endpoint, &numbered)
+	var problem struct{ Field string }
+	if err == nil && resp.status == http.StatusBadRequest && json.Unmarshal(resp.body, &problem) == nil && add[problem.Field] != nil {
+		return s.sendUntilFailover(ctx, endpoint, p)
+	}
+	return resp, err
+}
