@@ -62,7 +62,7 @@ func (r *reloader) reload() {
 	cfg := newServeConfig()
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
 	cfg.bind(flags)
-	err := flags.Parse(r.app.args)
+	err := settings.Parse(flags, r.app.args)
 	if err == nil {
 		_, err = cfg.load(flags, r.app.environ)
 	}

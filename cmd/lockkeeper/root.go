@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 )
 
 // An app is the state that all commands of one process share.
@@ -38,7 +40,7 @@ func newRoot(a *app) *cobra.Command {
 		Version:          readBuild().String(),
 		Args:             noArgs,
 		RunE:             func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-		PersistentPreRun: func(*cobra.Command, []string) { a.accepted = true },
+		PersistentPreRun: a.accept,
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetHelpTemplate(root.HelpTemplate() + "{{if not .HasParent}}\n" + exit.Help + "\n{{end}}")
@@ -48,7 +50,7 @@ func newRoot(a *app) *cobra.Command {
 		if cmd.HasSubCommands() && depth < len(a.args) && !strings.HasPrefix(a.args[depth], "-") {
 			return noArgs(cmd, a.args[depth:])
 		}
-		return flagError(err)
+		return flagError(cmd, err)
 	})
 	addGroup(root, groupLocks, "Locks and barriers:",
 		newLock(a), newLocks(a), newInspect(a), newRelease(a), newDeadlocks(a), newEvents(a), newBarrier(a), newSidecar(a))
@@ -56,7 +58,30 @@ func newRoot(a *app) *cobra.Command {
 	addGroup(root, groupCluster, "Cluster:", newServe(a), newTop(a), newStatus(a), newHealth(a), newDoctor(a), newMember(a), newCert(a), newAccount(a), newWhoAmI(a))
 	addGroup(root, groupData, "Data:", newSnapshot(a), newDefrag(a))
 	root.AddCommand(newVersion(a), newMan(), newGuard())
+	acceptSpellings(root)
 	return root
+}
+
+// acceptSpellings applies [settings.AcceptSpellings] to cmd and all commands below it.
+func acceptSpellings(cmd *cobra.Command) {
+	settings.AcceptSpellings(cmd.Flags())
+	for _, sub := range cmd.Commands() {
+		acceptSpellings(sub)
+	}
+}
+
+// accept runs after cobra has accepted the command line. For a client of members, it warns of variables that look like
+// mistyped settings. Such a command shares its environment with an application, so no variable may stop it.
+func (a *app) accept(cmd *cobra.Command, _ []string) {
+	a.accepted = true
+	if cmd.Flag("endpoints") == nil {
+		return
+	}
+	for _, unknown := range settings.UnknownVariables(cmd.Flags(), serveFlags(), a.environ) {
+		if unknown.Meant != "" {
+			_, _ = fmt.Fprintln(a.stderr, "lockkeeper: warning:", unknown) // the command also runs without standard error
+		}
+	}
 }
 
 // parentCommand adds subcommands to cmd. Without a subcommand, cmd prints its help.

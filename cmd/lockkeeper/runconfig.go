@@ -61,7 +61,7 @@ func setUpRun(a *app, cmd *cobra.Command, cfg *runConfig) *cobra.Command {
 		}
 		return runner.Run(cmd.Context(), cfg.forRunner(a))
 	}
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usage(cmd, flagError(err)) })
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usage(cmd, flagError(cmd, err)) })
 	cfg.bind(cmd.Flags())
 	return cmd
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -136,7 +137,11 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 func (c *serveConfig) load(fs *pflag.FlagSet, environ []string) (origins map[string]string, err error) {
 	origins = map[string]string{}
 	fs.Visit(func(f *pflag.Flag) { origins[f.Name] = "--" + f.Name })
-	if err := settings.ApplyEnv(fs, serveFlags(), environ, origins); err != nil {
+	errs := []error{settings.ApplyEnv(fs, serveFlags(), environ, origins)}
+	for _, unknown := range settings.UnknownVariables(fs, serveFlags(), environ) {
+		errs = append(errs, unknown)
+	}
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
 	if c.file != "" {

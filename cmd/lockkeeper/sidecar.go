@@ -47,7 +47,7 @@ func newSidecar(a *app) *cobra.Command {
 		},
 	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		usage := &exit.UsageError{Command: cmd.CommandPath(), Err: flagError(err)}
+		usage := &exit.UsageError{Command: cmd.CommandPath(), Err: flagError(cmd, err)}
 		if slices.Contains(a.args, "--") {
 			return exit.With(exit.RunFailure, usage) // not exit.Usage, which the command after -- may return, too
 		}

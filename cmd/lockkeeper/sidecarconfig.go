@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -192,7 +194,7 @@ type claimEntry struct {
 	Name     string     `json:"name"`
 	Reason   string     `json:"reason"`
 	Value    string     `json:"value"`
-	Priority int        `json:"priority"`
+	Priority string     `json:"priority"`
 	Compat   string     `json:"compat"` // "all", "latch" or empty
 	OnGain   *hookEntry `json:"on-gain"`
 	OnLoss   *hookEntry `json:"on-loss"`
@@ -225,7 +227,7 @@ func parseClaims(file string, keys map[string]any) ([]sidecar.Claim, error) {
 		d.DisallowUnknownFields()
 		var found []claimEntry
 		if err := d.Decode(&found); err != nil {
-			return nil, fmt.Errorf("%s: %s: is not a list of entries with the keys name, reason, value, priority, compat, on-gain and on-loss: %w", file, list.key, err)
+			return nil, fmt.Errorf("%s: %s: %s", file, list.key, claimProblem(err))
 		}
 		for i := range found {
 			claim, err := found[i].claim(list.kind)
@@ -238,9 +240,31 @@ func parseClaims(file string, keys map[string]any) ([]sidecar.Claim, error) {
 	return claims, nil
 }
 
+// claimProblem explains why a list of claims cannot be decoded, without the names of Go's types.
+func claimProblem(err error) string {
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case !ok:
+		return strings.Replace(err.Error(), "json: unknown field", "unknown key", 1) +
+			"; an entry has name, reason, value, priority, compat, on-gain and on-loss, and a hook has command, url and timeout"
+	case wrong.Type.Kind() == reflect.String:
+		return wrong.Field + ": needs a single value; put it in quotation marks"
+	case wrong.Type == reflect.TypeFor[[]string]():
+		return wrong.Field + ": must be a list, such as [/app/reload, --now]"
+	case wrong.Type == reflect.TypeFor[hookEntry]():
+		return wrong.Field + ": needs the key command or url"
+	}
+	return "must be a list of entries, each beginning with '- name: NAME'"
+}
+
 // claim converts the entry for package sidecar.
 func (f *claimEntry) claim(kind sidecar.Kind) (c sidecar.Claim, err error) {
-	c = sidecar.Claim{Kind: kind, Name: lockName(f.Name), Reason: f.Reason, Value: f.Value, Priority: f.Priority}
+	c = sidecar.Claim{Kind: kind, Name: lockName(f.Name), Reason: f.Reason, Value: f.Value}
+	if f.Priority != "" {
+		if c.Priority, err = strconv.Atoi(settings.PlainNumber(f.Priority)); err != nil {
+			return c, fmt.Errorf("priority: %q is not a whole number", f.Priority)
+		}
+	}
 	switch f.Compat {
 	case "":
 	case "all":

@@ -23,7 +23,7 @@ var allowedImports = map[string][]string{
 	cli + "heap":       {},
 	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
 	cli + "runner":     {"sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal"},
-	cli + "settings":   {"server"},
+	cli + "settings":   {"server", "internal/suggest"},
 	cli + "terminal":   {},
 
 	"server": {
@@ -66,6 +66,7 @@ var allowedImports = map[string][]string{
 	"internal/memberhttp": {},
 	"internal/operation":  {"access", "znode"},
 	"internal/rule":       {},
+	"internal/suggest":    {},
 
 	"internal/supervise": {"internal/clock"},
 }
@@ -92,7 +93,7 @@ var restrictedImports = []struct {
 	{"github.com/spf13/cobra", []string{"cmd/lockkeeper"}},
 	{"github.com/spf13/pflag", []string{"cmd/lockkeeper", cli + "settings"}},
 	{"github.com/lmittmann/tint", []string{"cmd/lockkeeper"}},
-	{"sigs.k8s.io/yaml", []string{cli + "settings"}},
+	{"go.yaml.in/yaml/v3", []string{cli + "settings"}},
 	{"github.com/coreos/go-oidc/v3", []string{"access/issuer"}},
 	{"github.com/go-jose/go-jose/v4", []string{"access/issuer"}},
 }

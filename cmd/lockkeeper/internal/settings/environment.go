@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/internal/suggest"
 )
 
 // envPrefix begins the names of variables: LOCKKEEPER_HTTP_LISTEN sets --http-listen.
@@ -39,31 +41,74 @@ func WithoutHoldVariables(environ []string) []string {
 	})
 }
 
-// ApplyEnv sets flags from variables that are not empty, unless the command line has set them. Every command
-// accepts the variables of the flags in serve, and otherVariables. All other LOCKKEEPER_ variables are errors, even if they
-// are empty. For example, LOCKKEEPER_TTL is an error, although "lockkeeper lock" has --ttl.
-// ApplyEnv records in origins which variable set a flag. Only serve prints that.
+// variables returns all variables that Lockkeeper knows: those of the flags in serve, and otherVariables.
+func variables(serve *pflag.FlagSet) []string {
+	known := slices.Clone(otherVariables)
+	serve.VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains(oneStartFlags, f.Name) {
+			known = append(known, envName(f.Name))
+		}
+	})
+	return known
+}
+
+// flagName is the inverse of envName.
+func flagName(variable string) string {
+	return strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(variable, envPrefix)), "_", "-")
+}
+
+// ApplyEnv sets flags from known variables that are not empty, unless the command line has set them. It records in
+// origins which variable set a flag. Only serve prints that.
 func ApplyEnv(fs, serve *pflag.FlagSet, environ []string, origins map[string]string) error {
 	var errs []error
+	known := variables(serve)
 	for _, entry := range environ {
 		variable, value, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(variable, envPrefix) || kubernetesVariable.MatchString(variable) {
+		f := fs.Lookup(flagName(variable))
+		if !slices.Contains(known, variable) || f == nil || f.Changed || value == "" {
 			continue
 		}
-		name := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(variable, envPrefix)), "_", "-")
-		known := serve.Lookup(name) != nil && !slices.Contains(oneStartFlags, name) && variable == envName(name)
-		if !known && !slices.Contains(otherVariables, variable) {
-			errs = append(errs, fmt.Errorf("%s: no such setting; unset it, and use a flag instead. Only the flags of 'lockkeeper serve' have variables: LOCKKEEPER_HTTP_LISTEN sets --http-listen", variable))
-			continue
+		if err := set(fs, f.Name, value); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", variable, err))
 		}
-		f := fs.Lookup(name)
-		if f == nil || f.Changed || value == "" {
-			continue
-		}
-		if err := fs.Set(name, value); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", variable, ValueError(err)))
-		}
-		origins[name] = variable
+		origins[f.Name] = variable
 	}
 	return errors.Join(errs...)
+}
+
+// An UnknownVariable is a variable that begins with LOCKKEEPER_, but sets nothing.
+type UnknownVariable struct {
+	Name  string
+	Meant string // a variable or a flag with a similar name; empty: there is none, and another program may own the variable
+}
+
+func (v UnknownVariable) Error() string {
+	if v.Meant != "" {
+		return fmt.Sprintf("%s: no such setting; did you mean %s?", v.Name, v.Meant)
+	}
+	return v.Name + ": no such setting; unset it. Only the flags of 'lockkeeper serve' have variables: LOCKKEEPER_HTTP_LISTEN sets --http-listen"
+}
+
+// UnknownVariables returns the variables that [ApplyEnv] ignores for a command with the flags fs, also empty ones. For
+// example, LOCKKEEPER_TTL is unknown, although "lockkeeper lock" has --ttl.
+func UnknownVariables(fs, serve *pflag.FlagSet, environ []string) (unknown []UnknownVariable) {
+	known := variables(serve)
+	for _, entry := range environ {
+		variable, _, _ := strings.Cut(entry, "=")
+		if !strings.HasPrefix(variable, envPrefix) || slices.Contains(known, variable) || kubernetesVariable.MatchString(variable) {
+			continue
+		}
+		v := UnknownVariable{Name: variable}
+		names := make([]string, len(known)) // without the prefix, which would make all short names similar
+		for i := range known {
+			names[i] = flagName(known[i])
+		}
+		if name := flagName(variable); fs.Lookup(name) != nil && !slices.Contains(names, name) {
+			v.Meant = "the flag --" + name
+		} else if near := suggest.Nearest(name, names); near != "" {
+			v.Meant = envName(near)
+		}
+		unknown = append(unknown, v)
+	}
+	return unknown
 }

@@ -93,7 +93,7 @@ type Mode fs.FileMode
 func (m *Mode) String() string { return fmt.Sprintf("%04o", uint32(*m)) }
 
 func (m *Mode) Set(text string) error {
-	n, err := strconv.ParseUint(text, 8, 9) // octal, at most 0777
+	n, err := strconv.ParseUint(strings.TrimPrefix(text, "0o"), 8, 9) // octal, at most 0777
 	if err != nil {
 		return errors.New("write permissions such as 0660")
 	}
@@ -114,7 +114,7 @@ func ValueError(err error) error {
 	switch invalid.GetFlag().Value.Type() {
 	case "duration":
 		return durationError(value)
-	case "int", "int64":
+	case "int", "int64", "uint64":
 		return fmt.Errorf("%q is not a whole number", value)
 	case "bool":
 		return fmt.Errorf("%q is neither true nor false", value)

@@ -1,0 +1,192 @@
+package settings
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"regexp"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const (
+	maxAliasBytes = 4 << 20 // how much text all aliases of a file may stand for
+	nodeBytes     = 64      // counts for each value besides its text, so that the limit also ends circular aliases
+)
+
+// propertyLine matches a line of a file such as ZooKeeper's zoo.cfg.
+var propertyLine = regexp.MustCompile(`(?m)^[\w.-]+ *=`)
+
+// ReadFile reads a YAML file of settings. It converts keys to the names of flags: HTTP_LISTEN is http-listen.
+//
+// A value is a string, a []any, a map[string]any, or nil for a key without a value. A scalar is always its text:
+// YAML's own types would turn 0660 into 432, and no into false.
+func ReadFile(file string) (map[string]any, error) {
+	text, err := readText(file)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+		return nil, fmt.Errorf("--config: %w", err)
+	}
+	var values map[string]any
+	if err == nil {
+		values, err = parseYAML(text)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	keys := make(map[string]any, len(values))
+	for name, value := range values {
+		key := strings.ReplaceAll(strings.ToLower(name), "_", "-")
+		if _, twice := keys[key]; twice {
+			return nil, fmt.Errorf("%s: key %q is given twice", file, key)
+		}
+		keys[key] = value
+	}
+	return keys, nil
+}
+
+func parseYAML(text []byte) (map[string]any, error) {
+	var document yaml.Node
+	err := yaml.Unmarshal(text, &document)
+	switch {
+	case err == nil && (len(document.Content) == 0 || document.Content[0].Tag == "!!null"):
+		return nil, nil
+	case err == nil && document.Content[0].Kind == yaml.MappingNode:
+		return new(expansion).mapping(document.Content[0])
+	case propertyLine.Match(text):
+		return nil, errors.New("has lines of the form key=value, like ZooKeeper's zoo.cfg, but must be YAML with lines such as 'name: a'; 'lockkeeper serve --print-config' prints an example")
+	case err != nil:
+		return nil, err
+	}
+	return nil, errors.New("has no keys; write one setting on each line, such as 'log-level: warn'")
+}
+
+// An expansion converts the nodes of one file to values, and replaces aliases.
+type expansion struct {
+	alias *yaml.Node // the outermost alias that is being replaced, or nil
+	bytes int        // produced by aliases so far
+}
+
+func (e *expansion) value(n *yaml.Node) (any, error) {
+	if e.alias != nil {
+		if e.bytes += nodeBytes + len(n.Value); e.bytes > maxAliasBytes {
+			return nil, fmt.Errorf("line %d: aliases such as *%s stand for more than %d MiB; write the values without aliases", e.alias.Line, e.alias.Value, maxAliasBytes>>20)
+		}
+	}
+	switch n.Kind {
+	case yaml.AliasNode:
+		if e.alias == nil {
+			e.alias = n
+			defer func() { e.alias = nil }()
+		}
+		return e.value(n.Alias)
+	case yaml.MappingNode:
+		return e.mapping(n)
+	case yaml.SequenceNode:
+		list := make([]any, len(n.Content))
+		for i, item := range n.Content {
+			var err error
+			if list[i], err = e.value(item); err != nil {
+				return nil, err
+			}
+			if list[i] == nil {
+				list[i] = item.Value // an argument such as ~ or null
+			}
+		}
+		return list, nil
+	}
+	if n.Tag == "!!null" {
+		return nil, nil
+	}
+	return n.Value, nil
+}
+
+func (e *expansion) mapping(n *yaml.Node) (map[string]any, error) {
+	values := map[string]any{}
+	var merged []any // the value of the key <<
+	for i := 0; i < len(n.Content); i += 2 {
+		key := n.Content[i]
+		name, err := e.value(key)
+		if err != nil {
+			return nil, err
+		}
+		value, err := e.value(n.Content[i+1])
+		if err != nil {
+			return nil, err
+		}
+		text, isText := name.(string)
+		_, twice := values[text]
+		switch list, isList := value.([]any); {
+		case key.Tag == "!!merge" && isList:
+			merged = append(merged, list...)
+		case key.Tag == "!!merge":
+			merged = append(merged, value)
+		case !isText:
+			return nil, fmt.Errorf("line %d: a key must be a word; put it in quotation marks", key.Line)
+		case twice:
+			return nil, fmt.Errorf("line %d: key %q is given twice", key.Line, text)
+		default:
+			values[text] = value
+		}
+	}
+	for _, other := range merged {
+		defaults, ok := other.(map[string]any)
+		if !ok {
+			return nil, fmt.Errorf("line %d: << needs keys with values", n.Line)
+		}
+		for key, value := range defaults {
+			if _, given := values[key]; !given {
+				values[key] = value
+			}
+		}
+	}
+	return values, nil
+}
+
+// Byte-order marks.
+var (
+	markUTF8    = []byte{0xEF, 0xBB, 0xBF}
+	markUTF16LE = []byte{0xFF, 0xFE}
+	markUTF16BE = []byte{0xFE, 0xFF}
+)
+
+// readText reads a text file in UTF-8, or in UTF-16 with a byte-order mark, and returns it in UTF-8 without
+// the mark. Other encodings are errors.
+func readText(file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case bytes.HasPrefix(text, markUTF8):
+		text = text[len(markUTF8):]
+	case bytes.HasPrefix(text, markUTF16LE):
+		text = fromUTF16(text[len(markUTF16LE):], binary.LittleEndian)
+	case bytes.HasPrefix(text, markUTF16BE):
+		text = fromUTF16(text[len(markUTF16BE):], binary.BigEndian)
+	case bytes.IndexByte(text, 0) >= 0:
+		return nil, errors.New("is not UTF-8 text; save it as UTF-8")
+	}
+	for at := 0; at < len(text); {
+		r, size := utf8.DecodeRune(text[at:])
+		if r == utf8.RuneError && size == 1 {
+			return nil, fmt.Errorf("line %d has a character that is not UTF-8; save the file as UTF-8", 1+bytes.Count(text[:at], []byte("\n")))
+		}
+		at += size
+	}
+	return text, nil
+}
+
+// fromUTF16 converts UTF-16 to UTF-8. It drops an odd last byte.
+func fromUTF16(text []byte, order binary.ByteOrder) []byte {
+	units := make([]uint16, len(text)/2)
+	for i := range units {
+		units[i] = order.Uint16(text[2*i:])
+	}
+	return []byte(string(utf16.Decode(units)))
+}
