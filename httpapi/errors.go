@@ -88,7 +88,7 @@ var problems = []problem{
 	{store.ErrUncertain, http.StatusServiceUnavailable, wire.CodeUncertain, "The outcome is unknown", true},
 	{store.ErrUnavailable, http.StatusServiceUnavailable, wire.CodeUnavailable, "There is no quorum; nothing was done", true},
 	{store.ErrClosed, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member is shutting down", true},
-	{znode.ErrFull, http.StatusInsufficientStorage, wire.CodeStorageFull, "The disk is too full", false},
+	{znode.ErrFull, http.StatusInsufficientStorage, wire.CodeStorageFull, "The storage is full", false},
 	{znode.ErrQuotaExceeded, http.StatusInsufficientStorage, wire.CodeQuotaExceeded, "A quota is exceeded", false},
 	{znode.ErrSessionMoved, http.StatusConflict, wire.CodeSessionMoved, "The session is now used elsewhere", false},
 	{znode.ErrNoAuth, http.StatusForbidden, wire.CodeNotPermitted, "The client's role or an ACL does not allow it", false},

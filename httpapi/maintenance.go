@@ -58,7 +58,8 @@ type Diagnosis struct {
 
 	DatabaseBytes    int64 `json:"database_bytes"`     // size of the file
 	DatabaseInUse    int64 `json:"database_in_use"`    // size without unused space, in bytes
-	MaxDatabaseBytes int64 `json:"max_database_bytes"` // limit for DatabaseInUse
+	DataBytes        int64 `json:"data_bytes"`         // size of the znodes, sessions and fences, without their history
+	MaxDatabaseBytes int64 `json:"max_database_bytes"` // limit for DataBytes
 
 	// UnprotectedListeners are the listeners for clients, "http" and "zookeeper", that other machines can reach, and
 	// that serve every client with every right.

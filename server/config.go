@@ -147,7 +147,7 @@ type Limits struct {
 	EventHeartbeat time.Duration // interval of the heartbeats (Server-Sent Events comments) on an idle event stream
 
 	MinFreeDisk      int64 // free bytes on the disk of the data directory, below which new data are rejected
-	MaxDatabaseBytes int64 // bytes in use in the database, above which new data are rejected
+	MaxDatabaseBytes int64 // size of the znodes, sessions and fences, above which new data are rejected
 }
 
 // DefaultConfig returns the configuration of a single member that listens on loopback addresses only.

@@ -37,7 +37,7 @@ func (m maintenance) Diagnose(ctx context.Context) (httpapi.Diagnosis, error) {
 		Heartbeat: httpapi.Duration(m.cfg.Heartbeat), Election: httpapi.Duration(m.cfg.Election),
 		FreeDisk: -1, MinFreeDisk: m.cfg.Limits.MinFreeDisk,
 		DatabaseBytes: m.quorum.Size(), DatabaseInUse: m.quorum.SizeInUse(), MaxDatabaseBytes: m.cfg.Limits.MaxDatabaseBytes,
-		UnprotectedListeners: m.cfg.UnprotectedListeners(),
+		DataBytes: m.store.StoredBytes(), UnprotectedListeners: m.cfg.UnprotectedListeners(),
 	}
 	if free, err := m.quorum.FreeDisk(); err == nil { // else it stays -1: unknown
 		d.FreeDisk = int64(free)

@@ -114,33 +114,52 @@ func TestFullDiskRejectsOnlyGrowth(t *testing.T) {
 	mustDo(t, m, create("/c"))
 }
 
-// The test reaches the limit on bytes in use.
 func TestFullDatabaseRejectsCreates(t *testing.T) {
 	t.Parallel()
-	m := membertest.StartOne(t, func(c *membertest.Config) {
-		c.Store.MaxDatabase = 8 << 20
-		c.Quorum.CompactEvery, c.Quorum.KeepRevisions = 100*time.Millisecond, 1
-	})
-	made := 0
-	quorumtest.Eventually(t, "a full database", func() bool {
-		if m.Store.DiskFull() {
-			return true
-		}
-		out, err := m.Store.Do(t.Context(), filled(fmt.Sprintf("/f/%d", made), 1<<20))
-		if err == nil && out.Code == znode.OK {
-			made++
-		}
-		return false
-	})
-	mustReject(t, m, create("/more"), znode.ErrFull)
-	for i := range made {
-		mustDo(t, m, remove(fmt.Sprintf("/f/%d", i)))
+	m := membertest.StartOne(t, func(c *membertest.Config) { c.Store.MaxDatabase = 1 << 20 })
+	mustDo(t, m, filled("/large", 1<<20))
+	mustReject(t, m, create("/more"), znode.ErrDataLimit)
+	m.Restart()
+	quorumtest.Eventually(t, "the report of full storage", m.Store.DiskFull)
+	mustReject(t, m, create("/more"), znode.ErrDataLimit)
+	mustDo(t, m, remove("/large"))
+	mustDo(t, m, create("/more"))
+}
+
+// The history is a hundred times as large as the limit.
+func TestHistoryDoesNotCountAgainstTheLimit(t *testing.T) {
+	t.Parallel()
+	const size = 60 << 10
+	members := membertest.Start(t, 3, func(c *membertest.Config) { c.Store.MaxDatabase = 2 * size })
+	m := members[0]
+	for range 200 {
+		mustDo(t, m, filled("/value", size))
+		mustDo(t, m, remove("/value"))
 	}
-	// etcd updates its size at the next write, which can be that of a rejection.
-	quorumtest.Eventually(t, "free space", func() bool {
-		out, err := m.Store.Do(t.Context(), create("/more"))
-		return err == nil && out.Code == znode.OK
-	})
+	mustDo(t, m, filled("/value", size))
+	want := m.Store.StoredBytes()
+	for _, m := range members {
+		m.Restart()
+		mustDo(t, m, create("/lock"))
+		mustDo(t, m, remove("/lock"))
+		if got := m.Store.StoredBytes(); got != want {
+			t.Errorf("%s stores %d bytes after its restart; want %d", m.Name(), got, want)
+		}
+	}
+}
+
+func TestEmptyContainersDoNotFillTheStorage(t *testing.T) {
+	t.Parallel()
+	const limit = 4 << 10
+	m := membertest.StartOne(t, func(c *membertest.Config) { c.Store.MaxDatabase, c.Store.ContainerCheck = limit, time.Hour })
+	for i := range 100 {
+		path := fmt.Sprintf("/jobs/%d/holder", i)
+		mustDo(t, m, create(path))
+		mustDo(t, m, remove(path))
+		if i%10 == 9 {
+			quorumtest.Eventually(t, "the removal of empty containers", func() bool { return m.Store.StoredBytes() <= limit/2 })
+		}
+	}
 }
 
 func TestTooManyRequestsInFlightAreRejected(t *testing.T) {

@@ -158,8 +158,14 @@ func (s *Store) CheckQuorum(ctx context.Context) error {
 func (s *Store) Lag() int64 { return max(0, s.q.Revision()-s.Revision()) }
 
 // DiskFull reports whether this member's disk has less free space than Config.MinFreeDisk, or its
-// database uses more than Config.MaxDatabase.
+// data exceeds Config.MaxDatabase. The result can be a second old.
 func (s *Store) DiskFull() bool { return s.Stats.full.Load() }
+
+// StoredBytes returns the size of the data in this member's tree; see [znode.Tree.StoredBytes].
+func (s *Store) StoredBytes() (size int64) {
+	s.View(func(t *znode.Tree, _ int64) { size = t.StoredBytes() })
+	return size
+}
 
 // Epoch returns the epoch that this member's tree shows. It grows whenever a leader takes over, and is 0
 // before the first takeover.

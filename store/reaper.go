@@ -16,6 +16,9 @@ const (
 // whose session has expired stays for the lock-delay, and waiters wait until it is removed. So reapLoop
 // checks for ended lock-delays every 100 milliseconds. The removals are ordinary requests, so the leader
 // checks again that each znode may be removed.
+//
+// Each released lock leaves an empty container. These must not fill the storage, so reapLoop checks for everything
+// every 100 milliseconds while the data takes more than half of Config.MaxDatabase.
 func (s *Store) reapLoop() {
 	tick := time.Tick(s.cfg.ContainerCheck)
 	delays := time.Tick(delayCheck)
@@ -24,7 +27,9 @@ func (s *Store) reapLoop() {
 		select {
 		case <-tick:
 		case <-delays:
-			find = (*znode.Tree).EndedDelays
+			if s.cfg.MaxDatabase == 0 || s.StoredBytes() <= s.cfg.MaxDatabase/2 {
+				find = (*znode.Tree).EndedDelays
+			}
 		case <-s.ctx.Done():
 			return
 		}

@@ -35,18 +35,16 @@ func (s *Store) tick() {
 	})
 }
 
-// checkStorage checks whether this member's storage is full. A leader with full storage rejects requests that
-// grow the tree.
+// checkStorage checks whether this member's storage is full, and reports the state of the disk to the writer. The
+// writer itself checks the size of the data, for each request.
 func (s *Store) checkStorage() {
 	free, err := s.q.FreeDisk()
-	inUse := s.q.SizeInUse()
+	inUse := s.StoredBytes()
 	full := s.storageFull(free, err, inUse)
 	s.mu.Lock()
-	before := s.writer.DiskFull
-	s.writer.DiskFull = full
+	s.writer.DiskFull = s.lowDisk
 	s.mu.Unlock()
-	s.Stats.full.Store(full)
-	if full != before {
+	if before := s.Stats.full.Swap(full); full != before {
 		effect := "this member has enough storage again"
 		if full {
 			effect = "storage is almost full: while this member leads, new locks, new sessions and growing data are rejected"
@@ -58,8 +56,8 @@ func (s *Store) checkStorage() {
 	}
 }
 
-// storageFull reports whether the disk has less free space than Config.MinFreeDisk, or the database uses more
-// than Config.MaxDatabase. free and err are the results of FreeDisk. After an error, it uses the last
+// storageFull reports whether the disk has less free space than Config.MinFreeDisk, or inUse, the size of the
+// data, exceeds Config.MaxDatabase. free and err are the results of FreeDisk. After an error, it uses the last
 // successful reading.
 func (s *Store) storageFull(free uint64, err error, inUse int64) bool {
 	if err == nil {

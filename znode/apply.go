@@ -66,7 +66,7 @@ func (t *Tree) Apply(c *Change) Effect {
 	case SessionClosed:
 		fits = t.applyClosed(c)
 	case FenceRaised:
-		t.fences[c.Path] = c.Token
+		t.setFence(c.Path, c.Token)
 		e.Result.Token = c.Token
 	case Unchanged:
 		t.applyUnchanged(c, &e)
@@ -104,6 +104,7 @@ func (t *Tree) applyCreated(c *Change, e *Effect) bool {
 	n.ctime, n.mtime = c.Time, c.Time
 	n.version, n.aversion, n.dataLength = c.Version, c.Aversion, c.Length
 	t.dataSize += int64(len(n.data))
+	t.countNode(n, 1)
 
 	t.untrackReapable(parent)
 	parent.addChild(n)
@@ -131,6 +132,7 @@ func (t *Tree) applyDeleted(c *Change, e *Effect) bool {
 	t.untrackReapable(n)
 	delete(t.nodes, n.path)
 	t.dataSize -= int64(len(n.path) + len(n.data))
+	t.countNode(n, -1)
 	parent := n.parent
 	parent.removeChild(n)
 	t.countPermitWaiter(parent, n, -1)
@@ -157,7 +159,9 @@ func (t *Tree) applyDataSet(c *Change, e *Effect) bool {
 	t.untrackReapable(n)
 	t.dataSize += int64(len(c.Data) - len(n.data))
 	t.addUsage(n.path, 0, len(c.Data)-len(n.data))
+	t.countNode(n, -1)
 	n.data = c.Data
+	t.countNode(n, 1)
 	t.setQuota(n)
 	t.setAccount(n)
 	n.dataLength, n.version = c.Length, c.Version
@@ -192,7 +196,9 @@ func (t *Tree) applyACLSet(c *Change, e *Effect) bool {
 	if n == nil {
 		return false
 	}
+	t.countNode(n, -1)
 	n.acl = shareOpenACL(c.ACL)
+	t.countNode(n, 1)
 	n.aversion = c.Aversion
 	if c.Token == tokenMadePersistent {
 		t.untrackReapable(n)
@@ -211,6 +217,7 @@ func (t *Tree) applyClosed(c *Change) bool {
 	}
 	delete(t.sessionEntries, c.Session)
 	t.sessions.remove(entry.record)
+	t.storedBytes -= entry.record.storedBytes()
 	return true
 }
 
@@ -223,6 +230,10 @@ func (t *Tree) applyRejected(c *Change, e *Effect) {
 	switch c.Code {
 	case ErrStaleToken, ErrNoPermits, ErrLimitDiffers, ErrTooManyPermits:
 		e.Result.Token = c.Token
+	case ErrFull: // the log has only this code for both limits, because members of earlier versions know no other
+		if c.Token != 0 {
+			e.Result.Code = ErrDataLimit
+		}
 	case ErrSessionExists:
 		if s, ok := t.Session(c.Session); ok {
 			e.Result.Session = *s

@@ -10,8 +10,10 @@ import "github.com/lockkeeper/lockkeeper/internal/rule"
 // A Batch is not safe for concurrent use. Between its first request and [Batch.Reset], the tree may apply
 // only this batch and the previous one; see [Batch.SetPrevious].
 type Batch struct {
-	// Full makes the batch reject creates, sets that grow a znode, and new sessions with [ErrFull].
+	// Full makes the batch reject new znodes, sessions and fences, and changes that enlarge a znode, with [ErrFull].
 	Full bool
+	// MaxBytes has the effect of Full while [Tree.StoredBytes], with the changes so far, exceeds it. 0 means no limit.
+	MaxBytes int64
 	// EnforceQuota makes the batch reject creates and sets that grow a znode with [ErrQuotaExceeded] if
 	// they would exceed a quota's hard limit.
 	EnforceQuota bool
@@ -36,6 +38,7 @@ type Batch struct {
 	usage           map[string]Usage        // usage that this batch adds to each quota, by the quota's path
 	changes         []Change
 	size            int   // see Size
+	growth          int64 // of the tree's StoredBytes by this batch; may be negative
 	lastZxid        int64 // the highest zxid used
 	changesSettings bool
 	dueSemaphores   []string            // semaphores that may have permits to grant
@@ -54,11 +57,12 @@ type Batch struct {
 	expired        bool   // the leader closes the session because it is overdue
 	zxidUsed       bool   // a change has the zxid
 	rejectPath     string // Path of the Rejected change, if the request is rejected
-	rejectValue    int64  // Token of the Rejected change: a fence's highest token, or a semaphore's limit or permits in use
+	rejectValue    int64  // Token of the Rejected change: a fence's highest token, a semaphore's limit or permits in use, or MaxBytes
 	needsUndo      bool   // the request can be rejected after its first change, which must then be undone
 	requestCount   uint64 // identifies the request in the savedBy fields
 	firstChange    int    // index of the request's first change
 	firstSize      int    // size before the request
+	firstGrowth    int64  // growth before the request
 
 	undoNodes    []undoNode
 	undoSessions []undoSession
@@ -97,6 +101,7 @@ func (b *Batch) Reset() {
 	if len(b.nodeList) > maxReusedNodes || cap(b.changes) > maxReusedNodes {
 		fresh := NewBatch(b.tree)
 		fresh.Full, fresh.EnforceQuota, fresh.CloseLimit, fresh.OldFormat, fresh.Rules = b.Full, b.EnforceQuota, b.CloseLimit, b.OldFormat, b.Rules
+		fresh.MaxBytes = b.MaxBytes
 		*b = *fresh
 		return
 	}
@@ -113,7 +118,7 @@ func (b *Batch) Reset() {
 	clear(b.usage)
 	clear(b.changes)
 	b.changes = b.changes[:0]
-	b.size, b.lastZxid, b.changesSettings = 0, 0, false
+	b.size, b.growth, b.lastZxid, b.changesSettings = 0, 0, 0, false
 	b.dueSemaphores = nil
 	clear(b.dueSet)
 	b.sorted = false
@@ -207,7 +212,7 @@ func (b *Batch) beginRequest(r *Request, zxid, now int64) {
 	b.needsUndo = len(r.Ops) > 1 || len(r.Ops) == 1 && (r.Ops[0].Parents || r.Ops[0].Kind == OpAcquirePermits || r.Ops[0].Kind == OpSetPermits)
 	b.setAuth(r.Auth)
 	b.requestCount++
-	b.firstChange, b.firstSize = len(b.changes), b.size
+	b.firstChange, b.firstSize, b.firstGrowth = len(b.changes), b.size, b.growth
 	b.sorted = false
 }
 

@@ -174,5 +174,5 @@ func (b *Batch) undo() {
 	clear(b.newEntries)
 	clear(b.changes[b.firstChange:])
 	b.changes = b.changes[:b.firstChange]
-	b.size = b.firstSize
+	b.size, b.growth = b.firstSize, b.firstGrowth
 }

@@ -51,7 +51,7 @@ type Change struct {
 
 	// Token depends on the kind. For FenceRaised, and for an Unchanged or Rejected fence, it is the highest
 	// token seen. For Created, it is the czxid if that is not Zxid. For ACLSet, see tokenMadePersistent.
-	// For a Rejected semaphore operation, see [Result].
+	// For a Rejected semaphore operation, see [Result]. For [ErrFull], it is Batch.MaxBytes if that is exceeded.
 	Token int64
 
 	Record   Session // for SessionOpened and SessionMoved, after the change

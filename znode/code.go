@@ -34,7 +34,7 @@ const (
 const (
 	ErrHeld          Code = 1 // OpCheckFree: another queue entry is ahead
 	ErrStaleToken    Code = 2 // OpFence: the token is below the highest seen
-	ErrFull          Code = 3 // the disk is too full to create a znode, to enlarge its data, or to open a session
+	ErrFull          Code = 3 // the storage is too full for a new znode, session or fence, or for a larger znode
 	ErrSessionExists Code = 4 // OpOpenSession: the session exists already
 	ErrNotOwner      Code = 5 // OpDelete or OpSetData, if Op.Own is set: the znode belongs to another session
 	ErrTooLarge      Code = 6 // the request, or the znode with its change, is too large for a transaction; OpHandOver: too many waiters
@@ -44,6 +44,7 @@ const (
 	ErrInUse        Code = 10 // OpWithdraw with TimeUp: the client may still wait in another attempt
 	ErrRequestEnded Code = 11 // the attempt belongs to a request that has ended, as a whole or in part
 	ErrAtLimit      Code = 12 // Op.Limit is reached
+	ErrDataLimit    Code = 13 // replaces ErrFull in a Result if Batch.MaxBytes is the reason; it matches ErrFull
 
 	ErrNoPermits      Code = 20 // OpAcquirePermits with Try: too few permits are free, or others wait
 	ErrNoLimit        Code = 21 // OpAcquirePermits: the semaphore has no limit, and the request sets none
@@ -58,6 +59,9 @@ func (c Code) Error() string {
 	}
 	return "znode code " + strconv.Itoa(int(c))
 }
+
+// Is makes [ErrDataLimit] match [ErrFull].
+func (c Code) Is(target error) bool { return c == ErrDataLimit && target == ErrFull }
 
 var codeTexts = map[Code]string{
 	OK:                         "ok",
@@ -81,7 +85,7 @@ var codeTexts = map[Code]string{
 
 	ErrHeld:          "lock is held",
 	ErrStaleToken:    "token is below the highest seen",
-	ErrFull:          "disk is too full",
+	ErrFull:          "the leader's disk has less free space than --min-free-disk",
 	ErrSessionExists: "session exists",
 	ErrNotOwner:      "znode belongs to another session",
 	ErrTooLarge:      "request is too large",
@@ -91,6 +95,7 @@ var codeTexts = map[Code]string{
 	ErrInUse:        "another attempt of the request uses the znode",
 	ErrRequestEnded: "the request with this request_id has ended",
 	ErrAtLimit:      "limit is reached",
+	ErrDataLimit:    "the stored data exceeds --max-database-bytes: delete values, znodes or fences, or raise the limit",
 
 	ErrNoPermits:      "not enough permits are free",
 	ErrNoLimit:        "semaphore has no limit",

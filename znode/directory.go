@@ -42,7 +42,7 @@ func (b *Batch) directoryToPersistent(n *batchNode, data []byte) Code {
 		return ErrTooLarge
 	case !b.withinQuota(n.path, 0, len(data)):
 		return ErrQuotaExceeded
-	case b.Full:
+	case !b.hasRoom():
 		return ErrFull
 	}
 	b.saveForUndo(n)

@@ -15,6 +15,12 @@ func (b *Batch) raiseFence(op *Op) Code {
 		b.rejectPath, b.rejectValue = op.Path, highest
 		return ErrStaleToken
 	}
+	if highest == 0 { // a new fence
+		if !b.hasRoom() {
+			return ErrFull
+		}
+		b.growth += fenceBytes(op.Path)
+	}
 	kind := Unchanged
 	if token > highest {
 		kind = FenceRaised

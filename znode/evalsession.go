@@ -18,7 +18,7 @@ func (b *Batch) openSession(op *Op) Code {
 	if s.record != nil {
 		return ErrSessionExists
 	}
-	if b.Full {
+	if !b.hasRoom() {
 		return ErrFull
 	}
 	if b.hasSessions(int(op.Limit)) {
@@ -140,6 +140,7 @@ func (b *Batch) closeSession(op *Op) Code {
 // setRecord replaces a session's record. Nil deletes the session.
 func (b *Batch) setRecord(s *batchSession, record *Session) {
 	b.saveSessionForUndo(s)
+	b.growth += record.storedBytes() - s.record.storedBytes()
 	s.record, s.dirty = record, true
 	b.size += sessionSize
 	if record != nil {

@@ -143,7 +143,7 @@ func (b *Batch) create(op *Op) Code {
 		return ErrNoChildrenForEphemerals
 	case !b.withinQuota(path, all, all*len(op.Data)):
 		return ErrQuotaExceeded
-	case b.Full:
+	case !b.hasRoom():
 		return ErrFull
 	}
 	n := b.insertNode(parent, path, content)
@@ -193,7 +193,7 @@ func (b *Batch) makeParents(path string) (*batchNode, Code) {
 		return nil, ErrNoAuth
 	case n.Kind == Ephemeral:
 		return nil, ErrNoChildrenForEphemerals
-	case b.Full:
+	case !b.hasRoom():
 		return nil, ErrFull
 	}
 	for i := len(missing) - 1; i >= 0; i-- {
@@ -267,7 +267,7 @@ func (b *Batch) setData(op *Op) Code {
 		return ErrTooLarge
 	case !b.withinQuota(n.path, 0, len(op.Data)-len(n.Data)):
 		return ErrQuotaExceeded
-	case b.Full && len(op.Data) > len(n.Data):
+	case len(op.Data) > len(n.Data) && !b.hasRoom():
 		return ErrFull
 	case op.Czxid != 0 && op.Czxid != n.Czxid:
 		return ErrNoNode
@@ -300,9 +300,13 @@ func (b *Batch) setACL(op *Op) Code {
 		return ErrBadVersion
 	case n.tooLarge(n.Data, acl):
 		return ErrTooLarge
+	case aclSize(acl) > aclSize(n.ACL) && !b.hasRoom():
+		return ErrFull
 	}
 	b.saveForUndo(n)
+	b.trackUsage(n, -1)
 	n.ACL = acl
+	b.trackUsage(n, 1)
 	n.Aversion++
 	n.nodeDirty = true
 	b.addNodeChange(ACLSet, n)

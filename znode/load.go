@@ -19,9 +19,12 @@ func (t *Tree) LoadNode(path string, c Content) {
 	n := t.nodes[path]
 	if n == nil {
 		n = t.newNode(path)
+	} else { // one of the znodes that always exist
+		t.countNode(n, -1)
 	}
 	t.dataSize += int64(len(c.Data) - len(n.data))
 	n.setContent(&c)
+	t.countNode(n, 1)
 	n.dataLength = int32(len(c.Data))
 	n.pzxid = c.Czxid // Finish replaces it if the znode has counters
 }
@@ -38,7 +41,7 @@ func (t *Tree) LoadCounters(path string, c Counters) {
 func (t *Tree) LoadSession(s Session) { t.setSession(s) }
 
 // LoadFence adds a fence from its key.
-func (t *Tree) LoadFence(name string, token int64) { t.fences[name] = token }
+func (t *Tree) LoadFence(name string, token int64) { t.setFence(name, token) }
 
 // LoadZxid sets the highest zxid of any change.
 func (t *Tree) LoadZxid(zxid int64) { t.zxid = zxid }

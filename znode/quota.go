@@ -218,6 +218,7 @@ func (b *Batch) trackUsage(n *batchNode, sign int64) {
 	if !n.exists {
 		return
 	}
+	b.growth += sign * n.storedBytes()
 	if limitsTarget(n.path) != "" || isAccountPath(n.path) {
 		b.changesSettings = true
 	}

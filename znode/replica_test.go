@@ -44,7 +44,7 @@ func (r *replica) evaluate(req *Request) Code {
 // commit writes the batch's final values to the keys and applies its changes to the tree.
 func (r *replica) commit(t rapid.TB) []Effect {
 	t.Helper()
-	changes := slices.Clone(r.batch.Changes())
+	changes, stored := slices.Clone(r.batch.Changes()), r.batch.storedBytes()
 	r.writeKeysAndReset(t)
 	var effects []Effect
 	for i := range changes {
@@ -53,6 +53,9 @@ func (r *replica) commit(t rapid.TB) []Effect {
 			t.Fatalf("Apply(%+v) = %v", changes[i], e.Err)
 		}
 		effects = append(effects, e)
+	}
+	if got := r.tree.StoredBytes(); got != stored {
+		t.Fatalf("the tree stores %d bytes, but the batch has computed %d", got, stored)
 	}
 	return effects
 }
@@ -131,6 +134,7 @@ type treeState struct {
 	Reapable   []string
 	Len        int
 	Size       int64
+	Stored     int64
 	Count      int
 }
 
@@ -149,7 +153,7 @@ func stateOf(t *Tree, now int64) treeState {
 	state := treeState{
 		Nodes: map[string]nodeState{}, Sessions: map[SessionID]Session{},
 		Ephemerals: map[SessionID][]string{}, Quotas: map[string]Quota{}, Fences: maps.Clone(t.fences),
-		Reapable: t.Reapable(now, 1000), Len: t.Len(), Size: t.DataSize(), Count: t.EphemeralCount(),
+		Reapable: t.Reapable(now, 1000), Len: t.Len(), Size: t.DataSize(), Stored: t.StoredBytes(), Count: t.EphemeralCount(),
 	}
 	for n := range t.All() {
 		node := nodeState{Content: n.Content(), Stat: n.Stat(), Creates: n.Counters().Creates, Children: n.ChildNames(), Participants: n.NumParticipants()}

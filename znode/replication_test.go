@@ -154,6 +154,8 @@ func TestUnappliedPreviousBatchDoesNotChangeResults(t *testing.T) {
 		pipelined.previous = NewBatch(pipelined.tree)
 		enforce := rapid.Bool().Draw(t, "enforce")
 		plain.batch.EnforceQuota, pipelined.batch.EnforceQuota, pipelined.previous.EnforceQuota = enforce, enforce, enforce
+		limit := rapid.SampledFrom([]int64{0, 0, 500, 1000}).Draw(t, "limit")
+		plain.batch.MaxBytes, pipelined.batch.MaxBytes, pipelined.previous.MaxBytes = limit, limit, limit
 		for range rapid.IntRange(1, 10).Draw(t, "batches") {
 			for range rapid.IntRange(1, 8).Draw(t, "requests") {
 				if rapid.IntRange(0, 3).Draw(t, "show") == 0 {

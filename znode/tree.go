@@ -15,6 +15,7 @@ type Tree struct {
 	sessions       orderedSet[*Session] // the records of all sessions, in the order of their ids
 	numEphemerals  int
 	dataSize       int64
+	storedBytes    int64 // see StoredBytes
 	zxid           int64
 
 	// The znodes that the leader deletes by itself, now or later; see Reapable.
@@ -200,8 +201,18 @@ func (t *Tree) sessionEntryFor(id SessionID) *sessionEntry {
 }
 
 func (t *Tree) setSession(s Session) {
-	t.sessionEntryFor(s.ID).record = &s
+	entry := t.sessionEntryFor(s.ID)
+	t.storedBytes += s.storedBytes() - entry.record.storedBytes()
+	entry.record = &s
 	t.sessions.insert(&s)
+}
+
+// setFence sets the highest token that a fence has seen.
+func (t *Tree) setFence(name string, token int64) {
+	if _, exists := t.fences[name]; !exists {
+		t.storedBytes += fenceBytes(name)
+	}
+	t.fences[name] = token
 }
 
 func bySessionID(a, b *Session) bool { return a.ID < b.ID }

@@ -81,7 +81,7 @@ export function verdict(s) {
     return { level: 'bad', title, text }
   }
   if (s.ready.storage_full) {
-    return { level: 'bad', title: 'The disk is nearly full: new locks are refused', text: 'Releases and keepalives still work. Free space on the disk of the data directory, or shrink the database.' }
+    return { level: 'bad', title: 'The storage is full: new locks are refused', text: 'Releases and keepalives still work. Free space on the disk of the data directory, or delete data until it fits --max-database-bytes.' }
   }
   if (s.partial) return { level: 'warn', title: 'This member answers only some requests; the rest may be old' }
   const members = s.status?.members || []

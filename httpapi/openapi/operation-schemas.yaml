@@ -33,7 +33,7 @@
         revision: {$ref: "#/components/schemas/Revision"}
     Diagnosis:
       type: object
-      required: [member, member_id, version, time, heartbeat, election, fsync_median, fsync_worst, free_disk, min_free_disk, database_bytes, database_in_use, max_database_bytes, unprotected_listeners, lag, peers, revision]
+      required: [member, member_id, version, time, heartbeat, election, fsync_median, fsync_worst, free_disk, min_free_disk, database_bytes, database_in_use, data_bytes, max_database_bytes, unprotected_listeners, lag, peers, revision]
       additionalProperties: false
       properties:
         member: {type: string}
@@ -49,7 +49,8 @@
         min_free_disk: {type: integer, minimum: 0}
         database_bytes: {type: integer, minimum: 0, description: Size of the file.}
         database_in_use: {type: integer, minimum: 0}
-        max_database_bytes: {type: integer, minimum: 0, description: Limit for database_in_use.}
+        data_bytes: {type: integer, description: "Size of the znodes, sessions and fences, without their history."}
+        max_database_bytes: {type: integer, minimum: 0, description: Limit for data_bytes.}
         unprotected_listeners:
           type: array
           description: Listeners for clients that other machines can reach, and that serve every client with every right.

@@ -548,6 +548,7 @@ paths:
         "429": {$ref: "#/components/responses/TooMany"}
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/elections/{name}:
     parameters:

@@ -129,7 +129,7 @@ func (w *Writer) newBatch(previous *inflightTxn) *znode.Batch {
 	}
 	batch := *slot
 	batch.Full, batch.EnforceQuota, batch.CloseLimit, batch.Rules = w.DiskFull, w.enforceQuota, w.maxEphemerals, w.rules
-	batch.OldFormat = w.format == record.Format1
+	batch.OldFormat, batch.MaxBytes = w.format == record.Format1, w.maxBytes
 	if previous != nil && w.rules.On(rule.EvaluateAfterPreviousBatch) {
 		batch.SetPrevious(previous.batch)
 	}

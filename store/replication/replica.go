@@ -276,7 +276,7 @@ func (a *AppliedRevision) addResult(o *znode.Outcome, c *znode.Change, e *znode.
 		return
 	}
 	if c.Kind == znode.Rejected {
-		o.Code, o.Failed = c.Code, int(c.Step)
+		o.Code, o.Failed = e.Result.Code, int(c.Step)
 	}
 	if o.Results == nil {
 		o.Results = a.results[len(a.results):]

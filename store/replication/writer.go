@@ -41,6 +41,7 @@ type Writer struct {
 	wallClock    func() int64           // returns milliseconds since 1970
 	commonFormat func() record.Format   // see WriterConfig
 	enforceQuota bool                   // see WriterConfig
+	maxBytes     int64                  // see WriterConfig
 	tokensAbove  int64                  // see WriterConfig
 	DiskFull     bool                   // reject new znodes, new sessions and growing data
 	actions      []Action
@@ -126,6 +127,7 @@ type WriterConfig struct {
 	NewIdentity  func() record.Identity // returns the identity of a new cluster
 	WallClock    func() int64           // returns the time in milliseconds since 1970
 	EnforceQuota bool                   // reject requests that exceed a hard quota
+	MaxBytes     int64                  // reject requests that add data while the tree stores more; 0: no limit
 	TokensAbove  int64                  // a fencing token; the writer issues only greater ones
 	Format       func() record.Format   // returns the newest storage format that all members read
 	Rules        rule.Set               // the protocol's rules in force: all, except in the simulation
@@ -138,7 +140,7 @@ func NewWriter(c WriterConfig) *Writer {
 	return &Writer{
 		self: c.Self, replica: c.Replica, tracker: c.Tracker, newIdentity: c.NewIdentity, wallClock: c.WallClock,
 		commonFormat: c.Format, checkpointEvery: c.CheckpointEvery, checkpointAfter: checkpointLogBytes, checkpointOps: checkpointTxnOps, enforceQuota: c.EnforceQuota, tokensAbove: c.TokensAbove, rules: c.Rules,
-		streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
+		maxBytes: c.MaxBytes, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
 	}
 }
 

@@ -60,7 +60,7 @@ function Measurements() {
     <div aria-live="polite">${d && html`<dl>
       ${row('write to disk', `${ms(d.fsync_median)}, at most ${ms(d.fsync_worst)}`, seconds(d.fsync_median) > 0.01)}
       ${d.free_disk >= 0 && row('free disk', bytes(d.free_disk), d.free_disk < d.min_free_disk)}
-      ${row('database', `${bytes(d.database_in_use)} in use, ${bytes(d.max_database_bytes)} allowed`, d.database_in_use > 0.8 * d.max_database_bytes)}
+      ${row('database', `${bytes(d.data_bytes)} of data, ${bytes(d.max_database_bytes)} allowed`, d.data_bytes > 0.8 * d.max_database_bytes)}
       ${row('revisions behind', d.lag, d.lag > 1000)}
       ${d.peers.map(p => row(`to ${p.name || p.id}`, p.answers ? `${ms(p.round_trip)} round trip` : 'no answer', !p.answers || seconds(p.round_trip) > seconds(d.election) / 10))}
     </dl>`}</div>

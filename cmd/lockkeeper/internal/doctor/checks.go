@@ -171,12 +171,12 @@ func (d *diagnosis) overLimit(do string) (effect, remedy string) {
 }
 
 func (d *diagnosis) checkDatabase() Finding {
-	text := fmt.Sprintf("%s of %s in use; the file has %s", mebibytes(d.DatabaseInUse), mebibytes(d.MaxDatabaseBytes), mebibytes(d.DatabaseBytes))
+	text := fmt.Sprintf("%s of %s in use; the file has %s", mebibytes(d.DataBytes), mebibytes(d.MaxDatabaseBytes), mebibytes(d.DatabaseBytes))
 	switch {
-	case d.DatabaseInUse > d.MaxDatabaseBytes:
-		effect, remedy := d.overLimit("delete znodes, or raise --max-database-bytes")
+	case d.DataBytes > d.MaxDatabaseBytes:
+		effect, remedy := d.overLimit("delete values, znodes or fences, or raise --max-database-bytes")
 		return Finding{"database", d.Member, LevelProblem, text + effect, remedy}
-	case d.DatabaseInUse > d.MaxDatabaseBytes/100*nearLimitPercent:
+	case d.DataBytes > d.MaxDatabaseBytes/100*nearLimitPercent:
 		return Finding{"database", d.Member, LevelNote, text, "find what grows: see the metrics lockkeeper_store_znodes and lockkeeper_lease_active"}
 	case d.DatabaseBytes-d.DatabaseInUse > max(maxUnusedBytes, d.DatabaseInUse):
 		return Finding{"database", d.Member, LevelNote, text, "to return the unused space to the disk, run 'lockkeeper defrag'"}

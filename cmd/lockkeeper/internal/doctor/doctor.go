@@ -3,6 +3,7 @@ package doctor
 
 import (
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -99,11 +100,14 @@ func checkMembers(ctx context.Context, c *restclient.Client) []Finding {
 // seconds, a separate request measures the round trip. The response to that request also names the member's cluster, and
 // says whether the member is a learner.
 func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
-	d := &diagnosis{}
+	d := &diagnosis{Diagnosis: httpapi.Diagnosis{DataBytes: math.MinInt64}}
 	if _, err := c.Get(ctx, "/v1/diagnosis", nil, d); err != nil {
 		return nil, err
 	}
 	got := time.Now()
+	if d.DataBytes == math.MinInt64 { // the member has an older version, which limits the database in use instead
+		d.DataBytes = d.DatabaseInUse
+	}
 	var s httpapi.Status
 	if _, err := c.Get(ctx, "/v1/status", nil, &s); err != nil {
 		return nil, err

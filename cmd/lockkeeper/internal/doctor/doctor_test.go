@@ -73,8 +73,9 @@ func TestDoctorFindsEachProblem(t *testing.T) {
 		{"a full disk", func(all []*diagnosis) []*diagnosis { all[2].FreeDisk = 1 << 20; return all }, []string{"free disk c problem"}},
 		{"a nearly full disk", func(all []*diagnosis) []*diagnosis { all[2].FreeDisk = 600 << 20; return all }, []string{"free disk c note"}},
 		{"free disk is unknown", func(all []*diagnosis) []*diagnosis { all[2].FreeDisk = -1; return all }, []string{"free disk c note"}},
-		{"a full database", func(all []*diagnosis) []*diagnosis { all[0].DatabaseInUse = 9 << 30; return all }, []string{"database a problem"}},
-		{"a nearly full database", func(all []*diagnosis) []*diagnosis { all[0].DatabaseInUse = 7 << 30; return all }, []string{"database a note"}},
+		{"a full database", func(all []*diagnosis) []*diagnosis { all[0].DataBytes = 9 << 30; return all }, []string{"database a problem"}},
+		{"a long history", func(all []*diagnosis) []*diagnosis { all[0].DatabaseInUse = 9 << 30; return all }, nil},
+		{"a nearly full database", func(all []*diagnosis) []*diagnosis { all[0].DataBytes = 7 << 30; return all }, []string{"database a note"}},
 		{"a database with much unused space", func(all []*diagnosis) []*diagnosis { all[0].DatabaseBytes = 1 << 30; return all }, []string{"database a note"}},
 		{"long round trips", func(all []*diagnosis) []*diagnosis {
 			all[0].Peers[1].RoundTrip = httpapi.Duration(110 * time.Millisecond)
