@@ -1,7 +1,7 @@
 # Settings of golangci-lint. "make lint" applies them to new code, which must have no findings.
 version: "2"
 run:
-  timeout: 10m
+  allow-serial-runners: true # wait for another run on this machine, instead of failing
 linters:
   default: none # "make check" runs vet and staticcheck on all code
   enable:

@@ -107,7 +107,7 @@ func TestTxPanics(t *testing.T) {
 			}()
 			_ = fence.Tx(t.Context(), d.DB, d.name, 9, func(tx *sql.Tx) error {
 				_ = d.insertToken(t, 9)(tx)
-				panic("from the function")
+				panic("from the function") //nolint:forbidigo // the test is about a panic
 			}, d.opts...)
 		}()
 		if err := fence.Tx(t.Context(), d.DB, d.name, 8, d.insertToken(t, 8), d.opts...); err != nil {

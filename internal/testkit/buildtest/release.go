@@ -82,7 +82,7 @@ func buildOnce(path string, build func(path string) error) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }()
 	result := filepath.Join(dir, filepath.Base(path))
 	if err := build(result); err != nil {
 		return err
@@ -100,7 +100,7 @@ func extract(commit, tree string) error {
 	}
 	archive := tree + ".tar"
 	// Run git in the root of the repository, because git archives the current directory.
-	root, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
+	root, err := exec.CommandContext(context.Background(), "git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
 		return fmt.Errorf("find the root of the repository: %w", err)
 	}
