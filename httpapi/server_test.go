@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -51,17 +52,7 @@ func dial(t *testing.T, addr string) *net.TCPConn {
 // should have happened.
 func eventually(t *testing.T, condition string, ok func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting for: %s", condition)
-		}
-	}
+	poll.Require(t, 2*time.Millisecond, 10*time.Second, condition, ok)
 }
 
 // readStatus reads a response from conn. It returns the status and whether the server closes the

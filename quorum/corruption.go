@@ -15,6 +15,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // ErrDataDiffers is wrapped by [Member.Err] after a member has stopped because its data differs from
@@ -43,7 +45,7 @@ func (r *resolvedConfig) checkDifferFile() error {
 // compareLoop compares this member's data with that of the other members every CompareEvery.
 func (m *Member) compareLoop() {
 	checked := int64(0) // newest revision at which all members were compared
-	for sleep(m.ctx, m.cfg.CompareEvery) {
+	for clock.Sleep(m.ctx, m.cfg.CompareEvery) {
 		h, ok := m.hashToCompare()
 		if !ok || h.Revision <= checked {
 			continue

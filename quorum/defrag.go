@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/backend"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 var (
@@ -126,7 +128,7 @@ func (m *Member) waitForReaders(ctx context.Context) error {
 	}
 	for range readerChecks {
 		db.ForceCommit() // replaces the shared transaction, and writes pending changes, so that the file size is exact
-		if !sleep(ctx, readerCheckInterval) {
+		if !clock.Sleep(ctx, readerCheckInterval) {
 			return context.Cause(ctx)
 		}
 		if bolt.Stats().OpenTxN <= 1 {

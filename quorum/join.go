@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // joinService adds a new member to a running cluster. Its messages are JSON in a protobuf
@@ -105,7 +107,7 @@ func (m *Member) addOrReadmit(ctx context.Context, req joinRequest, urls types.U
 	// Etcd may need four seconds to decide the version of a new cluster. A member that joined earlier would exit as
 	// incompatible.
 	for m.server.ClusterVersion() == nil {
-		if !sleep(ctx, retryInterval) {
+		if !clock.Sleep(ctx, retryInterval) {
 			return nil, status.Error(codes.Unavailable, "the cluster has just started, and has not decided its version yet")
 		}
 	}
@@ -205,7 +207,7 @@ func (r *resolvedConfig) requestJoin(ctx context.Context, rec *foundingRecord) (
 			return "", err
 		}
 		reporter.report([]AwaitedMember{{Address: r.Join, Problem: strings.ReplaceAll(err.Error(), "\n", "; ")}})
-		if !sleep(ctx, retryInterval) {
+		if !clock.Sleep(ctx, retryInterval) {
 			return "", fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}

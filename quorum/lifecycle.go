@@ -12,6 +12,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // Ready returns a channel that is closed once the member is a voter, has reached a quorum, and has
@@ -43,7 +45,7 @@ func (m *Member) becomeReady() {
 			continue // the next read index waits until this member has applied the promotion
 		}
 		m.log.Debug("member is not ready yet", "err", err)
-		if !sleep(m.ctx, retryInterval) {
+		if !clock.Sleep(m.ctx, retryInterval) {
 			return
 		}
 	}
@@ -60,7 +62,7 @@ func (m *Member) campaignIfOnlyVoter() {
 				m.log.Debug("early election failed", "err", err)
 			}
 		}
-		if !sleep(m.ctx, campaignInterval) {
+		if !clock.Sleep(m.ctx, campaignInterval) {
 			return
 		}
 	}
@@ -248,15 +250,5 @@ func (m *Member) callContext(ctx context.Context) (context.Context, func()) {
 	return ctx, func() {
 		stop()
 		cancel(nil)
-	}
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -32,6 +32,8 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver"
 	"google.golang.org/grpc"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 var (
@@ -139,7 +141,7 @@ func (m *Member) startEtcd(ctx context.Context, mode startMode) error {
 		if err == nil || mode.state == embed.ClusterStateFlagNew || !strings.Contains(err.Error(), "error validating peerURLs") {
 			return err
 		}
-		if !sleep(ctx, retryInterval) {
+		if !clock.Sleep(ctx, retryInterval) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // pingTimeout is how long pingAll waits for answers.
@@ -63,7 +65,7 @@ func WaitUntilSilent(ctx context.Context, conn *grpc.ClientConn, answered func()
 			return true
 		}
 		answered() // a rejection is also an answer
-		if !sleep(ctx, pingInterval) {
+		if !clock.Sleep(ctx, pingInterval) {
 			return false
 		}
 	}

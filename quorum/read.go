@@ -10,6 +10,8 @@ import (
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 	etcderrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // ReadIndex returns once this member has applied everything that any member had committed when
@@ -75,7 +77,7 @@ func (m *Member) commitInTerm(ctx context.Context) error {
 			m.committedTerm.Store(m.Term())
 			return nil
 		}
-		if !errors.Is(err, ErrDropped) || !sleep(ctx, commitRetryInterval) {
+		if !errors.Is(err, ErrDropped) || !clock.Sleep(ctx, commitRetryInterval) {
 			return err
 		}
 	}

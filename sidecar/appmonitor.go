@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // An appMonitor detects whether the application is present.
@@ -131,7 +133,7 @@ func (m *appMonitor) watchHealth(ctx context.Context) {
 				m.set(false, fmt.Sprintf("%d failed health checks in a row; last error: %v", failures, err))
 			}
 		}
-		if !sleep(ctx, m.app.CheckInterval) {
+		if !clock.Sleep(ctx, m.app.CheckInterval) {
 			return
 		}
 	}
@@ -160,7 +162,7 @@ func (m *appMonitor) watchHeartbeat(ctx context.Context) {
 				m.set(false, fmt.Sprintf("%s was last updated %v ago", m.app.HeartbeatFile, age.Round(time.Second)))
 			}
 		}
-		if !sleep(ctx, m.app.CheckInterval) {
+		if !clock.Sleep(ctx, m.app.CheckInterval) {
 			return
 		}
 	}
@@ -177,7 +179,7 @@ func (m *appMonitor) watchProcess(ctx context.Context) {
 		m.process = nil
 		m.setLocked(false, err.Error())
 		m.mu.Unlock()
-		if !sleep(ctx, m.app.CheckInterval) {
+		if !clock.Sleep(ctx, m.app.CheckInterval) {
 			return
 		}
 	}

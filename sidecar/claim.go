@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -99,7 +100,7 @@ func (c *claim) maintain(run *appRun) {
 		} else if run.ctx.Err() == nil {
 			c.sidecar.log.Warn("cannot acquire the lock or leadership, will retry", "kind", string(c.Kind), "name", c.Name, "after", backoff, "err", err)
 		}
-		sleep(run.ctx, backoff)
+		clock.Sleep(run.ctx, backoff)
 		backoff = min(2*backoff, maxBackoff)
 	}
 }

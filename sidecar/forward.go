@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -76,7 +77,7 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 		if time.Now().After(deadline) {
 			return nil, fmt.Errorf("%w; last error: %w", errNoMember, lastErr)
 		}
-		if !sleep(ctx, roundDelay) {
+		if !clock.Sleep(ctx, roundDelay) {
 			return nil, context.Cause(ctx)
 		}
 	}

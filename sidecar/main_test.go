@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
 )
@@ -187,16 +188,7 @@ func checkProblem(t *testing.T, resp response, status int, code string) {
 // eventually waits until done returns true.
 func eventually(t *testing.T, condition string, done func() bool) {
 	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	over := time.After(testTimeout)
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-over:
-			t.Fatalf("timeout: not true that %s", condition)
-		}
-	}
+	poll.Require(t, 5*time.Millisecond, testTimeout, condition, done)
 }
 
 // waitUntilHeld waits until /leader or /held answers 200, and returns the token.

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // An Event reports a change that may matter to the application. Event streams, webhooks and files receive it
@@ -187,7 +189,7 @@ func (n *notifier) postToWebhook(e Event) {
 			return
 		}
 		n.log.Warn("webhook failed", "event", e.Event, "name", e.Name, "attempt", attempt, "err", err)
-		if attempt >= n.cfg.Attempts || !sleep(n.ctx, delay) {
+		if attempt >= n.cfg.Attempts || !clock.Sleep(n.ctx, delay) {
 			n.dropped.Add(1)
 			return
 		}

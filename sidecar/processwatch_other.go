@@ -8,6 +8,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A processWatch polls whether a process runs.
@@ -21,7 +23,7 @@ func openProcessWatch(pid int) (*processWatch, error) {
 // waitForExit returns nil when the process has ended, or an error when ctx ends first.
 func (w *processWatch) waitForExit(ctx context.Context) error {
 	for !w.exited() {
-		if !sleep(ctx, 100*time.Millisecond) {
+		if !clock.Sleep(ctx, 100*time.Millisecond) {
 			return context.Cause(ctx)
 		}
 	}

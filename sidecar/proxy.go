@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -148,7 +149,7 @@ func (s *sidecar) forwardAcquire(ctx context.Context, run *appRun, w http.Respon
 	failed := s.writeResponse(w, result.resp, result.err, onSuccess) != nil
 	if failed || disconnected || result.err != nil { // after an error, too, a member may have granted the lock
 		run.wg.Go(func() {
-			for run.currentSession() != nil && !s.undo(run, p, onSuccess) && sleep(run.ctx, time.Second) {
+			for run.currentSession() != nil && !s.undo(run, p, onSuccess) && clock.Sleep(run.ctx, time.Second) {
 			}
 		})
 	}

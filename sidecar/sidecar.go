@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -131,7 +132,7 @@ func (s *sidecar) dial(ctx context.Context) {
 		}
 		// The members reject the sidecar's credentials. Retry, because the credentials files may be replaced.
 		s.log.Error("cannot connect to the members", "err", err)
-		if !sleep(ctx, rejectedDelay) {
+		if !clock.Sleep(ctx, rejectedDelay) {
 			return
 		}
 	}
@@ -196,14 +197,4 @@ func (s *sidecar) currentAppRun() *appRun {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.run
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 )
@@ -94,7 +95,7 @@ func (s *Store) reload(cause error) (*quorum.Watch, error) {
 	watch, err := s.loadTree(s.ctx)
 	for err != nil && s.ctx.Err() == nil {
 		s.log.Error("cannot load the tree", "err", err)
-		if !sleep(s.ctx, pollInterval) {
+		if !clock.Sleep(s.ctx, pollInterval) {
 			break
 		}
 		watch, err = s.loadTree(s.ctx)

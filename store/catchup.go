@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A member loads its tree from its own etcd data, which may be far behind the quorum: at its start, or when
@@ -58,7 +60,7 @@ func (s *Store) awaitQuorumRevision(setCaughtUp func()) {
 			setCaughtUp()
 			return
 		}
-		sleep(s.ctx, pollInterval)
+		clock.Sleep(s.ctx, pollInterval)
 	}
 }
 

@@ -48,7 +48,7 @@ func (s *Store) connectLoop() {
 			}
 			warned = silent
 		}
-		sleep(s.ctx, pollInterval)
+		clock.Sleep(s.ctx, pollInterval)
 	}
 }
 

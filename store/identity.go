@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/store/record"
 )
 
@@ -38,7 +39,7 @@ func (s *Store) AwaitIdentity(ctx context.Context) (record.Identity, error) {
 		if s.ctx.Err() != nil {
 			return record.Identity{}, ErrClosed
 		}
-		if !sleep(ctx, pollInterval) {
+		if !clock.Sleep(ctx, pollInterval) {
 			return record.Identity{}, errors.Join(ErrUnavailable, context.Cause(ctx))
 		}
 	}

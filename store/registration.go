@@ -26,7 +26,7 @@ func (s *Store) registerLoop() {
 		if err := s.q.KeepKey(s.ctx, record.RegistrationKey(s.self), s.registration, registrationTTL); err != nil && s.ctx.Err() == nil {
 			s.log.Debug("registration failed", "err", err)
 		}
-		sleep(s.ctx, time.Second)
+		clock.Sleep(s.ctx, time.Second)
 	}
 }
 

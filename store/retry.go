@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -43,7 +44,7 @@ func (r *Retrier) After(pause time.Duration, fn func(ctx context.Context) error)
 		return
 	}
 	r.wg.Go(func() {
-		if pause > 0 && !sleep(r.ctx, pause) {
+		if pause > 0 && !clock.Sleep(r.ctx, pause) {
 			return
 		}
 		for r.ctx.Err() == nil {
@@ -55,7 +56,7 @@ func (r *Retrier) After(pause time.Duration, fn func(ctx context.Context) error)
 			if err == nil || errors.Is(err, ErrClosed) {
 				return
 			}
-			sleep(r.ctx, cleanupRetryPause)
+			clock.Sleep(r.ctx, cleanupRetryPause)
 		}
 	})
 }
@@ -89,14 +90,4 @@ func (r *Retrier) Close() {
 	r.cancel()
 	r.mu.Unlock()
 	r.wg.Wait()
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

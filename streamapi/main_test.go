@@ -17,6 +17,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -157,14 +158,5 @@ var anyConnection znode.Owner
 // eventually waits until ok returns true.
 func eventually(tb testing.TB, ok func() bool) {
 	tb.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	end := time.After(20 * time.Second)
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-end:
-			tb.Fatal("the condition was not met within 20 s")
-		}
-	}
+	poll.Require(tb, 10*time.Millisecond, 20*time.Second, "the condition is met", ok)
 }

@@ -1,4 +1,3 @@
-// Package clock reads a clock that also runs while the machine is suspended.
 package clock
 
 import (

@@ -1,6 +1,5 @@
 //go:build !linux
 
-// Package clock reads a clock that also runs while the machine is suspended.
 package clock
 
 import "time"

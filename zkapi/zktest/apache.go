@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
@@ -98,14 +99,14 @@ func startApache(tb testing.TB, path string, id, port int, ensemble string) (add
 	})
 	// A client that connects during the start can prevent the server from ever serving. ZKAuditProvider logs at
 	// the end of the start.
-	waitFor(tb, "Apache ZooKeeper to start", func() bool { return strings.Contains(out.String(), "ZKAuditProvider") })
+	waitFor(tb, "Apache ZooKeeper has started", func() bool { return strings.Contains(out.String(), "ZKAuditProvider") })
 	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
 // waitServing waits until a server opens sessions.
 func waitServing(tb testing.TB, address string) {
 	tb.Helper()
-	waitFor(tb, "a session of Apache ZooKeeper at "+address, func() bool {
+	waitFor(tb, "Apache ZooKeeper opens a session at "+address, func() bool {
 		c, err := Dial(address, 10*time.Second, jute.ConnectResponse{}, 0)
 		if err != nil {
 			return false
@@ -117,13 +118,7 @@ func waitServing(tb testing.TB, address string) {
 
 func waitFor(tb testing.TB, condition string, done func() bool) {
 	tb.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(ioTimeout); !done(); <-tick.C {
-		if time.Now().After(end) {
-			tb.Fatalf("timed out waiting for %s", condition)
-		}
-	}
+	poll.Require(tb, 100*time.Millisecond, ioTimeout, condition, done)
 }
 
 // FourLetterWord sends a four-letter word and returns the answer, or "" if there is none.

@@ -38,7 +38,7 @@ var allowedImports = map[string][]string{
 	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation"},
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
-	"sidecar":           {"sdk", "internal/memberhttp"},
+	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp"},
 	"sdk":               {"httpapi/wire", "internal/memberhttp"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"lock", "lease", "store", "znode", "internal/clock"},

@@ -6,6 +6,9 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // WaitTimeout is how long the functions of this package wait before they fail the test. It only ends tests
@@ -21,16 +24,7 @@ func Poll(ctx context.Context, done func() bool) bool { return PollEvery(ctx, po
 // PollEvery is like [Poll] with another interval between the calls. A long interval saves CPU time if done is
 // expensive or the wait takes seconds.
 func PollEvery(ctx context.Context, interval time.Duration, done func() bool) bool {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return false
-		}
-	}
-	return true
+	return poll.Until(ctx, interval, done)
 }
 
 // Eventually waits until done returns true. If that takes longer than the timeout, it fails the test. The
@@ -43,18 +37,12 @@ func Eventually(tb testing.TB, timeout time.Duration, condition string, done fun
 // EventuallyEvery is like [Eventually] with the interval of [PollEvery].
 func EventuallyEvery(tb testing.TB, interval, timeout time.Duration, condition string, done func() bool) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), timeout)
-	defer cancel()
-	if !PollEvery(ctx, interval, done) {
-		tb.Fatalf("timed out after %v waiting until %s", timeout, condition)
-	}
+	poll.Require(tb, interval, timeout, condition, done)
 }
 
 // Sleep sleeps for d, or until the test ends. Use it for the duration of a fault, or to show that something
 // does not happen.
 func Sleep(tb testing.TB, d time.Duration) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), d)
-	defer cancel()
-	<-ctx.Done()
+	clock.Sleep(tb.Context(), d)
 }

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
@@ -141,17 +142,7 @@ func StartThree(tb testing.TB) [3]*quorum.Member {
 // the condition.
 func Eventually(tb testing.TB, condition string, done func() bool) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), WaitTimeout)
-	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			tb.Fatalf("timed out after %v waiting for: %s", WaitTimeout, condition)
-		}
-	}
+	poll.Require(tb, 10*time.Millisecond, WaitTimeout, condition, done)
 }
 
 // WaitLeader waits until one of members leads and all of them know that, and returns the leader.
