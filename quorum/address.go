@@ -42,6 +42,7 @@ func (c *Config) resolve() (*resolvedConfig, error) {
 	}
 	r := &resolvedConfig{Config: *c}
 	r.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	r.Formats = cmp.Or[Formats](c.Formats, anyFormat{})
 	r.Heartbeat = cmp.Or(c.Heartbeat, DefaultHeartbeat)
 	r.Election = cmp.Or(c.Election, DefaultElection)
 	r.CompactEvery = cmp.Or(c.CompactEvery, DefaultCompactEvery)

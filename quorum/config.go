@@ -97,6 +97,9 @@ type Config struct {
 	// allowed. The listener rejects all other calls with PermissionDenied, including those to etcd's own services.
 	ServicePrefix []string
 
+	// Formats keeps out members that cannot read the cluster's data. Nil accepts all.
+	Formats Formats
+
 	// Logger receives the member's log and etcd's. Etcd's entries have the attribute
 	// component=etcd, and its level Info becomes Debug. Nil discards both logs.
 	Logger *slog.Logger

@@ -36,6 +36,7 @@ type joinRequest struct {
 	PeerURL        string `json:"peer_url"`
 	DirectoryID    string `json:"directory,omitempty"`       // id of the sender's data directory
 	InitialCluster string `json:"initial_cluster,omitempty"` // the sender's --initial-cluster, in etcd's notation; empty if it joins with --join
+	Format         int    `json:"format,omitempty"`          // the newest storage format that the sender reads
 }
 
 // A joinReply lists the cluster's members, including one that was just added.
@@ -89,6 +90,9 @@ func (m *Member) handleJoin(ctx context.Context, body []byte) (*joinReply, error
 	urls, err := types.NewURLs([]string{req.PeerURL})
 	if err != nil || req.Name == "" {
 		return nil, status.Errorf(codes.InvalidArgument, "join request without a name or a valid peer URL: name %q, peer URL %q", req.Name, req.PeerURL)
+	}
+	if err := m.checkJoinFormat(ctx, req); err != nil {
+		return nil, err
 	}
 	return m.addOrReadmit(ctx, req, urls)
 }
@@ -216,6 +220,7 @@ func (r *resolvedConfig) requestJoin(ctx context.Context, rec *foundingRecord) (
 // requestJoinFrom asks one member after the other to add this member, until one does or returns a
 // permanent error. members must not be empty.
 func (r *resolvedConfig) requestJoinFrom(ctx context.Context, members []*url.URL, req joinRequest) (*joinReply, error) {
+	req.Format = r.Formats.NewestFormat()
 	var errs []error
 	for _, address := range members {
 		reply, err := r.callMember(ctx, address, joinMethod, req)

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// ErrNoOtherVoter is returned by [Member.TransferLeadership] if there is no other voter.
+// ErrNoOtherVoter is returned by [Member.TransferLeadership] if no other voter can read the data.
 var ErrNoOtherVoter = errors.New("no other voter in the cluster")
 
 // Leader returns the id of the raft leader that this member knows, which may be outdated; 0: none.
@@ -46,7 +46,7 @@ func (m *Member) TransferLeadership(ctx context.Context) error {
 	}
 	var others []MemberInfo
 	for _, info := range m.Members() {
-		if !info.Self && !info.Learner && info.Started {
+		if !info.Self && !info.Learner && info.Started && m.cfg.Formats.CheckMember(info.ID) == nil {
 			others = append(others, info)
 		}
 	}
@@ -76,6 +76,9 @@ func (m *Member) TransferLeadershipTo(ctx context.Context, id uint64) error {
 	if to.Learner {
 		return fmt.Errorf("%w: %s is a learner", ErrCannotLead, to.label())
 	}
+	if err := m.cfg.Formats.CheckMember(id); err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrCannotLead, to.label(), err)
+	}
 	if m.Leader() == id {
 		return nil
 	}
@@ -92,6 +95,9 @@ func (m *Member) moveLeaderToAny(ctx context.Context, candidates []MemberInfo) e
 	}
 	err := fmt.Errorf("%w: no other voter answered", ErrDropped)
 	for _, c := range candidates {
+		if m.cfg.Formats.CheckMember(c.ID) != nil {
+			continue
+		}
 		if err = m.tryMoveLeader(ctx, c.ID); err == nil {
 			return nil
 		}

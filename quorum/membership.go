@@ -27,15 +27,15 @@ var (
 	// catch up.
 	ErrLearnerExists = errors.New("another learner is still catching up")
 
-	// ErrLearnerBehind is returned for the promotion of a learner that has not started or not
-	// caught up.
+	// ErrLearnerBehind is returned for the promotion of a learner that has not started, has not
+	// caught up, or cannot read the data.
 	ErrLearnerBehind = errors.New("the learner has not caught up yet")
 
 	// ErrNotLearner is returned for the promotion of a voter.
 	ErrNotLearner = errors.New("the member is already a voter")
 
-	// ErrCannotLead is returned if a member cannot become the leader: it is a learner or does not answer.
-	// [Member.TransferLeadership] returns it if no other voter has taken over.
+	// ErrCannotLead is returned if a member cannot become the leader: it is a learner, does not answer, or cannot
+	// read the data. [Member.TransferLeadership] returns it if no other voter has taken over.
 	ErrCannotLead = errors.New("the member cannot lead")
 )
 
@@ -133,6 +133,9 @@ func (m *Member) PromoteMember(ctx context.Context, id uint64, force bool) error
 	}
 	if !learner.Learner {
 		return fmt.Errorf("promote %s: %w", learner.label(), ErrNotLearner)
+	}
+	if err := m.cfg.Formats.CheckMember(id); err != nil {
+		return fmt.Errorf("promote %s: %w: %w", learner.label(), ErrLearnerBehind, err)
 	}
 	if _, err := m.checkQuorum(ctx, "promoting "+learner.label(), append(voters, learner), force); err != nil {
 		return err

@@ -99,6 +99,8 @@ func (m *member) run(ctx context.Context, ready func(Addresses)) (err error) {
 		}
 	case err := <-m.failed:
 		return err
+	case err := <-m.store.Failed():
+		return fmt.Errorf("store: %w", err)
 	case <-m.quorum.Stopped():
 		return fmt.Errorf("quorum: %w", m.quorum.Err())
 	case <-ctx.Done():
@@ -111,6 +113,8 @@ func (m *member) run(ctx context.Context, ready func(Addresses)) (err error) {
 	select {
 	case err := <-m.failed:
 		return err
+	case err := <-m.store.Failed():
+		return fmt.Errorf("store: %w", err)
 	case <-m.quorum.Stopped():
 		return fmt.Errorf("quorum: %w", m.quorum.Err())
 	case <-ctx.Done():

@@ -39,6 +39,7 @@ func (m *member) startQuorum(ctx context.Context) (*quorum.Member, error) {
 	cfg.Logger = m.log.With("component", "quorum")
 	cfg.FoundAnyway, cfg.OnWaiting = m.cfg.FoundAnyway, probes.setAwaited
 	cfg.Register, cfg.ServicePrefix = m.store.RegisterForwarding, []string{store.ForwardServiceName}
+	cfg.Formats = m.store
 	q, err := quorum.Start(ctx, cfg)
 	if err = errors.Join(err, probes.close()); err != nil {
 		return q, fmt.Errorf("quorum: %w", err)

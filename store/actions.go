@@ -155,7 +155,7 @@ func (s *Store) runAction(now time.Duration, a *replication.Action) {
 		}
 	case replication.Serving:
 		s.Stats.takeovers.Add(1)
-		s.log.Info("serving as leader", "epoch", a.Epoch)
+		s.log.Info("serving as leader", "epoch", a.Epoch, "format", s.replica.Position().Guard.Format)
 	}
 }
 

@@ -27,8 +27,11 @@ func (s *Store) applyLoop(watch *quorum.Watch) {
 		if err != nil {
 			watch.Close()
 			next, err := s.reload(err)
+			if later := laterFormat(err); later != nil {
+				s.failed <- later
+			}
 			if err != nil {
-				return // the store is closed
+				return // the store has failed or is closed
 			}
 			watch, spare = next, nil
 			continue
@@ -64,7 +67,7 @@ var errTreeDiffers = errors.New("the tree does not match the log")
 
 // reload loads the tree again and returns a new watch of the log. cause is errTreeDiffers, or the error
 // that ended the old watch, mostly a gap in the log: etcd has removed revisions that this member had not
-// read yet. reload tries until it succeeds or the store closes.
+// read yet. reload tries until it succeeds, the store closes, or it finds a later storage format.
 //
 // All unanswered requests fail with ErrUncertain, because their outcomes may be in skipped revisions. The
 // clients' watches are lost, so reload calls OpenConfig.OnReload at the end.
@@ -72,10 +75,13 @@ var errTreeDiffers = errors.New("the tree does not match the log")
 // A leader cannot evaluate requests without a current tree, so it first transfers leadership. If no other
 // member can lead, it stays the leader and serves again after the reload.
 func (s *Store) reload(cause error) (*quorum.Watch, error) {
-	if errors.Is(cause, errTreeDiffers) {
+	switch {
+	case laterFormat(cause) != nil:
+		return nil, cause
+	case errors.Is(cause, errTreeDiffers):
 		s.Stats.differences.Add(1)
 		s.log.Error("cannot apply the log, loading the tree again", "err", cause)
-	} else {
+	default:
 		s.log.Warn("watch of the log has ended, loading the tree again", "err", cause)
 	}
 	setCaughtUp := s.catchUp.begin()
@@ -93,7 +99,7 @@ func (s *Store) reload(cause error) (*quorum.Watch, error) {
 		}
 	}
 	watch, err := s.loadTree(s.ctx)
-	for err != nil && s.ctx.Err() == nil {
+	for err != nil && s.ctx.Err() == nil && laterFormat(err) == nil {
 		s.log.Error("cannot load the tree", "err", err)
 		if !clock.Sleep(s.ctx, pollInterval) {
 			break

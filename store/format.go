@@ -1,6 +1,12 @@
 package store
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/record"
 )
 
@@ -28,6 +34,71 @@ func (s *Store) SupportsAccounts() bool { return s.replica.Position().Guard.Form
 // SupportsAttempts reports whether this member's tree shows storage format 3 or later, in which every leader
 // knows the operations on attempts. Once it has returned true, it always does, because the format never goes back.
 func (s *Store) SupportsAttempts() bool { return s.replica.Position().Guard.Format >= record.Format3 }
+
+// NewestFormat implements [quorum.Formats].
+func (*Store) NewestFormat() int { return int(record.NewestFormat) }
+
+// CheckJoin implements [quorum.Formats].
+func (s *Store) CheckJoin(ctx context.Context, reads int) error {
+	if !s.opened.Load() || s.Identity().ID == 0 {
+		return fmt.Errorf("%w: this member does not know the cluster's storage format yet", ErrUnavailable)
+	}
+	if err := s.Sync(ctx); err != nil {
+		return err
+	}
+	return s.checkFormat(reads)
+}
+
+// CheckMember implements [quorum.Formats]. It accepts a member without a registration, whose version is not known.
+func (s *Store) CheckMember(id uint64) error {
+	if !s.opened.Load() {
+		return nil
+	}
+	registration, ok := s.replica.Registrations()[id]
+	if !ok {
+		return nil
+	}
+	return s.checkFormat(int(max(registration.Format, record.Format1)))
+}
+
+// checkFormat returns quorum.ErrOldVersion if the tree shows a later storage format than reads.
+func (s *Store) checkFormat(reads int) error {
+	if used := int(s.replica.Position().Guard.Format); reads < used {
+		return fmt.Errorf("%w: it reads storage formats up to %d, and the cluster uses format %d: install version %s on it",
+			quorum.ErrOldVersion, reads, used, s.parts.Registration.Version)
+	}
+	return nil
+}
+
+// replaceOldLeaders takes leadership from a member that cannot read the storage format, until the store closes.
+// Released versions continue to run and to vote when they meet a later format, so raft can elect them.
+func (s *Store) replaceOldLeaders() {
+	tick := time.Tick(time.Second)
+	for {
+		select {
+		case <-s.q.LeaderChanged():
+		case <-tick:
+		case <-s.ctx.Done():
+			return
+		}
+		leader := s.q.Leader()
+		if leader == s.self {
+			continue // its registration may still be that of its last run
+		}
+		if reason := s.CheckMember(leader); reason != nil {
+			s.log.Warn("taking leadership from a member that cannot read the data", "leader", fmt.Sprintf("%016x", leader), "err", reason)
+			if err := s.q.TransferLeadershipTo(s.ctx, s.self); err != nil {
+				s.log.Debug("leadership transfer failed", "err", err)
+			}
+		}
+	}
+}
+
+// laterFormat returns the [record.FormatError] in err, or nil.
+func laterFormat(err error) *record.FormatError {
+	later, _ := errors.AsType[*record.FormatError](err)
+	return later
+}
 
 // allowCompaction lets etcd remove the batches whose changes are already saved in its keys; see [record.Marker].
 func (s *Store) allowCompaction() {

@@ -65,6 +65,9 @@ func (s *Store) Register(r prometheus.Registerer) {
 		}
 		return float64(free)
 	})
+	gauge("lockkeeper_store_format", "Storage format that this member's tree shows.", func() float64 {
+		return float64(s.replica.Position().Guard.Format)
+	})
 	gauge("lockkeeper_store_znodes", "Znodes in the tree.", func() (n float64) {
 		s.View(func(t *znode.Tree, _ int64) { n = float64(t.Len()) })
 		return n

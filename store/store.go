@@ -81,6 +81,8 @@ type Store struct {
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup // counts the store's goroutines
 
+	opened         atomic.Bool // Open has loaded the tree
+	failed         chan error  // see Failed
 	inbox          inbox
 	revisions      revisionWaiters
 	catchUp        catchUp
@@ -107,7 +109,8 @@ type Store struct {
 	answers        []answer                                // to callers of Do, not delivered yet
 }
 
-// New returns a store that is not open. Until it is, only RegisterForwarding and Close may be called.
+// New returns a store that is not open. Until it is, only RegisterForwarding, Close and the methods of
+// [quorum.Formats] may be called.
 func New(cfg Config) *Store {
 	cfg.fill()
 	s := &Store{
@@ -116,6 +119,7 @@ func New(cfg Config) *Store {
 		cancelTxn:     map[uint64]context.CancelFunc{},
 		proposals:     make(chan proposal),
 		wake:          make(chan struct{}, 1),
+		failed:        make(chan error, 1),
 	}
 	s.Stats.init()
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
@@ -143,17 +147,23 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 		MaxBytes: s.cfg.MaxDatabase, EnforceQuota: s.cfg.EnforceQuota, TokensAbove: s.cfg.TokensAbove, Format: s.commonFormat, CheckpointEvery: s.cfg.CheckpointEvery,
 	})
 	s.mu.Unlock()
+	s.opened.Store(true)
 	s.wg.Go(func() { s.applyLoop(watch) })
 	s.wg.Go(func() { s.awaitQuorumRevision(setCaughtUp) })
 	s.wg.Go(s.tickLoop)
 	s.wg.Go(s.connectLoop)
 	s.wg.Go(s.reapLoop)
 	s.wg.Go(s.registerLoop)
+	s.wg.Go(s.replaceOldLeaders)
 	return nil
 }
 
 // Member returns the id of this member.
 func (s *Store) Member() uint64 { return s.self }
+
+// Failed returns a channel that receives an error if the store cannot continue, because the cluster has changed to
+// a storage format that this version cannot read. The caller must then close the store.
+func (s *Store) Failed() <-chan error { return s.failed }
 
 // Close stops the store and waits for its goroutines. Unanswered requests fail with ErrClosed if they
 // were never sent, else with ErrUncertain.

@@ -79,7 +79,7 @@ func (c codec[T]) checkTruncated(t rapid.TB, b []byte) {
 	}
 	c.checkCorrupt(t, append(bytes.Clone(b), 0))
 	other := bytes.Clone(b)
-	other[0] = byte(NewestFormat + 1)
+	other[0] = 0
 	c.checkCorrupt(t, other)
 }
 

@@ -44,8 +44,12 @@ func AppendGuard(dst []byte, g Guard) []byte {
 	return appendInt64(dst, g.Zxid)
 }
 
-// DecodeGuard decodes the value of [GuardKey].
+// DecodeGuard decodes the value of [GuardKey]. It returns a [*FormatError] if the format is newer than
+// [NewestFormat]. A format begins with a write of the guard, so decode the guard before the other values.
 func DecodeGuard(v []byte) (Guard, error) {
+	if len(v) > 0 && Format(v[0]) > NewestFormat {
+		return Guard{}, &FormatError{Format: Format(v[0])}
+	}
 	r, format := newFormatReader("guard", v)
 	g := Guard{Format: format, Epoch: r.uvarint(), Batch: r.uvarint(), Zxid: r.int64()}
 	return finished(&r, g)

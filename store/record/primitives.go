@@ -2,7 +2,6 @@ package record
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math"
 )
 
@@ -30,7 +29,7 @@ func newReader(record string, v []byte) reader {
 func newFormatReader(record string, v []byte) (r reader, format Format) {
 	r = reader{record: record, b: v}
 	if format = Format(r.byte()); r.err == nil && (format < Format1 || format > NewestFormat) {
-		r.fail(fmt.Sprintf("storage format %d, which needs a newer version of Lockkeeper", format))
+		r.fail("unknown storage format")
 	}
 	return r, format
 }

@@ -22,7 +22,10 @@
 // All functions are safe for concurrent use.
 package record
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Version is the first byte of each value and message, except for a [Batch] and a [Guard]: these begin with
 // the storage format.
@@ -40,7 +43,22 @@ const (
 	NewestFormat = Format3 // this version reads all formats up to this one
 )
 
-// ErrCorrupt matches every error of the Decode and Parse functions.
+// A FormatError reports data in a storage format that is newer than [NewestFormat].
+type FormatError struct {
+	Format  Format
+	Version string // a version of Lockkeeper that reads Format; empty: not known
+}
+
+// Error returns the format and the version that it needs.
+func (e *FormatError) Error() string {
+	needed := "a later version"
+	if e.Version != "" {
+		needed = "version " + e.Version
+	}
+	return fmt.Sprintf("the data has storage format %d, but this version of Lockkeeper reads only formats up to %d: keep the data, and install %s", e.Format, NewestFormat, needed)
+}
+
+// ErrCorrupt matches every error of the Decode and Parse functions, except a [*FormatError].
 var ErrCorrupt = errors.New("corrupt record")
 
 // A CorruptError reports a value, message or id that cannot be decoded. It matches [ErrCorrupt].

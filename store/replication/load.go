@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/record"
@@ -23,9 +25,10 @@ type Loader struct {
 	log      []quorum.Revision          // batches after the table
 	tableRev int64                      // revision of the last batch in the table; 0: format 1
 	single   map[string]quorum.Revision // last change of each other key, such as the guard
+	err      error                      // of the first marker that cannot be decoded
 }
 
-// Add adds the next change of the history.
+// Add adds the next change of the history. It is a [quorum.HistoryFunc], and leaves all errors to Finish.
 func (l *Loader) Add(revision int64, e quorum.Event) error {
 	kind, _, ok := record.ParseKey(e.Key)
 	if !ok {
@@ -60,7 +63,8 @@ func (l *Loader) Add(revision int64, e quorum.Event) error {
 		}
 		t, err := record.DecodeMarker(e.Value)
 		if err != nil {
-			return fmt.Errorf("revision %d: %w", revision, err)
+			l.err = cmp.Or(l.err, fmt.Errorf("revision %d: %w", revision, err))
+			return nil
 		}
 		l.checkpointDone(revision, t)
 	default:
@@ -92,8 +96,12 @@ func (l *Loader) checkpointDone(revision int64, t record.Marker) {
 var errGap = errors.New("compaction has removed batches that no checkpoint contains")
 
 // Finish returns the replica. revision is the newest of the history. The Loader must not be used again.
+// Finish returns a [*record.FormatError] if the history has a later storage format.
 func (l *Loader) Finish(revision int64) (*Replica, error) {
 	r := NewReplica()
+	if err := l.applySingleKeys(r); err != nil {
+		return nil, err
+	}
 	if l.tableRev != 0 && l.tableRev < l.oldest && l.oldest <= l.Compacted {
 		return nil, fmt.Errorf("%w: the last checkpoint is at revision %d, and the oldest batch at %d", errGap, l.tableRev, l.oldest)
 	}
@@ -115,14 +123,26 @@ func (l *Loader) Finish(revision int64) (*Replica, error) {
 		}
 	}
 	r.pos.TableRev = l.tableRev
-	for key, rev := range l.single {
-		if err := r.applyKey(rev.Number, &rev.Events[0]); err != nil {
-			return nil, fmt.Errorf("key %q: %w", key, err)
-		}
-	}
 	r.tree.LoadZxid(r.pos.Guard.Zxid)
 	r.pos.Revision = revision
 	return r, nil
+}
+
+// applySingleKeys applies the keys outside the table and the log. If the guard has a later storage format, it
+// returns that error and no other, because values in that format may look corrupt.
+func (l *Loader) applySingleKeys(r *Replica) error {
+	err := l.err
+	for _, key := range slices.Sorted(maps.Keys(l.single)) { // the guard follows the registrations
+		rev := l.single[key]
+		keyErr := r.applyKey(rev.Number, &rev.Events[0])
+		if _, later := errors.AsType[*record.FormatError](keyErr); later {
+			return keyErr
+		}
+		if err == nil && keyErr != nil {
+			err = fmt.Errorf("key %q: %w", key, keyErr)
+		}
+	}
+	return err
 }
 
 // loadKey adds one key of the table to the tree.

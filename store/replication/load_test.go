@@ -54,3 +54,22 @@ func TestLoaderFindsGaps(t *testing.T) {
 		}
 	}
 }
+
+// Values of a later format may look corrupt to this version, and may precede the guard in the history.
+func TestLoaderReportsALaterFormatAndNothingElse(t *testing.T) {
+	const later = record.NewestFormat + 1
+	var l Loader
+	for i, key := range []string{record.MarkerKey, record.EpochKey, record.NodeKey("/a"), record.BatchKey, record.GuardKey, record.RegistrationKey(1)} {
+		value := []byte{byte(later)}
+		if key == record.RegistrationKey(1) {
+			value = record.AppendRegistration(nil, record.Registration{Version: "9.0.0", Format: later})
+		}
+		if err := l.Add(int64(i+2), quorum.Event{Key: key, Value: value}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := l.Finish(9)
+	if got, ok := errors.AsType[*record.FormatError](err); !ok || *got != (record.FormatError{Format: later, Version: "9.0.0"}) || errors.Is(err, record.ErrCorrupt) {
+		t.Errorf("Finish = %v; want a FormatError that names version 9.0.0", err)
+	}
+}

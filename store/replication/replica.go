@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -201,8 +202,7 @@ func (r *Replica) applyKey(revision int64, e *quorum.Event) error {
 		r.pos.Epoch, err = record.DecodeEpoch(e.Value)
 		r.pos.EpochRev = revision
 	case record.GuardKind:
-		r.pos.Guard, err = record.DecodeGuard(e.Value)
-		r.pos.GuardRev = revision
+		err = r.guardWritten(revision, e.Value)
 	case record.IdentityKind:
 		r.pos.Identity, err = record.DecodeIdentity(e.Value)
 	case record.MarkerKind:
@@ -217,6 +217,23 @@ func (r *Replica) applyKey(revision int64, e *quorum.Event) error {
 		} else if registration, decodeErr := record.DecodeRegistration(e.Value); decodeErr == nil {
 			r.registrations[member] = registration // ignore one that cannot be decoded: a newer version wrote it
 		}
+	}
+	return err
+}
+
+// guardWritten applies a new value of the guard key. If the guard has a later storage format, the error names the
+// version of a member that reads it.
+func (r *Replica) guardWritten(revision int64, value []byte) error {
+	guard, err := record.DecodeGuard(value)
+	if later, ok := errors.AsType[*record.FormatError](err); ok {
+		for _, registration := range r.registrations {
+			if registration.Format >= later.Format {
+				later.Version = registration.Version
+			}
+		}
+	}
+	if err == nil {
+		r.pos.Guard, r.pos.GuardRev = guard, revision
 	}
 	return err
 }

@@ -54,8 +54,10 @@ func (w *Writer) takeOver(now time.Duration) {
 	txn := quorum.Txn{
 		Guards: []quorum.Guard{quorum.ModRevisionIs(record.EpochKey, at.EpochRev)},
 		Ops: []quorum.Op{
-			{Key: record.EpochKey, Value: record.AppendEpoch(nil, epoch)},
+			// The guard must come first. A released version that cannot read it records the guard's revision and
+			// ignores the rest. With the epoch's revision too, it could take over and write its own format.
 			{Key: record.GuardKey, Value: record.AppendGuard(nil, guard)},
+			{Key: record.EpochKey, Value: record.AppendEpoch(nil, epoch)},
 		},
 	}
 	if w.rules.On(rule.GuardTakeovers) {

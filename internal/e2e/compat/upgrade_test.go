@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -49,15 +50,26 @@ func TestRollingUpgrade(t *testing.T) {
 	stored.checkUsable(t, c)
 }
 
+// forEachRelease runs a test with each released version, in parallel.
+func forEachRelease(t *testing.T, test func(*testing.T, *buildtest.Version)) {
+	t.Parallel()
+	for _, commit := range []string{buildtest.First, buildtest.Second} {
+		t.Run(commit[:7], func(t *testing.T) {
+			t.Parallel()
+			test(t, buildtest.ReleaseAt(t, commit))
+		})
+	}
+}
+
 // longSessions are flags of members that allow ZooKeeper sessions to outlive the tests.
 var longSessions = []string{"--zookeeper-max-session-timeout", sessionTTL.String()}
 
-// TestReleasedDataOpens stores data in a member of the release, saves a snapshot and kills the member. This
+// TestReleasedDataOpens stores data in a member of each release, saves a snapshot and kills the member. This
 // version must find all data in the data directory, and also after a restore from the snapshot. Programs that
-// were written for the release must work with this version's SDK, at members of both versions.
-func TestReleasedDataOpens(t *testing.T) {
-	t.Parallel()
-	r := buildtest.Release(t)
+// were written for the first release must work with this version's SDK, at members of both versions.
+func TestReleasedDataOpens(t *testing.T) { forEachRelease(t, testReleasedDataOpens) }
+
+func testReleasedDataOpens(t *testing.T, r *buildtest.Version) {
 	c := clustertest.Start(t, 1, clustertest.Options{Binary: r.Binary, Flags: longSessions})
 	m := c.Members[0]
 	zookeeper := dialZooKeeper(t, c)
@@ -67,7 +79,7 @@ func TestReleasedDataOpens(t *testing.T) {
 	if result := c.RunBinary(t, r.Binary, "snapshot", "save", snapshot); result.Code != 0 {
 		t.Fatalf("save a snapshot with the release: %s%s", result.Out, result.Err)
 	}
-	programs := buildExamples(t, r, sourceTree)
+	programs := buildExamples(t, buildtest.Release(t), sourceTree)
 	runExamples(t, programs, m)
 
 	m.Kill(t)
@@ -90,21 +102,27 @@ func TestReleasedDataOpens(t *testing.T) {
 	runExamples(t, programs, restored)
 }
 
-// TestReturnToTheRelease starts the release with the data of this version. It must refuse a data directory in
+// TestReturnToTheRelease starts each release with the data of this version. It must refuse a data directory in
 // a later storage format, and find all data after a restore from a snapshot.
-func TestReturnToTheRelease(t *testing.T) {
-	t.Parallel()
-	r := buildtest.Release(t)
+func TestReturnToTheRelease(t *testing.T) { forEachRelease(t, testReturnToTheRelease) }
+
+func testReturnToTheRelease(t *testing.T, r *buildtest.Version) {
 	c := clustertest.Start(t, 1, clustertest.Options{Flags: longSessions})
 	m := c.Members[0]
 	stored := storeData(t, c, dialZooKeeper(t, c))
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	early := fields{"session": stored.holder, "request_id": "late"} // the session records this id as ended
+	if err := client.Do(t.Context(), http.MethodPost, "/v1/locks/stored/free/release", early, 0, new(any)); clustertest.ErrorCode(err) != "not_held" {
+		t.Fatalf("release before the acquire: %v; want not_held", err)
+	}
 	snapshot := filepath.Join(t.TempDir(), "new.snapshot")
 	c.MustRun(t, "snapshot", "save", snapshot)
 
 	m.Kill(t)
 	m.SetBinary(r.Binary)
 	m.Restart(t)
-	if err := m.WaitExit(t); err == nil || !strings.Contains(m.Log(t), "unknown version") {
+	if err := m.WaitExit(t); err == nil || !strings.Contains(m.Log(t), "corrupt") {
 		t.Errorf("the release runs with a data directory in a later storage format: %v", err)
 	}
 

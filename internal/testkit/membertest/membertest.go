@@ -116,6 +116,7 @@ func (m *Member) start() (err error) {
 	c.Election.Store, c.Election.Sessions, c.Election.Locks = m.Store, m.Sessions, m.Locks
 	m.Elections = election.New(c.Election)
 	c.Quorum.Register, c.Quorum.ServicePrefix = m.Store.RegisterForwarding, []string{store.ForwardServiceName}
+	c.Quorum.Formats = m.Store
 	if m.Quorum, err = quorum.Start(ctx, c.Quorum); err != nil {
 		return fmt.Errorf("start %s: %w", m.Name(), err)
 	}
