@@ -138,7 +138,7 @@ SEED     ?=
 .PHONY: robustness robustness-rules
 robustness: ## run clients and random faults for DURATION (30m), or repeat them with SEED
 	scripts/robustness.sh TestRobustness $(DURATION) $(SEED)
-robustness-rules: # show that "robustness" finds errors: take out three safety rules, each for at most DURATION
+robustness-rules: # show that "robustness" finds errors: take out safety rules, one at a time, each for at most DURATION
 	scripts/robustness.sh TestMissingRulesAreFound $(DURATION) $(SEED)
 
 .PHONY: readme

@@ -85,10 +85,10 @@ type clients struct {
 	stopping chan struct{} // closed when the clients should stop after their current cycle
 	wg       sync.WaitGroup
 	history  *history.History
+	ledger   ledger
 }
 
-// startClients starts all clients. Three of them are beside a member, and can reach only that one while it is cut
-// off.
+// startClients starts the clients of a round.
 func (s *suite) startClients(t *testing.T, round int) *clients {
 	t.Helper()
 	// After a restore, sessions of the previous round may still have their locks. So each round has new ones.
@@ -96,6 +96,20 @@ func (s *suite) startClients(t *testing.T, round int) *clients {
 	c := &clients{suite: s, prefix: prefix, stopping: make(chan struct{}), history: history.New(prefix+"history", 0)}
 	c.ctx, c.cancel = context.WithCancel(t.Context())
 	t.Cleanup(c.cancel)
+	if s.workload == allRecipes {
+		c.startWorkers(t)
+	} else {
+		c.startProtocols(t)
+	}
+	c.waitProgress(t)
+	return c
+}
+
+// startProtocols starts the clients of the workload "protocols". Three of them are beside a member, and can reach only
+// that one while it is cut off.
+func (c *clients) startProtocols(t *testing.T) {
+	t.Helper()
+	s := c.suite
 	hub, beside := s.network.Hub, s.network.Members
 	c.start("sdk-1", hub, c.runSDK)
 	c.start("sdk-2", beside[0], c.runSDK)
@@ -113,8 +127,6 @@ func (s *suite) startClients(t *testing.T, round int) *clients {
 		c.startProgram(t, "curator", s.curator)
 		c.startProgram(t, "kazoo", s.kazoo)
 	}
-	c.waitProgress(t)
-	return c
 }
 
 // start starts a client in this process. It runs until the clients are stopped.
@@ -165,7 +177,7 @@ func (c *clients) stop(t *testing.T) {
 		c.cancel()
 	}
 	for _, p := range c.programs {
-		p.stop(t)
+		p.stop(t, interrupted)
 	}
 	done := make(chan struct{})
 	go func() { // ends when the clients have stopped, at the latest after c.cancel

@@ -7,13 +7,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// inject begins a fault of a member. The returned function ends it.
+// inject begins a fault of a member or a client. The returned function ends it.
 func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()) {
 	t.Helper()
 	namespace := s.network.Members[slices.Index(s.cluster.Members, m)]
@@ -50,6 +51,14 @@ func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()
 				m.Restart(t)
 			}
 		}
+	case pauseClient:
+		child := s.clients.programs[f.Target%len(s.clients.programs)].child
+		child.Signal(t, syscall.SIGSTOP)
+		return func() { child.Signal(t, syscall.SIGCONT) }
+	case killClient:
+		programs, i := s.clients.programs, f.Target%len(s.clients.programs)
+		programs[i].stop(t, true)
+		programs[i] = s.clients.startWorkerProcess(t, programs[i].client)
 	case moveLeader:
 		s.moveLeader(t, m)
 	case clockJump:

@@ -5,6 +5,7 @@
 package robustness
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"os"
 	"strconv"
@@ -14,7 +15,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-func TestMain(m *testing.M) { clustertest.Main(m) }
+func TestMain(m *testing.M) {
+	if settings := os.Getenv(workerVariable); settings != "" {
+		runWorkerProcess(settings)
+		return
+	}
+	clustertest.Main(m)
+}
 
 // The environment variables that configure a run.
 const (
@@ -40,13 +47,13 @@ func readSettings(t *testing.T) (duration time.Duration, seed uint64) {
 	return duration, seed
 }
 
-// TestRobustness runs the suite. Without a duration, it runs one short round without the clients and faults that
-// need other programs, other builds or disks of their own.
+// TestRobustness runs each workload for half of the duration. Without a duration, it runs one short round of each,
+// without the clients and faults that need other programs, other builds or disks of their own.
 func TestRobustness(t *testing.T) {
 	duration, seed := readSettings(t)
-	s := newSuite(t, seed, duration > 0)
-	if duration == 0 {
-		duration = 20 * time.Second
+	for _, w := range []workload{allProtocols, allRecipes} {
+		if !t.Run(string(w), func(t *testing.T) { newSuite(t, w, seed, duration > 0).run(t, cmp.Or(duration/2, 15*time.Second)) }) {
+			return
+		}
 	}
-	s.run(t, duration)
 }

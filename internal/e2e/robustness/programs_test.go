@@ -18,15 +18,16 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
-// A program is a client in another language. Its arguments are the servers, the session timeout in milliseconds, its
-// name, and the path and the counter's file of each lock. After each hold it sends "counted LOCK N", with the index
-// of the lock. It sends "violation TEXT" if another client has a later token while it holds the lock. It stops at the
-// end of its standard input.
+// A program is a client in another process. It stops at the end of its standard input.
 type program struct {
-	child *childtest.Child
-	done  chan struct{} // closed when all its messages are read
+	client *client
+	child  *childtest.Child
+	done   chan struct{} // closed when all its messages are read
 }
 
+// startProgram starts a client in another language. Its arguments are the servers, the session timeout in milliseconds,
+// its name, and the path and the counter's file of each lock. After each hold it sends "counted LOCK N", with the index
+// of the lock. It sends "violation TEXT" if another client has a later token while it holds the lock.
 func (c *clients) startProgram(t *testing.T, name string, command []string) {
 	t.Helper()
 	var servers []string
@@ -39,15 +40,22 @@ func (c *clients) startProgram(t *testing.T, name string, command []string) {
 		command = append(command, "/"+l.name, l.counter.Path())
 	}
 	// Do not use the test's context: it ends before the cleanup, which must wait for the process.
-	p := &program{childtest.Start(t, exec.CommandContext(context.Background(), command[0], command[1:]...)), make(chan struct{})}
-	x := &client{name: name}
+	cmd, x := exec.CommandContext(context.Background(), command[0], command[1:]...), &client{name: name}
+	p := runProgram(t, cmd, x, func(message string) { c.readMessage(x, message) })
 	c.list, c.programs = append(c.list, x), append(c.programs, p)
+}
+
+// runProgram starts a client's process, and calls read with each of its messages.
+func runProgram(t *testing.T, cmd *exec.Cmd, x *client, read func(message string)) *program {
+	t.Helper()
+	p := &program{x, childtest.Start(t, cmd), make(chan struct{})}
 	go func() { // ends with the program
 		defer close(p.done)
 		for message := range p.child.Messages {
-			c.readMessage(x, message)
+			read(message)
 		}
 	}()
+	return p
 }
 
 // readMessage handles a message of a client in another process.
@@ -61,10 +69,15 @@ func (c *clients) readMessage(x *client, message string) {
 	x.cycles.Add(1)
 }
 
-func (p *program) stop(t *testing.T) {
+// stop stops the program, and waits until its messages are read.
+func (p *program) stop(t *testing.T, kill bool) {
 	t.Helper()
-	p.child.Release(t)
-	p.child.Wait(t)
+	if kill {
+		p.child.Kill()
+	} else {
+		p.child.Release(t)
+		p.child.Wait(t)
+	}
 	<-p.done
 }
 

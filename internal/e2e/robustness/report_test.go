@@ -138,17 +138,17 @@ func (r *report) finish(t *testing.T, s *suite) {
 			writeFile(t, filepath.Join(dir, filepath.Base(l.name)+".counter"), string(text))
 		}
 	}
-	table := r.table()
+	table := r.table(s.workload)
 	writeFile(t, filepath.Join(dir, "report.md"), table+"\n```\n"+strings.Join(r.events, "\n")+"\n```\n")
 	repeat := fmt.Sprintf("%s=%d go test ./internal/e2e/robustness -run %s", seedVariable, r.seed, t.Name())
 	if s.full {
-		repeat = fmt.Sprintf("make robustness DURATION=%v SEED=%d", r.took.Round(time.Second), r.seed)
+		repeat = fmt.Sprintf("make robustness DURATION=%v SEED=%d", 2*r.took.Round(time.Second), r.seed) // each workload gets half
 	}
 	t.Logf("%s\nThe report is in %s. Repeat this run with: %s", table, dir, repeat)
 }
 
 // table returns the results as a Markdown table.
-func (r *report) table() string {
+func (r *report) table(w workload) string {
 	var text strings.Builder
 	row := func(name, format string, args ...any) {
 		fmt.Fprintf(&text, "| %s | %s |\n", name, fmt.Sprintf(format, args...))
@@ -163,15 +163,18 @@ func (r *report) table() string {
 	}
 	row("commit", "%s", commit())
 	row("---", "---")
+	row("workload", "%s", w)
 	row("seed", "%d", r.seed)
 	row("duration", "%v", r.took.Round(time.Second))
 	row("machine", "%s", machine())
 	row("faults", "%d: %s", total, list(r.faults))
 	row("operations", "%d: %s", operations, list(r.cycles))
 	row("**violations**", "**%d**", len(r.violations))
-	row("longest gap between a counter's increments", "%v", r.longest.Round(time.Millisecond))
 	row("slowest return of all clients to work after a fault", "%v", r.slowest.Round(time.Millisecond))
-	row("slowest expiry after the TTL, without a fault", "%v", r.lateness.Round(time.Millisecond))
+	if w == allProtocols {
+		row("longest gap between a counter's increments", "%v", r.longest.Round(time.Millisecond))
+		row("slowest expiry after the TTL, without a fault", "%v", r.lateness.Round(time.Millisecond))
+	}
 	return text.String()
 }
 

@@ -32,13 +32,18 @@ const (
 	replaceMember kind = "replace"       // the member loses its data, is removed and joins again
 	saveSnapshot  kind = "snapshot"      // "lockkeeper snapshot save"; the next round begins with its restore
 	upgradeMember kind = "upgrade"       // from the release to this version
+	pauseClient   kind = "pause client"  // SIGSTOP to a process of workers until the end
+	killClient    kind = "kill client"   // SIGKILL, and a new process at once
 )
 
 // basicKinds need nothing but network namespaces, and work with members of the release.
 var basicKinds = []kind{killMember, pauseMember, cutOff, cutSending, cutReceiving, restartMember, moveLeader, killAll}
 
-// otherKinds are the kinds that only long runs have.
-var otherKinds = []kind{slowNetwork, slowDisk, fullDisk, noFreeByte, clockJump, replaceMember, saveSnapshot}
+// longKinds are the kinds that only long runs have.
+var longKinds = []kind{slowNetwork, slowDisk, fullDisk, noFreeByte, replaceMember}
+
+// otherKinds are the kinds that only long runs of the workload "protocols" have. Certificates need a correct clock.
+var otherKinds = append([]kind{clockJump, saveSnapshot}, longKinds...)
 
 // combinableKinds can affect one member while another one has a fault, too.
 var combinableKinds = []kind{killMember, pauseMember, cutOff, cutSending, cutReceiving, slowNetwork, slowDisk, fullDisk}
@@ -52,7 +57,7 @@ type fault struct {
 
 func (f fault) String() string {
 	switch f.Kind {
-	case killAll, saveSnapshot, upgradeMember:
+	case killAll, saveSnapshot, upgradeMember, pauseClient, killClient:
 		return string(f.Kind)
 	case clockJump:
 		return fmt.Sprintf("%s by %v", f.Kind, f.Jump)
@@ -86,13 +91,21 @@ type round struct {
 }
 
 // planRound derives a round from the seed of the run. A round has each kind of fault at least once. Every third
-// round of a full run begins with members of the release.
-func planRound(seed uint64, number int, full bool) round {
+// round of a full run of the workload "protocols" begins with members of the release.
+func planRound(w workload, seed uint64, number int, full bool) round {
 	random := rand.New(rand.NewPCG(seed, uint64(number)))
 	kinds := slices.Clone(basicKinds)
 	var later []kind
-	r := round{Upgrade: full && number%3 == 1}
+	r := round{Upgrade: w == allProtocols && full && number%3 == 1}
 	switch {
+	case w == allRecipes:
+		// A follower that lags decides about late attempts from an old tree. Even the shortest run has that.
+		for _, k := range []kind{cutOff, pauseMember} {
+			r.Steps = append(r.Steps, step{Faults: []fault{{Kind: k, Target: 1 + random.IntN(2)}}, For: 3 * time.Second, Rest: time.Second})
+		}
+		if kinds = append(kinds, pauseClient, killClient); full {
+			kinds = append(kinds, longKinds...)
+		}
 	case r.Upgrade:
 		kinds = append(kinds, upgradeMember, upgradeMember, upgradeMember)
 		later = slices.Clone(otherKinds)
@@ -120,8 +133,10 @@ func planStep(random *rand.Rand, k kind, full bool) step {
 		s.Faults[0].Jump = time.Duration(random.IntN(48*3600)-24*3600) * time.Second
 	case moveLeader:
 		s.Faults[0].Target, s.For = 1+random.IntN(2), 0
-	case saveSnapshot:
+	case saveSnapshot, killClient:
 		s.For = 0
+	case pauseClient:
+		s.For = time.Duration(length*9000) * time.Millisecond // often longer than the TTL
 	}
 	if second := combinableKinds[random.IntN(len(combinableKinds))]; slices.Contains(combinableKinds, k) && random.IntN(4) == 0 {
 		if full || slices.Contains(basicKinds, second) {
@@ -134,8 +149,8 @@ func planStep(random *rand.Rand, k kind, full bool) step {
 func TestPlanRound(t *testing.T) {
 	for seed := range uint64(50) {
 		for number := range 4 {
-			r := planRound(seed, number, true)
-			if again := planRound(seed, number, true); !reflect.DeepEqual(r, again) {
+			r := planRound(allProtocols, seed, number, true)
+			if again := planRound(allProtocols, seed, number, true); !reflect.DeepEqual(r, again) {
 				t.Fatalf("seed %d gives the rounds %v and %v", seed, r, again)
 			}
 			seen := map[kind]int{}

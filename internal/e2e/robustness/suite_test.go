@@ -18,14 +18,26 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
+// A workload is a set of clients with their checks.
+type workload string
+
+const (
+	allProtocols workload = "protocols" // clients of every protocol share two locks, also across restores and upgrades
+	allRecipes   workload = "recipes"   // workers use every recipe through bad proxies, with TLS and accounts
+)
+
 // A suite is a cluster with its clients and checks.
 type suite struct {
-	seed    uint64
-	full    bool // with all clients and faults
-	report  *report
-	network *clustertest.Network
-	cluster *clustertest.Cluster
-	locks   []*sharedLock
+	workload workload
+	seed     uint64
+	full     bool // with all clients and faults
+	report   *report
+	network  *clustertest.Network
+	cluster  *clustertest.Cluster
+	locks    []*sharedLock  // only for allProtocols
+	workers  workerSettings // only for allRecipes
+	proxies  *proxies       // only for allRecipes
+	clients  *clients       // of the current round
 
 	command      string   // path of this version's binary
 	release      string   // path of the release's binary
@@ -41,10 +53,10 @@ type suite struct {
 }
 
 // newSuite builds all programs and starts three members. With full, members have disks of their own.
-func newSuite(t *testing.T, seed uint64, full bool) *suite {
+func newSuite(t *testing.T, w workload, seed uint64, full bool) *suite {
 	t.Helper()
-	s := &suite{seed: seed, full: full, report: newReport(seed)}
-	if full {
+	s := &suite{workload: w, seed: seed, full: full, report: newReport(seed)}
+	if full && w == allProtocols {
 		s.release = buildtest.Release(t).Binary
 		s.clockBinary, s.clockFile = buildClockBinary(t)
 		s.curator, s.kazoo = childtest.Java(t, "testdata/CuratorCounter.java"), kazooCommand(t)
@@ -56,21 +68,27 @@ func newSuite(t *testing.T, seed uint64, full bool) *suite {
 // start starts the members.
 func (s *suite) start(t *testing.T) {
 	t.Helper()
-	for _, name := range []string{"a", "b"} {
-		s.locks = append(s.locks, &sharedLock{name: "robustness/" + name, counter: clienttest.OpenCounter(t, filepath.Join(t.TempDir(), name))})
-	}
 	s.command = clustertest.Binary(t)
 	s.network = clustertest.NewNetwork(t, 3)
-	o := clustertest.Options{Network: s.network, Binary: s.ruleBinary, Env: s.ruleSettings}
+	o := clustertest.Options{Network: s.network, Binary: s.ruleBinary, Env: s.ruleSettings, Protected: s.workload == allRecipes}
 	if s.full {
 		o.DataDir = t.TempDir()
 		for _, name := range []string{"m1", "m2", "m3"} {
 			clustertest.MountImage(t, filepath.Join(o.DataDir, name), "700M")
 		}
 		o.Flags = append(o.Flags, "--min-free-disk", "100MiB")
+	}
+	if s.clockFile != nil {
 		o.Env = append(o.Env, clockVariable+"="+s.clockFile.Name())
 	}
 	s.cluster = clustertest.Start(t, 3, o)
+	if s.workload == allRecipes {
+		s.prepareWorkers(t)
+		return
+	}
+	for _, name := range []string{"a", "b"} {
+		s.locks = append(s.locks, &sharedLock{name: "robustness/" + name, counter: clienttest.OpenCounter(t, filepath.Join(t.TempDir(), name))})
+	}
 	if s.full {
 		m := s.cluster.Members[2]
 		m.Stop(t)
@@ -87,24 +105,28 @@ func (s *suite) run(t *testing.T, duration time.Duration) {
 	s.report.begun = time.Now()
 	end := s.report.begun.Add(duration)
 	for number := 0; time.Now().Before(end) && !s.report.failed(); number++ {
-		r := planRound(s.seed, number, s.full)
+		r := planRound(s.workload, s.seed, number, s.full)
 		s.report.logf(t, "round %d", number)
 		if s.snapshot != "" {
 			s.restore(t, r.Upgrade)
 		}
-		clients := s.startClients(t, number)
+		s.clients = s.startClients(t, number)
 		for _, step := range r.Steps {
 			if !time.Now().Before(end) || s.report.failed() {
 				break
 			}
 			s.runStep(t, step)
-			clients.waitProgress(t)
+			s.clients.waitProgress(t)
 			clustertest.Sleep(t, step.Rest)
 		}
-		clients.stop(t)
+		s.clients.stop(t)
 		s.checkCounters(t)
 		s.checkEqualData(t)
-		if !s.report.failed() { // otherwise, holders can be left
+		switch {
+		case s.report.failed(): // holders can be left
+		case s.workload == allRecipes:
+			s.checkSessionsEnd(t)
+		default:
 			s.checkQueues(t)
 		}
 	}
@@ -201,10 +223,13 @@ func (s *suite) checkQueues(t *testing.T) {
 // runStep injects the faults of a step, ends them, and waits until all members are ready.
 func (s *suite) runStep(t *testing.T, x step) {
 	t.Helper()
-	s.report.disturb(true)
-	defer s.report.disturb(false)
 	leader := s.cluster.WaitLeader(t)
 	targets := append([]*clustertest.Member{leader}, s.cluster.Others(leader)...)
+	if s.proxies != nil {
+		s.proxies.aim(t, slices.Index(s.cluster.Members, targets[x.Faults[0].Target]))
+	}
+	s.report.disturb(true)
+	defer s.report.disturb(false)
 	s.report.logf(t, "%v (the leader is %s)", x, leader.Name)
 	var heal []func()
 	for _, f := range x.Faults {

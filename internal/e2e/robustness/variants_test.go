@@ -78,12 +78,12 @@ import (
 	"strconv"
 )
 
-var off = func() uint64 {
-	n, err := strconv.ParseUint(os.Getenv("` + ruleVariable + `"), 10, 6)
+var off = func() Rule {
+	n, err := strconv.ParseUint(os.Getenv("` + ruleVariable + `"), 10, 8)
 	if err != nil {
 		panic(err)
 	}
-	return 1 << n
+	return Rule(n)
 }()
 `
 
@@ -91,8 +91,9 @@ var off = func() uint64 {
 func buildRuleBinary(t *testing.T) string {
 	t.Helper()
 	source := filepath.Join(filepath.Dir(goEnv(t, "GOMOD")), "internal", "rule")
+	const on = "func (s Set) On(r Rule) bool { return "
 	return buildVariant(t, map[string]string{
-		filepath.Join(source, "rule.go"): replaceOnce(t, filepath.Join(source, "rule.go"), "return s.off&(1<<r) == 0", "return (s.off|off)&(1<<r) == 0"),
+		filepath.Join(source, "rule.go"): replaceOnce(t, filepath.Join(source, "rule.go"), on, on+"r != off && "),
 		filepath.Join(source, "off.go"):  ruleSource,
 	})
 }
@@ -132,16 +133,19 @@ func replaceOnce(t *testing.T, path, before, after string) string {
 
 // missingRules are the rules without which TestMissingRulesAreFound runs the suite. See package rule.
 var missingRules = []struct {
-	name string
-	rule rule.Rule
+	name     string
+	rule     rule.Rule
+	workload workload
 }{
-	{"ResetKeepAlives", rule.ResetKeepAlives},
-	{"RememberGuard", rule.RememberGuard},
-	{"EvaluateAfterPreviousBatch", rule.EvaluateAfterPreviousBatch},
+	{"ResetKeepAlives", rule.ResetKeepAlives, allProtocols},
+	{"RememberGuard", rule.RememberGuard, allProtocols},
+	{"EvaluateAfterPreviousBatch", rule.EvaluateAfterPreviousBatch, allProtocols},
+	{"WithdrawOwnAttempt", rule.WithdrawOwnAttempt, allRecipes},
+	{"GrantBeatsTimeout", rule.GrantBeatsTimeout, allRecipes},
 }
 
 // TestMissingRulesAreFound shows that the suite finds errors. It runs the suite with members that ignore one
-// safety rule of the replication protocol, until the suite reports a violation.
+// safety rule, until the suite reports a violation.
 func TestMissingRulesAreFound(t *testing.T) {
 	duration, seed := readSettings(t)
 	if duration == 0 {
@@ -150,7 +154,7 @@ func TestMissingRulesAreFound(t *testing.T) {
 	binary := buildRuleBinary(t)
 	for _, missing := range missingRules {
 		t.Run(missing.name, func(t *testing.T) {
-			s := &suite{seed: seed, report: newReport(seed), ruleBinary: binary, ruleSettings: []string{fmt.Sprintf("%s=%d", ruleVariable, missing.rule)}}
+			s := &suite{workload: missing.workload, seed: seed, report: newReport(seed), ruleBinary: binary, ruleSettings: []string{fmt.Sprintf("%s=%d", ruleVariable, missing.rule)}}
 			s.report.expected = true
 			s.start(t)
 			s.run(t, duration)

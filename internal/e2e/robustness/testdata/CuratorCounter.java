@@ -9,7 +9,7 @@ import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryOneTime;
 
-/** Counts in files that only locks protect, with Curator. See type program in programs_test.go. */
+/** Counts in files that only locks protect, with Curator. See startProgram in programs_test.go. */
 public class CuratorCounter {
     static class Mutex extends InterProcessMutex {
         Mutex(CuratorFramework client, String path) { super(client, path); }

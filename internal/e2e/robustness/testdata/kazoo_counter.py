@@ -1,4 +1,4 @@
-"""Counts in files that only locks protect, with kazoo. See type program in programs_test.go."""
+"""Counts in files that only locks protect, with kazoo. See startProgram in programs_test.go."""
 
 import logging
 import os
