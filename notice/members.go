@@ -1,6 +1,7 @@
 package notice
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -14,7 +15,7 @@ const (
 	maxTimerDelay  = time.Second
 	maxClockMove   = time.Second
 	eventNoticeTTL = 5 * time.Minute     // how long the notice of a pause or a jump of the clock stays active
-	expiryWarning  = 14 * 24 * time.Hour // the notice begins this long before a certificate expires
+	expiryWarning  = 14 * 24 * time.Hour // the default of CertificateFile.Warning
 )
 
 // RoundFsync rounds a time up to a power of two, in milliseconds. The members report the median of their fsyncs in this
@@ -103,11 +104,15 @@ func clockJump(m *Measurements) []Notice {
 	}}
 }
 
-// A CertificateFile is a file with the certificate of a member.
+// A CertificateFile is a file with the certificate of a member, or with CAs. It describes the certificate in the file
+// that must be renewed next.
 type CertificateFile struct {
-	File    string
-	Left    time.Duration // until it expires; negative afterwards
-	Problem string        // why the file cannot be used; empty: it can
+	File         string
+	Left         time.Duration // until it expires; negative afterwards
+	Problem      string        // why the file cannot be used; empty: it can
+	Warning      time.Duration // the notice begins when this much time is left; 0: 14 days
+	CA           string        // its subject if it is a CA; empty: it is the member's own certificate
+	NeedsRestart bool          // the member uses a new file only after a restart
 }
 
 func certificates(m *Measurements) (found []Notice) {
@@ -116,13 +121,21 @@ func certificates(m *Measurements) (found []Notice) {
 			Kind: Certificate, subject: c.File,
 			Fix: fmt.Sprintf("Replace the file %s at %s. No restart is needed.", c.File, m.Member),
 		}
+		if c.NeedsRestart {
+			n.Fix = fmt.Sprintf("Add a new CA to %s at all members, restart them one by one, and renew their certificates.", c.File)
+		}
+		name := "certificate " + c.File
+		if c.CA != "" {
+			name = fmt.Sprintf("CA %q in %s", c.CA, c.File)
+		}
 		switch {
 		case c.Problem != "":
 			n.Text = fmt.Sprintf("%s cannot use its certificate file: %s.", m.Member, c.Problem)
+			n.Fix = fmt.Sprintf("Correct the file at %s. The member keeps the last good files, but may not start with these.", m.Member)
 		case c.Left <= 0:
-			n.Text = fmt.Sprintf("The certificate %s of %s has expired.", c.File, m.Member)
-		case c.Left <= expiryWarning:
-			n.Text = fmt.Sprintf("The certificate %s of %s expires in %s.", c.File, m.Member, readable(c.Left))
+			n.Text = fmt.Sprintf("The %s of %s has expired.", name, m.Member)
+		case c.Left <= cmp.Or(c.Warning, expiryWarning):
+			n.Text = fmt.Sprintf("The %s of %s expires in %s.", name, m.Member, readable(c.Left))
 		default:
 			continue
 		}

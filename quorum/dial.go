@@ -3,12 +3,10 @@ package quorum
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
@@ -17,6 +15,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/lockkeeper/lockkeeper/internal/pemfile"
 )
 
 // callMember calls a method of joinService at another member. addr is that member's --client-listen, which despite
@@ -48,7 +48,7 @@ func (r *resolvedConfig) callMember(ctx context.Context, addr *url.URL, method s
 func (r *resolvedConfig) dial(addr *url.URL, options ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
 	if addr.Scheme == "https" {
-		conf, err := r.ClientTLS.ClientConfig()
+		conf, err := r.ClientTLS.renewingConfig()
 		if err != nil {
 			return nil, err
 		}
@@ -65,19 +65,39 @@ func (t TLS) ClientConfig() (*tls.Config, error) {
 	if t.Empty() {
 		return conf, nil
 	}
-	cert, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
+	ca := pemfile.File{Flag: "tls-ca-file", Name: t.CAFile}
+	if err := ca.Read(); err != nil {
+		return nil, err
+	}
+	cas, err := ca.Certificates()
 	if err != nil {
-		return nil, fmt.Errorf("load certificate: %w", err)
+		return nil, err
 	}
-	ca, err := os.ReadFile(t.CAFile)
+	pair, err := t.readPair(nil)
 	if err != nil {
-		return nil, fmt.Errorf("load CA file: %w", err)
+		return nil, err
 	}
-	conf.Certificates, conf.RootCAs = []tls.Certificate{cert}, x509.NewCertPool()
-	if !conf.RootCAs.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("load CA file: no certificate in %s", t.CAFile)
-	}
+	conf.RootCAs, conf.Certificates = pemfile.Pool(cas), []tls.Certificate{*pair}
 	return conf, nil
+}
+
+// renewingConfig is like ClientConfig, but reads the certificate at each handshake: a gRPC client connects again for as
+// long as the member runs, which may be longer than its first certificate is valid.
+func (t TLS) renewingConfig() (*tls.Config, error) {
+	conf, err := t.ClientConfig()
+	if err == nil && !t.Empty() {
+		conf.GetClientCertificate = t.readPair
+	}
+	return conf, err
+}
+
+func (t TLS) readPair(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	cert, key := pemfile.File{Flag: "tls-cert-file", Name: t.CertFile}, pemfile.File{Flag: "tls-key-file", Name: t.KeyFile}
+	if err := errors.Join(cert.Read(), key.Read()); err != nil {
+		return nil, err
+	}
+	pair, _, err := pemfile.Pair(&cert, &key)
+	return &pair, err
 }
 
 // Dial returns a connection to the --client-listen of another member. It connects on first use. The

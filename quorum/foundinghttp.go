@@ -112,7 +112,7 @@ func (f *founder) handleQuestion(w http.ResponseWriter, req *http.Request) {
 
 // peerTransport returns a transport for other members' peer listeners. It uses no proxy.
 func (r *resolvedConfig) peerTransport() (*http.Transport, error) {
-	conf, err := r.PeerTLS.ClientConfig()
+	conf, err := r.PeerTLS.renewingConfig()
 	if err != nil {
 		return nil, err
 	}

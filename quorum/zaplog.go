@@ -50,6 +50,13 @@ var expectedMessages = map[string]bool{
 	"Failed to detect schema version":                 true, // for a new database; etcd retries
 	"failed to update storage version":                true,
 	"rejecting promote learner: learner is not ready": true,
+
+	// etcd repeats a read when a new leader has committed its first entry, and then gets two responses.
+	"ignored out-of-date read index response; local node read indexes queueing up and waiting to be in sync with leader": true,
+
+	// Both are about the socket of httpSocket, not about a listener for other members.
+	"scheme is http or unix while key and cert files are present; ignoring key and cert files":           true,
+	"scheme is http or unix while --client-cert-auth is enabled; ignoring client cert auth for this URL": true,
 }
 
 // clusterMismatchMessages are logged by etcd for each request between members of different

@@ -3,90 +3,116 @@ package server
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"log/slog"
-	"math"
-	"os"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/pemfile"
 )
 
 const (
-	fileCheckInterval  = time.Second         // the shortest time between two reads of the certificate files
-	fileReadWait       = 2 * time.Second     // how long a handshake waits for the files
-	expiryWarning      = 14 * 24 * time.Hour // the log warns this long before a certificate expires
+	fileCheckInterval  = time.Second     // the shortest time between two reads of the certificate files
+	fileReadWait       = 2 * time.Second // how long a caller waits for the files
 	expiryWarningEvery = 24 * time.Hour
 )
 
-// A certificate is the member's certificate for clients, with its key and the CA of the clients' certificates. A
-// handshake reads the files again, at most once per fileCheckInterval. Files that cannot be used, for example because
-// they are half written, leave the old certificate in effect. A file that is a pipe is read once, at the start. A
-// certificate is safe for concurrent use.
+// A certificate is a group of files: a certificate with its key, CAs, or all three. A member has one for clients, one
+// for other members, and one for the issuer of JWTs. Each is checked in the same way at the start and whenever it is
+// read again. Files that cannot be used, for example because they are half written, leave the old ones in effect. A
+// file that is a pipe is read once, at the start. A certificate is safe for concurrent use.
 type certificate struct {
-	files     TLS
-	membersCA string // --tls-ca-file, or empty; a CA for clients must not be in this file, or be signed by a CA in it
-	log       *slog.Logger
-	inUse     atomic.Pointer[loadedCertificate]
-	problem   atomic.Pointer[string] // why the files could not be used at the last try; nil: they could
+	// accept has the checks for the purpose of the files, and may put them into effect. current is nil at the start.
+	accept  func(next, current *loadedCertificate) error
+	log     *slog.Logger
+	inUse   atomic.Pointer[loadedCertificate]
+	problem atomic.Pointer[error] // why the files could not be used at the last try; points to nil if they could
 
 	reading chan struct{} // has an element while a goroutine reads the files; only that goroutine uses the fields below
 	checked time.Time     // when the files were last read
-	content [3]string     // the certificate, key and CA files as last read, even if they were unusable
+	files   pemFiles      // as last read, even if they were unusable
 	warned  time.Time     // when the log last warned of the expiry
 }
 
+type pemFiles struct{ cert, key, ca pemfile.File }
+
 // A loadedCertificate is the parsed content of the files.
 type loadedCertificate struct {
-	content   [3]string
-	pair      tls.Certificate
-	clientCAs *x509.CertPool // nil: clients present no certificates
+	files pemFiles
+	pair  tls.Certificate
+	chain []*x509.Certificate // of pair
+	path  []*x509.Certificate // the certificates on which pair depends: itself and its issuers, as far as they are known
+	cas   []*x509.Certificate
+	pool  *x509.CertPool      // has cas; nil without a CA file
+	inCAs []*x509.Certificate // those of cas whose expiry counts
 }
 
-// openCertificate reads the files. It returns nil if there is no certificate.
-func openCertificate(cfg *Config, log *slog.Logger) (*certificate, error) {
-	if !cfg.HTTPTLS.Enabled() {
-		return nil, nil
-	}
-	c := &certificate{files: cfg.HTTPTLS, membersCA: cfg.TLS.CAFile, log: log, reading: make(chan struct{}, 1), checked: time.Now()}
-	loaded, err := c.load()
-	if err != nil {
+// openFiles reads the files, whose flags begin with prefix, such as "http". Its errors name the flag to change.
+func openFiles(prefix string, t TLS, log *slog.Logger, accept func(next, current *loadedCertificate) error) (*certificate, error) {
+	c := &certificate{accept: accept, log: log, reading: make(chan struct{}, 1), checked: time.Now(), files: pemFiles{
+		cert: pemfile.File{Flag: prefix + "-cert-file", Name: t.CertFile},
+		key:  pemfile.File{Flag: prefix + "-key-file", Name: t.KeyFile},
+		ca:   pemfile.File{Flag: prefix + "-ca-file", Name: t.CAFile},
+	}}
+	if err := c.load(); err != nil {
 		return nil, err
 	}
-	c.inUse.Store(loaded)
+	c.problem.Store(new(error))
 	c.warnOfExpiry()
 	return c, nil
 }
 
-// config returns the TLS settings of a listener. protocols are those that clients can choose by ALPN. Without any, the
-// listener ignores ALPN.
-func (c *certificate) config(protocols ...string) *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS12,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			c.refresh()
-			loaded := c.inUse.Load()
-			cfg := &tls.Config{
-				MinVersion: tls.VersionTLS12, NextProtos: protocols, Certificates: []tls.Certificate{loaded.pair},
-				SessionTicketsDisabled: true, // a resumed session would admit a client even after its CA was removed
-			}
-			if loaded.clientCAs != nil {
-				cfg.ClientAuth, cfg.ClientCAs = tls.VerifyClientCertIfGiven, loaded.clientCAs
-			}
-			return cfg, nil
-		},
+// load reads the files, and uses them if they have changed and pass the checks.
+func (c *certificate) load() (err error) {
+	for _, f := range []*pemfile.File{&c.files.cert, &c.files.key, &c.files.ca} {
+		if err := f.Read(); err != nil {
+			return err
+		}
 	}
+	next, current := &loadedCertificate{files: c.files}, c.inUse.Load()
+	if current != nil && next.files == current.files {
+		return nil
+	}
+	if c.files.cert.Name != "" {
+		if next.pair, next.chain, err = pemfile.Pair(&c.files.cert, &c.files.key); err != nil {
+			return err
+		}
+		next.path = pemfile.Path(next.chain[0], next.chain)
+	}
+	if c.files.ca.Name != "" {
+		if next.cas, err = c.files.ca.Certificates(); err != nil {
+			return err
+		}
+		next.pool = pemfile.Pool(next.cas)
+	}
+	if err := c.accept(next, current); err != nil {
+		return err
+	}
+	c.inUse.Store(next)
+	return nil
+}
+
+// checkPath checks that l.path allows the uses. It must also be valid now, unless current is no better: a member that
+// starts with an expired certificate reports that, and waits for the renewal.
+func (l *loadedCertificate) checkPath(current *loadedCertificate, uses ...x509.ExtKeyUsage) error {
+	if err := l.files.cert.CheckUses(l.path, uses...); err != nil {
+		return err
+	}
+	if current == nil || current.files.cert.CheckTime(current.path) != nil {
+		return nil
+	}
+	return l.files.cert.CheckTime(l.path)
 }
 
 // reload reads the files again now.
 func (c *certificate) reload() { c.readAgain(0) }
 
-// refresh reads the files again, unless that has happened within fileCheckInterval.
-func (c *certificate) refresh() { c.readAgain(fileCheckInterval) }
+// refresh reads the files again, unless that has happened within fileCheckInterval. It returns the files in effect.
+func (c *certificate) refresh() *loadedCertificate {
+	c.readAgain(fileCheckInterval)
+	return c.inUse.Load()
+}
 
 // readAgain reads the files if the last read began at least interval ago, and no other goroutine reads them now. It
 // returns after fileReadWait at the latest, because a file on a network disk may not answer for hours. The goroutine
@@ -110,147 +136,61 @@ func (c *certificate) readAgain(interval time.Duration) {
 	select {
 	case <-done:
 	case <-time.After(fileReadWait):
-		c.setProblem(fmt.Errorf("reading the files takes longer than %v", fileReadWait))
-		c.log.Warn("reading the certificate files takes too long; the old certificate stays in use", "file", c.files.CertFile)
+		err := fmt.Errorf("reading the files takes longer than %v", fileReadWait)
+		c.problem.Store(&err)
+		c.log.Warn("reading the certificate files takes too long; the old certificate stays in use", "file", c.inUse.Load().expiries()[0].file.Name)
 	}
 }
 
-// checkFiles reads the files, and uses them if their content has changed.
+// checkFiles loads the files, and logs the result if it is new.
 func (c *certificate) checkFiles() {
 	c.checked = time.Now()
-	before := c.content
-	loaded, err := c.load()
-	c.setProblem(err)
-	switch {
-	case c.content == before:
-	case err != nil:
+	before := c.inUse.Load()
+	err := c.load()
+	last := *c.problem.Swap(&err)
+	if err != nil && (last == nil || last.Error() != err.Error()) {
 		c.log.Error("certificate not reloaded; the old one stays in use", "err", err)
-	default:
-		c.inUse.Store(loaded)
+	}
+	if now := c.inUse.Load(); now != before {
 		c.warned = time.Time{}
-		c.log.Info("certificate reloaded", "expires", loaded.pair.Leaf.NotAfter)
+		first := now.expiries()[0]
+		c.log.Info("certificate reloaded", "file", first.file.Name, "expires", first.cert.NotAfter)
 	}
 	c.warnOfExpiry()
 }
 
-func (c *certificate) setProblem(err error) {
-	if err == nil {
-		c.problem.Store(nil)
-		return
-	}
-	text := err.Error()
-	c.problem.Store(&text)
+// An expiry is the certificate of a file that must be renewed next.
+type expiry struct {
+	file pemfile.File
+	cert *x509.Certificate
 }
 
-// state returns the time until the certificate expires, and why its files cannot be used now, if that is so.
-func (c *certificate) state() (left time.Duration, problem string) {
-	c.refresh() // there may have been no handshake since a renewal
-	if p := c.problem.Load(); p != nil {
-		problem = *p
+// expiries returns the expiry of the certificate file, and that of the CA file. There is at least one.
+func (l *loadedCertificate) expiries() (list []expiry) {
+	own := slices.DeleteFunc(slices.Clone(l.path), func(c *x509.Certificate) bool { return !slices.ContainsFunc(l.chain, c.Equal) })
+	if len(own) > 0 {
+		list = append(list, expiry{l.files.cert, pemfile.MostUrgent(own)})
 	}
-	return time.Until(c.inUse.Load().pair.Leaf.NotAfter), problem
+	if len(l.inCAs) > 0 {
+		list = append(list, expiry{l.files.ca, pemfile.MostUrgent(l.inCAs)})
+	}
+	return list
 }
 
-// load reads the files and sets c.content. Its errors name the flag to change.
-func (c *certificate) load() (*loadedCertificate, error) {
-	c.content = [3]string{}
-	for i, f := range []struct{ flag, file string }{
-		{"http-cert-file", c.files.CertFile}, {"http-key-file", c.files.KeyFile}, {"http-ca-file", c.files.CAFile},
-	} {
-		if f.file == "" {
-			continue
-		}
-		var err error
-		if current := c.inUse.Load(); current != nil && !isRegular(f.file) {
-			c.content[i] = current.content[i]
-		} else if c.content[i], err = readPEM(f.file); err != nil {
-			c.content[i] = err.Error() // so that the same error is not reported again
-			return nil, fmt.Errorf("--%s: %w", f.flag, err)
-		}
-	}
-	cert, key, clientCA := c.content[0], c.content[1], c.content[2]
-	if strings.Contains(key, "ENCRYPTED") {
-		return nil, fmt.Errorf("--http-key-file: %s needs a passphrase; remove it with 'openssl pkey -in OLD -out NEW'", c.files.KeyFile)
-	}
-	loaded := &loadedCertificate{content: c.content}
-	var err error
-	if loaded.pair, err = tls.X509KeyPair([]byte(cert), []byte(key)); err != nil {
-		return nil, fmt.Errorf("--http-cert-file: %s does not fit --http-key-file %s; its first certificate must be the member's own (%w)", c.files.CertFile, c.files.KeyFile, err)
-	}
-	if current := c.inUse.Load(); current != nil && loaded.expired() && !current.expired() {
-		return nil, fmt.Errorf("--http-cert-file: %s has expired", c.files.CertFile)
-	}
-	if c.files.CAFile == "" {
-		return loaded, nil
-	}
-	clients, err := parseCertificates(clientCA)
-	if err != nil {
-		return nil, fmt.Errorf("--http-ca-file: %s %w", c.files.CAFile, err)
-	}
-	if signsMembers(clients, c.membersCA) {
-		return nil, fmt.Errorf("--http-ca-file: %s %w", c.files.CAFile, errSharedCA)
-	}
-	loaded.clientCAs = x509.NewCertPool()
-	for _, ca := range clients {
-		loaded.clientCAs.AddCert(ca)
-	}
-	return loaded, nil
-}
-
-func (l *loadedCertificate) expired() bool { return time.Now().After(l.pair.Leaf.NotAfter) }
-
-// warnOfExpiry logs once a day that the certificate expires soon or has expired.
+// warnOfExpiry logs once a day that a certificate expires soon or has expired.
 func (c *certificate) warnOfExpiry() {
-	loaded := c.inUse.Load()
-	end := loaded.pair.Leaf.NotAfter
-	if time.Until(end) > expiryWarning || time.Since(c.warned) < expiryWarningEvery {
+	if time.Since(c.warned) < expiryWarningEvery {
 		return
 	}
-	c.warned = time.Now()
-	if loaded.expired() {
-		c.log.Error("certificate has expired, so clients reject it; replace the file", "file", c.files.CertFile, "expired", end)
-	} else {
-		c.log.Warn("certificate expires soon; replace the file", "file", c.files.CertFile, "expires", end)
-	}
-}
-
-// expiresIn returns the time until the certificate expires, in seconds. A nil certificate never expires.
-func (c *certificate) expiresIn() float64 {
-	if c == nil {
-		return math.Inf(1)
-	}
-	left, _ := c.state()
-	return left.Seconds()
-}
-
-// isRegular reports whether a file is regular, and so can be read again. A pipe, such as --http-ca-file <(cat ca.crt),
-// cannot. If the file is missing, isRegular returns true, so that the read reports the error.
-func isRegular(file string) bool {
-	info, err := os.Stat(file)
-	return err != nil || info.Mode().IsRegular()
-}
-
-// readPEM reads a PEM file. It tolerates a byte-order mark, UTF-16, and spaces around the lines.
-func readPEM(file string) (string, error) {
-	text, err := os.ReadFile(file)
-	return memberhttp.PlainPEM(string(text)), err
-}
-
-// parseCertificates returns the certificates in a text that readPEM has returned, at least one. The text of its error
-// is meant to follow the name of the file.
-func parseCertificates(text string) (list []*x509.Certificate, err error) {
-	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
+	for _, e := range c.inUse.Load().expiries() {
+		switch end := e.cert.NotAfter; {
+		case time.Until(end) > pemfile.Warning(e.cert):
 			continue
+		case time.Now().After(end):
+			c.log.Error("certificate has expired, so new connections fail; replace the file", "file", e.file.Name, "subject", e.cert.Subject.String(), "expired", end)
+		default:
+			c.log.Warn("certificate expires soon; replace the file", "file", e.file.Name, "subject", e.cert.Subject.String(), "expires", end)
 		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("has a damaged certificate (%w)", err)
-		}
-		list = append(list, cert)
+		c.warned = time.Now()
 	}
-	if len(list) == 0 {
-		return nil, errors.New("has no certificate; it must be a PEM file, with a line -----BEGIN CERTIFICATE-----")
-	}
-	return list, nil
 }

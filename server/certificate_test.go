@@ -41,6 +41,15 @@ func (f certificateFiles) renew(t *testing.T, name string, tweaks ...func(*x509.
 	certtest.Write(t, f.KeyFile, key)
 }
 
+// openForClients returns the certificate for clients of a member without TLS between members, which needs no close.
+func openForClients(cfg *Config, log *slog.Logger) (*certificate, error) {
+	c, err := openCertificates(cfg, log)
+	if err != nil {
+		return nil, err
+	}
+	return c.clients, nil
+}
+
 // shownName returns the name in the certificate that a new client sees.
 func shownName(t *testing.T, c *certificate) string {
 	t.Helper()
@@ -65,7 +74,7 @@ func TestCertificateIsReadAgainWhenItChanges(t *testing.T) {
 	f := newCertificateFiles(t)
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		c, err := openCertificate(&Config{HTTPTLS: f.TLS}, slog.New(slog.NewTextHandler(&log, nil)))
+		c, err := openForClients(&Config{HTTPTLS: f.TLS}, slog.New(slog.NewTextHandler(&log, nil)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +107,7 @@ func TestCertificateIsReadAgainWhenItChanges(t *testing.T) {
 			if got := strings.Count(log.String(), "level=ERROR"); got != step.errors {
 				t.Errorf("%s: the log has %d errors; want %d:\n%s", step.name, got, step.errors, log.String())
 			}
-			if c.inUse.Load().clientCAs == nil {
+			if c.inUse.Load().pool == nil {
 				t.Errorf("%s: clients can no longer present certificates", step.name)
 			}
 		}
@@ -129,7 +138,7 @@ func TestCertificateFilesWorkAsEditorsSaveThem(t *testing.T) {
 			certtest.Write(t, f.CertFile, tc.save(string(cert)))
 			certtest.Write(t, f.KeyFile, tc.save(string(key)))
 			certtest.Write(t, f.CAFile, tc.save(string(f.ca.PEM())))
-			c, err := openCertificate(&Config{HTTPTLS: f.TLS}, slog.New(slog.DiscardHandler))
+			c, err := openForClients(&Config{HTTPTLS: f.TLS}, slog.New(slog.DiscardHandler))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -159,20 +168,20 @@ func TestClientCAFromPipe(t *testing.T) {
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	c, err := openCertificate(&cfg, slog.New(slog.DiscardHandler))
+	c, err := openForClients(&cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.renew(t, "second")
 	c.reload()
-	if got := shownName(t, c); got != "second" || c.inUse.Load().clientCAs == nil {
+	if got := shownName(t, c); got != "second" || c.inUse.Load().pool == nil {
 		t.Errorf("clients see the certificate %q; want the new one, and the CA from the pipe", got)
 	}
 }
 
 func TestHandshakeDoesNotWaitForAnotherThatReadsTheFiles(t *testing.T) {
 	f := newCertificateFiles(t)
-	c, err := openCertificate(&Config{HTTPTLS: f.TLS}, slog.New(slog.DiscardHandler))
+	c, err := openForClients(&Config{HTTPTLS: f.TLS}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,9 +195,9 @@ func TestHandshakeDoesNotWaitForAnotherThatReadsTheFiles(t *testing.T) {
 
 func TestLogWarnsOfTheExpiry(t *testing.T) {
 	f := newCertificateFiles(t)
-	f.renew(t, "short", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(expiryWarning - time.Hour) })
+	f.renew(t, "short", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(10 * time.Minute) })
 	var log bytes.Buffer
-	if _, err := openCertificate(&Config{HTTPTLS: f.TLS}, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+	if _, err := openForClients(&Config{HTTPTLS: f.TLS}, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(log.String(), "certificate expires soon") {

@@ -1,9 +1,7 @@
 package server
 
 import (
-	"bytes"
-	"crypto/x509"
-	"errors"
+	"os"
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -58,31 +56,17 @@ func (c *Config) validateClientAccess(bad addProblem) {
 	default:
 		bad("audit", "%q is not supported; use changes, all or off", c.Audit)
 	}
-	if c.HTTPTLS.CAFile == "" || !isRegular(c.HTTPTLS.CAFile) {
-		return // a pipe can be read only once, so openCertificate checks its CAs
+	if !isRegular(c.HTTPTLS.CAFile) || !isRegular(c.TLS.CAFile) {
+		return // a pipe can be read only once, so openCertificates checks its CAs
 	}
-	// openCertificate reports files that cannot be used.
-	if clients, err := ReadCertificates(c.HTTPTLS.CAFile); err == nil && signsMembers(clients, c.TLS.CAFile) {
+	clients, _ := ReadCertificates(c.HTTPTLS.CAFile) // openCertificates reports files that cannot be used
+	members, _ := ReadCertificates(c.TLS.CAFile)
+	if signsMembers(clients, members, clients) {
 		bad("http-ca-file", "%s %w", c.HTTPTLS.CAFile, errSharedCA)
 	}
 }
 
-// errSharedCA is the end of a sentence that begins with the name of the file of --http-ca-file.
-var errSharedCA = errors.New("has a CA that members trust through --tls-ca-file, so every client could join the cluster as a member; use another CA for clients")
-
-// signsMembers reports whether members would trust certificates that the clients' CAs have signed: one of these CAs is in
-// membersCA, the file of --tls-ca-file, or has been signed by a CA there.
-func signsMembers(clients []*x509.Certificate, membersCA string) bool {
-	if membersCA == "" || !isRegular(membersCA) {
-		return false
-	}
-	members, _ := ReadCertificates(membersCA) // if the file cannot be read, the start of the quorum fails and reports it
-	for _, ca := range clients {
-		for _, trusted := range members {
-			if bytes.Equal(ca.RawSubjectPublicKeyInfo, trusted.RawSubjectPublicKeyInfo) || ca.CheckSignatureFrom(trusted) == nil {
-				return true
-			}
-		}
-	}
-	return false
+func isRegular(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && info.Mode().IsRegular()
 }

@@ -13,9 +13,9 @@ import (
 // port in use is reported at once.
 func (m *member) listenHTTP() error {
 	clients := httpapi.Listener{Policy: m.cfg.clientPolicy()}
-	if m.certificate != nil {
+	if m.certificates.clients != nil {
 		// WebSockets need HTTP/1.1, so clients cannot choose HTTP/2.
-		clients.TLS = m.certificate.config("http/1.1")
+		clients.TLS = m.certificates.clients.config("http/1.1")
 	}
 	for _, l := range []struct {
 		flag, address string

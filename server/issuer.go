@@ -2,7 +2,6 @@ package server
 
 import (
 	"crypto/x509"
-	"fmt"
 	"net/url"
 
 	"github.com/lockkeeper/lockkeeper/access"
@@ -36,36 +35,16 @@ func (c *Config) validateOIDC(bad addProblem) {
 }
 
 // newIssuer returns the issuer whose JWTs the member accepts, or nil.
-func (m *member) newIssuer() (*issuer.Issuer, error) {
+func (m *member) newIssuer() *issuer.Issuer {
 	o := &m.cfg.OIDC
 	if o.Issuer == "" {
-		return nil, nil
+		return nil
 	}
 	cfg := issuer.Config{URL: o.Issuer, Audience: o.Audience, Logger: m.log}
-	if o.CAFile != "" {
-		cfg.CAs = o.readCAs
-		pool, err := o.readCAs()
-		if err != nil {
-			return nil, err
-		}
-		if !isRegular(o.CAFile) {
-			cfg.CAs = func() (*x509.CertPool, error) { return pool, nil }
-		}
+	if files := m.certificates.issuer; files != nil {
+		cfg.CAs = func() (*x509.CertPool, error) { return files.refresh().pool, nil }
 	}
-	return issuer.New(cfg), nil
-}
-
-// readCAs returns the certificates in CAFile. Each fetch of the issuer's keys reads them again.
-func (o *OIDC) readCAs() (*x509.CertPool, error) {
-	list, err := ReadCertificates(o.CAFile)
-	if err != nil {
-		return nil, fmt.Errorf("--oidc-ca-file: %w", err)
-	}
-	pool := x509.NewCertPool()
-	for _, ca := range list {
-		pool.AddCert(ca)
-	}
-	return pool, nil
+	return issuer.New(cfg)
 }
 
 // accounts returns the accounts of clients of the HTTP API.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -16,22 +15,19 @@ const (
 	timerInterval       = 500 * time.Millisecond // of the timer whose delays show that this process was paused
 	slowMeasureInterval = 10 * time.Second       // between measurements of the disk and the network
 	roundTripsKept      = 3                      // for each member; only the shortest is used, so that a busy moment does not look like a slow network
-	certificateInterval = time.Minute            // between two checks of the certificates
 )
 
 // A measurer takes measurements in the background for this member's notices, which are its reports of trouble. watchClocks
 // and measure need separate goroutines: otherwise a slow measurement would delay the timer, and look like a pause.
 type measurer struct {
-	member   *member
-	checking atomic.Bool // checkCertificates is running
+	member *member
 
-	mu           sync.Mutex // guards the fields below
-	timerDelay   time.Duration
-	clockMoved   time.Duration // the largest jump of the time of day since the last call of values
-	clockSet     time.Time     // when the clock was last set forward; zero: never
-	fsync        time.Duration
-	roundTrips   map[string]time.Duration
-	certificates []notice.CertificateFile
+	mu         sync.Mutex // guards the fields below
+	timerDelay time.Duration
+	clockMoved time.Duration // the largest jump of the time of day since the last call of values
+	clockSet   time.Time     // when the clock was last set forward; zero: never
+	fsync      time.Duration
+	roundTrips map[string]time.Duration
 }
 
 // values returns the measurements since its last call.
@@ -42,7 +38,7 @@ func (w *measurer) values() notice.Measurements {
 	v := notice.Measurements{
 		Member: cfg.Name, Election: cfg.Election, Heartbeat: cfg.Heartbeat,
 		RoundTrips: w.roundTrips, Fsync: map[string]time.Duration{cfg.Name: w.fsync},
-		Paused: w.timerDelay, ClockMoved: w.clockMoved, Certificates: w.certificates,
+		Paused: w.timerDelay, ClockMoved: w.clockMoved, Certificates: w.member.certificates.report(),
 	}
 	w.timerDelay, w.clockMoved = 0, 0
 	return v
@@ -94,13 +90,12 @@ func readClocks() (wall time.Time, boot time.Duration) {
 	return wall, boot
 }
 
-// measure measures the disk, the certificates and, while this member leads, the network, until ctx ends.
+// measure measures the disk and, while this member leads, the network, until ctx ends.
 func (w *measurer) measure(ctx context.Context) {
 	tick := time.NewTicker(slowMeasureInterval)
 	defer tick.Stop()
 	var disk fsyncs
 	var trips roundTrips
-	var checked time.Time // when the certificates were last checked
 	for {
 		if counts, err := quorum.FsyncCounts(); err == nil {
 			disk.add(counts)
@@ -111,10 +106,6 @@ func (w *measurer) measure(ctx context.Context) {
 		w.mu.Lock()
 		w.fsync, w.roundTrips = disk.median, shortest
 		w.mu.Unlock()
-		if time.Since(checked) >= certificateInterval && w.checking.CompareAndSwap(false, true) {
-			checked = time.Now()
-			go w.checkCertificates() // nothing waits for it: a file on a network disk may not answer for hours
-		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -146,27 +137,4 @@ func (t *roundTrips) update(ctx context.Context, m *member) map[string]time.Dura
 		}
 	}
 	return shortest
-}
-
-// checkCertificates checks the certificates of this member: that for clients and that for the other members.
-func (w *measurer) checkCertificates() {
-	defer w.checking.Store(false)
-	var list []notice.CertificateFile
-	cfg := &w.member.cfg
-	if c := w.member.certificate; c != nil {
-		left, problem := c.state()
-		list = append(list, notice.CertificateFile{File: cfg.HTTPTLS.CertFile, Left: left, Problem: problem})
-	}
-	if file := cfg.TLS.CertFile; file != "" && file != cfg.HTTPTLS.CertFile && isRegular(file) {
-		c := notice.CertificateFile{File: file}
-		if certs, err := ReadCertificates(file); err != nil {
-			c.Problem = err.Error()
-		} else {
-			c.Left = time.Until(certs[0].NotAfter)
-		}
-		list = append(list, c)
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.certificates = list
 }

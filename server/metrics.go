@@ -8,10 +8,7 @@ import (
 
 // registerMetrics adds the metrics of this package to r.
 func (m *member) registerMetrics(r prometheus.Registerer) {
-	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "lockkeeper_server_certificate_expires_seconds",
-		Help: "Seconds until the certificate for clients expires; negative afterwards, +Inf without --http-cert-file.",
-	}, m.certificate.expiresIn))
+	m.certificates.registerMetrics(r)
 	unprotected := m.cfg.UnprotectedListeners()
 	for _, listener := range []string{"http", "zookeeper"} {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

@@ -20,7 +20,9 @@ func TestMemberReportsThatItsCertificateExpires(t *testing.T) {
 	cfg, dir := memberConfig(t, "m1"), t.TempDir()
 	cfg.HTTPTLS = server.TLS{CertFile: filepath.Join(dir, "http.crt"), KeyFile: filepath.Join(dir, "http.key")}
 	cfg.Anonymous = "viewer"
-	cert, key := certtest.NewCA(t, "members").Issue(t, "m1", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(5*24*time.Hour + time.Hour) })
+	cert, key := certtest.NewCA(t, "members").Issue(t, "m1", func(c *x509.Certificate) {
+		c.NotBefore, c.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().Add(5*24*time.Hour+time.Hour)
+	})
 	certtest.Write(t, cfg.HTTPTLS.KeyFile, key)
 	certtest.Write(t, cfg.HTTPTLS.CertFile, cert)
 	runMember(t, cfg)

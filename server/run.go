@@ -66,12 +66,12 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 }
 
 func (m *member) run(ctx context.Context, ready func(Addresses)) (err error) {
-	if m.certificate, err = openCertificate(&m.cfg, m.log); err != nil {
+	if m.certificates, err = openCertificates(&m.cfg, m.log); err != nil {
 		return err
 	}
-	if m.issuer, err = m.newIssuer(); err != nil {
-		return err
-	}
+	defer func() { err = errors.Join(err, m.certificates.close()) }()
+	defer m.certificates.watch()() // also while the member waits for others, perhaps because of its certificate
+	m.issuer = m.newIssuer()
 	if m.cfg.Console {
 		if m.console, err = console.Load(); err != nil {
 			return err
@@ -142,8 +142,8 @@ type member struct {
 	http        *httpapi.Server // nil: not started
 	zk          *zkapi.Server   // nil: not started or disabled
 
-	audit         *access.AuditLog   // nil: off
-	certificate   *certificate       // nil: clients use plain text
+	audit         *access.AuditLog // nil: off
+	certificates  *certificates
 	issuer        *issuer.Issuer     // nil: clients use no JWTs
 	console       *console.Files     // nil: off
 	httpListeners []httpapi.Listener // those that are open
@@ -244,8 +244,8 @@ func (m *member) open(ctx context.Context) error {
 	return nil
 }
 
-// reloadFiles reopens the audit log's file and reloads the certificate whenever it receives from Config.ReloadFiles.
-// It returns when ctx ends. Independently, [measurer.checkCertificates] checks the certificate every minute.
+// reloadFiles reopens the audit log's file and reloads the certificates whenever it receives from Config.ReloadFiles.
+// It returns when ctx ends. Independently, [certificates.watch] reads them every second.
 func (m *member) reloadFiles(ctx context.Context) {
 	for {
 		select {
@@ -254,8 +254,8 @@ func (m *member) reloadFiles(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if m.certificate != nil {
-			m.certificate.reload()
+		for _, files := range m.certificates.all() {
+			files.reload()
 		}
 	}
 }

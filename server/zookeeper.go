@@ -111,8 +111,8 @@ func (m *member) zkConfig() (zkapi.Config, error) {
 		DataDir: m.cfg.DataDir, Listen: m.addresses.ZooKeeper, Ensemble: m.ensemble,
 		Serving: func() bool { return m.store.CaughtUp() && m.currentHealth().Quorum },
 	}
-	if m.certificate != nil {
-		cfg.TLS, cfg.ClientCerts = m.certificate.config(), m.cfg.HTTPTLS.CAFile != ""
+	if m.certificates.clients != nil {
+		cfg.TLS, cfg.ClientCerts = m.certificates.clients.config(), m.cfg.HTTPTLS.CAFile != ""
 	}
 	return cfg, nil
 }

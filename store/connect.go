@@ -30,8 +30,12 @@ func (s *Store) connectLoop() {
 		}
 	}()
 	warned := false
+	var firstLeader time.Duration // when this member first knew a leader, which then may not have published its address yet
 	for s.ctx.Err() == nil {
 		leader := s.q.Leader()
+		if leader != 0 && firstLeader == 0 {
+			firstLeader = clock.Boot()
+		}
 		var err error
 		switch leader {
 		case 0: // no leader is known yet
@@ -42,7 +46,7 @@ func (s *Store) connectLoop() {
 		}
 		if err != nil && s.ctx.Err() == nil {
 			s.log.Debug("forwarding stream ended", "leader", leader, "err", err)
-			silent := s.LeaderSilent()
+			silent := s.LeaderSilent() && clock.Boot()-firstLeader > quorum.SilentAfter
 			if silent && !warned {
 				s.log.Warn("leader does not answer, cannot forward requests", "leader", leader, "err", err)
 			}

@@ -131,7 +131,7 @@ func (t *transport) load(last *identity) (*identity, error) {
 		return last, err
 	}
 	next := &identity{from: now}
-	if next.secret, err = t.files.parseSecret(now.secret); err != nil {
+	if next.secret, err = t.files.parseSecret(now.secret.Text); err != nil {
 		return nil, err
 	}
 	config, err := t.files.tlsConfig(now)

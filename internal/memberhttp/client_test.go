@@ -98,11 +98,11 @@ func TestUnusableFilesAreNamed(t *testing.T) {
 	text := filepath.Join(dir, "text")
 	write(t, text, "text")
 	for want, files := range map[string]memberhttp.Files{
-		"ca-file " + dir + "/none does not exist":   {CA: dir + "/none"},
-		"secret-file " + dir + " is a directory":    {Secret: dir},
-		"ca-file " + text + " contains no cert":     {CA: text},
-		"cert-file and key-file belong together":    {Cert: text},
-		"cert-file " + text + " does not work with": {Cert: text, Key: text},
+		"ca-file " + dir + "/none does not exist": {CA: dir + "/none"},
+		"secret-file " + dir + " is a directory":  {Secret: dir},
+		"ca-file " + text + " has no cert":        {CA: text},
+		"cert-file and key-file belong together":  {Cert: text},
+		"cert-file " + text + " has no cert":      {Cert: text, Key: text},
 	} {
 		if _, err := memberhttp.NewClient(&http.Transport{}, nil, files); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("the error is %v; want %q", err, want)

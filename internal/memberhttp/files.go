@@ -1,14 +1,13 @@
 package memberhttp
 
 import (
+	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"strings"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/pemfile"
 )
 
 // Files are the names of the files with which a client and the members identify each other. Empty names are not
@@ -20,8 +19,8 @@ type Files struct {
 	Secret string // file with a secret (lk_NAME_…) or a JWT
 }
 
-// contents are the texts of [Files].
-type contents struct{ ca, cert, key, secret string }
+// contents are the [Files] with their texts.
+type contents struct{ ca, cert, key, secret pemfile.File }
 
 // An Error reports a problem with a setting or a certificate, and its remedy.
 type Error struct {
@@ -38,43 +37,18 @@ func (f Files) read(last contents) (now contents, err error) {
 	if (f.Cert == "") != (f.Key == "") {
 		return now, &Error{Field: "cert-file", Problem: "and key-file belong together", Fix: "name both files or none"}
 	}
-	for _, file := range []struct {
-		field, name, last string
-		to                *string
-	}{
-		{"ca-file", f.CA, last.ca, &now.ca},
-		{"cert-file", f.Cert, last.cert, &now.cert},
-		{"key-file", f.Key, last.key, &now.key},
-		{"secret-file", f.Secret, last.secret, &now.secret},
-	} {
-		if *file.to, err = readFile(file.field, file.name, file.last); err != nil {
-			return now, err
-		}
-	}
-	return now, nil
+	now = last
+	now.ca.Flag, now.cert.Flag, now.key.Flag, now.secret.Flag = "ca-file", "cert-file", "key-file", "secret-file"
+	now.ca.Name, now.cert.Name, now.key.Name, now.secret.Name = f.CA, f.Cert, f.Key, f.Secret
+	return now, fileError(cmp.Or(now.ca.Read(), now.cert.Read(), now.key.Read(), now.secret.Read()))
 }
 
-func readFile(field, name, last string) (string, error) {
-	if name == "" {
-		return "", nil
+// fileError converts an error of package pemfile to an [*Error].
+func fileError(err error) error {
+	if e, ok := errors.AsType[*pemfile.Error](err); ok {
+		return &Error{e.Flag, e.Problem, e.Fix, e.Err}
 	}
-	info, err := os.Stat(name)
-	if err == nil && last != "" && !info.Mode().IsRegular() {
-		return last, nil // a pipe can be read only once
-	}
-	if err == nil && info.IsDir() {
-		return "", &Error{Field: field, Problem: name + " is a directory", Fix: "name a file in it"}
-	}
-	text, err := os.ReadFile(name)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return "", &Error{field, name + " does not exist", "create it, or correct the name", err}
-	case errors.Is(err, fs.ErrPermission):
-		return "", &Error{field, name + " may not be read", "give this program's user the permission to read it", err}
-	case err != nil:
-		return "", &Error{field, fmt.Sprintf("cannot be read (%v)", err), "name a readable file", err}
-	}
-	return string(text), nil
+	return err
 }
 
 // parseSecret returns the secret in the text of the secret file. Editors may have added a byte-order mark and line
@@ -97,34 +71,19 @@ func (f Files) parseSecret(text string) (string, error) {
 	return secret, nil
 }
 
-// PlainPEM returns the text of a PEM file without what editors add: a byte-order mark, the zero bytes of UTF-16, and
-// spaces around the lines.
-func PlainPEM(text string) string {
-	ascii := strings.Map(func(r rune) rune {
-		if r == 0 || r > 127 { // PEM is ASCII, which in UTF-16 has a zero in every second byte
-			return -1
-		}
-		return r
-	}, text)
-	var lines strings.Builder
-	for line := range strings.Lines(ascii) {
-		lines.WriteString(strings.TrimSpace(line) + "\n")
-	}
-	return lines.String()
-}
-
 func (f Files) tlsConfig(now contents) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.CA != "" {
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM([]byte(PlainPEM(now.ca))) {
-			return nil, &Error{Field: "ca-file", Problem: f.CA + " contains no certificate", Fix: "save the certificate of the members' authority in PEM format"}
+		cas, err := now.ca.Certificates()
+		if len(cas) == 0 { // a system's bundle may have single certificates that crypto/x509 rejects
+			return nil, fileError(err)
 		}
+		config.RootCAs = pemfile.Pool(cas)
 	}
 	if f.Cert != "" {
-		certificate, err := tls.X509KeyPair([]byte(PlainPEM(now.cert)), []byte(PlainPEM(now.key)))
+		certificate, _, err := pemfile.Pair(&now.cert, &now.key)
 		if err != nil {
-			return nil, &Error{"cert-file", fmt.Sprintf("%s does not work with %s (%v)", f.Cert, f.Key, err), "name a certificate and its key without a passphrase, both in PEM format", err}
+			return nil, fileError(err)
 		}
 		// With Certificates, crypto/tls would silently omit a certificate whose authority the member does not know.
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

@@ -17,7 +17,7 @@ var allowedImports = map[string][]string{
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
-	cli + "certs":      {"server", cli + "atomicfile", cli + "terminal"},
+	cli + "certs":      {"server", "access", "internal/pemfile", cli + "atomicfile", cli + "terminal"},
 	cli + "doctor":     {"httpapi", "notice", cli + "restclient"},
 	cli + "exit":       {},
 	cli + "heap":       {},
@@ -28,7 +28,7 @@ var allowedImports = map[string][]string{
 
 	"server": {
 		"api", "httpapi", "zkapi", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
-		"internal/clock", "internal/memberhttp", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults",
+		"internal/clock", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults",
 	},
 	"api": {"access", "election", "lock", "lease", "znode", "barrier", "data"},
 	// httpapi imports quorum for its errors, which the member routes return.
@@ -53,7 +53,7 @@ var allowedImports = map[string][]string{
 	"store/replication": {"lease/deadline", "store/record", "znode", "quorum", "internal/rule"},
 	"store/record":      {"notice", "znode"},
 	"notice":            {},
-	"quorum":            {"quorum/founding", "internal/clock"},
+	"quorum":            {"quorum/founding", "internal/clock", "internal/pemfile"},
 	"znode":             {"internal/rule"}, // the rules that the simulation can disable
 	"access":            {"znode"},
 	"access/issuer":     {"access"},
@@ -63,7 +63,9 @@ var allowedImports = map[string][]string{
 
 	"internal/clock":      {},
 	"internal/defaults":   {},
-	"internal/memberhttp": {},
+	"internal/memberhttp": {"internal/pemfile"},
+	"internal/pemcopy":    {},
+	"internal/pemfile":    {},
 	"internal/operation":  {"access", "znode"},
 	"internal/rule":       {},
 	"internal/suggest":    {},
@@ -175,9 +177,9 @@ func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"):
-		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp"}, p.name()):
+		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/pemfile"}, p.name()):
 		default:
-			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/memberhttp and one WebSocket library", p.ImportPath)
+			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/memberhttp, internal/pemfile and one WebSocket library", p.ImportPath)
 		}
 	}
 }

@@ -2,6 +2,7 @@
 package certtest
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -21,14 +22,24 @@ type CA struct {
 	key  *ecdsa.PrivateKey
 }
 
-// NewCA returns a CA that has signed its own certificate.
-func NewCA(tb testing.TB, name string) *CA {
+// NewCA returns a CA that has signed its own certificate. Each tweak may change its template.
+func NewCA(tb testing.TB, name string, tweaks ...func(*x509.Certificate)) *CA {
+	tb.Helper()
+	return (*CA)(nil).NewCA(tb, name, tweaks...)
+}
+
+// NewCA returns an intermediate CA that ca has signed. Each tweak may change its template.
+func (ca *CA) NewCA(tb testing.TB, name string, tweaks ...func(*x509.Certificate)) *CA {
 	tb.Helper()
 	template := newTemplate(tb, name)
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
-	ca := &CA{key: newKey(tb)}
-	ca.Cert = sign(tb, template, template, &ca.key.PublicKey, ca.key)
-	return ca
+	for _, tweak := range tweaks {
+		tweak(template)
+	}
+	next := &CA{Cert: template, key: newKey(tb)}
+	signer := cmp.Or(ca, next)
+	next.Cert = sign(tb, template, signer.Cert, &next.key.PublicKey, signer.key)
+	return next
 }
 
 // PEM returns the CA's certificate.

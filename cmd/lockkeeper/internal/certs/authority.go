@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
+	"github.com/lockkeeper/lockkeeper/internal/pemfile"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -54,6 +55,7 @@ func openAuthority(dir, name string) (*certAuthority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the key that signs certificates: %w", err)
 	}
+	text = []byte(pemfile.Plain(string(text)))
 	if ca.Certificate, err = tls.X509KeyPair(text, text); err != nil {
 		return nil, fmt.Errorf("%s: %w", keyFile, err)
 	}
@@ -72,12 +74,7 @@ func openAuthority(dir, name string) (*certAuthority, error) {
 }
 
 // trustedText returns the text of NAME.crt.
-func (ca *certAuthority) trustedText() (text []byte) {
-	for _, cert := range ca.trusted {
-		text = append(text, encodePEM("CERTIFICATE", cert.Raw)...)
-	}
-	return text
-}
+func (ca *certAuthority) trustedText() []byte { return pemfile.Encode(ca.trusted) }
 
 // openAuthorities reads the CAs of dir, by name. It adds the certificates of each NAME.key to NAME.crt if they are
 // missing there, and returns the files that have changed.

@@ -1,7 +1,6 @@
 package certs
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
+	"github.com/lockkeeper/lockkeeper/internal/pemfile"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -84,7 +84,10 @@ func (k *certKind) renew(dir string, ca *certAuthority, o *RenewOptions, files m
 	if err != nil && ca.issued(old) || slices.ContainsFunc(trusted, ca.includes) { // also replaces a damaged file
 		files[k.ca+".crt"] = ca.trustedText()
 	}
-	_, err = tls.LoadX509KeyPair(path+".crt", path+".key")
+	key := pemfile.File{Name: path + ".key"}
+	if err = key.Read(); err == nil {
+		_, _, err = pemfile.Pair(&pemfile.File{Text: string(pemfile.Encode(certs))}, &key)
+	}
 	switch {
 	case o.NewCA == "add" || !ca.issued(old): // the new CA does not sign yet, or the certificate is from a CA that we do not have
 		return nil

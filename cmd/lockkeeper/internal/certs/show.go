@@ -1,12 +1,10 @@
 package certs
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/pemfile"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -127,7 +127,8 @@ func describeCerts(from string, certs []*x509.Certificate) []Report {
 	now := time.Now()
 	for _, cert := range certs {
 		s := Report{
-			From: from, Subject: cert.Subject.String(), Issuer: cert.Issuer.String(), Uses: certUses(cert), Names: certNames(cert),
+			From: from, Subject: access.SubjectOf(cert), Issuer: access.SubjectOf(&x509.Certificate{RawSubject: cert.RawIssuer}),
+			Uses: certUses(cert), Names: certNames(cert),
 			Since: cert.NotBefore, Expires: cert.NotAfter, SHA256: fmt.Sprintf("%x", sha256.Sum256(cert.Raw)), Problems: []string{},
 		}
 		if now.After(s.Expires) {
@@ -148,16 +149,18 @@ func fileProblems(path string, certs []*x509.Certificate) (problems []string) {
 	dir, file := filepath.Split(path)
 	name := strings.TrimSuffix(file, filepath.Ext(file))
 	cert := certs[0]
-	if text, err := os.ReadFile(path); err == nil && strings.HasPrefix(name, "member") {
-		if block, _ := pem.Decode(text); block == nil || !bytes.Equal(block.Bytes, cert.Raw) {
-			bad("--tls-cert-file and --tls-ca-file cannot read this file; save it as UTF-8 without a byte-order mark, and without spaces before the lines")
-		}
-	}
 	if others, err := server.ReadCertificates(dir + httpCA + ".crt"); name == membersCA && err == nil && slices.ContainsFunc(others, cert.Equal) {
 		bad("this CA is also in %s.crt, so every client could join the cluster as a member", httpCA)
 	}
-	if key, err := os.ReadFile(dir + name + ".key"); err == nil && !cert.IsCA {
-		if _, err := tls.X509KeyPair(encodePEM("CERTIFICATE", cert.Raw), key); err != nil {
+	own, key := pemfile.File{Text: string(pemfile.Encode(certs))}, pemfile.File{Name: dir + name + ".key"}
+	if key.Read() == nil && slices.ContainsFunc(certs, func(c *x509.Certificate) bool { return !c.IsCA }) {
+		_, chain, err := pemfile.Pair(&own, &key)
+		switch unusable, _ := errors.AsType[*pemfile.Error](err); {
+		case err == nil:
+			certs, cert = chain, chain[0]
+		case unusable.Err == nil: // the key cannot be compared
+			bad("%s; %s", unusable.Problem, unusable.Fix)
+		default:
 			bad("the key in %s.key belongs to another certificate", name)
 		}
 	}
@@ -170,25 +173,13 @@ func fileProblems(path string, certs []*x509.Certificate) (problems []string) {
 				bad("it lacks the use %q", useNames[use])
 			}
 		}
-		if cas, err := server.ReadCertificates(dir + kind.ca + ".crt"); err == nil && !signedBy(certs, cas) {
-			bad("not signed by a CA in %s.crt", kind.ca)
+		if cas, err := server.ReadCertificates(dir + kind.ca + ".crt"); err == nil {
+			if _, err := own.Verify(certs, cas, &pemfile.File{}); err != nil {
+				bad("not signed by a CA in %s.crt", kind.ca)
+			}
 		}
 	}
 	return problems
-}
-
-// signedBy reports whether one of the CAs has signed the first certificate, directly or through the rest of certs.
-func signedBy(certs, cas []*x509.Certificate) bool {
-	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
-	for _, ca := range cas {
-		options.Roots.AddCert(ca)
-	}
-	for _, cert := range certs[1:] {
-		options.Intermediates.AddCert(cert)
-	}
-	_, err := certs[0].Verify(options)
-	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
-	return !unknown
 }
 
 // useNames are the uses of certificates that Lockkeeper needs.

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package pemcopy
+
+func newMemoryCopy() Copy { return nil }
