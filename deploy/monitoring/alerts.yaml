@@ -83,11 +83,11 @@ groups:
           summary: "{{ $labels.instance }} rejects new connections because --max-conns is reached. Find the clients that open too many."
           runbook: docs/runbook.md#lockkeeperconnectionsrefused
       - alert: LockkeeperCertificateExpires
-        expr: lockkeeper_server_certificate_expires_seconds{job="lockkeeper"} < 14 * 86400
+        expr: lockkeeper_server_certificate_file_expires_seconds{job="lockkeeper"} < lockkeeper_server_certificate_file_warning_seconds{job="lockkeeper"}
         labels:
           severity: warning
         annotations:
-          summary: "The certificate for clients of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. Replace the file of --http-cert-file; no restart is needed."
+          summary: "A certificate in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. Renew it."
           runbook: docs/runbook.md#lockkeepercertificateexpires
       - alert: LockkeeperDiskFills
         expr: predict_linear(lockkeeper_store_free_disk_bytes{job="lockkeeper"}[6h], 86400) < 0

@@ -204,10 +204,15 @@ tests:
               runbook: docs/runbook.md#lockkeepermembersdiffer
   - interval: 1m
     input_series:
-      - series: 'lockkeeper_server_certificate_expires_seconds{job="lockkeeper",instance="a"}'
+      - series: 'lockkeeper_server_certificate_file_expires_seconds{job="lockkeeper",instance="a",flag="tls-ca-file"}'
         values: '1209660-60x10'
-      - series: 'lockkeeper_server_certificate_expires_seconds{job="lockkeeper",instance="b"}'
-        values: 'Inf Inf Inf Inf Inf Inf'
+      - series: 'lockkeeper_server_certificate_file_warning_seconds{job="lockkeeper",instance="a",flag="tls-ca-file"}'
+        values: '1209600x10'
+      # This certificate is new, and valid for six days.
+      - series: 'lockkeeper_server_certificate_file_expires_seconds{job="lockkeeper",instance="a",flag="http-cert-file"}'
+        values: '518400-60x10'
+      - series: 'lockkeeper_server_certificate_file_warning_seconds{job="lockkeeper",instance="a",flag="http-cert-file"}'
+        values: '129600x10'
     alert_rule_test:
       - eval_time: 1m
         alertname: LockkeeperCertificateExpires
@@ -217,9 +222,10 @@ tests:
           - exp_labels:
               job: lockkeeper
               instance: a
+              flag: tls-ca-file
               severity: warning
             exp_annotations:
-              summary: "The certificate for clients of a expires in 13d 23h 56m 0s. Replace the file of --http-cert-file; no restart is needed."
+              summary: "A certificate in --tls-ca-file of a expires in 13d 23h 56m 0s. Renew it."
               runbook: docs/runbook.md#lockkeepercertificateexpires
   # The disk of a loses 1 GiB an hour, and has 20 GiB left after 10 hours. That of b keeps its size.
   - interval: 10m
