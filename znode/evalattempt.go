@@ -17,15 +17,13 @@ func (op *Op) attempts() []Attempt {
 	return []Attempt{op.Attempt}
 }
 
-// hasEnded reports whether the operation is a late attempt of a request that has ended. present has the attempts of
-// the znode that the operation has found. If the request has an attempt there, it may still use that znode.
-func (b *Batch) hasEnded(op *Op, present []Attempt) bool {
-	a := &op.Attempt
-	if a.Number == 0 || b.Rules.Off(rule.RejectEndedRequests) {
+// hasEnded reports whether the operation is a late attempt of a request that has ended.
+func (b *Batch) hasEnded(op *Op) bool {
+	if op.Attempt.Number == 0 || b.Rules.Off(rule.RejectEndedRequests) {
 		return false
 	}
 	s, ok := b.Session(b.sessionID)
-	return ok && slices.Contains(s.Ended, a.Key) && !slices.ContainsFunc(present, func(o Attempt) bool { return o.Key == a.Key })
+	return ok && slices.Contains(s.Ended, op.Attempt.Key)
 }
 
 // recordUse records that an operation, which has found or written n, uses that znode.

@@ -25,7 +25,7 @@ func (b *Batch) acquirePermits(op *Op) Code {
 			return b.answerRepeated(op, b.find(earlier))
 		}
 	}
-	if b.hasEnded(op, nil) {
+	if b.hasEnded(op) {
 		return ErrRequestEnded
 	}
 	acl, ok := expandACL(op.ACL, b.auth)

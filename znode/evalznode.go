@@ -135,7 +135,7 @@ func (b *Batch) create(op *Op) Code {
 		return b.directoryToPersistent(b.find(path), op.Data)
 	case b.find(path) != nil, b.anyExists(aliases):
 		return ErrNodeExists
-	case b.hasEnded(op, nil):
+	case b.hasEnded(op):
 		return ErrRequestEnded
 	case op.Sequential && op.isAtLimit(parent.queueLen), !op.Sequential && op.isAtLimit(parent.numParticipants):
 		return ErrAtLimit
@@ -156,7 +156,7 @@ func (b *Batch) create(op *Op) Code {
 // the znode's version, to keep the znode for the second caller: the member of the first caller may still try to
 // delete it because that caller has gone. That delete expects the old version, so it fails.
 func (b *Batch) answerRepeated(op *Op, n *batchNode) Code {
-	if b.hasEnded(op, n.Attempts) {
+	if b.hasEnded(op) {
 		return ErrRequestEnded
 	}
 	b.saveForUndo(n)
@@ -275,7 +275,7 @@ func (b *Batch) setData(op *Op) Code {
 		return ErrNotOwner
 	case op.Version != -1 && op.Version != n.Version:
 		return ErrBadVersion
-	case b.hasEnded(op, n.Attempts):
+	case b.hasEnded(op):
 		return ErrRequestEnded
 	}
 	b.writeData(n, op.Data)

@@ -202,7 +202,7 @@ func (a *Acquire) withdrew(out *znode.Outcome) {
 	case out.Code == znode.ErrNodeExists: // failIfOpen
 		a.Open = true
 	case out.Code == znode.ErrInUse && c.besideTicket: // the client knows that it keeps its place
-		a.verdict = Refused
+		a.Rejection, a.verdict = *out, Refused
 	case out.Code == znode.ErrInUse:
 		a.verdict = Uncertain
 	case out.Code == znode.OK:

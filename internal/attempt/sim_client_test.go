@@ -1,0 +1,274 @@
+package attempt_test
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// A recipe says what a client acquires.
+type recipe struct {
+	kind      attempt.Kind
+	dirs      []string
+	infix     string // of a lock's znode
+	reentrant bool   // all such clients share a session and an owner
+	oneShot   bool
+	handsOver bool
+}
+
+var (
+	mutex       = recipe{dirs: []string{"/a"}, infix: "-lock-"}
+	reader      = recipe{dirs: []string{"/a"}, infix: "-__READ__"}
+	writer      = recipe{dirs: []string{"/a"}, infix: "-__WRIT__"}
+	reentrant   = recipe{dirs: []string{"/a"}, infix: "-lock-", reentrant: true}
+	oneShot     = recipe{dirs: []string{"/a"}, infix: "-lock-", oneShot: true}
+	candidate   = recipe{dirs: []string{"/a"}, infix: "-lock-", handsOver: true}
+	multiLock   = recipe{dirs: []string{"/a", "/b"}, infix: "-lock-"}
+	permits     = recipe{kind: attempt.Permits, dirs: []string{"/s/leases"}}
+	participant = recipe{kind: attempt.Participant, dirs: []string{"/d"}}
+)
+
+const maxQueue = 3
+
+// A client makes one request after the other. It repeats each until it has an answer, and ignores the answers to
+// earlier attempts.
+type client struct {
+	recipe
+	w       *world
+	number  int
+	session znode.SessionID
+	current *request // nil: none
+	pending *call    // whose answer the client waits for; nil: none
+	nextID  string   // request id to use again; empty: a new one
+}
+
+// A request is one acquire with all its attempts, and its release.
+type request struct {
+	*client
+	id, uuid, entry string
+	session         znode.SessionID
+	enqueues, tries bool
+	attempts        int32
+
+	ticket   *attempt.Contender  // of a waiter
+	holds    []attempt.Contender // that the client believes to have
+	releases []attempt.Release   // the selectors that remain to be released
+	over     bool                // the client was refused, or its release was answered
+}
+
+func (c *client) act() {
+	w, r := c.w, c.current
+	switch {
+	case c.pending != nil && w.chance(w.odds.clientTimeout): // the client's own time-out
+		c.pending.closes, c.pending = max(w.delay(), c.pending.arrives+w.rand.IntN(100)-20), nil // a proxy may keep the connection open
+	case c.pending != nil:
+	case r == nil:
+		c.begin()
+	case len(r.releases) > 0 && (len(r.holds) == 0 || w.chance(5)):
+		r.release()
+	case len(r.holds) > 0:
+		if len(r.releases) == 0 && w.chance(6) {
+			r.beginRelease()
+		}
+	case c.kind != attempt.Participant && !w.wholeRequests && w.chance(w.odds.giveUp):
+		r.giveUp()
+	default:
+		r.acquire()
+	}
+}
+
+func (c *client) begin() {
+	w := c.w
+	r := &request{client: c, id: c.nextID, session: c.session}
+	if c.nextID = ""; r.id == "" {
+		r.id = fmt.Sprint(len(w.requests) + 1)
+	}
+	r.uuid = uuidFor(r.id)
+	r.enqueues = len(c.dirs) == 1 && c.kind != attempt.Participant && w.chance(20)
+	r.tries = !r.enqueues && w.chance(15)
+	switch {
+	case c.reentrant:
+		r.uuid, r.entry = uuidFor("0"), attempt.EntryFor(r.id)
+	case c.oneShot:
+		_, _ = fmt.Sscan("100"+r.id, &r.session) // a number
+	case c.kind == attempt.Participant:
+		r.uuid = ""
+	}
+	c.current, w.requests = r, append(w.requests, r)
+	r.acquire()
+}
+
+func uuidFor(id string) string { return fmt.Sprintf("00000000-0000-4000-8000-%012s", id) }
+
+// contenders returns the request's contenders before their znodes are known.
+func (r *request) contenders() (list []attempt.Contender) {
+	for _, dir := range r.dirs {
+		c := attempt.Contender{Kind: r.kind, Dir: dir, Session: r.session, UUID: r.uuid, Entry: r.entry}
+		if r.kind == attempt.Participant {
+			c.Path = fmt.Sprint(dir, "/p", r.number)
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+// ops returns the operations with which packages lock and barrier submit the request.
+func (r *request) ops() (ops []znode.Op) {
+	data := []byte(`{"door":"rest"}`)
+	if r.reentrant {
+		data = fmt.Appendf(nil, `{"door":"rest","entries":[%q]}`, r.entry)
+	}
+	if r.oneShot {
+		ops = append(ops, znode.Op{Kind: znode.OpOpenSession, Session: znode.Session{ID: r.session, TTL: time.Hour, OneShot: true}})
+	}
+	create := znode.Op{Kind: znode.OpCreate, Data: data, ACL: znode.OpenACL, Node: znode.Ephemeral, Parents: true, Protected: r.uuid, Limit: maxQueue}
+	switch r.kind {
+	case attempt.Permits:
+		create.Kind, create.Path, create.Permits = znode.OpAcquirePermits, "/s", znode.SemaphoreOp{Count: int32(1 + r.number%2), Limit: 2, Try: r.tries}
+		return append(ops, create)
+	case attempt.Participant:
+		create.Path = r.contenders()[0].Path
+		return append(ops, znode.Op{Kind: znode.OpBarrierReady, Path: "/d/ready"}, create,
+			znode.Op{Kind: znode.OpBarrierReady, Path: "/d/ready", Version: 2, Data: []byte{}, ACL: znode.OpenACL})
+	}
+	for i := 0; r.tries && i < len(r.dirs); i++ {
+		ops = append(ops, znode.Op{Kind: znode.OpCheckFree, Node: znode.Ephemeral, Path: r.dirs[i], Protected: r.uuid, Shared: r.infix == reader.infix})
+	}
+	for _, dir := range r.dirs {
+		create.Path, create.Sequential = dir+"/_c_"+r.uuid+r.infix, true
+		ops = append(ops, create)
+	}
+	return ops
+}
+
+// acquire sends the next attempt. A proxy may deliver it twice.
+func (r *request) acquire() {
+	w := r.w
+	r.attempts++
+	r.pending = r.newAttempt()
+	// The cluster remembers nothing of a request that needed one attempt; see docs/guarantees.md.
+	if (r.attempts > 1 || !w.numbered) && w.chance(10) {
+		r.newAttempt().closes = w.delay()
+	}
+}
+
+func (r *request) newAttempt() *call {
+	w := r.w
+	a := &attempt.Acquire{ID: w.rand.Uint64() | 1, RequestID: r.id, Repeatable: true, OneShot: r.oneShot, Ticket: r.enqueues, MaxEntries: 100, Rules: w.rules}
+	if w.numbered && r.ticket == nil {
+		a.Number = r.attempts
+	}
+	contenders := r.contenders()
+	if r.ticket != nil {
+		contenders[0] = *r.ticket
+	}
+	for _, c := range contenders {
+		a.Parts = append(a.Parts, attempt.Part{Contender: c})
+	}
+	c := &call{acquire: a, arrives: w.delay(), answer: func(state attempt.State) { r.answered(a, state) }}
+	if w.trace != nil {
+		c.name = fmt.Sprintf("attempt %d (%x) of request %s", r.attempts, a.ID>>52, r.id)
+	}
+	resumes := r.ticket != nil
+	c.start = func(tracked bool) {
+		if a.Tracked = tracked; resumes {
+			a.Resume()
+		} else {
+			a.Start(r.ops())
+		}
+	}
+	w.network = append(w.network, c)
+	return c
+}
+
+func (r *request) answered(a *attempt.Acquire, state attempt.State) {
+	r.pending = nil
+	code := a.Rejection.Code
+	switch {
+	case state == attempt.Granted:
+		r.w.granted++
+		for i := range a.Parts {
+			r.holds = append(r.holds, a.Parts[i].Contender)
+		}
+		r.w.check()
+	case state == attempt.Waiting:
+		r.ticket = &a.Parts[0].Contender
+	case state == attempt.Uncertain, code == znode.ErrAtLimit: // the client repeats the request
+	case state == attempt.Refused, code == znode.ErrHeld, code == znode.ErrNoPermits, r.kind == attempt.Participant, r.w.wholeRequests:
+		r.finish()
+	default:
+		r.giveUp()
+	}
+}
+
+func (r *request) finish() {
+	r.w.logf("request %s is over", r.id)
+	r.over, r.current = true, nil
+	r.w.check()
+}
+
+// giveUp releases by the request id, as clients do that have had no definite answer.
+func (r *request) giveUp() {
+	for _, c := range r.contenders() {
+		c.UUID, c.Entry = "", ""
+		r.releases = append(r.releases, attempt.Release{Contender: c, RequestID: r.id, RequestUUID: uuidFor(r.id)})
+	}
+}
+
+// beginRelease chooses how the client releases its holds.
+func (r *request) beginRelease() {
+	w, hold := r.w, r.holds[0]
+	switch {
+	case w.wholeRequests:
+		var ops []znode.Op
+		for _, h := range r.holds {
+			ops = append(ops, znode.Op{Kind: znode.OpDelete, Path: h.Path, Czxid: h.Token, Version: -1})
+		}
+		r.holds = nil
+		w.commit(r.session, ops, nil)
+		r.finish()
+		return
+	case r.handsOver && w.chance(50):
+		if n, ok := w.tree.Get(hold.Dir); ok && n.QueueLen() > 1 {
+			r.holds = nil
+			w.commit(r.session, []znode.Op{{Kind: znode.OpHandOver, Path: hold.Dir, Czxid: hold.Token, Successor: n.FirstWaiter().Czxid()}}, nil)
+		}
+		r.giveUp()
+	case r.kind != attempt.Participant && (r.reentrant || w.chance(30)):
+		if r.enqueues {
+			r.releases = []attempt.Release{{Contender: hold, ByTicket: true}}
+		} else {
+			r.giveUp()
+		}
+	default:
+		for i, c := range r.contenders() {
+			c.UUID = ""
+			r.releases = append(r.releases, attempt.Release{Contender: c, WithToken: r.holds[i].Token})
+		}
+		if w.leavesWithoutToken {
+			r.releases[0].WithToken = 0
+		}
+		if !w.numbered && w.chance(50) {
+			r.nextID = r.id
+		}
+	}
+	r.release()
+}
+
+// release sends the next attempt to release one lock. The client stops using that lock first.
+func (r *request) release() {
+	w, m := r.w, r.releases[0]
+	if len(r.holds) == len(r.releases) {
+		r.holds = r.holds[1:]
+	}
+	m.Rules = w.rules
+	r.pending = &call{name: "a release of request " + r.id, release: &m, arrives: w.delay(), start: func(tracked bool) { m.Tracked = tracked }}
+	r.pending.answer = func(attempt.State) {
+		if r.pending, r.releases = nil, r.releases[1:]; len(r.releases) == 0 {
+			r.finish()
+		}
+	}
+	w.network = append(w.network, r.pending)
+}

@@ -1,0 +1,311 @@
+package attempt_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/rule"
+	"github.com/lockkeeper/lockkeeper/store/record"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// A world is one run of the simulation: a leader with the real evaluation of package znode, three members with trees
+// of their own, and clients. It assumes what the simulation of package replication shows: one log, in which the
+// requests of a member keep their order.
+type world struct {
+	scenario
+	rules rule.Set
+	rand  *rand.Rand
+	now   int // in steps
+	odds  odds
+
+	tree     *znode.Tree // the leader's
+	log      []logEntry
+	format3  int // length of the log at which storage format 3 begins
+	members  [3]member
+	clients  []*client
+	network  []*call // requests on their way to a member
+	requests []*request
+	forced   map[grant]bool // that a forced release has ended
+	quiet    bool           // no new requests and no faults
+	granted  int            // holds that clients have got
+
+	trace     []string // nil: not recorded
+	violation string
+}
+
+// odds are the chances of a run's faults, in percent. Each run has its own, because rare accidents need some faults
+// often and others never.
+type odds struct{ lateMessage, clientTimeout, timeUp, giveUp, disturbance int }
+
+func randomOdds(r *rand.Rand) odds {
+	oneOf := func(list ...int) int { return list[r.IntN(len(list))] }
+	return odds{oneOf(10, 25, 60), oneOf(3, 8, 15), oneOf(2, 10, 30), oneOf(0, 5, 20), oneOf(2, 5, 15)}
+}
+
+type grant struct {
+	dir   string
+	token int64
+}
+
+type logEntry struct {
+	changes []znode.Change
+	from    *call // nil: no member waits for the outcome
+	outcome znode.Outcome
+}
+
+type member struct {
+	tree     *znode.Tree
+	applied  int // length of the log in the tree
+	cutUntil int // the member does not reach the leader before this step
+	slow     int // the member gets no log before this step
+	speed    int // chance in percent that it sends or applies something in a step
+	outbox   []message
+	calls    []*call
+}
+
+type message struct {
+	step attempt.Step
+	from *call
+}
+
+// A call is one arrival of a request at a member. It has one of the two machines.
+type call struct {
+	name    string
+	acquire *attempt.Acquire
+	release *attempt.Release
+	start   func(tracked bool)
+	answer  func(attempt.State) // gets the verdict, unless the connection is closed
+	arrives int                 // step
+	closes  int                 // step at which the member sees the end of the connection; 0: never
+
+	inFlight, callerGone, finished bool
+	syncTo                         int // length of the log that a Sync waits for; 0: none
+}
+
+func (w *world) logf(format string, args ...any) {
+	if w.trace != nil {
+		w.trace = append(w.trace, fmt.Sprintf(format, args...))
+	}
+}
+
+func (w *world) fail(format string, args ...any) {
+	if w.violation == "" {
+		w.violation = fmt.Sprintf(format, args...)
+	}
+}
+
+func (w *world) chance(percent int) bool { return w.rand.IntN(100) < percent }
+
+// delay returns the step at which a message arrives. Some are very late.
+func (w *world) delay() int {
+	if w.chance(w.odds.lateMessage) {
+		return w.now + 1 + w.rand.IntN(150)
+	}
+	return w.now + 1
+}
+
+// commit evaluates a request at the leader, and grants the permits that it has freed.
+func (w *world) commit(session znode.SessionID, ops []znode.Op, from *call) {
+	b := znode.NewBatch(w.tree)
+	b.Rules = w.rules
+	b.Evaluate(&znode.Request{ID: znode.RequestID{Member: 1}, Session: session, Ops: ops}, w.tree.Zxid()+1, 1)
+	for b.Grant(max(b.LastZxid(), w.tree.Zxid())+1, 1) {
+	}
+	format := record.Format2 // its decoder rejects attempts
+	if len(w.log) >= w.format3 {
+		format = record.Format3
+	}
+	batch, err := record.DecodeBatch(record.AppendBatch(nil, &record.Batch{Format: format, Changes: b.Changes()}), nil)
+	if err != nil {
+		w.fail("the log is unreadable: %v", err)
+	}
+	out := znode.Outcome{Failed: -1, Results: make([]znode.Result, len(ops)), Revision: int64(len(w.log) + 1)}
+	for i := range batch.Changes {
+		c := &batch.Changes[i]
+		e := w.tree.Apply(c)
+		if e.Err != nil {
+			w.fail("%v", e.Err)
+		}
+		if c.Kind == znode.Deleted && c.Note == "forced" {
+			w.forced[grant{e.Parent.Path(), e.Node.Czxid()}] = true
+		}
+		if c.Request.Member != 0 && !c.SideEffect {
+			out.Results[c.Step] = e.Result
+		}
+		if c.Kind == znode.Rejected {
+			out.Code, out.Failed = c.Code, int(c.Step)
+		}
+		if w.trace != nil {
+			w.logf("    log %d: change %d, %v %s %v", out.Revision, c.Kind, c.Code, c.Path, c.Attempts)
+		}
+	}
+	w.log = append(w.log, logEntry{batch.Changes, from, out})
+	w.check()
+}
+
+// step lets one part of the world act. It reports whether anything is left to do.
+func (w *world) step() (busy bool) {
+	w.now++
+	w.network = slices.DeleteFunc(w.network, func(c *call) bool {
+		if c.arrives > w.now {
+			return false
+		}
+		i := w.rand.IntN(len(w.members))
+		m := &w.members[i]
+		c.start(m.applied >= w.format3)
+		m.calls = append(m.calls, c)
+		w.logf("%s arrives at member %d", c.name, i)
+		return true
+	})
+	if !w.quiet {
+		w.clients[w.rand.IntN(len(w.clients))].act()
+	}
+	if !w.quiet && w.chance(w.odds.disturbance) {
+		w.disturb()
+	}
+	busy = len(w.network) > 0
+	for i := range w.members {
+		m := &w.members[i]
+		if w.now >= m.cutUntil && len(m.outbox) > 0 && w.chance(m.speed) {
+			next := m.outbox[0]
+			m.outbox = m.outbox[1:]
+			w.logf("the leader evaluates a request of member %d", i)
+			w.commit(next.step.Session, next.step.Ops, next.from)
+		}
+		for w.now >= max(m.cutUntil, m.slow) && m.applied < len(w.log) && w.chance(m.speed) {
+			for end := m.applied + 1 + w.rand.IntN(len(w.log)-m.applied); m.applied < end; {
+				w.apply(m)
+			}
+		}
+		for _, c := range m.calls {
+			if w.chance(50) {
+				w.advance(m, c)
+			}
+		}
+		m.calls = slices.DeleteFunc(m.calls, func(c *call) bool { return c.finished })
+		busy = busy || len(m.calls) > 0 || len(m.outbox) > 0
+	}
+	return busy
+}
+
+func (w *world) apply(m *member) {
+	e := &w.log[m.applied]
+	for i := range e.changes {
+		m.tree.Apply(&e.changes[i])
+	}
+	m.applied++
+	if c := e.from; c != nil && c.inFlight && slices.Contains(m.calls, c) {
+		if c.inFlight = false; c.acquire != nil {
+			c.acquire.Outcome(&e.outcome)
+		} else {
+			c.release.Outcome(&e.outcome)
+		}
+	}
+}
+
+// advance runs the next step of a call, as package acquire does.
+func (w *world) advance(m *member, c *call) {
+	if c.acquire != nil && !c.callerGone && c.closes != 0 && w.now >= c.closes {
+		w.abandon(c)
+	}
+	if c.inFlight || c.finished || m.applied < c.syncTo {
+		return
+	}
+	var step attempt.Step
+	if c.acquire != nil {
+		step = c.acquire.Next(m.tree)
+	} else {
+		if c.syncTo != 0 {
+			c.release.Synced()
+		}
+		step = c.release.Next(m.tree)
+	}
+	switch {
+	case len(step.Ops) > 0:
+		w.logf("%s sends %d operations, the last of kind %d", c.name, len(step.Ops), step.Ops[len(step.Ops)-1].Kind)
+		c.inFlight, m.outbox = true, append(m.outbox, message{step, c})
+	case step.State == attempt.Sync:
+		c.syncTo = len(w.log)
+	case step.State == attempt.Waiting && !c.acquire.Ticket:
+		if w.quiet || w.chance(w.odds.timeUp) && m.applied < len(w.log) { // an old tree is the hard case
+			w.logf("%s: the time is up", c.name)
+			c.acquire.TimeUp("")
+		}
+	case c.callerGone:
+		c.finished = true
+	default:
+		w.logf("%s answers with state %d", c.name, step.State)
+		w.checkAnswer(c, step.State)
+		if c.closes == 0 {
+			c.answer(step.State)
+		}
+		if c.release != nil || step.State == attempt.Granted || step.State == attempt.Waiting {
+			c.finished = true
+		} else {
+			w.abandon(c)
+		}
+	}
+}
+
+func (w *world) abandon(c *call) {
+	w.logf("%s: the caller is gone", c.name)
+	c.callerGone, c.finished = true, c.acquire.Ops == nil // a wait with a ticket is never withdrawn
+	c.acquire.CallerGone()
+}
+
+// disturb causes a fault of a member, or a forced release.
+func (w *world) disturb() {
+	i := w.rand.IntN(len(w.members))
+	switch m := &w.members[i]; w.rand.IntN(13) {
+	case 0, 1, 2, 3:
+		m.cutUntil = w.now + w.rand.IntN(100)
+		w.logf("member %d is cut off", i)
+	case 4, 5, 6, 7:
+		m.slow = w.now + w.rand.IntN(60)
+	case 8:
+		w.logf("member %d crashes", i)
+		m.calls = nil
+		w.loseOutcomes(m)
+	case 9:
+		w.logf("member %d has a gap in its log", i)
+		w.loseOutcomes(m)
+	default:
+		if !w.wholeRequests {
+			w.forceRelease()
+		}
+	}
+}
+
+// loseOutcomes makes a member load its tree again. Its requests may still take effect, and it never learns which.
+func (w *world) loseOutcomes(m *member) {
+	m.outbox = m.outbox[:w.rand.IntN(len(m.outbox)+1)]
+	for i := range m.outbox {
+		m.outbox[i].from = nil
+	}
+	for _, c := range m.calls {
+		switch {
+		case !c.inFlight:
+		case c.release != nil:
+			c.finished = true
+		case !c.callerGone:
+			c.acquire.OutcomeUnknown()
+			w.abandon(c)
+		default:
+			c.acquire.OutcomeUnknown()
+		}
+		c.inFlight = false
+	}
+	for m.applied < len(w.log) {
+		w.apply(m)
+	}
+}
+
+func (w *world) forceRelease() {
+	c := w.clients[w.rand.IntN(len(w.clients))]
+	target := attempt.Contender{Kind: c.kind, Dir: c.dirs[w.rand.IntN(len(c.dirs))]}
+	r := &attempt.Release{Contender: target, Force: true, Note: "forced", Rules: w.rules}
+	w.network = append(w.network, &call{name: "a forced release", release: r, start: func(bool) {}, answer: func(attempt.State) {}})
+}
