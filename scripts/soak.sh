@@ -19,6 +19,7 @@ done
 
 echo "== simulation: $((3000 * factor)) runs"
 go test -timeout 2h -run '^TestNoRaceSimulation$' ./store/replication -sim.runs="$((3000 * factor))"
+go test -timeout 2h -run '^TestNoRaceSimulation$' ./internal/attempt -sim.runs="$((2000 * factor))"
 
 echo "== leader changes and restarts: $((4 * factor)) times"
 go test -race -timeout 2h -count "$((4 * factor))" \

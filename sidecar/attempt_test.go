@@ -1,0 +1,61 @@
+package sidecar
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+// startSidecarBehind starts a sidecar whose requests that end with action pass through handle. Its other requests reach
+// the member directly.
+func startSidecarBehind(t *testing.T, action string, handle func(w http.ResponseWriter, r *http.Request, member http.Handler)) string {
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
+	proxy.Transport = &http.Transport{DisableKeepAlives: true}
+	m := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, action) {
+			handle(w, r, proxy)
+		} else {
+			proxy.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(m.Close)
+	return startSidecar(t, func(c *Config) { c.Endpoints = []string{m.URL} }).appURL
+}
+
+func TestLateAttemptOfTheSidecarAcquiresNothing(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ route, take, give string }{
+		{"locks", "acquire", "release"},
+		{"double-barriers", "enter?count=1&id=me", "leave?id=me"},
+	} {
+		delayed := make(chan string, 1)
+		action, _, _ := strings.Cut(tt.take, "?")
+		app := startSidecarBehind(t, action, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+			select {
+			case delayed <- r.URL.RequestURI():
+				w.WriteHeader(http.StatusBadGateway)
+			default:
+				member.ServeHTTP(w, r)
+			}
+		})
+		name := app + "/v1/" + tt.route + "/" + testName(t, tt.route) + "/"
+		requestOK(t, http.MethodPost, name+tt.take, "")
+		requestOK(t, http.MethodPost, name+tt.give, "")
+		checkProblem(t, request(t, http.MethodPost, member+<-delayed, ""), http.StatusConflict, "request_ended")
+	}
+}
+
+func TestSidecarWorksWithMembersThatRejectAttempt(t *testing.T) {
+	t.Parallel()
+	app := startSidecarBehind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if r.URL.Query().Has("attempt") {
+			refuseField(w, "attempt", "is not a parameter of this request", "leave it out")
+		} else {
+			member.ServeHTTP(w, r)
+		}
+	})
+	requestOK(t, http.MethodPost, app+"/v1/locks/"+testName(t, "l")+"/acquire", "")
+}
