@@ -316,6 +316,21 @@ func (a *Accounts) Allows(c *Client, needs znode.Role, name string) (ok bool) {
 	return ok
 }
 
+// IsContender reports whether a session holds or waits for the lock or semaphore called name, or takes part in the
+// double barrier.
+func (a *Accounts) IsContender(session znode.SessionID, name string) (found bool) {
+	path := "/" + name
+	a.view(func(t *znode.Tree, _ int64) {
+		for _, dir := range []string{path, znode.SemaphoreLeases(path), znode.SemaphoreLocks(path)} {
+			for range t.OwnChildren(session, dir, "") {
+				found = true
+				return
+			}
+		}
+	})
+	return found
+}
+
 // pathOf returns the path of the znode for a name, or for AllNames.
 func pathOf(name string) string {
 	if name == AllNames {

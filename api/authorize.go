@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -21,41 +23,49 @@ func (s *Service) authorize(ctx context.Context, r *Request) error {
 	if r.Force {
 		needs = max(needs, znode.Operator)
 	}
-	ticketName := lock.TicketName(r.Ticket)
-	names := r.Names
-	for _, name := range []string{r.Name, r.Lock, ticketName} {
-		if name != "" {
-			names = append(names[:len(names):len(names)], name)
+	// Every client that may read a queue can construct the tickets of its waiters, and a request with a ticket is also a
+	// keepalive. So a ticket needs the right to its session.
+	ids := make([]lease.ID, 0, 2)
+	if r.Session != 0 {
+		ids = append(ids, r.Session)
+	}
+	if needs > znode.Viewer && lock.TicketName(r.Ticket) != "" {
+		if id := lock.TicketSession(r.Ticket); id != 0 {
+			ids = append(ids, id)
+		} else { // a ticket from an earlier version of Lockkeeper, which had no accounts
+			needs = znode.Operator
 		}
 	}
-	usesSession, usesTicket := r.Session != 0 && !r.Force, ticketName != "" && needs > znode.Viewer
-	// A client may renew and release its own holds, even after its account has lost the right to the name.
-	if !r.RenewsOrReleases || !usesSession && !usesTicket {
-		for _, name := range names {
-			if err := s.Accounts.Check(client, needs, name); err != nil {
+	var own lease.ID // a session of the client's account
+	for _, id := range ids {
+		switch session, open, err := s.findSession(ctx, id); {
+		case err != nil:
+			return err
+		case !open: // the operation reports how the hold has ended
+		case mayUse(client, &session):
+			if session.Account != "" {
+				own = id
+			}
+		case needs > znode.Viewer:
+			needs = max(needs, znode.Operator)
+		default:
+			if err := s.Accounts.CheckAny(client, znode.Operator); err != nil {
 				return err
 			}
 		}
 	}
-	if usesSession {
-		if err := AuthorizeSession(ctx, s, r.Session); err != nil {
+	names := namesOf(r)
+	for _, name := range names {
+		err := s.Accounts.Check(client, needs, name)
+		// A client may renew and release its own holds, even after its account has lost the right to the name.
+		if err != nil && (!r.RenewsOrReleases || needs > znode.User || !s.Accounts.IsContender(own, name)) {
 			return err
 		}
 	}
-	if usesTicket {
-		return s.authorizeTicket(ctx, r.Ticket)
+	if len(names) == 0 {
+		return s.Accounts.CheckAny(client, needs)
 	}
 	return nil
-}
-
-// authorizeTicket returns an error if the client may not use the session of a ticket. Every client that may read a queue
-// can construct the tickets of the waiters in it, and a request with a ticket is also a keepalive.
-func (s *Service) authorizeTicket(ctx context.Context, ticket string) error {
-	session := lock.TicketSession(ticket)
-	if session == 0 { // a ticket from an earlier version of Lockkeeper, which had no accounts
-		return s.Accounts.CheckAny(access.ClientOf(ctx), znode.Operator)
-	}
-	return AuthorizeSession(ctx, s, session)
 }
 
 // AuthorizeSession returns an error if the client may not use a session: one that another account or a
@@ -65,21 +75,66 @@ func AuthorizeSession(ctx context.Context, s *Service, id lease.ID) error {
 	if client == nil {
 		return nil
 	}
-	session, _, ok := s.Sessions.GetLocal(id)
-	if !ok { // it may have been opened at another member just now
-		var err error
-		session, _, err = s.Sessions.Get(ctx, id, lock.Read{Linearizable: true})
-		if _, ended := errors.AsType[*lease.LostError](err); ended {
-			return nil // the operation reports how the hold has ended
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if client.MayUse(session.Account) && !session.FromZooKeeper {
-		return nil
+	session, open, err := s.findSession(ctx, id)
+	if !open || mayUse(client, &session) { // the operation reports how a session has ended
+		return err
 	}
 	return s.Accounts.CheckAny(client, znode.Operator)
+}
+
+// mayUse reports whether a client may use a session without being an operator.
+func mayUse(client *access.Client, session *lease.Session) bool {
+	return client.MayUse(session.Account) && !session.FromZooKeeper
+}
+
+// findSession returns a session. open is false if it has ended, or with an error.
+func (s *Service) findSession(ctx context.Context, id lease.ID) (session lease.Session, open bool, err error) {
+	if session, _, open = s.Sessions.GetLocal(id); open {
+		return session, true, nil
+	}
+	// It may have been opened at another member just now.
+	session, _, err = s.Sessions.Get(ctx, id, lock.Read{Linearizable: true})
+	if _, ended := errors.AsType[*lease.LostError](err); ended {
+		return session, false, nil
+	}
+	return session, err == nil, err
+}
+
+// markForeign returns the context for a request that ends or changes a hold of the session id. It is marked with
+// [acquire.AsForeign] if the request does not come from the holder, which would otherwise not learn of the change.
+func (s *Service) markForeign(ctx context.Context, r *Request, id lease.ID) (context.Context, error) {
+	client := access.ClientOf(ctx)
+	if id == 0 || client == nil && r.Generation != 0 {
+		return ctx, nil
+	}
+	session, open, err := s.findSession(ctx, id)
+	switch {
+	case !open:
+	case session.FromZooKeeper, client != nil && !client.MayUse(session.Account):
+		return acquire.AsForeign(ctx), nil
+	case session.Owner.Generation != 0 && r.Generation == 0 && s.acquiredOverStream(r, id):
+		// The request does not come over the session's stream. That alone proves nothing: a sidecar keeps its session
+		// alive over a stream, and its application acquires and releases over REST.
+		return acquire.AsForeign(ctx), nil
+	}
+	return ctx, err
+}
+
+// acquiredOverStream reports whether the session has asked over a stream for one of the request's locks or semaphores.
+func (s *Service) acquiredOverStream(r *Request, id lease.ID) bool {
+	locker, ok := s.Locks.(*lock.Locker)
+	return ok && slices.ContainsFunc(namesOf(r), func(name string) bool { return locker.ProtocolOf(name, id) == znode.Stream })
+}
+
+// namesOf returns all names of locks and other objects in a request.
+func namesOf(r *Request) []string {
+	names := slices.Clip(r.Names)
+	for _, name := range []string{r.Name, r.Lock, lock.TicketName(r.Ticket)} {
+		if name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Events opens a subscription to the events of the names that the client may read. See [Subscribe].

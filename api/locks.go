@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -41,7 +42,15 @@ func (s *Service) Leave(ctx context.Context, r *Request) (lock.ReleaseResult, er
 	if err := requireTicket(r); err != nil {
 		return lock.ReleaseResult{}, err
 	}
-	return s.Locks.Leave(ctx, r.Ticket)
+	ctx, err := s.markForeign(ctx, r, lock.TicketSession(r.Ticket))
+	if err != nil {
+		return lock.ReleaseResult{}, err
+	}
+	d, err := s.Locks.Leave(ctx, r.Ticket)
+	if err == nil && acquire.IsForeign(ctx) {
+		s.noteForcedRelease(r, &d)
+	}
+	return d, err
 }
 
 func requireTicket(r *Request) error {
@@ -61,11 +70,15 @@ func (s *Service) release(ctx context.Context, r *Request, method func(Locks, co
 	if r.Session == 0 && !r.Force {
 		return lock.ReleaseResult{}, BadInput("session", "is missing", fix)
 	}
+	ctx, err := s.markForeign(ctx, r, r.Session)
+	if err != nil {
+		return lock.ReleaseResult{}, err
+	}
 	d, err := method(s.Locks, ctx, lock.Release{
 		Name: r.Name, Session: r.Session, Generation: r.Generation, Token: r.Token, RequestID: r.RequestID,
 		Force: r.Force, Reason: r.Reason,
 	})
-	if err == nil {
+	if err == nil && (r.Force || acquire.IsForeign(ctx)) {
 		s.noteForcedRelease(r, &d)
 	}
 	return d, err
@@ -84,6 +97,12 @@ func (s *Service) Downgrade(ctx context.Context, r *Request) (lock.Hold, error) 
 	if err := requireSession(r); err != nil {
 		return lock.Hold{}, err
 	}
+	switch ctx, err := s.markForeign(ctx, r, r.Session); {
+	case err != nil:
+		return lock.Hold{}, err
+	case acquire.IsForeign(ctx): // the holder would continue to write beside the readers
+		return lock.Hold{}, BadInput("session", "belongs to another client, and only the holder can downgrade", "downgrade in the holder's program, or release the lock by force")
+	}
 	return s.Locks.Downgrade(ctx, r.Name, r.Session, r.Generation, r.Token)
 }
 
@@ -100,7 +119,17 @@ func (s *Service) ReleaseAll(ctx context.Context, r *Request) ([]lock.ReleaseRes
 	if err := requireSession(r); err != nil {
 		return nil, err
 	}
-	return s.Locks.ReleaseAll(ctx, r.Names, lock.Release{Session: r.Session, Generation: r.Generation, Token: r.Token, RequestID: r.RequestID})
+	ctx, err := s.markForeign(ctx, r, r.Session)
+	if err != nil {
+		return nil, err
+	}
+	list, err := s.Locks.ReleaseAll(ctx, r.Names, lock.Release{Session: r.Session, Generation: r.Generation, Token: r.Token, RequestID: r.RequestID})
+	for i := range list {
+		if list[i].Name != "" && acquire.IsForeign(ctx) {
+			s.noteForcedRelease(r, &list[i])
+		}
+	}
+	return list, err
 }
 
 // Queue lists the holders and the waiters of a lock.

@@ -42,7 +42,7 @@ type Request struct {
 	Read  lock.Read // how recent this member's copy of the znodes must be for a read
 	Limit int       // maximum number of entries in a list
 
-	Released FormerHolder // set by a forced release that has succeeded
+	Released FormerHolder // set if the request has ended another client's hold
 }
 
 // A FormerHolder has lost a lock to a forced release.

@@ -68,10 +68,10 @@ func checkNewSession(r *Request, object string) error {
 	return nil
 }
 
-// noteForcedRelease sets r.Released after a forced release, for the audit log. If the audit log is off, it writes
-// to s.Log, so that operators can find out later who took a lock from its holder, and why.
+// noteForcedRelease sets r.Released after a forced release or one by another client, for the audit log. If that
+// is off, it writes to s.Log, so that operators can find out later who took a lock from its holder, and why.
 func (s *Service) noteForcedRelease(r *Request, d *lock.ReleaseResult) {
-	if !r.Force || d.Repeated {
+	if d.Repeated {
 		return
 	}
 	r.Released = FormerHolder{d.From.Owner, lease.FormatID(d.From.Session)}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -85,9 +87,11 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 	}
 	// Another hand-over may have given the candidate a new token.
 	candidateToken := e.locks.CurrentToken(h.Name, h.Candidate)
-	out, err := e.store.Do(ctx, &znode.Request{Session: h.Session, Owner: owner, Ops: []znode.Op{
-		{Kind: znode.OpHandOver, Path: dir, Czxid: int64(termToken), Successor: int64(candidateToken)},
-	}})
+	op := znode.Op{Kind: znode.OpHandOver, Path: dir, Czxid: int64(termToken), Successor: int64(candidateToken)}
+	if acquire.IsForeign(ctx) {
+		op.Note = attempt.ForeignNote
+	}
+	out, err := e.store.Do(ctx, &znode.Request{Session: h.Session, Owner: owner, Ops: []znode.Op{op}})
 	if err != nil {
 		return lock.ReleaseResult{}, err
 	}

@@ -17,7 +17,7 @@ func (c *call) audit() {
 		return
 	}
 	switch {
-	case !c.in.Force:
+	case !c.in.Force && c.in.Released.Session == "":
 	case action == access.Release:
 		action = access.ForceRelease
 	case action == access.CloseSession:

@@ -3,6 +3,7 @@ package lock
 import (
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -73,7 +74,7 @@ func (l *Locker) contenderLeft(dir *znode.Node, revision int64, c *znode.Change,
 		l.heldLocks.Delete(dir.Path())
 	}
 	l.waitStates.Left(dir, n)
-	if l.applyHandOver(revision, c, n) {
+	if l.applyHandOver(dir, revision, c, n) {
 		return
 	}
 	held := dir.WouldHold(n)
@@ -86,7 +87,7 @@ func (l *Locker) contenderLeft(dir *znode.Node, revision int64, c *znode.Change,
 	case n.Owner() == 0 && n.Kind() == znode.TTL:
 		l.wake(n.Path()) // the hold had expired before; this is the end of its lock-delay
 	default:
-		l.contenderEnded(dir, revision, c, n, held)
+		l.contenderEnded(dir, revision, c, n, held || c.SideEffect && c.Note == znode.DisplacedNote)
 	}
 	switch {
 	case !n.Shared():
@@ -173,7 +174,7 @@ func howEnded(c *znode.Change, session lease.ID) (EventKind, string) {
 	switch {
 	case c.Expired:
 		return EventLost, "expired"
-	case c.Session == session:
+	case c.Session == session && c.Note != attempt.ForeignNote:
 		return EventReleased, ""
 	case c.Note != "" || c.Session == 0: // a forced release belongs to no session
 		return EventLost, "forced"

@@ -128,9 +128,10 @@ func (l *Locker) notHeldError(c *attempt.Contender, token Token) error {
 
 // repeatedRelease returns the result of a release whose contender does not exist: it was released before,
 // was lost, or never existed.
-func (l *Locker) repeatedRelease(c *attempt.Contender, token Token) (ReleaseResult, error) {
+func (l *Locker) repeatedRelease(r *attempt.Release, token Token) (ReleaseResult, error) {
+	c := &r.Contender
 	token, err := l.endOf(c, token)
-	if err == nil {
+	if lost, ok := errors.AsType[*HoldLostError](err); err == nil || r.Foreign && ok && lost.Reason == attempt.ForeignNote {
 		return ReleaseResult{Name: nameOf(c), Token: token, Revision: l.store.Revision(), Repeated: true}, nil
 	}
 	if _, _, ok := l.sessions.GetLocal(c.Session); !ok && errors.Is(err, ErrNotHeld) {

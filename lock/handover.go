@@ -38,9 +38,8 @@ func (l *Locker) HandedOver(name string, session lease.ID, holder, waiter Token)
 // applyHandOver handles the deletion of a contender in a hand-over: a waiter that is recreated, or the
 // holder that hands over. For a waiter, c.Moved is its old token. For the holder, c.Moved is the old token of its
 // successor. applyHandOver returns false if the change is not part of a hand-over. The caller holds l.mu.
-func (l *Locker) applyHandOver(revision int64, c *znode.Change, n *znode.Node) bool {
-	dir, _ := znode.Split(n.Path())
-	waiter := holdKey{Token(c.Moved), dir}
+func (l *Locker) applyHandOver(dir *znode.Node, revision int64, c *znode.Change, n *znode.Node) bool {
+	waiter := holdKey{Token(c.Moved), dir.Path()}
 	switch {
 	case c.Moved == 0:
 		return false
@@ -48,9 +47,7 @@ func (l *Locker) applyHandOver(revision int64, c *znode.Change, n *znode.Node) b
 		l.ended.add(n, n.Owner(), EventLeft, "", "")
 		l.ended.byKey[waiter].movedTo = Token(c.Zxid) // the new znode is created with the same zxid
 	default: // the holder; a later change shows the next one
-		l.ended.add(n, n.Owner(), EventReleased, "", "")
-		l.recordHoldTime(c, n)
-		l.events.add(revision, EventReleased, n, n.Owner(), c.Time, "", "")
+		l.contenderEnded(dir, revision, c, n, true)
 		if h := l.ended.byKey[waiter]; h != nil {
 			h.handedOverFrom, h.handedOverBy = Token(n.Czxid()), n.Owner()
 		}

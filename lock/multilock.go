@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -66,6 +67,9 @@ func (l *Locker) ReleaseAll(ctx context.Context, names []string, r Release) ([]R
 
 // releaseTogether tries to release all locks in one commit. It returns false if that is not possible.
 func (l *Locker) releaseTogether(ctx context.Context, names []string, r *Release) ([]ReleaseResult, bool, error) {
+	if acquire.IsForeign(ctx) {
+		return nil, false, nil // only Release reports a loss
+	}
 	owner, err := l.sessions.Owner(ctx, r.Session, r.Generation)
 	if err != nil {
 		return nil, false, err

@@ -39,7 +39,7 @@ func (l *Locker) release(ctx context.Context, kind attempt.Kind, r *Release) (Re
 	case r.Force && release.Path == "":
 		return ReleaseResult{}, ErrNotHeld
 	}
-	return l.repeatedRelease(&release.Contender, Token(cmp.Or(release.WithToken, release.Token)))
+	return l.repeatedRelease(&release, Token(cmp.Or(release.WithToken, release.Token)))
 }
 
 // newRelease returns the attempt to release a contender of the lock or semaphore at path. A forced release without a
@@ -60,9 +60,10 @@ func (l *Locker) runRelease(ctx context.Context, r *attempt.Release, generation 
 			r.WithToken = int64(l.currentToken(holdKey{Token(r.WithToken), r.Dir}))
 		}
 		step := r.Next(t)
-		if r.Force && len(step.Ops) > 0 {
-			n, _ := t.Get(r.Path)
-			result.From = Describe(t, n)
+		if (r.Force || r.Foreign) && len(step.Ops) > 0 {
+			if n, ok := t.Get(r.Path); ok {
+				result.From = Describe(t, n)
+			}
 		}
 		return step
 	})
@@ -78,6 +79,21 @@ func (l *Locker) runRelease(ctx context.Context, r *attempt.Release, generation 
 	}
 	result.Name, result.Token, result.Count, result.Revision, result.Repeated = nameOf(&r.Contender), Token(r.Token), r.Count, r.Revision, r.Repeated
 	return result, false, nil
+}
+
+// ProtocolOf returns the protocol over which a session has asked for the lock or semaphore called name. It returns
+// [znode.UnknownProtocol] if this member's tree has no such holder or waiter.
+func (l *Locker) ProtocolOf(name string, session lease.ID) (p znode.Protocol) {
+	path := "/" + name
+	l.store.View(func(t *znode.Tree, _ int64) {
+		for _, dir := range []string{path, znode.SemaphoreLeases(path), znode.SemaphoreLocks(path)} {
+			for n := range t.OwnChildren(session, dir, "") {
+				p = znode.ParseProtocol(Describe(t, n).Protocol)
+				return
+			}
+		}
+	})
+	return p
 }
 
 // KeepAlive sends a keepalive for a session and returns the state of its hold of the lock, or else of its

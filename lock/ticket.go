@@ -171,7 +171,7 @@ func (l *Locker) Leave(ctx context.Context, text string) (ReleaseResult, error) 
 	case !gone:
 		return result, err
 	case l.remembers(hold):
-		return l.repeatedRelease(&r.Contender, l.currentToken(hold))
+		return l.repeatedRelease(&r, l.currentToken(hold))
 	}
 	return ReleaseResult{}, ErrNoTicket
 }

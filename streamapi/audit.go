@@ -14,7 +14,7 @@ func (s *stream) audit(j *job) {
 		return
 	}
 	action := handlers[q.Kind].Action
-	if action == access.Release && q.Force {
+	if action == access.Release && (q.Force || j.in.Released.Session != "") {
 		action = access.ForceRelease
 	}
 	refused := answer.Kind == wire.Error && answer.Code == wire.CodeNotPermitted

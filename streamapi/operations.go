@@ -69,6 +69,9 @@ func (s *stream) readRequest(j *job) error {
 		Data: f.Data, Version: int32(f.DataVersion), Lock: f.Lock,
 		Read: lock.Read{Linearizable: true},
 	}
+	if f.Kind == wire.Leave { // without a generation, the release counts as another client's
+		j.in.Generation, _ = s.generation(uint64(lock.TicketSession(f.Ticket)))
+	}
 	if j.flags&usesSession == 0 {
 		return nil
 	}

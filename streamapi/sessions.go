@@ -1,6 +1,8 @@
 package streamapi
 
 import (
+	"slices"
+
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -77,6 +79,16 @@ func (s *stream) attachSession(j *job) error {
 	}
 	// Read the holds after finishAttach: from then on, the client is notified of every loss.
 	names, list, total := s.server.cfg.Service.Locks.SessionHolds(t.Session.ID, min(s.server.limits.PageLimit, wire.MaxNames))
+	if s.client != nil && !slices.Contains(s.client.Accounts, t.Session.Account) { // another client's session can hold any name
+		readable := 0
+		for i, name := range names {
+			if s.server.cfg.Service.Accounts.Allows(s.client, znode.Viewer, name) {
+				names[readable], list[readable] = name, list[i]
+				readable++
+			}
+		}
+		names, list, total = names[:readable], list[:readable], total-len(names)+readable
+	}
 	j.answer.Contenders, j.answer.Total = s.wireContenders(list), int64(total)
 	// The names need no size check. wireContenders fills at most half of the message, and each name is shorter than
 	// the znode path in its entry, so the names fit into the other half.

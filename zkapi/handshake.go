@@ -50,7 +50,7 @@ func (c *conn) handshake(frame []byte) error {
 			return err
 		}
 		answer.Password = password
-	case errors.Is(err, errWrongPassword), errors.Is(err, lease.ErrLost), errors.Is(err, znode.ErrSessionMoved):
+	case errors.Is(err, errWrongPassword), errors.Is(err, errAccountRemoved), errors.Is(err, lease.ErrLost), errors.Is(err, znode.ErrSessionMoved):
 		c.sendLast(answer.Append(nil))
 		return nil
 	default:
@@ -101,6 +101,9 @@ func (c *conn) openSession(ctx context.Context, q *jute.ConnectRequest, timeout 
 		case !hmac.Equal(password[:], q.Password):
 			return errWrongPassword
 		}
+		if err := c.server.checkSessionAccount(id); err != nil { // check first, because Attach is a keepalive
+			return err
+		}
 		opened, err = sessions.Attach(ctx, id, c.server.cfg.Store.Member(), timeout)
 	}
 	if err != nil {
@@ -131,7 +134,7 @@ func (c *conn) registerSession() error {
 	case session.Owner != c.owner:
 		return errSessionMoved
 	}
-	return nil
+	return srv.checkSessionAccount(c.session)
 }
 
 // sessionPassword derives a session's password from the cluster's secret, so that every member can check

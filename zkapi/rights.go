@@ -41,6 +41,7 @@ func (c *conn) identify() {
 // certificate.
 func (c *conn) logIn(payload string) error {
 	name, secret, _ := strings.Cut(payload, ":")
+	secret = strings.TrimSpace(secret) // a secret's file ends with a line break
 	if !c.server.cfg.Policy.RequireAccount || !access.IsSecret(secret) {
 		return nil
 	}
@@ -142,7 +143,8 @@ func (srv *Server) accountChanged(t *znode.Tree, path string) {
 		return
 	}
 	var certificates []string
-	if account := t.Accounts()[name]; account != nil {
+	account := t.Accounts()[name]
+	if account != nil {
 		certificates = account.Certificates
 	}
 	srv.mu.Lock()
@@ -152,7 +154,26 @@ func (srv *Server) accountChanged(t *znode.Tree, path string) {
 		if slices.Contains(*c.auth.Load(), znode.Credential{Scheme: znode.AccountScheme, ID: name}) || slices.ContainsFunc(certificates, isListed) {
 			c.drain()
 		}
+		if s, ok := t.Session(c.session); ok && account == nil && s.Account == name { // the client may have reconnected without a login
+			c.drain()
+		}
 	}
+}
+
+// errAccountRemoved rejects a client that asks for a session whose account was removed.
+var errAccountRemoved = errors.New("the session's account was removed")
+
+// checkSessionAccount returns errAccountRemoved if the account of a session no longer exists. The session's password
+// must then not keep it alive, or the client could keep its locks for ever.
+func (srv *Server) checkSessionAccount(id znode.SessionID) (err error) {
+	if srv.cfg.Policy.RequireAccount {
+		srv.cfg.Store.View(func(t *znode.Tree, _ int64) {
+			if s, ok := t.Session(id); ok && s.Account != "" && t.Accounts()[s.Account] == nil {
+				err = errAccountRemoved
+			}
+		})
+	}
+	return err
 }
 
 // permits is like [znode.Permits], but an admin passes every ACL, as at the leader.

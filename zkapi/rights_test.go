@@ -295,6 +295,30 @@ func TestAccountsAreHidden(t *testing.T) {
 	super.do(remove(znode.AccountsPath), znode.OK)
 }
 
+// The password of a session is enough to continue it, but not after its account was removed.
+func TestRemovedAccountLosesItsSessions(t *testing.T) {
+	p := protectedMember.Use(t)
+	t.Parallel()
+	p.setAccount(t, "leaver", znode.Account{Role: znode.User, Names: []string{"leaver"}}, forever)
+	first := p.dialTLS(t, "").open()
+	first.auth("leaver:" + secretOf("leaver", "secret"))
+	first.do(create("/leaver", jute.FlagEphemeral), znode.OK)
+	resume := func() *client {
+		c := p.dialTLS(t, "")
+		c.handshake(jute.ConnectRequest{Timeout: longTimeout, SessionID: first.session.SessionID, Password: first.session.Password[:]})
+		return c
+	}
+	second := resume() // without a login
+	if second.session.SessionID != first.session.SessionID {
+		t.Fatal("the client cannot continue its session")
+	}
+	p.asSuper(t).do(remove(znode.AccountsPath+"/leaver"), znode.OK)
+	second.expectClosed()
+	if id := resume().session.SessionID; id != 0 {
+		t.Errorf("the client continues the session %x of a removed account", id)
+	}
+}
+
 func TestLogIn(t *testing.T) {
 	p := protectedMember.Use(t)
 	t.Parallel()
@@ -306,6 +330,7 @@ func TestLogIn(t *testing.T) {
 		want          znode.Code
 	}{
 		{"right", "billing:lk_billing_secret", false, znode.OK},
+		{"with the line break of its file", "billing:lk_billing_secret\r\n", false, znode.OK},
 		{"name with an underscore", "my_team:lk_my_team_secret", false, znode.OK},
 		{"wrong secret", "billing:lk_billing_wrong", false, znode.ErrAuthFailed},
 		{"expired", "billing:lk_billing_expired", false, znode.ErrAuthFailed},
@@ -389,8 +414,7 @@ func TestConnectionEndsWhenItsAccountChanges(t *testing.T) {
 
 	p.asSuper(t).do(remove(znode.AccountsPath+"/rotated"), znode.OK)
 	c.expectClosed()
-	c = p.reopen(t, c, "")
-	if code := c.logIn("rotated:lk_rotated_new"); code != znode.ErrAuthFailed {
+	if code := p.dialTLS(t, "").open().logIn("rotated:lk_rotated_new"); code != znode.ErrAuthFailed {
 		t.Errorf("after the removal of the account: %v", code)
 	}
 }

@@ -115,20 +115,24 @@ func (b *Batch) authorize(op *Op) Code {
 	case OpSetPermits:
 		needs = Operator
 	case OpReleasePermits:
-		if op.Session.ID == 0 || op.Session.ID == b.sessionID {
+		if (op.Session.ID == 0 || op.Session.ID == b.sessionID) && b.isOwn(b.sessionID) {
 			return OK // a client may always release its own permits, even if its account no longer covers the name
 		}
 		needs = Operator
 	case OpSetData:
-		if n := b.find(path); op.Own && n != nil && n.Owner != 0 && n.Owner == b.sessionID {
+		switch n := b.find(path); {
+		case n == nil || n.Owner == 0:
+		case op.Own && b.isOwn(n.Owner):
 			return OK // with op.Own, a client may always change its own znode, for example to undo one acquire of a reentrant hold
+		case n.inQueue && !b.mustKeepZnode(n): // its data counts the acquires of a reentrant hold
+			needs = Operator
 		}
 	case OpDelete:
 		switch n := b.find(path); {
 		case n == nil:
-		case n.Owner != 0 && n.Owner == b.sessionID:
+		case n.Owner != 0 && b.isOwn(n.Owner):
 			return OK
-		case n.Owner != 0, n.inQueue && n.Kind == TTL: // another client's znode, or an expired holder in its lock-delay
+		case n.Owner != 0, n.queueName && n.Kind == TTL: // another client's znode, or an expired holder in its lock-delay
 			needs = Operator
 		}
 	}
@@ -139,17 +143,41 @@ func (b *Batch) authorize(op *Op) Code {
 	return OK
 }
 
-// mayUseSession reports whether the client may use a session: one that has the client's account, or no account. If a
-// ZooKeeper session has no account, the client must be a ZooKeeper client. Operators may use every session.
+// isOwn reports whether id is the request's session, and the client may use it without being an operator. A session
+// that has ended counts as own, so that the operation reports its end.
+func (b *Batch) isOwn(id SessionID) bool {
+	s, ok := b.Session(id)
+	return id == b.sessionID && (!ok || b.belongsToClient(s))
+}
+
+// belongsToClient reports whether a session has the client's account, or no account. A ZooKeeper session belongs to
+// ZooKeeper clients, which prove their session with its password.
+func (b *Batch) belongsToClient(s *Session) bool {
+	if s.FromZooKeeper() { // only connections of ZooKeeper clients have the scheme "ip"
+		return slices.ContainsFunc(b.auth, func(c Credential) bool { return c.Scheme == "ip" })
+	}
+	return s.Account == "" || slices.Contains(b.auth, Credential{AccountScheme, s.Account})
+}
+
+// mayUseSession reports whether the client may use a session. Operators may use every session.
 func (b *Batch) mayUseSession(s *Session) bool {
-	if !b.limited {
-		return true
+	return !b.limited || b.belongsToClient(s) || b.tree.AnyRole(b.auth) >= Operator
+}
+
+// recordAccount gives the request's session the client's account, if it is a ZooKeeper session without one. ZooKeeper
+// clients log in only after they have opened their session. Members need the account to refuse the session when the
+// account is removed.
+func (b *Batch) recordAccount() {
+	account := accountOf(b.auth)
+	if account == "" || b.OldFormat {
+		return
 	}
-	isOwn := slices.Contains(b.auth, Credential{AccountScheme, s.Account})
-	if s.Account == "" { // only connections of ZooKeeper clients have the scheme "ip"
-		isOwn = !s.FromZooKeeper() || slices.ContainsFunc(b.auth, func(c Credential) bool { return c.Scheme == "ip" })
+	if s, _ := b.Session(b.sessionID); s.Account == "" && s.FromZooKeeper() && b.belongsToClient(s) {
+		record := *s
+		record.Account = account
+		b.moveSession(b.session(b.sessionID), record)
+		b.lastChange().SideEffect = true
 	}
-	return isOwn || b.tree.AnyRole(b.auth) >= Operator
 }
 
 // setAuth sets the credentials of the current request. For an admin, it adds the super user's credential, so that

@@ -75,8 +75,8 @@ func (b *Batch) handOver(op *Op) Code {
 		return ErrBadArguments
 	}
 	oldToken := successor.Czxid
-	content := b.removeEntry(dir, successor, oldToken)
-	b.removeEntry(dir, head, oldToken)
+	content := b.removeEntry(dir, successor, oldToken, "")
+	b.removeEntry(dir, head, oldToken, op.Note)
 	b.createEntry(dir, paths, content, oldToken)
 	b.changes[len(b.changes)-len(paths)].SideEffect = false // the successor's new znode is the request's result
 	for i, n := range waiting {
@@ -114,10 +114,10 @@ func (b *Batch) pathsWithNumber(dir string, n, other *batchNode) (paths []string
 
 // removeEntry deletes a queue entry and its aliases as part of a hand-over, and returns the entry's
 // content. For oldToken, see markMoved.
-func (b *Batch) removeEntry(dir, n *batchNode, oldToken int64) Content {
+func (b *Batch) removeEntry(dir, n *batchNode, oldToken int64, note string) Content {
 	content := n.Content
 	for _, o := range append([]*batchNode{n}, b.aliasesOf(dir, n)...) {
-		b.removeNode(dir, o, "")
+		b.removeNode(dir, o, note)
 		b.markMoved(oldToken)
 	}
 	return content
@@ -142,7 +142,7 @@ func (b *Batch) recreateEntry(dir, n *batchNode) {
 	for _, o := range b.aliasesOf(dir, n) {
 		paths = append(paths, o.path)
 	}
-	b.createEntry(dir, paths, b.removeEntry(dir, n, oldToken), oldToken)
+	b.createEntry(dir, paths, b.removeEntry(dir, n, oldToken, ""), oldToken)
 }
 
 // markMoved marks the last change as a side effect of a hand-over. oldToken is the token that the

@@ -146,9 +146,17 @@ func (b *Batch) create(op *Op) Code {
 	case !b.hasRoom():
 		return ErrFull
 	}
+	displaced, code := b.planEntry(parent, path, op)
+	if code != OK {
+		return code
+	}
 	n := b.insertNode(parent, path, content)
 	b.createAliases(parent, n, aliases)
 	b.keepDirectory(parent, n)
+	b.removeDisplaced(parent, displaced)
+	if n.Owner != 0 {
+		b.recordAccount()
+	}
 	return OK
 }
 

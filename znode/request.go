@@ -67,7 +67,7 @@ const (
 	// of the writer, which must belong to the request's session, and Czxid.
 	OpDowngrade
 	// OpHandOver passes the lock Path from its holder, which has the token Czxid and belongs to the request's
-	// session, to the waiter with the token Successor. It fails with
+	// session, to the waiter with the token Successor. The holder's deletion gets Note. It fails with
 	//   - [ErrNotHolder] if there is no such holder,
 	//   - [ErrNoNode] if the waiter is gone,
 	//   - [ErrImmovable] if any waiter cannot get a new znode, such as a ZooKeeper client's,

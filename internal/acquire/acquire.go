@@ -143,7 +143,7 @@ func (c *Core) request(ctx context.Context, step attempt.Step, generation int64)
 // Release runs a release, and returns Done, Gone or Rejected. generation is that of the client's connection. look is
 // called in place of r.Next, which it must call.
 func (c *Core) Release(ctx context.Context, r *attempt.Release, generation int64, look func(*znode.Tree) attempt.Step) (attempt.State, error) {
-	r.Tracked, r.Rules = c.store.SupportsAttempts(), rule.All
+	r.Tracked, r.Foreign, r.Rules = c.store.SupportsAttempts(), IsForeign(ctx), rule.All
 	for {
 		var step attempt.Step
 		c.store.View(func(t *znode.Tree, _ int64) { step = look(t) })
@@ -168,3 +168,14 @@ func (c *Core) Release(ctx context.Context, r *attempt.Release, generation int64
 		r.Outcome(&out)
 	}
 }
+
+type foreignKey struct{}
+
+// AsForeign returns a context for a request that names the session of another client. A hold that such a request ends
+// is lost, not released.
+func AsForeign(ctx context.Context) context.Context {
+	return context.WithValue(ctx, foreignKey{}, true)
+}
+
+// IsForeign reports whether ctx comes from [AsForeign].
+func IsForeign(ctx context.Context) bool { return ctx.Value(foreignKey{}) != nil }

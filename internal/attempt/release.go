@@ -7,6 +7,10 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
+// ForeignNote is the note of a deletion in a session's name that another client has requested. It makes the end of the
+// hold a loss, so that the holder is notified.
+const ForeignNote = "released by another client"
+
 // A Release is one attempt to release a hold, or to remove a waiter or a participant. Set the fields up to Rules. Then
 // call Next, and do what it returns, until it returns Done, Gone or Rejected.
 //
@@ -22,6 +26,7 @@ type Release struct {
 	RequestUUID string // derived from RequestID
 	Force       bool   // select among the znodes of all sessions
 	Note        string // the reason of a forced release
+	Foreign     bool   // the client is not the session's own; it ends the whole hold, with ForeignNote
 	Tracked     bool   // see [Acquire]
 	Rules       rule.Set
 
@@ -53,6 +58,10 @@ func (r *Release) Next(t *znode.Tree) Step {
 		return Step{State: Write, Ops: []znode.Op{{Kind: znode.OpDelete, Path: r.Path, Version: -1, Czxid: r.Token, Note: r.Note}}}
 	}
 	op := znode.Op{Kind: znode.OpDelete, Path: r.Path, Version: -1, Czxid: r.Token, Own: true}
+	if r.Foreign && r.Kind != Participant {
+		op.Note = ForeignNote
+		return r.write(n, op)
+	}
 	if entries := Entries(n.Data()); len(entries) > 0 && r.Kind == Lock {
 		return r.releaseEntry(n, entries, op)
 	}

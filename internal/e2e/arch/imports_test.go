@@ -30,7 +30,7 @@ var allowedImports = map[string][]string{
 		"api", "httpapi", "zkapi", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
 		"internal/clock", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults",
 	},
-	"api": {"access", "election", "lock", "lease", "znode", "barrier", "data"},
+	"api": {"access", "internal/acquire", "election", "lock", "lease", "znode", "barrier", "data"},
 	// httpapi imports quorum for its errors, which the member routes return.
 	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation"},
 	"httpapi/console":   {},
@@ -41,7 +41,7 @@ var allowedImports = map[string][]string{
 	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp"},
 	"sdk":               {"httpapi/wire", "internal/memberhttp"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
-	"election":          {"lock", "lease", "store", "znode", "internal/clock"},
+	"election":          {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
 	"lock":              {"access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock"},
 	"lock/deadlock":     {"znode"},
 	"internal/acquire":  {"access", "internal/attempt", "lease", "store", "znode", "internal/clock", "internal/rule"},
