@@ -97,7 +97,7 @@ func (b *Barriers) Enter(ctx context.Context, r Entry, wait time.Duration) (Part
 
 // checkEntry checks the fields of a request, and returns its participation.
 func (b *Barriers) checkEntry(ctx context.Context, r Entry) (*participation, error) {
-	dir, err := lock.PathForCreate(ctx, b.store, r.Name)
+	dir, err := lock.Path(r.Name)
 	if err != nil {
 		return nil, err
 	}

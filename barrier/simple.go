@@ -151,7 +151,7 @@ func (b *Barriers) Get(ctx context.Context, name string, fresh store.Read) (Stat
 }
 
 // read returns a barrier's state from this member's tree. removable means that Remove may delete the znode:
-// it is persistent.
+// it is persistent, or a container with data.
 func (b *Barriers) read(name, p string) (s State, removable bool, czxid int64) {
 	s.Name = name
 	var data []byte
@@ -163,7 +163,7 @@ func (b *Barriers) read(name, p string) (s State, removable bool, czxid int64) {
 		}
 		s.Closed, data, czxid = true, n.Data(), n.Czxid()
 		s.Since = time.UnixMilli(n.Stat().Mtime)
-		removable = n.Kind() == znode.Persistent
+		removable = n.Kind() == znode.Persistent || n.Kind() == znode.Container
 	})
 	if s.Closed {
 		s.Owner = decodeZnodeData(data).Owner

@@ -163,8 +163,8 @@ type znodeInfo struct {
 	inRecipe      bool   // the znode belongs to a semaphore or double barrier in use; see [lock.BelongsToRecipe]
 	directory     bool   // the znode only has other names below it, and is no value itself
 	lockHeld      bool   // the znode is a lock with a holder
-	inQueue       bool   // the znode is in a lock's queue, or is not persistent and has a name like those in queues
-	queueLikePart string // the part of the path that ZooKeeper clients would treat as a waiter, see [lock.RecipePart]
+	inQueue       bool   // the znode is in a lock's queue, or is an ephemeral or TTL znode with a name like those in queues
+	queueLikePart string // the part of the path that would make a new value a waiter, see [lock.RecipePart]
 	revision      int64
 }
 
@@ -180,7 +180,7 @@ func (v *Values) read(ctx context.Context, path string) (info znodeInfo) {
 		}
 		info.directory, info.lockHeld = n.IsDirectory(), n.QueueLen() > 0
 		info.inRecipe = lock.BelongsToRecipe(t, path)
-		info.inQueue = n.InQueue() || n.Kind() != znode.Persistent && znode.IsRecipeName(n.Name())
+		info.inQueue = n.InQueue() || (n.Kind() == znode.Ephemeral || n.Kind() == znode.TTL) && znode.IsRecipeName(n.Name())
 		info.found, info.kind, info.data, info.stat = true, n.Kind(), n.Data(), n.Stat()
 		isAdmin := auth != nil && t.RoleFor(auth, path) == znode.Admin // passes every ACL, as at the leader
 		info.readable = isAdmin || znode.Permits(n.ACL(), auth, znode.PermRead)

@@ -137,17 +137,13 @@ func TestWritesThatAreRejected(t *testing.T) {
 		contender = "held/" + dir.QueueHead().Name()
 	})
 	for name, want := range map[string]error{
-		"held":                     data.ErrNotAValue, // a container
-		contender:                  data.ErrNotAValue,
-		"x/_c_1-lock-0000000001":   data.ErrNotAValue,
-		"x/k01-__lock__0000000001": data.ErrNotAValue,
-		"x/a-lease-0000000001":     data.ErrNotAValue,
-		"x/a-latch-0000000001":     data.ErrNotAValue,
-		"ephemeral":                data.ErrNotAValue,
-		"ephemeral/x":              data.ErrNotAValue,
-		"readable":                 znode.ErrNoAuth,
-		"readable/x":               znode.ErrNoAuth,
-		"secret":                   znode.ErrNoAuth,
+		"held":        data.ErrNotAValue, // a container
+		contender:     data.ErrNotAValue,
+		"ephemeral":   data.ErrNotAValue,
+		"ephemeral/x": data.ErrNotAValue,
+		"readable":    znode.ErrNoAuth,
+		"readable/x":  znode.ErrNoAuth,
+		"secret":      znode.ErrNoAuth,
 	} {
 		_, err := m.Data.Put(ctx, name, nil, data.AnyVersion, data.Guard{})
 		membertest.CheckError(t, "Put of "+name, err, want)

@@ -49,7 +49,7 @@ func (v *Values) Put(ctx context.Context, name string, data []byte, version int3
 	newOp := func(path string, n *znodeInfo) (znode.Op, error) {
 		switch {
 		case n.queueLikePart != "":
-			return znode.Op{}, fmt.Errorf("%q has the part %q, which ZooKeeper clients would treat as a waiter for a lock; rename that part: %w", name, n.queueLikePart, ErrNotAValue)
+			return znode.Op{}, fmt.Errorf("%q has the part %q, which kazoo uses for a waiter of the lock above it; rename that part: %w", name, n.queueLikePart, ErrNotAValue)
 		case n.inQueue || n.inRecipe:
 			return znode.Op{}, recipeError(name)
 		case n.found && !n.directory && n.kind != znode.Persistent && n.kind != znode.TTL:
@@ -73,7 +73,7 @@ func (v *Values) Put(ctx context.Context, name string, data []byte, version int3
 
 // Delete deletes a value and returns the revision of the deletion. If there are names below the value, they
 // stay, and its znode becomes a container without data. Delete returns the same errors as Put, except that the
-// error for a missing value matches [ErrNotFound].
+// error for a missing value matches [ErrNotFound], and that it also deletes a ZooKeeper client's data in a container.
 func (v *Values) Delete(ctx context.Context, name string, version int32, g Guard) (revision int64, err error) {
 	newOp := func(path string, n *znodeInfo) (znode.Op, error) {
 		switch {
@@ -81,7 +81,7 @@ func (v *Values) Delete(ctx context.Context, name string, version int32, g Guard
 			return znode.Op{}, fmt.Errorf("%q: %w", name, ErrNotFound)
 		case n.inQueue || n.inRecipe:
 			return znode.Op{}, recipeError(name)
-		case n.kind != znode.Persistent && n.kind != znode.TTL:
+		case n.kind == znode.Ephemeral:
 			return znode.Op{}, kindError(name, n.kind)
 		}
 		return znode.Op{Kind: znode.OpDelete, Path: path, Version: version, Czxid: n.stat.Czxid, TreatDirectoryAsMissing: true}, nil

@@ -102,7 +102,7 @@ func (l *Locker) prepare(ctx context.Context, names []string, r *Request, try, t
 	}
 	a.Ticket, a.rejectDeadlock = ticket, !try && l.rejectsDeadlock(r.Deadlock)
 	for _, name := range names {
-		if c.Dir, err = PathForCreate(ctx, l.store, name); err != nil {
+		if c.Dir, err = Path(name); err != nil {
 			return nil, err
 		}
 		if err := l.store.Confirm(ctx, func() error { return l.checkLockPath(c.Dir) }); err != nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -12,12 +11,12 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// PathForCreate returns the path of the znode called name, for a request that creates it if it is missing.
-// The error is a [*lease.InputError] if [Path] rejects the name, or if ZooKeeper clients would mistake a part
-// of the new path for a contender, that is, a holder or waiter of a lock, and wait for it; see [RecipePart].
+// PathForCreate returns the path of the persistent znode called name, for a request that creates it if it is missing.
+// The error is a [*lease.InputError] if [Path] rejects the name, or if the znode would be a contender, that is, a holder
+// or waiter, of the lock above it; see [RecipePart]. Locks need no such check, because their znodes are containers.
 func PathForCreate(ctx context.Context, st *store.Store, name string) (string, error) {
 	path, err := Path(name)
-	if err != nil || !hasRecipePart(path) {
+	if _, last := znode.Split(path); err != nil || !znode.IsPersistentEntryName(last) {
 		return path, err
 	}
 	part := ""
@@ -29,51 +28,24 @@ func PathForCreate(ctx context.Context, st *store.Store, name string) (string, e
 	case err != nil:
 		return "", err
 	case part != "":
-		return "", recipePartError(path, part)
+		return "", &lease.InputError{
+			Field:   "name",
+			Problem: fmt.Sprintf("has the part %.100q, which kazoo uses for a waiter of the lock above it", part),
+			Fix:     fmt.Sprintf("rename that part, for example to %.100q", part+"x"),
+		}
 	}
 	return path, nil
 }
 
-// RecipePart returns the part of a path that ZooKeeper's recipes would mistake for a contender of the znode
-// above it: "lock-0000000001" in "/job/lock-0000000001/x". Of several such parts, it returns the last. It
-// returns "" if there is none, or if the part's znode exists: a ZooKeeper client or an earlier version of
-// Lockkeeper created it, and it can be used like any other. The first part of a path is never a contender.
+// RecipePart returns the last part of a path if a new persistent znode there would be a contender of the lock above it;
+// see [znode.IsPersistentEntryName]. It returns "" otherwise, or if the znode exists. The first part of a path is never
+// a contender.
 func RecipePart(t *znode.Tree, path string) string {
-	for end := len(path); end > 0; {
-		dir, part := znode.Split(path[:end])
-		if dir == "/" {
-			break
-		}
-		if znode.IsRecipeName(part) {
-			if _, exists := t.Get(path[:end]); exists {
-				break // its parents exist, too
-			}
-			return part
-		}
-		end = len(dir)
+	dir, part := znode.Split(path)
+	if _, exists := t.Get(path); exists || dir == "/" || !znode.IsPersistentEntryName(part) {
+		return ""
 	}
-	return ""
-}
-
-// hasRecipePart reports whether a part of path, other than the first, looks like a contender. If none does,
-// [RecipePart] returns "" for every tree.
-func hasRecipePart(path string) bool {
-	return slices.ContainsFunc(strings.Split(path, "/")[2:], znode.IsRecipeName) // the first part has the index 1
-}
-
-// recipePartError returns the error for a name with a part that looks like a contender. The error suggests
-// another name for that part.
-func recipePartError(path, part string) error {
-	other := strings.TrimPrefix(part, "_c_")
-	if znode.IsRecipeName(other) {
-		other += "x"
-	}
-	before, _, _ := strings.Cut(path, "/"+part)
-	return &lease.InputError{
-		Field:   "name",
-		Problem: fmt.Sprintf("has the part %.100q, which ZooKeeper clients would treat as a waiter for %.100q", part, lockName(before)),
-		Fix:     fmt.Sprintf("rename that part, for example to %.100q", other),
-	}
+	return part
 }
 
 // BelongsToRecipe reports whether the znode at path is the limit of a semaphore that is in use, or the

@@ -3,13 +3,13 @@ package lock_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/barrier"
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -25,7 +25,7 @@ var creators = map[string]func(ctx context.Context, m *membertest.Member, name s
 		return err
 	},
 	"acquire of several": func(ctx context.Context, m *membertest.Member, name string) error {
-		_, err := m.Locks.AcquireAll(ctx, []string{"other", name}, lock.Request{}, 0)
+		_, err := m.Locks.AcquireAll(ctx, []string{"other/" + name, name}, lock.Request{}, 0)
 		return err
 	},
 	"campaign": func(ctx context.Context, m *membertest.Member, name string) error {
@@ -44,42 +44,78 @@ var creators = map[string]func(ctx context.Context, m *membertest.Member, name s
 		_, err := m.Barriers.Set(ctx, name, "", "")
 		return err
 	},
+	"value": func(ctx context.Context, m *membertest.Member, name string) error {
+		_, err := m.Data.Put(ctx, name, nil, data.AnyVersion, data.Guard{})
+		return err
+	},
 	"double barrier": func(ctx context.Context, m *membertest.Member, name string) error {
 		_, err := m.Barriers.Enter(ctx, barrier.Entry{Name: name, Count: 1}, 0)
 		return err
 	},
 }
 
-// TestNamesLikeContendersAreRejected uses names with a part that ZooKeeper clients would treat as a
-// contender of the lock above it.
-func TestNamesLikeContendersAreRejected(t *testing.T) {
+// TestNamesLikeContendersAreIndependent uses names with a part that looks like a contender of the lock above it.
+func TestNamesLikeContendersAreIndependent(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
 	ctx := patient(t)
 	hex := strings.Repeat("0123456789abcdef", 2)
-	for _, name := range []string{
-		"job/lock-0000000001", "job/lock-0000000001/x", "job/x/block-1734567890/y", "job/x-latch-0000000001",
-		"job/" + hex + "__lock__0000000001", "job/" + hex + "__rlock__0000000001", "job/x-__READ__0000000001",
-		"job/x-__WRIT__0000000001", "job/x-lease-0000000001", "job/_c_x",
+	locks := 0
+	for _, below := range []string{
+		"release-1766722286", "block-0000123456", "lock-0000000000", "unlock-20261226041500/step", "_c_sharp", "x-latch-0000000001",
+		"x-__READ__0000000001", "_c_01234567-0123-0123-0123-0123456789ab-lock-0000000000", hex + "__lock__0000000000/x", hex + "__rlock__0000000000",
 	} {
 		for what, create := range creators {
-			err := create(ctx, m, name)
-			e, ok := errors.AsType[*lease.InputError](err)
-			if !ok || e.Field != "name" || !strings.Contains(e.Problem, "part") || !strings.Contains(e.Fix, "rename") {
-				t.Errorf("%s of %s: %v", what, name, err)
-				continue
+			locks++
+			above := fmt.Sprint("job", locks)
+			err := create(ctx, m, above+"/"+below)
+			if persistent := what == "barrier" || what == "value"; persistent && strings.HasSuffix(below, "__rlock__0000000000") {
+				if err == nil || !strings.Contains(err.Error(), "rename") {
+					t.Errorf("%s with the name of kazoo's persistent waiters: %v", what, err)
+				}
+			} else if err != nil {
+				t.Errorf("%s of %s: %v", what, below, err)
 			}
-			parts := strings.Split(e.Fix, `"`)
-			if advised := parts[len(parts)-2]; znode.IsRecipeName(advised) {
-				t.Errorf("%s: the suggested part %q is rejected, too", name, advised)
+			if _, err := m.Locks.Acquire(ctx, lock.Request{Name: above}, 0); err != nil {
+				t.Errorf("the lock above the %s of %s: %v", what, below, err)
 			}
 		}
-		_, err := m.Data.Put(ctx, name, nil, data.AnyVersion, data.Guard{})
-		is(t, "value "+name, err, data.ErrNotAValue)
 	}
-	for i, name := range []string{"lock-0000000001", "account-lock-0012345678/x", "job/lock-000000001", "job/lock-0000000001x"} {
-		if err := creators["acquire"](ctx, m, name); err != nil {
-			t.Errorf("%d: acquire of %s: %v", i, name, err)
+	// Such a name can be a value while it has names below it.
+	const name = "chain/block-0000123456"
+	acquire(t, m, lock.Request{Name: name + "/x"})
+	if _, err := m.Data.Put(ctx, name, []byte("v"), data.AnyVersion, data.Guard{}); err != nil {
+		t.Errorf("write: %v", err)
+	}
+	if _, err := m.Data.Delete(ctx, name, data.AnyVersion, data.Guard{}); err != nil {
+		t.Errorf("delete: %v", err)
+	}
+}
+
+// A ZooKeeper client can write data into a container. That makes it a value and a closed barrier.
+func TestDataInAContainerCanBeDeleted(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	ctx := patient(t)
+	for name, remove := range map[string]func(string) error{
+		"value": func(name string) error {
+			_, err := m.Data.Delete(ctx, name, data.AnyVersion, data.Guard{})
+			return err
+		},
+		"barrier": func(name string) error {
+			_, err := m.Barriers.Remove(ctx, name)
+			return err
+		},
+	} {
+		h := acquire(t, m, lock.Request{Name: name + "/child"})
+		membertest.SubmitAsZooKeeper(t, m, h.Session, znode.Op{Kind: znode.OpSetData, Path: "/" + name, Data: []byte("hello"), Version: -1})
+		if err := remove(name); err != nil {
+			t.Errorf("remove the %s: %v", name, err)
+		}
+		_, err := m.Data.Get(ctx, name, lock.Read{})
+		is(t, "read of the "+name, err, data.ErrNotFound)
+		if q := queue(t, m, name+"/child"); len(q.Contenders) != 1 {
+			t.Errorf("the lock below the %s: %+v", name, q)
 		}
 	}
 }

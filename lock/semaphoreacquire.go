@@ -35,7 +35,7 @@ func (l *Locker) EnqueuePermits(ctx context.Context, r PermitRequest) (Hold, err
 
 // preparePermits is prepare for permits.
 func (l *Locker) preparePermits(ctx context.Context, r *PermitRequest, try, ticket bool) (*acquisition, error) {
-	path, err := PathForCreate(ctx, l.store, r.Name)
+	path, err := Path(r.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (l *Locker) KeepPermitsAlive(ctx context.Context, name string, session leas
 // SetLimit sets a semaphore's number of permits. A higher limit grants permits to waiters at once. A
 // lower limit takes no permits away, but no waiter gets any until enough have been released.
 func (l *Locker) SetLimit(ctx context.Context, name string, limit int) (LimitSet, error) {
-	dir, err := PathForCreate(ctx, l.store, name)
+	dir, err := Path(name)
 	if err != nil {
 		return LimitSet{}, err
 	}

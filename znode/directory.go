@@ -16,13 +16,17 @@ import "strings"
 //
 // The last two also close a barrier at that path: a barrier is open only if its znode is missing or is a directory.
 //
-// A znode with the name of a queue entry, such as lock-0000000001, never changes its kind in these ways, because
-// the kind decides whether it is an entry (see applyKind).
+// A znode never changes its kind in these ways if that would make it join or leave a lock's queue (see keepsKind).
 
 // IsDirectory reports whether the znode is a container without data.
 func (n *Node) IsDirectory() bool { return n.kind == Container && n.dataLength == 0 }
 
 func (n *batchNode) isDirectory() bool { return n.Kind == Container && len(n.Data) == 0 }
+
+// keepsKind reports whether the znode's kind decides that it is a queue entry, or an alias of one; see applyKind.
+func (n *batchNode) keepsKind() bool {
+	return n.queueName && (n.Kind == TTL || IsPersistentEntryName(n.name()))
+}
 
 // isOccupied reports whether path has a znode that is more than a directory.
 func (b *Batch) isOccupied(path string) bool {
@@ -34,7 +38,7 @@ func (b *Batch) isOccupied(path string) bool {
 // in its place.
 func (b *Batch) directoryToPersistent(n *batchNode, data []byte) Code {
 	switch {
-	case !n.isDirectory(), n.queueName:
+	case !n.isDirectory(), n.keepsKind():
 		return ErrNodeExists
 	case !Permits(n.ACL, b.auth, PermWrite):
 		return ErrNoAuth
@@ -52,10 +56,10 @@ func (b *Batch) directoryToPersistent(n *batchNode, data []byte) Code {
 	return OK
 }
 
-// persistentToDirectory handles the deletion of a persistent znode that has children. The znode loses its
-// data and stays as their directory.
+// persistentToDirectory handles the deletion of a znode that has children and is no directory, such as a persistent
+// znode or a container with data. The znode loses its data and stays as their directory.
 func (b *Batch) persistentToDirectory(n *batchNode) Code {
-	if n.Kind != Persistent || n.queueName {
+	if n.isDirectory() || n.keepsKind() {
 		return ErrNotEmpty
 	}
 	b.writeData(n, []byte{})
@@ -86,7 +90,7 @@ const tokenMadePersistent = 1
 // ZooKeeper, kazoo's directories are persistent too, so no more znodes remain here than there. The znode stays a
 // container if a client has created it as such, or if the child's name shows that its client copes with containers.
 func (b *Batch) keepDirectory(dir, child *batchNode) {
-	if dir.Kind != Container || dir.TTL == clientContainerTTL || dir.queueName || isCuratorName(child.name()) {
+	if dir.Kind != Container || dir.TTL == clientContainerTTL || dir.keepsKind() || isCuratorName(child.name()) {
 		return
 	}
 	if dir.name() == limitName {

@@ -61,12 +61,16 @@ func (k *queueKey) applyKind(name string, kind Kind) {
 	if !k.inQueue || kind == Ephemeral {
 		return
 	}
-	k.inQueue = kind == TTL && isMainName(name) || kind == Persistent && isKazooName(name)
+	k.inQueue = kind == TTL && isMainName(name) || kind == Persistent && IsPersistentEntryName(name)
 }
 
-// isKazooName reports whether a name has the format of kazoo's locks.
-func isKazooName(name string) bool {
-	head, _ := cutSequence(name)
+// IsPersistentEntryName reports whether a persistent znode with this name is a queue entry: the name has the format of
+// kazoo's locks.
+func IsPersistentEntryName(name string) bool {
+	head, digits := cutSequence(name)
+	if digits == "" {
+		return false
+	}
 	head = strings.TrimSuffix(head, "-")
 	id, ok := strings.CutSuffix(head, "__lock__")
 	if !ok {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -117,19 +116,11 @@ func (p *nestedPair) check(t *testing.T, clientsAbove, clientsBelow *recipeClien
 	}
 	first, second := p.first, map[string]string{"above": "below", "below": "above"}[p.first]
 	queueLike := p.last == queueLikeName
-	if queueLike && !p.below.zooKeeper {
-		if _, err := use("below"); err == nil || !strings.Contains(err.Error(), "part") {
-			t.Fatalf("%s: a name like that of a waiter: %v; want it rejected", description, err)
-		}
-		if p.below.isZnode {
-			return // the name is accepted only if its znode exists, and then the barrier or value is in use already
-		}
-	}
 	if queueLike && first == "below" && errors.Is(p.above.errWithChildren, strconv.ErrSyntax) {
 		return // go-zookeeper takes the name for a waiter, and waits for ever if its own number is higher
 	}
-	// Only a ZooKeeper client can create such a name. Its barriers and data do that themselves.
-	createsName := queueLike && !p.below.isZnode
+	// A ZooKeeper client creates such a name as a container first. Barriers and data create their own znode.
+	createsName := queueLike && p.below.zooKeeper && !p.below.isZnode
 	createNameIfFirst := func(level string) {
 		t.Helper()
 		if createsName && first == level {
