@@ -29,6 +29,12 @@ type ZooKeeper struct {
 	EnforceQuota      bool          // --zookeeper-enforce-quota [enforceQuota]: reject writes above a quota's hard limit; must be the same at every member
 	SuperDigestFile   string        // --zookeeper-super-digest-file [DigestAuthenticationProvider.superDigest]: contains user:digest, usually super:digest; empty: there is no super user
 
+	// For these limits, 0 selects the default.
+	MaxACLEntries      int // --zookeeper-max-acl-entries: maximum number of entries of an ACL
+	MaxAuthBytes       int // --zookeeper-max-auth-bytes: maximum size of the credentials of one connection
+	MaxWatchBytes      int // --zookeeper-max-watch-bytes: maximum memory for the watches of one connection
+	MaxTotalWatchBytes int // --zookeeper-max-total-watch-bytes: maximum memory for the watches of all connections
+
 	// Deprecated: Use FourLetterWords, which this field replaces unless it is empty.
 	Words string
 }
@@ -45,6 +51,11 @@ func DefaultZooKeeper() ZooKeeper {
 		ConnectTimeout:    zkapi.DefaultConnectTimeout,
 		FourLetterWords:   zkapi.DefaultFourLetterWords,
 		ContainerCheck:    store.DefaultContainerCheck,
+
+		MaxACLEntries:      zkapi.DefaultMaxACLEntries,
+		MaxAuthBytes:       zkapi.DefaultMaxAuth,
+		MaxWatchBytes:      zkapi.DefaultMaxWatches,
+		MaxTotalWatchBytes: zkapi.DefaultMaxAllWatches,
 	}
 }
 
@@ -57,6 +68,10 @@ func (z *ZooKeeper) validate(bad addProblem) {
 	requirePositive(bad, "zookeeper-max-unsent-bytes", z.MaxUnsentBytes)
 	requirePositive(bad, "zookeeper-connect-timeout", z.ConnectTimeout)
 	requirePositive(bad, "zookeeper-container-check-interval", z.ContainerCheck)
+	requirePositive(bad, "zookeeper-max-acl-entries", cmp.Or(z.MaxACLEntries, zkapi.DefaultMaxACLEntries))
+	requirePositive(bad, "zookeeper-max-auth-bytes", cmp.Or(z.MaxAuthBytes, zkapi.DefaultMaxAuth))
+	requirePositive(bad, "zookeeper-max-watch-bytes", cmp.Or(z.MaxWatchBytes, zkapi.DefaultMaxWatches))
+	requirePositive(bad, "zookeeper-max-total-watch-bytes", cmp.Or(z.MaxTotalWatchBytes, zkapi.DefaultMaxAllWatches))
 	if z.MaxBufferBytes > maxBufferLimit {
 		bad("zookeeper-max-buffer-bytes", "%d is above the maximum of %d", z.MaxBufferBytes, maxBufferLimit)
 	}
@@ -107,6 +122,7 @@ func (m *member) zkConfig() (zkapi.Config, error) {
 		Logger:            m.log.With("component", "zookeeper"),
 		MinSessionTimeout: z.MinSessionTimeout, MaxSessionTimeout: z.MaxSessionTimeout, MaxClientCnxns: connections,
 		MaxBuffer: z.MaxBufferBytes, MaxUnsent: z.MaxUnsentBytes, MaxOutstanding: z.MaxOutstanding,
+		MaxACLEntries: z.MaxACLEntries, MaxAuth: z.MaxAuthBytes, MaxWatches: z.MaxWatchBytes, MaxAllWatches: z.MaxTotalWatchBytes,
 		ConnectTimeout: z.ConnectTimeout, SuperDigest: digest, FourLetterWords: words, Version: m.cfg.Version,
 		DataDir: m.cfg.DataDir, Listen: m.addresses.ZooKeeper, Ensemble: m.ensemble,
 		Serving: func() bool { return m.store.CaughtUp() && m.currentHealth().Quorum },

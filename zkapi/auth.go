@@ -21,12 +21,16 @@ func (c *conn) authenticate(q *jute.Request) znode.Code {
 			return znode.ErrAuthFailed
 		}
 	case "digest":
+		id := digest(string(q.Data))
+		if !c.hasRoomFor(znode.Credential{Scheme: "digest", ID: id}) {
+			c.server.reportLimited(c.ip, &limitError{limitAuth, c.server.cfg.MaxAuth})
+			return znode.ErrAuthFailed
+		}
 		if err := c.logIn(string(q.Data)); err != nil {
 			c.server.log.Debug("login refused", "remote", c.nc.RemoteAddr(), "reason", err)
 			c.report(access.Entry{Action: access.Login, Result: "unauthenticated", Refused: true})
 			return znode.ErrAuthFailed
 		}
-		id := digest(string(q.Data))
 		c.addCredential(znode.Credential{Scheme: "digest", ID: id})
 		if super := c.server.cfg.SuperDigest; super != "" && id == super {
 			c.addCredential(znode.Credential{Scheme: "super"})
@@ -37,6 +41,22 @@ func (c *conn) authenticate(q *jute.Request) znode.Code {
 		return znode.ErrAuthFailed
 	}
 	return znode.OK
+}
+
+// credentialOverhead is the size, in bytes, that a credential counts for besides its id.
+const credentialOverhead = 64
+
+// hasRoomFor reports whether the connection's credentials stay within Config.MaxAuth with this one. Each write carries
+// all of them to the leader.
+func (c *conn) hasRoomFor(who znode.Credential) bool {
+	size := credentialOverhead + len(who.ID)
+	for _, other := range *c.auth.Load() {
+		if other == who {
+			return true
+		}
+		size += credentialOverhead + len(other.ID)
+	}
+	return size <= c.server.cfg.MaxAuth
 }
 
 // addCredential adds a credential if the connection does not have it yet. It replaces the list instead of

@@ -20,6 +20,11 @@ const (
 	DefaultMaxUnsent      = 4 << 20
 	DefaultMaxOutstanding = 1000
 	DefaultConnectTimeout = 10 * time.Second
+
+	DefaultMaxACLEntries = 256
+	DefaultMaxAuth       = 16 << 10
+	DefaultMaxWatches    = 64 << 20
+	DefaultMaxAllWatches = 192 << 20
 )
 
 // A Config configures a Server. Store and Sessions are required. Other zero values select the defaults.
@@ -40,6 +45,12 @@ type Config struct {
 	SuperDigest       string        // user:digest; a client that authenticates as this user bypasses all ACLs; empty: no such user
 	TLS               *tls.Config   // for clients that use TLS, on the same port as the others; nil: TLS is refused
 	ClientCerts       bool          // TLS verifies the certificates of clients; false: ACLs of the scheme x509 are rejected
+
+	MaxACLEntries int // most entries of an ACL; 0: DefaultMaxACLEntries
+	MaxAuth       int // most bytes for the credentials of a connection; 0: DefaultMaxAuth
+	MaxWatches    int // most bytes for the watches of a connection; 0: DefaultMaxWatches
+	MaxAllWatches int // most bytes for the watches of all connections; 0: DefaultMaxAllWatches
+	AccountShare  int // percentage of MaxAllWatches that one account may use; 0: 100
 
 	Accounts *access.Accounts // required if Policy.RequireAccount is set
 	Policy   access.Policy    // which clients are served
@@ -81,6 +92,10 @@ func (c *Config) setDefaults() {
 	c.MaxBuffer = cmp.Or(c.MaxBuffer, DefaultMaxBuffer)
 	c.MaxUnsent = cmp.Or(c.MaxUnsent, DefaultMaxUnsent)
 	c.MaxOutstanding = cmp.Or(c.MaxOutstanding, DefaultMaxOutstanding)
+	c.MaxACLEntries = cmp.Or(c.MaxACLEntries, DefaultMaxACLEntries)
+	c.MaxAuth = cmp.Or(c.MaxAuth, DefaultMaxAuth)
+	c.MaxWatches = cmp.Or(c.MaxWatches, DefaultMaxWatches)
+	c.MaxAllWatches = cmp.Or(c.MaxAllWatches, DefaultMaxAllWatches)
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, DefaultConnectTimeout)
 	if c.FourLetterWords == nil {
 		c.FourLetterWords = strings.Split(DefaultFourLetterWords, ",")

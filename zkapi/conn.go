@@ -23,7 +23,7 @@ type conn struct {
 	ip     string
 
 	// Set by startTLS, before the first frame. Use stream for data, and nc for everything else.
-	stream io.ReadWriter     // nc, or tls
+	stream io.ReadWriter     // nc, or a tlsStream
 	tls    *tls.Conn         // nil: plain text
 	peer   *x509.Certificate // the client's certificate, which is verified; nil: none
 
@@ -51,6 +51,10 @@ type conn struct {
 	draining       atomic.Bool                        // no more requests are accepted
 	everWatched    atomic.Bool                        // the client has used watches, so removeConn must remove them
 	counters       counters
+
+	// Guarded by the lock of the store's watches.
+	watchBytes   int64  // memory for the client's watches
+	watchAccount string // the account whose share they use
 
 	// Used by the reader only.
 	secrets         map[string]*access.Client // the accounts to which the client has logged in with a secret, by name

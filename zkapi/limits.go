@@ -12,13 +12,18 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// A limit identifies a configured maximum. A connection that exceeds it is refused or closed.
+// A limit identifies a configured maximum. A client that exceeds it loses its connection, or its request is rejected.
 type limit int
 
 const (
 	limitConnections limit = iota
 	limitBuffer            // bytes of a request
 	limitUnsent            // bytes for a client that does not read them
+	limitAuth              // bytes of a connection's credentials
+	limitACLEntries
+	limitWatches    // bytes of a connection's watches
+	limitAllWatches // bytes of all watches
+	limitShare      // an account's percentage of limitAllWatches
 	numLimits
 )
 
@@ -27,9 +32,14 @@ var limitFlags = [numLimits]string{
 	limitConnections: "zookeeper-max-client-cnxns",
 	limitBuffer:      "zookeeper-max-buffer-bytes",
 	limitUnsent:      "zookeeper-max-unsent-bytes",
+	limitAuth:        "zookeeper-max-auth-bytes",
+	limitACLEntries:  "zookeeper-max-acl-entries",
+	limitWatches:     "zookeeper-max-watch-bytes",
+	limitAllWatches:  "zookeeper-max-total-watch-bytes",
+	limitShare:       "account-share",
 }
 
-// A limitError is the reason for closing a connection whose client exceeds a limit.
+// A limitError is the reason for closing a connection, or rejecting a request, of a client that exceeds a limit.
 type limitError struct {
 	limit limit
 	value int // of the flag
@@ -45,19 +55,30 @@ func limitOf(cause error) *limitError {
 	return e
 }
 
-// limitCounts counts closed connections by limit.
+// limitCounts counts closed connections or rejected requests by limit.
 type limitCounts [numLimits]atomic.Uint64
 
-// reportLimited counts a connection that was closed because of a limit. It also logs a warning, at most
-// once a minute for each address and limit.
+// reportLimited counts and logs a connection that was closed because of a limit.
 func (srv *Server) reportLimited(ip string, e *limitError) {
 	srv.limitCounts[e.limit].Add(1)
+	srv.warnLimited("ZooKeeper connection closed: client exceeds a limit", ip, e)
+}
+
+// reportRejected counts and logs an operation that was rejected because of a limit. ZooKeeper's replies have no text,
+// so only the log can name the flag.
+func (c *conn) reportRejected(e *limitError) {
+	c.server.rejectedCounts[e.limit].Add(1)
+	c.server.warnLimited("ZooKeeper request rejected: client exceeds a limit", c.ip, e)
+}
+
+// warnLimited logs a warning, at most once a minute for each address and limit.
+func (srv *Server) warnLimited(message, ip string, e *limitError) {
 	flag := limitFlags[e.limit]
 	srv.mu.Lock()
 	due := srv.limitWarnings.allow(flag + " " + ip)
 	srv.mu.Unlock()
 	if due {
-		srv.log.Warn("ZooKeeper connection closed: client exceeds a limit", "address", ip, "flag", "--"+flag, "limit", e.value)
+		srv.log.Warn(message, "address", ip, "flag", "--"+flag, "limit", e.value)
 	}
 }
 
@@ -69,6 +90,13 @@ func (srv *Server) Register(r prometheus.Registerer) {
 			Help:        "ZooKeeper connections refused or closed because the client exceeded a limit, by the limit's flag.",
 			ConstLabels: prometheus.Labels{"flag": limitFlags[i]},
 		}, func() float64 { return float64(srv.limitCounts[i].Load()) }))
+	}
+	for _, i := range []limit{limitBuffer, limitACLEntries, limitWatches, limitAllWatches, limitShare} {
+		r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name:        "lockkeeper_zookeeper_limited_requests_total",
+			Help:        "ZooKeeper operations rejected because the client exceeded a limit, by the limit's flag.",
+			ConstLabels: prometheus.Labels{"flag": limitFlags[i]},
+		}, func() float64 { return float64(srv.rejectedCounts[i].Load()) }))
 	}
 }
 

@@ -32,19 +32,21 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A Server serves ZooKeeper clients at one member. It is safe for concurrent use.
 type Server struct {
-	cfg         Config
-	log         *slog.Logger
-	largeFrames *semaphore.Weighted // limits the memory for large frames to largeFrameMemory
-	counters    counters            // of all connections together
-	limitCounts limitCounts
-	trace       atomic.Int64 // ZooKeeper's trace mask: clients can read and set it, but it has no effect
-	appliedZxid atomic.Int64 // the highest zxid in this member's tree, for use without locking the tree
+	cfg            Config
+	log            *slog.Logger
+	largeFrames    *semaphore.Weighted // limits the memory for large frames to largeFrameMemory
+	counters       counters            // of all connections together
+	limitCounts    limitCounts         // of connections
+	rejectedCounts limitCounts         // of requests
+	trace          atomic.Int64        // ZooKeeper's trace mask: clients can read and set it, but it has no effect
+	appliedZxid    atomic.Int64        // the highest zxid in this member's tree, for use without locking the tree
 
 	draining context.Context // done once Drain or Close is called
 	drain    context.CancelFunc
@@ -52,6 +54,9 @@ type Server struct {
 	ctx    context.Context // done once Close is called
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup // connections and running syncs
+
+	watchBytes  int64        // memory for all watches; guarded by the lock of the store's watches
+	watchShares *share.Limit // of watchBytes
 
 	// Used only by the store's apply loop, which applies the log to the tree.
 	batchZxid int64 // like appliedZxid, but includes the batch being applied
@@ -77,6 +82,7 @@ func New(cfg Config) *Server {
 		conns: map[*conn]struct{}{}, sessions: map[lease.ID]*conn{}, byIP: map[string]int{}, limitWarnings: warnLimiter{},
 	}
 	srv.quotaLog = quotaLog{srv.log, warnLimiter{}}
+	srv.watchShares = share.New(share.Rule{Share: share.Percent(cfg.AccountShare), Flag: limitFlags[limitAllWatches], Max: int64(cfg.MaxAllWatches)})
 	srv.counters.since = time.Now()
 	srv.trace.Store(defaultTraceMask)
 	srv.largeFrames = semaphore.NewWeighted(largeFrameMemory)
@@ -164,13 +170,13 @@ func (srv *Server) addConn(nc net.Conn, ip string) (*conn, error) {
 
 // removeConn removes a connection that has ended, with its watches.
 func (srv *Server) removeConn(c *conn) {
-	if c.everWatched.Load() {
-		srv.cfg.Store.Watches(c.dropWatches)
-	}
 	c.mu.Lock()
 	c.closeAfterOut, c.calls = true, nil // outcomes that arrive later are dropped
 	c.releaseReserved(c.reservedBytes)
 	c.mu.Unlock()
+	if c.everWatched.Load() {
+		c.dropWatches()
+	}
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	delete(srv.conns, c)

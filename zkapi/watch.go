@@ -24,14 +24,14 @@ const (
 	addRecursive  = 1
 )
 
-// answerWatchCall answers a request that uses watches. The caller has locked the tree and its watches. Watches
-// need copies of the paths, because the request's strings refer to its frame.
+// answerWatchCall answers a request that uses watches. The caller has locked the tree and its watches.
 func (c *conn) answerWatchCall(p *call, t *znode.Tree, w *znode.Watches) {
 	q, r := &p.request, &p.reply
 	if c.forbids(&q.Operation, p.auth, t) {
 		r.Code = znode.ErrNoAuth
 		return
 	}
+	var add znode.WatchMode
 	switch q.Op {
 	case jute.OpSetWatches, jute.OpSetWatches2:
 		removeForbidden(&q.Watches, p.auth, t)
@@ -39,9 +39,9 @@ func (c *conn) answerWatchCall(p *call, t *znode.Tree, w *znode.Watches) {
 	case jute.OpAddWatch:
 		switch q.Mode {
 		case addPersistent:
-			w.Add(strings.Clone(q.Path), c, znode.WatchPersistent)
+			add = znode.WatchPersistent
 		case addRecursive:
-			w.Add(strings.Clone(q.Path), c, znode.WatchRecursive)
+			add = znode.WatchRecursive
 		default:
 			r.Code = znode.ErrMarshalling
 		}
@@ -57,23 +57,65 @@ func (c *conn) answerWatchCall(p *call, t *znode.Tree, w *znode.Watches) {
 		}
 	default:
 		c.readNode(&q.Operation, p.auth, t, r)
-		path := strings.Clone(q.Path)
 		switch {
 		case q.Op == jute.OpExists && (r.Code == znode.OK || r.Code == znode.ErrNoNode),
 			q.Op == jute.OpGetData && r.Code == znode.OK:
-			w.Add(path, c, znode.WatchData)
+			add = znode.WatchData
 		case r.Code == znode.OK:
-			w.Add(path, c, znode.WatchChildren)
+			add = znode.WatchChildren
 		}
+	}
+	if add == 0 {
+		return
+	}
+	if e := c.addWatch(w, q.Path, add); e != nil {
+		c.reportRejected(e)
+		*r = jute.Reply{Code: codeSystemError}
 	}
 }
 
+// minWatchBytes is the memory for watches that each connection gets even if the watches of others have reached a limit.
+// So its recipes can always wait for a lock.
+const minWatchBytes = 16 << 10
+
+// addWatch adds a watch, or returns the limit that it would exceed.
+func (c *conn) addWatch(w *znode.Watches, path string, m znode.WatchMode) *limitError {
+	if client := c.client.Load(); c.watchAccount == "" && client != nil && len(client.Accounts) > 0 {
+		c.server.watchShares.Add("", -c.watchBytes) // the watches that the client has set before its login
+		c.watchAccount = client.Accounts[0]
+		c.server.watchShares.Add(c.watchAccount, c.watchBytes)
+	}
+	switch srv, size := c.server, znode.WatchSize(path); {
+	case w.Has(path, c, znode.WatchAny):
+	case c.watchBytes+size > int64(srv.cfg.MaxWatches):
+		return &limitError{limitWatches, srv.cfg.MaxWatches}
+	case c.watchBytes+size <= minWatchBytes:
+	case srv.watchBytes+size > int64(srv.cfg.MaxAllWatches):
+		return &limitError{limitAllWatches, srv.cfg.MaxAllWatches}
+	case srv.watchShares.Check(c.watchAccount, size) != nil:
+		return &limitError{limitShare, srv.cfg.AccountShare}
+	}
+	w.Add(strings.Clone(path), c, m) // path refers to the request's frame
+	return nil
+}
+
+// CountWatch is part of [znode.WatchCounter].
+func (c *conn) CountWatch(bytes int64) {
+	c.watchBytes += bytes
+	c.server.watchBytes += bytes
+	c.server.watchShares.Add(c.watchAccount, bytes)
+}
+
 // setWatches sets a client's watches again after it has reconnected. The events that the client missed are
-// sent before the reply.
+// sent before the reply. A limit closes the connection, because clients ignore an error in this reply, and would wait
+// for events that never come.
 func (c *conn) setWatches(q *jute.Request, t *znode.Tree, w *znode.Watches) {
 	missed, rearm := znode.MissedEvents(t, q.Since, &q.Watches)
 	for _, again := range rearm {
-		w.Add(strings.Clone(again.Path), c, again.Mode)
+		if e := c.addWatch(w, again.Path, again.Mode); e != nil {
+			c.disconnect(e)
+			return
+		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,5 +124,12 @@ func (c *conn) setWatches(q *jute.Request, t *znode.Tree, w *znode.Watches) {
 	}
 }
 
-// dropWatches removes the connection's watches. It is a callback for [store.Store.Watches].
-func (c *conn) dropWatches(_ *znode.Tree, w *znode.Watches, _ int64) { w.Drop(c) }
+// watchesPerDrop is the number of watched paths that dropWatches removes while it has locked the tree.
+const watchesPerDrop = 1000
+
+// dropWatches removes the connection's watches in steps, so that other clients need not wait for all of them.
+func (c *conn) dropWatches() {
+	for more := true; more; {
+		c.server.cfg.Store.Watches(func(_ *znode.Tree, w *znode.Watches, _ int64) { more = w.DropSome(c, watchesPerDrop) })
+	}
+}

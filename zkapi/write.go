@@ -3,7 +3,6 @@ package zkapi
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/store"
@@ -40,9 +39,7 @@ func (c *conn) startWrite(p *call) error {
 		p.reply.Code = code
 		return c.pushCompleted(p)
 	}
-	if !c.server.cfg.ClientCerts {
-		invalidateX509ACLs(r.Ops)
-	}
+	c.invalidateACLs(r)
 	p.pending = true
 	c.push(p)
 	var err error
@@ -55,15 +52,51 @@ func (c *conn) startWrite(p *call) error {
 	return err
 }
 
-// invalidateX509ACLs empties each ACL that has an entry of the scheme x509, so that the leader rejects its operation
-// with InvalidACL. Without client certificates, such an ACL would lock its own client out. The member does not answer
-// by itself, because an earlier operation of a multi may fail first.
-func invalidateX509ACLs(ops []znode.Op) {
-	for i := range ops {
-		if slices.ContainsFunc(ops[i].ACL, func(a znode.ACL) bool { return a.Scheme == "x509" }) {
-			ops[i].ACL = nil
+// invalidateACLs empties each ACL that this member does not accept, so that the leader rejects its operation with
+// InvalidACL. The member does not answer by itself, because an earlier operation of a multi may fail first.
+func (c *conn) invalidateACLs(r *znode.Request) {
+	cfg := &c.server.cfg
+	added := 0 // bytes that the leader adds when it replaces the entries of the scheme auth
+	for i := range r.Ops {
+		op := &r.Ops[i]
+		entries, usable := 0, true
+		for _, a := range op.ACL {
+			switch a.Scheme {
+			case "auth":
+				n, bytes := identitiesOf(r.Auth)
+				entries, added = entries+n-1, added+bytes
+			case "x509": // no client of this member could prove such an identity, so the client would lock itself out
+				usable = usable && cfg.ClientCerts
+			case znode.AccountScheme: // likewise
+				usable = usable && cfg.Policy.RequireAccount
+			}
+			if entries++; entries > cfg.MaxACLEntries {
+				break
+			}
+		}
+		switch {
+		case entries > cfg.MaxACLEntries:
+			c.reportRejected(&limitError{limitACLEntries, cfg.MaxACLEntries})
+		case entries > 0 && added > maxAuthGrowth*cfg.MaxBuffer:
+			c.reportRejected(&limitError{limitBuffer, cfg.MaxBuffer})
+		case usable:
+			continue
+		}
+		op.ACL = nil
+	}
+}
+
+// maxAuthGrowth is how many times Config.MaxBuffer the identities in a request's ACLs may take.
+const maxAuthGrowth = 4
+
+// identitiesOf returns the number and the size of the identities that replace an ACL entry of the scheme auth.
+func identitiesOf(auth []znode.Credential) (n, bytes int) {
+	for _, who := range auth {
+		if who.Scheme == "digest" || who.Scheme == "x509" || who.Scheme == znode.AccountScheme {
+			n, bytes = n+1, bytes+len(who.Scheme)+len(who.ID)
 		}
 	}
+	return n, bytes
 }
 
 // errBusy is the reason for closing a connection whose write the store did not accept in time.

@@ -39,6 +39,10 @@ func (c *conn) earlierReadConflicts(r *znode.Request, p *call) bool {
 	return false
 }
 
+// maxComparedOps is the length of the longest multi that is compared with each earlier read. A longer one waits for all
+// of them, because the apply loop may need the connection's mutex meanwhile.
+const maxComparedOps = 16
+
 // conflicts reports whether the read q could return or watch something else if the write r came first.
 func conflicts(q *jute.Request, r *znode.Request) bool {
 	recursive := false // whether q is about watches that may be recursive
@@ -51,6 +55,9 @@ func conflicts(q *jute.Request, r *znode.Request) bool {
 	}
 	if q.Path == "" || strings.HasPrefix(q.Path, "/zookeeper") {
 		return true // "" means the root; below /zookeeper, a read can return the usage of a quota
+	}
+	if len(r.Ops) > maxComparedOps {
+		return true
 	}
 	readDir, _ := znode.Split(q.Path)
 	for i := range r.Ops {

@@ -62,10 +62,12 @@ func expandACL(list []ACL, auth []Credential) ([]ACL, bool) {
 		return shareOpenACL(list), validID(list[0].Scheme, list[0].ID)
 	}
 	out := make([]ACL, 0, len(list))
-	for i, a := range list {
-		if slices.Contains(list[:i], a) {
+	seen := make(map[ACL]bool, len(list))
+	for _, a := range list {
+		if seen[a] {
 			continue
 		}
+		seen[a] = true
 		if a.Scheme != "auth" {
 			if !validID(a.Scheme, a.ID) {
 				return nil, false
@@ -98,18 +100,29 @@ func Permits(list []ACL, auth []Credential, p Perm) bool {
 			return true
 		}
 	}
+	var identities map[Credential]bool // for many credentials, so that the list is not read once for each
+	if len(auth) > fewCredentials && len(list) > fewCredentials {
+		identities = make(map[Credential]bool, len(auth))
+	}
 	for _, c := range auth {
-		if c.Scheme == "super" {
+		switch {
+		case c.Scheme == superScheme:
 			return true
-		}
-		for _, a := range list {
-			if a.Perms&p != 0 && a.Scheme == c.Scheme && matchesID(a.Scheme, a.ID, c.ID) {
+		case c.Scheme == "ip":
+			if permitsAddress(list, c.ID, p) {
 				return true
 			}
+		case identities != nil:
+			identities[c] = true
+		case slices.ContainsFunc(list, func(a ACL) bool { return a.Perms&p != 0 && a.Scheme == c.Scheme && a.ID == c.ID }):
+			return true
 		}
 	}
-	return false
+	return identities != nil && slices.ContainsFunc(list, func(a ACL) bool { return a.Perms&p != 0 && identities[Credential{a.Scheme, a.ID}] })
 }
+
+// fewCredentials is the number of credentials up to which comparing each with each ACL entry is faster than a map.
+const fewCredentials = 8
 
 // MaskACL returns the list as shown to clients that may not set the ACL: "x" replaces the password hashes. It
 // does not modify list.
@@ -157,17 +170,17 @@ var distinguishedName = regexp.MustCompile(`^` + attribute + `(?:[,;+]` + attrib
 const attribute = `\s*(?i:CN|C|L|ST?|OU?|T|IP|STREET|DC|DNQ(?:UALIFIER)?|SURNAME|GIVENNAME|INITIALS|GENERATION|EMAIL(?:ADDRESS)?|UID|` +
 	`SERIALNUMBER|(?:OID\.)?[0-2](?:\.\d+)+)\s*=(?:"(?:[^"\\]|\\.)*"|[^"\\,+;<>]|\\.)*`
 
-// matchesID reports whether a credential matches the ID of an ACL entry with the same scheme.
-func matchesID(scheme, id, credential string) bool {
-	if scheme != "ip" {
-		return id == credential
-	}
-	network, ok := parseNet(id)
-	if !ok {
-		return false
-	}
-	addr, err := netip.ParseAddr(credential)
-	return err == nil && network.Contains(addr.WithZone(""))
+// permitsAddress reports whether an entry of the scheme "ip" grants one of the permissions in p to an address.
+func permitsAddress(list []ACL, address string, p Perm) bool {
+	addr, err := netip.ParseAddr(address)
+	addr = addr.WithZone("")
+	return err == nil && slices.ContainsFunc(list, func(a ACL) bool {
+		if a.Perms&p == 0 || a.Scheme != "ip" {
+			return false
+		}
+		network, ok := parseNet(a.ID)
+		return ok && network.Contains(addr)
+	})
 }
 
 // validDigest reports whether id has exactly two parts with a colon between them: "user:hash". Trailing

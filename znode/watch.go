@@ -33,6 +33,19 @@ type Watcher interface {
 	MayRead(acl []ACL) bool
 }
 
+// A WatchCounter is a [Watcher] that keeps track of the memory for its watches.
+type WatchCounter interface {
+	// CountWatch is called with the [WatchSize] of each path that the watcher begins to watch, and with its negative when
+	// the last watch of the path is removed. The rules of Notify apply.
+	CountWatch(bytes int64)
+}
+
+// WatchSize returns the approximate memory, in bytes, that one watcher's watches of a path take.
+func WatchSize(path string) int64 {
+	const indexes = 200 // the entries in the maps of Watches, and a watcherSet
+	return indexes + int64(len(path))
+}
+
 // A WatchMode is a set of ways to watch one path.
 type WatchMode uint8
 
@@ -115,10 +128,17 @@ func (ws *Watches) Remove(path string, w Watcher, m WatchMode) bool {
 }
 
 // Drop removes all watches of w, as at the end of a connection.
-func (ws *Watches) Drop(w Watcher) {
+func (ws *Watches) Drop(w Watcher) { ws.DropSome(w, len(ws.byWatcher[w])) }
+
+// DropSome removes the watches of w on up to n paths, and reports whether more are left.
+func (ws *Watches) DropSome(w Watcher, n int) (more bool) {
 	for path := range ws.byWatcher[w] {
+		if n--; n < 0 {
+			return true
+		}
 		ws.Remove(path, w, WatchAny)
 	}
+	return false
 }
 
 // set replaces the modes in which w watches path, and updates all indexes.
@@ -133,6 +153,7 @@ func (ws *Watches) set(path string, watchers *watcherSet, w Watcher, before, aft
 	paths := ws.byWatcher[w]
 	switch {
 	case after == 0:
+		countWatch(w, -WatchSize(path))
 		delete(paths, path)
 		if len(paths) == 0 {
 			delete(ws.byWatcher, w)
@@ -143,9 +164,16 @@ func (ws *Watches) set(path string, watchers *watcherSet, w Watcher, before, aft
 			ws.byWatcher[w] = paths
 		}
 		paths[path] = struct{}{}
+		countWatch(w, WatchSize(path))
 	}
 	ws.watches += after.count() - before.count()
 	ws.recursive += (after & WatchRecursive).count() - (before & WatchRecursive).count()
+}
+
+func countWatch(w Watcher, bytes int64) {
+	if counter, ok := w.(WatchCounter); ok {
+		counter.CountWatch(bytes)
+	}
 }
 
 func (m WatchMode) count() int { return bits.OnesCount8(uint8(m)) }

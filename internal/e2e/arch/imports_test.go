@@ -36,7 +36,7 @@ var allowedImports = map[string][]string{
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
 	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation"},
-	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock"}, // no lock or election: ZooKeeper clients have their own recipes
+	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
 	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp"},
 	"sdk":               {"httpapi/wire", "internal/memberhttp"},
@@ -68,6 +68,7 @@ var allowedImports = map[string][]string{
 	"internal/pemfile":    {},
 	"internal/operation":  {"access", "znode"},
 	"internal/rule":       {},
+	"internal/share":      {},
 	"internal/suggest":    {},
 
 	"internal/supervise": {"internal/clock"},

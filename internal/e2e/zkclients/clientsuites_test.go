@@ -39,6 +39,31 @@ func TestKazoo(t *testing.T) {
 	runSuite(t, clustertest.Start(t, 3, clustertest.Options{}), kazoo("suite"))
 }
 
+// TestSuitesOverTLS runs the suites of Curator and kazoo with TLS. Each gets a process of its own, because TLS is a
+// setting of the whole process.
+func TestSuitesOverTLS(t *testing.T) {
+	t.Parallel()
+	for name, command := range map[string]func(t *testing.T, ca string) []string{
+		"Curator": func(t *testing.T, ca string) []string {
+			return javaCommand(compileCuratorPrograms(t)+nettyClasses, "-Dzookeeper.client.secure=true",
+				"-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty", "-Dzookeeper.ssl.trustStore.location="+ca, "Peers")
+		},
+		"kazoo": func(t *testing.T, ca string) []string { return append(kazooCommand(t), ca) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cluster := clustertest.Start(t, 3, clustertest.Options{Protected: true, Flags: []string{"--anonymous", "operator"}})
+			ca := filepath.Join(t.TempDir(), "ca.pem") // Java takes the file's format from its name
+			if err := os.Symlink(cluster.Admin.CA, ca); err != nil {
+				t.Fatal(err)
+			}
+			process := &clientProcess{command: func(t *testing.T) []string { return command(t, ca) }}
+			t.Cleanup(process.close)
+			runSuite(t, cluster, zkRecipe{process, "suite"})
+		})
+	}
+}
+
 // TestC compiles and runs the suite of the C client.
 func TestC(t *testing.T) {
 	t.Parallel()

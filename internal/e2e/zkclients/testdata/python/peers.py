@@ -1,5 +1,5 @@
 """Runs kazoo's recipes side by side. Each has its own client and session. The input and the output have the
-format that Peers.java describes."""
+format that Peers.java describes. With a CA's file as the argument, the clients use TLS."""
 
 import queue
 import sys
@@ -29,7 +29,11 @@ class Talk:
 
     def __init__(self, id, hosts):
         self.id, self.hosts, self.lines = id, hosts, queue.Queue()
-        self.client = KazooClient(hosts=hosts, timeout=10)
+        self.client = self.new_client()
+
+    def new_client(self, **more):
+        tls = {"use_ssl": True, "ca": sys.argv[1]} if sys.argv[1:] else {}
+        return KazooClient(hosts=self.hosts, timeout=10, **tls, **more)
 
     def next_line(self):
         """Waits for the test's next line."""

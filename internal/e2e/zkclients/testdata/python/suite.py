@@ -4,7 +4,6 @@ import threading
 import time
 import traceback
 
-from kazoo.client import KazooClient
 from kazoo.exceptions import BadVersionError, NoAuthError, NoNodeError, RolledBackError
 from kazoo.handlers.threading import SequentialThreadingHandler
 from kazoo.protocol.states import KazooState
@@ -14,7 +13,7 @@ from kazoo.security import make_digest_acl
 
 
 def client(**more):
-    z = KazooClient(hosts=talk.hosts, timeout=10, **more)
+    z = talk.new_client(**more)
     z.start(60)
     return z
 
@@ -203,7 +202,7 @@ def session_loss():
     # session. The gate keeps the first client from reconnecting before that. Otherwise the two would take the
     # session from each other.
     handler.gate.clear()
-    twin = KazooClient(hosts=talk.hosts, timeout=10, client_id=c.client_id)
+    twin = talk.new_client(client_id=c.client_id)
     twin.start(60)
     twin.stop()
     b.sync("/py/ephemeral")
@@ -248,7 +247,7 @@ def another_member():
 def run(t, z):
     """Reports "ok NAME" or "FAIL NAME: REASON" for each check. It may run only once in a process."""
     global talk, a, b
-    talk, a, b = t, z, KazooClient(hosts=t.hosts, timeout=10)
+    talk, a, b = t, z, t.new_client()
     b.start(60)
     for check in (lock, read_write_lock, lock_behind_curators_names, semaphore, election, barriers, party_counter_queue, watchers, transactions, acls, session_loss, other_requests, another_member):
         name = check.__name__.replace("_", " ")
