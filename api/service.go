@@ -12,6 +12,7 @@ import (
 	"log/slog"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -29,6 +30,7 @@ type Service struct {
 	Services
 	Accounts *access.Accounts // may be nil only if no client has limited rights
 	Limits   Limits
+	Shares   share.Limits     // how much each account uses of the limits of the REST API and the stream API
 	Audit    *access.AuditLog // nil: off; the REST API and the stream API record their requests in it
 	Log      *slog.Logger
 }

@@ -148,7 +148,7 @@ func New(cfg Config) (*API, error) {
 		crossOrigin: http.NewCrossOriginProtection(),
 		readSlots:   newReadSlots(),
 	}
-	a.service = &api.Service{Services: cfg.Services, Accounts: cfg.Accounts, Limits: a.limits.text(), Audit: cfg.Audit, Log: a.log}
+	a.service = &api.Service{Services: cfg.Services, Accounts: cfg.Accounts, Limits: a.limits.text(), Shares: a.limits.shares(), Audit: cfg.Audit, Log: a.log}
 	a.shutdown, a.startShutdown = context.WithCancel(context.Background())
 	var err error
 	if a.metrics, err = newMetrics(a); err != nil {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
 )
@@ -33,6 +36,7 @@ type call struct {
 	body         []byte        // the complete request body
 	out          jsonWriter    // the response body
 	slot         *atomic.Int64 // the counter in which this call is counted, such as api.inFlight; nil: none
+	accountSlot  share.Slot    // the part of slot in the share of the client's account
 	sentStatus   int           // the response status; 0: nothing has been sent
 	sentRevision int64         // the revision in the response
 	sentToken    lock.Token    // the token of the hold or release in the response
@@ -87,11 +91,12 @@ func (c *call) run() error {
 	}
 	if c.route.class != exempt {
 		limit := int64(c.api.limits.MaxInFlight)
+		var shares *share.Limit // priority requests are not limited by account
 		if c.route.class == ordinary {
-			limit -= limit / api.PriorityDivisor
+			limit, shares = limit-limit/api.PriorityDivisor, c.api.service.Shares.InFlight
 		}
-		if !c.takeSlot(&c.api.inFlight, limit) {
-			return store.ErrBusy
+		if err := c.takeSharedSlot(&c.api.inFlight, limit, shares, store.ErrBusy); err != nil {
+			return err
 		}
 	}
 	if wait := c.api.cfg.WaitCaughtUp; wait != nil && !c.route.skipsCatchUp {
@@ -114,7 +119,25 @@ func (c *call) takeSlot(counter *atomic.Int64, limit int64) bool {
 	return true
 }
 
+// takeSharedSlot is takeSlot for a limit of which each account has a share. It returns errFull if the limit is reached,
+// and an error that matches errFull if the share is.
+func (c *call) takeSharedSlot(counter *atomic.Int64, limit int64, shares *share.Limit, errFull error) (err error) {
+	var slot share.Slot
+	if shares != nil {
+		if slot, err = shares.Take(access.AccountOf(c.r.Context())); err != nil {
+			return err
+		}
+	}
+	if !c.takeSlot(counter, limit) {
+		slot.Release()
+		return errFull
+	}
+	c.accountSlot = slot
+	return nil
+}
+
 func (c *call) freeSlot() {
+	c.accountSlot.Release()
 	if c.slot != nil {
 		c.slot.Add(-1)
 		c.slot = nil
@@ -171,11 +194,17 @@ func (c *call) endContext() {
 // waitContext is requestContext for a request that waits for up to wait, for example for a lock. Waits have their
 // own limit and do not count as in flight. The context ends RequestTimeout after the wait. It also ends when the
 // server closes; its cause is then [store.ErrClosed]. If wait is 0, waitContext is the same as requestContext.
+//
+// If the limit of waits is reached, the request still runs, because a free lock needs no wait. Its context ends when it
+// begins to wait, and the cause is the limit's error.
 func (c *call) waitContext(wait time.Duration) (context.Context, error) {
 	if wait == 0 {
 		return c.requestContext(), nil
 	}
-	if err := c.takeWaitOrStreamSlot(&c.api.waiting, c.api.limits.MaxWaiting, errTooManyWaits); err != nil {
+	switch err := c.takeWaitSlot(); {
+	case errors.Is(err, errTooManyWaits):
+		return c.contextUntilWait(err), nil
+	case err != nil:
 		return nil, err
 	}
 	c.clearDeadlines()
@@ -183,16 +212,25 @@ func (c *call) waitContext(wait time.Duration) (context.Context, error) {
 	return c.contextUntilShutdown(ctx, cancel), nil
 }
 
-// takeWaitOrStreamSlot is takeSlot for waits and streams. It returns errFull if the limit is reached, and an error
+// contextUntilWait is requestContext for a request that must not wait. If it begins to, the context ends with cause.
+func (c *call) contextUntilWait(cause error) context.Context {
+	ctx, fail := context.WithCancelCause(c.requestContext())
+	cancel := c.cancel
+	c.ctx, c.cancel, c.in.OnWait = ctx, func() { fail(nil); cancel() }, func(string) { fail(cause) }
+	return ctx
+}
+
+func (c *call) takeWaitSlot() error {
+	return c.takeWaitOrStreamSlot(&c.api.waiting, c.api.limits.MaxWaiting, c.api.service.Shares.Waiting, errTooManyWaits)
+}
+
+// takeWaitOrStreamSlot is takeSharedSlot for waits and streams. It returns errFull if the limit is reached, and an error
 // if the server is closing.
-func (c *call) takeWaitOrStreamSlot(counter *atomic.Int64, limit int, errFull error) error {
-	switch {
-	case c.api.shutdown.Err() != nil:
+func (c *call) takeWaitOrStreamSlot(counter *atomic.Int64, limit int, shares *share.Limit, errFull error) error {
+	if c.api.shutdown.Err() != nil {
 		return store.ErrClosed
-	case !c.takeSlot(counter, int64(limit)):
-		return errFull
 	}
-	return nil
+	return c.takeSharedSlot(counter, int64(limit), shares, errFull)
 }
 
 // contextUntilShutdown returns a copy of ctx that also ends when the server closes. endContext ends the copy, and then

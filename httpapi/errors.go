@@ -27,8 +27,8 @@ var (
 	errBodyTimeout    = errors.New("the body did not arrive in time")
 	errMediaType      = errors.New("the body must be JSON")
 	errCrossOrigin    = errors.New("changes by web pages of other origins are not allowed")
-	errTooManyWaits   = errors.New("too many requests are waiting at this member")
-	errTooManyStreams = errors.New("too many event streams are open at this member")
+	errTooManyWaits   = errors.New("too many requests are waiting at this member: see --max-waiting")
+	errTooManyStreams = errors.New("too many event streams are open at this member: see --max-event-streams")
 	errInternal       = errors.New("internal error")
 )
 
@@ -77,6 +77,7 @@ var problems = []problem{
 	{data.ErrTooLong, http.StatusRequestEntityTooLarge, wire.CodeBodyTooLarge, "The request is too large", false},
 	{lock.ErrTooManyWaiters, http.StatusTooManyRequests, wire.CodeTooManyWaiters, "The lock's queue is full", true},
 	{lease.ErrTooManySessions, http.StatusTooManyRequests, wire.CodeTooManySessions, "Too many sessions are open", true},
+	{znode.ErrSessionShare, http.StatusTooManyRequests, wire.CodeTooManySessions, "Too many sessions are open", true},
 	{store.ErrBusy, http.StatusTooManyRequests, wire.CodeTooManyRequests, "Too many requests are in flight", true},
 	{errTooManyWaits, http.StatusTooManyRequests, wire.CodeTooManyWaits, "Too many requests are waiting at this member", true},
 	{errTooManyStreams, http.StatusTooManyRequests, wire.CodeTooManyStreams, "Too many event streams are open at this member", true},

@@ -122,7 +122,7 @@ func (c *call) collectEvents(ctx context.Context, sub api.Subscription, interval
 }
 
 func (c *call) takeStreamSlot() error {
-	return c.takeWaitOrStreamSlot(&c.api.eventStreams, c.api.limits.MaxEventStreams, errTooManyStreams)
+	return c.takeWaitOrStreamSlot(&c.api.eventStreams, c.api.limits.MaxEventStreams, c.api.service.Shares.Events, errTooManyStreams)
 }
 
 // beginEventStream sends the header of an event stream, and writes the stream's first line to c.out.

@@ -9,6 +9,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/internal/defaults"
+	"github.com/lockkeeper/lockkeeper/internal/share"
+	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/streamapi"
 )
 
@@ -30,6 +32,10 @@ type Limits struct {
 	MaxWaiting      int // number of requests that wait at the same time, for example for a lock; default 8192
 	MaxEventStreams int // number of open event streams; default 256
 	MaxConns        int // number of open connections of each listener, not counting WebSocket streams; default 10000
+
+	// AccountShare is the percentage of MaxInFlight, MaxWaiting, MaxEventStreams and MaxStreams that one account may
+	// use; default 100.
+	AccountShare int
 
 	// Limits for WebSocket streams. All but MaxStreams apply to each stream.
 	MaxStreams             int           // number of open streams; default 4096
@@ -72,6 +78,7 @@ func (l *Limits) complete() (problems []error) {
 	set(&problems, "MaxInFlight", &l.MaxInFlight, defaults.MaxInFlight)
 	set(&problems, "MaxWaiting", &l.MaxWaiting, defaults.MaxWaiting)
 	set(&problems, "MaxEventStreams", &l.MaxEventStreams, defaults.MaxEventStreams)
+	set(&problems, "AccountShare", &l.AccountShare, int(share.All))
 	set(&problems, "MaxConns", &l.MaxConns, defaults.MaxConns)
 	set(&problems, "MaxWait", &l.MaxWait, defaults.MaxWait)
 	set(&problems, "RequestTimeout", &l.RequestTimeout, defaults.RequestTimeout)
@@ -93,6 +100,18 @@ func (l *Limits) text() api.Limits {
 	return api.Limits{
 		MaxNameBytes: l.MaxNameBytes, MaxTextBytes: l.MaxTextBytes, MaxRequestIDBytes: l.MaxRequestIDBytes,
 		MaxLabelBytes: l.MaxLabelBytes, MaxMetadataBytes: l.MaxMetadataBytes,
+	}
+}
+
+func (l *Limits) shares() share.Limits {
+	limit := func(flag string, most int, kind error) *share.Limit {
+		return share.New(share.Rule{Share: share.Percent(l.AccountShare), Flag: flag, Max: int64(most), Kind: kind})
+	}
+	return share.Limits{
+		InFlight: limit("max-in-flight", l.MaxInFlight, store.ErrBusy),
+		Waiting:  limit("max-waiting", l.MaxWaiting, errTooManyWaits),
+		Events:   limit("max-event-streams", l.MaxEventStreams, errTooManyStreams),
+		Streams:  limit("max-streams", cmp.Or(l.MaxStreams, defaults.MaxStreams), streamapi.ErrTooManyStreams),
 	}
 }
 

@@ -15,6 +15,9 @@ import (
 
 // waitForContext is an acquire that waits until its context ends. It returns the cause.
 func waitForContext(ctx context.Context, r lock.Request, _ time.Duration) (lock.Hold, error) {
+	if r.OnWait != nil {
+		r.OnWait("")
+	}
 	<-ctx.Done()
 	return lock.Hold{}, context.Cause(ctx)
 }

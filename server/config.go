@@ -12,6 +12,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/httpapi"
 	"github.com/lockkeeper/lockkeeper/internal/defaults"
+	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -122,6 +123,10 @@ type Limits struct {
 	MaxStreamUnsentBytes   int           // buffered for a client that does not read
 	StreamSilence          time.Duration // a stream without messages from its client is closed after this time
 
+	// AccountShare is the percentage that one account may use of MaxInFlight, MaxWaiting, MaxEventStreams, MaxStreams,
+	// MaxSessions, MaxDatabaseBytes and ZooKeeper.MaxTotalWatchBytes. 0 means 100.
+	AccountShare int
+
 	MaxSessions int // in the cluster
 	MaxWaiters  int // holders and waiters of one lock
 	MaxPermits  int // permits of a semaphore that one request may ask for
@@ -197,6 +202,7 @@ func DefaultLimits() Limits {
 		MaxStreamUnsentBytes:   defaults.MaxStreamUnsentBytes,
 		StreamSilence:          defaults.StreamSilence,
 
+		AccountShare:     int(share.All),
 		MaxSessions:      lease.DefaultMaxSessions,
 		MaxWaiters:       lock.DefaultMaxWaiters,
 		MaxPermits:       lock.DefaultMaxPermits,
@@ -248,6 +254,6 @@ func (m *member) httpLimits() httpapi.Limits {
 		MaxStreams: l.MaxStreams, MaxStreamInFlight: l.MaxStreamInFlight, MaxStreamWaiting: l.MaxStreamWaiting,
 		MaxStreamSessions: l.MaxStreamSessions, MaxStreamSubscriptions: l.MaxStreamSubscriptions,
 		MaxStreamFrameBytes: l.MaxStreamFrameBytes, MaxStreamUnsentBytes: l.MaxStreamUnsentBytes, StreamSilence: l.StreamSilence,
-		MaxValueBytes: l.MaxValueBytes,
+		MaxValueBytes: l.MaxValueBytes, AccountShare: l.AccountShare,
 	}
 }

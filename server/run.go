@@ -163,7 +163,7 @@ func newMember(cfg Config) *member {
 		Logger:      m.log.With("component", "store"),
 		MinFreeDisk: uint64(limits.MinFreeDisk), MaxDatabase: limits.MaxDatabaseBytes,
 		TokensAbove:    cfg.FirstTokenAbove,
-		ContainerCheck: cfg.ZooKeeper.ContainerCheck, EnforceQuota: cfg.ZooKeeper.EnforceQuota,
+		ContainerCheck: cfg.ZooKeeper.ContainerCheck, EnforceQuota: cfg.ZooKeeper.EnforceQuota, AccountShare: limits.AccountShare,
 	})
 	m.sessions = lease.New(lease.Config{Store: m.store, MinTTL: limits.MinTTL, MaxTTL: limits.MaxTTL, MaxSessions: limits.MaxSessions})
 	m.locks = lock.New(lock.Config{

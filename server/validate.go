@@ -207,6 +207,9 @@ func (l *Limits) validate(bad addProblem) {
 	requirePositive(bad, "max-stream-unsent-bytes", l.MaxStreamUnsentBytes)
 	requirePositive(bad, "stream-silence", l.StreamSilence)
 	requirePositive(bad, "page-limit", l.PageLimit)
+	if l.AccountShare < 0 || l.AccountShare > 100 {
+		bad("account-share", "%d%% is not from 1%% to 100%%", l.AccountShare)
+	}
 	requirePositive(bad, "max-sessions", l.MaxSessions)
 	requirePositive(bad, "max-waiters", l.MaxWaiters)
 	requirePositive(bad, "max-permits", l.MaxPermits)

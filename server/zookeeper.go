@@ -122,7 +122,7 @@ func (m *member) zkConfig() (zkapi.Config, error) {
 		Logger:            m.log.With("component", "zookeeper"),
 		MinSessionTimeout: z.MinSessionTimeout, MaxSessionTimeout: z.MaxSessionTimeout, MaxClientCnxns: connections,
 		MaxBuffer: z.MaxBufferBytes, MaxUnsent: z.MaxUnsentBytes, MaxOutstanding: z.MaxOutstanding,
-		MaxACLEntries: z.MaxACLEntries, MaxAuth: z.MaxAuthBytes, MaxWatches: z.MaxWatchBytes, MaxAllWatches: z.MaxTotalWatchBytes,
+		AccountShare: m.cfg.Limits.AccountShare, MaxACLEntries: z.MaxACLEntries, MaxAuth: z.MaxAuthBytes, MaxWatches: z.MaxWatchBytes, MaxAllWatches: z.MaxTotalWatchBytes,
 		ConnectTimeout: z.ConnectTimeout, SuperDigest: digest, FourLetterWords: words, Version: m.cfg.Version,
 		DataDir: m.cfg.DataDir, Listen: m.addresses.ZooKeeper, Ensemble: m.ensemble,
 		Serving: func() bool { return m.store.CaughtUp() && m.currentHealth().Quorum },

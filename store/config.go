@@ -54,6 +54,7 @@ type Config struct {
 	CheckpointEvery   time.Duration // longest time between two checkpoints while the tree changes; a checkpoint saves the tree to etcd's keys
 	MinFreeDisk       uint64        // free disk space in bytes; a leader with less rejects new znodes, new sessions and writes that add data
 	MaxDatabase       int64         // limit of [Store.StoredBytes]; a leader with more rejects requests as for MinFreeDisk; 0: no limit
+	AccountShare      int           // as leader, limit each account to this percentage of the sessions and of MaxDatabase; 0: 100
 
 	// TokensAbove is a fencing token. As leader, this member issues only greater ones. Set it when a
 	// new cluster replaces one whose data was lost. At most MaxTokensAbove.

@@ -144,7 +144,7 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	s.mu.Lock()
 	s.writer = replication.NewWriter(replication.WriterConfig{
 		Self: s.self, Replica: s.replica, Tracker: parts.Tracker, NewIdentity: newIdentity, WallClock: wallClock,
-		MaxBytes: s.cfg.MaxDatabase, EnforceQuota: s.cfg.EnforceQuota, TokensAbove: s.cfg.TokensAbove, Format: s.commonFormat, CheckpointEvery: s.cfg.CheckpointEvery,
+		MaxBytes: s.cfg.MaxDatabase, AccountShare: s.cfg.AccountShare, EnforceQuota: s.cfg.EnforceQuota, TokensAbove: s.cfg.TokensAbove, Format: s.commonFormat, CheckpointEvery: s.cfg.CheckpointEvery,
 	})
 	s.mu.Unlock()
 	s.opened.Store(true)

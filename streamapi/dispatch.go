@@ -93,14 +93,13 @@ func (s *stream) admitLocked(j *job) error {
 		}
 	}
 	slots := &s.server.cfg.InFlight
-	reserve := slots.Limit / api.PriorityDivisor
+	reserve, shares := slots.Limit/api.PriorityDivisor, s.server.cfg.Service.Shares.InFlight
 	if handlers[kind].Priority {
-		reserve = 0
+		reserve, shares = 0, nil
 	}
-	if !slots.acquire(reserve) {
-		return store.ErrBusy
+	if err := j.takeSlot(slots, reserve, shares, store.ErrBusy); err != nil {
+		return err
 	}
-	j.slot = slots
 	if kind == wire.Hello {
 		s.gotHello = true
 	}
@@ -122,9 +121,7 @@ func (s *stream) finishLocked(j *job) {
 	if j.waiting {
 		s.waitCount--
 	}
-	if j.slot != nil {
-		j.slot.release()
-	}
+	j.releaseSlot()
 	s.recheckAnswerLocked(j)
 	s.audit(j)
 	s.sendLocked(j.encoded)

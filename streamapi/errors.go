@@ -20,7 +20,7 @@ import (
 var (
 	errHelloOrder           = errors.New("HELLO must be the first request of a stream, and the only HELLO")
 	errShuttingDown         = store.ErrClosed
-	errTooManyWaits         = errors.New("too many requests are waiting; retry later")
+	errTooManyWaits         = errors.New("too many requests are waiting: see --max-waiting and --max-stream-waiting; retry later")
 	errTooManySubscriptions = errors.New("this stream has too many subscriptions; end one with UNSUBSCRIBE")
 	errInternal             = errors.New("internal error; the member's log has the details")
 

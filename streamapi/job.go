@@ -9,6 +9,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/operation"
+	"github.com/lockkeeper/lockkeeper/internal/share"
 )
 
 // A job is one request in progress. It is also the request's context, which ends early when the client cancels
@@ -23,11 +24,12 @@ type job struct {
 	hasLargeSlot bool          // it occupies one of the stream's largeSlots
 
 	// The stream's mutex guards these.
-	slot             *Slots // the limit, shared with other APIs, that counts this request; nil: none
-	waiting          bool   // the request counts as waiting, not as in progress
-	ticket           string // of the request's place in the queue
-	lockName         string // the lock that the request waits for now, if the request names several
-	reportedPosition int    // the last queue position sent to the client; -1: none yet
+	accountSlot      share.Slot // the part of slot in the share of the client's account
+	slot             *Slots     // the limit, shared with other APIs, that counts this request; nil: none
+	waiting          bool       // the request counts as waiting, not as in progress
+	ticket           string     // of the request's place in the queue
+	lockName         string     // the lock that the request waits for now, if the request names several
+	reportedPosition int        // the last queue position sent to the client; -1: none yet
 
 	request wire.Frame
 	flags   flags               // of the request's kind
@@ -50,7 +52,7 @@ func (j *job) Deadline() (time.Time, bool) { return time.Time{}, false }
 func (j *job) Done() <-chan struct{} { return j.done }
 
 // Err implements context.Context. It returns the cause itself, which wraps context.Canceled or
-// context.DeadlineExceeded, except for errShuttingDown and errTooManyWaits.
+// context.DeadlineExceeded, except for errShuttingDown and the errors of too many waits.
 func (j *job) Err() error {
 	if cause := j.cause.Load(); cause != nil {
 		return *cause
@@ -64,6 +66,30 @@ func (j *job) Value(key any) any {
 		return nil
 	}
 	return j.stream.clientContext.Value(key)
+}
+
+// takeSlot moves the job from its previous slot to one of slots, and counts it in the share of the client's account. It
+// leaves reserve slots free. If it fails, it changes nothing, and returns errFull or the share's error.
+func (j *job) takeSlot(slots *Slots, reserve int64, shares *share.Limit, errFull error) error {
+	slot, err := shares.Take(j.stream.account)
+	if err != nil {
+		return err
+	}
+	if !slots.acquire(reserve) {
+		slot.Release()
+		return errFull
+	}
+	j.releaseSlot()
+	j.slot, j.accountSlot = slots, slot
+	return nil
+}
+
+func (j *job) releaseSlot() {
+	if j.slot != nil {
+		j.slot.release()
+		j.accountSlot.Release()
+		j.slot = nil
+	}
 }
 
 // cancel ends the context with a cause. Later calls have no effect. The caller holds the stream's mutex.

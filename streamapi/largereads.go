@@ -42,10 +42,7 @@ func (s *stream) answerList(j *job, limit int, build func() error) error {
 // that limit, which the APIs share.
 func (s *stream) acquireLargeSlot(j *job) error {
 	s.mu.Lock()
-	if j.slot != nil {
-		j.slot.release()
-		j.slot = nil
-	}
+	j.releaseSlot()
 	s.mu.Unlock()
 	select {
 	case s.largeSlots <- struct{}{}:

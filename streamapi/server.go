@@ -150,7 +150,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 // Serve upgrades the request to a WebSocket and serves the stream. It returns when the stream has ended and
-// all its goroutines have returned. If it returns an error, which is [ErrNotWebSocket], [ErrTooManyStreams] or
+// all its goroutines have returned. If it returns an error, which matches [ErrNotWebSocket], [ErrTooManyStreams] or
 // [store.ErrClosed], it has written nothing to w. If the upgrade fails, the client gets the reason, and Serve
 // returns nil.
 func (srv *Server) Serve(w http.ResponseWriter, r *http.Request) error {
@@ -162,6 +162,12 @@ func (srv *Server) Serve(w http.ResponseWriter, r *http.Request) error {
 	if s.client = access.ClientOf(r.Context()); s.client != nil {
 		s.clientContext = access.WithClient(context.Background(), s.client)
 	}
+	s.account = access.AccountOf(r.Context())
+	slot, err := srv.cfg.Service.Shares.Streams.Take(s.account)
+	if err != nil {
+		return err
+	}
+	defer slot.Release()
 	if err := srv.add(s); err != nil {
 		return err
 	}

@@ -33,6 +33,7 @@ type stream struct {
 	remoteAddr    string          // the client's address
 	client        *access.Client  // nil: the listener requires no account
 	clientContext context.Context // carries client as a value
+	account       string          // the first account of client; empty: none
 	lastReceived  atomic.Int64    // when the last message or ping arrived, in nanoseconds since started
 	wake          chan struct{}   // wakes the writer, the goroutine of writeLoop
 	workDone      chan struct{}   // closed when all workers and subscriptions have returned

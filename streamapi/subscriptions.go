@@ -63,7 +63,7 @@ func (s *stream) startSubscription(answer *wire.Frame, source interface{ Close()
 	sub := &subscription{id: answer.ID}
 	sub.ctx, sub.cancel = context.WithCancelCause(context.Background())
 	s.mu.Lock()
-	var rejected error
+	slot, rejected := s.server.cfg.Service.Shares.Events.Take(s.account)
 	switch {
 	case s.ended || s.draining:
 		rejected = errShuttingDown
@@ -72,6 +72,7 @@ func (s *stream) startSubscription(answer *wire.Frame, source interface{ Close()
 	}
 	if rejected != nil {
 		s.mu.Unlock()
+		slot.Release()
 		sub.cancel(rejected)
 		source.Close() // after the unlock: Close locks mutexes that precede stream.mu in the lock order
 		return rejected
@@ -80,6 +81,7 @@ func (s *stream) startSubscription(answer *wire.Frame, source interface{ Close()
 	s.subs[sub.id] = sub
 	s.sendFrameLocked(answer) // before any event
 	s.wg.Go(func() {
+		defer slot.Release()
 		defer source.Close()
 		defer sub.cancel(nil)
 		s.follow(sub, next)

@@ -29,17 +29,18 @@ func (s *stream) reportWait(j *job, ticket string) {
 func (s *stream) startWait(j *job, ticket, name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	slots := &s.server.cfg.Waiting
 	switch {
 	case j.waiting:
 		j.ticket, j.lockName, j.reportedPosition = ticket, name, -1
 	case s.draining:
 		j.cancel(errShuttingDown)
-	case s.waitCount >= s.server.limits.MaxWaiting || !slots.acquire(0):
+	case s.waitCount >= s.server.limits.MaxWaiting:
 		j.cancel(errTooManyWaits)
 	default:
-		j.slot.release()
-		j.slot = slots
+		if err := j.takeSlot(&s.server.cfg.Waiting, 0, s.server.cfg.Service.Shares.Waiting, errTooManyWaits); err != nil {
+			j.cancel(err)
+			return false
+		}
 		j.waiting, j.ticket, j.lockName = true, ticket, name
 		s.waitCount++
 	}

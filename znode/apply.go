@@ -97,6 +97,7 @@ func (t *Tree) applyCreated(c *Change, e *Effect) bool {
 	n := t.newNode(c.Path)
 	n.data, n.acl, n.attempts = c.Data, shareOpenACL(c.ACL), c.Attempts
 	n.kind, n.ttl, n.owner = c.Node, c.TTL, c.Owner
+	n.chargeTo(c.Account)
 	n.czxid, n.mzxid, n.pzxid = c.Zxid, c.Zxid, c.Zxid
 	if c.Token != 0 { // in an OpDowngrade, the new reader gets the writer's czxid
 		n.czxid, n.pzxid = c.Token, c.Token
@@ -161,6 +162,7 @@ func (t *Tree) applyDataSet(c *Change, e *Effect) bool {
 	t.addUsage(n.path, 0, len(c.Data)-len(n.data))
 	t.countNode(n, -1)
 	n.data = c.Data
+	n.chargeTo(c.Account)
 	t.countNode(n, 1)
 	t.setQuota(n)
 	t.setAccount(n)
@@ -198,6 +200,7 @@ func (t *Tree) applyACLSet(c *Change, e *Effect) bool {
 	}
 	t.countNode(n, -1)
 	n.acl = shareOpenACL(c.ACL)
+	n.chargeTo(c.Account)
 	t.countNode(n, 1)
 	n.aversion = c.Aversion
 	if c.Token == tokenMadePersistent {
@@ -217,6 +220,7 @@ func (t *Tree) applyClosed(c *Change) bool {
 	}
 	delete(t.sessionEntries, c.Session)
 	t.sessions.remove(entry.record)
+	t.uses.replaceSession(entry.record, nil)
 	t.storedBytes -= entry.record.storedBytes()
 	return true
 }
@@ -230,8 +234,10 @@ func (t *Tree) applyRejected(c *Change, e *Effect) {
 	switch c.Code {
 	case ErrStaleToken, ErrNoPermits, ErrLimitDiffers, ErrTooManyPermits:
 		e.Result.Token = c.Token
-	case ErrFull: // the log has only this code for both limits, because members of earlier versions know no other
-		if c.Token != 0 {
+	case ErrFull: // the log has only this code for all limits, because members of earlier versions know no other
+		if c.Token == tokenShareFull {
+			e.Result.Code = ErrStorageShare
+		} else if c.Token != 0 {
 			e.Result.Code = ErrDataLimit
 		}
 	case ErrSessionExists:

@@ -101,9 +101,11 @@ func (s *Session) withEnded(key uint64) Session {
 // forgetAttempts removes the attempts from all znodes.
 func (t *Tree) forgetAttempts() {
 	for path, n := range t.nodes {
-		if n.attempts != nil {
+		if n.attempts != nil || n.chargedTo() != "" {
 			t.diff.nodes.change(path, false)
+			t.uses.add(n.chargedTo(), -n.storedBytes(), 0)
 			n.attempts = nil
+			n.chargeTo("")
 		}
 	}
 }

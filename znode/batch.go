@@ -37,9 +37,11 @@ type Batch struct {
 	newParticipants map[string][]string     // paths of new participants, by the barrier's path; may contain duplicates and deleted ones
 	usage           map[string]Usage        // usage that this batch adds to each quota, by the quota's path
 	changes         []Change
-	size            int   // see Size
-	growth          int64 // of the tree's StoredBytes by this batch; may be negative
-	lastZxid        int64 // the highest zxid used
+	size            int         // see Size
+	growth          int64       // of the tree's StoredBytes by this batch; may be negative
+	share           int64       // see SetAccountShare; 0: none
+	uses            accountUses // by which this batch changes the tree's; nil without a share
+	lastZxid        int64       // the highest zxid used
 	changesSettings bool
 	dueSemaphores   []string            // semaphores that may have permits to grant
 	dueSet          map[string]struct{} // the same as dueSemaphores
@@ -102,6 +104,8 @@ func (b *Batch) Reset() {
 		fresh := NewBatch(b.tree)
 		fresh.Full, fresh.EnforceQuota, fresh.CloseLimit, fresh.OldFormat, fresh.Rules = b.Full, b.EnforceQuota, b.CloseLimit, b.OldFormat, b.Rules
 		fresh.MaxBytes = b.MaxBytes
+		fresh.share, fresh.uses = b.share, b.uses
+		clear(fresh.uses)
 		*b = *fresh
 		return
 	}
@@ -116,6 +120,7 @@ func (b *Batch) Reset() {
 	clear(b.newEntries)
 	clear(b.newParticipants)
 	clear(b.usage)
+	clear(b.uses)
 	clear(b.changes)
 	b.changes = b.changes[:0]
 	b.size, b.growth, b.lastZxid, b.changesSettings = 0, 0, 0, false

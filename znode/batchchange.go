@@ -7,6 +7,7 @@ func (b *Batch) insertNode(parent *batchNode, path string, content Content) *bat
 	b.saveForUndo(n)
 	content.Czxid, content.Mzxid = b.zxid, b.zxid
 	content.Ctime, content.Mtime = b.now, b.now
+	b.charge(&content)
 	n.Content = content
 	n.queueKey = queueKeyOf(n.name())
 	n.applyKind(n.name(), n.Kind)
@@ -43,6 +44,7 @@ func (b *Batch) writeData(n *batchNode, data []byte) {
 	b.saveForUndo(n)
 	b.trackUsage(n, -1)
 	n.Data = data
+	b.charge(&n.Content)
 	b.trackUsage(n, 1)
 	b.incrementVersion(DataSet, n)
 	b.onDataChanged(n.path)
@@ -99,14 +101,14 @@ func (b *Batch) addNodeChange(kind ChangeKind, n *batchNode) *Change {
 	c.Path, c.Version, c.Aversion, c.Length = n.path, n.Version, n.Aversion, n.dataLength()
 	switch kind {
 	case Created:
-		c.Data, c.ACL, c.Attempts = n.Data, n.ACL, n.Attempts
+		c.Data, c.ACL, c.Attempts, c.Account = n.Data, n.ACL, n.Attempts, n.Account
 	case AttemptsSet:
 		c.Attempts = n.Attempts
 	case DataSet:
-		c.Data = n.Data
+		c.Data, c.Account = n.Data, n.Account
 	case ACLSet:
-		c.ACL = n.ACL
+		c.ACL, c.Account = n.ACL, n.Account
 	}
-	b.size += len(n.path) + attemptSize*len(c.Attempts)
+	b.size += len(n.path) + len(c.Account) + attemptSize*len(c.Attempts)
 	return c
 }

@@ -162,6 +162,7 @@ func (b *Batch) undo() {
 		b.addEphemeral(u.node)
 	}
 	for _, u := range b.undoSessions {
+		b.uses.replaceSession(u.session.record, u.record)
 		u.session.record, u.session.dirty = u.record, u.dirty
 	}
 	for i := len(b.undoFences) - 1; i >= 0; i-- {

@@ -47,11 +47,13 @@ type Change struct {
 	Data     []byte    // for Created and DataSet: after the change
 	ACL      []ACL     // for Created and ACLSet: after the change
 	Code     Code      // for Rejected
+	Account  string    // for Created, DataSet and ACLSet: see [Content]
 	Attempts []Attempt // for Created and AttemptsSet: after the change
 
 	// Token depends on the kind. For FenceRaised, and for an Unchanged or Rejected fence, it is the highest
 	// token seen. For Created, it is the czxid if that is not Zxid. For ACLSet, see tokenMadePersistent.
-	// For a Rejected semaphore operation, see [Result]. For [ErrFull], it is Batch.MaxBytes if that is exceeded.
+	// For a Rejected semaphore operation, see [Result]. For [ErrFull], it is Batch.MaxBytes if that is exceeded,
+	// or tokenShareFull.
 	Token int64
 
 	Record   Session // for SessionOpened and SessionMoved, after the change
@@ -71,6 +73,7 @@ type Content struct {
 	Kind              Kind
 	TTL               int64
 	Owner             SessionID
+	Account           string // whose share of the storage the znode uses; empty: none; only in storage format 3
 	Czxid, Mzxid      int64
 	Ctime, Mtime      int64
 	Version, Aversion int32

@@ -46,6 +46,9 @@ const (
 	ErrAtLimit      Code = 12 // Op.Limit is reached
 	ErrDataLimit    Code = 13 // replaces ErrFull in a Result if Batch.MaxBytes is the reason; it matches ErrFull
 
+	ErrSessionShare Code = 18 // OpOpenSession: the account has its share of Op.Limit; see Batch.SetAccountShare
+	ErrStorageShare Code = 19 // replaces ErrFull in a Result if the account's share is the reason; it matches ErrFull
+
 	ErrNoPermits      Code = 20 // OpAcquirePermits with Try: too few permits are free, or others wait
 	ErrNoLimit        Code = 21 // OpAcquirePermits: the semaphore has no limit, and the request sets none
 	ErrLimitDiffers   Code = 22 // OpAcquirePermits: the semaphore's limit differs from that in the request
@@ -60,8 +63,10 @@ func (c Code) Error() string {
 	return "znode code " + strconv.Itoa(int(c))
 }
 
-// Is makes [ErrDataLimit] match [ErrFull].
-func (c Code) Is(target error) bool { return c == ErrDataLimit && target == ErrFull }
+// Is makes [ErrDataLimit] and [ErrStorageShare] match [ErrFull].
+func (c Code) Is(target error) bool {
+	return (c == ErrDataLimit || c == ErrStorageShare) && target == ErrFull
+}
 
 var codeTexts = map[Code]string{
 	OK:                         "ok",
@@ -96,6 +101,9 @@ var codeTexts = map[Code]string{
 	ErrRequestEnded: "the request with this request_id has ended",
 	ErrAtLimit:      "limit is reached",
 	ErrDataLimit:    "the stored data exceeds --max-database-bytes: delete values, znodes or fences, or raise the limit",
+
+	ErrSessionShare: "the account has reached its share of the sessions: --account-share of --max-sessions",
+	ErrStorageShare: "the account has reached its share of the storage: --account-share of --max-database-bytes; delete its values or znodes",
 
 	ErrNoPermits:      "not enough permits are free",
 	ErrNoLimit:        "semaphore has no limit",

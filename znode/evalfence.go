@@ -16,7 +16,7 @@ func (b *Batch) raiseFence(op *Op) Code {
 		return ErrStaleToken
 	}
 	if highest == 0 { // a new fence
-		if !b.hasRoom() {
+		if !b.hasRoom() || !b.withinStorageShare(true) {
 			return ErrFull
 		}
 		b.growth += fenceBytes(op.Path)

@@ -21,6 +21,9 @@ func (b *Batch) openSession(op *Op) Code {
 	if !b.hasRoom() {
 		return ErrFull
 	}
+	if !b.withinSessionShare(op.Limit) {
+		return ErrSessionShare
+	}
 	if b.hasSessions(int(op.Limit)) {
 		return ErrAtLimit
 	}
@@ -141,6 +144,7 @@ func (b *Batch) closeSession(op *Op) Code {
 func (b *Batch) setRecord(s *batchSession, record *Session) {
 	b.saveSessionForUndo(s)
 	b.growth += record.storedBytes() - s.record.storedBytes()
+	b.uses.replaceSession(s.record, record)
 	s.record, s.dirty = record, true
 	b.size += sessionSize
 	if record != nil {

@@ -314,6 +314,7 @@ func (b *Batch) setACL(op *Op) Code {
 	b.saveForUndo(n)
 	b.trackUsage(n, -1)
 	n.ACL = acl
+	b.charge(&n.Content)
 	b.trackUsage(n, 1)
 	n.Aversion++
 	n.nodeDirty = true

@@ -1,5 +1,7 @@
 package znode
 
+import "unique"
+
 // A Kind says when the leader deletes a znode by itself.
 type Kind uint8
 
@@ -51,6 +53,7 @@ type Node struct {
 	data            []byte
 	acl             []ACL
 	attempts        []Attempt
+	account         unique.Handle[string] // see chargedTo
 	parent          *Node
 	children        *orderedSet[*Node] // nil before the first child
 	exclusiveIndex  *orderedSet[*Node] // exclusive queue entries; see addToQueue
@@ -128,7 +131,7 @@ func (n *Node) Content() Content {
 	return Content{
 		Data: n.data, ACL: n.acl, Kind: n.kind, TTL: n.ttl, Owner: n.owner,
 		Czxid: n.czxid, Mzxid: n.mzxid, Ctime: n.ctime, Mtime: n.mtime,
-		Version: n.version, Aversion: n.aversion, Attempts: n.attempts,
+		Version: n.version, Aversion: n.aversion, Attempts: n.attempts, Account: n.chargedTo(),
 	}
 }
 
@@ -140,4 +143,5 @@ func (n *Node) setContent(c *Content) {
 	n.data, n.acl, n.kind, n.ttl, n.owner = c.Data, shareOpenACL(c.ACL), c.Kind, c.TTL, c.Owner
 	n.czxid, n.mzxid, n.ctime, n.mtime = c.Czxid, c.Mzxid, c.Ctime, c.Mtime
 	n.version, n.aversion, n.attempts = c.Version, c.Aversion, c.Attempts
+	n.chargeTo(c.Account)
 }

@@ -218,7 +218,9 @@ func (b *Batch) trackUsage(n *batchNode, sign int64) {
 	if !n.exists {
 		return
 	}
-	b.growth += sign * n.storedBytes()
+	bytes := sign * n.storedBytes()
+	b.growth += bytes
+	b.uses.add(n.Account, bytes, 0)
 	if limitsTarget(n.path) != "" || isAccountPath(n.path) {
 		b.changesSettings = true
 	}

@@ -36,7 +36,13 @@ func (t *Tree) StoredBytes() int64 { return t.storedBytes }
 
 // countNode adds a znode to the stored bytes if sign is 1, and subtracts it if sign is -1. A znode is subtracted
 // before it is changed or deleted, and added after it is created or changed.
-func (t *Tree) countNode(n *Node, sign int64) { t.storedBytes += sign * n.storedBytes() }
+func (t *Tree) countNode(n *Node, sign int64) {
+	bytes := sign * n.storedBytes()
+	t.storedBytes += bytes
+	if t.uses != nil {
+		t.uses.add(n.chargedTo(), bytes, 0)
+	}
+}
 
 // storedBytes returns the value of [Tree.StoredBytes] after the changes of the batch so far.
 func (b *Batch) storedBytes() int64 {
@@ -57,5 +63,5 @@ func (b *Batch) hasRoom() bool {
 		b.rejectValue = b.MaxBytes
 		return false
 	}
-	return !b.Full
+	return !b.Full && b.withinStorageShare(false)
 }

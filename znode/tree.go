@@ -25,6 +25,7 @@ type Tree struct {
 
 	diff *tableDiff // nil: changes are not tracked
 
+	uses            accountUses         // nil until a batch needs them; only batches read them
 	accounts        map[string]*Account // by name
 	quotas          map[string]*Quota   // by the paths that they limit
 	pendingCounters map[string]Counters // while the tree is being loaded: counters by path, for Finish
@@ -203,6 +204,7 @@ func (t *Tree) sessionEntryFor(id SessionID) *sessionEntry {
 func (t *Tree) setSession(s Session) {
 	entry := t.sessionEntryFor(s.ID)
 	t.storedBytes += s.storedBytes() - entry.record.storedBytes()
+	t.uses.replaceSession(entry.record, &s)
 	entry.record = &s
 	t.sessions.insert(&s)
 }

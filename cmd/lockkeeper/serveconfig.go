@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
+	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -93,6 +94,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.DurationVar(&l.StreamSilence, "stream-silence", l.StreamSilence, "close a stream after this time without a message or ping from its client")
 	fs.IntVar(&l.PageLimit, "page-limit", l.PageLimit, "maximum `number` of locks or sessions on one page of a list")
 	fs.IntVar(&l.MaxSessions, "max-sessions", l.MaxSessions, "maximum `number` of sessions in the cluster")
+	fs.Var((*share.Percent)(&l.AccountShare), "account-share", "`percentage` that one account may use of the requests in progress, waits, event streams, streams, sessions, storage and ZooKeeper watches, as 50%; set it on all members alike")
 	fs.IntVar(&l.MaxWaiters, "max-waiters", l.MaxWaiters, "maximum `number` of holders and waiters of one lock")
 	fs.IntVar(&l.MaxPermits, "max-permits", l.MaxPermits, "maximum `number` of permits that one request can ask for")
 	fs.IntVar(&l.MaxNames, "max-lock-names", l.MaxNames, "maximum `number` of locks that one request can take together")

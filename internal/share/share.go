@@ -142,3 +142,11 @@ func (s *Slot) Release() {
 		*s = Slot{}
 	}
 }
+
+// Limits has the limits that the REST API and the stream API have in common. The zero Limits admits everything.
+type Limits struct {
+	InFlight *Limit // requests in progress, except waits and priority requests
+	Waiting  *Limit // requests that wait
+	Events   *Limit // event streams, subscriptions and observers of elections
+	Streams  *Limit // WebSocket streams
+}

@@ -35,7 +35,7 @@ const (
 	changeToken    uint32 = 1 << 25
 	changeRecord   uint32 = 1 << 26
 	changeRepeated uint32 = 1 << 27
-	changeNote     uint32 = 1 << 28
+	changeNote     uint32 = 1 << 28 // or the account, in the kinds that have one
 	changeData     uint32 = 1 << 29 // not nil; not in format 1
 	changeAttempts uint32 = 1 << 30 // in format 3 only
 	changeMoved    uint32 = 0x80000000
@@ -142,7 +142,11 @@ func (f *fields) changeFields(c *znode.Change) {
 	optInt64(f, changeToken, &c.Token)
 	f.session(changeRecord, &c.Record)
 	f.bool(changeRepeated, &c.Repeated)
-	f.text(changeNote, &c.Note)
+	if c.Kind == znode.Created || c.Kind == znode.DataSet || c.Kind == znode.ACLSet {
+		f.text(changeNote, &c.Account)
+	} else {
+		f.text(changeNote, &c.Note)
+	}
 	optInt64(f, changeMoved, &c.Moved)
 	f.attempts(changeAttempts, &c.Attempts)
 }

@@ -14,8 +14,15 @@ const (
 	contentAversion             // Aversion
 )
 
+// chargedVersion begins the value of a znode that has an account. The account and the usual value follow. Only storage
+// format 3 has such values.
+const chargedVersion = 3
+
 // AppendContent appends the value of a znode's key. It distinguishes nil data from empty data.
 func AppendContent(dst []byte, c *znode.Content) []byte {
+	if c.Account != "" {
+		dst = appendString(append(dst, chargedVersion), c.Account)
+	}
 	at := len(dst) + 1
 	dst = appendACL(append(dst, versionFor(len(c.Attempts) > 0), 0), c.ACL)
 	f := fields{dst: appendInt64(appendInt64(dst, c.Czxid), c.Ctime)}
@@ -30,9 +37,19 @@ func AppendContent(dst []byte, c *znode.Content) []byte {
 // DecodeContent decodes the value of a znode's key. Data aliases v. For the open ACL, ACL is the shared
 // [znode.OpenACL].
 func DecodeContent(v []byte) (znode.Content, error) {
+	account := ""
+	if len(v) > 0 && v[0] == chargedVersion {
+		r := reader{record: "content", b: v, pos: 1}
+		account = r.string()
+		r.requireCanonical(account != "")
+		if r.err != nil {
+			return finished(&r, znode.Content{})
+		}
+		v = v[r.pos:]
+	}
 	r, extended := newExtendedReader("content", v)
 	f := fields{decode: &r, flags: uint32(r.byte())}
-	c := znode.Content{ACL: r.acl()}
+	c := znode.Content{ACL: r.acl(), Account: account}
 	c.Czxid, c.Ctime = r.int64(), r.int64()
 	f.contentFields(&c)
 	if extended {

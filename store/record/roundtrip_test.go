@@ -42,6 +42,11 @@ func generateBatch(t *rapid.T) Batch {
 		if b.Format < Format3 {
 			c.Kind, c.Attempts = min(c.Kind, znode.KindSet), nil
 		}
+		if c.Kind == znode.Created || c.Kind == znode.DataSet || c.Kind == znode.ACLSet {
+			c.Note = ""
+		} else {
+			c.Account = ""
+		}
 	}
 	return b
 }

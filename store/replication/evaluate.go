@@ -130,6 +130,9 @@ func (w *Writer) newBatch(previous *inflightTxn) *znode.Batch {
 	batch := *slot
 	batch.Full, batch.EnforceQuota, batch.CloseLimit, batch.Rules = w.DiskFull, w.enforceQuota, w.maxEphemerals, w.rules
 	batch.OldFormat, batch.MaxBytes = w.format == record.Format1, w.maxBytes
+	if w.format >= record.Format3 {
+		batch.SetAccountShare(w.accountShare)
+	}
 	if previous != nil && w.rules.On(rule.EvaluateAfterPreviousBatch) {
 		batch.SetPrevious(previous.batch)
 	}

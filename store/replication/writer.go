@@ -42,6 +42,7 @@ type Writer struct {
 	commonFormat func() record.Format   // see WriterConfig
 	enforceQuota bool                   // see WriterConfig
 	maxBytes     int64                  // see WriterConfig
+	accountShare int                    // see WriterConfig
 	tokensAbove  int64                  // see WriterConfig
 	DiskFull     bool                   // reject new znodes, new sessions and growing data
 	actions      []Action
@@ -128,6 +129,7 @@ type WriterConfig struct {
 	WallClock    func() int64           // returns the time in milliseconds since 1970
 	EnforceQuota bool                   // reject requests that exceed a hard quota
 	MaxBytes     int64                  // reject requests that add data while the tree stores more; 0: no limit
+	AccountShare int                    // percentage of the sessions and of MaxBytes that one account may use; 0: 100
 	TokensAbove  int64                  // a fencing token; the writer issues only greater ones
 	Format       func() record.Format   // returns the newest storage format that all members read
 	Rules        rule.Set               // the protocol's rules in force: all, except in the simulation
@@ -140,7 +142,7 @@ func NewWriter(c WriterConfig) *Writer {
 	return &Writer{
 		self: c.Self, replica: c.Replica, tracker: c.Tracker, newIdentity: c.NewIdentity, wallClock: c.WallClock,
 		commonFormat: c.Format, checkpointEvery: c.CheckpointEvery, checkpointAfter: checkpointLogBytes, checkpointOps: checkpointTxnOps, enforceQuota: c.EnforceQuota, tokensAbove: c.TokensAbove, rules: c.Rules,
-		maxBytes: c.MaxBytes, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
+		maxBytes: c.MaxBytes, accountShare: c.AccountShare, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
 	}
 }
 

@@ -13,7 +13,7 @@ const cli = "cmd/lockkeeper/internal/"
 // the packages of the client protocols never import each other. Each new package needs a line here.
 var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
-		"server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp",
+		"server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -28,14 +28,14 @@ var allowedImports = map[string][]string{
 
 	"server": {
 		"api", "httpapi", "zkapi", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
-		"internal/clock", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults",
+		"internal/clock", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share",
 	},
-	"api": {"access", "internal/acquire", "election", "lock", "lease", "znode", "barrier", "data"},
+	"api": {"access", "internal/acquire", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
 	// httpapi imports quorum for its errors, which the member routes return.
-	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation"},
+	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share"},
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
-	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation"},
+	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation", "internal/share"},
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
 	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp"},

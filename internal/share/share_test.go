@@ -1,0 +1,51 @@
+package share_test
+
+import (
+	"errors"
+	"math"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/share"
+)
+
+func TestPercent(t *testing.T) {
+	var p share.Percent
+	for _, text := range []string{"", "%", "50", "0.5", "0%", "101%", "-1%", "50%%"} {
+		if p.Set(text) == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+	if err := p.Set("50%"); err != nil || p.String() != "50%" {
+		t.Fatalf("50%% becomes %v, %v", p, err)
+	}
+	for limit, want := range map[int64]int64{1: 1, 20: 10, 301: 150, math.MaxInt64: math.MaxInt64 / 2} {
+		if got := p.Of(limit); got != want {
+			t.Errorf("half of %d is %d, want %d", limit, got, want)
+		}
+	}
+}
+
+func TestLimit(t *testing.T) {
+	if share.New(share.Rule{Share: share.All, Max: 2}) != nil {
+		t.Error("a share of 100% needs a counter")
+	}
+	full := errors.New("full")
+	l := share.New(share.Rule{Share: 50, Max: 2, Kind: full})
+	take := func(account string, want error) share.Slot {
+		t.Helper()
+		slot, err := l.Take(account)
+		if !errors.Is(err, want) {
+			t.Errorf("%q: %v, want %v", account, err, want)
+		}
+		return slot
+	}
+	slot := take("a", nil)
+	take("a", full)
+	take("b", nil)
+	take("", nil)
+	take("", nil)
+	slot.Release()
+	slot.Release()
+	take("a", nil)
+	take("a", full)
+}

@@ -1,0 +1,127 @@
+package znode
+
+import "unique"
+
+// With Batch.AccountShare, the leader limits each account to its share of the sessions and of the storage. A session
+// counts for its account. A znode counts for the account of its session or, if it has none, for the last account that
+// has written it. The znode stores that account, so that every leader computes the same use. Fences, and data that was
+// written without an account or without a share, count for no account.
+
+// An accountUse is the part of the tree that counts for one account.
+type accountUse struct{ bytes, sessions int64 }
+
+// accountUses has the use of each account, and the sum of all under the name "". If it is nil, nothing is counted.
+type accountUses map[string]accountUse
+
+func (m accountUses) add(account string, bytes, sessions int64) {
+	if m == nil || account == "" {
+		return
+	}
+	for _, key := range [...]string{account, ""} {
+		u := m[key]
+		if u = (accountUse{u.bytes + bytes, u.sessions + sessions}); u == (accountUse{}) {
+			delete(m, key)
+		} else {
+			m[key] = u
+		}
+	}
+}
+
+// replaceSession counts a session's new record instead of the old one. Both may be nil.
+func (m accountUses) replaceSession(before, after *Session) {
+	if m != nil && before != nil {
+		m.add(before.Account, -before.storedBytes(), -1)
+	}
+	if m != nil && after != nil {
+		m.add(after.Account, after.storedBytes(), 1)
+	}
+}
+
+// chargedTo returns the account that the znode counts for, or "".
+func (n *Node) chargedTo() string {
+	if n.account == (unique.Handle[string]{}) {
+		return ""
+	}
+	return n.account.Value()
+}
+
+func (n *Node) chargeTo(account string) {
+	if n.account = (unique.Handle[string]{}); account != "" {
+		n.account = unique.Make(account)
+	}
+}
+
+// SetAccountShare makes an empty batch limit each account to a percentage of the sessions and of MaxBytes. 0 and 100
+// mean no limit. A limit needs storage format 3. From the first limit on, the tree counts the use of each account, so
+// the tree must not change during the call.
+func (b *Batch) SetAccountShare(percent int) {
+	if percent <= 0 || percent >= 100 {
+		b.share, b.uses = 0, nil
+		return
+	}
+	b.share, b.uses = int64(percent), accountUses{}
+	if t := b.tree; t.uses == nil {
+		t.uses = accountUses{}
+		for _, n := range t.nodes {
+			t.uses.add(n.chargedTo(), n.storedBytes(), 0)
+		}
+		for s := range t.AllSessions() {
+			t.uses.replaceSession(nil, s)
+		}
+	}
+}
+
+// shareOf returns an account's part of a limit.
+func (b *Batch) shareOf(limit int64) int64 { return max(1, limit/100*b.share+limit%100*b.share/100) }
+
+// useOf returns an account's use after the changes of the batch so far.
+func (b *Batch) useOf(account string) accountUse {
+	u, added := b.tree.uses[account], b.uses[account]
+	var earlier accountUse
+	if previous := b.previous; previous != nil && b.tree.zxid < previous.lastZxid { // not applied yet
+		earlier = previous.uses[account]
+	}
+	return accountUse{u.bytes + earlier.bytes + added.bytes, u.sessions + earlier.sessions + added.sessions}
+}
+
+// charge sets the account of a znode that the current request writes.
+func (b *Batch) charge(c *Content) {
+	if b.share == 0 {
+		return
+	}
+	if s, ok := b.Session(c.Owner); ok && s.Account != "" {
+		c.Account = s.Account
+	} else if account := accountOf(b.auth); account != "" {
+		c.Account = account
+	}
+}
+
+// tokenShareFull is the Token of an [ErrFull] whose reason is the account's share.
+const tokenShareFull = -1
+
+// withinStorageShare reports whether the request's account may add data. The accounts share the storage that is left
+// by the data without an account. A new fence adds to that data, so it needs room for all of it in the account's share.
+func (b *Batch) withinStorageShare(newFence bool) bool {
+	if b.share == 0 || b.MaxBytes == 0 {
+		return true
+	}
+	account := accountOf(b.auth)
+	if account == "" {
+		return true
+	}
+	own, common := b.useOf(account).bytes, b.storedBytes()-b.useOf("").bytes
+	if own > b.shareOf(b.MaxBytes-common) || newFence && own+common > b.shareOf(b.MaxBytes) {
+		b.rejectValue = tokenShareFull
+		return false
+	}
+	return true
+}
+
+// withinSessionShare reports whether the request's account may open a session. limit is that of all sessions; 0: none.
+func (b *Batch) withinSessionShare(limit int32) bool {
+	if b.share == 0 || limit == 0 {
+		return true
+	}
+	account := accountOf(b.auth)
+	return account == "" || b.useOf(account).sessions < b.shareOf(int64(limit))
+}

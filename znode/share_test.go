@@ -1,0 +1,94 @@
+package znode
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+)
+
+// allNames returns the credentials of an account that may use all names.
+func allNames(account string) []Credential {
+	return []Credential{{AccountScheme, account}, {RoleScheme, Operator.String()}}
+}
+
+func TestOneAccountLeavesRoomForOthers(t *testing.T) {
+	const maxBytes = 20_000
+	for name, test := range map[string]struct {
+		op   func(i int) Op
+		want Code
+	}{
+		"znodes": {func(i int) Op {
+			return Op{Kind: OpCreate, Path: fmt.Sprint("/", i), Data: make([]byte, 100), ACL: OpenACL}
+		}, ErrStorageShare},
+		"a growing value": {func(i int) Op {
+			return Op{Kind: OpSetData, Path: "/common", Data: make([]byte, 100*i), Version: -1}
+		}, ErrStorageShare},
+		"fences": {func(i int) Op { return Op{Kind: OpFence, Path: fmt.Sprint(i), Czxid: 1} }, ErrStorageShare},
+		"sessions": {func(i int) Op {
+			return Op{Kind: OpOpenSession, Session: Session{ID: SessionID(i)}, Limit: 10}
+		}, ErrSessionShare},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTestTree(t)
+			w.must(Op{Kind: OpCreate, Path: "/common", ACL: OpenACL})
+			w.batch.MaxBytes = maxBytes
+			w.batch.SetAccountShare(50)
+			n := 1
+			for ; w.evaluate(&Request{Auth: allNames("hog"), Ops: []Op{test.op(n)}}) == OK; n++ { // all in one batch
+			}
+			w.commit(t)
+			if _, results := w.do(Request{Auth: allNames("hog"), Ops: []Op{test.op(n)}}); results[0].Code != test.want {
+				t.Errorf("request %d: %v; want %v", n, results[0].Code, test.want)
+			}
+			if stored := w.tree.StoredBytes(); test.want == ErrSessionShare && n != 6 || test.want == ErrStorageShare && (stored < 9_500 || stored > 10_500) {
+				t.Errorf("the account has stored %d bytes with %d requests; want half of the limit", stored, n-1)
+			}
+			open := Op{Kind: OpOpenSession, Session: Session{ID: 1000}, Limit: 10}
+			if code, _ := w.do(Request{Auth: allNames("other"), Ops: []Op{open, {Kind: OpCreate, Path: "/other", ACL: OpenACL}}}); code != OK {
+				t.Errorf("another account: %v", code)
+			}
+		})
+	}
+	if !errors.Is(ErrStorageShare, ErrFull) {
+		t.Error("ErrStorageShare does not match ErrFull")
+	}
+}
+
+// The leader's batch, its tree and a tree that a new leader loads must agree on the use of each account.
+func TestAccountUsesAgree(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r := newReplica()
+		r.batch.MaxBytes = rapid.SampledFrom([]int64{0, 2000}).Draw(t, "limit")
+		r.batch.SetAccountShare(50)
+		accounts := []string{"", "a", "b"}
+		for range rapid.IntRange(1, 8).Draw(t, "batches") {
+			for range rapid.IntRange(1, 8).Draw(t, "requests") {
+				req := &Request{Ops: []Op{{Kind: OpOpenSession, Session: Session{ID: SessionID(rapid.IntRange(1, 3).Draw(t, "session"))}}}}
+				if rapid.IntRange(0, 4).Draw(t, "action") > 0 {
+					req = drawRequest(t)
+				}
+				if account := rapid.SampledFrom(accounts).Draw(t, "account"); account != "" {
+					req.Auth = allNames(account)
+				}
+				r.evaluate(req)
+				r.grantDue()
+			}
+			want := accountUses{}
+			for _, account := range accounts[1:] {
+				u := r.batch.useOf(account)
+				want.add(account, u.bytes, u.sessions)
+			}
+			r.commit(t)
+			loaded := r.load(t)
+			NewBatch(loaded).SetAccountShare(50)
+			for name, tree := range map[string]*Tree{"applied": r.tree, "loaded": loaded} {
+				if diff := cmp.Diff(want, tree.uses, cmp.AllowUnexported(accountUse{})); diff != "" {
+					t.Fatalf("uses of the batch (-) and of the %s tree (+):\n%s", name, diff)
+				}
+			}
+		}
+	})
+}
