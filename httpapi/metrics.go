@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,6 +52,9 @@ func newMetrics(a *API) (*apiMetrics, error) {
 		}
 	}
 	m.noRoute = m.newRouteMetrics("none")
+	// Without a series, a scrape would not list the metrics' names.
+	m.requests.WithLabelValues(m.noRoute.route, strconv.Itoa(http.StatusNotFound))
+	m.noRoute.seconds()
 	m.handler = promhttp.HandlerFor(prometheus.Gatherers{a.cfg.Metrics, prometheus.DefaultGatherer}, promhttp.HandlerOpts{
 		ErrorHandling:       promhttp.ContinueOnError, // one failing collector must not hide the others
 		MaxRequestsInFlight: 4,                        // further scrapes get status 503
@@ -59,33 +63,18 @@ func newMetrics(a *API) (*apiMetrics, error) {
 	return m, nil
 }
 
-// routeMetrics has the metrics of one route. It caches the counters, to avoid a lookup for each request.
+// routeMetrics has the metrics of one route. A series appears with its first request: all pairs of route and status
+// would be thousands.
 type routeMetrics struct {
 	requests *prometheus.CounterVec
 	route    string
-	seconds  prometheus.Observer
-	codes    [500]atomic.Pointer[prometheus.Counter] // by status minus 100
+	seconds  func() prometheus.Observer
+	codes    [500]atomic.Pointer[prometheus.Counter] // by status minus 100; saves the lookup by labels
 }
 
-// newRouteMetrics returns the metrics of a route. It creates the counters of the usual statuses with the value 0,
-// because otherwise the first response of a status would not appear in a rate. observe creates other counters when
-// they are needed.
 func (m *apiMetrics) newRouteMetrics(route string) *routeMetrics {
-	for _, status := range []int{http.StatusOK, http.StatusAccepted, statusClientGone} {
-		m.requests.WithLabelValues(route, strconv.Itoa(status))
-	}
-	for i := range problems {
-		m.requests.WithLabelValues(route, strconv.Itoa(problems[i].status))
-	}
-	return &routeMetrics{requests: m.requests, route: route, seconds: m.seconds.WithLabelValues(route)}
-}
-
-func (m *apiMetrics) forRoute(r *route) *routeMetrics {
-	name := r.method + " " + r.pattern
-	if r.upgrades {
-		m.requests.WithLabelValues(name, strconv.Itoa(http.StatusSwitchingProtocols))
-	}
-	return m.newRouteMetrics(name)
+	seconds := sync.OnceValue(func() prometheus.Observer { return m.seconds.WithLabelValues(route) })
+	return &routeMetrics{requests: m.requests, route: route, seconds: seconds}
 }
 
 // unmatched returns a route for requests that match no other route, or that their listener does not serve. handle
@@ -95,7 +84,7 @@ func (m *apiMetrics) unmatched(handle func(*call) error) *route {
 }
 
 func (m *routeMetrics) observe(status int, took time.Duration) {
-	m.seconds.Observe(took.Seconds())
+	m.seconds().Observe(took.Seconds())
 	at := &m.codes[min(max(status-100, 0), len(m.codes)-1)] // status 0: no response was sent
 	counter := at.Load()
 	if counter == nil {

@@ -78,9 +78,6 @@ func TestMetrics(t *testing.T) {
 	if !strings.Contains(text, "go_goroutines") {
 		t.Error("/metrics lacks the default registry")
 	}
-	if !strings.Contains(text, `lockkeeper_http_requests_total{code="101",route="GET /v1/stream"} 0`) {
-		t.Error("/metrics lacks the counter of streams before the first one")
-	}
 }
 
 // lintMetrics checks all series with Prometheus's linter, a few at a time. The linter's search for duplicates takes

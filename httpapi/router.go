@@ -25,7 +25,7 @@ func (a *API) newRouter(routes []route) *gin.Engine {
 	collections := map[string]collection{}
 	for i := range routes {
 		r := &routes[i]
-		r.metrics = a.metrics.forRoute(r)
+		r.metrics = a.metrics.newRouteMetrics(r.method + " " + r.pattern)
 		start, action, hasName := r.splitPattern()
 		if !hasName {
 			e.Match(methodsOf(r), strings.ReplaceAll(r.pattern, "{id}", ":id"), func(g *gin.Context) { a.serve(g, r, g.Param("id")) })

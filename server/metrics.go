@@ -9,6 +9,21 @@ import (
 // registerMetrics adds the metrics of this package to r.
 func (m *member) registerMetrics(r prometheus.Registerer) {
 	m.certificates.registerMetrics(r)
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "lockkeeper_server_voters",
+		Help: "Members of the cluster that vote.",
+	}, func() float64 { return float64(m.membership(0).Voters) }))
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "lockkeeper_server_online_voters",
+		Help: "Voters that are online. A killed member counts for about 10 s more; without a quorum, the value is outdated.",
+	}, func() (online float64) {
+		for _, e := range m.memberList() {
+			if e.Online && !e.Learner {
+				online++
+			}
+		}
+		return online
+	}))
 	unprotected := m.cfg.UnprotectedListeners()
 	for _, listener := range []string{"http", "zookeeper"} {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

@@ -1,9 +1,11 @@
 package server_test
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,8 +16,8 @@ import (
 )
 
 // A query for the rate of a counter compares samples. If a series began with the first error, as 1, the
-// query would miss that error.
-func TestEverySeriesExistsFromTheStart(t *testing.T) {
+// query would miss that error. The series of requests are the exception, because there would be thousands.
+func TestIdleMemberExportsAllMetricsInFewSeries(t *testing.T) {
 	t.Parallel()
 	s := sdktest.Start(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -43,7 +45,7 @@ func TestEverySeriesExistsFromTheStart(t *testing.T) {
 	}
 	series := func() (names []string) {
 		for line := range strings.Lines(send(http.MethodGet, "/metrics", "")) {
-			if name := line[:max(strings.LastIndexByte(line, ' '), 0)]; strings.HasPrefix(name, "lockkeeper_") {
+			if name := line[:max(strings.LastIndexByte(line, ' '), 0)]; !strings.HasPrefix(name, "#") {
 				names = append(names, name)
 			}
 		}
@@ -85,14 +87,22 @@ func TestEverySeriesExistsFromTheStart(t *testing.T) {
 		send(r.method, r.path, r.body)
 	}
 	after := series()
-	slices.Sort(before)
+	ofRequests := regexp.MustCompile(`^lockkeeper_(http|stream)_request[a-z_]*`)
 	for _, name := range after {
-		if _, existed := slices.BinarySearch(before, name); !existed {
-			t.Errorf("%s is missing before the first event", name)
+		want := cmp.Or(ofRequests.FindString(name), name)
+		if strings.HasPrefix(name, "lockkeeper_") && !slices.ContainsFunc(before, func(s string) bool { return strings.HasPrefix(s, want) }) {
+			t.Errorf("%s is missing before the first event", want)
 		}
 	}
-	t.Logf("%d series", len(before))
-	if len(before) < 100 {
-		t.Errorf("%d series; want at least 100", len(before))
+	for _, want := range []string{
+		`lockkeeper_http_requests_total{code="423",route="POST /v1/locks/{name}/acquire"}`,
+		`lockkeeper_stream_requests_total{code="lock_held",kind="acquire"}`,
+	} {
+		if slices.Contains(before, want) || !slices.Contains(after, want) {
+			t.Errorf("%s must appear with its first request", want)
+		}
+	}
+	if len(before) < 100 || len(before) >= 1000 {
+		t.Errorf("an idle member has %d series; want from 100 to 999", len(before))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/coder/websocket"
@@ -15,13 +16,16 @@ import (
 
 type metrics struct {
 	requests *prometheus.CounterVec
-	kinds    [wire.MaxRequest + 1]struct { // saves most requests the look-up by labels
-		ok      prometheus.Counter
-		seconds prometheus.Observer
-	}
+	kinds    [wire.MaxRequest + 1]func() kindMetrics // nil for unknown kinds; the first call creates the series
 	messages prometheus.Counter
 	bytes    prometheus.Counter
 	closed   *prometheus.CounterVec
+}
+
+// kindMetrics saves most requests the look-up by labels.
+type kindMetrics struct {
+	ok      prometheus.Counter
+	seconds prometheus.Observer
 }
 
 func newMetrics(srv *Server) (*metrics, error) {
@@ -46,12 +50,13 @@ func newMetrics(srv *Server) (*metrics, error) {
 	}
 	for kind := range handlers {
 		if name := handlers[kind].name; name != "" {
-			m.kinds[kind].ok = m.requests.WithLabelValues(name, "ok")
-			m.kinds[kind].seconds = seconds.WithLabelValues(name)
-			m.initCodes(name)
+			m.kinds[kind] = sync.OnceValue(func() kindMetrics {
+				return kindMetrics{m.requests.WithLabelValues(name, "ok"), seconds.WithLabelValues(name)}
+			})
 		}
 	}
-	m.initCodes("unknown")
+	// Without a series, a scrape would not list the metrics' names.
+	m.kinds[wire.Acquire]()
 	for _, code := range wire.CloseCodes {
 		m.closed.WithLabelValues(strconv.Itoa(code))
 	}
@@ -74,13 +79,6 @@ func newMetrics(srv *Server) (*metrics, error) {
 	return m, nil
 }
 
-// initCodes creates a kind's counters for all error codes, at 0. Otherwise a rate would miss the first error.
-func (m *metrics) initCodes(kind string) {
-	for _, code := range wire.Codes {
-		m.requests.WithLabelValues(kind, code)
-	}
-}
-
 func (srv *Server) sessionCount() int {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
@@ -88,11 +86,11 @@ func (srv *Server) sessionCount() int {
 }
 
 func (m *metrics) countRequest(kind wire.Kind, code string, took time.Duration) {
-	if kind < 0 || int(kind) >= len(m.kinds) || m.kinds[kind].ok == nil {
+	if kind < 0 || int(kind) >= len(m.kinds) || m.kinds[kind] == nil {
 		m.requests.WithLabelValues("unknown", code).Inc()
 		return
 	}
-	k := &m.kinds[kind]
+	k := m.kinds[kind]()
 	k.seconds.Observe(took.Seconds())
 	if code == "ok" {
 		k.ok.Inc()

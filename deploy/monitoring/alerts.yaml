@@ -12,6 +12,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer. Start it: with three members, the next failure loses the quorum."
           runbook: docs/runbook.md#lockkeepermemberdown
+      # Also finds a member that Prometheus does not know, such as a pod that is Pending.
+      - alert: LockkeeperVoterOffline
+        expr: max by (job) (lockkeeper_server_voters{job="lockkeeper"} - lockkeeper_server_online_voters{job="lockkeeper"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Voters offline: {{ $value }}. Find them with lockkeeper member list, and start them."
+          runbook: docs/runbook.md#lockkeepervoteroffline
       - alert: LockkeeperNoQuorum
         expr: max by (job) (etcd_server_has_leader{job="lockkeeper"}) == 0 or absent(etcd_server_has_leader{job="lockkeeper"})
         for: 1m

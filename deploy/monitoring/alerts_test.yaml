@@ -41,6 +41,25 @@ tests:
             exp_annotations:
               summary: "No member reports a leader, so probably no lock can be acquired or released. Start the stopped members with their data."
               runbook: docs/runbook.md#lockkeepernoquorum
+  # A pod is Pending, so Prometheus has no target for it. The short restart before is no reason for an alert.
+  - interval: 1m
+    input_series:
+      - series: 'lockkeeper_server_voters{job="lockkeeper",instance="a"}'
+        values: '3x30'
+      - series: 'lockkeeper_server_online_voters{job="lockkeeper",instance="a"}'
+        values: '3 2x2 3x2 2x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: LockkeeperVoterOffline
+      - eval_time: 13m
+        alertname: LockkeeperVoterOffline
+        exp_alerts:
+          - exp_labels:
+              job: lockkeeper
+              severity: warning
+            exp_annotations:
+              summary: "Voters offline: 1. Find them with lockkeeper member list, and start them."
+              runbook: docs/runbook.md#lockkeepervoteroffline
   # All members are down, so their series end.
   - interval: 1m
     input_series:
