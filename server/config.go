@@ -70,7 +70,7 @@ type Config struct {
 	HTTPTLS        TLS             // --http-cert-file, --http-key-file, --http-ca-file: for clients, which may present a certificate if there is a CAFile
 	Anonymous      string          // --anonymous: role of clients without an account: viewer, user or operator; empty: none
 	RequireAccount bool            // --require-account: clients need an account even if HTTPTLS has no certificate
-	OIDC           OIDC            // --oidc-issuer, --oidc-audience, --oidc-ca-file
+	OIDC           OIDC            // --oidc-issuer, --oidc-audience, --oidc-ca-file, --oidc-token-file
 	ReloadFiles    <-chan struct{} // each value makes the member read its certificate files and open AuditFile again at once; may be nil
 
 	Audit     string // --audit: which requests get an entry in the audit log: changes, all or off

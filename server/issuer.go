@@ -2,10 +2,15 @@ package server
 
 import (
 	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
 	"net/url"
+	"strings"
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/access/issuer"
+	"github.com/lockkeeper/lockkeeper/internal/pemfile"
 )
 
 // An OIDC describes the JWTs with which clients can authenticate. Without an Issuer, no JWT is accepted.
@@ -13,6 +18,8 @@ type OIDC struct {
 	Issuer   string // https:// URL that the JWTs name as their issuer, and at which it publishes its keys
 	Audience string // value that the JWTs must have in their claim aud
 	CAFile   string // the CAs of the issuer's certificate in PEM format; empty: those of the system
+
+	TokenFile string // has a bearer token for fetching the issuer's keys; empty: the issuer needs none
 }
 
 func (c *Config) validateOIDC(bad addProblem) {
@@ -20,6 +27,9 @@ func (c *Config) validateOIDC(bad addProblem) {
 	if o.Issuer == "" {
 		if o.CAFile != "" {
 			bad("oidc-ca-file", "has no effect without an issuer; add --oidc-issuer")
+		}
+		if o.TokenFile != "" {
+			bad("oidc-token-file", "has no effect without an issuer; add --oidc-issuer")
 		}
 		return
 	}
@@ -35,16 +45,39 @@ func (c *Config) validateOIDC(bad addProblem) {
 }
 
 // newIssuer returns the issuer whose JWTs the member accepts, or nil.
-func (m *member) newIssuer() *issuer.Issuer {
+func (m *member) newIssuer() (*issuer.Issuer, error) {
 	o := &m.cfg.OIDC
 	if o.Issuer == "" {
-		return nil
+		return nil, nil
 	}
 	cfg := issuer.Config{URL: o.Issuer, Audience: o.Audience, Logger: m.log}
 	if files := m.certificates.issuer; files != nil {
 		cfg.CAs = func() (*x509.CertPool, error) { return files.refresh().pool, nil }
 	}
-	return issuer.New(cfg)
+	if o.TokenFile != "" {
+		file := &pemfile.File{Flag: "oidc-token-file", Name: o.TokenFile}
+		cfg.Token = func() (string, error) { return readToken(file) }
+		if _, err := cfg.Token(); err != nil {
+			return nil, err
+		}
+	}
+	return issuer.New(cfg), nil
+}
+
+// readToken returns the token in a file. Each fetch of the issuer's keys reads it again, because Kubernetes replaces it.
+func readToken(file *pemfile.File) (string, error) {
+	err := file.Read()
+	if e, ok := errors.AsType[*fs.PathError](err); ok { // omit the path, which may be the token itself
+		return "", fmt.Errorf("--%s: %w; give the name of a readable file that contains the token", file.Flag, e.Err)
+	}
+	if err != nil {
+		return "", err
+	}
+	words := strings.Fields(pemfile.Plain(file.Text))
+	if len(words) != 1 {
+		return "", file.Errorf("it must contain the token and nothing else", "has %d words", len(words))
+	}
+	return words[0], nil
 }
 
 // accounts returns the accounts of clients of the HTTP API.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
@@ -21,7 +22,11 @@ import (
 func TestMemberAcceptsJWTsOfItsIssuer(t *testing.T) {
 	t.Parallel()
 	issuer := issuertest.Start(t)
-	issuer.Instead(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }) // as Kubernetes without its binding
+	var token atomic.Value
+	issuer.Instead(func(w http.ResponseWriter, r *http.Request) {
+		token.Store(r.Header.Get("Authorization"))
+		w.WriteHeader(http.StatusUnauthorized)
+	})
 	cfg := memberConfig(t, "m1")
 	cfg.DataDir, cfg.RequireAccount = shortDir(t), true
 	cfg.OIDC = server.OIDC{Issuer: issuer.URL, Audience: "lockkeeper", CAFile: filepath.Join(t.TempDir(), "ca.crt")}
@@ -29,7 +34,14 @@ func TestMemberAcceptsJWTsOfItsIssuer(t *testing.T) {
 		t.Fatalf("Run without the CA file = %v", err)
 	}
 	certtest.Write(t, cfg.OIDC.CAFile, issuer.CA())
+	cfg.OIDC.TokenFile = filepath.Join(t.TempDir(), "eyJ-a-token")
+	if err := server.Run(t.Context(), cfg, nil); err == nil || !strings.HasPrefix(err.Error(), "--oidc-token-file: ") || strings.Contains(err.Error(), "eyJ") {
+		t.Fatalf("Run without the token file = %v; want the flag, but not its value", err)
+	}
+	certtest.Write(t, cfg.OIDC.TokenFile, []byte("first\n"))
 	runMember(t, cfg)
+	certtest.Write(t, cfg.OIDC.TokenFile, []byte("second\n"))
+	quorumtest.Eventually(t, "the member sends the new token", func() bool { return token.Load() == "Bearer second" })
 	quorumtest.Eventually(t, "the member is ready", func() bool { return readiness(cfg) == "ready" })
 
 	admin := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {

@@ -71,7 +71,9 @@ func (m *member) run(ctx context.Context, ready func(Addresses)) (err error) {
 	}
 	defer func() { err = errors.Join(err, m.certificates.close()) }()
 	defer m.certificates.watch()() // also while the member waits for others, perhaps because of its certificate
-	m.issuer = m.newIssuer()
+	if m.issuer, err = m.newIssuer(); err != nil {
+		return err
+	}
 	if m.cfg.Console {
 		if m.console, err = console.Load(); err != nil {
 			return err

@@ -36,6 +36,7 @@ type Config struct {
 	URL      string                         // --oidc-issuer: the claim iss of all JWTs; begins with https://
 	Audience string                         // --oidc-audience: must be one of the values of the claim aud
 	CAs      func() (*x509.CertPool, error) // returns the CAs of the issuer's certificate; nil: those of the system
+	Token    func() (string, error)         // returns the bearer token for fetching the keys; nil: none
 	Logger   *slog.Logger
 }
 

@@ -188,10 +188,14 @@ func (i *Issuer) fetch(ctx context.Context) (*keySet, error) {
 			return nil, err
 		}
 	}
-	client := &http.Client{
-		Transport: limitedTransport{&http.Transport{TLSClientConfig: settings, DisableKeepAlives: true}},
-		Timeout:   i.timing.fetch,
+	transport := limitedTransport{RoundTripper: &http.Transport{TLSClientConfig: settings, DisableKeepAlives: true}}
+	if i.cfg.Token != nil {
+		var err error
+		if transport.token, err = i.cfg.Token(); err != nil {
+			return nil, err
+		}
 	}
+	client := &http.Client{Transport: transport, Timeout: i.timing.fetch}
 	provider, err := oidc.NewProvider(oidc.ClientContext(ctx, client), i.cfg.URL)
 	if err != nil {
 		return nil, fmt.Errorf("%.500w", err)
@@ -226,13 +230,24 @@ func get(ctx context.Context, client *http.Client, url string) ([]byte, error) {
 }
 
 // A limitedTransport sends requests only with TLS, also after redirects, and limits the size of answers.
-type limitedTransport struct{ http.RoundTripper }
+type limitedTransport struct {
+	http.RoundTripper
+	token string // for the issuer and its jwks_uri, never for the target of a redirect; empty: none
+}
 
 func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Scheme != "https" {
 		return nil, errors.New("the address does not begin with https://")
 	}
+	if redirected := r.Response != nil; t.token != "" && !redirected {
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", "Bearer "+t.token)
+	}
 	answer, err := t.RoundTripper.RoundTrip(r)
+	if err == nil && answer.StatusCode == http.StatusUnauthorized {
+		answer.Body.Close()
+		return nil, errors.New("401 Unauthorized; give a token that the issuer accepts with --oidc-token-file")
+	}
 	if err == nil {
 		answer.Body = &limitedBody{answer.Body, maxAnswerBytes}
 	}

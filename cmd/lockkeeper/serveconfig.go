@@ -70,6 +70,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.OIDC.Issuer, "oidc-issuer", c.OIDC.Issuer, "https `url` of an OpenID Connect issuer, such as Kubernetes. Clients of --http-listen can authenticate with its JWTs")
 	fs.StringVar(&c.OIDC.Audience, "oidc-audience", c.OIDC.Audience, "`audience` that these JWTs must name")
 	fs.StringVar(&c.OIDC.CAFile, "oidc-ca-file", c.OIDC.CAFile, "PEM `file` with the authorities that sign the certificate of --oidc-issuer (default: those of the system)")
+	fs.StringVar(&c.OIDC.TokenFile, "oidc-token-file", c.OIDC.TokenFile, "`file` with a bearer token for fetching the keys of --oidc-issuer, if it rejects anonymous requests")
 	fs.StringVar(&c.Audit, "audit", c.Audit, "`requests` to record in the audit log: changes, all (also each acquire and release) or off")
 	fs.StringVar(&c.AuditFile, "audit-file", c.AuditFile, "`file` for the audit log (default: the log)")
 
