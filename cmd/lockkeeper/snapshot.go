@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"time"
 
@@ -34,21 +35,32 @@ func newSnapshotSave(a *app) *cobra.Command {
 		Short: "Save a snapshot of a running member",
 		Long: "Save downloads the data of a member, including every change that was confirmed before the command\n" +
 			"started. Clients continue to work. FILE appears only when it is complete and matches its checksum.\n" +
-			"Existing files are not overwritten.\n\n" +
+			"Existing files are not overwritten. FILE '-' is standard output; the summary then goes to standard error.\n\n" +
 			"FILE contains data that ACLs protect, and the secret of session passwords. Store it safely.",
 		Example: "  lockkeeper snapshot save /backup/locks-$(date +%F).snapshot",
 		Args:    oneArg("name the file to write", "locks.snapshot"),
 	}
 	cmd.Flags().BoolVar(&local, "local", false, "accept a member without a quorum, whose data may be outdated")
 	longClientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
-		saved, err := restclient.SaveSnapshot(ctx, c, cfg.timeout, args[0], local)
+		var saved *restclient.SavedSnapshot
+		var err error
+		summary := a.stdout
+		switch {
+		case args[0] != "-":
+			saved, err = restclient.SaveSnapshot(ctx, c, cfg.timeout, args[0], local)
+		case terminal.IsTerminal(a.stdout):
+			err = &exit.UsageError{Err: errors.New("standard output is a terminal; redirect it to a file, and run 'kubectl exec' or 'docker exec' without -t")}
+		default:
+			summary = a.stderr
+			saved, err = restclient.WriteSnapshot(ctx, c, cfg.timeout, a.stdout, local)
+		}
 		if err != nil {
 			return err
 		}
 		if cfg.json {
-			return terminal.WriteJSON(a.stdout, saved)
+			return terminal.WriteJSON(summary, saved)
 		}
-		_, err = fmt.Fprintf(a.stdout, "%s: %d bytes from %s, SHA-256 %s\n", saved.File, saved.Bytes, saved.From, saved.SHA256)
+		_, err = fmt.Fprintf(summary, "%s: %d bytes from %s, SHA-256 %s\n", saved.File, saved.Bytes, saved.From, saved.SHA256)
 		return err
 	})
 	setDefaultTimeout(cmd, 15*time.Second)
@@ -62,10 +74,12 @@ func newSnapshotVerify(a *app) *cobra.Command {
 		Use:   "verify FILE",
 		Short: "Check a snapshot and show its contents",
 		Long: "Verify checks that the file matches its checksum, that its database is sound, and that the whole tree in\n" +
-			"it can be read. It needs no member.",
+			"it can be read. It needs no member.\n\n" + stdinHelp,
 		Args: oneArg("name the file", "locks.snapshot"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := server.VerifySnapshot(cmd.Context(), args[0])
+			info, err := readSnapshot(cmd, args[0], func(file string) (server.SnapshotInfo, error) {
+				return server.VerifySnapshot(cmd.Context(), file)
+			})
 			if err != nil {
 				return err
 			}
@@ -94,7 +108,7 @@ func newSnapshotRestore(a *app) *cobra.Command {
 			"the snapshot; sessions whose clients do not return expire. Its epoch is 1,024 higher and its revision\n" +
 			"more than 10^12 higher, so that new tokens are greater than all old ones, unless the old cluster's epoch has\n" +
 			"grown by more than 1,000 since the snapshot. In that case, as after any restore since the snapshot,\n" +
-			"also give --restored-before.",
+			"also give --restored-before.\n\n" + stdinHelp,
 		Example: "  lockkeeper snapshot restore locks.snapshot --data-dir /var/lib/lockkeeper",
 		Args:    oneArg("name the file", "locks.snapshot"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -108,7 +122,9 @@ func newSnapshotRestore(a *app) *cobra.Command {
 				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; restore one member, then let the others join it with empty data directories")}
 			}
 			cfg.Logger, _ = a.newLogger(cfg.log)
-			info, err := server.RestoreSnapshot(cmd.Context(), cfg.Config, args[0], before)
+			info, err := readSnapshot(cmd, args[0], func(file string) (server.SnapshotInfo, error) {
+				return server.RestoreSnapshot(cmd.Context(), cfg.Config, file, before)
+			})
 			if err != nil {
 				return err
 			}
@@ -120,6 +136,38 @@ func newSnapshotRestore(a *app) *cobra.Command {
 	cmd.Flags().IntVar(&before, "restored-before", 0, "`number`: the epoch's growth since the snapshot, divided by 1,000; at least the restores since then (default: 0)")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
+}
+
+const stdinHelp = "FILE '-' is standard input, which is copied to a temporary file in $TMPDIR."
+
+// readSnapshot calls read with a file's name. For "-", that is a temporary copy of standard input, because a database
+// cannot be read from a pipe.
+func readSnapshot(cmd *cobra.Command, file string, read func(file string) (server.SnapshotInfo, error)) (info server.SnapshotInfo, err error) {
+	if file != "-" {
+		return read(file)
+	}
+	temp, err := os.CreateTemp("", "lockkeeper-stdin-")
+	if err != nil {
+		return info, fmt.Errorf("copy standard input: %w; set TMPDIR to a writable directory, in the container image /data", err)
+	}
+	defer os.Remove(temp.Name())
+	defer temp.Close()
+	copied := make(chan error, 1)
+	go func() { // a read of standard input cannot be interrupted; after a signal, the goroutine ends with the process
+		_, err := io.Copy(temp, cmd.InOrStdin())
+		copied <- err
+	}()
+	select {
+	case err = <-copied:
+	case <-cmd.Context().Done():
+		err = context.Cause(cmd.Context())
+	}
+	if err != nil {
+		return info, fmt.Errorf("copy standard input: %w", err)
+	}
+	info, err = read(temp.Name())
+	info.File = file
+	return info, err
 }
 
 // printSnapshot prints the contents of a snapshot and, after a restore, the new data directory.

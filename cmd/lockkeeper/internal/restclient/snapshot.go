@@ -25,15 +25,61 @@ type SavedSnapshot struct {
 	SHA256 string `json:"sha256"` // of all bytes but the last 32, which contain it
 }
 
-// SaveSnapshot tries the members in turn until one has sent a whole snapshot.
+// SaveSnapshot writes a snapshot to a new file. It tries the members in turn until one has sent a whole snapshot.
 func SaveSnapshot(ctx context.Context, c *Client, timeout time.Duration, file string, local bool) (*SavedSnapshot, error) {
+	if _, err := os.Lstat(file); err == nil {
+		return nil, fmt.Errorf("%s already exists; choose another name", file)
+	}
+	if dir := filepath.Dir(file); !isDir(dir) {
+		return nil, fmt.Errorf("the directory %s does not exist", dir)
+	}
+	return getSnapshot(ctx, c, timeout, local, func(copyTo copyFunc) (*SavedSnapshot, error) {
+		temp, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".")
+		if err != nil {
+			return nil, &fileError{err}
+		}
+		defer os.Remove(temp.Name()) // fails after the rename
+		defer temp.Close()
+		saved, err := copyTo(temp)
+		if err != nil {
+			return nil, err
+		}
+		if err := errors.Join(temp.Sync(), temp.Close()); err != nil {
+			return nil, &fileError{err}
+		}
+		if err := atomicfile.MoveToNew(temp.Name(), file); err != nil {
+			return nil, &fileError{err}
+		}
+		saved.File = file
+		return saved, nil
+	})
+}
+
+// WriteSnapshot writes a snapshot to w. It tries the members in turn until one has begun to send. After an error, w may
+// have a part of the snapshot.
+func WriteSnapshot(ctx context.Context, c *Client, timeout time.Duration, w io.Writer, local bool) (*SavedSnapshot, error) {
+	return getSnapshot(ctx, c, timeout, local, func(copyTo copyFunc) (*SavedSnapshot, error) {
+		saved, err := copyTo(w)
+		if err != nil {
+			return nil, &fileError{fmt.Errorf("the output is not a whole snapshot: %w", err)}
+		}
+		saved.File = "-"
+		return saved, nil
+	})
+}
+
+// A copyFunc copies a member's snapshot to a writer, and checks it.
+type copyFunc func(io.Writer) (*SavedSnapshot, error)
+
+// getSnapshot calls save for each member that offers a snapshot, until save succeeds or returns a fileError.
+func getSnapshot(ctx context.Context, c *Client, timeout time.Duration, local bool, save func(copyFunc) (*SavedSnapshot, error)) (*SavedSnapshot, error) {
 	path := "/v1/snapshot"
 	if !local {
 		path += "?" + Linearizable().Encode()
 	}
 	var errs []error
 	for _, endpoint := range c.Endpoints {
-		saved, err := saveFrom(ctx, c, timeout, endpoint, path, file)
+		saved, err := saveFrom(ctx, c, timeout, endpoint, path, save)
 		if err == nil {
 			return saved, nil
 		}
@@ -54,15 +100,8 @@ func (e *fileError) Unwrap() error { return e.err }
 // errStalled cancels a download that has stopped receiving data.
 var errStalled = errors.New("the member sent no data within --timeout")
 
-// saveFrom downloads a member's snapshot to a temporary file, checks it, and renames the file. It gives up
-// when no data has arrived for timeout.
-func saveFrom(ctx context.Context, c *Client, timeout time.Duration, endpoint, urlPath, file string) (*SavedSnapshot, error) {
-	if _, err := os.Lstat(file); err == nil {
-		return nil, &fileError{fmt.Errorf("%s already exists; choose another name", file)}
-	}
-	if dir := filepath.Dir(file); !isDir(dir) {
-		return nil, &fileError{fmt.Errorf("the directory %s does not exist", dir)}
-	}
+// saveFrom requests a member's snapshot and passes it to save. It gives up when no data has arrived for timeout.
+func saveFrom(ctx context.Context, c *Client, timeout time.Duration, endpoint, urlPath string, save func(copyFunc) (*SavedSnapshot, error)) (*SavedSnapshot, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stalled := time.AfterFunc(timeout, func() { cancel(errStalled) })
@@ -84,26 +123,16 @@ func saveFrom(ctx context.Context, c *Client, timeout time.Duration, endpoint, u
 		}
 		return nil, c.readProblem(endpoint, resp, body)
 	}
-	temp, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".")
-	if err != nil {
-		return nil, &fileError{err}
-	}
-	defer os.Remove(temp.Name()) // fails after the rename
-	defer temp.Close()
-	sum, n, err := download(temp, resp.Body, func() { stalled.Reset(timeout) })
-	if err != nil {
+	return save(func(w io.Writer) (*SavedSnapshot, error) {
+		sum, n, err := download(w, resp.Body, func() { stalled.Reset(timeout) })
 		if _, local := errors.AsType[*fs.PathError](err); local {
 			return nil, &fileError{err}
 		}
-		return nil, fmt.Errorf("%s: %w", endpoint, downloadError(ctx, err))
-	}
-	if err := errors.Join(temp.Sync(), temp.Close()); err != nil {
-		return nil, &fileError{err}
-	}
-	if err := atomicfile.MoveToNew(temp.Name(), file); err != nil {
-		return nil, &fileError{err}
-	}
-	return &SavedSnapshot{File: file, From: endpoint, Bytes: n, SHA256: hex.EncodeToString(sum)}, nil
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", endpoint, downloadError(ctx, err))
+		}
+		return &SavedSnapshot{From: endpoint, Bytes: n, SHA256: hex.EncodeToString(sum)}, nil
+	})
 }
 
 // download copies a snapshot and returns its checksum. The last bytes must be the SHA-256 of all bytes

@@ -57,9 +57,9 @@ func TestSaveKeepsAFileThatAppearsDuringTheDownload(t *testing.T) {
 		_, _ = w.Write(append([]byte("data"), sum[:]...))
 	}))
 	defer member.Close()
-	_, err := saveFrom(t.Context(), &Client{http: member.Client()}, time.Minute, member.URL, "/v1/snapshot", file)
+	_, err := SaveSnapshot(t.Context(), &Client{http: member.Client(), Endpoints: []string{member.URL}}, time.Minute, file, true)
 	if text, _ := os.ReadFile(file); !errors.Is(err, fs.ErrExist) || string(text) != "another backup" {
-		t.Errorf("saveFrom returned %v, and the file contains %q", err, text)
+		t.Errorf("SaveSnapshot returned %v, and the file contains %q", err, text)
 	}
 }
 
@@ -67,4 +67,15 @@ func TestSaveKeepsAFileThatAppearsDuringTheDownload(t *testing.T) {
 func emptySum() []byte {
 	sum := sha256.Sum256(nil)
 	return sum[:]
+}
+
+// A second member's snapshot must not follow the part that the first has sent.
+func TestWriteDoesNotStartAgain(t *testing.T) {
+	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("part")) }))
+	defer member.Close()
+	var out bytes.Buffer
+	_, err := WriteSnapshot(t.Context(), &Client{http: member.Client(), Endpoints: []string{member.URL, member.URL}}, time.Minute, &out, true)
+	if err == nil || !strings.Contains(err.Error(), "not a whole snapshot") || out.String() != "part" {
+		t.Errorf("WriteSnapshot = %v, with the output %q; want an error after the first part", err, &out)
+	}
 }
