@@ -68,6 +68,19 @@ func TestLargeObject(t *testing.T) {
 	}
 }
 
+// MinIO denies an anonymous read of a missing object, as S3 does for an account without s3:ListBucket.
+func TestDeniedReadNamesThePermissions(t *testing.T) {
+	address := exampletest.MinIO(t)
+	connect(t, address)
+	anonymous, err := minio.NewCore(address, &minio.Options{Region: "us-east-1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := (bucket{*anonymous, "example"}).Get(t.Context(), "missing"); err == nil || !strings.Contains(err.Error(), "s3:ListBucket") {
+		t.Errorf("Get = %v; want an error that names s3:ListBucket", err)
+	}
+}
+
 // connect returns a client for MinIO, after it has created the bucket.
 func connect(t *testing.T, address string) *minio.Client {
 	t.Helper()

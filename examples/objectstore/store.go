@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
@@ -23,6 +24,9 @@ func (b bucket) Get(ctx context.Context, key string) (fence.Object, error) {
 	body, info, _, err := b.s3.GetObject(ctx, b.name, key, minio.GetObjectOptions{})
 	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 		return fence.Object{}, fence.ErrNoObject
+	}
+	if minio.ToErrorResponse(err).Code == minio.AccessDenied { // without s3:ListBucket, also for a missing object
+		return fence.Object{}, fmt.Errorf("%w (allow s3:GetObject for the object, and s3:ListBucket for the bucket)", err)
 	}
 	if err != nil {
 		return fence.Object{}, err
