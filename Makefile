@@ -53,7 +53,7 @@ having = $(patsubst %/,%,$(sort $(dir $(shell grep -l '^func $(1)' $(wildcard $(
 GO_TEST := LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' '$(CURDIR)/scripts/go-test.sh'
 
 # Separate modules. Users of Lockkeeper do not need their requirements.
-MODULES := internal/e2e/fencesql bench deploy/test examples httpapi/console/test
+MODULES := internal/e2e/fencesql bench deploy/image/roots deploy/test examples httpapi/console/test
 
 .PHONY: help
 help: ## list the targets

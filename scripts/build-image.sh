@@ -15,6 +15,7 @@ date=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 mkdir "$context/data"
+CGO_ENABLED=0 GOOS= GOARCH= GOFLAGS= go -C deploy/image/roots run -trimpath . >"$context/ca-certificates.crt"
 for arch in ${ARCHES:-amd64 arm64}; do
 	mkdir "$context/$arch"
 	CGO_ENABLED=0 GOOS=linux GOARCH=$arch GOFLAGS= go build -trimpath -buildvcs=false \

@@ -18,6 +18,8 @@ need openssl openssl                 # checks the certificates of "lockkeeper ce
 need chromium chromium               # opens web pages that attack a member
 need gcc gcc                         # the race detector
 need buildah buildah                 # builds the image
+need podman podman                   # runs the image
+need runc runc                       # the container runtime for podman
 need busybox busybox                 # the application in deploy/compose/sidecar.yaml
 need systemd-analyze systemd         # checks the systemd unit
 need promtool prometheus             # checks the alert rules
@@ -31,16 +33,27 @@ command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initd
 [ -e /usr/include/zookeeper/zookeeper.h ] || missing+=(libzookeeper-mt-dev)
 [ -e /usr/include/stdlib.h ] || missing+=(libc6-dev)
 
-# MinIO is not in Debian, but in conda-forge. Without it, the other tests still run.
-if ! command -v minio >/dev/null 2>&1; then
+# from_conda NAME "COMMAND…" PACKAGE… installs programs that Debian lacks into /opt/NAME, if a command is missing.
+# Without them, the other tests still run.
+from_conda() {
+	local prefix=/opt/$1 commands=$2 command absent=()
+	shift 2
+	for command in $commands; do
+		command -v "$command" >/dev/null 2>&1 || absent+=("$command")
+	done
+	[ ${#absent[@]} -gt 0 ] || return 0
 	if [ "$(id -u)" -eq 0 ] && command -v micromamba >/dev/null 2>&1; then
-		echo "installing minio for examples/objectstore"
-		if micromamba create -y -q -p /opt/minio -c conda-forge minio-server >/dev/null; then
-			ln -sf /opt/minio/bin/minio /usr/local/bin/minio
+		echo "installing from conda-forge: $*"
+		if micromamba create -y -q -p "$prefix" --override-channels -c conda-forge "$@" >/dev/null; then
+			for command in "${absent[@]}"; do ln -sf "$prefix/bin/$command" /usr/local/bin/; done
+			return 0
 		fi
 	fi
-	command -v minio >/dev/null 2>&1 || echo "minio is missing; for examples/objectstore, install minio-server from conda-forge" >&2
-fi
+	echo "the tests need ${absent[*]}; install from conda-forge: $*" >&2
+}
+from_conda minio minio minio-server # examples/objectstore
+from_conda kubernetes "kube-apiserver kube-controller-manager kubectl helm etcd" \
+	kubernetes-server kubernetes-client kubernetes-helm etcd # deploy/test
 
 if [ ${#missing[@]} -eq 0 ]; then
 	exit 0

@@ -7,8 +7,21 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Number of members at the first start: 1, 3, 5 or 7. Do not change it later.
+# 1, 3, 5 or 7. To change it in a running cluster, follow docs/kubernetes.md.
 members: 3
+
+# RollingUpdate: the chart refuses an upgrade while a member is not ready. OnDelete: an upgrade restarts no pod; you
+# delete them one by one.
+updateStrategy: RollingUpdate
+
+# The chart refuses an upgrade that changes members or turns off security, because "helm upgrade --set" resets all
+# other values. To confirm such a change, name the running cluster's value here: members: 3, or security: true.
+previous: {}
+
+# Instead of serving, each pod restores a snapshot from its standard input. Follow docs/kubernetes.md.
+restore:
+  enabled: false
+  restoredBefore: 0
 
 # TLS between members. Without it, everyone who can reach ports 2379 and 2380 of a member can change all data.
 tls:
@@ -20,6 +33,14 @@ tls:
 security:
   enabled: false
   secretName: lockkeeper-http-tls # must contain tls.crt, tls.key and ca.crt
+
+# Accept the JWTs of an issuer. Needs security.enabled.
+oidc:
+  issuer: "" # for example https://kubernetes.default.svc.cluster.local
+  audience: lockkeeper
+  # true: the issuer is this cluster's API server. Members trust its CA, and send it their service account's token.
+  # false: the issuer has a certificate of a public CA, and gets no token.
+  inCluster: false
 
 storage:
   size: 10Gi

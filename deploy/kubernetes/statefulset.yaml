@@ -7,11 +7,13 @@ metadata:
     app.kubernetes.io/instance: lockkeeper
 spec:
   serviceName: lockkeeper-members
-  # Must match --initial-cluster. Changing it after the first start is not supported.
+  # Must match --initial-cluster. To change both in a running cluster, follow docs/kubernetes.md.
   replicas: 3
   # Start all members at once: the first becomes ready only with the second.
   podManagementPolicy: Parallel
-  # Updates still restart one member at a time, and wait until it is ready.
+  # WARNING: change the pod template only while all members are ready. An update restarts one member at a time, but
+  # does not wait for a member that was down before, and can then cost the quorum. While a member is down, set the
+  # type to OnDelete and delete the pods yourself, that member first.
   updateStrategy:
     type: RollingUpdate
   minReadySeconds: 10

@@ -76,15 +76,42 @@ func TestChartRendersTheProtectedManifests(t *testing.T) {
 	}
 }
 
-// "helm upgrade --reuse-values" keeps the values of an earlier chart, which had no security.
+// "helm upgrade --reuse-values" keeps the values of an earlier chart, which had fewer.
 func TestChartAcceptsOlderValues(t *testing.T) {
 	t.Parallel()
-	chart, err := renderChart(t, "lockkeeper", map[string]any{"security": nil})
+	chart, err := renderChart(t, "lockkeeper", map[string]any{"security": nil, "oidc": nil, "restore": nil, "previous": nil, "updateStrategy": nil})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(baseManifests(t), chart); diff != "" {
-		t.Errorf("without the value security, the chart renders others (+) than deploy/kubernetes (-):\n%s", diff)
+		t.Errorf("without the newer values, the chart renders others (+) than deploy/kubernetes (-):\n%s", diff)
+	}
+}
+
+// TestChartRendersTheRestoreComponent checks that restore.enabled renders deploy/kubernetes/restore.
+func TestChartRendersTheRestoreComponent(t *testing.T) {
+	t.Parallel()
+	chart, err := renderChart(t, "lockkeeper", map[string]any{"restore": map[string]any{"enabled": true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(renderKustomization(t, "test/testdata/restore"), chart); diff != "" {
+		t.Errorf("deploy/kubernetes/restore (-) and deploy/helm (+) differ:\n%s", diff)
+	}
+}
+
+// A public issuer must not get the token of the members' service account.
+func TestChartSendsNoTokenToAPublicIssuer(t *testing.T) {
+	t.Parallel()
+	m, err := renderChart(t, "lockkeeper", map[string]any{
+		"security": map[string]any{"enabled": true}, "oidc": map[string]any{"issuer": "https://example.com"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := getObject[*appsv1.StatefulSet](t, m, "StatefulSet/lockkeeper").Spec.Template.Spec.Containers[0].Args
+	if flagValue(t, args, "--oidc-issuer") != "https://example.com" || strings.Contains(strings.Join(args, " "), "/issuer/") {
+		t.Errorf("the arguments are %q; want the issuer without a CA and a token", args)
 	}
 }
 
@@ -149,6 +176,7 @@ func TestChartSchemaRejectsWrongValues(t *testing.T) {
 		"an even number of members":     {"members": 2},
 		"an unknown value":              {"replicas": 3},
 		"an unknown value in an object": {"tls": map[string]any{"enable": true}},
+		"an issuer without accounts":    {"oidc": map[string]any{"issuer": "https://example.com"}},
 		"a wrong type":                  {"tls": map[string]any{"enabled": "no"}},
 		"a size that is not a number":   {"storage": map[string]any{"size": "large"}},
 		"an argument without dashes":    {"extraArgs": []any{"debug"}},

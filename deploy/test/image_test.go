@@ -4,17 +4,15 @@ package deploy
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // repositoryRoot is the path of the repository's root.
@@ -37,111 +35,53 @@ func runProgram(t *testing.T, env []string, name string, args ...string) string 
 	return strings.TrimSpace(string(out))
 }
 
-func TestImageIsReproducibleAndRuns(t *testing.T) {
+// TestImage builds the image and runs it with podman.
+func TestImage(t *testing.T) {
 	t.Parallel()
-	skiptest.RequirePrograms(t, "buildah", "unshare", "ip", "curl")
-	if os.Getuid() != 0 {
-		skiptest.Skip(t, "building and running an image needs root")
+	p := newPodman(t)
+	t.Run("reproducible", func(t *testing.T) {
+		if second := p.build(t, "lockkeeper:second"); second != p.image {
+			t.Errorf("two builds of the image differ: %q and %q", p.image, second)
+		}
+	})
+	for name, test := range map[string]func(*testing.T, *podman){
+		"content": testImageContent, "member": testMemberContainer, "sidecar": testSidecarContainers, "gate": testGateContainers,
+		"kubernetes": testChartInKubernetes,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, p)
+		})
 	}
-	storage := t.TempDir()
-	buildah := []string{"--storage-driver", "vfs", "--root", filepath.Join(storage, "root"), "--runroot", filepath.Join(storage, "run")}
-	arches := []string{"ARCHES=" + runtime.GOARCH, "VERSION=v0.0.0-test", "BUILDAH=buildah " + strings.Join(buildah, " ")}
-	first := runProgram(t, arches, "scripts/build-image.sh", "lockkeeper:first")
-	second := runProgram(t, arches, "scripts/build-image.sh", "lockkeeper:second")
-	if first != second || !strings.HasPrefix(first, "linux/"+runtime.GOARCH+" ") {
-		t.Errorf("two builds of the image differ: %q and %q", first, second)
-	}
+}
 
-	_, id, _ := strings.Cut(first, " ")
-	var image struct {
-		OCIv1 struct {
-			Architecture string
-			Config       struct {
-				User, StopSignal     string
-				Env, Entrypoint, Cmd []string
-				Labels               map[string]string
-				Volumes              map[string]struct{}
-			}
+func testImageContent(t *testing.T, p *podman) {
+	var images []struct {
+		Architecture string
+		Config       struct {
+			User            string
+			Entrypoint, Cmd []string
+			Labels          map[string]string
 		}
 	}
-	call := func(args ...string) string { return runProgram(t, nil, "buildah", slices.Concat(buildah, args)...) }
-	if err := json.Unmarshal([]byte(call("inspect", "--type", "image", id)), &image); err != nil {
+	if err := json.Unmarshal([]byte(p.run(t, "image", "inspect", p.image)), &images); err != nil {
 		t.Fatal(err)
 	}
-	config := image.OCIv1.Config
-	if config.User != "65532:65532" || image.OCIv1.Architecture != runtime.GOARCH || config.Labels["org.opencontainers.image.version"] != "v0.0.0-test" {
-		t.Errorf("wrong user, architecture or version in the image: %+v", image.OCIv1)
+	image, config := images[0], images[0].Config
+	if config.User != "65532:65532" || image.Architecture != runtime.GOARCH || config.Labels["org.opencontainers.image.version"] != "v0.0.0-test" {
+		t.Errorf("wrong user, architecture or version in the image: %+v", image)
 	}
 	if got := slices.Concat(config.Entrypoint, config.Cmd); !slices.Equal(got, []string{"/lockkeeper", "serve"}) {
 		t.Errorf("the image runs %q", got)
 	}
 
-	container := call("from", "--pull-never", id)
-	t.Cleanup(func() {
-		_ = exec.Command("buildah", slices.Concat(buildah, []string{"rm", container})...).Run()
-	})
-	rootfs := call("mount", container)
-	for _, env := range config.Env {
-		if strings.Contains(env, "LISTEN=127.") {
-			t.Errorf("%s: clients in other containers cannot connect", env)
-		}
+	// The image's user must be able to read the root CAs, in the first file in which Go looks for them.
+	p.start(t, "content", append(withBusybox(t), "--network=none", "--entrypoint=/busybox"), "sleep", "1200")
+	roots := p.run(t, "exec", "content", "/busybox", "cat", "/etc/ssl/certs/ca-certificates.crt")
+	if n := strings.Count(roots, "BEGIN CERTIFICATE"); n < 50 || !x509.NewCertPool().AppendCertsFromPEM([]byte(roots)) {
+		t.Errorf("the image has %d root CAs; want those of public issuers", n)
 	}
-	testReadOnlyContainer(t, rootfs, config.Env)
-}
-
-// testReadOnlyContainer runs a member and a sidecar from rootfs as an unprivileged user. Only the volume is
-// writable.
-func testReadOnlyContainer(t *testing.T, rootfs string, env []string) {
-	t.Helper()
-	volume := t.TempDir()
-	if err := os.Chown(volume, 65532, 65532); err != nil {
-		t.Fatal(err)
-	}
-	const script = `
-set -eu
-rootfs=$1 volume=$2
-ip link set lo up
-mkdir -p "$rootfs/proc" # as runtimes do
-mount --bind "$rootfs" "$rootfs"
-mount -o remount,ro,bind "$rootfs"
-mount --bind "$volume" "$rootfs/data"
-mount -t proc proc "$rootfs/proc"
-run() { chroot --userspec=65532:65532 "$rootfs" /lockkeeper "$@"; }
-chroot --userspec=65532:65532 "$rootfs" /lockkeeper serve >&2 &
-member=$!
-until run health --ready; do
-	kill -0 $member
-	sleep 0.1
-done
-run health
-run lock image --try -- /lockkeeper version
-chroot --userspec=65532:65532 "$rootfs" /lockkeeper sidecar --app-always --elect image >&2 &
-sidecar=$!
-until curl -fsS http://127.0.0.1:7071/leader; do
-	kill -0 $sidecar
-	sleep 0.1
-done
-run health --ready --endpoints 127.0.0.1:7071
-kill -TERM $sidecar
-wait $sidecar
-echo sidecar ended with $?
-kill -TERM $member
-wait $member
-echo ended with $?
-`
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "bash", "-c", script, "bash", rootfs, volume)
-	cmd.Env = append(slices.Clone(env), "PATH="+os.Getenv("PATH"))
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v\n%s\n%s", err, out, stderr.String())
-	}
-	for _, want := range []string{"127.0.0.1:7070 alive\n", "lockkeeper v0.0.0-test ", "127.0.0.1:7071 ready\n", "sidecar ended with 0\n", "\nended with 0\n"} {
-		if !strings.Contains(string(out), want) {
-			t.Errorf("the output has no %q:\n%s\n%s", want, out, stderr.String())
-		}
+	if got := p.run(t, "exec", "content", "/lockkeeper", "version"); !strings.HasPrefix(got, "lockkeeper v0.0.0-test ") {
+		t.Errorf("the binary's version is %q", got)
 	}
 }

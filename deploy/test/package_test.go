@@ -166,6 +166,22 @@ func TestSystemdUnitKeepsTheListenBacklog(t *testing.T) {
 	}
 }
 
+// TestSystemdUnitReloads runs the unit's ExecReload, for a process that reports SIGHUP.
+func TestSystemdUnitReloads(t *testing.T) {
+	t.Parallel()
+	unit, err := os.ReadFile(filepath.Join(repositoryRoot, "deploy", "systemd", "lockkeeper.service"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	reload := regexp.MustCompile(`(?m)^ExecReload=(.*)`).FindSubmatch(unit)
+	if reload == nil {
+		t.Fatal("the unit has no ExecReload")
+	}
+	if got := runProgram(t, nil, "sh", "-c", "trap 'echo reloaded' HUP; export MAINPID=$$; "+string(reload[1])+"; true"); got != "reloaded" {
+		t.Errorf("%s does not send SIGHUP", reload[0])
+	}
+}
+
 // TestSystemdFiles checks the systemd unit with systemd-analyze, without starting it. It also creates the
 // user and the directories of the package below a temporary root directory.
 func TestSystemdFiles(t *testing.T) {

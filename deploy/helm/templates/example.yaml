@@ -36,7 +36,8 @@ spec:
           type: RuntimeDefault
       initContainers:
         # A native sidecar: it starts before the application, restarts independently, and stops after the
-        # application. So another pod becomes leader only after this application has stopped its work.
+        # application. It gives up the leadership as soon as --app-health fails, even if the application still
+        # works. So answer /healthz until the leader's work has ended, and let resources check the fencing token.
         - name: lockkeeper
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}

@@ -1,3 +1,6 @@
+{{- $oidc := .Values.oidc | default dict }}
+{{- if and $oidc.issuer (not (.Values.security).enabled) }}{{ fail "oidc.issuer: clients need no account; set security.enabled to true" }}{{ end }}
+{{- if and $oidc.inCluster (not $oidc.issuer) }}{{ fail "oidc.inCluster: also set oidc.issuer, to the issuer in: kubectl get --raw /.well-known/openid-configuration" }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,9 +12,9 @@ spec:
   replicas: {{ .Values.members }}
   # Start all members at once: the first becomes ready only with the second.
   podManagementPolicy: Parallel
-  # Updates still restart one member at a time, and wait until it is ready.
+  # An update restarts one member at a time, but does not wait for a member that was down before. See guards.yaml.
   updateStrategy:
-    type: RollingUpdate
+    type: {{ .Values.updateStrategy | default "RollingUpdate" }}
   minReadySeconds: 10
   # Keep the data of deleted pods. Without its data, a member has forgotten its votes.
   persistentVolumeClaimRetentionPolicy:
@@ -86,8 +89,19 @@ spec:
         - name: lockkeeper
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if (.Values.restore).enabled }}
+          stdin: true
+          stdinOnce: true
+          {{- end }}
           args:
+            {{- if (.Values.restore).enabled }}
+            - snapshot
+            - restore
+            - "-"
+            - --restored-before={{ int .Values.restore.restoredBefore }}
+            {{- else }}
             - serve
+            {{- end }}
             - --name=$(POD_NAME)
             - --data-dir=/data/lockkeeper
             - --http-listen=0.0.0.0:7070
@@ -112,6 +126,14 @@ spec:
             # Services take a moment to notice that a pod stops. Until then, the member continues to serve.
             - --drain-delay=5s
             - --log-format=json
+            {{- if $oidc.issuer }}
+            - {{ print "--oidc-issuer=" $oidc.issuer | quote }}
+            - {{ print "--oidc-audience=" ($oidc.audience | default "lockkeeper") | quote }}
+            {{- end }}
+            {{- if $oidc.inCluster }}
+            - --oidc-ca-file=/issuer/ca.crt
+            - --oidc-token-file=/issuer/token
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | quote }}
             {{- end }}
@@ -138,6 +160,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            {{- if (.Values.restore).enabled }}
+            - name: TMPDIR
+              value: /data
+            {{- end }}
           ports:
             {{- if (.Values.security).enabled }}
             - name: status
@@ -199,6 +225,11 @@ spec:
               mountPath: /tls
               readOnly: true
             {{- end }}
+            {{- if $oidc.inCluster }}
+            - name: issuer
+              mountPath: /issuer
+              readOnly: true
+            {{- end }}
       {{- if or .Values.tls.enabled (.Values.security).enabled }}
       volumes:
         {{- if (.Values.security).enabled }}
@@ -212,6 +243,15 @@ spec:
           secret:
             secretName: {{ required "set tls.secretName to the Secret with the members' certificate" .Values.tls.secretName }}
             defaultMode: 288 # 0440 in octal
+        {{- end }}
+        {{- if $oidc.inCluster }}
+        - name: issuer
+          projected:
+            sources:
+              - serviceAccountToken:
+                  path: token
+              - configMap:
+                  name: kube-root-ca.crt
         {{- end }}
       {{- end }}
   volumeClaimTemplates:

@@ -1,0 +1,57 @@
+{{- /*
+Renders nothing. It compares the values with the running cluster, and refuses an upgrade that would cost the quorum or
+the protection. "helm template" sees no cluster, and checks nothing.
+*/ -}}
+{{- $name := .Release.Name }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- /* While a volume is enlarged, the pods run without their StatefulSet. */}}
+{{- $template := dig "spec" "template" (lookup "v1" "Pod" .Release.Namespace (print $name "-0")) $set }}
+{{- if $template }}
+{{- $members := 0 }}{{ $tls := false }}{{ $security := false }}{{ $restore := false }}
+{{- range $template.spec.containers }}
+  {{- if eq .name "lockkeeper" }}
+    {{- $restore = has "restore" .args }}
+    {{- range .args }}
+      {{- if hasPrefix "--initial-cluster=" . }}{{ $members = len (splitList "," .) }}{{ $tls = contains "=https://" . }}{{ end }}
+    {{- end }}
+    {{- range .env }}
+      {{- if eq .name "LOCKKEEPER_HTTP_CERT_FILE" }}{{ $security = true }}{{ end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- $wanted := int .Values.members }}
+{{- $lost := "To keep the values of the last upgrade, add --reset-then-reuse-values or your file of values" }}
+{{- if ne $tls .Values.tls.enabled }}
+  {{- fail (printf "tls.enabled is %t, but %t in the running cluster, and can change only with a restore. %s" .Values.tls.enabled $tls $lost) }}
+{{- end }}
+{{- if and $security (not (.Values.security).enabled) (not (.Values.previous).security) }}
+  {{- fail (printf "security.enabled is false, which would turn off the running cluster's accounts and TLS. %s. To turn them off, add --set previous.security=true" $lost) }}
+{{- end }}
+{{- if ne $members $wanted }}
+  {{- if ne $members (int (.Values.previous).members) }}
+    {{- fail (printf "members is %d, but the running cluster has %d. %s. To change the number, follow docs/kubernetes.md and add --set previous.members=%d" $wanted $members $lost $members) }}
+  {{- end }}
+  {{- /* A new member joins only if more than half of its --initial-cluster are members. */}}
+  {{- if ge $wanted (mul 2 $members) }}
+    {{- fail (printf "members cannot grow from %d to %d in one step. Grow from 3 to 5 to 7; to grow from 1, restore a snapshot as in docs/kubernetes.md" $members $wanted) }}
+  {{- end }}
+{{- end }}
+{{- if ne $restore (eq (.Values.restore).enabled true) }}
+  {{- fail "restore.enabled can change only while no member's pod exists; follow docs/kubernetes.md" }}
+{{- end }}
+
+{{- range $i := until $members }}
+  {{- $pod := printf "%s-%d" $name $i }}
+  {{- $ready := false }}
+  {{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $pod) }}
+    {{- if and (eq .type "Ready") (eq .status "True") }}{{ $ready = true }}{{ end }}
+  {{- end }}
+  {{- if and $ready (ge $i $wanted) }}
+    {{- fail (printf "%s is still a member, and would count for the quorum without its pod. Run \"lockkeeper member remove %s\" first" $pod $pod) }}
+  {{- end }}
+  {{- if and (not $ready) (lt $i $wanted) (not $restore) (ne $.Values.updateStrategy "OnDelete") }}
+    {{- fail (printf "%s is not ready, so restarting another member could cost the quorum. Wait for it, or add --set updateStrategy=OnDelete and delete the pods yourself, %s first" $pod $pod) }}
+  {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,6 @@
+// This module is separate so that users of Lockkeeper need not require the list of root CAs.
+module github.com/lockkeeper/lockkeeper/deploy/image/roots
+
+go 1.26.0
+
+require golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66

@@ -1,0 +1,16 @@
+# Instead of serving, each pod restores a snapshot from its standard input. List this directory under "components" of
+# your overlay for the steps in docs/kubernetes.md, and take it out afterwards.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+patches:
+  - target:
+      kind: StatefulSet
+      labelSelector: app.kubernetes.io/name=lockkeeper
+    patch: |
+      - {op: replace, path: /spec/template/spec/containers/0/args/0, value: snapshot}
+      - {op: add, path: /spec/template/spec/containers/0/args/1, value: restore}
+      - {op: add, path: /spec/template/spec/containers/0/args/2, value: "-"}
+      - {op: add, path: /spec/template/spec/containers/0/args/3, value: --restored-before=0}
+      - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: TMPDIR, value: /data}}
+      - {op: add, path: /spec/template/spec/containers/0/stdin, value: true}
+      - {op: add, path: /spec/template/spec/containers/0/stdinOnce, value: true}

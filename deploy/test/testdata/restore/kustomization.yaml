@@ -1,0 +1,4 @@
+resources:
+  - ../../../kubernetes
+components:
+  - ../../../kubernetes/restore
