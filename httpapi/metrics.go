@@ -3,13 +3,16 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -55,12 +58,30 @@ func newMetrics(a *API) (*apiMetrics, error) {
 	// Without a series, a scrape would not list the metrics' names.
 	m.requests.WithLabelValues(m.noRoute.route, strconv.Itoa(http.StatusNotFound))
 	m.noRoute.seconds()
-	m.handler = promhttp.HandlerFor(prometheus.Gatherers{a.cfg.Metrics, prometheus.DefaultGatherer}, promhttp.HandlerOpts{
+	m.handler = promhttp.HandlerFor(prometheus.Gatherers{a.cfg.Metrics, prometheus.GathererFunc(gatherUsed)}, promhttp.HandlerOpts{
 		ErrorHandling:       promhttp.ContinueOnError, // one failing collector must not hide the others
 		MaxRequestsInFlight: 4,                        // further scrapes get status 503
 		Timeout:             a.limits.RequestTimeout,
 	})
 	return m, nil
+}
+
+// gatherUsed returns the default registry, which has etcd's metrics, without more than a thousand unused series: gRPC's
+// counters that are 0, and the buckets of empty histograms. Each metric keeps at least one series.
+func gatherUsed() ([]*dto.MetricFamily, error) {
+	families, err := prometheus.DefaultGatherer.Gather()
+	for _, family := range families {
+		for _, series := range family.GetMetric() {
+			if h := series.GetHistogram(); h != nil && h.GetSampleCount() == 0 && strings.HasPrefix(family.GetName(), "etcd_") {
+				h.Bucket = nil
+			}
+		}
+		if strings.HasPrefix(family.GetName(), "grpc_server_") && family.GetType() == dto.MetricType_COUNTER {
+			first := family.GetMetric()[0] // Gather returns no empty family
+			family.Metric = slices.DeleteFunc(family.Metric, func(s *dto.Metric) bool { return s != first && s.GetCounter().GetValue() == 0 })
+		}
+	}
+	return families, err
 }
 
 // routeMetrics has the metrics of one route. A series appears with its first request: all pairs of route and status

@@ -40,6 +40,7 @@ func TestMemberAcceptsJWTsOfItsIssuer(t *testing.T) {
 	}
 	certtest.Write(t, cfg.OIDC.TokenFile, []byte("first\n"))
 	runMember(t, cfg)
+	quorumtest.Eventually(t, "the member sends its token", func() bool { return token.Load() == "Bearer first" })
 	certtest.Write(t, cfg.OIDC.TokenFile, []byte("second\n"))
 	quorumtest.Eventually(t, "the member sends the new token", func() bool { return token.Load() == "Bearer second" })
 	quorumtest.Eventually(t, "the member is ready", func() bool { return readiness(cfg) == "ready" })

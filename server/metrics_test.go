@@ -17,7 +17,7 @@ import (
 
 // A query for the rate of a counter compares samples. If a series began with the first error, as 1, the
 // query would miss that error. The series of requests are the exception, because there would be thousands.
-func TestIdleMemberExportsAllMetricsInFewSeries(t *testing.T) {
+func TestEveryMetricExistsFromTheStart(t *testing.T) {
 	t.Parallel()
 	s := sdktest.Start(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -45,7 +45,7 @@ func TestIdleMemberExportsAllMetricsInFewSeries(t *testing.T) {
 	}
 	series := func() (names []string) {
 		for line := range strings.Lines(send(http.MethodGet, "/metrics", "")) {
-			if name := line[:max(strings.LastIndexByte(line, ' '), 0)]; !strings.HasPrefix(name, "#") {
+			if name := line[:max(strings.LastIndexByte(line, ' '), 0)]; strings.HasPrefix(name, "lockkeeper_") {
 				names = append(names, name)
 			}
 		}
@@ -90,7 +90,7 @@ func TestIdleMemberExportsAllMetricsInFewSeries(t *testing.T) {
 	ofRequests := regexp.MustCompile(`^lockkeeper_(http|stream)_request[a-z_]*`)
 	for _, name := range after {
 		want := cmp.Or(ofRequests.FindString(name), name)
-		if strings.HasPrefix(name, "lockkeeper_") && !slices.ContainsFunc(before, func(s string) bool { return strings.HasPrefix(s, want) }) {
+		if !slices.ContainsFunc(before, func(s string) bool { return strings.HasPrefix(s, want) }) {
 			t.Errorf("%s is missing before the first event", want)
 		}
 	}
@@ -102,7 +102,7 @@ func TestIdleMemberExportsAllMetricsInFewSeries(t *testing.T) {
 			t.Errorf("%s must appear with its first request", want)
 		}
 	}
-	if len(before) < 100 || len(before) >= 1000 {
-		t.Errorf("an idle member has %d series; want from 100 to 999", len(before))
+	if len(before) < 100 {
+		t.Errorf("%d series; want at least 100", len(before))
 	}
 }

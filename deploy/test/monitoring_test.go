@@ -157,6 +157,7 @@ func exportedMetrics(t *testing.T) map[string]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
+	checkFewSeries(t, string(text))
 	known := map[string]bool{}
 	for line := range strings.SplitSeq(string(text), "\n") {
 		if sample, _, _ := strings.Cut(line, " "); !strings.HasPrefix(line, "#") {
@@ -165,6 +166,16 @@ func exportedMetrics(t *testing.T) map[string]bool {
 		}
 	}
 	return known
+}
+
+// checkFewSeries checks the size of an idle member's metrics.
+func checkFewSeries(t *testing.T, metrics string) {
+	t.Helper()
+	n := len(regexp.MustCompile(`(?m)^[a-z]`).FindAllString(metrics, -1))
+	t.Logf("an idle member exports %d series in %d bytes", n, len(metrics))
+	if n >= 1000 || !strings.Contains(metrics, "\ngrpc_server_handled_total{") || !strings.Contains(metrics, "\netcd_disk_backend_defrag_duration_seconds_bucket{") {
+		t.Error("want fewer than 1,000 series, and at least one of each unused metric")
+	}
 }
 
 // TestAlertRules runs promtool, which checks the alert rules and runs alerts_test.yaml. Each alert must

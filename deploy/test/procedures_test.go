@@ -24,6 +24,8 @@ func testChartInKubernetes(t *testing.T, p *podman) {
 	network := clustertest.NewNetwork(t, 5)
 	k := startKubelet(t, startControlPlane(t, p, network.Hub), network.Members)
 	k.install(t)
+	metrics, _ := get(network.Hub, "http://"+k.nodes[0].Address+":7072/metrics") // an error fails the check
+	checkFewSeries(t, metrics)
 	token := k.acquireWithJWT(t, "orders")
 	for _, step := range []struct {
 		name    string
