@@ -145,7 +145,7 @@ func (k *kubelet) podIDs(t *testing.T) string {
 
 func (k *kubelet) testUpgradeWhileAMemberIsDown(t *testing.T) {
 	k.pending.Store("lockkeeper-0")
-	k.run(t, "kubectl delete pod lockkeeper-0; kubectl wait pod lockkeeper-0 --for=create")
+	k.run(t, "kubectl delete pod lockkeeper-0; kubectl wait pod lockkeeper-0 --for=create --timeout=2m")
 	k.waitForVoters(t, 3, 2)
 	before := k.podIDs(t)
 	k.wantRefused(t, upgradeKeepingValues+"--set image.tag=new", "lockkeeper-0 is not ready")

@@ -44,8 +44,9 @@ the protection. "helm template" sees no cluster, and checks nothing.
 {{- range $i := until $members }}
   {{- $pod := printf "%s-%d" $name $i }}
   {{- $ready := false }}
-  {{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $pod) }}
-    {{- if and (eq .type "Ready") (eq .status "True") }}{{ $ready = true }}{{ end }}
+  {{- $state := lookup "v1" "Pod" $.Release.Namespace $pod }}
+  {{- range dig "status" "conditions" list $state }}
+    {{- if and (eq .type "Ready") (eq .status "True") (not $state.metadata.deletionTimestamp) }}{{ $ready = true }}{{ end }}
   {{- end }}
   {{- if and $ready (ge $i $wanted) }}
     {{- fail (printf "%s is still a member, and would count for the quorum without its pod. Run \"lockkeeper member remove %s\" first" $pod $pod) }}
