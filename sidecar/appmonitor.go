@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,9 @@ type appMonitor struct {
 	connections  int           // open connections to GET /app
 	process      *os.Process   // for WatchPID, while the process runs
 
-	ended processID // the last process that has ended; only watchOneProcess uses it
+	// Only watchOneProcess uses these.
+	first processID // the PID file as it was first read
+	ended processID // the last process that has ended
 }
 
 // A processID is the id of the application's process, with the time when the PID file was written (0: no file).
@@ -212,6 +215,7 @@ func (m *appMonitor) watchOneProcess(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	m.first = cmp.Or(m.first, id)
 	pid := id.pid
 	if id == m.ended { // a process that has this id now is not the application
 		return fmt.Errorf("process %d has ended", pid)
@@ -231,6 +235,9 @@ func (m *appMonitor) watchOneProcess(ctx context.Context) error {
 	if err := process.Signal(syscall.Signal(0)); err != nil && !errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("process %d: %w", pid, err)
 	}
+	if m.isStale(id) {
+		return fmt.Errorf("process %d started after %s was written, so it is another program; if it is the application, write the file again", pid, m.app.PIDFile)
+	}
 	if watch.exited() {
 		return fmt.Errorf("process %d has ended, but its parent has not waited for it", pid)
 	}
@@ -243,6 +250,16 @@ func (m *appMonitor) watchOneProcess(ctx context.Context) error {
 	}
 	m.ended = id
 	return fmt.Errorf("process %d has ended", pid)
+}
+
+// fileTimeSlack is how much too early a file's time may be: some file systems round it down to two seconds.
+const fileTimeSlack = 2 * time.Second
+
+// isStale reports whether the process is younger than its PID file, as after a reboot. A file that has changed while the
+// sidecar runs is never stale, even if its time comes from a wrong clock.
+func (m *appMonitor) isStale(id processID) bool {
+	age, known := processAge(id.pid)
+	return known && id.written != 0 && id == m.first && time.Since(time.Unix(0, id.written)) > age+fileTimeSlack
 }
 
 var errNoProcess = errors.New("the application's process does not run")

@@ -3,8 +3,13 @@ package sidecar
 import (
 	"context"
 	"os"
+	"strconv"
+	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A processWatch is a file descriptor that becomes readable when a process has ended (pidfd_open(2)). It
@@ -51,3 +56,19 @@ func pidfdReadable(fd uintptr) bool {
 }
 
 func (w *processWatch) close() { _ = w.file.Close() }
+
+// processAge returns how long ago a process started.
+func processAge(pid int) (age time.Duration, known bool) {
+	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	if err != nil {
+		return 0, false
+	}
+	const startField, tick = 19, time.Second / 100 // see proc_pid_stat(5); fields are counted after the program's name
+	text := string(stat)
+	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
+	if len(fields) <= startField {
+		return 0, false
+	}
+	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
+	return clock.Boot() - time.Duration(ticks)*tick, err == nil
+}
