@@ -97,6 +97,10 @@ const memberDir = "member"
 // restorePrefix starts the names of the temporary directories of a restore.
 const restorePrefix = ".restore-"
 
+// volumeDirs are directories that file systems put into a new volume: ext4, NetApp, ZFS and Windows. They do not count as
+// content.
+var volumeDirs = []string{"lost+found", ".snapshot", ".zfs", "System Volume Information", "$RECYCLE.BIN"}
+
 // prepareDataDir creates the data directory, or checks that it is empty, and creates a temporary
 // directory in it. It removes the remains of a killed restore.
 func prepareDataDir(dir string) (workDir string, err error) {
@@ -107,6 +111,7 @@ func prepareDataDir(dir string) (workDir string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("read the data directory: %w", err)
 	}
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() && slices.Contains(volumeDirs, e.Name()) })
 	for _, entry := range entries {
 		if !strings.HasPrefix(entry.Name(), restorePrefix) {
 			return "", fmt.Errorf("%s: %w", dir, ErrDataDirUsed)

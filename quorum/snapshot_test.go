@@ -159,6 +159,22 @@ func (c endsOnceFilled) Err() error {
 	return nil
 }
 
+func TestRestoreIntoNewVolume(t *testing.T) {
+	file := saveSnapshot(t, quorumtest.StartOne(t))
+	cfg := quorumtest.Config(t, "restored")
+	cfg.DataDir = t.TempDir()
+	lost := filepath.Join(cfg.DataDir, "lost+found")
+	if err := os.Mkdir(lost, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := quorum.Restore(t.Context(), cfg, quorum.RestoreOptions{Snapshot: file}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(lost); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestFailedRestoreKeepsTheDataDirectory ends a restore into an existing directory. The next restore needs the
 // directory's owner.
 func TestFailedRestoreKeepsTheDataDirectory(t *testing.T) {
