@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/notice"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -155,11 +156,11 @@ func (l *Locker) findLongWait(t *znode.Tree, n *znode.Node, since, now int64, c 
 	return true
 }
 
-// describe returns the long hold or wait, or the zero longLock if the lock belongs to an election: its leader may hold it
-// for weeks.
+// describe returns the long hold or wait, or the zero longLock if the lock belongs to an election, or is held for an
+// application's whole life: such a hold may last for weeks.
 func (c *longCandidate) describe() longLock {
 	holder := c.holder.contender()
-	if !c.holder.isZooKeeper && (holder.Value != "" || holder.Priority != 0) {
+	if !c.holder.isZooKeeper && (holder.Value != "" || holder.Priority != 0 || lifetime.IsApplication(holder.Metadata)) {
 		return longLock{}
 	}
 	if c.waited == 0 {

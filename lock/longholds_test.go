@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -103,6 +104,14 @@ func TestLongHoldsAreFound(t *testing.T) {
 	f.expect("it holds it for long, too", time.Hour, "bob holds a, 0 wait")
 	f.l.Rebuilt(f.tree, f.zxid)
 	f.expect("after a rebuild of the tree", 2*time.Hour)
+}
+
+func TestHoldForAnApplicationsLifeIsNeverLong(t *testing.T) {
+	f := newScanFixture(t)
+	f.holdOften("a", slices.Repeat([]time.Duration{time.Second}, 9)...) // a crash loop
+	f.joinNow("a", 2, exclusiveInfix, contenderData{Owner: "ann", Metadata: lifetime.Application()})
+	f.joinNow("a", 3, exclusiveInfix, contenderData{Owner: "bob", Metadata: lifetime.Application()})
+	f.expect("after an hour", time.Hour)
 }
 
 // The holds of b take between nothing and 100 minutes, so a hold is long only after hours, but a wait earlier.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -116,6 +117,7 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 		options = append(options, sdk.WithCompatAll())
 	}
 	if c.Kind == Lock {
+		options = append(options, sdk.WithMetadata(lifetime.Application()))
 		hold, err := s.Mutex(c.Name, options...).Lock(run.ctx)
 		return grant{hold: hold}, err
 	}

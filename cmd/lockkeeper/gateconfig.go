@@ -66,7 +66,7 @@ func (c *gateConfig) load(cmd *cobra.Command, sidecar *sidecarConfig, args, envi
 	case len(sidecar.locks)+len(sidecar.elections) != 1:
 		return errors.New("--lock and --elect: the command after -- needs exactly one of them, with one name")
 	}
-	c.Command, c.EndDescendants, c.Owner = args, true, sidecar.Owner
+	c.Command, c.IsApplication, c.EndDescendants, c.Owner = args, true, true, sidecar.Owner
 	c.TTL, c.TTLMax = sidecar.TTL, sidecar.TTLMax
 	if len(sidecar.locks) == 1 {
 		c.Name = lockName(sidecar.locks[0])

@@ -22,7 +22,7 @@ var allowedImports = map[string][]string{
 	cli + "exit":       {},
 	cli + "heap":       {},
 	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
-	cli + "runner":     {"sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal"},
+	cli + "runner":     {"sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime"},
 	cli + "settings":   {"server", "internal/suggest"},
 	cli + "terminal":   {},
 
@@ -38,11 +38,11 @@ var allowedImports = map[string][]string{
 	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation", "internal/share"},
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
-	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp"},
+	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp", "internal/lifetime"},
 	"sdk":               {"httpapi/wire", "internal/memberhttp"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
-	"lock":              {"access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock"},
+	"lock":              {"access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock", "internal/lifetime"},
 	"lock/deadlock":     {"znode"},
 	"internal/acquire":  {"access", "internal/attempt", "lease", "store", "znode", "internal/clock", "internal/rule"},
 	"internal/attempt":  {"znode", "internal/rule"},
@@ -63,6 +63,7 @@ var allowedImports = map[string][]string{
 
 	"internal/clock":      {},
 	"internal/defaults":   {},
+	"internal/lifetime":   {},
 	"internal/memberhttp": {"internal/pemfile"},
 	"internal/pemcopy":    {},
 	"internal/pemfile":    {},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -58,6 +59,9 @@ func (r *runner) acquire(ctx context.Context) (grant, error) {
 		}
 		r.events.waiting(w)
 	})}
+	if r.cfg.IsApplication && r.cfg.Elect == nil {
+		lockOptions = append(lockOptions, sdk.WithMetadata(lifetime.Application()))
+	}
 	if r.cfg.Compat == "all" {
 		lockOptions = append(lockOptions, sdk.WithCompatAll())
 	}

@@ -46,6 +46,7 @@ type Config struct {
 	OnLostCommand []string // command to run after a loss; empty: none
 
 	Again          bool // after a loss, wait for the lock and run the command again
+	IsApplication  bool // the command is a service, which holds the lock for as long as it runs
 	EndDescendants bool // end the descendants outside the command's process group after a normal end, too
 
 	Elect   *Election // nil: not an election

@@ -1,0 +1,11 @@
+// Package lifetime marks holds that last as long as an application runs. Members do not report them as too long.
+package lifetime
+
+// The entry in a hold's metadata.
+const key, value = "lifetime", "application"
+
+// Application returns the metadata of such a hold.
+func Application() map[string]string { return map[string]string{key: value} }
+
+// IsApplication reports whether metadata marks such a hold.
+func IsApplication(metadata map[string]string) bool { return metadata[key] == value }
