@@ -71,7 +71,7 @@ func (a *Accounts) Identify(ctx context.Context, p Policy, connection *tls.Conne
 		}
 	}
 	if p.Anonymous == znode.NoRole {
-		return nil, &AuthError{"this member requires an account", "send Authorization: Bearer SECRET, or use a client certificate; 'lockkeeper account create' makes an account"}
+		return nil, &AuthError{"this member requires an account", "give a command --secret-file, send Authorization: Bearer SECRET, or use a client certificate; 'lockkeeper account create' makes an account"}
 	}
 	return Anonymous(p.Anonymous), nil
 }

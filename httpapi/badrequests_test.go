@@ -81,6 +81,19 @@ func TestInvalidInputNamesItsField(t *testing.T) {
 	}
 }
 
+func TestErrorsSuggestAPathOrNameALimit(t *testing.T) {
+	a := newFixture().start(t)
+	for _, tc := range []struct{ path, body, fix string }{
+		{"/v1/locks/orders/42/aquire", "", `did you mean "acquire" instead of "aquire"?`},
+		{"/v1/lock/orders/42/acquire", "", `did you mean "locks" instead of "lock"?`},
+		{"/v1/locks/a/acquire", strings.Repeat(" ", a.limits.MaxBodyBytes+1), "raise --max-body-bytes"},
+	} {
+		if fix, _ := decodeJSON(t, do(t, a, http.MethodPost, tc.path, tc.body))["fix"].(string); !strings.Contains(fix, tc.fix) {
+			t.Errorf("%s: the fix is %q; want %q", tc.path, fix, tc.fix)
+		}
+	}
+}
+
 func TestUnknownRoutes(t *testing.T) {
 	tests := []struct {
 		name, method, path string

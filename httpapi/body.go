@@ -22,13 +22,13 @@ func (c *call) readBody() error {
 	if c.r.Body == nil || c.r.Body == http.NoBody {
 		return nil
 	}
-	limit := c.api.limits.MaxBodyBytes
+	limit, flag := c.api.limits.MaxBodyBytes, "--max-body-bytes"
 	if c.route.rawBody {
-		limit = c.api.limits.MaxValueBytes
+		limit, flag = c.api.limits.MaxValueBytes, "--max-value-bytes"
 	}
 	if c.r.ContentLength > int64(limit) {
 		c.w.Header().Set("Connection", "close")
-		return errBodyTooLarge
+		return bodyTooLarge(limit, flag)
 	}
 	for {
 		if len(c.body) == cap(c.body) {
@@ -38,7 +38,7 @@ func (c *call) readBody() error {
 		c.body = c.body[:len(c.body)+n]
 		if len(c.body) > limit {
 			c.w.Header().Set("Connection", "close")
-			return errBodyTooLarge
+			return bodyTooLarge(limit, flag)
 		}
 		if err == io.EOF {
 			break
@@ -168,4 +168,8 @@ func jsonString(raw []byte) (text string) {
 	}
 	_ = json.Unmarshal(raw, &text)
 	return text
+}
+
+func bodyTooLarge(limit int, flag string) error {
+	return &fixError{kind: errBodyTooLarge, text: fmt.Sprintf("%v: the limit is %d bytes", errBodyTooLarge, limit), fix: "send less, or raise " + flag + " at the members"}
 }

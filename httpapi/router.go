@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -8,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/gin-gonic/gin"
+
+	"github.com/lockkeeper/lockkeeper/internal/suggest"
 )
 
 // newRouter returns a gin engine that serves routes. A name can contain slashes, so only a gin wildcard can
@@ -67,8 +70,25 @@ func (r *route) splitPattern() (start, action string, ok bool) {
 	return "", "", false
 }
 
-func unknownRoute(*call) error { return errUnknownRoute }
-func wrongMethod(*call) error  { return errWrongMethod }
+func wrongMethod(*call) error { return errWrongMethod }
+
+// unknownRoute returns the error for a path without a route. It suggests a path if one segment seems to be mistyped.
+func unknownRoute(c *call) error {
+	var words []string
+	for _, r := range routes() {
+		words = append(words, strings.Split(r.pattern, "/")...)
+	}
+	segments := strings.Split(c.r.URL.Path, "/")
+	for _, i := range []int{2, len(segments) - 1} { // the collection, and the action; a name is between them
+		if i >= len(segments) || segments[i] == "" || slices.Contains(words, segments[i]) {
+			continue
+		}
+		if near := suggest.Nearest(segments[i], words); near != "" {
+			return &fixError{kind: errUnknownRoute, text: errUnknownRoute.Error(), fix: fmt.Sprintf("did you mean %q instead of %q?", near, segments[i])}
+		}
+	}
+	return errUnknownRoute
+}
 
 // A collection has the routes below one path, such as /v1/locks/. Its outer key is the action after the name, for
 // example "/acquire", and its inner key the method. The action is empty for routes without one.
@@ -95,7 +115,12 @@ func (l collection) hasMethod(method string) bool {
 func (a *API) serveCollection(g *gin.Context, l collection) {
 	r, name, err := l.find(g.Request.Method, strings.TrimPrefix(g.Param("rest"), "/"), g.Writer.Header())
 	if err != nil {
-		r = a.metrics.unmatched(func(*call) error { return err })
+		r = a.metrics.unmatched(func(c *call) error {
+			if errors.Is(err, errUnknownRoute) {
+				return unknownRoute(c)
+			}
+			return err
+		})
 	}
 	a.serve(g, r, name)
 }

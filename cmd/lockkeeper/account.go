@@ -77,6 +77,9 @@ func newAccountCreate(a *app) *cobra.Command {
 	f.bind(cmd.Flags())
 	cmd.Flags().BoolVar(&noSecret, "no-secret", false, "create no secret, because clients have certificates or JWTs")
 	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
+		if f.Role == "" {
+			return &exit.UsageError{Err: errors.New("--role: is missing; use viewer, user, operator or admin")}
+		}
 		err := c.Do(ctx, http.MethodGet, accountPath(args[0]), nil, nil, &account{})
 		if err == nil {
 			return &exit.UsageError{Err: fmt.Errorf("the account %s exists already; change it with 'lockkeeper account set', or get a new secret with 'lockkeeper account rotate'", terminal.Printable(args[0]))}

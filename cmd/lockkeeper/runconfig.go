@@ -50,7 +50,9 @@ func (c *runConfig) forRunner(a *app) *runner.Config {
 // setUpRun adds the flags to cmd and lets it run the user's command.
 func setUpRun(a *app, cmd *cobra.Command, cfg *runConfig) *cobra.Command {
 	usage := func(cmd *cobra.Command, err error) error {
-		if line := insertDashes(cmd, a.args); line != "" {
+		if misplaced := switchWithValue(cmd, a.args); misplaced != nil {
+			err = misplaced
+		} else if line := insertDashes(cmd, a.args); line != "" {
 			err = fmt.Errorf("put -- before the command: %s", line)
 		}
 		return exit.With(exit.RunFailure, &exit.UsageError{Command: cmd.CommandPath(), Err: err})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -80,6 +81,22 @@ func flagError(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("--%s: %w", invalid.GetFlag().Name, settings.ValueError(invalid))
 	}
 	return err
+}
+
+// switchWithValue returns an error if args have a flag that takes no value, followed by a duration or a truth value:
+// "elect --keep 5m". That word would count as an argument.
+func switchWithValue(cmd *cobra.Command, args []string) error {
+	if cmd.ArgsLenAtDash() == 1 {
+		return nil // the word is the name
+	}
+	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
+		name, isFlag := strings.CutPrefix(args[i], "--")
+		_, notDuration := time.ParseDuration(args[i+1])
+		if f := cmd.Flag(name); isFlag && f != nil && f.NoOptDefVal != "" && (notDuration == nil || args[i+1] == "true" || args[i+1] == "false") {
+			return fmt.Errorf("--%s: takes no value in '%s'; remove %q", name, cmd.CommandPath(), args[i+1])
+		}
+	}
+	return nil
 }
 
 // insertDashes returns the command line with the missing "--" before the command to run: "lockkeeper lock

@@ -32,7 +32,7 @@ var allowedImports = map[string][]string{
 	},
 	"api": {"access", "internal/acquire", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
 	// httpapi imports quorum for its errors, which the member routes return.
-	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share"},
+	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share", "internal/suggest"},
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
 	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation", "internal/share"},

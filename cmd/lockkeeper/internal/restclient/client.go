@@ -217,6 +217,8 @@ func noProxyHint(req *http.Request) string {
 	return "set no_proxy=" + req.URL.Hostname() + " to connect directly"
 }
 
+var errRefused = errors.New("connection refused")
+
 // plainError replaces errors of net/http by short messages.
 func plainError(err error) error {
 	switch {
@@ -225,7 +227,7 @@ func plainError(err error) error {
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted")
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return errors.New("connection refused")
+		return errRefused
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return errors.New("the member uses HTTP, not HTTPS; write http://")
 	case strings.Contains(err.Error(), "malformed HTTP"), strings.Contains(err.Error(), "readLoopPeekFail"):
@@ -260,14 +262,17 @@ func UnavailableError(errs []error) error {
 		}
 	}
 	var list strings.Builder
-	code := exit.Unavailable
+	code, advice := exit.Unavailable, "if none runs, start one with 'lockkeeper serve'"
 	for _, err := range errs {
+		if !errors.Is(err, errRefused) { // a member may run, and a new one would found a second cluster
+			advice = "find the cause with 'lockkeeper doctor'"
+		}
 		fmt.Fprintf(&list, "\n  %v", err)
 		if problem, ok := errors.AsType[*ProblemError](err); ok && problem.ExitStatus() == exit.Uncertain {
 			code = exit.Uncertain // this member may have executed the request
 		}
 	}
-	return exit.With(code, fmt.Errorf("no member can answer (start one with 'lockkeeper serve', or name others with --endpoints):%s", list.String()))
+	return exit.With(code, fmt.Errorf("no member can answer (%s, or name others with --endpoints):%s", advice, list.String()))
 }
 
 // portHint completes errors that a wrong port may cause.

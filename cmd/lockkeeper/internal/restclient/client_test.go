@@ -150,6 +150,17 @@ func TestClientErrorsHaveAnExitCodeAndOneLine(t *testing.T) {
 }
 
 // An endpoint without a port means port 80, which does not belong to the test. So the transport opens no connection.
+// A member that runs may lack a quorum. Starting another would found a second cluster.
+func TestOnlyRefusedConnectionsSuggestToStartAMember(t *testing.T) {
+	refused, silent := plainError(syscall.ECONNREFUSED), plainError(context.DeadlineExceeded)
+	if text := UnavailableError([]error{refused, silent}).Error(); strings.Contains(text, "lockkeeper serve") || !strings.Contains(text, "lockkeeper doctor") {
+		t.Errorf("with a silent member: %s", text)
+	}
+	if text := UnavailableError([]error{refused, refused}).Error(); !strings.Contains(text, "lockkeeper serve") {
+		t.Errorf("without a member: %s", text)
+	}
+}
+
 func TestClientErrorNamesTheDefaultPort(t *testing.T) {
 	refuse := func(context.Context, string, string) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
