@@ -41,6 +41,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -141,7 +142,7 @@ func (b *Barriers) codeError(code znode.Code, session lease.ID) error {
 	case znode.ErrNoChildrenForEphemerals, znode.ErrNotEmpty:
 		return ErrNotABarrier
 	case znode.ErrBadArguments:
-		return &lease.InputError{Field: "name", Problem: "is too long or has too many parts", Fix: "choose a shorter one"}
+		return lock.NameTooLong()
 	}
 	return code
 }

@@ -138,7 +138,7 @@ func (v *Values) write(ctx context.Context, name string, version int32, g Guard,
 		case out.Code == znode.ErrNotEmpty, out.Code == znode.ErrNoChildrenForEphemerals:
 			return znode.Outcome{}, fmt.Errorf("%q: %w: %w", name, out.Code, ErrNotAValue)
 		case out.Code == znode.ErrBadArguments:
-			return znode.Outcome{}, &lease.InputError{Field: "name", Problem: "is too long or has too many parts", Fix: "choose a shorter one"}
+			return znode.Outcome{}, lock.NameTooLong()
 		default:
 			return znode.Outcome{}, out.Code
 		}

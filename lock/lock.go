@@ -34,6 +34,7 @@ package lock
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -158,12 +159,20 @@ func Path(name string) (string, error) {
 	return "", &lease.InputError{Field: "name", Problem: problem, Fix: "use another name: words separated by single slashes, such as orders/42"}
 }
 
+// NameTooLong returns the [*lease.InputError] for a name that [Path] accepts, but whose znode the leader cannot create.
+func NameTooLong() error {
+	return &lease.InputError{
+		Field: "name", Fix: "choose a shorter one",
+		Problem: fmt.Sprintf("is too long or has too many parts; one request creates at most %d parents", znode.MaxMissingParents),
+	}
+}
+
 func (l *Locker) codeError(code znode.Code, session lease.ID) error {
 	switch code {
 	case znode.ErrSessionExpired:
 		return l.sessions.Lost(session)
 	case znode.ErrBadArguments:
-		return &lease.InputError{Field: "name", Problem: "is not a valid path for a lock", Fix: "choose another name"}
+		return NameTooLong()
 	}
 	return code
 }

@@ -120,6 +120,16 @@ func TestDataInAContainerCanBeDeleted(t *testing.T) {
 	}
 }
 
+func TestNameWithTooManyPartsNamesTheLimit(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	for what, create := range creators {
+		if err := create(patient(t), m, strings.Repeat("a/", 65)+"a"); err == nil || !strings.Contains(err.Error(), "at most 64 parents") {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+}
+
 // TestExistingNamesLikeContendersWork uses names that look like contenders for znodes that exist, because an
 // earlier version or a ZooKeeper client created them.
 func TestExistingNamesLikeContendersWork(t *testing.T) {

@@ -1,8 +1,8 @@
 package znode
 
-// maxMissingParents limits how many missing parents one create makes. Without a limit, a long path
+// MaxMissingParents limits how many missing parents one create makes. Without a limit, a long path
 // would create many znodes, each with a path nearly as long.
-const maxMissingParents = 64
+const MaxMissingParents = 64
 
 // evaluateOp evaluates one operation. For all kinds but the first four, it checks the request's session first.
 func (b *Batch) evaluateOp(op *Op) Code {
@@ -192,7 +192,7 @@ func (b *Batch) makeParents(path string) (*batchNode, Code) {
 		if n = b.find(dir); n != nil {
 			break
 		}
-		if missing = append(missing, dir); len(missing) > maxMissingParents {
+		if missing = append(missing, dir); len(missing) > MaxMissingParents {
 			return nil, ErrBadArguments
 		}
 	}

@@ -180,7 +180,7 @@ func TestCreateWithParents(t *testing.T) {
 	w.must(deep("/a/b/d"))
 	w.mustAs(1, ephemeral("/e"))
 	w.must(createWithACL("/shut", readACL...))
-	long := slices.Repeat([]byte("/x"), maxMissingParents+2)
+	long := slices.Repeat([]byte("/x"), MaxMissingParents+2)
 	tests := []struct {
 		name string
 		op   Op
