@@ -85,6 +85,18 @@ func (w *writtenBytes) add(revision int64, bytes int) {
 	}
 }
 
+// recount forgets all writes, and returns a function that adds each stored change and passes it to fn. So KeepBytes
+// also limits the history that was written before a restart.
+func (w *writtenBytes) recount(fn HistoryFunc) HistoryFunc {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.marks = nil
+	return func(revision int64, e Event) error {
+		w.add(revision, len(e.Key)+len(e.Value))
+		return fn(revision, e)
+	}
+}
+
 // compactRevision returns the newest marked revision after which this member has written more than keepBytes bytes,
 // or 0 if there is none. It forgets older marks.
 func (w *writtenBytes) compactRevision(keepBytes int64) int64 {

@@ -16,7 +16,7 @@ import (
 // measurements.
 const (
 	snapshotCount    = 2000 // log entries between two raft snapshots
-	catchUpEntries   = 2000 // log entries kept in memory for a slow follower, whatever their size
+	catchUpEntries   = 2000 // log entries kept in memory for a slow follower, whatever their size; see padLoop
 	compactionBatch  = 5000 // revisions that one step of a compaction removes; compactionPause follows each step
 	compactionPause  = time.Millisecond
 	slowApplyWarning = 5 * time.Second // if a transaction takes longer, etcd logs all its operations; large transactions exceed etcd's default thresholds

@@ -42,6 +42,7 @@ func (m *Member) History(ctx context.Context, w *Watch, fn HistoryFunc) (revisio
 	// buffered changes first, so a page could skip older ones. So first flush the buffer, and read up to the current
 	// revision in pages. Then read the few later changes without a limit.
 	revision = m.Revision() // w was started earlier, so it receives all later revisions
+	fn = m.written.recount(fn)
 	backend := m.server.Backend()
 	backend.ForceCommit()
 	tx := backend.ConcurrentReadTx()

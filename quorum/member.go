@@ -72,6 +72,7 @@ type Member struct {
 	grpcServers []*grpc.Server
 
 	written    writtenBytes // by this member, for compact
+	padding    padding      // that this member still has to propose
 	defragLock defragLock   // prevents defragmentation and snapshots at the same time
 
 	differences   atomic.Uint64 // number of comparisons in which this member's data differed from another's
@@ -120,7 +121,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 		return nil, err
 	}
 
-	m := &Member{cfg: r, log: r.Logger, exit: newExitState(), record: rec, ready: make(chan struct{})}
+	m := &Member{cfg: r, log: r.Logger, exit: newExitState(), record: rec, ready: make(chan struct{}), padding: make(padding, catchUpEntries)}
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	if err := m.startEtcd(ctx, mode); err != nil {
 		m.cancel(err)
@@ -129,6 +130,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	m.tasks.Go(m.becomeReady)
 	m.tasks.Go(m.watchExit)
 	m.tasks.Go(m.compactLoop)
+	m.tasks.Go(m.padLoop)
 	m.tasks.Go(m.compareLoop)
 	return m, nil
 }

@@ -85,8 +85,10 @@ func (m *Member) Txn(ctx context.Context, t Txn) (TxnResult, error) {
 	if err != nil {
 		return TxnResult{}, txnError(ctx, err)
 	}
+	size := t.size()
+	m.padding.add(size)
 	if resp.Succeeded {
-		m.written.add(resp.Header.Revision, t.size())
+		m.written.add(resp.Header.Revision, size)
 	}
 	return TxnResult{Committed: resp.Succeeded, Revision: resp.Header.Revision}, nil
 }
