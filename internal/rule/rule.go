@@ -42,6 +42,7 @@ const (
 	KeepLog                    // compaction keeps the batches that the table does not contain yet
 	FinishCheckpointLast       // a checkpoint counts as complete only after its last value is written
 	GuardCheckpoints           // a checkpoint fails if another leader has taken over
+	GuardCheckpointProgress    // a checkpoint's transaction commits only directly after the previous one, and so at most once
 	RepeatUnfinishedCheckpoint // a checkpoint also writes the keys of an earlier, unfinished one
 	AgreeOnFormat              // the leader uses a storage format only when all members read it
 

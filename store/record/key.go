@@ -19,6 +19,7 @@ const (
 	GuardKey    = Prefix + "w" // [Guard]: each batch compares and replaces it, so batches of former leaders fail
 	BatchKey    = Prefix + "b" // [Batch]: the changes of the last batch
 	MarkerKey   = Prefix + "t" // [Marker]: the last complete checkpoint; not in storage format 1
+	ProgressKey = Prefix + "p" // each transaction of a checkpoint compares and replaces it; earlier versions ignore it
 )
 
 // A Kind is the kind of a key. The zero Kind means that the key does not belong to the store.
@@ -36,10 +37,12 @@ const (
 	BatchKind                        // [BatchKey]
 	RegistrationKind                 // [RegistrationKey]
 	MarkerKind                       // [MarkerKey]
+	ProgressKind                     // [ProgressKey]
 )
 
 var singleKeys = map[string]Kind{
 	IdentityKey: IdentityKind, EpochKey: EpochKind, GuardKey: GuardKind, BatchKey: BatchKind, MarkerKey: MarkerKind,
+	ProgressKey: ProgressKind,
 }
 
 // The prefixes of the other keys. All have the same length.

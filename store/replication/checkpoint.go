@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -23,18 +24,36 @@ const (
 	checkpointMaxBytes = 1 << 20     // hard limit of a transaction's size, unless it has only one key
 )
 
+// checkpointBackoff is the wait before a checkpoint's transaction with an unknown outcome is proposed again. It doubles
+// with each such outcome in a checkpoint, maxBackoffDoublings times.
+const (
+	checkpointBackoff   = 8 * time.Second
+	maxBackoffDoublings = 3
+)
+
 // A checkpointRun is a checkpoint that this leader is writing while it continues to commit batches. If the leader's
 // epoch ends first, the run is abandoned, and a later checkpoint writes the same keys.
+//
+// Its transactions commit one after the other, and each puts [record.ProgressKey]. Each requires that this key has not
+// changed since the previous one. So a transaction commits at most once, however often it is proposed, and an unknown
+// outcome needs no new epoch. Only the tree reports a commit: it shows a new revision of that key.
 type checkpointRun struct {
-	revision int64             // of the last batch in the checkpoint
-	guard    quorum.Guard      // holds until another leader takes over
-	keys     *znode.Checkpoint // iterates over the keys that remain to be read
-	ops      []quorum.Op       // writes of keys that were read, and remain to be proposed
-	txnID    uint64
-	txn      quorum.Txn    // being committed
-	retryAt  time.Duration // propose txn again at this time; 0: its result is awaited
-	last     bool          // txn completes the checkpoint
+	revision    int64             // of the last batch in the checkpoint
+	epochRev    int64             // modification revision of the epoch key, until another leader takes over
+	progressRev int64             // modification revision of the progress key before txn
+	keys        *znode.Checkpoint // iterates over the keys that remain to be read
+	ops         []quorum.Op       // writes of keys that were read, and remain to be proposed
+	unknown     int               // number of proposals whose outcome was unknown
+
+	txnID      uint64
+	txn        quorum.Txn    // being committed; without operations between two transactions
+	proposedAt time.Duration // when txn was first proposed
+	retryAt    time.Duration // propose txn again at this time; 0: its result is awaited
+	last       bool          // txn completes the checkpoint
 }
+
+// committing reports whether there is a run, and the tree does not show its last transaction yet.
+func (run *checkpointRun) committing() bool { return run != nil && run.txn.Ops != nil }
 
 // checkpointDue reports whether the next batch should begin a checkpoint, even if it has no changes. While
 // the disk is full, checkpoints are frequent, because only batches before a checkpoint can be removed from the log.
@@ -51,13 +70,49 @@ func (w *Writer) checkpointDue(now time.Duration) bool {
 func (w *Writer) startCheckpoint(now time.Duration, revision int64) {
 	run := &checkpointRun{revision: revision}
 	w.replica.View(func(t *znode.Tree, _ int64) {
-		run.keys, run.guard = t.Checkpoint(), quorum.ModRevisionIs(record.EpochKey, w.replica.pos.EpochRev)
+		run.keys, run.epochRev, run.progressRev = t.Checkpoint(), w.replica.pos.EpochRev, w.replica.pos.ProgressRev
 	})
 	w.checkpoint, w.checkpointBegun = run, now
-	w.writeCheckpoint()
 }
 
-// writeCheckpoint proposes the next transaction of the checkpoint. All of them have the epoch as their guard,
+// continueCheckpoint proposes the checkpoint's next transaction, or the last one again, if that is due.
+func (w *Writer) continueCheckpoint(now time.Duration) {
+	run := w.checkpoint
+	if run.committing() {
+		shown := w.replica.Position().ProgressRev
+		if shown == run.progressRev {
+			if run.retryAt != 0 && now >= run.retryAt {
+				w.proposeCheckpoint()
+			}
+			return
+		}
+		w.pauseCheckpoints(now)
+		if run.progressRev, run.txn = shown, (quorum.Txn{}); run.last {
+			w.checkpoint = nil
+			return
+		}
+	}
+	if run != nil && now >= w.checkpointResume && !w.batchInDoubt() {
+		run.proposedAt = now
+		w.writeCheckpoint()
+	}
+}
+
+// pauseCheckpoints backs off if the checkpoint's current transaction has been slow. Batches wait behind it in raft's
+// log, so they get the links and disks to themselves for as long as it has taken.
+func (w *Writer) pauseCheckpoints(now time.Duration) {
+	const slowShare = 16 // a transaction is slow after this share of the backoff: half a second
+	if took := now - w.checkpoint.proposedAt; took > w.checkpointBackoff/slowShare {
+		w.checkpointResume = now + min(took, w.checkpointBackoff<<maxBackoffDoublings)
+	}
+}
+
+// checkpointDelaysBatches reports whether a batch may be waiting behind a checkpoint's transaction in raft's log.
+func (w *Writer) checkpointDelaysBatches(now time.Duration) bool {
+	return w.checkpoint.committing() || now < w.checkpointResume
+}
+
+// writeCheckpoint proposes the next transaction of the checkpoint. All of them require the epoch,
 // so they fail once another leader has taken over. The last one writes [record.MarkerKey]. Until then,
 // a [Loader] ignores the keys that this checkpoint has written.
 func (w *Writer) writeCheckpoint() {
@@ -72,9 +127,15 @@ func (w *Writer) writeCheckpoint() {
 		}
 		n++
 	}
-	run.txn = quorum.Txn{Guards: []quorum.Guard{run.guard}, Ops: run.ops[:n]}
+	run.last = run.ops[n-1].Key == record.MarkerKey
+	run.txn = quorum.Txn{Ops: append(run.ops[:n:n], quorum.Op{Key: record.ProgressKey, Value: []byte{record.Version}})}
 	run.ops = run.ops[n:]
-	run.last = run.txn.Ops[n-1].Key == record.MarkerKey
+	if w.rules.On(rule.GuardCheckpoints) {
+		run.txn.Guards = append(run.txn.Guards, quorum.ModRevisionIs(record.EpochKey, run.epochRev))
+	}
+	if w.rules.On(rule.GuardCheckpointProgress) {
+		run.txn.Guards = append(run.txn.Guards, quorum.ModRevisionIs(record.ProgressKey, run.progressRev))
+	}
 	w.proposeCheckpoint()
 }
 
@@ -99,20 +160,15 @@ func (w *Writer) proposeCheckpoint() {
 	w.emit(Action{Kind: Propose, TxnID: w.lastTxnID, Txn: w.checkpoint.txn})
 }
 
-// checkpointTxnDone handles the result of a checkpoint's transaction. If the result is unknown, the
-// transaction could still be committed after a later checkpoint. So this leader starts a new epoch, in which the
-// transaction's guard fails. After the last transaction, [Writer.Applied] ends the run.
+// checkpointTxnDone handles the result of a checkpoint's transaction. A known result needs no action. The tree will show
+// the commit or, if a guard has failed, the reason: the commit of an earlier proposal, or another leader's epoch.
 func (w *Writer) checkpointTxnDone(now time.Duration, result TxnResult) {
 	switch run := w.checkpoint; {
 	case result.dropped():
 		run.retryAt = now + retryPauseDropped
-	case result.Err != nil:
-		w.Restart()
-	case !result.Committed: // another leader has taken over
-		w.minRevision = result.Revision
-		w.Restart()
-	case !run.last:
-		w.writeCheckpoint()
+	case result.Err != nil: // mostly a timeout on slow links, which another copy would slow down further
+		run.retryAt = now + w.checkpointBackoff<<min(run.unknown, maxBackoffDoublings)
+		run.unknown++
 	}
 }
 

@@ -28,14 +28,15 @@ type Observer interface {
 // A Position describes how far a replica has applied the log. The table is the copy of the tree in etcd's keys; see
 // [record.Marker].
 type Position struct {
-	Revision int64
-	Epoch    record.Epoch
-	EpochRev int64 // modification revision of the epoch key
-	Guard    record.Guard
-	GuardRev int64 // modification revision of the guard key
-	Identity record.Identity
-	TableRev int64 // revision of the last batch in the table; 0: storage format 1, in which the table has all batches
-	LogBytes int64 // approximate size of the batches after TableRev
+	Revision    int64
+	Epoch       record.Epoch
+	EpochRev    int64 // modification revision of the epoch key
+	Guard       record.Guard
+	GuardRev    int64 // modification revision of the guard key
+	Identity    record.Identity
+	ProgressRev int64 // modification revision of [record.ProgressKey]; 0: it does not exist
+	TableRev    int64 // revision of the last batch in the table; 0: storage format 1, in which the table has all batches
+	LogBytes    int64 // approximate size of the batches after TableRev
 }
 
 // Compactable returns the revision up to which compaction may remove batches, because the table has their changes.
@@ -189,7 +190,7 @@ func (r *Replica) Apply(rev quorum.Revision, self, incarnation uint64) (*Applied
 // maxSpareChanges limits the memory that a replica keeps after a large batch.
 const maxSpareChanges = 4096
 
-// applyKey applies a change of a registration, or of the epoch, guard, identity or checkpoint marker. It ignores the
+// applyKey applies a change of a registration, or of the epoch, guard, identity or the keys of checkpoints. It ignores the
 // keys of znodes, counters, sessions and fences: the tree changes only by batches.
 func (r *Replica) applyKey(revision int64, e *quorum.Event) error {
 	kind, rest, ok := record.ParseKey(e.Key)
@@ -205,6 +206,8 @@ func (r *Replica) applyKey(revision int64, e *quorum.Event) error {
 		err = r.guardWritten(revision, e.Value)
 	case record.IdentityKind:
 		r.pos.Identity, err = record.DecodeIdentity(e.Value)
+	case record.ProgressKind:
+		r.pos.ProgressRev = revision
 	case record.MarkerKind:
 		var t record.Marker
 		if t, err = record.DecodeMarker(e.Value); err == nil {

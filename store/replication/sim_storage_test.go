@@ -18,6 +18,9 @@ import (
 // storageProfile has more changes of leader, crashes and compactions.
 var storageProfile = evenProfile.with(map[int]int{stepCrash: 4, stepLead: 4, stepCompact: 8})
 
+// slowProfile has more transactions with an unknown outcome, which commit late or never.
+var slowProfile = storageProfile.with(map[int]int{stepLead: 0, stepCrash: 1, stepLose: 10, stepDrop: 2, stepCommit: 8, stepTime: 6, stepSubmit: 12})
+
 // commonFormat returns the newest storage format that all members read. A paused member counts as one whose
 // registration has expired.
 func (w *world) commonFormat() record.Format {
@@ -114,9 +117,6 @@ func (w *world) breakCheckpoint(n *simMember, a *Action) {
 	run := n.writer.checkpoint
 	if run == nil || a.TxnID != run.txnID {
 		return
-	}
-	if w.rules.Off(rule.GuardCheckpoints) {
-		a.Txn.Guards = nil
 	}
 	if w.rules.Off(rule.FinishCheckpointLast) && !run.last {
 		table := quorum.Op{Key: record.MarkerKey, Value: record.AppendMarker(nil, record.Marker{Revision: run.revision})}

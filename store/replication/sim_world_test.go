@@ -175,6 +175,7 @@ func (w *world) boot(n *simMember) {
 	n.writer.maxEphemerals = maxEphemerals
 	n.writer.maxGrants = 1                                                   // so that grants are left over for the next batch
 	n.writer.checkpointAfter, n.writer.checkpointOps = 2*revisionOverhead, 3 // so that checkpoints are frequent and need several transactions
+	n.writer.checkpointBackoff = 20 * time.Millisecond
 	n.forwarder = NewForwarder(n.id, incarnation, w.rules)
 	n.forwarder.revision = n.replica.Position().Revision
 	n.leader, n.paused = false, false

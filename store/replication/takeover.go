@@ -133,6 +133,9 @@ func (w *Writer) stop() {
 		w.emit(Action{Kind: CancelTxn, TxnID: txn.id})
 		w.release(txn)
 	}
+	if w.checkpoint.committing() {
+		w.pauseCheckpoints(w.lastTick)
+	}
 	if w.checkpoint != nil {
 		w.emit(Action{Kind: CancelTxn, TxnID: w.checkpoint.txnID})
 		w.checkpoint.keys.Stop()
@@ -152,7 +155,7 @@ func (w *Writer) stop() {
 }
 
 // Restart stops serving and makes this member take over again if it still leads. It is called when a
-// transaction has an unknown outcome, when a read index has failed, when another leader has written, or when
+// batch has an unknown outcome, when a read index has failed, when another leader has written, or when
 // the tree must be loaded again.
 func (w *Writer) Restart() {
 	w.stop()

@@ -61,13 +61,15 @@ type Writer struct {
 	batches   [maxInflight]*znode.Batch // reused in turn
 	batchTree *znode.Tree               // the tree that batches belong to
 
-	format          record.Format  // the storage format
-	nextFormat      time.Duration  // do not check before this time whether a newer format can be used
-	checkpoint      *checkpointRun // nil: none is being written
-	checkpointBegun time.Duration  // when this writer began its last checkpoint or, if later, began to serve
-	checkpointEvery time.Duration  // see WriterConfig
-	checkpointAfter int64          // see checkpointLogBytes
-	checkpointOps   int            // see checkpointTxnOps
+	format            record.Format  // the storage format
+	nextFormat        time.Duration  // do not check before this time whether a newer format can be used
+	checkpoint        *checkpointRun // nil: none is being written
+	checkpointBegun   time.Duration  // when this writer began its last checkpoint or, if later, began to serve
+	checkpointResume  time.Duration  // write nothing of a checkpoint before this time; see pauseCheckpoints
+	checkpointBackoff time.Duration  // see the constant
+	checkpointEvery   time.Duration  // see WriterConfig
+	checkpointAfter   int64          // see checkpointLogBytes
+	checkpointOps     int            // see checkpointTxnOps
 
 	// Transactions that the tree does not show yet, oldest first: one takeover, or batches. All but the
 	// newest are known to be committed.
@@ -100,6 +102,7 @@ type inflightTxn struct {
 	grants       int
 	keepAliveSeq uint64      // the commit confirms the rounds of keepalives up to this number
 	committed    bool        // known to be committed
+	inDoubt      bool        // the outcome of the batch is unknown, and the writer waits for the log before it takes over
 	revision     int64       // of the commit, once it is known
 	guardRev     int64       // modification revision of the guard key that the batch requires
 	zxidBefore   int64       // lastZxid before the batch
@@ -142,7 +145,8 @@ func NewWriter(c WriterConfig) *Writer {
 	return &Writer{
 		self: c.Self, replica: c.Replica, tracker: c.Tracker, newIdentity: c.NewIdentity, wallClock: c.WallClock,
 		commonFormat: c.Format, checkpointEvery: c.CheckpointEvery, checkpointAfter: checkpointLogBytes, checkpointOps: checkpointTxnOps, enforceQuota: c.EnforceQuota, tokensAbove: c.TokensAbove, rules: c.Rules,
-		maxBytes: c.MaxBytes, accountShare: c.AccountShare, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
+		checkpointBackoff: checkpointBackoff,
+		maxBytes:          c.MaxBytes, accountShare: c.AccountShare, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
 	}
 }
 
@@ -198,6 +202,9 @@ func (w *Writer) step(now time.Duration) {
 		w.finishTakeover(now, txn)
 		return
 	}
+	if w.batchInDoubt() && !w.checkpointDelaysBatches(now) {
+		w.Restart()
+	}
 	if w.rules.On(rule.TakeOverWheneverNeeded) && w.mustTakeOver() {
 		w.takeOver(now)
 		return
@@ -206,9 +213,7 @@ func (w *Writer) step(now time.Duration) {
 		return
 	}
 	w.welcomeStreams()
-	if run := w.checkpoint; run != nil && run.retryAt != 0 && now >= run.retryAt {
-		w.proposeCheckpoint()
-	}
+	w.continueCheckpoint(now)
 	w.evaluate(now)
 	w.startReadIndex(now)
 }
@@ -235,6 +240,10 @@ func (w *Writer) TxnDone(now time.Duration, id uint64, result TxnResult) {
 		w.Restart()
 	case result.dropped() || w.rules.Off(rule.KeepUnknownOutcomes):
 		w.requeue(now, txn, result)
+	case !txn.takeover && w.checkpointDelaysBatches(now):
+		// A takeover would wait behind the checkpoint, too, and would then abandon it and restart all TTLs. Waiting is
+		// as safe as a late result: the writer evaluates nothing until the log shows the batch or it has taken over.
+		txn.inDoubt = true
 	default: // the outcome is unknown
 		w.Restart()
 	}
@@ -278,6 +287,12 @@ func (w *Writer) newestTxn() *inflightTxn {
 		return nil
 	}
 	return w.inflight[len(w.inflight)-1]
+}
+
+// batchInDoubt reports whether the writer waits for the log to show a batch whose outcome is unknown.
+func (w *Writer) batchInDoubt() bool {
+	txn := w.newestTxn()
+	return txn != nil && txn.inDoubt
 }
 
 // release empties the transaction's batch for reuse, which drops its references to the tree's data.
@@ -324,9 +339,6 @@ func (w *Writer) Applied(now time.Duration, a *AppliedRevision) {
 		if w.lastZxid&(ZxidsPerEpoch-1) > ZxidsPerEpoch-zxidReserve {
 			w.forceTakeover = true // raise the epoch before its zxids run out
 		}
-	}
-	if run := w.checkpoint; run != nil && run.last && w.replica.Position().TableRev == run.revision {
-		w.checkpoint = nil
 	}
 	w.step(now)
 }
