@@ -166,6 +166,11 @@ func (s *Service) Fence(ctx context.Context, r *Request) (lock.Fence, error) {
 	return s.Locks.Fence(ctx, r.Name, r.Read)
 }
 
+// DeleteFence deletes a fence, and returns it as it was. With a token, it fails if the fence has seen a higher one.
+func (s *Service) DeleteFence(ctx context.Context, r *Request) (lock.Fence, error) {
+	return ifServed(s.Fences != nil, func() (lock.Fence, error) { return s.Fences.DeleteFence(ctx, r.Name, r.Token) })
+}
+
 // CheckFence checks a lock's token against a fence. The fence records the highest token that it has accepted, and
 // rejects lower ones, because they belong to former holders of the lock.
 func (s *Service) CheckFence(ctx context.Context, r *Request) (lock.Fence, error) {

@@ -20,6 +20,7 @@ type Services struct {
 	Barriers  Barriers
 	Values    Values // reads and writes the data of znodes
 	Elections Elections
+	Fences    Fences    // lists and deletes fences
 	Subscribe Subscribe // subscribes to lock events; see [Subscriber]
 }
 
@@ -64,6 +65,12 @@ type Sessions interface {
 	// AllowedTTL returns the TTL of a client that requests ttl: the default for 0, else the nearest allowed one. A negative ttl is an error.
 	AllowedTTL(ttl time.Duration) (time.Duration, error)
 	AddSubscriber(s lease.Subscriber)
+}
+
+// Fences has the methods of [lock.Locker] with which operators clean up fences. The rules of [Sessions] apply.
+type Fences interface {
+	ListFences(ctx context.Context, prefix, after string, limit int, mayRead func(name string) bool, read lock.Read) (lock.FencePage, error)
+	DeleteFence(ctx context.Context, name string, token lock.Token) (lock.Fence, error)
 }
 
 // Locks has the methods of [lock.Locker] that clients use, for locks, semaphores and fences. The rules of

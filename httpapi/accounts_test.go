@@ -71,7 +71,7 @@ func (s accountServer) send(secret, method, path, body string) (status int, resp
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if strings.HasPrefix(path, "/v1/accounts") || strings.HasPrefix(path, "/v1/history") || path == "/v1/whoami" {
+	if strings.HasPrefix(path, "/v1/accounts") || strings.HasPrefix(path, "/v1/history") || strings.HasPrefix(path, "/v1/fences") && resp.StatusCode == http.StatusOK || path == "/v1/whoami" {
 		checkResponse(s.t, r, body, resp.StatusCode, resp.Header, text)
 	}
 	_ = json.Unmarshal(text, &response) // stays nil for other formats
@@ -95,7 +95,7 @@ func (s accountServer) newAccount(name, body string) (secret string) {
 // These routes tell each client with an account about the cluster, or about objects that it may read.
 var forEveryAccount = []string{
 	"GET /v1/whoami", "GET /v1/status", "GET /v1/members", "GET /v1/diagnosis", "GET /v1/notices", "GET /metrics",
-	"GET /v1/locks", "GET /v1/events", "GET " + wire.Path,
+	"GET /v1/locks", "GET /v1/fences", "GET /v1/events", "GET " + wire.Path,
 }
 
 func TestEachRouteRefusesClientsWithoutTheRight(t *testing.T) {

@@ -37,6 +37,8 @@ func TestEveryErrorHasItsStatusAndCode(t *testing.T) {
 				b.locks.fail = fmt.Errorf("wrapped: %w", badInput("owner", "is bad", "fix it"))
 			case lock.ErrStaleToken:
 				path, body = "/v1/fences/a/check", `{"token":1}`
+			case lock.ErrOldMembers:
+				method, path = http.MethodDelete, "/v1/fences/a"
 			case barrier.ErrClosed:
 				path = "/v1/barriers/a/wait"
 			case barrier.ErrCountMismatch, barrier.ErrNotABarrier, barrier.ErrTooManyParticipants:

@@ -214,6 +214,14 @@ func (f *fakeLocks) CheckFence(_ context.Context, name string, token lock.Token)
 	return lock.Fence{Name: name, Token: token, Revision: 104}, f.fail
 }
 
+func (f *fakeLocks) DeleteFence(_ context.Context, name string, token lock.Token) (lock.Fence, error) {
+	return lock.Fence{Name: name, Token: token, Revision: 104}, f.fail
+}
+
+func (f *fakeLocks) ListFences(context.Context, string, string, int, func(string) bool, lock.Read) (lock.FencePage, error) {
+	return lock.FencePage{Revision: 104}, f.fail
+}
+
 func (f *fakeLocks) Fence(_ context.Context, name string, consistency lock.Read) (lock.Fence, error) {
 	f.consistency = consistency
 	return lock.Fence{Name: name, Revision: 104}, f.fail
@@ -292,7 +300,7 @@ func newFixture() *fixture {
 	b := &fixture{sessions: &fakeSessions{}, locks: &fakeLocks{}, barriers: &fakeBarriers{}, values: &fakeValues{}, members: &fakeMembers{}, maintenance: &fakeMaintenance{}, sub: newFakeSubscription()}
 	b.Config = Config{
 		Services: api.Services{
-			Sessions: b.sessions, Locks: b.locks, Barriers: b.barriers, Values: b.values,
+			Sessions: b.sessions, Locks: b.locks, Fences: b.locks, Barriers: b.barriers, Values: b.values,
 			Subscribe: func(string, *lock.EventID) (api.Subscription, error) { return b.sub, nil },
 		},
 		Members:     b.members,
@@ -377,7 +385,7 @@ func newAPIOf(t *testing.T, m *membertest.Member, log *slog.Logger, tweaks ...fu
 	cfg := Config{
 		Logger: log,
 		Services: api.Services{
-			Sessions: m.Sessions, Locks: m.Locks, Elections: m.Elections, Barriers: m.Barriers, Subscribe: api.Subscriber(m.Locks.Subscribe),
+			Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Elections: m.Elections, Barriers: m.Barriers, Subscribe: api.Subscriber(m.Locks.Subscribe),
 		},
 		Accounts: accounts, AccountManager: &access.Manager{Store: m.Store},
 		Health: func() Health { return Health{} }, Status: func() Status { return Status{} }, Revision: m.Store.Revision, Member: m.Quorum.ID(),

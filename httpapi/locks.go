@@ -162,13 +162,6 @@ func (c *call) sendAllReleased(results []lock.ReleaseResult) error {
 	return c.ok(revision)
 }
 
-func (c *call) sendFence(f lock.Fence) error {
-	o := c.beginObject()
-	o.str("name", f.Name)
-	o.num("highest", int64(f.Token))
-	return c.ok(f.Revision)
-}
-
 func (c *call) sendSemaphore(s lock.Semaphore) error {
 	o := c.beginObject()
 	o.str("name", s.Name)

@@ -80,6 +80,8 @@ func routes() []route {
 		shared(get, "/v1/tickets/{ticket}", operation.Acquire, (*call).await),
 		shared(del, "/v1/tickets/{ticket}", operation.Release, change(0, (*api.Service).Leave, (*call).sendReleased)),
 
+		{method: get, pattern: "/v1/fences", needs: znode.Viewer, handle: (*call).listFences},
+		{method: del, pattern: "/v1/fences/{name}", needs: znode.Operator, action: "delete_fence", handle: change(fields("token"), (*api.Service).DeleteFence, (*call).sendFence)},
 		shared(get, "/v1/fences/{name}", operation.Read, read((*api.Service).Fence, (*call).sendFence)),
 		shared(post, "/v1/fences/{name}/check", operation.CheckFence, change(fields("token"), (*api.Service).CheckFence, (*call).sendFence)),
 

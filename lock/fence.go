@@ -1,8 +1,11 @@
 package lock
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -22,7 +25,30 @@ func (l *Locker) CheckFence(ctx context.Context, name string, token Token) (Fenc
 	if token <= 0 || token > maxToken {
 		return Fence{}, &lease.InputError{Field: "token", Problem: fmt.Sprintf("%d is not a token", token), Fix: "send the token that acquire returned"}
 	}
-	out, err := l.store.Do(ctx, &znode.Request{Ops: []znode.Op{{Kind: znode.OpFence, Path: name, Czxid: int64(token)}}})
+	return l.changeFence(ctx, znode.OpFence, name, token)
+}
+
+// ErrOldMembers means that fences cannot be deleted yet, because the cluster uses a storage format before 3.
+var ErrOldMembers = errors.New("a member does not run, or has an earlier version, which cannot delete fences; start and upgrade all members")
+
+// DeleteFence deletes a fence, which then accepts any token again. It returns the fence as it was; the token is 0 if
+// there was none. Unless token is 0, it fails with a [*StaleTokenError] if the fence has seen a higher one.
+func (l *Locker) DeleteFence(ctx context.Context, name string, token Token) (Fence, error) {
+	if _, err := Path(name); err != nil {
+		return Fence{}, err
+	}
+	if token < 0 || token > maxToken {
+		return Fence{}, &lease.InputError{Field: "token", Problem: fmt.Sprintf("%d is not a token", token), Fix: "send the fence's highest token, or none"}
+	}
+	if !l.store.SupportsAttempts() {
+		return Fence{}, ErrOldMembers
+	}
+	return l.changeFence(ctx, znode.OpDeleteFence, name, token)
+}
+
+// changeFence commits an operation on a fence. The result has the highest token that the fence has seen.
+func (l *Locker) changeFence(ctx context.Context, kind znode.OpKind, name string, token Token) (Fence, error) {
+	out, err := l.store.Do(ctx, &znode.Request{Ops: []znode.Op{{Kind: kind, Path: name, Czxid: int64(token)}}})
 	if err != nil {
 		return Fence{}, err
 	}
@@ -32,7 +58,7 @@ func (l *Locker) CheckFence(ctx context.Context, name string, token Token) (Fenc
 	}
 	switch out.Code {
 	case znode.OK:
-		return Fence{Name: name, Token: token, Revision: out.Revision}, nil
+		return Fence{Name: name, Token: highest, Revision: out.Revision}, nil
 	case znode.ErrStaleToken:
 		return Fence{}, &StaleTokenError{Fence: name, Token: token, Highest: highest}
 	}
@@ -54,4 +80,56 @@ func (l *Locker) Fence(ctx context.Context, name string, fresh store.Read) (Fenc
 		f.Token, f.Revision = Token(token), revision
 	})
 	return f, nil
+}
+
+// A FencePage is a part of the list of fences.
+type FencePage struct {
+	Fences   []Fence // sorted by name
+	Next     string  // the value of after for the following page; empty: this is the last
+	Revision int64
+}
+
+// fencesPerView is the number of fences that ListFences reads while it keeps the tree from changing.
+const fencesPerView = 1000
+
+// ListFences returns up to limit fences whose names begin with prefix and are greater than after. It leaves out the names
+// for which mayRead returns false. It first waits until this member's data is as recent as fresh requires.
+func (l *Locker) ListFences(ctx context.Context, prefix, after string, limit int, mayRead func(name string) bool, fresh store.Read) (FencePage, error) {
+	if err := l.store.WaitFresh(ctx, fresh); err != nil {
+		return FencePage{}, err
+	}
+	var page FencePage
+	for ctx.Err() == nil {
+		part, revision := l.readFences(prefix, after)
+		page.Revision = cmp.Or(page.Revision, revision)
+		for _, f := range part {
+			switch {
+			case !mayRead(f.Name):
+			case len(page.Fences) < max(limit, 1):
+				page.Fences = append(page.Fences, f)
+			default:
+				page.Next = page.Fences[len(page.Fences)-1].Name
+				return page, nil
+			}
+		}
+		if len(part) < fencesPerView {
+			return page, nil
+		}
+		after = part[len(part)-1].Name
+	}
+	return FencePage{}, store.ErrBusy
+}
+
+// readFences returns the first fencesPerView fences whose names begin with prefix and are greater than after.
+func (l *Locker) readFences(prefix, after string) (list []Fence, revision int64) {
+	l.store.View(func(t *znode.Tree, at int64) {
+		revision = at
+		for name, token := range t.FencesFrom(max(prefix, after+"\x00")) {
+			if !strings.HasPrefix(name, prefix) || len(list) == fencesPerView {
+				break
+			}
+			list = append(list, Fence{Name: name, Token: Token(token), Revision: at})
+		}
+	})
+	return list, revision
 }

@@ -68,6 +68,9 @@ func (t *Tree) Apply(c *Change) Effect {
 	case FenceRaised:
 		t.setFence(c.Path, c.Token)
 		e.Result.Token = c.Token
+	case FenceDeleted:
+		t.setFence(c.Path, 0)
+		e.Result.Token = c.Token
 	case Unchanged:
 		t.applyUnchanged(c, &e)
 	case Rejected:

@@ -112,6 +112,8 @@ func (b *Batch) authorize(op *Op) Code {
 		}
 	case OpFence:
 		path = rootPath + op.Path
+	case OpDeleteFence:
+		needs, path = Operator, rootPath+op.Path
 	case OpSetPermits:
 		needs = Operator
 	case OpReleasePermits:

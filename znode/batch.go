@@ -32,7 +32,7 @@ type Batch struct {
 	nodeList        []*batchNode // all of nodes; its free capacity holds batchNodes of earlier batches for reuse
 	sorted          bool         // nodeList is in the order of paths
 	sessions        map[SessionID]*batchSession
-	fences          map[string]int64        // new tokens of the fences that this batch raises, by the fence's name
+	fences          map[string]int64        // new tokens of the fences that this batch changes, by the fence's name; 0: deleted
 	newEntries      map[string][]*batchNode // new queue entries, by the lock's path; see newEntriesIn
 	newParticipants map[string][]string     // paths of new participants, by the barrier's path; may contain duplicates and deleted ones
 	usage           map[string]Usage        // usage that this batch adds to each quota, by the quota's path

@@ -94,7 +94,8 @@ func (b *Batch) Sessions() iter.Seq2[SessionID, *Session] {
 	}
 }
 
-// Fences yields the fences that the batch raises, with their new tokens, in the order of their names.
+// Fences yields the fences that the batch changes, with their new tokens, in the order of their names. The token 0
+// means that the key must be deleted.
 func (b *Batch) Fences() iter.Seq2[string, int64] {
 	names := make([]string, 0, len(b.fences))
 	for name := range b.fences {

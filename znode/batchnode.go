@@ -51,7 +51,7 @@ type (
 	undoFence struct {
 		name  string
 		token int64
-		known bool // this batch had raised the fence before
+		known bool // this batch had changed the fence before
 	}
 )
 

@@ -23,6 +23,7 @@ const (
 	KindSet
 	AttemptsSet  // the attempts that use a znode have changed; only in storage format 3
 	RequestEnded // the session Owner remembers the end of the request with the key Token; only in storage format 3
+	FenceDeleted // only in storage format 3
 )
 
 // A Change is one entry of a batch's change list. Applied in order to the same tree, a change list gives
@@ -50,7 +51,7 @@ type Change struct {
 	Account  string    // for Created, DataSet and ACLSet: see [Content]
 	Attempts []Attempt // for Created and AttemptsSet: after the change
 
-	// Token depends on the kind. For FenceRaised, and for an Unchanged or Rejected fence, it is the highest
+	// Token depends on the kind. For FenceRaised and FenceDeleted, and for an Unchanged or Rejected fence, it is the highest
 	// token seen. For Created, it is the czxid if that is not Zxid. For ACLSet, see tokenMadePersistent.
 	// For a Rejected semaphore operation, see [Result]. For [ErrFull], it is Batch.MaxBytes if that is exceeded,
 	// or tokenShareFull.
@@ -96,7 +97,7 @@ type Result struct {
 	Path string
 	Stat Stat
 
-	// Token is the highest token seen for OpFence, the number of permits in use for ErrNoPermits, and the
+	// Token is the highest token seen for OpFence and OpDeleteFence, the number of permits in use for ErrNoPermits, and the
 	// semaphore's limit for ErrLimitDiffers and ErrTooManyPermits.
 	Token int64
 

@@ -161,12 +161,12 @@ func (d *tableDiff) recordChange(c *Change) {
 		d.sessions.change(c.Owner, false)
 	case SessionClosed:
 		d.sessions.remove(c.Session)
-	case FenceRaised:
+	case FenceRaised, FenceDeleted:
 		d.fences.change(c.Path, false)
 	}
 }
 
-// A TableWriter receives the values of the table's keys. Nil means: delete the key, if it exists.
+// A TableWriter receives the values of the table's keys. Nil, or the token 0, means: delete the key, if it exists.
 type TableWriter interface {
 	WriteNode(path string, content *Content)
 	WriteCounters(path string, counters *Counters)

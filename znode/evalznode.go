@@ -30,6 +30,8 @@ func (b *Batch) evaluateOp(op *Op) Code {
 		evaluate = (*Batch).attachSession
 	case OpFence:
 		evaluate = (*Batch).raiseFence
+	case OpDeleteFence:
+		evaluate = (*Batch).deleteFence
 	case OpCheckHolder:
 		evaluate = (*Batch).checkHolder
 	case OpDowngrade:

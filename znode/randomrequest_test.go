@@ -116,6 +116,7 @@ func drawOp(t *rapid.T) Op {
 		op.Version = rapid.Int32Range(-2, 3).Draw(t, "count")
 		op.Data, op.ACL = []byte{}, rapid.SampledFrom(someACLs).Draw(t, "acl")
 	case OpFence:
+		op.Kind = rapid.SampledFrom([]OpKind{OpFence, OpFence, OpDeleteFence}).Draw(t, "raise or delete")
 		op.Path = rapid.SampledFrom([]string{"f", "g"}).Draw(t, "fence")
 		op.Czxid = rapid.Int64Range(0, 5).Draw(t, "token")
 	}

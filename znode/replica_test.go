@@ -100,6 +100,7 @@ func (r *replica) putKeys(t rapid.TB) {
 		r.sessions[id] = *s
 	}
 	maps.Insert(r.fences, r.batch.Fences())
+	maps.DeleteFunc(r.fences, func(_ string, token int64) bool { return token == 0 })
 }
 
 // load builds a tree from the keys.
@@ -152,7 +153,7 @@ type nodeState struct {
 func stateOf(t *Tree, now int64) treeState {
 	state := treeState{
 		Nodes: map[string]nodeState{}, Sessions: map[SessionID]Session{},
-		Ephemerals: map[SessionID][]string{}, Quotas: map[string]Quota{}, Fences: maps.Clone(t.fences),
+		Ephemerals: map[SessionID][]string{}, Quotas: map[string]Quota{}, Fences: maps.Collect(t.FencesFrom("")),
 		Reapable: t.Reapable(now, 1000), Len: t.Len(), Size: t.DataSize(), Stored: t.StoredBytes(), Count: t.EphemeralCount(),
 	}
 	for n := range t.All() {

@@ -101,6 +101,9 @@ const (
 	// OpEndRequest makes the session remember that the request Attempt.Key has ended. Numbered attempts then cannot
 	// begin that request again: they fail with [ErrRequestEnded].
 	OpEndRequest
+	// OpDeleteFence deletes the fence called Path, if it exists. Unless Czxid is 0, it fails with [ErrStaleToken] if the
+	// fence has seen a higher token.
+	OpDeleteFence
 )
 
 // An Op is one operation of a [Request]. [OpKind] says which kind uses which fields.

@@ -27,8 +27,13 @@ func (s *Session) storedBytes() int64 {
 	return int64(size)
 }
 
-// fenceBytes returns the size that a fence counts against the storage limit.
-func fenceBytes(name string) int64 { return int64(recordBytes + len(name)) }
+// fenceBytes returns the size that a fence counts against the storage limit, or 0 for the token 0: no fence.
+func fenceBytes(name string, token int64) int64 {
+	if token == 0 {
+		return 0
+	}
+	return int64(recordBytes + len(name))
+}
 
 // StoredBytes returns the size of the data that counts against [Batch].MaxBytes: each znode with its path, data and
 // ACL, each session with its labels, and each fence with its name, plus 128 bytes for each. It is 0 for a new tree.

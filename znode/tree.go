@@ -1,6 +1,7 @@
 package znode
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"strings"
@@ -12,6 +13,7 @@ type Tree struct {
 	nodes          map[string]*Node
 	sessionEntries map[SessionID]*sessionEntry
 	fences         map[string]int64     // the highest token that each fence has seen, by its name
+	fenceNames     orderedSet[string]   // the keys of fences
 	sessions       orderedSet[*Session] // the records of all sessions, in the order of their ids
 	numEphemerals  int
 	dataSize       int64
@@ -52,7 +54,8 @@ func NewTree() *Tree {
 		quotas:         make(map[string]*Quota),
 		permitQueues:   make(map[string]int),
 
-		sessions: orderedSet[*Session]{less: bySessionID},
+		sessions:   orderedSet[*Session]{less: bySessionID},
+		fenceNames: orderedSet[string]{less: cmp.Less[string]},
 
 		emptyContainers: orderedSet[*Node]{less: byPzxid},
 		ttlNodes:        orderedSet[*Node]{less: byTTLEnd},
@@ -191,6 +194,13 @@ func (t *Tree) Fence(name string) (token int64, ok bool) {
 	return token, ok
 }
 
+// FencesFrom yields the names and highest tokens of the fences in the order of their names, from the name first on.
+func (t *Tree) FencesFrom(first string) iter.Seq2[string, int64] {
+	return func(yield func(string, int64) bool) {
+		t.fenceNames.ascendFrom(first, func(name string) bool { return yield(name, t.fences[name]) })
+	}
+}
+
 // sessionEntryFor returns the entry of a session. It creates a missing one.
 func (t *Tree) sessionEntryFor(id SessionID) *sessionEntry {
 	entry := t.sessionEntries[id]
@@ -209,12 +219,18 @@ func (t *Tree) setSession(s Session) {
 	t.sessions.insert(&s)
 }
 
-// setFence sets the highest token that a fence has seen.
+// setFence sets the highest token that a fence has seen. The token 0 deletes the fence.
 func (t *Tree) setFence(name string, token int64) {
-	if _, exists := t.fences[name]; !exists {
-		t.storedBytes += fenceBytes(name)
+	old := t.fences[name]
+	t.storedBytes += fenceBytes(name, token) - fenceBytes(name, old)
+	if token == 0 {
+		delete(t.fences, name)
+		t.fenceNames.remove(name)
+		return
 	}
-	t.fences[name] = token
+	if t.fences[name] = token; old == 0 {
+		t.fenceNames.insert(name)
+	}
 }
 
 func bySessionID(a, b *Session) bool { return a.ID < b.ID }

@@ -46,7 +46,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [no_account, unknown_route]}}}}}
     OldMembers:
-      description: Not all members support accounts.
+      description: Not all members support this operation.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [old_members]}}}}}

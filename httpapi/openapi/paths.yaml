@@ -506,6 +506,26 @@ paths:
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/fences:
+    get:
+      operationId: listFences
+      tags: [fences]
+      summary: List the fences
+      description: |
+        Lists the fences that the client may read, sorted by name.
+      parameters:
+        - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/AfterName"
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/MinRevision"
+      responses:
+        "200": {$ref: "#/components/responses/Fences"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/fences/{name}:
     parameters:
       - $ref: "#/components/parameters/Name"
@@ -520,6 +540,26 @@ paths:
         "200": {$ref: "#/components/responses/Fence"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "405": {$ref: "#/components/responses/WrongMethod"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: deleteFence
+      tags: [fences]
+      summary: Delete a fence
+      description: |
+        Deletes the fence, which then accepts any token again. Returns the token that it had, or 0 if
+        there was no such fence. With token, it fails if the fence has seen a higher one. Needs the
+        role operator.
+      parameters:
+        - $ref: "#/components/parameters/QueryToken"
+      responses:
+        "200": {$ref: "#/components/responses/Fence"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/OldMembers"}
+        "412": {$ref: "#/components/responses/StaleToken"}
         "429": {$ref: "#/components/responses/TooMany"}
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}

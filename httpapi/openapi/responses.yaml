@@ -513,6 +513,11 @@
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [no_candidate]}}}}}
+    Fences:
+      description: A page of fences.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Fences"}}}
     Fence:
       description: The fence.
       headers:

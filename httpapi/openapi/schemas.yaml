@@ -359,6 +359,22 @@ components:
         leader: {$ref: "#/components/schemas/Candidate"}
         asked: {$ref: "#/components/schemas/Candidate", description: A candidate with a higher priority that asks for leadership.}
         revision: {$ref: "#/components/schemas/Revision"}
+    Fences:
+      type: object
+      required: [fences, revision]
+      additionalProperties: false
+      properties:
+        fences:
+          type: array
+          items:
+            type: object
+            required: [name, highest]
+            additionalProperties: false
+            properties:
+              name: {$ref: "#/components/schemas/Name"}
+              highest: {$ref: "#/components/schemas/Token"}
+        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        revision: {$ref: "#/components/schemas/Revision"}
     Fence:
       type: object
       required: [name, highest, revision]

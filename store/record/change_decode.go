@@ -10,7 +10,7 @@ import (
 func (prev *changeContext) decode(r *reader, c *znode.Change) {
 	head := r.fixed32()
 	c.Kind = znode.ChangeKind(head & changeKind)
-	if c.Kind < znode.Created || c.Kind > znode.RequestEnded || c.Kind > znode.KindSet && prev.format < Format3 {
+	if c.Kind < znode.Created || c.Kind > znode.FenceDeleted || c.Kind > znode.KindSet && prev.format < Format3 {
 		r.fail("unknown kind of change")
 		return
 	}

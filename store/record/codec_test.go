@@ -155,9 +155,9 @@ func generate[T any]() *rapid.Generator[T] {
 			reflect.TypeFor[[]byte]():           data.AsAny(),
 			reflect.TypeFor[[]znode.ACL]():      list.AsAny(),
 			reflect.TypeFor[znode.Kind]():       rapid.SampledFrom(upTo(znode.Persistent, znode.TTL)).AsAny(),
-			reflect.TypeFor[znode.ChangeKind](): rapid.SampledFrom(upTo(znode.Created, znode.RequestEnded)).AsAny(),
+			reflect.TypeFor[znode.ChangeKind](): rapid.SampledFrom(upTo(znode.Created, znode.FenceDeleted)).AsAny(),
 			reflect.TypeFor[Format]():           rapid.SampledFrom([]Format{Format1, Format2, Format3}).AsAny(),
-			reflect.TypeFor[znode.OpKind]():     rapid.SampledFrom(upTo(znode.OpCreate, znode.OpEndRequest)).AsAny(),
+			reflect.TypeFor[znode.OpKind]():     rapid.SampledFrom(upTo(znode.OpCreate, znode.OpDeleteFence)).AsAny(),
 		},
 	})
 }

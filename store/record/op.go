@@ -60,7 +60,7 @@ func appendOp(dst []byte, op *znode.Op) []byte {
 func (r *reader) op(op *znode.Op) {
 	kind := r.byte()
 	op.Kind = znode.OpKind(kind &^ opExtended)
-	if op.Kind < znode.OpCreate || op.Kind > znode.OpEndRequest {
+	if op.Kind < znode.OpCreate || op.Kind > znode.OpDeleteFence {
 		r.fail("unknown kind of operation")
 		return
 	}

@@ -57,7 +57,11 @@ func (t *tableOps) WriteSession(id znode.SessionID, s *znode.Session) {
 	}
 }
 
-// WriteFence writes the key of a fence.
+// WriteFence writes or deletes the key of a fence.
 func (t *tableOps) WriteFence(name string, token int64) {
-	t.put(record.FenceKey(name), record.AppendFence(t.values, token))
+	if token == 0 {
+		t.delete(record.FenceKey(name))
+	} else {
+		t.put(record.FenceKey(name), record.AppendFence(t.values, token))
+	}
 }
