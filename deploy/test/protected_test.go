@@ -53,6 +53,9 @@ func testProtectedKubernetes(t *testing.T, namespaces []*clustertest.Namespace) 
 // creates.
 func checkProtected(t *testing.T, h *host, ca string) {
 	t.Helper()
+	if !slices.Contains(h.env, "LOCKKEEPER_ACCOUNT_SHARE=50%") {
+		t.Errorf("one account may use all of a limit: %q", h.env)
+	}
 	const lock = "127.0.0.1:7070/v1/locks/orders"
 	secret, err := h.command(t, "account", "create", "billing", "--role", "viewer", "--names", "orders").Output()
 	if err != nil {
