@@ -30,6 +30,8 @@ func TestReadFileAcceptsCommonEncodings(t *testing.T) {
 		{"UTF-16, big endian", utf16("big", "\uFEFF"+text), ""},
 		{"UTF-16 without a byte-order mark", utf16("little", text), "save it as UTF-8"},
 		{"Latin-1", "log-level: warn\nname: m\xFCller\n", "line 2 has a character that is not UTF-8"},
+		{"a no-break space", "name:\u00a0a\nlog-level: warn\n", "no-break space"},
+		{"copied from Markdown", "```yaml\n" + text + "```\n", "Markdown block"},
 		{"upper-case keys", "Name: müller\nLOG-LEVEL: warn\n", ""},
 		{"keys with underscores", "name: müller\nlog_level: warn\n", ""},
 		{"one key in two spellings", text + "Log_Level: info\n", `key "log-level" is given twice`},

@@ -58,6 +58,10 @@ func parseYAML(text []byte) (map[string]any, error) {
 		return nil, nil
 	case err == nil && document.Content[0].Kind == yaml.MappingNode:
 		return new(expansion).mapping(document.Content[0])
+	case bytes.Contains(text, []byte(":\u00a0")):
+		return nil, errors.New("has a no-break space after a colon, as text from a web page may; replace it with a plain space")
+	case bytes.HasPrefix(text, []byte("```")):
+		return nil, errors.New("begins with ``` of a Markdown block; remove that line and the closing one")
 	case propertyLine.Match(text):
 		return nil, errors.New("has lines of the form key=value, like ZooKeeper's zoo.cfg, but must be YAML with lines such as 'name: a'; 'lockkeeper serve --print-config' prints an example")
 	case err != nil:
