@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/barrierdata"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -137,7 +138,7 @@ func (b *Barriers) checkCount(e *participation) error {
 			if c.Path() == e.path || !c.IsParticipant() {
 				continue
 			}
-			if others = decodeZnodeData(c.Data()).Count; others != 0 {
+			if others = barrierdata.Decode(c.Data()).Count; others != 0 {
 				return
 			}
 			if checked++; checked == maxCountChecks {
@@ -180,7 +181,7 @@ func (b *Barriers) checkOtherUse(e *participation) (err error) {
 // died.
 func (b *Barriers) start(ctx context.Context, e *participation) error {
 	r := &e.request
-	data, err := (&znodeData{Count: r.Count, Owner: r.Owner, Protocol: r.Protocol}).encode()
+	data, err := encodeData(barrierdata.Data{Count: r.Count, Owner: r.Owner, Protocol: r.Protocol})
 	if err != nil {
 		return err
 	}

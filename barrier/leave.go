@@ -9,6 +9,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/barrierdata"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -271,7 +272,7 @@ func (b *Barriers) DoubleBarrier(ctx context.Context, name string, limit int, fr
 		}
 	})
 	for i := range data {
-		p, d := &state.Participants[i], decodeZnodeData(data[i])
+		p, d := &state.Participants[i], barrierdata.Decode(data[i])
 		p.Count, p.Owner, p.Protocol = d.Count, d.Owner, d.Protocol
 		state.Count = cmp.Or(state.Count, d.Count)
 	}

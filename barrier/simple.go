@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/barrierdata"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -32,7 +33,7 @@ func (b *Barriers) Set(ctx context.Context, name, owner, protocol string) (State
 	if err != nil {
 		return State{}, err
 	}
-	data, err := (&znodeData{Owner: owner, Protocol: protocol}).encode()
+	data, err := encodeData(barrierdata.Data{Owner: owner, Protocol: protocol})
 	if err != nil {
 		return State{}, err
 	}
@@ -166,7 +167,7 @@ func (b *Barriers) read(name, p string) (s State, removable bool, czxid int64) {
 		removable = n.Kind() == znode.Persistent || n.Kind() == znode.Container
 	})
 	if s.Closed {
-		s.Owner = decodeZnodeData(data).Owner
+		s.Owner = barrierdata.Decode(data).Owner
 	}
 	return s, removable, czxid
 }

@@ -1,11 +1,11 @@
 package lock
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"strings"
 
+	"github.com/lockkeeper/lockkeeper/internal/barrierdata"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -80,7 +80,7 @@ func HasDoubleBarrier(dir *znode.Node) bool {
 			break
 		}
 		uuid := (len(n.Name()) == 32 || len(n.Name()) == 36) && strings.Trim(n.Name(), "0123456789abcdef-") == ""
-		if n.IsParticipant() && (uuid || bytes.HasPrefix(n.Data(), []byte(`{"count":`))) {
+		if n.IsParticipant() && (uuid || barrierdata.Count(n.Data()) != 0) {
 			return true
 		}
 	}

@@ -1,9 +1,9 @@
 package znode
 
 import (
-	"bytes"
 	"slices"
-	"strconv"
+
+	"github.com/lockkeeper/lockkeeper/internal/barrierdata"
 )
 
 // readyName is the name of the child that exists while a double barrier is open.
@@ -67,7 +67,6 @@ func (b *Batch) participantsFor(dir string, count int32) (total int32) {
 // hasOtherCount reports whether a participant's data, such as {"count":3,"owner":"a"}, has a different count.
 // It returns false for data without a count, such as that of ZooKeeper clients.
 func hasOtherCount(data []byte, count int32) bool {
-	rest, ok := bytes.CutPrefix(data, []byte(`{"count":`))
-	end := bytes.IndexAny(rest, ",}")
-	return ok && end >= 0 && string(rest[:end]) != strconv.Itoa(int(count))
+	other := barrierdata.Count(data)
+	return other != 0 && other != int(count)
 }

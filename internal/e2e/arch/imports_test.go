@@ -42,11 +42,11 @@ var allowedImports = map[string][]string{
 	"sdk":               {"httpapi/wire", "internal/memberhttp"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
-	"lock":              {"access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock", "internal/lifetime"},
+	"lock":              {"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock", "internal/lifetime"},
 	"lock/deadlock":     {"znode"},
 	"internal/acquire":  {"access", "internal/attempt", "lease", "store", "znode", "internal/clock", "internal/rule"},
 	"internal/attempt":  {"znode", "internal/rule"},
-	"barrier":           {"access", "internal/acquire", "internal/attempt", "lock", "lease", "store", "znode"},
+	"barrier":           {"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lock", "lease", "store", "znode"},
 	"data":              {"access", "lock", "lease", "store", "znode"},
 	"lease":             {"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule"},
 	"store":             {"access", "lease/deadline", "notice", "store/record", "store/replication", "znode", "quorum", "internal/clock", "internal/rule"},
@@ -54,12 +54,14 @@ var allowedImports = map[string][]string{
 	"store/record":      {"notice", "znode"},
 	"notice":            {},
 	"quorum":            {"quorum/founding", "internal/clock", "internal/pemfile"},
-	"znode":             {"internal/rule"}, // the rules that the simulation can disable
+	"znode":             {"internal/barrierdata", "internal/rule"}, // the rules that the simulation can disable
 	"access":            {"znode"},
 	"access/issuer":     {"access"},
 
 	"lease/deadline":  {"znode", "internal/rule"},
 	"quorum/founding": {},
+
+	"internal/barrierdata": {},
 
 	"internal/clock":      {},
 	"internal/defaults":   {},
