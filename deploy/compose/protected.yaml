@@ -43,8 +43,6 @@ x-environment: &environment
   LOCKKEEPER_HTTP_CERT_FILE: /tls/http.crt
   LOCKKEEPER_HTTP_KEY_FILE: /tls/http.key
   LOCKKEEPER_HTTP_CA_FILE: /tls/http-ca.crt
-  # No single account can use up a limit for all others.
-  LOCKKEEPER_ACCOUNT_SHARE: 50%
   # For Prometheus on this file's network.
   LOCKKEEPER_STATUS_LISTEN: 0.0.0.0:7072
   # For commands in the container, which have the role admin.

@@ -147,9 +147,6 @@ spec:
               value: /http-tls/tls.key
             - name: LOCKKEEPER_HTTP_CA_FILE
               value: /http-tls/ca.crt
-            # No single account can use up a limit for all others.
-            - name: LOCKKEEPER_ACCOUNT_SHARE
-              value: 50%
             - name: LOCKKEEPER_STATUS_LISTEN
               value: 0.0.0.0:7072
             # For commands in the container, such as "kubectl exec lockkeeper-0 -- /lockkeeper status". They have
