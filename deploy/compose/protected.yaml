@@ -39,6 +39,7 @@ x-environment: &environment
   LOCKKEEPER_TLS_CERT_FILE: /tls/member.crt
   LOCKKEEPER_TLS_KEY_FILE: /tls/member.key
   LOCKKEEPER_TLS_CA_FILE: /tls/members-ca.crt
+  LOCKKEEPER_ACCOUNT_SHARE: 50%
   LOCKKEEPER_HTTP_CERT_FILE: /tls/http.crt
   LOCKKEEPER_HTTP_KEY_FILE: /tls/http.key
   LOCKKEEPER_HTTP_CA_FILE: /tls/http-ca.crt

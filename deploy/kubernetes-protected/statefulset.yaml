@@ -8,6 +8,8 @@ spec:
       containers:
         - name: lockkeeper
           env:
+            - name: LOCKKEEPER_ACCOUNT_SHARE
+              value: 50%
             - name: LOCKKEEPER_HTTP_CERT_FILE
               value: /http-tls/tls.crt
             - name: LOCKKEEPER_HTTP_KEY_FILE

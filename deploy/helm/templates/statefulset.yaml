@@ -139,6 +139,8 @@ spec:
             {{- end }}
           env:
             {{- if (.Values.security).enabled }}
+            - name: LOCKKEEPER_ACCOUNT_SHARE
+              value: 50%
             - name: LOCKKEEPER_HTTP_CERT_FILE
               value: /http-tls/tls.crt
             - name: LOCKKEEPER_HTTP_KEY_FILE
