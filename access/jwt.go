@@ -33,7 +33,8 @@ type VerifiedJWT struct {
 // Claims are the values of a JWT's claims, by name. A claim that is not a list has one value.
 type Claims map[string][]string
 
-// ParseClaims returns the claims in a JWT's payload. It keeps only strings, numbers, booleans, and lists of these.
+// ParseClaims returns the claims in a JWT's payload. It keeps only strings, numbers, booleans, and lists of these. The
+// fields of an object get names with dots, such as "realm_access.roles".
 func ParseClaims(payload []byte) (Claims, error) {
 	var fields map[string]any
 	d := json.NewDecoder(bytes.NewReader(payload))
@@ -42,7 +43,20 @@ func ParseClaims(payload []byte) (Claims, error) {
 		return nil, err
 	}
 	claims := make(Claims, len(fields))
+	claims.add("", fields)
+	return claims, nil
+}
+
+// maxPrefixBytes limits the name of an object whose fields become claims. Each of these claims repeats the name, and
+// members parse a JWT before they check its signature.
+const maxPrefixBytes = 256
+
+func (c Claims) add(prefix string, fields map[string]any) {
 	for name, field := range fields {
+		name = prefix + name
+		if object, ok := field.(map[string]any); ok && len(name) <= maxPrefixBytes {
+			c.add(name+".", object)
+		}
 		list, ok := field.([]any)
 		if !ok {
 			list = []any{field}
@@ -50,23 +64,26 @@ func ParseClaims(payload []byte) (Claims, error) {
 		for _, v := range list {
 			switch v := v.(type) {
 			case string:
-				claims[name] = append(claims[name], v)
+				c[name] = append(c[name], v)
 			case json.Number:
-				claims[name] = append(claims[name], v.String())
+				c[name] = append(c[name], v.String())
 			case bool:
-				claims[name] = append(claims[name], strconv.FormatBool(v))
+				c[name] = append(c[name], strconv.FormatBool(v))
 			}
 		}
 	}
-	return claims, nil
 }
 
-// match reports whether an account lists one of the claims, as in "groups=oncall".
+// has reports whether the JWT has a claim with a value, as in "groups=oncall".
+func (c Claims) has(claim string) bool {
+	name, value, ok := strings.Cut(claim, "=")
+	return ok && slices.Contains(c[name], value)
+}
+
+// match reports whether the JWT has one of an account's claims, or all of its required claims.
 func (c Claims) match(account *znode.Account) bool {
-	return slices.ContainsFunc(account.Claims, func(claim string) bool {
-		name, value, ok := strings.Cut(claim, "=")
-		return ok && slices.Contains(c[name], value)
-	})
+	lacks := func(claim string) bool { return !c.has(claim) }
+	return slices.ContainsFunc(account.Claims, c.has) || len(account.RequiredClaims) > 0 && !slices.ContainsFunc(account.RequiredClaims, lacks)
 }
 
 // WithVerifier returns a copy of a that also accepts the JWTs that v verifies.

@@ -49,6 +49,8 @@ func TestClaimsProveAccounts(t *testing.T) {
 		"billing", `{"role":"user","names":["orders"],"claims":["sub=system:serviceaccount:billing:worker"]}`,
 		"oncall", `{"role":"operator","names":["*"],"claims":["groups=oncall","email=ann@example.com"]}`,
 		"other", `{"role":"admin","claims":["sub=system:serviceaccount:other:worker","groups","=oncall","groups="]}`,
+		"main", `{"role":"user","names":["deploy"],"required_claims":["repository=acme/app","ref=refs/heads/main"]}`,
+		"nested", `{"role":"user","names":["pods"],"claims":["kubernetes.io.namespace=billing","realm_access.roles=locks"]}`,
 		"typed", `{"role":"viewer","names":["*"],"claims":["email_verified=true","employee=9007199254740993","query=a=b"]}`,
 	)
 	for _, tc := range []struct {
@@ -58,6 +60,10 @@ func TestClaimsProveAccounts(t *testing.T) {
 		{"subject", `{"sub":"system:serviceaccount:billing:worker"}`, []string{"billing"}},
 		{"element of a list", `{"sub":"ann","groups":["dev","oncall"]}`, []string{"oncall"}},
 		{"several accounts", `{"sub":"system:serviceaccount:billing:worker","groups":"oncall"}`, []string{"billing", "oncall"}},
+		{"all required claims", `{"repository":"acme/app","ref":"refs/heads/main"}`, []string{"main"}},
+		{"one of the required claims", `{"repository":"other/app","ref":"refs/heads/main"}`, nil},
+		{"field of an object with a dot", `{"kubernetes.io":{"namespace":"billing"}}`, []string{"nested"}},
+		{"list in an object", `{"realm_access":{"roles":["mail","locks"]}}`, []string{"nested"}},
 		{"true", `{"email_verified":true}`, []string{"typed"}},
 		{"large number", `{"employee":9007199254740993}`, []string{"typed"}},
 		{"value with an equals sign", `{"query":"a=b"}`, []string{"typed"}},

@@ -17,6 +17,8 @@ import (
 // Errors of a [Manager].
 var (
 	ErrNoAccount = errors.New("there is no such account")
+	// ErrAccountChanged means that an account does not have the version of [IfVersion].
+	ErrAccountChanged = errors.New("the account was created, changed or removed meanwhile; read it again")
 	// ErrOldMembers means that accounts cannot be used yet, because a member's version is too old for them. Members that
 	// do not run count as old, because their version is not known.
 	ErrOldMembers = errors.New("a member does not run, or has an earlier version, which ignores accounts; start and upgrade all members, and try again after a minute")
@@ -42,6 +44,29 @@ type Store interface {
 // for concurrent use.
 type Manager struct{ Store Store }
 
+// Special versions for [IfVersion].
+const (
+	Absent   int64 = 0  // the account does not exist
+	Existing int64 = -1 // the account exists, with any version
+)
+
+type versionKey struct{}
+
+// IfVersion returns a context in which a [Manager] changes or removes an account only if it has this version.
+// Otherwise the error is [ErrAccountChanged].
+func IfVersion(ctx context.Context, version int64) context.Context {
+	return context.WithValue(ctx, versionKey{}, version)
+}
+
+// checkVersion checks the condition of [IfVersion]. a is nil if the account does not exist.
+func checkVersion(ctx context.Context, a *znode.Account) error {
+	want, ok := ctx.Value(versionKey{}).(int64)
+	if !ok || a == nil && want == Absent || a != nil && (want == Existing || want == a.Version) {
+		return nil
+	}
+	return ErrAccountChanged
+}
+
 // List returns all accounts, sorted by name.
 func (m *Manager) List(ctx context.Context) ([]*znode.Account, error) {
 	if err := rejectOpenListener(ctx); err != nil {
@@ -56,34 +81,31 @@ func (m *Manager) List(ctx context.Context) ([]*znode.Account, error) {
 	return list, nil
 }
 
-const noZnode = -1
-
 // Get returns an account.
 func (m *Manager) Get(ctx context.Context, name string) (*znode.Account, error) {
 	a, _, err := m.get(ctx, name)
 	return a, err
 }
 
-// get returns an account and the version of its znode. If the account does not exist, the version is noZnode, or that of
-// an invalid znode at its path. A ZooKeeper client may have created such a znode before Lockkeeper had accounts.
-func (m *Manager) get(ctx context.Context, name string) (a *znode.Account, version int32, err error) {
+// get returns an account and the Stat of its znode. If the account does not exist, the Stat is zero, or that of an
+// invalid znode at its path. A ZooKeeper client may have created such a znode before Lockkeeper had accounts.
+func (m *Manager) get(ctx context.Context, name string) (a *znode.Account, stat znode.Stat, err error) {
 	if err := rejectOpenListener(ctx); err != nil {
-		return nil, noZnode, err
+		return nil, stat, err
 	}
 	if err := m.Store.Sync(ctx); err != nil {
-		return nil, noZnode, err
+		return nil, stat, err
 	}
-	version = noZnode
 	m.Store.View(func(t *znode.Tree, _ int64) {
 		a = t.Accounts()[name]
 		if n, ok := t.Get(accountPath(name)); ok {
-			version = n.Stat().Version
+			stat = n.Stat()
 		}
 	})
 	if a == nil {
-		return nil, version, fmt.Errorf("%w: %.80q", ErrNoAccount, name)
+		return nil, stat, fmt.Errorf("%w: %.80q", ErrNoAccount, name)
 	}
-	return a, version, nil
+	return a, stat, nil
 }
 
 // Set creates an account, or replaces everything but the secrets of an existing one.
@@ -97,10 +119,23 @@ func (m *Manager) Set(ctx context.Context, a znode.Account) (*znode.Account, err
 	})
 }
 
+// SetWithSecret is Set, but also replaces all secrets with a new one, which it returns. Both happen in one commit, so
+// the secret has exactly the rights in a.
+func (m *Manager) SetWithSecret(ctx context.Context, a znode.Account) (secret string, changed *znode.Account, err error) {
+	secret = newSecret(a.Name)
+	a.Secrets = []znode.Secret{{SHA256: HashSecret(secret), Created: time.Now().UTC().Truncate(time.Second)}}
+	changed, err = m.change(ctx, a.Name, func(*znode.Account) (*znode.Account, error) { return &a, nil })
+	return secret, changed, err
+}
+
+func newSecret(account string) string {
+	return secretPrefix + account + "_" + rand.Text() + rand.Text() // 260 random bits
+}
+
 // AddSecret creates a secret for an account, and returns it. The account stores only the secret's hash. The earlier
 // secrets expire after grace at the latest. The new one expires after lifetime; 0: never.
 func (m *Manager) AddSecret(ctx context.Context, name string, grace, lifetime time.Duration) (secret string, a *znode.Account, err error) {
-	secret = secretPrefix + name + "_" + rand.Text() + rand.Text() // 260 random bits
+	secret = newSecret(name)
 	a, err = m.change(ctx, name, func(old *znode.Account) (*znode.Account, error) {
 		if old == nil {
 			return nil, fmt.Errorf("%w: %.80q", ErrNoAccount, name)
@@ -128,8 +163,11 @@ func (m *Manager) AddSecret(ctx context.Context, name string, grace, lifetime ti
 // change replaces an account with the result of edit. old is nil if the account does not exist.
 func (m *Manager) change(ctx context.Context, name string, edit func(old *znode.Account) (*znode.Account, error)) (*znode.Account, error) {
 	for {
-		old, version, err := m.get(ctx, name)
+		old, stat, err := m.get(ctx, name)
 		if err != nil && !errors.Is(err, ErrNoAccount) {
+			return nil, err
+		}
+		if err := checkVersion(ctx, old); err != nil {
 			return nil, err
 		}
 		a, err := edit(old)
@@ -149,9 +187,9 @@ func (m *Manager) change(ctx context.Context, name string, edit func(old *znode.
 		ops := []znode.Op{{Kind: znode.OpCreate, Path: accountPath(name), Data: data, ACL: znode.OpenACL, Parents: true}}
 		switch {
 		case old != nil:
-			ops = []znode.Op{{Kind: znode.OpSetData, Path: accountPath(name), Data: data, Version: version}}
-		case version != noZnode:
-			ops = append([]znode.Op{{Kind: znode.OpDelete, Path: accountPath(name), Version: version}}, ops...)
+			ops = []znode.Op{{Kind: znode.OpSetData, Path: accountPath(name), Data: data, Version: stat.Version, Czxid: stat.Czxid}}
+		case stat.Czxid != 0:
+			ops = append([]znode.Op{deleteOp(name, &stat)}, ops...)
 		}
 		switch out, err := m.Store.Do(ctx, &znode.Request{Ops: ops}); {
 		case err != nil:
@@ -162,6 +200,7 @@ func (m *Manager) change(ctx context.Context, name string, edit func(old *znode.
 		case out.Code != znode.OK:
 			return nil, out.Code
 		default:
+			a.Version = out.Zxid
 			return a, nil
 		}
 	}
@@ -170,14 +209,28 @@ func (m *Manager) change(ctx context.Context, name string, edit func(old *znode.
 // Remove removes an account, or an invalid znode at its path. Members then refuse the account's clients, and its
 // sessions expire.
 func (m *Manager) Remove(ctx context.Context, name string) error {
-	if _, version, err := m.get(ctx, name); err != nil && version == noZnode {
-		return err
+	for {
+		a, stat, err := m.get(ctx, name)
+		if err != nil && stat.Czxid == 0 {
+			return err
+		}
+		if err := checkVersion(ctx, a); err != nil {
+			return err
+		}
+		switch out, err := m.Store.Do(ctx, &znode.Request{Ops: []znode.Op{deleteOp(name, &stat)}}); {
+		case err != nil:
+			return err
+		case out.Code == znode.OK:
+			return nil
+		case out.Code != znode.ErrNoNode && out.Code != znode.ErrBadVersion: // these mean: changed meanwhile
+			return out.Code
+		}
 	}
-	out, err := m.Store.Do(ctx, &znode.Request{Ops: []znode.Op{{Kind: znode.OpDelete, Path: accountPath(name), Version: -1}}})
-	if err == nil && out.Code != znode.OK && out.Code != znode.ErrNoNode {
-		return out.Code
-	}
-	return err
+}
+
+// deleteOp deletes an account's znode, unless that has changed since stat.
+func deleteOp(name string, stat *znode.Stat) znode.Op {
+	return znode.Op{Kind: znode.OpDelete, Path: accountPath(name), Version: stat.Version, Czxid: stat.Czxid}
 }
 
 func accountPath(name string) string { return znode.Join(znode.AccountsPath, name) }
@@ -206,8 +259,10 @@ func validate(a *znode.Account) error {
 		return &FieldError{"role", "is missing", "give viewer, user, operator or admin"}
 	case a.Role != znode.Admin && len(a.Names) == 0:
 		return &FieldError{"names", "are missing", "list the names of locks and other objects that the account may use, such as orders, or * for all"}
+	case len(a.Claims) > 0 && len(a.RequiredClaims) > 0:
+		return &FieldError{"required_claims", "cannot be combined with claims, each of which is enough alone", "remove the claims (--claim ''), or use two accounts"}
 	}
-	for _, claim := range a.Claims {
+	for _, claim := range slices.Concat(a.Claims, a.RequiredClaims) {
 		if name, value, _ := strings.Cut(claim, "="); name == "" || value == "" {
 			return &FieldError{"claims", fmt.Sprintf("%.80q is not a claim with its value", claim), "write claims as in sub=system:serviceaccount:billing:worker or groups=oncall"}
 		}

@@ -80,6 +80,9 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
+	if e.Version == NoVersion {
+		return fmt.Sprintf("value %q exists already, with version %d", e.Name, e.Actual)
+	}
 	if e.Actual < 0 {
 		return fmt.Sprintf("value %q does not exist; expected version %d", e.Name, e.Version)
 	}
@@ -91,6 +94,9 @@ func (e *VersionError) Is(target error) bool { return target == ErrVersionMismat
 
 // AnyVersion, as the expected version, matches every value, and also a value that does not exist.
 const AnyVersion int32 = -1
+
+// NoVersion, as the expected version, makes Put succeed only if there is no value.
+const NoVersion int32 = -2
 
 // A Guard names the lock and the token that must hold it when a write happens. The zero Guard allows every
 // write.

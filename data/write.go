@@ -15,7 +15,7 @@ import (
 const maxTries = 8
 
 // Put writes a value and returns its new state, with Data left nil. version must be the current version of the
-// value, or AnyVersion.
+// value, AnyVersion or NoVersion.
 //
 // If there is no value, Put creates a persistent znode that every client may read and write. Missing parents
 // become containers. A name with other names below it can have a value: both "app" and "app/config" can have
@@ -23,7 +23,7 @@ const maxTries = 8
 //
 // Besides errors of [store.Store.Do] and a [*lease.InputError], Put returns
 //   - a [*NotHolderError] if the guard's token does not hold the lock,
-//   - a [*VersionError] if the value has another version, or if there is no value and version is not AnyVersion,
+//   - a [*VersionError] if the value has another version, or if there is no value and version is 0 or more,
 //   - [znode.ErrNoAuth] if the client's role or an ACL does not allow the change (an ACL must allow it for every
 //     client or name the client's account, unless the client has the role admin),
 //   - an error that matches [ErrTooLong] if data is longer than [Config.MaxBytes],
@@ -56,9 +56,11 @@ func (v *Values) Put(ctx context.Context, name string, data []byte, version int3
 			return znode.Op{}, kindError(name, n.kind)
 		case n.found && n.directory && n.lockHeld:
 			return znode.Op{}, heldError(name)
+		case n.found && !n.directory && version == NoVersion:
+			return znode.Op{}, &VersionError{Name: name, Version: version, Actual: n.stat.Version, Revision: n.revision}
 		case n.found && !n.directory:
 			return znode.Op{Kind: znode.OpSetData, Path: path, Data: data, Version: version, Czxid: n.stat.Czxid, TreatDirectoryAsMissing: true}, nil
-		case version != AnyVersion:
+		case version >= 0:
 			return znode.Op{}, &VersionError{Name: name, Version: version, Actual: -1, Revision: n.revision}
 		}
 		return znode.Op{Kind: znode.OpCreate, Path: path, Data: data, ACL: znode.OpenACL, Parents: true, TreatDirectoryAsMissing: true}, nil
@@ -75,6 +77,9 @@ func (v *Values) Put(ctx context.Context, name string, data []byte, version int3
 // stay, and its znode becomes a container without data. Delete returns the same errors as Put, except that the
 // error for a missing value matches [ErrNotFound], and that it also deletes a ZooKeeper client's data in a container.
 func (v *Values) Delete(ctx context.Context, name string, version int32, g Guard) (revision int64, err error) {
+	if version == NoVersion {
+		return 0, &lease.InputError{Field: "version", Problem: "requires that there is no value to delete", Fix: "give the version that an earlier call returned, or leave it out"}
+	}
 	newOp := func(path string, n *znodeInfo) (znode.Op, error) {
 		switch {
 		case !n.found || n.directory:
@@ -98,7 +103,7 @@ func (v *Values) write(ctx context.Context, name string, version int32, g Guard,
 	if err != nil {
 		return znode.Outcome{}, err
 	}
-	if version < AnyVersion {
+	if version < NoVersion {
 		return znode.Outcome{}, &lease.InputError{Field: "version", Problem: fmt.Sprintf("%d is not a version", version), Fix: "give the version that an earlier call returned, or -1 for any"}
 	}
 	check, err := g.checkOps()

@@ -1,12 +1,17 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -19,6 +24,11 @@ type accountBody struct {
 	Certificates []string     `json:"certificates,omitempty"`
 	Claims       []string     `json:"claims,omitempty"`
 	Note         string       `json:"note,omitempty"`
+
+	RequiredClaims []string `json:"required_claims,omitempty"`
+	Version        int64    `json:"version"`
+	Secret         string   `json:"secret,omitempty"` // only in the response that creates it
+	Warning        string   `json:"warning,omitempty"`
 }
 
 type secretBody struct {
@@ -29,10 +39,52 @@ type secretBody struct {
 
 func newAccountBody(a *znode.Account) accountBody {
 	body := accountBody{Account: a.Name, Role: a.Role, Names: a.Names, Certificates: a.Certificates, Claims: a.Claims, Note: a.Note}
+	body.RequiredClaims, body.Version, body.Warning = a.RequiredClaims, a.Version, claimsWarning(a.Claims)
 	for _, s := range a.Secrets {
 		body.Secrets = append(body.Secrets, secretBody{ID: s.SHA256[:min(8, len(s.SHA256))], Created: s.Created, Expires: s.Expires})
 	}
 	return body
+}
+
+// claimsWarning returns a warning if claims have different names. Such a list often means that all are required.
+func claimsWarning(claims []string) string {
+	nameOf := func(claim string) string { name, _, _ := strings.Cut(claim, "="); return name }
+	for _, claim := range claims {
+		if nameOf(claim) != nameOf(claims[0]) {
+			return fmt.Sprintf("each claim is enough alone, so every JWT with %q has this account; to require all claims, use required_claims (--required-claim)", claim)
+		}
+	}
+	return ""
+}
+
+// sendAccount sends an account, and a new secret unless that is empty.
+func (c *call) sendAccount(a *znode.Account, secret string) error {
+	body := newAccountBody(a)
+	body.Secret = secret
+	c.w.Header().Set("ETag", fmt.Sprintf(`"%d"`, a.Version))
+	c.w.Header().Set("Cache-Control", "no-store")
+	return c.sendJSON(body, c.api.cfg.Revision())
+}
+
+// conditionalContext returns the context for a change of an account, with the condition in If-Match or If-None-Match.
+func (c *call) conditionalContext() (context.Context, error) {
+	ctx := c.requestContext()
+	match, noneMatch := strings.Join(c.r.Header.Values("If-Match"), ","), strings.Join(c.r.Header.Values("If-None-Match"), ",")
+	switch {
+	case match == "" && noneMatch == "":
+		return ctx, nil
+	case match == "" && noneMatch == "*":
+		return access.IfVersion(ctx, access.Absent), nil
+	case noneMatch != "":
+		return nil, badInput("If-None-Match", "must be *, without If-Match", "send If-None-Match: * to create an account only if it does not exist")
+	case match == "*":
+		return access.IfVersion(ctx, access.Existing), nil
+	}
+	version, err := strconv.ParseInt(strings.Trim(strings.TrimPrefix(match, "W/"), `"`), 10, 64) // proxies that compress add W/
+	if err != nil || version <= 0 {
+		return nil, badInput("If-Match", "is not one version of an account", "send the header ETag of an earlier response")
+	}
+	return access.IfVersion(ctx, version), nil
 }
 
 func (c *call) listAccounts() error {
@@ -61,28 +113,43 @@ func (c *call) getAccount() error {
 	if err != nil {
 		return err
 	}
-	return c.sendJSON(newAccountBody(a), c.api.cfg.Revision())
+	return c.sendAccount(a, "")
 }
 
 func (c *call) putAccount() error {
-	a := znode.Account{Name: c.param}
+	a, withSecret := znode.Account{Name: c.param}, false
 	if err := c.decodeFields(map[string]any{
-		"role": &a.Role, "names": &a.Names, "certificates": &a.Certificates, "claims": &a.Claims, "note": &a.Note,
+		"role": &a.Role, "names": &a.Names, "certificates": &a.Certificates, "claims": &a.Claims, "required_claims": &a.RequiredClaims,
+		"note": &a.Note, "new_secret": &withSecret,
 	}); err != nil {
 		return err
 	}
-	changed, err := c.api.cfg.AccountManager.Set(c.requestContext(), a)
+	ctx, err := c.conditionalContext()
 	if err != nil {
 		return err
 	}
-	return c.sendJSON(newAccountBody(changed), c.api.cfg.Revision())
+	var changed *znode.Account
+	var secret string
+	if withSecret {
+		secret, changed, err = c.api.cfg.AccountManager.SetWithSecret(ctx, a)
+	} else {
+		changed, err = c.api.cfg.AccountManager.Set(ctx, a)
+	}
+	if err != nil {
+		return err
+	}
+	return c.sendAccount(changed, secret)
 }
 
 func (c *call) removeAccount() error {
 	if err := c.noFields(); err != nil {
 		return err
 	}
-	if err := c.api.cfg.AccountManager.Remove(c.requestContext(), c.param); err != nil {
+	ctx, err := c.conditionalContext()
+	if err != nil {
+		return err
+	}
+	if err := c.api.cfg.AccountManager.Remove(ctx, c.param); err != nil {
 		return err
 	}
 	o := c.beginObject()
@@ -105,15 +172,15 @@ func (c *call) addSecret() error {
 	if expires < 0 {
 		return badInput("expires", "is negative", "give a duration such as 720h, or leave it out for no limit")
 	}
-	secret, a, err := c.api.cfg.AccountManager.AddSecret(c.requestContext(), c.param, time.Duration(grace), time.Duration(expires))
+	ctx, err := c.conditionalContext()
 	if err != nil {
 		return err
 	}
-	c.w.Header().Set("Cache-Control", "no-store")
-	return c.sendJSON(struct {
-		Secret string `json:"secret"`
-		accountBody
-	}{secret, newAccountBody(a)}, c.api.cfg.Revision())
+	secret, a, err := c.api.cfg.AccountManager.AddSecret(ctx, c.param, time.Duration(grace), time.Duration(expires))
+	if err != nil {
+		return err
+	}
+	return c.sendAccount(a, secret)
 }
 
 // decodeFields decodes the fields of the request's JSON body, if it has one.
@@ -149,6 +216,8 @@ func exampleOf(field any) string {
 	switch field.(type) {
 	case *Duration:
 		return `a duration such as "24h"`
+	case *bool:
+		return "true or false"
 	case *[]string:
 		return `a list such as ["orders"]`
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -27,12 +28,13 @@ import (
 type accountServer struct {
 	t            *testing.T
 	url, adminAt string
+	header       http.Header // for each request
 }
 
 func newAccountServer(t *testing.T, tweaks ...func(*Config)) (accountServer, *membertest.Member) {
 	t.Helper()
 	a, m := newMemberAPI(t, tweaks...)
-	return accountServer{t, serveWithPolicy(t, a, access.Policy{RequireAccount: true}), serveWithPolicy(t, a, access.Policy{LocalAdmin: true})}, m
+	return accountServer{t: t, url: serveWithPolicy(t, a, access.Policy{RequireAccount: true}), adminAt: serveWithPolicy(t, a, access.Policy{LocalAdmin: true})}, m
 }
 
 // serveWithPolicy serves a on a listener with a policy, and returns its URL.
@@ -56,6 +58,7 @@ func (s accountServer) send(secret, method, path, body string) (status int, resp
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	maps.Copy(r.Header, s.header)
 	if secret != "" {
 		r.Header.Set("Authorization", "Bearer "+secret)
 	}
@@ -360,5 +363,50 @@ func TestBlockersHideForbiddenNames(t *testing.T) {
 	_, chain := s.send(secret, "GET", "/v1/locks/a/blockers", "")
 	if text := jsonText(chain); strings.Contains(text, `"secret"`) || !strings.Contains(text, "not permitted") {
 		t.Errorf("the chain is %s; want the other lock without its name", text)
+	}
+}
+
+func TestConditionalChangesOfAnAccount(t *testing.T) {
+	s, _ := newAccountServer(t)
+	change := func(method, path, body, header, value string, want int) (response map[string]any) {
+		t.Helper()
+		s := s
+		s.header = http.Header{header: {value}}
+		status, response := s.send("admin", method, "/v1/accounts/ci"+path, body)
+		if status != want {
+			t.Fatalf("%s with %s %s: %d %v; want %d", method, header, value, status, response, want)
+		}
+		return response
+	}
+	tag := func(account map[string]any) string { return fmt.Sprintf(`"%.0f"`, account["version"]) }
+	const viewer, admin, failed = `{"role":"viewer","names":["a"],"new_secret":true}`, `{"role":"admin"}`, http.StatusPreconditionFailed
+	change("PUT", "", admin, "If-Match", "*", failed)
+	first := change("PUT", "", viewer, "If-None-Match", "*", http.StatusOK)
+	change("PUT", "", admin, "If-None-Match", "*", failed)
+	if _, who := s.send(first["secret"].(string), "GET", "/v1/whoami", ""); who["role"] != "viewer" {
+		t.Errorf("the secret of the first create has %v; want the role viewer", who)
+	}
+	second := change("POST", "/secrets", "", "If-Match", "W/"+tag(first), http.StatusOK)
+	change("PUT", "", admin, "If-Match", tag(first), failed)
+	change("POST", "/secrets", "", "If-Match", tag(first), failed)
+	change("DELETE", "", "", "If-Match", tag(first), failed)
+	change("PUT", "", admin, "If-Match", "yesterday", http.StatusBadRequest)
+	change("DELETE", "", "", "If-Match", tag(second), http.StatusOK)
+	change("PUT", "", admin, "If-Match", tag(second), failed) // it would bring the account back
+	change("PUT", "", viewer, "If-None-Match", "*", http.StatusOK)
+	change("PUT", "", admin, "If-Match", tag(first), failed) // the version of an earlier account of this name
+}
+
+func TestValueIsCreatedOnlyOnce(t *testing.T) {
+	m := membertest.StartOne(t)
+	a := newAPIOf(t, m, nil, func(c *Config) { c.Values = data.New(data.Config{Store: m.Store, Locks: m.Locks}) })
+	s := accountServer{t: t, adminAt: serveWithPolicy(t, a, access.Policy{LocalAdmin: true})}
+	for _, want := range []int{http.StatusOK, http.StatusPreconditionFailed} {
+		if status, r := s.send("admin", "PUT", "/v1/data/once?version=none", "x"); status != want || r["version"] != 0.0 {
+			t.Errorf("%d %v; want %d and the version 0", status, r, want)
+		}
+	}
+	if status, r := s.send("admin", "DELETE", "/v1/data/once?version=none", ""); status != http.StatusBadRequest {
+		t.Errorf("DELETE: %d %v; want 400", status, r)
 	}
 }

@@ -97,9 +97,12 @@ func versionParam(q url.Values) (int32, error) {
 	if !q.Has(paramVersion) {
 		return data.AnyVersion, nil
 	}
+	if q.Get(paramVersion) == "none" {
+		return data.NoVersion, nil
+	}
 	n, err := strconv.ParseInt(q.Get(paramVersion), 10, 32)
 	if err != nil || n < 0 {
-		return 0, badInput(paramVersion, fmt.Sprintf("%q is not a version", shorten(q.Get(paramVersion))), "give the version from an earlier response, or leave it out")
+		return 0, badInput(paramVersion, fmt.Sprintf("%q is not a version", shorten(q.Get(paramVersion))), "give the version from an earlier response, none to create the value, or leave it out")
 	}
 	return int32(n), nil
 }

@@ -61,7 +61,7 @@ func TestLoginWorksAtEveryMemberUntilItsSecretIsReplaced(t *testing.T) {
 		named := func(c *Config) { c.Cluster = func() string { return "c1" } }
 		urls = append(urls, serveWithPolicy(t, newAPIOf(t, m, nil, named), access.Policy{RequireAccount: true}))
 	}
-	s := accountServer{t, urls[0], serveWithPolicy(t, newAPIOf(t, members[0], nil), access.Policy{LocalAdmin: true})}
+	s := accountServer{t: t, url: urls[0], adminAt: serveWithPolicy(t, newAPIOf(t, members[0], nil), access.Policy{LocalAdmin: true})}
 	secret := s.newAccount("billing", `{"role":"user","names":["orders"]}`)
 
 	b := &browser{t: t}

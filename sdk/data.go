@@ -59,6 +59,10 @@ func IfToken(lock string, token Token) WriteOption {
 // repeated one also returns a VersionError.
 func IfVersion(version int) WriteOption { return func(w *writeConfig) { w.version = int64(version) } }
 
+// IfAbsent makes [Data.Put] succeed only if there is no data yet. Otherwise the error is a [*VersionError]. As with
+// [IfVersion], that can also be the result of a repeated write whose first attempt succeeded.
+func IfAbsent() WriteOption { return IfVersion(-2) }
+
 // Get returns the data. It reflects every write that returned before the call. The error matches [ErrNoValue]
 // if the znode does not exist or is only the parent of others, and [ErrNotPermitted] if its ACL or the client's role
 // does not allow the client to read it.

@@ -54,8 +54,8 @@ func (s *stream) readRequest(j *job) error {
 		return api.BadInput("permits", "is not between 1 and 2^31-1", "send a number of permits, or leave it out")
 	case f.PermitLimit < 0 || f.PermitLimit > math.MaxInt32:
 		return api.BadInput("permit_limit", "is not between 1 and 2^31-1", "send a number of permits, or leave it out")
-	case f.DataVersion < -1 || f.DataVersion > math.MaxInt32:
-		return api.BadInput("data_version", "is not between -1 and 2^31-1", "send the data_version of an earlier answer, or -1 for any version")
+	case f.DataVersion < -2 || f.DataVersion > math.MaxInt32:
+		return api.BadInput("data_version", "is not between -2 and 2^31-1", "send the data_version of an earlier answer, -1 for any version, or -2 to create the value")
 	}
 	j.in = api.Request{
 		Request: lock.Request{

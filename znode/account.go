@@ -19,6 +19,13 @@ type Account struct {
 	Certificates []string `json:"certificates,omitempty"` // identities in certificates that identify the account
 	Claims       []string `json:"claims,omitempty"`       // claims of JWTs that identify the account, such as "sub=…"
 	Note         string   `json:"note,omitempty"`         // for operators
+
+	// RequiredClaims identify the account if a JWT has all of them. Members of earlier versions ignore them, and so
+	// refuse such a JWT.
+	RequiredClaims []string `json:"required_claims,omitempty"`
+
+	// Version is the zxid of the last change. So an account that is created again never has an earlier version.
+	Version int64 `json:"-"`
 }
 
 // A Secret is the stored hash of a secret text. Only the client knows the text.
@@ -67,7 +74,7 @@ func (t *Tree) setAccount(n *Node) {
 		delete(t.accounts, name)
 		return
 	}
-	a.Name = name
+	a.Name, a.Version = name, n.mzxid
 	t.accounts[name] = a
 }
 

@@ -168,9 +168,9 @@ func (t *Tree) applyDataSet(c *Change, e *Effect) bool {
 	n.chargeTo(c.Account)
 	t.countNode(n, 1)
 	t.setQuota(n)
-	t.setAccount(n)
 	n.dataLength, n.version = c.Length, c.Version
 	n.mzxid, n.mtime = c.Zxid, c.Time
+	t.setAccount(n)
 	t.trackReapable(n)
 	e.Node = n
 	e.Result.Stat = n.Stat()

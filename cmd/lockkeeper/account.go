@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,9 @@ import (
 type account struct {
 	Account string          `json:"account,omitempty"`
 	Secrets []accountSecret `json:"secrets,omitempty"`
+	Version int64           `json:"version,omitempty"` // 0: the member has an earlier version
+	Secret  string          `json:"secret,omitempty"`
+	Warning string          `json:"warning,omitempty"`
 	accountFields
 }
 
@@ -32,6 +36,9 @@ type accountFields struct {
 	Certificates []string `json:"certificates,omitempty"`
 	Claims       []string `json:"claims,omitempty"`
 	Note         string   `json:"note,omitempty"`
+
+	RequiredClaims []string `json:"required_claims,omitempty"`
+	NewSecret      bool     `json:"new_secret,omitempty"`
 }
 
 type accountSecret struct {
@@ -55,7 +62,8 @@ func (f *accountFields) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&f.Role, "role", "", "viewer, user, operator or admin")
 	fs.StringSliceVar(&f.Names, "names", nil, "`names` that the role applies to, with all names below them, separated by commas; * for all")
 	fs.StringArrayVar(&f.Certificates, "certificate", nil, "`subject` or URI of a certificate that identifies the account, such as CN=billing,O=acme (repeatable)")
-	fs.StringArrayVar(&f.Claims, "claim", nil, "`claim` of a JWT that identifies the account, such as sub=system:serviceaccount:billing:worker (repeatable)")
+	fs.StringArrayVar(&f.Claims, "claim", nil, "`claim` of a JWT that identifies the account, such as sub=system:serviceaccount:billing:worker (repeatable; each is enough alone)")
+	fs.StringArrayVar(&f.RequiredClaims, "required-claim", nil, "like --claim, but a JWT needs each `claim` (repeatable)")
 	fs.StringVar(&f.Note, "note", "", "`text` for operators")
 }
 
@@ -80,24 +88,54 @@ func newAccountCreate(a *app) *cobra.Command {
 		if f.Role == "" {
 			return &exit.UsageError{Err: errors.New("--role: is missing; use viewer, user, operator or admin")}
 		}
-		err := c.Do(ctx, http.MethodGet, accountPath(args[0]), nil, nil, &account{})
-		if err == nil {
-			return &exit.UsageError{Err: fmt.Errorf("the account %s exists already; change it with 'lockkeeper account set', or get a new secret with 'lockkeeper account rotate'", terminal.Printable(args[0]))}
-		}
-		if problem, ok := errors.AsType[*restclient.ProblemError](err); !ok || problem.Code != "no_account" {
-			return err
-		}
-		if err := c.Do(ctx, http.MethodPut, accountPath(args[0]), nil, &f, &account{}); err != nil {
-			return err
-		}
-		if noSecret {
-			return nil
-		}
-		if err := addSecret(ctx, a, c, args[0], map[string]any{}); err != nil {
-			return fmt.Errorf("%w; the account exists now: get a secret with 'lockkeeper account rotate %s'", err, args[0])
-		}
-		return nil
+		return createAccount(ctx, a, c, args[0], f, !noSecret)
 	})
+}
+
+func createAccount(ctx context.Context, a *app, c *restclient.Client, name string, f accountFields, withSecret bool) error {
+	exists := &exit.UsageError{Err: fmt.Errorf("the account %s exists already; change it with 'lockkeeper account set', or get a new secret with 'lockkeeper account rotate'", terminal.Printable(name))}
+	err := c.Do(ctx, http.MethodGet, accountPath(name), nil, nil, &account{}) // members of earlier versions ignore If-None-Match
+	if err == nil {
+		return exists
+	}
+	if problemOf(err).Code != "no_account" {
+		return err
+	}
+	f.NewSecret = withSecret
+	err = putAccount(ctx, a, c.WithHeader("If-None-Match", "*"), name, &f)
+	switch problem := problemOf(err); {
+	case problem.Code == "bad_version":
+		return exists
+	case problem.Field != "new_secret":
+		return err
+	}
+	f.NewSecret = false // a member of an earlier version needs two requests
+	if err := putAccount(ctx, a, c, name, &f); err != nil {
+		return err
+	}
+	if err := addSecret(ctx, a, c, name, map[string]any{}); err != nil {
+		return fmt.Errorf("%w; the account exists now: get a secret with 'lockkeeper account rotate %s'", err, name)
+	}
+	return nil
+}
+
+// problemOf returns the problem with which a member has rejected a request, or an empty one.
+func problemOf(err error) *restclient.ProblemError {
+	problem, _ := errors.AsType[*restclient.ProblemError](err)
+	return cmp.Or(problem, &restclient.ProblemError{})
+}
+
+// putAccount writes an account, and prints the response's warning and new secret.
+func putAccount(ctx context.Context, a *app, c *restclient.Client, name string, f *accountFields) error {
+	var result account
+	err := c.Do(ctx, http.MethodPut, accountPath(name), nil, f, &result)
+	if result.Warning != "" {
+		fmt.Fprintln(a.stderr, "warning:", result.Warning)
+	}
+	if result.Secret != "" {
+		_, err = fmt.Fprintln(a.stdout, result.Secret)
+	}
+	return err
 }
 
 // addSecret creates a secret and prints it.
@@ -146,6 +184,9 @@ func printAccounts(w io.Writer, list []account, now time.Time) error {
 			proof = append(proof, text)
 		}
 		proof = append(append(proof, p.Certificates...), p.Claims...)
+		if len(p.RequiredClaims) > 0 {
+			proof = append(proof, strings.Join(p.RequiredClaims, " and "))
+		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", p.Account, p.Role, terminal.Printable(strings.Join(p.Names, ",")), terminal.Printable(strings.Join(proof, "; ")), terminal.Printable(p.Note))
 	}
 	return t.Flush()
@@ -162,21 +203,29 @@ func newAccountSet(a *app) *cobra.Command {
 	}
 	f.bind(cmd.Flags())
 	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
-		var current account
-		if err := c.Do(ctx, http.MethodGet, accountPath(args[0]), nil, nil, &current); err != nil {
-			return err
-		}
-		changed := current.accountFields
-		for flag, change := range map[string]func(){
-			"role": func() { changed.Role = f.Role }, "names": func() { changed.Names = f.Names },
-			"certificate": func() { changed.Certificates = nonEmpty(f.Certificates) }, "claim": func() { changed.Claims = nonEmpty(f.Claims) },
-			"note": func() { changed.Note = f.Note },
-		} {
-			if cmd.Flags().Changed(flag) {
-				change()
+		for {
+			var current account
+			if err := c.Do(ctx, http.MethodGet, accountPath(args[0]), nil, nil, &current); err != nil {
+				return err
 			}
+			changed := current.accountFields
+			for flag, change := range map[string]func(){
+				"role": func() { changed.Role = f.Role }, "names": func() { changed.Names = f.Names },
+				"certificate": func() { changed.Certificates = nonEmpty(f.Certificates) }, "claim": func() { changed.Claims = nonEmpty(f.Claims) },
+				"required-claim": func() { changed.RequiredClaims = nonEmpty(f.RequiredClaims) }, "note": func() { changed.Note = f.Note },
+			} {
+				if cmd.Flags().Changed(flag) {
+					change()
+				}
+			}
+			version := "*"
+			if current.Version != 0 {
+				version = fmt.Sprintf(`"%d"`, current.Version)
+			}
+			if err := putAccount(ctx, a, c.WithHeader("If-Match", version), args[0], &changed); problemOf(err).Code != "bad_version" {
+				return err
+			} // else another client has changed the account: apply the flags to the result
 		}
-		return c.Do(ctx, http.MethodPut, accountPath(args[0]), nil, &changed, &current)
 	})
 }
 
@@ -242,5 +291,5 @@ func newWhoAmI(a *app) *cobra.Command {
 
 // nonEmpty returns the texts that are not empty: --certificate "" removes all certificates.
 func nonEmpty(texts []string) []string {
-	return slices.DeleteFunc(texts, func(s string) bool { return s == "" })
+	return slices.DeleteFunc(slices.Clone(texts), func(s string) bool { return s == "" })
 }

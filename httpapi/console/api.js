@@ -63,13 +63,14 @@ const timeout = 15_000 // longer than the member takes for any of these requests
  * @param {string} path below /v1/, or an absolute one such as /readyz
  * @param {object} [body]
  * @param {boolean} [anyStatus] return the JSON of an error, too
+ * @param {Record<string, string>} [headers]
  */
-export async function request(method, path, body, anyStatus) {
+export async function request(method, path, body, anyStatus, headers) {
   let response, answer
   try {
     response = await fetch(path.startsWith('/') ? '..' + path : '../v1/' + path, {
       method,
-      headers: body && { 'Content-Type': 'application/json' },
+      headers: { ...body && { 'Content-Type': 'application/json' }, ...headers },
       body: body && JSON.stringify(body),
       signal: AbortSignal.timeout(timeout),
     })

@@ -95,7 +95,10 @@
       operationId: setAccount
       tags: [accounts]
       summary: Create or replace an account
-      description: The secrets of an existing account stay.
+      description: The secrets of an existing account stay, except with new_secret.
+      parameters:
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfNoneMatch"
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/AccountFields"}}}
       responses:
@@ -106,6 +109,7 @@
         "404": {$ref: "#/components/responses/NoAccount"}
         "408": {$ref: "#/components/responses/BodyTimeout"}
         "409": {$ref: "#/components/responses/OldMembers"}
+        "412": {$ref: "#/components/responses/AccountChanged"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/UnsupportedMediaType"}
         "429": {$ref: "#/components/responses/TooMany"}
@@ -117,8 +121,11 @@
       tags: [accounts]
       summary: Remove an account
       description: Members refuse its clients from then on, and its sessions expire.
+      parameters:
+        - $ref: "#/components/parameters/IfMatch"
       responses:
         "200": {$ref: "#/components/responses/AccountRemoved"}
+        "412": {$ref: "#/components/responses/AccountChanged"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -135,6 +142,8 @@
       tags: [accounts]
       summary: Create a secret
       description: The response is the only place where the secret can be read.
+      parameters:
+        - $ref: "#/components/parameters/IfMatch"
       requestBody:
         content:
           application/json:
@@ -152,6 +161,7 @@
         "404": {$ref: "#/components/responses/NoAccount"}
         "408": {$ref: "#/components/responses/BodyTimeout"}
         "409": {$ref: "#/components/responses/OldMembers"}
+        "412": {$ref: "#/components/responses/AccountChanged"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/UnsupportedMediaType"}
         "429": {$ref: "#/components/responses/TooMany"}

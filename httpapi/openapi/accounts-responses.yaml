@@ -45,6 +45,11 @@
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [no_account, unknown_route]}}}}}
+    AccountChanged:
+      description: The condition in If-Match or If-None-Match does not hold.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [bad_version]}}}}}
     OldMembers:
       description: Not all members support this operation.
       headers:

@@ -16,7 +16,9 @@
         role: {$ref: "#/components/schemas/Role"}
         names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. * stands for all."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
-        claims: {type: array, items: {type: string}, description: Claims of JWTs that identify the account.}
+        claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
+        required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
+        new_secret: {type: boolean, description: "Replace all secrets with a new one, in the same commit."}
         note: {type: string}
     Account:
       type: object
@@ -28,7 +30,11 @@
         role: {$ref: "#/components/schemas/Role"}
         names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. * stands for all."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
-        claims: {type: array, items: {type: string}, description: Claims of JWTs that identify the account.}
+        claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
+        required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
+        version: {type: integer, description: "Grows with each change. The header ETag has it, too."}
+        warning: {type: string, description: The account may admit more clients than intended.}
+        secret: {type: string, description: Only after new_secret.}
         note: {type: string}
     NewSecret:
       type: object
@@ -41,7 +47,10 @@
         role: {$ref: "#/components/schemas/Role"}
         names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. * stands for all."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
-        claims: {type: array, items: {type: string}, description: Claims of JWTs that identify the account.}
+        claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
+        required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
+        version: {type: integer, description: "Grows with each change. The header ETag has it, too."}
+        warning: {type: string, description: The account may admit more clients than intended.}
         note: {type: string}
     Client:
       type: object

@@ -174,11 +174,21 @@
       in: query
       description: "The lock that if_token belongs to."
       schema: {$ref: "#/components/schemas/Name"}
+    IfMatch:
+      name: If-Match
+      in: header
+      description: "The change succeeds only if the account has this ETag or, with *, exists."
+      schema: {type: string}
+    IfNoneMatch:
+      name: If-None-Match
+      in: header
+      description: "With *, the change succeeds only if the account does not exist."
+      schema: {type: string}
     QueryVersion:
       name: version
       in: query
-      description: "The write succeeds only if the data has this version."
-      schema: {type: integer, minimum: 0, maximum: 2147483647}
+      description: "The write succeeds only if the data has this version. With none, it succeeds only if there is no value yet."
+      schema: {oneOf: [{type: integer, minimum: 0, maximum: 2147483647}, {type: string, enum: [none]}]}
 
   requestBodies:
     Open:

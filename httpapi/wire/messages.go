@@ -73,7 +73,7 @@ type Frame struct {
 	Participant     string   // the participant's name at a double barrier; makes ENTER repeatable
 	Closed          bool     // the barrier is closed: clients have to wait
 	Data            []byte
-	DataVersion     int64  // in requests the version to replace (the first is 0), or -1 for no check, which creating a value requires; in bad_version the actual one, -1: no data
+	DataVersion     int64  // in requests the version to replace (the first is 0), -1 for no check, or -2 to write only if there is no value; in bad_version the actual one, -1: no data
 	Lock            string // write only if token holds this lock
 	Mzxid           int64  // zxid of the last change
 	Account         string // EVENT: of the client that opened the session; empty: none

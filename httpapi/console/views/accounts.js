@@ -20,29 +20,31 @@ export function Accounts() {
   const accounts = loaded.data?.accounts
   const close = () => setDialog(undefined)
   const path = name => `accounts/${encodeURIComponent(name)}`
+  const unchanged = account => ({ 'If-Match': `"${account.version}"` })
+  const outdated = error => { // the dialog shows an earlier version of the account
+    if (error.code !== 'bad_version') throw error
+    loaded.reload()
+    throw Object.assign(error, { final: true })
+  }
   const newSecret = async (name, grace) => {
-    const answer = await request('POST', `${path(name)}/secrets`, grace ? { grace } : undefined)
+    const answer = await request('POST', `${path(name)}/secrets`, { grace }, false, unchanged(dialog.account)).catch(outdated)
     setSecret({ name, text: answer.secret })
     await loaded.reload()
     return ''
   }
   const save = async ({ name, role, names, note }) => {
     const old = dialog.account
-    if (!old && (await get('accounts')).accounts.some(x => x.account === name)) { // the request below would replace it
-      throw new ApiError(409, { detail: `The account ${name} exists already`, fix: 'change it, or create a new secret for it' })
-    }
-    await request('PUT', path(name), { role, names: old && names === textOf(old.names) ? old.names || [] : listOf(names), note, certificates: old?.certificates || [], claims: old?.claims || [] })
-    if (!old) {
-      return newSecret(name).catch(error => {
-        loaded.reload()
-        throw Object.assign(error, { fix: 'the account exists now: create a new secret for it', final: true })
-      })
-    }
+    const fields = { role, names: old && names === textOf(old.names) ? old.names || [] : listOf(names), note, certificates: old?.certificates, claims: old?.claims, required_claims: old?.required_claims, new_secret: !old }
+    const answer = await request('PUT', path(name), fields, false, old ? unchanged(old) : { 'If-None-Match': '*' }).catch(error => {
+      if (!old && error.code === 'bad_version') throw new ApiError(409, { detail: `The account ${name} exists already`, fix: 'change it, or create a new secret for it' })
+      return outdated(error)
+    })
+    if (!old) setSecret({ name, text: answer.secret })
     await loaded.reload()
-    return `${name} was changed.`
+    return old ? `${name} was changed.` : ''
   }
   const remove = async () => {
-    await request('DELETE', path(dialog.account.account))
+    await request('DELETE', path(dialog.account.account), undefined, false, unchanged(dialog.account)).catch(outdated)
     await loaded.reload()
     return `${dialog.account.account} was removed. Its sessions expire.`
   }
@@ -58,7 +60,8 @@ export function Accounts() {
     ${accounts && html`<${Table} caption=${count(accounts.length, 'account')} items=${accounts} keyOf=${x => x.account} empty="There are no accounts."
       head=${[['Account'], ['Role', 'clock'], ['Names'], ['Secrets', 'wide'], ['Note', 'wide'], ['']]}
       row=${x => [html`<bdi>${x.account}</bdi>`, x.role, textOf(x.names) || '–',
-        [...(x.secrets || []).map(s => html`<div key=${s.id}><code>${s.id}</code> ${expiry(s)}</div>`), ...(x.certificates || []).map(c => html`<div key=${c}>certificate ${c}</div>`), ...(x.claims || []).map(c => html`<div key=${c}>claim ${c}</div>`)],
+        [...(x.secrets || []).map(s => html`<div key=${s.id}><code>${s.id}</code> ${expiry(s)}</div>`), ...(x.certificates || []).map(c => html`<div key=${c}>certificate ${c}</div>`), ...(x.claims || []).map(c => html`<div key=${c}>claim ${c}</div>`),
+          x.required_claims && html`<div key="required">claims ${x.required_claims.join(' and ')}</div>`],
         html`<bdi>${x.note}</bdi>`, html`<span class="buttons">
           <${Action} needs="admin" label=${`Change ${x.account}`} onClick=${() => setDialog({ kind: 'edit', account: x })}>Change…<//>
           <${Action} needs="admin" label=${`New secret for ${x.account}`} onClick=${() => setDialog({ kind: 'secret', account: x })}>New secret…<//>

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -30,6 +31,7 @@ type Client struct {
 	Endpoints []string
 	http      *http.Client
 	proxy     func(*http.Request) (*url.URL, error) // returns nil for a direct connection
+	header    http.Header                           // see WithHeader
 }
 
 // New returns a client that uses the CAs and credentials in files. proxy is like [http.Transport].Proxy.
@@ -46,6 +48,13 @@ func New(endpoints []string, files memberhttp.Files, proxy func(*http.Request) (
 // Only returns a client for a single endpoint.
 func (c *Client) Only(endpoint string) *Client {
 	return &Client{Endpoints: []string{endpoint}, http: c.http, proxy: c.proxy}
+}
+
+// WithHeader returns a client that adds a header to each request.
+func (c *Client) WithHeader(name, value string) *Client {
+	with := *c
+	with.header = http.Header{http.CanonicalHeaderKey(name): {value}}
+	return &with
 }
 
 // Do sends a request to the first member that can answer it, and decodes the response into result, which
@@ -164,6 +173,7 @@ func (c *Client) Request(ctx context.Context, method, endpoint, path string, bod
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", endpoint, err)
 	}
+	maps.Copy(req.Header, c.header)
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}

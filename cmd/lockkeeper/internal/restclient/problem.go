@@ -19,6 +19,7 @@ type ProblemError struct {
 	Title  string `json:"title"`
 	Detail string `json:"detail"`
 	Fix    string `json:"fix"`
+	Field  string `json:"field"`
 
 	retryAfter string // seconds, from the header Retry-After; empty: not given
 }
