@@ -44,7 +44,7 @@ type Config struct {
 type Issuer struct {
 	cfg    Config
 	timing timing
-	wanted chan struct{} // has an element if a request needs a key that is not known
+	wanted chan struct{} // has an element if a request needs newer keys
 
 	mu           sync.Mutex
 	keys         *keySet // those of the last fetch that succeeded
@@ -96,19 +96,32 @@ func (i *Issuer) Verify(ctx context.Context, text string) (*access.VerifiedJWT, 
 	if err := i.check(claims, now); err != nil {
 		return nil, err
 	}
-	keys, err := i.keysFor(ctx, signed.Signatures[0].Header.KeyID)
-	if err != nil {
-		return nil, err
+	id := signed.Signatures[0].Header.KeyID
+	verify := func(keys *keySet) (*oidc.IDToken, error) {
+		return oidc.NewVerifier(i.cfg.URL, &oidc.StaticKeySet{PublicKeys: keys.byID[id]}, &oidc.Config{
+			ClientID: i.cfg.Audience, SupportedSigningAlgs: algorithms,
+			Now: func() time.Time { return now.Add(-clockAllowance) },
+		}).Verify(ctx, text)
 	}
-	verifier := oidc.NewVerifier(i.cfg.URL, &oidc.StaticKeySet{PublicKeys: keys.byID[signed.Signatures[0].Header.KeyID]}, &oidc.Config{
-		ClientID: i.cfg.Audience, SupportedSigningAlgs: algorithms,
-		Now: func() time.Time { return now.Add(-clockAllowance) },
-	})
-	token, err := verifier.Verify(ctx, text)
-	if err != nil {
-		return nil, &access.AuthError{
-			Problem: "the signature of the JWT does not fit the issuer's key",
-			Fix:     "send the JWT unchanged, as the issuer has made it",
+	keys := i.currentKeys()
+	token, err := verify(keys)
+	if err != nil { // the issuer may have a new key, also under the same id
+		var fetched bool
+		keys, fetched = i.newerKeys(ctx, keys)
+		switch token, err = verify(keys); {
+		case err == nil:
+		case keys.byID[id] != nil:
+			return nil, &access.AuthError{
+				Problem: "the signature of the JWT does not fit the issuer's key",
+				Fix:     "send the JWT unchanged, as the issuer has made it",
+			}
+		case !fetched:
+			return nil, i.unavailable()
+		default:
+			return nil, &access.AuthError{
+				Problem: fmt.Sprintf("%s has no key with the id %.100q, which has signed the JWT", i.cfg.URL, id),
+				Fix:     "send a new JWT; the issuer may have replaced its keys",
+			}
 		}
 	}
 	jwt := &access.VerifiedJWT{Claims: claims, Expires: token.Expiry.Add(clockAllowance)}

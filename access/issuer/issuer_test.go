@@ -315,3 +315,34 @@ func TestVerifiedJWTsAreCached(t *testing.T) {
 		t.Error("the cache lacks the last JWT")
 	}
 }
+
+func TestKeyIsReplacedUnderTheSameID(t *testing.T) {
+	s := issuertest.Start(t)
+	i := start(t, s, nil)
+	for _, id := range []string{"first", "first", "", ""} {
+		s.Rotate(t, id)
+		if _, err := i.Verify(t.Context(), s.Sign(t, map[string]any{"sub": "worker"})); err != nil {
+			t.Errorf("a new key with the id %q: %v", id, err)
+		}
+	}
+}
+
+func TestWrongSignaturesDoNotShortenThePause(t *testing.T) {
+	s := issuertest.Start(t)
+	forged := s.Sign(t, map[string]any{"sub": "worker"})
+	s.Rotate(t, "first")
+	i := start(t, s, func(i *Issuer) { i.timing.pause = time.Hour })
+	if _, err := i.Verify(t.Context(), s.Sign(t, map[string]any{"sub": "worker"})); err != nil {
+		t.Fatal(err)
+	}
+	for range 5 {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		if _, err := i.Verify(ctx, forged); !errors.Is(err, access.ErrUnauthenticated) {
+			t.Errorf("Verify() = %v; want ErrUnauthenticated", err)
+		}
+		cancel()
+	}
+	if n := s.Fetches(); n != 1 {
+		t.Errorf("%d fetches; want 1", n)
+	}
+}

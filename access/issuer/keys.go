@@ -91,23 +91,15 @@ func (i *Issuer) currentKeys() *keySet {
 	return i.keys
 }
 
-// keysFor returns a keySet that contains the key with this id. If the id is unknown, keysFor waits for a fetch that
-// begins after the call or, if the last fetch has failed, returns [access.ErrIssuerUnavailable] at once.
-func (i *Issuer) keysFor(ctx context.Context, id string) (*keySet, error) {
+// newerKeys waits until the keys are no longer old, or a fetch that began after the call has ended. All callers share
+// the fetches, between which Run pauses. fetched is false if the time is up, and at once if the last fetch has failed.
+func (i *Issuer) newerKeys(ctx context.Context, old *keySet) (keys *keySet, fetched bool) {
 	ctx, cancel := context.WithTimeout(ctx, i.timing.wait)
 	defer cancel()
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	for needed := i.fetchesBegun + 1; i.keys.byID[id] == nil; {
-		switch {
-		case i.err != nil:
-			return nil, i.unavailable()
-		case i.fetchesEnded >= needed:
-			return nil, &access.AuthError{
-				Problem: fmt.Sprintf("%s has no key with the id %.100q, which has signed the JWT", i.cfg.URL, id),
-				Fix:     "send a new JWT; the issuer may have replaced its keys",
-			}
-		}
+	needed := i.fetchesBegun + 1
+	for i.keys == old && i.fetchesEnded < needed && i.err == nil && ctx.Err() == nil {
 		done := i.nextDone
 		i.mu.Unlock()
 		select {
@@ -119,11 +111,8 @@ func (i *Issuer) keysFor(ctx context.Context, id string) (*keySet, error) {
 		case <-ctx.Done():
 		}
 		i.mu.Lock()
-		if ctx.Err() != nil && i.keys.byID[id] == nil {
-			return nil, i.unavailable()
-		}
 	}
-	return i.keys, nil
+	return i.keys, (i.keys != old || i.fetchesEnded >= needed) && i.err == nil
 }
 
 func (i *Issuer) unavailable() error {
