@@ -91,7 +91,7 @@ export function Table({ caption, isPart, head, items, keyOf, row, empty }) {
 }
 
 /** An error, with the advice of the member. */
-export const Problem = ({ error }) => html`<p class="problem" role="alert">✕ <bdi>${error.message}</bdi>${error.fix && html`<br /><bdi>${error.fix}</bdi>`}</p>`
+export const Problem = ({ error }) => html`<p class="problem" role="alert">✕ <bdi>${error.message}</bdi>${error.fix && !error.message.includes(error.fix) && html`<br /><bdi>${error.fix}</bdi>`}</p>`
 
 /** What a view shows in place of its data, or above them if they are old. */
 export function Loading({ data, error, at, waitsSince }) {

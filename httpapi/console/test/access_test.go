@@ -45,15 +45,25 @@ func TestLoginShowsWhatTheRoleAllows(t *testing.T) {
 	})
 
 	browser := startBrowser(t)
-	p := openOther(t, browser, "https://"+m.HTTP+"/console/", "status of 401")
+	p := openOther(t, browser, "https://"+m.HTTP+"/console/", "status of 400", "status of 401")
+	p.run(chromedp.EmulateViewport(320, 640))
 	p.wait("Log in")
+	p.fill("secret", "password"+kb.Enter)
+	p.wait("is not the secret of an account")
+	if n := strings.Count(p.text(), "it begins with lk_"); n != 1 {
+		t.Errorf("the page gives the advice %d times:\n%s", n, p.text())
+	}
+	p.run(chromedp.Evaluate(`document.querySelector("[name=secret]").value = ""`, nil))
 	p.fill("secret", limited+kb.Enter)
 	p.wait("Longest holds", "orders/42", "limited (user)")
+	if lines := evaluate[int](p, `(r => (r.selectNodeContents([...document.querySelectorAll("thead th")].findLast(h => h.innerText == "Waiting")), r.getClientRects().length))(new Range())`); lines != 1 {
+		t.Errorf("on a phone, the header Waiting has %d lines", lines)
+	}
 	for _, tt := range []struct {
 		role              string
 		release, accounts bool
 	}{{"viewer", false, false}, {"user", false, false}, {"operator", true, false}, {"admin", true, true}} {
-		p := openOther(t, browser, "https://"+m.HTTP+"/console/#/lock/orders/42", "status of 401", "status of 403")
+		p := openOther(t, browser, "https://"+m.HTTP+"/console/#/lock/orders/42", "status of 401", "status of 403", "status of 412")
 		p.wait("Log in")
 		p.fill("secret", "lk_wrong_0")
 		p.click("Log in")
