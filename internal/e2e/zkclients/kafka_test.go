@@ -97,15 +97,16 @@ func TestKafka(t *testing.T) {
 	})
 }
 
-// kafkaClassPath returns the class path of Kafka, which Maven downloads once into its own repository. The
-// path is cached in a file, because Maven takes long to print it.
-func kafkaClassPath(t *testing.T) string {
+// mavenClassPath returns the class path of a project in testdata, which Maven downloads once into its own repository.
+// The path is cached in a file, because Maven takes long to print it.
+func mavenClassPath(t *testing.T, project string) string {
 	t.Helper()
-	pom, err := os.ReadFile("testdata/kafka/pom.xml")
+	file := filepath.Join("testdata", project, "pom.xml")
+	pom, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	cached := filepath.Join(cacheDir(t), fmt.Sprintf("kafka-%x", sha256.Sum256(pom)))
+	cached := filepath.Join(cacheDir(t), fmt.Sprintf("%s-%x", project, sha256.Sum256(pom)))
 	if classPath, ok := readClassPath(cached); ok {
 		return classPath
 	}
@@ -113,14 +114,14 @@ func kafkaClassPath(t *testing.T) string {
 	runMaven := func(flags ...string) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(t.Context(), mavenTimeout)
 		defer cancel()
-		args := append(flags, "-B", "-q", "-f", "testdata/kafka/pom.xml", "dependency:build-classpath", "-Dmdep.outputFile="+output)
+		args := append(flags, "-B", "-q", "-f", file, "dependency:build-classpath", "-Dmdep.outputFile="+output)
 		cmd := exec.CommandContext(ctx, "mvn", args...)
 		cmd.Env = append(os.Environ(), "MAVEN_OPTS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC") // start quickly
 		return cmd.CombinedOutput()
 	}
 	if _, err := runMaven("-o"); err != nil {
 		if out, err := runMaven(); err != nil {
-			skiptest.Skip(t, "Maven cannot download Apache Kafka: %v\n%s", err, out)
+			skiptest.Skip(t, "Maven cannot download %s: %v\n%s", project, err, out)
 		}
 	}
 	classPath, ok := readClassPath(output)
@@ -156,7 +157,7 @@ func readClassPath(file string) (classPath string, ok bool) {
 func compileRecords(t *testing.T) (path string) {
 	t.Helper()
 	skiptest.RequirePrograms(t, "java", "javac", "mvn")
-	return compileJava(t, kafkaClassPath(t), "testdata/kafka/Records.java")
+	return compileJava(t, mavenClassPath(t, "kafka"), "testdata/kafka/Records.java")
 }
 
 // kafkaCommand returns the command that runs a main class with Kafka's class path.
