@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
 // What the audit log covers: the values of --audit.
@@ -139,6 +141,7 @@ func (a *AuditLog) Report(client *Client, e Entry) {
 	}
 	e.client, e.time = client, time.Now()
 	e.shorten()
+	e.hideCredentials()
 	if e.Refused && !a.admitRefusal(&e) {
 		return
 	}
@@ -146,6 +149,14 @@ func (a *AuditLog) Report(client *Client, e Entry) {
 	case a.queue <- &e:
 	default:
 		a.dropped.Add(1)
+	}
+}
+
+// hideCredentials removes credentials that a client has sent as a name or a reason.
+func (e *Entry) hideCredentials() {
+	e.Reason, e.Names = redact.Text(e.Reason), slices.Clone(e.Names) // the names belong to the request
+	for i, name := range e.Names {
+		e.Names[i] = redact.Text(name)
 	}
 }
 

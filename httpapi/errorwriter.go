@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -42,7 +43,7 @@ func (c *call) writeError(err error) {
 	o.str("title", p.title)
 	o.num("status", int64(p.status))
 	o.str("code", p.code)
-	o.str("detail", err.Error())
+	o.str("detail", redact.Text(err.Error()))
 	revision := o.errorFields(err)
 	if revision == 0 {
 		// A member responds only when its own copy of the data includes the request's result. So this revision is at
@@ -77,18 +78,18 @@ func (c *call) writeError(err error) {
 func (o *jsonWriter) errorFields(err error) (revision int64) {
 	if e, ok := errors.AsType[*lease.InputError](err); ok {
 		o.str("field", e.Field)
-		o.optStr("fix", e.Fix)
+		o.optStr("fix", redact.Text(e.Fix))
 	}
 	if e, ok := errors.AsType[*fixError](err); ok {
-		o.str("fix", e.fix)
+		o.str("fix", redact.Text(e.fix))
 	}
 	if e, ok := errors.AsType[*access.DeniedError](err); ok {
 		o.optStr("account", e.Account)
 		o.str("needs", e.Needs.String())
-		o.str("fix", e.Fix())
+		o.str("fix", redact.Text(e.Fix()))
 	}
 	if e, ok := errors.AsType[*access.AuthError](err); ok {
-		o.str("fix", e.Fix)
+		o.str("fix", redact.Text(e.Fix))
 	}
 	if e, ok := errors.AsType[*lock.HeldError](err); ok {
 		o.str("name", e.Name)

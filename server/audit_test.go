@@ -145,7 +145,7 @@ func (m auditedMember) entries(file string) (list []string) {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	if strings.Contains(string(text), "lk_") {
+	if regexp.MustCompile(`lk_[a-z]+_\w`).Match(text) {
 		m.t.Errorf("the file has a secret:\n%s", text)
 	}
 	for line := range strings.Lines(string(text)) {
@@ -200,6 +200,9 @@ func TestAuditLog(t *testing.T) {
 	m.send(ann, "POST", "/v1/locks/orders/1/acquire", "")
 	m.send(ops, "POST", "/v1/locks/orders/1/release", `{"force":true,"reason":"stuck"}`)
 	m.send(ann, "POST", "/v1/multilocks/acquire", `{"names":["orders/1","stock"]}`)
+	if r := m.send(ann, "GET", "/v1/locks/"+ann, ""); strings.Contains(fmt.Sprint(r["detail"], r["fix"]), ann) {
+		t.Errorf("the error repeats the secret: %v", r)
+	}
 	m.send(ann, "GET", "/v1/accounts", "")
 	m.send("lk_ann_wrong", "GET", "/v1/locks/orders/1", "")
 	m.send(ops, "PUT", "/v1/semaphores/orders/s", `{"limit":3}`)
@@ -251,6 +254,7 @@ var auditedRequests = []string{
 	"rest ann secret acquire [orders/1] lock_held",
 	"rest ops secret force_release [orders/1] ok token session holder=a1 reason=stuck",
 	"rest ann secret acquire [orders/1 stock] not_permitted",
+	"rest ann secret GET /v1/locks/{name} [lk_ann_[hidden]] not_permitted",
 	"rest ann secret GET /v1/accounts - not_permitted",
 	"rest - - GET /v1/locks/{name} [orders/1] unauthenticated",
 	"rest ops secret set_limit [orders/s] ok",

@@ -11,6 +11,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/barrier"
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -95,6 +96,7 @@ func (srv *Server) fillError(f *wire.Frame, id uint64, err error) {
 		f.RetryMS = retryDelay.Milliseconds()
 	}
 	addErrorDetails(f, err)
+	f.Message, f.Fix = redact.Text(f.Message), redact.Text(f.Fix)
 }
 
 func (srv *Server) errorCode(err error) (code string, retry bool) {

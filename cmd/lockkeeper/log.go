@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
 // A logConfig has the flags --log-format and --log-level.
@@ -36,11 +37,12 @@ func (c *logConfig) validate() error {
 func (a *app) newLogger(c logConfig) (*slog.Logger, *slog.LevelVar) {
 	lowest := &slog.LevelVar{}
 	_ = lowest.UnmarshalText([]byte(c.level))
+	out := redact.Writer{W: a.stderr}
 	switch {
 	case c.format == "json":
-		return slog.New(slog.NewJSONHandler(a.stderr, &slog.HandlerOptions{Level: lowest})), lowest
+		return slog.New(slog.NewJSONHandler(out, &slog.HandlerOptions{Level: lowest})), lowest
 	case terminal.IsTerminal(a.stderr) && !a.hasEnv("NO_COLOR"):
-		return slog.New(tint.NewTextHandler(a.stderr, &tint.Options{Level: lowest, TimeFormat: time.TimeOnly})), lowest
+		return slog.New(tint.NewTextHandler(out, &tint.Options{Level: lowest, TimeFormat: time.TimeOnly})), lowest
 	}
-	return slog.New(slog.NewTextHandler(a.stderr, &slog.HandlerOptions{Level: lowest})), lowest
+	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: lowest})), lowest
 }

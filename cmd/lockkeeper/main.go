@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
 // version is set by the linker: -ldflags "-X main.version=v1.2.3". If it is empty, [readBuild] uses the module's
@@ -27,7 +28,7 @@ func main() {
 	err := run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
 	stop()
 	if err != nil && !errors.Is(err, exit.ErrSilent) {
-		fmt.Fprintln(os.Stderr, "lockkeeper:", err)
+		fmt.Fprintln(os.Stderr, "lockkeeper:", redact.Text(err.Error()))
 	}
 	os.Exit(exit.Code(err))
 }
@@ -39,7 +40,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	root := newRoot(a)
 	root.SetArgs(args)
 	root.SetOut(stdout)
-	root.SetErr(stderr)
+	root.SetErr(redact.Writer{W: stderr})
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return nil

@@ -79,7 +79,7 @@ func (a *app) accept(cmd *cobra.Command, _ []string) {
 	}
 	for _, unknown := range settings.UnknownVariables(cmd.Flags(), serveFlags(), a.environ) {
 		if unknown.Meant != "" {
-			_, _ = fmt.Fprintln(a.stderr, "lockkeeper: warning:", unknown) // the command also runs without standard error
+			_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "lockkeeper: warning:", unknown) // the command also runs without standard error
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
 // Files are the names of the files with which a client and the members identify each other. Empty names are not
@@ -29,7 +30,10 @@ type Error struct {
 	Err          error // may be nil
 }
 
-func (e *Error) Error() string { return strings.TrimSpace(e.Field+" "+e.Problem) + "; " + e.Fix }
+func (e *Error) Error() string {
+	return redact.Text(strings.TrimSpace(e.Field+" "+e.Problem) + "; " + e.Fix)
+}
+
 func (e *Error) Unwrap() error { return e.Err }
 
 // read reads the files. last has their previous texts.

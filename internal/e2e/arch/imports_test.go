@@ -13,7 +13,7 @@ const cli = "cmd/lockkeeper/internal/"
 // the packages of the client protocols never import each other. Each new package needs a line here.
 var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
-		"server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
+		"internal/redact", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -22,7 +22,7 @@ var allowedImports = map[string][]string{
 	cli + "exit":       {},
 	cli + "heap":       {},
 	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
-	cli + "runner":     {"sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime"},
+	cli + "runner":     {"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime"},
 	cli + "settings":   {"server", "internal/suggest"},
 	cli + "terminal":   {},
 
@@ -32,10 +32,10 @@ var allowedImports = map[string][]string{
 	},
 	"api": {"access", "internal/acquire", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
 	// httpapi imports quorum for its errors, which the member routes return.
-	"httpapi":           {"access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share", "internal/suggest"},
+	"httpapi":           {"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share", "internal/suggest"},
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
-	"streamapi":         {"access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation", "internal/share"},
+	"streamapi":         {"internal/redact", "access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation", "internal/share"},
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
 	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp", "internal/lifetime"},
@@ -53,9 +53,10 @@ var allowedImports = map[string][]string{
 	"store/replication": {"lease/deadline", "store/record", "znode", "quorum", "internal/rule"},
 	"store/record":      {"notice", "znode"},
 	"notice":            {},
+	"internal/redact":   {},
 	"quorum":            {"quorum/founding", "internal/clock", "internal/pemfile"},
 	"znode":             {"internal/barrierdata", "internal/rule"}, // the rules that the simulation can disable
-	"access":            {"znode"},
+	"access":            {"internal/redact", "znode"},
 	"access/issuer":     {"access"},
 
 	"lease/deadline":  {"znode", "internal/rule"},
@@ -66,7 +67,7 @@ var allowedImports = map[string][]string{
 	"internal/clock":      {},
 	"internal/defaults":   {},
 	"internal/lifetime":   {},
-	"internal/memberhttp": {"internal/pemfile"},
+	"internal/memberhttp": {"internal/redact", "internal/pemfile"},
 	"internal/pemcopy":    {},
 	"internal/pemfile":    {},
 	"internal/operation":  {"access", "znode"},
@@ -115,6 +116,7 @@ var purePackages = map[string][]string{
 	"lock/deadlock":     {},
 	"quorum/founding":   {},
 	"notice":            {},
+	"internal/redact":   {},
 }
 
 // ioPackages are the packages of the standard library that pure packages must not import.

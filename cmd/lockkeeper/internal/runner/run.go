@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -174,7 +175,7 @@ func (r *runner) closeGuard() error {
 
 // printf prints a line for people on standard error.
 func (r *runner) printf(format string, args ...any) {
-	fmt.Fprintf(r.cfg.Stderr, "lockkeeper: "+format+"\n", args...)
+	fmt.Fprintf(redact.Writer{W: r.cfg.Stderr}, "lockkeeper: "+format+"\n", args...)
 }
 
 // RunGate is [Run] for 'lockkeeper sidecar -- COMMAND', the entry point of a container. If this
