@@ -14,7 +14,11 @@ import (
 // that no other site can have. With TLS, any name passes: the browser has checked it against the certificate.
 func (c *call) checkWebPage() error {
 	if err := c.api.crossOrigin.Check(c.r); err != nil { // GET and HEAD always pass
-		return errCrossOrigin
+		return &fixError{
+			kind: errCrossOrigin,
+			text: fmt.Sprintf("a web page of %q cannot make changes at %q", shorten(c.r.Header.Get("Origin")), shorten(c.r.Host)),
+			fix:  "use a page of this member, or a program. A proxy must keep the header Host with its port (nginx: proxy_set_header Host $http_host)",
+		}
 	}
 	if c.route.anyHost || c.r.TLS != nil || !isFromBrowser(c.r.Header) {
 		return nil
@@ -35,7 +39,7 @@ func (c *call) checkWebPage() error {
 //   - Accept-Language without Sec-Fetch-Mode. Most other HTTP clients send no Accept-Language; Node.js sends both.
 //
 // Over plain HTTP, browsers send Sec-Fetch-Mode only to localhost and loopback addresses. Missing those requests is
-// harmless, because no other site can have these names. Native macOS and iOS apps are mistaken for browsers.
+// harmless, because no other site can have these names. Deno and native macOS and iOS apps are mistaken for browsers.
 func isFromBrowser(h http.Header) bool {
 	has := func(name string) bool { return len(h[name]) > 0 }
 	return has("Origin") && has("User-Agent") || has("Accept-Language") && !has("Sec-Fetch-Mode")

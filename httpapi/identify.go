@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
@@ -16,7 +17,7 @@ func (c *call) identifyClient() error {
 		return nil
 	}
 	ctx, accounts := c.r.Context(), c.api.cfg.Accounts
-	authorization, login := c.r.Header.Get("Authorization"), c.loginFromCookie()
+	authorization, login := c.authorization(), c.loginFromCookie()
 	identify := func() (*access.Client, error) {
 		if login != "" {
 			return accounts.ByLogin(login)
@@ -35,6 +36,17 @@ func (c *call) identifyClient() error {
 	}
 	c.r = c.r.WithContext(access.WithClient(ctx, client))
 	return accounts.CheckAny(client, access.RequiredRole(c.route.needs))
+}
+
+// authorization returns the header Authorization, or "" if that is meant for a proxy: browsers send the proxy's password
+// with a scheme such as Basic, and proxies pass it on. A secret without Bearer is returned, so that it gets an error.
+func (c *call) authorization() string {
+	header := c.r.Header.Get("Authorization")
+	scheme, rest, found := strings.Cut(header, " ")
+	if found && !strings.EqualFold(scheme, "Bearer") && !access.IsSecret(rest) {
+		return ""
+	}
+	return header
 }
 
 // syncTimeout limits how long a member waits for newer accounts from the quorum after an unknown secret.

@@ -18,7 +18,7 @@ func (c *call) loginCookie() string { return "__Host-lockkeeper-" + c.api.cfg.Cl
 // sent the request: browsers also send cookies for pages whose origin differs only in the port or in a part of the host
 // name. Listeners that require no account ignore credentials.
 func (c *call) loginFromCookie() string {
-	if len(c.r.Header["Cookie"]) == 0 || !access.PolicyOf(c.r.Context()).RequireAccount || c.r.Header.Get("Authorization") != "" {
+	if len(c.r.Header["Cookie"]) == 0 || !access.PolicyOf(c.r.Context()).RequireAccount || c.authorization() != "" {
 		return ""
 	}
 	switch c.r.Header.Get("Sec-Fetch-Site") {

@@ -16,6 +16,7 @@ need cron cron                       # examples/cron
 need faketime faketime               # examples/cron
 need openssl openssl                 # checks the certificates of "lockkeeper cert"
 need chromium chromium               # opens web pages that attack a member
+need nginx nginx                     # the reverse proxy in docs/proxy.md
 need gcc gcc                         # the race detector
 need buildah buildah                 # builds the image
 need podman podman                   # runs the image

@@ -129,6 +129,12 @@ func explainDialError(endpoint string, response *http.Response, err error) error
 			return &dialError{"the member speaks HTTPS; write https" + strings.TrimPrefix(endpoint, "http"), err}
 		}
 	}
+	if response.StatusCode == http.StatusUpgradeRequired {
+		return &dialError{"a proxy has dropped the WebSocket's headers; let it pass on Upgrade and Connection (nginx: proxy_http_version 1.1, proxy_set_header Upgrade and Connection)", err}
+	}
+	if scheme, _, _ := strings.Cut(response.Header.Get("WWW-Authenticate"), " "); scheme != "" && scheme != "Bearer" {
+		return &dialError{"a proxy asks for its own login; let requests with an account's secret pass (nginx: auth_basic)", err}
+	}
 	// A member sets this header in every response with a status below 500. Other responses, and a proxy's own, may lack it.
 	if response.Header.Get("Lockkeeper-Revision") == "" && response.StatusCode < http.StatusInternalServerError {
 		return &dialError{wrongPort, err}

@@ -227,6 +227,9 @@ func (s *sidecar) send(ctx context.Context, endpoint string, p *proxyRequest) (*
 	if memberhttp.WantsHTTPS(resp.StatusCode, body) {
 		return nil, fmt.Errorf("%s: %w: the member uses HTTPS", endpoint, errNotSent)
 	}
+	if resp.StatusCode == http.StatusGatewayTimeout { // members never send it; the request may have been executed
+		return nil, fmt.Errorf("%s: a proxy has ended the request (504); raise its time limit above the longest wait (nginx: proxy_read_timeout)", endpoint)
+	}
 	if resp.StatusCode == http.StatusUnauthorized { // the application cannot correct the sidecar's credentials
 		var problem struct{ Detail, Fix string }
 		_ = json.Unmarshal(body, &problem)

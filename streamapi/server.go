@@ -44,7 +44,7 @@ import (
 // Errors with which [Server.Serve] rejects a request.
 var (
 	// ErrNotWebSocket is returned for a request that does not ask for a WebSocket.
-	ErrNotWebSocket = errors.New("this path accepts WebSocket connections only")
+	ErrNotWebSocket = errors.New("this path accepts WebSocket connections only; a proxy must pass on the headers Upgrade and Connection")
 	// ErrTooManyStreams is returned when Limits.MaxStreams are open.
 	ErrTooManyStreams = errors.New("too many streams are open at this member; use another member, and only one stream for each process")
 )
