@@ -138,6 +138,7 @@ func TestFlagsInRunbookExist(t *testing.T) {
 // Messages must only recommend flags that exist.
 func TestFlagsInMessagesExist(t *testing.T) {
 	flags := allFlags()
+	flags["client-cert-auth"] = true // in a message of etcd that a member does not log
 	found := 0
 	for _, pkg := range []string{"barrier", "cmd/lockkeeper", "election", "httpapi", "lease", "lock", "notice", "quorum", "server", "sidecar", "store", "data", "streamapi", "zkapi"} {
 		err := filepath.WalkDir(filepath.Join("..", "..", pkg), func(path string, d fs.DirEntry, err error) error {

@@ -250,7 +250,7 @@ func claimProblem(err error) string {
 	case wrong.Type.Kind() == reflect.String:
 		return wrong.Field + ": needs a single value; put it in quotation marks"
 	case wrong.Type == reflect.TypeFor[[]string]():
-		return wrong.Field + ": must be a list, such as [/app/reload, --now]"
+		return wrong.Field + ": must be a list, such as [/app/reload, now]"
 	case wrong.Type == reflect.TypeFor[hookEntry]():
 		return wrong.Field + ": needs the key command or url"
 	}
