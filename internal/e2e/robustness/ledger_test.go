@@ -11,9 +11,13 @@ import (
 	"time"
 )
 
-// capacity is the limit of the semaphore. For the ledger, locks have this capacity, too: a reader uses one unit, and
-// any other holder all of it.
-const capacity = 3
+// Each name has the same capacity. A reader uses one unit of it, a permit uses permitUnits, and any other holder all of
+// it. There are fewer clients than units, so any number of readers can share a lock.
+const (
+	permitLimit = 3
+	permitUnits = 100
+	capacity    = permitLimit * permitUnits
+)
 
 // A belief is a period in which a client could rely on a hold: it had received the grant, had not begun to release
 // it, and the deadline of its session had not passed. All processes of a machine read the times from [clock.Boot].
@@ -26,7 +30,7 @@ type belief struct {
 }
 
 func (b belief) String() string {
-	return fmt.Sprintf("%s with token %d from %.3fs to %.3fs", b.Client, b.Token, b.From.Seconds(), b.Until.Seconds())
+	return fmt.Sprintf("%s with token %d and %d units from %.3fs to %.3fs", b.Client, b.Token, b.Units, b.From.Seconds(), b.Until.Seconds())
 }
 
 // ledgerLength is how many beliefs of each name a ledger keeps.
@@ -114,8 +118,9 @@ func TestLedger(t *testing.T) {
 		{"a belief is extended", 0, []belief{held(1, capacity, 1, 2), held(1, capacity, 1, 5)}, false},
 		{"an extension reaches the next holder", 0, []belief{held(1, capacity, 1, 2), held(2, 1, 3, 4), held(1, capacity, 1, 5)}, true},
 		{"a forced release ends a belief", 2, []belief{held(1, capacity, 1, 5), held(2, capacity, 3, 4)}, false},
-		{"permits stay within the limit", 0, []belief{held(1, 2, 1, 2), held(3, 2, 3, 4), held(2, 1, 1, 4)}, false},
-		{"three holders exceed the limit", 0, []belief{held(2, 2, 2, 4), held(3, 1, 3, 4), held(1, 1, 1, 4)}, true},
+		{"permits stay within the limit", 0, []belief{held(1, 2*permitUnits, 1, 2), held(3, 2*permitUnits, 3, 4), held(2, permitUnits, 1, 4)}, false},
+		{"four readers share a lock", 0, []belief{held(1, 1, 1, 2), held(2, 1, 1, 2), held(3, 1, 1, 2), held(4, 1, 1, 2)}, false},
+		{"three holders exceed the limit", 0, []belief{held(2, 2*permitUnits, 2, 4), held(3, permitUnits, 3, 4), held(1, permitUnits, 1, 4)}, true},
 		{"a token shrinks", 0, []belief{held(2, capacity, 1, 2), held(1, capacity, 3, 4)}, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -74,10 +74,10 @@ var bothLocks = []string{mutexName, readWriteName}
 func permits(n int) recipe {
 	return recipe{
 		[]string{semaphoreName},
-		n, "semaphores/" + semaphoreName, "acquire", "release",
-		fields{"limit": capacity, "permits": n},
+		n * permitUnits, "semaphores/" + semaphoreName, "acquire", "release",
+		fields{"limit": permitLimit, "permits": n},
 		func(ctx context.Context, s *sdk.Session) (*grant, error) {
-			return sdkGrant(s.Semaphore(semaphoreName, sdk.WithLimit(capacity)).Acquire(ctx, n))
+			return sdkGrant(s.Semaphore(semaphoreName, sdk.WithLimit(permitLimit)).Acquire(ctx, n))
 		},
 	}
 }
