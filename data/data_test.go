@@ -183,7 +183,7 @@ func TestWritesThatAreRejected(t *testing.T) {
 		guard   data.Guard
 	}{
 		"name":    {"a//b", data.AnyVersion, data.Guard{}},
-		"version": {"a", -2, data.Guard{}},
+		"version": {"a", -3, data.Guard{}},
 		"lock":    {"a", data.AnyVersion, data.Guard{Token: 3}},
 		"token":   {"a", data.AnyVersion, data.Guard{Lock: "held"}},
 	} {

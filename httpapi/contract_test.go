@@ -63,6 +63,7 @@ var contract = []struct {
 	},
 	{"LeaveBarrier", "POST /v1/double-barriers/a/leave", `{"session":"7","generation":3,"id":"p1","wait":"2s"}`, wire.Frame{Kind: wire.Exit, Participant: "p1", WaitMS: 2000}},
 	{"DoubleBarrier", "GET /v1/double-barriers/a", "", wire.Frame{Kind: wire.Barrier, Limit: 100}},
+	{"DeleteFence", "DELETE /v1/fences/a", "", wire.Frame{}},
 	{"GetValue", "GET /v1/data/a", "", wire.Frame{Kind: wire.GetValue}},
 	{"PutValue", "PUT /v1/data/a?if_token=9&lock=l&version=3", "bytes", wire.Frame{Kind: wire.PutValue, Data: []byte("bytes"), Token: 9, Lock: "l", DataVersion: 3}},
 	{"DeleteValue", "DELETE /v1/data/a?if_token=9&lock=l", "", wire.Frame{Kind: wire.DeleteValue, Token: 9, Lock: "l", DataVersion: -1}},

@@ -60,6 +60,8 @@ func TestEveryErrorHasItsStatusAndCode(t *testing.T) {
 				return // see TestUnknownRoutes
 			case access.ErrUnauthenticated, access.ErrNoAccount, access.ErrOldMembers:
 				return // see TestEachRouteRefusesClientsWithoutTheRight
+			case access.ErrAccountChanged:
+				return // see the tests of conditional changes
 			case access.ErrIssuerUnavailable:
 				return // see TestJWTs
 			case errStatusOnly:

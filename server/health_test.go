@@ -43,6 +43,9 @@ func TestJoiningMemberIsNotReadyWithAHalfFilledTree(t *testing.T) {
 			t.Error(err)
 		}
 	}()
+	if m.certificates, err = openCertificates(&m.cfg, m.log); err != nil {
+		t.Fatal(err)
+	}
 	if m.quorum, err = m.startQuorum(ctx); err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func TestDataOverAStream(t *testing.T) {
 	}
 	p.mustFail(wire.Frame{Kind: wire.GetValue, Name: "nothing"}, wire.CodeNoValue)
 	p.mustFail(wire.Frame{Kind: wire.PutValue, Name: "y", DataVersion: -1, Data: make([]byte, data.DefaultMaxBytes+1)}, wire.CodeBodyTooLarge)
-	p.mustFail(wire.Frame{Kind: wire.PutValue, Name: "y", DataVersion: -2}, wire.CodeBadRequest)
+	p.mustFail(wire.Frame{Kind: wire.PutValue, Name: "y", DataVersion: -3}, wire.CodeBadRequest)
 	for field, f := range map[string]wire.Frame{"lock": {Token: 3}, "token": {Lock: "l"}} { // by the missing field
 		f.Kind, f.Name, f.DataVersion = wire.DeleteValue, "x", -1
 		if a := p.mustFail(f, wire.CodeBadRequest); a.Field != field {

@@ -188,7 +188,7 @@
       name: version
       in: query
       description: "The write succeeds only if the data has this version. With none, it succeeds only if there is no value yet."
-      schema: {oneOf: [{type: integer, minimum: 0, maximum: 2147483647}, {type: string, enum: [none]}]}
+      schema: {type: string, pattern: "^([0-9]{1,10}|none)$"}
 
   requestBodies:
     Open:

@@ -183,9 +183,9 @@ func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"):
-		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/pemfile"}, p.name()):
+		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/pemfile", "internal/redact"}, p.name()):
 		default:
-			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/memberhttp, internal/pemfile and one WebSocket library", p.ImportPath)
+			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
 		}
 	}
 }
