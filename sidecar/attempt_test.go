@@ -6,6 +6,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -58,4 +59,32 @@ func TestSidecarWorksWithMembersThatRejectAttempt(t *testing.T) {
 		}
 	})
 	requestOK(t, http.MethodPost, app+"/v1/locks/"+testName(t, "l")+"/acquire", "")
+}
+
+// The member does each release, but the first answer is lost.
+func TestSidecarRepeatsOnlyReleasesThatEndOneAcquire(t *testing.T) {
+	t.Parallel()
+	var lose atomic.Bool
+	app := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if !lose.Swap(false) {
+			member.ServeHTTP(w, r)
+			return
+		}
+		member.ServeHTTP(httptest.NewRecorder(), r)
+		refuse(w, http.StatusServiceUnavailable, "uncertain", "the answer is lost", "")
+	})
+	lock := app + "/v1/locks/" + testName(t, "l")
+	requestOK(t, http.MethodPost, lock+"/acquire", "")
+	lose.Store(true)
+	requestOK(t, http.MethodPost, lock+"/release", "")
+
+	outer := requestOK(t, http.MethodPost, lock+"/acquire?reentrant=true", "")
+	requestOK(t, http.MethodPost, lock+"/acquire?reentrant=true", "")
+	lose.Store(true)
+	if a := request(t, http.MethodPost, lock+"/release", ""); a.string("code") != "uncertain" {
+		t.Errorf("the inner release = %s; want uncertain", a.text)
+	}
+	if a := requestOK(t, http.MethodPost, lock+"/keepalive", ""); a.token() != outer.token() {
+		t.Errorf("keepalive = %s; want the outer hold", a.text)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -25,7 +26,8 @@ type trackedHold struct {
 // requestHolds tracks the holds (locks, leadership, permits) that requests of the application have acquired. It
 // learns of them from the members' responses to these requests.
 type requestHolds struct {
-	sidecar *sidecar
+	sidecar   *sidecar
+	reentrant atomic.Bool // the application has asked for a reentrant lock
 
 	mu         sync.Mutex
 	tracked    map[holdKey]trackedHold

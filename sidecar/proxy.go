@@ -82,6 +82,10 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 	}
 	if usesSession {
 		p.addDefaults(path, session.ID().String(), run.sidecar.client.Load().Owner(), run.holds.onlyToken)
+		if p.has("reentrant") {
+			run.holds.reentrant.Store(true)
+		}
+		p.repeatable = p.repeatable || p.namesOneAcquire(run.holds.reentrant.Load())
 	}
 	ticket, hasTicket := strings.CutPrefix(path, "/v1/tickets/")
 	if !hasTicket {

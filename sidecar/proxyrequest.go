@@ -62,11 +62,11 @@ func kindOf(method, path string) (kind Kind, usesSession bool) {
 }
 
 // Actions are the last segment of a request's path. acquireActions have the parameters request_id and owner,
-// releaseActions have the token of the hold, and repeatableActions are safe to repeat without a request_id.
+// releaseActions end or weaken a hold and have its token, and repeatableActions are safe to repeat without a request_id.
 var (
 	acquireActions    = []string{"acquire", "enqueue", "campaign"}
-	releaseActions    = []string{"release", "resign"}
-	repeatableActions = []string{"release", "resign", "keepalive", "downgrade", "proclaim", "enter", "leave", "wait", "check"}
+	releaseActions    = []string{"release", "resign", "downgrade"}
+	repeatableActions = []string{"keepalive", "proclaim", "enter", "leave", "wait", "check"}
 )
 
 // addDefaults adds the parameters that the application has left out: the session; for an acquisition the
@@ -111,6 +111,14 @@ func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(nam
 	if action == "enter" && !p.has("request_id") {
 		p.attemptFields = map[string]any{"request_id": rand.Text()}
 	}
+}
+
+// namesOneAcquire reports whether the request is a release that has no further effect if it arrives twice. Any other
+// release could end a hold that the application still uses: the next one, or an outer acquire of a reentrant one.
+// reentrant says whether the application has used reentrant locks.
+func (p *proxyRequest) namesOneAcquire(reentrant bool) bool {
+	isRelease := slices.Contains(releaseActions, p.path[strings.LastIndexByte(p.path, '/')+1:])
+	return isRelease && (p.has("request_id") || p.has("token") && !reentrant)
 }
 
 // has reports whether the request's body or query has a field.
