@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -106,7 +107,7 @@ func TestFences(t *testing.T) {
 // final.
 func TestFenceCheckIsOneCommit(t *testing.T) {
 	t.Parallel()
-	m := membertest.StartOne(t)
+	m := membertest.StartOne(t, func(c *membertest.Config) { c.Store.CheckpointEvery = time.Hour }) // a checkpoint has revisions, too
 	if _, err := m.Locks.CheckFence(patient(t), "one", 1); err != nil { // wait until the leader serves
 		t.Fatal(err)
 	}
