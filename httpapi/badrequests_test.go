@@ -84,7 +84,7 @@ func TestInvalidInputNamesItsField(t *testing.T) {
 func TestErrorsSuggestAPathOrNameALimit(t *testing.T) {
 	a := newFixture().start(t)
 	for _, tc := range []struct{ path, body, fix string }{
-		{"/v1/locks/orders/42/aquire", "", `did you mean "acquire" instead of "aquire"?`},
+		{"/v1/locks/orders/42/acquir", "", `did you mean "acquire" instead of "acquir"?`},
 		{"/v1/lock/orders/42/acquire", "", `did you mean "locks" instead of "lock"?`},
 		{"/v1/locks/a/acquire", strings.Repeat(" ", a.limits.MaxBodyBytes+1), "raise --max-body-bytes"},
 	} {

@@ -78,7 +78,7 @@ func (srv *Server) warnLimited(message, ip string, e *limitError) {
 	due := srv.limitWarnings.allow(flag + " " + ip)
 	srv.mu.Unlock()
 	if due {
-		srv.log.Warn(message, "address", ip, "flag", "--"+flag, "limit", e.value)
+		srv.log.Warn(message, "address", ip, "flag", "--"+flag, "limit", e.value) //nolint:sloglint // each caller passes a literal
 	}
 }
 

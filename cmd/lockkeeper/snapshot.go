@@ -150,8 +150,7 @@ func readSnapshot(cmd *cobra.Command, file string, read func(file string) (serve
 	if err != nil {
 		return info, fmt.Errorf("copy standard input: %w; set TMPDIR to a writable directory, in the container image /data", err)
 	}
-	defer os.Remove(temp.Name())
-	defer temp.Close()
+	defer func() { _, _ = temp.Close(), os.Remove(temp.Name()) }() // it is only a copy
 	copied := make(chan error, 1)
 	go func() { // a read of standard input cannot be interrupted; after a signal, the goroutine ends with the process
 		_, err := io.Copy(temp, cmd.InOrStdin())

@@ -33,7 +33,7 @@ func (c memoryCopy) Replace(content []byte) error {
 		return os.NewSyscallError("memfd_create", err)
 	}
 	next := os.NewFile(uintptr(fd), "pem")
-	defer next.Close()
+	defer func() { _ = next.Close() }() // it is in memory, so Close reports no lost write
 	if _, err := next.Write(content); err != nil {
 		return err
 	}

@@ -38,8 +38,7 @@ func SaveSnapshot(ctx context.Context, c *Client, timeout time.Duration, file st
 		if err != nil {
 			return nil, &fileError{err}
 		}
-		defer os.Remove(temp.Name()) // fails after the rename
-		defer temp.Close()
+		defer func() { _, _ = temp.Close(), os.Remove(temp.Name()) }() // both fail after the rename
 		saved, err := copyTo(temp)
 		if err != nil {
 			return nil, err
@@ -111,7 +110,7 @@ func saveFrom(ctx context.Context, c *Client, timeout time.Duration, endpoint, u
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", endpoint, err)
 	}
-	resp, err := c.send(req)
+	resp, err := c.send(req) //nolint:bodyclose // closed below; the linter loses it in the closure
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", endpoint, downloadError(ctx, err))
 	}
