@@ -108,7 +108,7 @@ func TestFences(t *testing.T) {
 func TestFenceCheckIsOneCommit(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t, func(c *membertest.Config) { c.Store.CheckpointEvery = time.Hour }) // a checkpoint has revisions, too
-	if _, err := m.Locks.CheckFence(patient(t), "one", 1); err != nil { // wait until the leader serves
+	if _, err := m.Locks.CheckFence(patient(t), "one", 1); err != nil {                             // wait until the leader serves
 		t.Fatal(err)
 	}
 	at := m.Store.Revision()
