@@ -103,6 +103,9 @@ func (c codec[T]) checkAny(t rapid.TB, b []byte) {
 	if !bytes.Equal(in, b) {
 		t.Fatalf("decode changed its input %x to %x", in, b)
 	}
+	if later, ok := errors.AsType[*FormatError](err); ok && later.Format == Format(b[0]) && later.Format > NewestFormat {
+		return
+	}
 	if err != nil {
 		c.checkCorrupt(t, b)
 		return
