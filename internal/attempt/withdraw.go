@@ -161,8 +161,10 @@ func (a *Acquire) withdrawUntracked(t *znode.Tree) (ops []znode.Op) {
 	var waiter *znode.Node // the oldest one
 	for i := range a.Parts {
 		p := &a.Parts[i]
-		n, ok := p.Locate(t)
-		if !ok {
+		// A hand-over keeps a waiter's path. At another path, the request has its hold, or the client has begun it again.
+		moved := p.Contender
+		n, ok := moved.Locate(t)
+		if !ok || a.Repeatable && n.Path() != p.Path {
 			continue
 		}
 		if a.isUsedLater(p, n) {
