@@ -93,3 +93,27 @@ func TestLeaveWhoseContextEndsStillLeaves(t *testing.T) {
 		return !ok
 	})
 }
+
+func TestLimitOfParticipantsHoldsForConcurrentRequests(t *testing.T) {
+	t.Parallel()
+	const limit, callers = 5, 100
+	m := membertest.StartOne(t, func(c *membertest.Config) { c.Barrier.MaxParticipants = limit })
+	s, errs := session(t, m), make(chan error, callers)
+	for range callers {
+		go func() {
+			_, err := m.Barriers.Enter(patient(t), barrier.Entry{Name: "b", Count: limit, Session: s}, forever)
+			errs <- err
+		}()
+	}
+	entered := 0
+	for range callers {
+		if err := <-errs; err == nil {
+			entered++
+		} else {
+			is(t, "Enter", err, barrier.ErrTooManyParticipants)
+		}
+	}
+	if entered != limit {
+		t.Errorf("%d participants have entered; want %d", entered, limit)
+	}
+}

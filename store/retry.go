@@ -63,6 +63,8 @@ func (r *Retrier) After(pause time.Duration, fn func(ctx context.Context) error)
 
 // CleanupError returns nil if code, the outcome of deleting a znode, shows that the znode is gone, or that a
 // later request uses it (ErrBadVersion). Otherwise it returns code.
+//
+// Deprecated: The server no longer uses it. Compare the code with those of package znode.
 func CleanupError(code znode.Code) error {
 	switch code {
 	case znode.OK, znode.ErrNoNode, znode.ErrBadVersion, znode.ErrSessionExpired:
