@@ -2,7 +2,8 @@
 # Runs all fuzz targets of the module: scripts/fuzz.sh [--guided] [INPUTSx | TIME]
 #
 # By default each target runs for a second or two. For that, the tests are built as for "go test", without
-# coverage instrumentation: most packages link all of etcd, which would have to be compiled again. Use
+# coverage instrumentation: most packages link all of etcd, which would have to be compiled again. That run has
+# a fixed seed and one worker, so it tries the same inputs each time. Runs with an argument are random. Use
 # --guided for longer runs. It adds the instrumentation, which guides the fuzzer to new code. An input that
 # fails is written to testdata/fuzz, and every "go test" runs it again.
 #
@@ -18,9 +19,9 @@ if [ "${1:-}" = --guided ]; then
 	guide=(-fuzz .)
 	shift
 fi
-count='' seconds=0
+count='' seconds=0 workers=2
 case ${1:-} in
-'') ;;
+'') workers=1 && export GODEBUG=fuzzseed=1 ;;
 *x) count=${1%x} ;;
 *s) seconds=${1%s} ;;
 *m) seconds=$((60 * ${1%m})) ;;
@@ -53,7 +54,7 @@ go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}} {{.ImportPath}}{{end}}'
 		while true; do
 			begun=$SECONDS
 			(cd "$dir" && "$built/test" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "${n}x" \
-				-test.fuzzminimizetime 100x -test.fuzzcachedir "$corpus/$path" -test.parallel 2 -test.paniconexit0 </dev/null)
+				-test.fuzzminimizetime 100x -test.fuzzcachedir "$corpus/$path" -test.parallel "$workers" -test.paniconexit0 </dev/null)
 			[ "$SECONDS" -lt "$end" ] || break
 			[ $((SECONDS - begun)) -gt 2 ] || n=$((2 * n)) # starting the fuzzer takes a moment
 		done

@@ -26,6 +26,8 @@ func TestParseKey(t *testing.T) {
 		{"lk/e", EpochKind, ""},
 		{"lk/w", GuardKind, ""},
 		{"lk/b", BatchKind, ""},
+		{"lk/t", MarkerKind, ""},
+		{"lk/p", ProgressKind, ""},
 
 		{key: ""},
 		{key: "lk/"},
@@ -64,7 +66,10 @@ func checkKey(t *testing.T, key string) {
 		}
 		return
 	}
-	alone := map[Kind]string{IdentityKind: IdentityKey, EpochKind: EpochKey, GuardKind: GuardKey, BatchKind: BatchKey, MarkerKind: MarkerKey}
+	alone := map[Kind]string{
+		IdentityKind: IdentityKey, EpochKind: EpochKey, GuardKind: GuardKey, BatchKind: BatchKey, MarkerKind: MarkerKey,
+		ProgressKind: ProgressKey,
+	}
 	again, known := alone[kind]
 	switch kind {
 	case NodeKind:
