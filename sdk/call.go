@@ -19,6 +19,7 @@ type call struct {
 	frame       wire.Frame      // as it is sent
 	session     *Session        // must be attached before the call is sent; nil: none
 	cfg         *lockConfig     // options of the lock that the call requests; nil: it requests none
+	released    []*Hold         // the holds of a background release; nil: the call is none
 	ticket      *Ticket         // the ticket whose position the call updates; nil: the call is not from Ticket.Wait
 	reentrant   *reentrantLock  // nil: not a reentrant lock
 	holdValues  context.Context // gives the hold's context its values
@@ -125,7 +126,7 @@ func (c *Client) submitLocked(k *call) error {
 	switch {
 	case c.closed:
 		return ErrClosed
-	case limited && len(c.calls) >= c.cfg.maxPending:
+	case limited && len(c.calls)-c.releaseCount >= c.cfg.maxPending:
 		return fmt.Errorf("%w: %d have no answer yet", ErrTooManyRequests, len(c.calls))
 	case limited && c.stream != nil && c.stream.unsentBytes >= c.cfg.maxUnsent:
 		return fmt.Errorf("%w: %d bytes are not sent yet", ErrTooManyRequests, c.stream.unsentBytes)
@@ -256,6 +257,9 @@ func wake(ch chan<- struct{}) {
 // requestHold submits a call that asks for a hold or for a ticket, and waits for the result. If ctx ends first, it
 // abandons the call and returns ctx's cause.
 func (c *Client) requestHold(ctx context.Context, k *call) error {
+	if err := c.awaitReleases(ctx, k); err != nil {
+		return err
+	}
 	k.holdValues = ctx
 	if k.cfg.onWait != nil || k.ticket != nil {
 		k.waitUpdates = make(chan Wait, 1)

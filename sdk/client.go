@@ -31,6 +31,8 @@ type Client struct {
 	awaitingStream []*call                      // calls that wait for the next stream, except those in Session.awaitingAttach
 	delayed        []*call                      // calls that wait for their next retry
 	backlog        []*call                      // calls that wait until the stream is no longer full
+	releasing      map[string][]*call           // background releases without a result, by the name of each lock
+	releaseCount   int                          // number of these calls
 	sessions       map[uint64]*Session          // sessions that have not ended, by number
 	byID           map[SessionID]*Session       // open sessions
 	lastSession    uint64                       // counter for Session.number and for the request ids of OPENs
@@ -76,7 +78,7 @@ func Dial(ctx context.Context, endpoints []string, opts ...Option) (*Client, err
 		cfg: cfg, endpoints: urls, requestPrefix: rand.Text() + "-", ctx: running, cancel: cancel,
 		wakeKeepAlive: make(chan struct{}, 1), connected: make(chan struct{}), rejected: make(chan error, 1), calls: map[uint64]*call{},
 		sessions: map[uint64]*Session{}, byID: map[SessionID]*Session{}, subscriptions: map[uint64]*subscriptionBase{},
-		dialFailures: map[string]error{},
+		dialFailures: map[string]error{}, releasing: map[string][]*call{},
 	}
 	c.wg.Go(c.connectLoop)
 	c.wg.Go(c.keepAliveLoop)
@@ -122,11 +124,11 @@ func (c *Client) ClusterID() string {
 	return c.clusterID
 }
 
-// Close closes all sessions, which releases everything they hold, and then the stream. It waits for the
-// client's goroutines, including running [WithProgress] checks and [OnState] callbacks, which must not call Close.
-// Pending requests of a session, such as Lock, fail with [ErrReleased], and others with [ErrClosed]. If ctx ends
-// first, or the client cannot find out whether all locks are free, the error matches [ErrUncertain], and the service
-// ends the sessions after their TTL. Later calls of Close return nil at once.
+// Close closes all sessions, which releases everything they hold, also after [Hold.Release], and then the stream. It
+// waits for the client's goroutines, including running [WithProgress] checks and [OnState] callbacks, which must not
+// call Close. Pending requests of a session, such as Lock, fail with [ErrReleased], and others with [ErrClosed]. If ctx
+// ends first, or the client cannot find out whether all locks are free, the error matches [ErrUncertain], and the
+// service ends the sessions after their TTL. Later calls of Close return nil at once.
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	if c.closed {

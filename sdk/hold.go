@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A Hold is a lock that this program holds. It ends when Unlock is called or when it is lost. Its methods
-// are safe for concurrent use.
+// A Hold is a lock that this program holds. It ends when Unlock or Release is called, or when it is lost. Its
+// methods are safe for concurrent use.
 //
 // A hold is lost when its session is lost, when another client releases the lock by force or deletes its znode,
 // and when [WithMaxHold] or [WithProgress] ends the hold.
@@ -128,11 +128,8 @@ func (h *Hold) State() State {
 // matches [ErrNotHeld]. A reentrant lock ([WithReentrant]) is released after as many calls of Unlock as of
 // Lock.
 func (h *Hold) Unlock(ctx context.Context) error {
-	if h.reentrant != nil && h.reentrant.exit(h) {
+	if h.exit() {
 		return nil
-	}
-	if h.reentrant == nil || h.reentrant.allUnlocked(h) {
-		h.markProgramDone()
 	}
 	if err := h.Err(); err != nil && isLoss(err) {
 		return annotate("unlock", h.name, err)
@@ -142,6 +139,43 @@ func (h *Hold) Unlock(ctx context.Context) error {
 		return annotate("unlock", h.name, ErrNotHeld)
 	}
 	return annotate("unlock", h.name, h.session.client.release(ctx, h))
+}
+
+// Release is Unlock without the wait: it ends the hold's context with [ErrReleased] and returns at once. The client
+// releases the lock in the background, through reconnects. A request that follows at once shares the release's
+// message and commit, so a loop of Lock and Release takes one round trip for each cycle instead of two.
+//
+// Other clients can find the lock held for a moment longer, and so can reads such as [Client.Queue]. This client's
+// own TryLock waits for the release, and so does [Client.Close]. If the program exits without Close, the lock may stay
+// held until the session expires.
+//
+// If the hold was lost before, Release returns the reason, as Err does. Unlike Unlock, it cannot report a loss that the
+// client has not learned of yet: State and [OnState] report the outcome later. If the hold was released before, the
+// error matches [ErrNotHeld]. For a reentrant lock, Release counts like Unlock.
+func (h *Hold) Release() error {
+	if h.exit() {
+		return nil
+	}
+	h.endIfOverdue()
+	if h.end(annotate("lock", h.name, ErrReleased)) {
+		h.session.client.releaseInBackground(h)
+		return nil
+	}
+	if err := h.endCause(); isLoss(err) {
+		return annotate("release", h.name, err)
+	}
+	return annotate("release", h.name, ErrNotHeld)
+}
+
+// exit counts a call of Unlock or Release. It returns true if a reentrant lock stays held for its other callers.
+func (h *Hold) exit() bool {
+	if h.reentrant != nil && h.reentrant.exit(h) {
+		return true
+	}
+	if h.reentrant == nil || h.reentrant.allUnlocked(h) {
+		h.markProgramDone()
+	}
+	return false
 }
 
 // endIfOverdue ends the hold if the limit of WithMaxHold or the session's deadline has passed. It is the

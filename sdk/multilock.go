@@ -174,10 +174,9 @@ func (m *MultiHold) Unlock(ctx context.Context) error {
 	if m.Err() != nil {
 		return m.unlockEach(ctx) // a lock was lost, or Unlock was called before: the holds may be in different states
 	}
-	// One request acquired all locks, so they have the same token.
-	k := newCall(m.holds[0].session, wire.Frame{Kind: wire.ReleaseAll, Token: int64(m.holds[0].token)})
+	k := newReleaseCall(m.holds...)
 	for _, h := range m.holds {
-		k.frame.Names = append(k.frame.Names, h.name)
+		h.markProgramDone()
 		h.end(annotate("lock", h.name, ErrReleased))
 		h.phase.CompareAndSwap(phaseHeld, phaseReleasing)
 		h.notifyState()
@@ -195,6 +194,24 @@ func (m *MultiHold) Unlock(ctx context.Context) error {
 	for _, h := range m.holds {
 		_ = m.client.finishRelease(h, nil, true) // the service has confirmed the release
 	}
+	return nil
+}
+
+// Release releases all locks without waiting for the service. It works like [Hold.Release] and joins the errors of
+// the locks.
+func (m *MultiHold) Release() error {
+	if m.Err() != nil { // the holds may be in different states
+		var errs []error
+		for _, h := range m.holds {
+			errs = append(errs, h.Release())
+		}
+		return errors.Join(errs...)
+	}
+	for _, h := range m.holds {
+		h.markProgramDone()
+		h.end(annotate("lock", h.name, ErrReleased))
+	}
+	m.client.releaseInBackground(m.holds...)
 	return nil
 }
 

@@ -28,12 +28,20 @@ func (c *Client) release(ctx context.Context, h *Hold) error {
 	return err
 }
 
-func newReleaseCall(h *Hold) *call {
-	kind := wire.Release
-	if h.permits > 0 {
-		kind = wire.ReleasePermits
+// newReleaseCall returns a call that releases one hold, or the holds of a MultiLock, which share a token.
+func newReleaseCall(holds ...*Hold) *call {
+	h := holds[0]
+	k := newCall(h.session, wire.Frame{Kind: wire.Release, Name: h.name, Token: int64(h.token)})
+	switch {
+	case len(holds) > 1:
+		k.frame.Kind, k.frame.Name = wire.ReleaseAll, ""
+		for _, h := range holds {
+			k.frame.Names = append(k.frame.Names, h.name)
+		}
+	case h.permits > 0:
+		k.frame.Kind = wire.ReleasePermits
 	}
-	return newCall(h.session, wire.Frame{Kind: kind, Name: h.name, Token: int64(h.token)})
+	return k
 }
 
 // finishRelease records the result of a release and returns the error for the caller. repeated means that the
@@ -58,20 +66,6 @@ func (c *Client) finishRelease(h *Hold, err error, repeated bool) error {
 	c.mu.Unlock()
 	h.notifyState()
 	return err
-}
-
-// releaseInBackground is release without waiting for the answer. The caller must not hold Client.mu.
-func (c *Client) releaseInBackground(h *Hold) {
-	h.phase.CompareAndSwap(phaseHeld, phaseReleasing)
-	k := newReleaseCall(h)
-	k.onFinish = func(_ *wire.Frame, err error) { // called with Client.mu held
-		delete(h.session.holds, h.key())
-		h.phase.CompareAndSwap(phaseReleasing, phaseReleased) // after an error as well: the program has given up the hold
-		h.notifyState()
-	}
-	if err := c.submit(k); err != nil {
-		c.cfg.log.Warn("release failed, the lock stays held until its session ends", "lock", h.name, "err", err)
-	}
 }
 
 // ForceRelease takes the lock called name away from the holder with this token, or removes the waiter with
