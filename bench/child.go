@@ -14,6 +14,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -28,7 +29,7 @@ import (
 // A childConfig is the value of -child, as JSON.
 type childConfig struct {
 	// Kind is "member", "etcd", "empty" for an HTTP server with an empty handler, "echo" for a TCP server that
-	// sends everything back, or "sessions" for a client that keeps sessions alive.
+	// sends everything back, "sessions" for a client that keeps sessions alive, or "bystanders".
 	Kind string
 
 	Name           string   // of a member or an etcd server; empty: a member is called memberName
@@ -37,6 +38,10 @@ type childConfig struct {
 	Cluster        string   // value of --initial-cluster, name=peer URL separated by commas; empty: a single member
 	Args           []string // more flags of the lockkeeper binary; child processes ignore them
 	ServeZooKeeper bool     // for members: whether to listen for ZooKeeper clients
+
+	MinZooKeeperTimeout time.Duration // for members: minimum session timeout of ZooKeeper clients; 0: the default
+
+	Members []endpoint // for "bystanders": the members to connect to
 
 	Endpoint string // for "sessions": the member to connect to
 	Streams  int    // for "sessions": how many streams to open
@@ -81,6 +86,8 @@ func runChild(ctx context.Context, text string, stdin io.Reader, stdout io.Write
 		err = runEtcd(ctx, cfg, ready)
 	case "sessions":
 		err = runSessionHolder(ctx, cfg, ready)
+	case "bystanders":
+		err = runBystanders(ctx, cfg, ready, stdout)
 	case "empty":
 		err = runEmptyHandler(ctx, ready)
 	case "echo":
@@ -102,6 +109,7 @@ func runMember(ctx context.Context, cfg childConfig, ready func(string)) error {
 	c.InitialCluster = cfg.initialCluster()
 	c.HTTPListen, c.ZooKeeperListen = "127.0.0.1:0", cfg.zooKeeper()
 	c.ZooKeeper.MaxClientCnxns = 0
+	c.ZooKeeper.MinSessionTimeout = cmp.Or(cfg.MinZooKeeperTimeout, c.ZooKeeper.MinSessionTimeout)
 	c.ClientListen = fmt.Sprintf("127.0.0.1:%d", cfg.Ports.Client)
 	c.PeerListen = fmt.Sprintf("127.0.0.1:%d", cfg.Ports.Peer)
 	return server.Run(ctx, c, func(at server.Addresses) { ready(at.HTTP) })

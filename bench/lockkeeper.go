@@ -110,6 +110,9 @@ func startMember(ctx context.Context, binary string, cfg childConfig) (runningSe
 	if cfg.Cluster != "" {
 		args = append(args, "--initial-cluster", cfg.Cluster)
 	}
+	if cfg.MinZooKeeperTimeout != 0 {
+		args = append(args, "--zookeeper-min-session-timeout", cfg.MinZooKeeperTimeout.String())
+	}
 	s, err := startProgram(ctx, cfg.Dir, binary, append(args, cfg.Args...)...)
 	if err != nil {
 		return nil, "", err

@@ -12,6 +12,8 @@
 //	locks                        256 workers with a lock each, compared with etcd and Redis; 2 minutes
 //	hot                          64 workers that want the same lock, compared with etcd and Redis; 2 minutes
 //	single                       one worker, compared with two bare etcd transactions; 2 minutes
+//	overload                     32,000 workers flood one member and three, over each protocol, beside nine
+//	                             clients with a TTL of 2 s; 1 minute for each of the six cases in -floods
 //	protected                    one member with TLS and accounts, and one without; 1 minute
 //	sessions                     sessions that stay alive, come and go, or expire; 9 minutes
 //	deadlock                     workers that hold two locks, with and without deadlock detection; 1 minute
@@ -65,11 +67,12 @@ func main() {
 type bench struct {
 	rounds   int
 	scale    float64
-	dir      string // parent of all data directories; on a real disk
-	profile  string // directory for profiles; empty: no profiles
-	binary   string // path of the lockkeeper binary; empty until buildBinary
-	others   string // paths of binaries to compare it with, separated by commas
-	dirCount int    // how many names newDir has returned
+	dir      string         // parent of all data directories; on a real disk
+	profile  string         // directory for profiles; empty: no profiles
+	binary   string         // path of the lockkeeper binary; empty until buildBinary
+	others   string         // paths of binaries to compare it with, separated by commas
+	floods   []overloadCase // the cases of the scenario overload
+	dirCount int            // how many names newDir has returned
 	out      *report
 	log      io.Writer // progress messages
 }
@@ -87,6 +90,7 @@ var scenarios = []struct {
 	{"locks", (*bench).locks},
 	{"hot", (*bench).hot},
 	{"single", (*bench).single},
+	{"overload", (*bench).overload},
 	{"protected", (*bench).protected},
 	{"sessions", (*bench).sessions},
 	{"deadlock", (*bench).deadlock},
@@ -107,7 +111,7 @@ var scenarios = []struct {
 
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	b := &bench{log: stderr}
-	var names, child string
+	var names, floods, child string
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&names, "run", "all", "scenarios, separated by commas: "+strings.Join(scenarioNames(), ", ")+", or all")
@@ -117,6 +121,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.StringVar(&b.profile, "profile", "", "directory for CPU and allocation profiles; empty: no profiles")
 	flags.StringVar(&b.binary, "lockkeeper", "", "lockkeeper binary to measure; empty: build it from the checkout. store, rest, growth, start, sessions and zk-idle ignore it")
 	flags.StringVar(&b.others, "others", "", "for the scenario builds: other lockkeeper binaries, separated by commas")
+	flags.StringVar(&floods, "floods", "all", "for the scenario overload: protocols with cluster sizes, such as stream-1,rest-3,zookeeper-3, or all")
 	flags.StringVar(&child, "child", "", "internal: run as a server process with this JSON configuration")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -129,6 +134,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	chosen, err := selectScenarios(names)
 	if err != nil {
+		return err
+	}
+	if b.floods, err = selectFloods(floods); err != nil {
 		return err
 	}
 	if err := b.createDir(); err != nil {

@@ -1,15 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"path/filepath"
-	"strings"
 )
 
 const (
@@ -44,12 +39,12 @@ func (b *bench) rest(ctx context.Context) (err error) {
 		{series: series{name: "Lockkeeper, acquire and release"}, process: member, profile: "member"},
 	}
 	for _, s := range sides {
-		s.callers = make([]*restClient, connections)
+		s.callers = make([]*restMutex, connections)
 		for i := range s.callers {
-			s.callers[i] = newRESTClient(s.process.address, fmt.Sprintf("bench/%d", i), sessions[i])
+			s.callers[i] = newRESTConn(s.process.address).mutex(fmt.Sprintf("bench/%d", i), sessions[i])
 		}
 		defer s.close()
-		if err := s.measure(ctx, b, b.scaleOps(restOps/10, connections)); err != nil { // warm up
+		if err := s.measure(ctx, b, b.scaleOps(restOps/10, 2*connections)); err != nil { // warm up
 			return err
 		}
 		s.rounds = nil
@@ -60,7 +55,7 @@ func (b *bench) rest(ctx context.Context) (err error) {
 	}
 	for round := range b.rounds {
 		for i := range sides {
-			if err := sides[(i+round)%2].measure(ctx, b, b.scaleOps(restOps, connections)); err != nil {
+			if err := sides[(i+round)%2].measure(ctx, b, b.scaleOps(restOps, 2*connections)); err != nil {
 				return err
 			}
 		}
@@ -78,13 +73,13 @@ func (b *bench) rest(ctx context.Context) (err error) {
 type restTarget struct {
 	series
 	process *childProcess
-	callers []*restClient
+	callers []*restMutex
 	profile string // name of its profiles
 }
 
 func (s *restTarget) close() {
 	for _, c := range s.callers {
-		c.close()
+		c.conn.close()
 	}
 }
 
@@ -94,28 +89,24 @@ func (s *restTarget) measure(ctx context.Context, b *bench, ops int) error {
 	if err != nil {
 		return err
 	}
-	l, err := runOps(ctx, connections, ops, s.process.cpu, func(ctx context.Context, i, _ int) error {
-		return s.callers[i].acquireOrRelease(ctx)
+	l, err := runOps(ctx, connections, ops, s.process.cpu, func(ctx context.Context, caller, i int) error {
+		if i%2 == 0 {
+			return s.callers[caller].Lock(ctx)
+		}
+		return s.callers[caller].Unlock(ctx)
 	})
 	s.rounds = append(s.rounds, l)
 	return errors.Join(err, stop())
 }
 
 // openSessions opens a session for each connection. The sessions live longer than the run.
-func openSessions(ctx context.Context, address string) ([]string, error) {
-	c := newRESTClient(address, "", "")
+func openSessions(ctx context.Context, address string) (ids []string, err error) {
+	c := newRESTConn(address)
 	defer c.close()
-	ids := make([]string, connections)
+	ids = make([]string, connections)
 	for i := range ids {
-		var answer struct {
-			Session string `json:"session"`
-			ID      string `json:"id"`
-		}
-		if err := c.post(ctx, "/v1/sessions", []byte(`{"ttl":"1h"}`), &answer); err != nil {
+		if ids[i], err = c.openSession(ctx, longTTL); err != nil {
 			return nil, err
-		}
-		if ids[i] = answer.Session; ids[i] == "" {
-			ids[i] = answer.ID
 		}
 	}
 	return ids, nil
@@ -133,74 +124,4 @@ func (b *bench) reportREST(empty, ours *series, perBatch float64) {
 		ours: formatNumber(ours.median(perSecond)) + "/s", baseline: formatNumber(empty.median(perSecond)) + "/s by an " + empty.name,
 		got: ours.median(perSecond) / empty.median(perSecond), want: 0.5, unit: "×",
 	})
-}
-
-// A restClient is an HTTP client with one connection, one lock and one session. It is not safe for concurrent
-// use.
-type restClient struct {
-	client    *http.Client
-	transport *http.Transport
-	base      string
-	acquire   string       // URL
-	release   string       // URL
-	body      []byte       // of all acquires and releases
-	reader    bytes.Reader // reads body; reused to avoid allocations
-	response  []byte       // body of the last response; reused
-	sent      int          // acquires and releases sent
-}
-
-func newRESTClient(address, lock, session string) *restClient {
-	t := &http.Transport{MaxConnsPerHost: 1, MaxIdleConnsPerHost: 1, DisableCompression: true}
-	base := "http://" + address
-	return &restClient{
-		client: &http.Client{Transport: t}, transport: t, base: base,
-		acquire: base + "/v1/locks/" + lock + "/acquire",
-		release: base + "/v1/locks/" + lock + "/release",
-		body:    []byte(`{"session":"` + session + `"}`),
-	}
-}
-
-func (c *restClient) close() { c.transport.CloseIdleConnections() }
-
-// acquireOrRelease acquires the lock, or releases it if the previous call acquired it.
-func (c *restClient) acquireOrRelease(ctx context.Context) error {
-	c.sent++
-	if c.sent%2 == 1 {
-		return c.send(ctx, c.acquire, c.body)
-	}
-	return c.send(ctx, c.release, c.body)
-}
-
-// send sends a POST request and reads the response, whose status must be 200.
-func (c *restClient) send(ctx context.Context, url string, body []byte) error {
-	c.reader.Reset(body)
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, &c.reader)
-	if err != nil {
-		return err
-	}
-	r.Header["Content-Type"] = jsonType
-	resp, err := c.client.Do(r)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	b := bytes.NewBuffer(c.response[:0])
-	if _, err := io.Copy(b, resp.Body); err != nil {
-		return err
-	}
-	c.response = b.Bytes()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s: %s", strings.TrimPrefix(url, c.base), resp.Status, c.response)
-	}
-	return nil
-}
-
-var jsonType = []string{"application/json"}
-
-// post sends a request and decodes its JSON response.
-func (c *restClient) post(ctx context.Context, path string, body []byte, response any) error {
-	if err := c.send(ctx, c.base+path, body); err != nil {
-		return err
-	}
-	return json.Unmarshal(c.response, response)
 }

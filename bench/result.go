@@ -28,7 +28,7 @@ func (l *result) rate() float64 { return float64(l.ops) / l.wall.Seconds() }
 func (l *result) timePerOp() time.Duration { return l.wall / time.Duration(l.ops) }
 
 // cpuPerOp returns the CPU time of one operation.
-func (l *result) cpuPerOp() time.Duration { return l.cpu / time.Duration(l.ops) }
+func (l *result) cpuPerOp() time.Duration { return l.cpu / time.Duration(max(1, l.ops)) }
 
 // percentile returns the latency that q percent of the operations did not exceed.
 func (l *result) percentile(q float64) time.Duration {
@@ -90,11 +90,31 @@ func (s *series) median(f func(*result) float64) float64 {
 		values[i] = f(&s.rounds[i])
 	}
 	slices.Sort(values)
-	if n := len(values); n%2 == 0 {
-		return (values[n/2-1] + values[n/2]) / 2
-	}
-	return values[len(values)/2]
+	return quantile(values, 0.5)
 }
+
+// quantile returns the value at the fraction q of sorted values. It interpolates between two neighbours.
+func quantile(sorted []float64, q float64) float64 {
+	at := q * float64(len(sorted)-1)
+	i := int(at)
+	return sorted[i] + (at-float64(i))*(sorted[min(i+1, len(sorted)-1)]-sorted[i])
+}
+
+// ratios has one ratio for each round, in ascending order. The machine's speed changes from round to round, so the
+// median of the ratios says more than the ratio of two medians.
+type ratios []float64
+
+// ratiosOf divides f of a by f of b in each round.
+func ratiosOf(a, b *series, f func(*result) float64) ratios {
+	r := make(ratios, len(a.rounds))
+	for i := range r {
+		r[i] = f(&a.rounds[i]) / f(&b.rounds[i])
+	}
+	slices.Sort(r)
+	return r
+}
+
+func (r ratios) median() float64 { return quantile(r, 0.5) }
 
 func (s *series) lowest(f func(*result) float64) float64 {
 	least := f(&s.rounds[0])

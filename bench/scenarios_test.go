@@ -48,6 +48,15 @@ func TestMultiReportsItsGoal(t *testing.T) {
 	checkGoal(t, report, "multi: time of a cycle", "one lock")
 }
 
+func TestOverloadReportsItsGoals(t *testing.T) {
+	report := runScaledScenario(t, "overload", "0.02", "-floods", "stream-3,rest-1,zookeeper-1")
+	for _, name := range []string{"stream-3", "rest-1", "zookeeper-1"} {
+		checkGoal(t, report, "overload, "+name+": locks lost", "of 9")
+		checkGoal(t, report, "overload, "+name+": p99 of the slowest bystanders", "")
+		checkGoal(t, report, "overload, "+name+": cycles", "at the peak")
+	}
+}
+
 func TestBuildsComparesBinaries(t *testing.T) {
 	b := &bench{dir: t.TempDir(), binary: os.Getenv("LK_TEST_PROGRAM")}
 	if err := b.buildBinary(t.Context()); err != nil {
