@@ -35,6 +35,7 @@ func startLockkeeperWith(ctx context.Context, b *bench, members int, args ...str
 	if err != nil {
 		return nil, err
 	}
+	p.address = addresses[0]
 	clients := make([]*sdk.Client, len(addresses))
 	for i, address := range addresses {
 		c, err := dial(ctx, address)

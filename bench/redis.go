@@ -60,6 +60,7 @@ func startRedis(ctx context.Context, b *bench, _ int) (_ *system, err error) {
 	}
 	p.servers = append(p.servers, server)
 	address := fmt.Sprintf("127.0.0.1:%d", free.Client)
+	p.address = address
 	client := redis.NewClient(&redis.Options{Addr: address, PoolSize: redisConns, MinIdleConns: redisConns})
 	defaultClient := redis.NewClient(&redis.Options{Addr: address})
 	p.closers = append(p.closers, client.Close, defaultClient.Close)

@@ -18,6 +18,7 @@ import (
 type system struct {
 	series
 	version string // versions of the server and the client library
+	address string // host and port of the first server, if the system is Lockkeeper or Redis
 	servers []runningServer
 	closers []func() error // close the clients; called in reverse order
 	client  *sdk.Client    // client of the last member, if the system is Lockkeeper

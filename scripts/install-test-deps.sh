@@ -11,6 +11,7 @@ need ip iproute2                     # network namespaces
 need mkfs.ext4 e2fsprogs             # slow and full disks in internal/e2e/robustness
 need curl curl                       # the commands in README.md
 need jq jq                           # examples/languages
+python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv) # clients/python
 need node nodejs                     # examples/languages
 need cron cron                       # examples/cron
 need faketime faketime               # examples/cron
