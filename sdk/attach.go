@@ -47,18 +47,13 @@ func (c *Client) attachLocked(s *Session) {
 	c.startRenewalLocked(k)
 }
 
-// startRenewalLocked sends a keepalive (wire.Touch), or a request to open or attach a session. A keepalive is
-// always sent at once. An open or attach request waits in the backlog if the stream is full.
+// startRenewalLocked sends a keepalive (wire.Touch), or a request to open or attach a session.
 func (c *Client) startRenewalLocked(k *call) {
 	c.registerLocked(k)
 	if c.stream.pendingRenewals++; c.stream.pendingRenewals == 1 {
 		c.stream.lastProgress = c.cfg.clock()
 	}
-	if k.frame.Kind == wire.Touch || !c.stream.full() {
-		c.sendLocked(k)
-	} else {
-		c.backlog = append(c.backlog, k)
-	}
+	c.sendOrBacklogLocked(k)
 	c.wakeKeepAliveLoop()
 }
 

@@ -43,6 +43,7 @@ type call struct {
 	answered  bool          // has had an answer since it was last sent
 	maybeDone bool          // an earlier attempt may have taken effect
 	sends     int           // how often it was sent, over all streams
+	size      int           // of its frame in bytes, when it was last sent
 	firstSent time.Duration // when it was first sent
 	lastSent  time.Duration // when it was last sent
 	retryAt   time.Duration // when a delayed call is sent again
@@ -167,10 +168,8 @@ func (c *Client) routeLocked(k *call) {
 		c.attachLocked(k.session)
 	case c.stream == nil || c.stream.draining:
 		c.awaitingStream = append(c.awaitingStream, k)
-	case c.stream.full():
-		c.backlog = append(c.backlog, k)
 	default:
-		c.sendLocked(k)
+		c.sendOrBacklogLocked(k)
 	}
 }
 
@@ -183,8 +182,9 @@ func (c *Client) sendLocked(k *call) {
 		k.firstSent = k.lastSent
 	}
 	k.inFlight, k.answered = true, false
-	c.stream.inFlight++
-	if !c.stream.queueFrame(&k.frame) {
+	k.size = c.stream.queueFrame(&k.frame)
+	c.stream.occupy(k)
+	if k.size == 0 {
 		c.finishLocked(k, fmt.Errorf("%w: the member accepts at most %d bytes", ErrTooLarge, c.stream.maxMessageBytes))
 	}
 }
@@ -221,20 +221,11 @@ func (c *Client) clearInFlightLocked(k *call) {
 		return
 	}
 	if !k.queued {
-		c.stream.inFlight--
+		c.stream.vacate(k)
 	}
 	k.queued = false
 	c.sendBacklogLocked()
 	c.stream.failIfDrained()
-}
-
-func (c *Client) sendBacklogLocked() {
-	for len(c.backlog) > 0 && !c.stream.full() {
-		next := c.backlog[0]
-		c.backlog[0] = nil
-		c.backlog = c.backlog[1:]
-		c.routeLocked(next)
-	}
 }
 
 func (c *Client) retryLaterLocked(k *call, d time.Duration) {

@@ -30,7 +30,6 @@ type Client struct {
 	calls          map[uint64]*call             // calls without a result, by id
 	awaitingStream []*call                      // calls that wait for the next stream, except those in Session.awaitingAttach
 	delayed        []*call                      // calls that wait for their next retry
-	backlog        []*call                      // calls that wait until the stream is no longer full
 	releasing      map[string][]*call           // background releases without a result, by the name of each lock
 	releaseCount   int                          // number of these calls
 	sessions       map[uint64]*Session          // sessions that have not ended, by number

@@ -273,7 +273,7 @@ func (c *Client) onDisconnect(st *stream) {
 	for _, sub := range c.subscriptions {
 		sub.impl.disconnected()
 	}
-	c.backlog, c.awaitingStream, c.delayed = nil, nil, nil
+	c.awaitingStream, c.delayed = nil, nil
 	for _, k := range slices.SortedFunc(maps.Values(c.calls), func(a, b *call) int { return int(a.frame.ID) - int(b.frame.ID) }) {
 		k.maybeDone = k.maybeDone || k.inFlight
 		k.inFlight, k.queued = false, false

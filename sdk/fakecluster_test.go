@@ -32,6 +32,9 @@ type fakeCluster struct {
 	delay   func(f *wire.Frame) bool // reports whether runDelayed executes the request later; nil: never
 	delayed []func()
 
+	maxInFlight, maxFrame int64         // limits in the answer to HELLO; 0: none
+	writeTime             time.Duration // that each KiB of a message takes to arrive
+
 	omitNames bool // answers to an attach contain no lock names, as from a member of an older version
 
 	down         map[string]bool                         // endpoints that reject connections
@@ -89,7 +92,7 @@ func (c *fakeCluster) dial(_ context.Context, endpoint string) (transport, error
 	if c.down[endpoint] {
 		return nil, errors.New("connection refused")
 	}
-	s := &fakeStream{cluster: c, endpoint: endpoint, answers: make(chan []byte, 1000), closed: make(chan struct{})}
+	s := &fakeStream{cluster: c, endpoint: endpoint, answers: make(chan []byte, 10000), closed: make(chan struct{})}
 	c.streams = append(c.streams, s)
 	return s, nil
 }
@@ -207,6 +210,7 @@ func (s *fakeStream) Read() ([]byte, error) {
 }
 
 func (s *fakeStream) Write(message []byte) error {
+	time.Sleep(s.cluster.writeTime * time.Duration(len(message)>>10))
 	s.cluster.mu.Lock()
 	defer s.cluster.mu.Unlock()
 	var f wire.Frame
@@ -301,7 +305,7 @@ func (s *fakeStream) executeLocked(f *wire.Frame) *wire.Frame {
 	}
 	switch f.Kind {
 	case wire.Hello:
-		return &wire.Frame{Member: s.endpoint}
+		return &wire.Frame{Member: s.endpoint, MaxInFlight: c.maxInFlight, MaxFrame: c.maxFrame}
 	case wire.Open:
 		c.lastID++
 		c.attachLocked(c.lastID, s)

@@ -50,6 +50,7 @@ func (c *Client) runDueLocked(now time.Duration) time.Duration {
 		next = min(next, st.drainDeadline-now)
 	default:
 		c.sendKeepAliveLocked(now, shortest, &next)
+		c.resumeLocked(now, &next)
 		c.checkOverdueLocked(now, &next)
 	}
 	c.nextCheck = 0

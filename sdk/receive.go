@@ -24,21 +24,27 @@ func (c *Client) readLoop(st *stream) {
 			st.fail(fmt.Errorf("read: %w", err))
 			return
 		}
-		d := wire.NewDecoder(message)
-		for {
-			if err := d.Next(&f); errors.Is(err, io.EOF) {
-				break
-			} else if err != nil {
-				st.fail(fmt.Errorf("invalid message from the member: %w", err))
-				return
-			}
-			c.mu.Lock()
-			if !st.removed {
-				c.handleFrameLocked(st, &f)
-			}
-			c.mu.Unlock()
+		if err := c.handleMessage(st, message, &f); err != nil {
+			st.fail(fmt.Errorf("invalid message from the member: %w", err))
+			return
 		}
 	}
+}
+
+// handleMessage handles the frames of one message, which it decodes into f. It locks Client.mu only once: otherwise the
+// reader would queue behind the goroutines that it has just woken, for each frame ahead of a keepalive's answer.
+func (c *Client) handleMessage(st *stream, message []byte, f *wire.Frame) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for d := wire.NewDecoder(message); !st.removed; {
+		if err := d.Next(f); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return err
+		}
+		c.handleFrameLocked(st, f)
+	}
+	return nil
 }
 
 func (c *Client) handleFrameLocked(st *stream, f *wire.Frame) {
@@ -81,7 +87,14 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 	k.answered = true
 	if k.renewal {
 		st.pendingRenewals--
-		st.lastProgress = c.cfg.clock()
+	}
+	if f.Code == wire.CodeTooManyRequests {
+		c.slowDownLocked(k, f)
+	} else {
+		st.speedUp()
+		if k.renewal {
+			st.lastProgress = c.cfg.clock()
+		}
 	}
 	if f.Kind == wire.OK {
 		c.handleOKLocked(k, f)
@@ -157,6 +170,9 @@ func (c *Client) startDrainLocked(st *stream) {
 // pause that the member asks for, so that the retries do not arrive together.
 func retryDelay(answer *wire.Frame, k *call) time.Duration {
 	pause := min(max(time.Duration(answer.RetryMS)*time.Millisecond, minRetryDelay), maxRetryDelay)
+	if k.renewal && answer.Code == wire.CodeTooManyRequests { // a session with a short TTL cannot wait that long
+		pause = min(pause, minRetryDelay<<min(k.sends-1, 8))
+	}
 	return pause/2 + pause/2*time.Duration(k.frame.ID%8)/8
 }
 
@@ -189,7 +205,7 @@ func (c *Client) handleWaitingLocked(f *wire.Frame) {
 	}
 	if !k.queued {
 		k.queued = true
-		c.stream.inFlight--
+		c.stream.vacate(k)
 		c.sendBacklogLocked()
 		c.stream.failIfDrained()
 	}

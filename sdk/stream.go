@@ -14,7 +14,6 @@ import (
 type stream struct {
 	transport       transport
 	endpoint        string
-	maxInFlight     int // when inFlight has reached it, only keepalives are sent; 0: no limit
 	maxMessageBytes int // size of the largest message that the member accepts; 0: no limit
 
 	wakeWriter chan struct{} // makes writeLoop look for new messages
@@ -23,13 +22,14 @@ type stream struct {
 	err        error // why the stream failed; valid after broken is closed
 
 	// Guarded by Client.mu.
+	flow
 	outgoing         [][]byte      // messages to write; each contains one or more frames
+	outgoingFirst    [][]byte      // the same for renewals; written before outgoing
 	hasWriter        bool          // writeLoop or a caller of submit is responsible for writing outgoing
-	unsentBytes      int           // size of outgoing and of the message that is being written
+	unsentBytes      int           // size of all messages to write, and of the one that is being written
 	spareBuffer      []byte        // reused for the next message
-	inFlight         int           // sent requests without an answer, keepalives included, except those that wait in a queue at the member
 	pendingRenewals  int           // unanswered keepalives, OPENs and ATTACHes; see call.renewal
-	lastProgress     time.Duration // when pendingRenewals last rose from 0, or when a renewal was last answered
+	lastProgress     time.Duration // when pendingRenewals last rose from 0, or when the member last answered a renewal without being too busy
 	keepAliveSent    time.Duration // when the last keepalive was sent; before the first one, when the client connected
 	keepAlivePending bool          // the last keepalive has no answer yet
 	overdueChecked   time.Duration // when checkOverdueLocked last ran
@@ -40,19 +40,9 @@ type stream struct {
 
 func newStream(t transport, endpoint string, hello *wire.Frame) *stream {
 	return &stream{
-		transport: t, endpoint: endpoint, maxInFlight: requestSlots(int(hello.MaxInFlight)), maxMessageBytes: int(hello.MaxFrame),
+		transport: t, endpoint: endpoint, flow: newFlow(int(hello.MaxInFlight)), maxMessageBytes: int(hello.MaxFrame),
 		wakeWriter: make(chan struct{}, 1), broken: make(chan struct{}),
 	}
-}
-
-// requestSlots returns how many requests other than keepalives may be in flight. limit is the member's limit
-// for all requests. A sixteenth of it, at least one, is reserved for keepalives, unless limit is 1. In limit
-// and in the result, 0 means no limit.
-func requestSlots(limit int) int {
-	if limit <= 1 {
-		return limit
-	}
-	return limit - max(1, limit/16)
 }
 
 // fail makes serveStream end the stream. The first error is kept.
@@ -63,10 +53,6 @@ func (st *stream) fail(err error) {
 	})
 }
 
-// full reports whether requests must wait until others are answered. Keepalives do not wait: requestSlots
-// reserves room for them.
-func (st *stream) full() bool { return st.maxInFlight > 0 && st.inFlight >= st.maxInFlight }
-
 // failIfDrained ends the stream of a stopping member when no request is in flight. It does not wait for
 // requests in a queue, for example for a lock: the stopping member will not answer them, and the client
 // sends them again over the next stream. Client.mu must be held.
@@ -76,29 +62,34 @@ func (st *stream) failIfDrained() {
 	}
 }
 
-// queueFrame adds a frame to the last message in outgoing, or to a new one if the last would become too large.
-// It returns false if the frame alone is larger than a message may be. Client.mu must be held.
-func (st *stream) queueFrame(f *wire.Frame) bool {
-	if len(st.outgoing) == 0 {
-		st.outgoing, st.spareBuffer = append(st.outgoing, st.spareBuffer[:0]), nil
+// queueFrame adds a frame to the last message of its queue, or to a new one if the last would become too large. It
+// returns the size of the frame, or 0 if the frame alone is larger than a message may be. Client.mu must be held.
+func (st *stream) queueFrame(f *wire.Frame) (size int) {
+	queue := &st.outgoing
+	if rankOf(f.Kind) == rankRenewal {
+		queue = &st.outgoingFirst
 	}
-	n := len(st.outgoing) - 1
-	before := len(st.outgoing[n])
-	buffer := wire.AppendFrame(st.outgoing[n], f)
-	size := len(buffer) - before
+	messages := *queue
+	if len(messages) == 0 {
+		messages, st.spareBuffer = append(messages, st.spareBuffer[:0]), nil
+	}
+	n := len(messages) - 1
+	before := len(messages[n])
+	buffer := wire.AppendFrame(messages[n], f)
+	size = len(buffer) - before
 	switch {
 	case st.maxMessageBytes > 0 && size > st.maxMessageBytes:
-		st.outgoing[n] = buffer[:before]
-		return false
+		return 0
 	case st.maxMessageBytes > 0 && len(buffer) > st.maxMessageBytes:
-		st.outgoing[n] = buffer[:before]
-		st.outgoing = append(st.outgoing, append([]byte(nil), buffer[before:]...))
+		messages[n] = buffer[:before]
+		messages = append(messages, append([]byte(nil), buffer[before:]...))
 	default:
-		st.outgoing[n] = buffer
+		messages[n] = buffer
 	}
+	*queue = messages
 	st.unsentBytes += size
 	st.wakeWriterIfNone()
-	return true
+	return size
 }
 
 // wakeWriterIfNone makes writeLoop write what is in outgoing, unless another goroutine is about to do so.
@@ -168,19 +159,22 @@ func (st *stream) nextMessage(c *Client, written []byte) []byte {
 	return st.takeMessage()
 }
 
-// takeMessage removes and returns the oldest message. Client.mu must be held.
+// takeMessage removes and returns the next message to write. Client.mu must be held.
 func (st *stream) takeMessage() []byte {
-	next := st.outgoing[0]
-	st.outgoing[0] = nil
-	if st.outgoing = st.outgoing[1:]; len(st.outgoing) == 0 {
-		st.outgoing = nil
+	queue := &st.outgoing
+	if len(st.outgoingFirst) > 0 {
+		queue = &st.outgoingFirst
+	}
+	next := (*queue)[0]
+	(*queue)[0] = nil
+	if *queue = (*queue)[1:]; len(*queue) == 0 {
+		*queue = nil
 	}
 	return next
 }
 
-// hasMessage reports whether there is something to write. A message is empty if queueFrame has rejected its
-// only frame. Client.mu must be held.
-func (st *stream) hasMessage() bool { return len(st.outgoing) > 0 && len(st.outgoing[0]) > 0 }
+// hasMessage reports whether there is something to write. Client.mu must be held.
+func (st *stream) hasMessage() bool { return len(st.outgoing) > 0 || len(st.outgoingFirst) > 0 }
 
 // noteWritten subtracts a written message from unsentBytes, and keeps its buffer for the next one. Client.mu must be
 // held.
@@ -214,11 +208,11 @@ func (c *Client) writeLoop(st *stream) {
 
 // busy reports whether the client has more than busyCalls pending calls. Calls that wait for a lock count,
 // too: one message of the member can end several of them, and their callers then send new requests at the
-// same time.
+// same time. It returns false if a renewal is due: the writer would yield to every runnable goroutine.
 func (st *stream) busy(c *Client) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.calls) > busyCalls
+	return len(c.calls) > busyCalls && len(st.outgoingFirst) == 0
 }
 
 const busyCalls = 2
