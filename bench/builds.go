@@ -3,9 +3,7 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 )
@@ -34,7 +32,7 @@ func (b *bench) builds(ctx context.Context) error {
 			return nil, err
 		}
 		return s.system, nil
-	}, newZKLocksComparison("builds, zk-locks", 64))
+	}, newZKLocksComparison("builds, zk-locks", zkWorkers))
 }
 
 // compareBuilds calls start with each binary as b.binary, and runs the comparisons.
@@ -58,20 +56,9 @@ func (b *bench) compareBuilds(ctx context.Context, start func() (*system, error)
 		}
 		c.report(b, systems...)
 		for _, other := range systems[1:] {
-			b.out.note("figures of %s divided by those of %s, median (quartiles) of the rounds: rate %s, CPU %s", systems[0].name, other.name,
-				ratioQuartiles(&systems[0].series, &other.series, perSecond), ratioQuartiles(&systems[0].series, &other.series, cpuNsPerOp))
+			b.out.note("figures of %s divided by those of %s: rate %s, CPU %s", systems[0].name, other.name,
+				ratiosOf(&systems[0].series, &other.series, perSecond), ratiosOf(&systems[0].series, &other.series, cpuNsPerOp))
 		}
 	}
 	return nil
-}
-
-// ratioQuartiles divides f of a by f of b in each round, and returns the median and the quartiles as text.
-func ratioQuartiles(a, b *series, f func(*result) float64) string {
-	ratios := make([]float64, len(a.rounds))
-	for i := range ratios {
-		ratios[i] = f(&a.rounds[i]) / f(&b.rounds[i])
-	}
-	slices.Sort(ratios)
-	n := len(ratios)
-	return fmt.Sprintf("%.2f (%.2f to %.2f)", ratios[n/2], ratios[n/4], ratios[3*n/4])
 }

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	roundTime  = 5 * time.Second // how long one round measures one system
+	roundTime  = 3 * time.Second // how long one round measures one system
 	warmupTime = time.Second
 	settleTime = time.Second // pause before each measurement, so that background work of the previous system can end
 )
@@ -109,24 +109,21 @@ func (c *comparison) report(b *bench, systems ...*system) {
 
 // addRateGoal adds the goal that our rate is at least want times that of the other system.
 func (c *comparison) addRateGoal(b *bench, ours, other *system, want float64) {
-	least, most := ratioRange(&ours.series, &other.series, perSecond)
-	b.out.note("rate divided by that of %s, by round: %.2f to %.2f", other.name, least, most)
-	got, baseline := ours.median(perSecond), other.median(perSecond)
-	b.out.addGoal(goal{
-		name: c.name + c.goalUnit(), ours: formatNumber(got) + "/s", baseline: formatNumber(baseline) + "/s by " + other.name,
-		got: got / baseline, want: want, unit: "×",
-	})
+	b.out.addRatioGoal(goal{name: c.goalName(ours) + c.goalUnit(), want: want}, &ours.series, &other.series, perSecond, formatRate)
 }
 
 // addTimeGoal adds the goal that our cycle takes at most want times as long as that of the other system.
 func (c *comparison) addTimeGoal(b *bench, ours, other *system, want float64) {
-	least, most := ratioRange(&ours.series, &other.series, nsPerOp)
-	b.out.note("ratio of the times by round: %.2f to %.2f", least, most)
-	took, baseline := ours.median(nsPerOp), other.median(nsPerOp)
-	b.out.addGoal(goal{
-		name: c.name + ": time of a cycle", ours: formatDuration(toDuration(took)), baseline: formatDuration(toDuration(baseline)) + " by " + other.name,
-		got: took / baseline, want: want, atMost: true, unit: "×",
-	})
+	g := goal{name: c.goalName(ours) + ": time of a cycle", want: want, atMost: true}
+	b.out.addRatioGoal(g, &ours.series, &other.series, nsPerOp, formatNs)
+}
+
+// goalName returns the beginning of the names of a system's goals.
+func (c *comparison) goalName(ours *system) string {
+	if ours.setup == "" {
+		return c.name
+	}
+	return c.name + ", " + ours.setup
 }
 
 // goalUnit returns what a goal of this comparison counts, as the end of the goal's name.

@@ -11,6 +11,12 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
+// Names of alternative client settings for Lockkeeper.
+const (
+	noWait         = "no wait for releases"  // Hold.Release instead of Unlock
+	ownConnections = "a connection for each" // each worker has its own client
+)
+
 // startLockkeeper starts a Lockkeeper cluster, and one client for each member. The workers share the clients.
 func startLockkeeper(ctx context.Context, b *bench, members int) (*system, error) {
 	return startLockkeeperWith(ctx, b, members)
@@ -36,34 +42,76 @@ func startLockkeeperWith(ctx context.Context, b *bench, members int, args ...str
 		return nil, err
 	}
 	p.address = addresses[0]
-	clients := make([]*sdk.Client, len(addresses))
-	for i, address := range addresses {
-		c, err := dial(ctx, address)
-		if err != nil {
-			return nil, err
+	connect := func(n int) ([]*sdk.Client, error) {
+		clients := make([]*sdk.Client, n)
+		for i := range clients {
+			c, err := dial(ctx, addresses[i%len(addresses)])
+			if err != nil {
+				return nil, err
+			}
+			clients[i] = c
+			p.closers = append(p.closers, func() error { return closeClient(c) })
 		}
-		clients[i], p.client = c, c
-		p.closers = append(p.closers, func() error { return closeClient(c) })
+		return clients, nil
 	}
-	p.mutexes = func(_ context.Context, names []string) ([]mutex, error) {
+	clients, err := connect(members)
+	if err != nil {
+		return nil, err
+	}
+	p.client = clients[members-1]
+	p.mutexes = sdkMutexes(clients, newSDKMutex)
+	p.variants = map[string]func(context.Context, []string) ([]mutex, error){
+		noWait: sdkMutexes(clients, newNoWaitMutex),
+		ownConnections: func(ctx context.Context, names []string) ([]mutex, error) {
+			own, err := connect(len(names))
+			if err != nil {
+				return nil, err
+			}
+			return sdkMutexes(own, newSDKMutex)(ctx, names)
+		},
+	}
+	return p, nil
+}
+
+// sdkMutexes returns a function for system.mutexes, which spreads the mutexes over clients.
+func sdkMutexes(clients []*sdk.Client, adapt func(*sdk.Mutex) mutex) func(context.Context, []string) ([]mutex, error) {
+	return func(_ context.Context, names []string) ([]mutex, error) {
 		list := make([]mutex, len(names))
 		for i, name := range names {
-			list[i] = sdkMutex{clients[i%len(clients)].Mutex(name)}
+			list[i] = adapt(clients[i%len(clients)].Mutex(name))
 		}
 		return list, nil
 	}
-	return p, nil
 }
 
 // A sdkMutex makes an [sdk.Mutex] a mutex: its Lock does not return the hold. The Unlock of the sdk.Mutex releases
 // that hold.
 type sdkMutex struct{ *sdk.Mutex }
 
+func newSDKMutex(m *sdk.Mutex) mutex { return sdkMutex{m} }
+
 // Lock implements mutex.
 func (m sdkMutex) Lock(ctx context.Context) error {
 	_, err := m.Mutex.Lock(ctx)
 	return err
 }
+
+// A noWaitMutex is a mutex whose Unlock does not wait for the member.
+type noWaitMutex struct {
+	mutex *sdk.Mutex
+	hold  *sdk.Hold
+}
+
+func newNoWaitMutex(m *sdk.Mutex) mutex { return &noWaitMutex{mutex: m} }
+
+// Lock implements mutex.
+func (m *noWaitMutex) Lock(ctx context.Context) (err error) {
+	m.hold, err = m.mutex.Lock(ctx)
+	return err
+}
+
+// Unlock implements mutex.
+func (m *noWaitMutex) Unlock(context.Context) error { return m.hold.Release() }
 
 // dial connects a client to a running member.
 func dial(ctx context.Context, address string, opts ...sdk.Option) (*sdk.Client, error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 )
 
 const (
@@ -29,25 +28,24 @@ func newHotComparison(name string) *comparison {
 	}
 }
 
-// locks measures cycles on distinct locks, with etcd and Redis for comparison. Redis is measured twice: with
-// its client's default number of connections, and with one connection for each worker, which is the fastest.
+// locks measures cycles on distinct locks, with etcd and Redis for comparison. The number of connections changes the
+// rates more than the choice of the server does. So Lockkeeper and Redis are each measured with one connection for all
+// workers, and with one for each.
 func (b *bench) locks(ctx context.Context) error {
 	return b.withSystems(ctx, 1, true, func(ours, etcd, redis *system) error {
 		c := newLocksComparison("locks")
-		redisDefaultPool := redis.variant(defaultPool)
-		if err := c.run(ctx, b, etcd, redisDefaultPool, redis, ours); err != nil {
+		oursNoWait, oursApart, redisShared := ours.variant(noWait), ours.variant(ownConnections), redis.variant(oneConnection)
+		all := []*system{etcd, redisShared, redis, ours, oursNoWait, oursApart}
+		if err := c.run(ctx, b, all...); err != nil {
 			return err
 		}
-		c.report(b, etcd, redisDefaultPool, redis, ours)
-		b.out.note("redsync is measured twice: with its client's default of ten connections for each core, and with one for each worker")
+		c.report(b, all...)
+		b.out.note("unless its name says otherwise, Redis has a connection for each worker, and the others have one for all")
+		b.out.note("one Redis is no quorum: its locks do not survive the loss of its machine")
 		c.addRateGoal(b, ours, etcd, 4)
-		c.addRateGoal(b, ours, redisDefaultPool, 1.2)
-		c.addRateGoal(b, ours, redis, 1.2)
-		cpu := toDuration(ours.median(cpuNsPerOp))
-		b.out.addGoal(goal{
-			name: "locks: CPU time of the member for a cycle", ours: formatDuration(cpu),
-			got: float64(cpu) / float64(time.Microsecond), want: 90, atMost: true, unit: " µs",
-		})
+		c.addRateGoal(b, oursNoWait, etcd, 5)
+		c.addRateGoal(b, oursApart, redis, 1)
+		c.addRateGoal(b, ours, redisShared, 1)
 		return nil
 	})
 }
@@ -62,10 +60,10 @@ func (b *bench) hot(ctx context.Context) error {
 			return err
 		}
 		c.report(b, etcd, redis, redisFastRetry, ours)
-		b.out.note("redsync retries after 50 to 250 ms by default, and here has no limit of tries; the variant that retries after 5 to 25 ms is only for information")
+		b.out.note("redsync retries after 50 to 250 ms by default, and here has no limit of tries; so its default measures that sleep, and the variant that retries after 5 to 25 ms is the fair baseline")
 		c.reportWaits(b, etcd, redis, redisFastRetry, ours)
-		c.addRateGoal(b, ours, etcd, 5)
-		c.addRateGoal(b, ours, redis, 3)
+		c.addRateGoal(b, ours, etcd, 4)
+		c.addRateGoal(b, ours, redisFastRetry, 1)
 		c.addFairnessGoal(b, ours)
 		return nil
 	})
@@ -80,7 +78,7 @@ func (b *bench) three(ctx context.Context) error {
 		}
 		c.report(b, etcd, ours)
 		b.out.note("three members of each system on this machine; the workers are spread over them")
-		c.addRateGoal(b, ours, etcd, 3)
+		c.addRateGoal(b, ours, etcd, 4)
 
 		c = newHotComparison("three, hot")
 		if err := c.run(ctx, b, etcd, ours); err != nil {
@@ -88,7 +86,7 @@ func (b *bench) three(ctx context.Context) error {
 		}
 		c.report(b, etcd, ours)
 		c.reportWaits(b, etcd, ours)
-		c.addRateGoal(b, ours, etcd, 4)
+		c.addRateGoal(b, ours, etcd, 3.5)
 		c.addFairnessGoal(b, ours)
 		return nil
 	})

@@ -4,11 +4,13 @@
 // or MISSED. A missed goal does not fail the run.
 //
 //	go run . -run all -rounds 5
+//	go run . -run main -rounds 3   # the scenarios in mainScenarios; 11 minutes
 //
 // The scenarios, with their duration for five rounds:
 //
 //	store, rest, growth, start   creates, the REST API, growing data, start-up time; some minutes each
 //	storage                      pauses during a checkpoint, recovery after a kill; 1 minute
+//	footprint                    memory and disk during a million cycles; 1 minute
 //	locks                        256 workers with a lock each, compared with etcd and Redis; 2 minutes
 //	hot                          64 workers that want the same lock, compared with etcd and Redis; 2 minutes
 //	single                       one worker, compared with two bare etcd transactions; 2 minutes
@@ -20,8 +22,9 @@
 //	multi                        one worker that takes ten locks together, compared with one lock; 1 minute
 //	three                        the scenarios locks and hot, with three members each; 3 minutes
 //	zk-locks                     go-zookeeper's Lock on distinct paths. Each scenario from zk-locks to
-//	                             zk-three is compared with Apache ZooKeeper and takes 2 to 4 minutes
-//	zk-hot                       the same on one path
+//	                             zk-three is compared with Apache ZooKeeper and takes 1 to 4 minutes
+//	zk-sessions                  the same with 1 and with 256 sessions, instead of 64
+//	zk-hot                       zk-locks on one path
 //	zk-ops                       creates, deletes and reads
 //	zk-curator                   Curator's InterProcessMutex
 //	zk-fan                       one watch event for 10,000 clients
@@ -88,6 +91,7 @@ var scenarios = []struct {
 	{"growth", (*bench).growth},
 	{"start", (*bench).start},
 	{"storage", (*bench).storage},
+	{"footprint", (*bench).footprint},
 	{"locks", (*bench).locks},
 	{"hot", (*bench).hot},
 	{"single", (*bench).single},
@@ -98,6 +102,7 @@ var scenarios = []struct {
 	{"multi", (*bench).multi},
 	{"three", (*bench).three},
 	{"zk-locks", (*bench).zkLocks},
+	{"zk-sessions", (*bench).zkSessions},
 	{"zk-hot", (*bench).zkHot},
 	{"zk-ops", (*bench).zkOps},
 	{"zk-curator", (*bench).zkCurator},
@@ -111,12 +116,15 @@ var scenarios = []struct {
 	{"builds", (*bench).builds},
 }
 
+// mainScenarios are the scenarios of "-run main".
+const mainScenarios = "footprint,locks,hot,single,overload,three,zk-locks"
+
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	b := &bench{log: stderr}
 	var names, floods, child string
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	flags.StringVar(&names, "run", "all", "scenarios, separated by commas: "+strings.Join(scenarioNames(), ", ")+", or all")
+	flags.StringVar(&names, "run", "all", "scenarios, separated by commas: "+strings.Join(scenarioNames(), ", ")+"; or main, or all")
 	flags.IntVar(&b.rounds, "rounds", 5, "how often each system is measured; the report shows medians")
 	flags.Float64Var(&b.scale, "scale", 1, "factor for all counts and durations; below 1, use it only for the scenario builds, or to check that the scenarios run")
 	flags.StringVar(&b.dir, "dir", "out", "directory for data, which is removed at the end; must be on a real disk")
@@ -170,15 +178,18 @@ func scenarioNames() (names []string) {
 	return names
 }
 
-// selectScenarios parses the value of -run: "all", or names separated by commas.
+// selectScenarios parses the value of -run: "all", "main", or names separated by commas.
 func selectScenarios(names string) ([]string, error) {
-	if names == "all" {
+	switch names {
+	case "all":
 		return scenarioNames(), nil
+	case "main":
+		names = mainScenarios
 	}
 	chosen := strings.Split(names, ",")
 	for _, name := range chosen {
 		if !slices.Contains(scenarioNames(), name) {
-			return nil, fmt.Errorf("-run %q: unknown scenario %q; use all, or some of %s", names, name, strings.Join(scenarioNames(), ","))
+			return nil, fmt.Errorf("-run %q: unknown scenario %q; use all, main, or some of %s", names, name, strings.Join(scenarioNames(), ","))
 		}
 	}
 	return chosen, nil

@@ -64,7 +64,7 @@ type overloadResult struct {
 // bystanders: clients with a short TTL that send few requests.
 func (b *bench) overload(ctx context.Context) error {
 	for _, c := range b.floods {
-		r := &overloadResult{peak: series{name: "peak"}, flood: series{name: "flood"}}
+		r := &overloadResult{peak: series{name: "the peak load"}, flood: series{name: "the flood"}}
 		for round := range b.rounds {
 			if err := b.overloadRound(ctx, c, r); err != nil {
 				return fmt.Errorf("%v: %w", c, err)
@@ -184,9 +184,5 @@ func (b *bench) reportOverload(c overloadCase, r *overloadResult) {
 		name: name + ": p99 of the slowest bystanders", ours: formatDuration(p99),
 		got: p99.Seconds(), want: 1, atMost: true, unit: " s",
 	})
-	b.out.addGoal(goal{
-		name: name + ": cycles", ours: fmt.Sprintf("%s/s, %d errors", formatNumber(r.flood.median(perSecond)), r.errors.Count),
-		baseline: formatNumber(r.peak.median(perSecond)) + "/s at the peak",
-		got:      ratiosOf(&r.flood, &r.peak, perSecond).median(), want: 0.8, unit: "×",
-	})
+	b.out.addRatioGoal(goal{name: name + ": cycles", want: 0.8}, &r.flood, &r.peak, perSecond, formatRate)
 }

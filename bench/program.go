@@ -85,6 +85,14 @@ func (p *program) stop() error {
 	return err
 }
 
+// kill kills the program with SIGKILL and waits for its exit.
+func (p *program) kill() error {
+	err := p.cmd.Process.Kill()
+	p.discardOutput()
+	_ = p.cmd.Wait() // reports the signal
+	return err
+}
+
 // javaExitOnSIGTERM is the exit code of a Java program after an orderly shutdown by SIGTERM.
 const javaExitOnSIGTERM = 128 + int(syscall.SIGTERM)
 

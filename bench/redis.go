@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/go-redsync/redsync/v4"
@@ -19,8 +20,8 @@ import (
 
 // Names of alternative client settings for Redis.
 const (
-	defaultPool = "default pool" // go-redis' default number of connections, ten for each core
-	fastRetry   = "fast retry"   // a shorter retry delay than redsync's default
+	oneConnection = "one pipelined connection" // all workers share it, as they share the SDK's
+	fastRetry     = "fast retry"               // a shorter retry delay than redsync's default
 )
 
 const (
@@ -62,8 +63,8 @@ func startRedis(ctx context.Context, b *bench, _ int) (_ *system, err error) {
 	address := fmt.Sprintf("127.0.0.1:%d", free.Client)
 	p.address = address
 	client := redis.NewClient(&redis.Options{Addr: address, PoolSize: redisConns, MinIdleConns: redisConns})
-	defaultClient := redis.NewClient(&redis.Options{Addr: address})
-	p.closers = append(p.closers, client.Close, defaultClient.Close)
+	pipelined, closePipelined := newPipelinedRedis(address)
+	p.closers = append(p.closers, client.Close, closePipelined)
 	if err := waitForRedis(ctx, client); err != nil {
 		return nil, fmt.Errorf("%w; its log: %s", err, server.logTail())
 	}
@@ -72,10 +73,70 @@ func startRedis(ctx context.Context, b *bench, _ int) (_ *system, err error) {
 	}
 	p.mutexes = redisMutexes(client)
 	p.variants = map[string]func(context.Context, []string) ([]mutex, error){
-		defaultPool: redisMutexes(defaultClient),
-		fastRetry:   redisMutexes(client, redsync.WithRetryDelayFunc(fastRetryDelay)),
+		oneConnection: redisMutexes(pipelined),
+		fastRetry:     redisMutexes(client, redsync.WithRetryDelayFunc(fastRetryDelay)),
 	}
 	return p, nil
+}
+
+// newPipelinedRedis returns a client that sends the commands of all its callers together on one connection. The caller
+// must call stop, after the last command.
+func newPipelinedRedis(address string) (client *redis.Client, stop func() error) {
+	queue := make(redisQueue, redisConns)
+	client, conn := redis.NewClient(&redis.Options{Addr: address}), redis.NewClient(&redis.Options{Addr: address, PoolSize: 1})
+	client.AddHook(queue)
+	var sender sync.WaitGroup
+	sender.Go(func() { queue.send(conn) })
+	return client, func() error {
+		close(queue)
+		sender.Wait()
+		return errors.Join(client.Close(), conn.Close())
+	}
+}
+
+// A redisQueue is a redis.Hook that collects a client's commands for a pipeline.
+type redisQueue chan queuedCommand
+
+type queuedCommand struct {
+	redis.Cmder
+	answered chan struct{}
+}
+
+// send sends the commands that have arrived, waits for their answers, and repeats that until q is closed.
+func (q redisQueue) send(conn *redis.Client) {
+	ctx := context.Background()
+	for first := range q {
+		batch := []queuedCommand{first}
+		for range len(q) {
+			batch = append(batch, <-q)
+		}
+		pipeline := conn.Pipeline()
+		for _, c := range batch {
+			_ = pipeline.Process(ctx, c.Cmder) // only appends the command
+		}
+		_, _ = pipeline.Exec(ctx) // each command gets its own error
+		for _, c := range batch {
+			close(c.answered)
+		}
+	}
+}
+
+// ProcessHook implements redis.Hook.
+func (q redisQueue) ProcessHook(redis.ProcessHook) redis.ProcessHook {
+	return func(_ context.Context, cmd redis.Cmder) error {
+		c := queuedCommand{cmd, make(chan struct{})}
+		q <- c
+		<-c.answered
+		return cmd.Err()
+	}
+}
+
+// DialHook implements redis.Hook.
+func (redisQueue) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+// ProcessPipelineHook implements redis.Hook.
+func (redisQueue) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
 }
 
 // waitForRedis waits until Redis answers.

@@ -89,6 +89,16 @@ func (r *report) addGoal(g goal) {
 	r.note("%s: %.4g%s, goal %s: %s", g.name, g.got, g.unit, g.bound(), g.verdict())
 }
 
+// addRatioGoal adds a goal for a figure of ours, divided by that of the baseline. Its result is the median of the rounds'
+// ratios. g needs only its name and limit.
+func (r *report) addRatioGoal(g goal, ours, baseline *series, figure func(*result) float64, format func(float64) string) {
+	ratios := ratiosOf(ours, baseline, figure)
+	g.ours, g.baseline = format(ours.median(figure)), format(baseline.median(figure))+" by "+baseline.name
+	g.got, g.unit = ratios.median(), "×"
+	r.goals = append(r.goals, g)
+	r.note("%s: %s, %s; ratio %v, goal %s: %s", g.name, g.ours, g.baseline, ratios, g.bound(), g.verdict())
+}
+
 // write prints the report, followed by all goals as a Markdown table.
 func (r *report) write(w io.Writer) error {
 	var b strings.Builder
@@ -121,6 +131,12 @@ func formatDuration(d time.Duration) string {
 	}
 	return fmt.Sprintf("%dns", d.Nanoseconds())
 }
+
+// formatNs formats a number of nanoseconds as a duration.
+func formatNs(ns float64) string { return formatDuration(toDuration(ns)) }
+
+// formatRate formats operations per second, for example "12,345/s".
+func formatRate(v float64) string { return formatNumber(v) + "/s" }
 
 // formatNumber rounds a number and separates its thousands, for example "12,345".
 func formatNumber(v float64) string {

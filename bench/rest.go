@@ -117,11 +117,5 @@ func (b *bench) reportREST(empty, ours *series, perBatch float64) {
 	b.out.addResults(empty, ours)
 	b.out.note("the clients' own CPU time for each request: %s, %s; requests in a batch: %.1f",
 		formatDuration(toDuration(empty.median(callerCPUNsPerOp))), formatDuration(toDuration(ours.median(callerCPUNsPerOp))), perBatch)
-	least, most := ratioRange(ours, empty, perSecond)
-	b.out.note("ratio of the rates by round: %.2f to %.2f", least, most)
-	b.out.addGoal(goal{
-		name: fmt.Sprintf("REST requests, %d connections", connections),
-		ours: formatNumber(ours.median(perSecond)) + "/s", baseline: formatNumber(empty.median(perSecond)) + "/s by an " + empty.name,
-		got: ours.median(perSecond) / empty.median(perSecond), want: 0.5, unit: "×",
-	})
+	b.out.addRatioGoal(goal{name: fmt.Sprintf("REST requests, %d connections", connections), want: 0.5}, ours, empty, perSecond, formatRate)
 }

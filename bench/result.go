@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -116,6 +117,11 @@ func ratiosOf(a, b *series, f func(*result) float64) ratios {
 
 func (r ratios) median() float64 { return quantile(r, 0.5) }
 
+// String returns the median, the quartiles and the range.
+func (r ratios) String() string {
+	return fmt.Sprintf("%.2f (quartiles %.2f to %.2f, all rounds %.2f to %.2f)", r.median(), quantile(r, 0.25), quantile(r, 0.75), r[0], r[len(r)-1])
+}
+
 func (s *series) lowest(f func(*result) float64) float64 {
 	least := f(&s.rounds[0])
 	for i := range s.rounds {
@@ -126,18 +132,6 @@ func (s *series) lowest(f func(*result) float64) float64 {
 
 func (s *series) highest(f func(*result) float64) float64 {
 	return -s.lowest(func(l *result) float64 { return -f(l) })
-}
-
-// ratioRange divides f of a by f of b in each round, and returns the lowest and the highest ratio.
-func ratioRange(a, b *series, f func(*result) float64) (least, most float64) {
-	for i := range a.rounds {
-		r := f(&a.rounds[i]) / f(&b.rounds[i])
-		if i == 0 || r < least {
-			least = r
-		}
-		most = max(most, r)
-	}
-	return least, most
 }
 
 // latency returns the latencies of all rounds in one histogram.

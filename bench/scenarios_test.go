@@ -6,9 +6,19 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
+
+// TestMain lets scenarios start the test binary as their child process.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "-child" {
+		main()
+		return
+	}
+	m.Run()
+}
 
 // runScenario runs a scenario at a tenth of its size and returns the report.
 func runScenario(t *testing.T, name string) string {
@@ -53,7 +63,37 @@ func TestOverloadReportsItsGoals(t *testing.T) {
 	for _, name := range []string{"stream-3", "rest-1", "zookeeper-1"} {
 		checkGoal(t, report, "overload, "+name+": locks lost", "of 9")
 		checkGoal(t, report, "overload, "+name+": p99 of the slowest bystanders", "")
-		checkGoal(t, report, "overload, "+name+": cycles", "at the peak")
+		checkGoal(t, report, "overload, "+name+": cycles", "the peak load")
+	}
+}
+
+func TestFootprintReportsItsGoals(t *testing.T) {
+	report := runScaledScenario(t, "footprint", "0.01")
+	checkGoal(t, report, "footprint: memory", "highest")
+	checkGoal(t, report, "footprint: disk", "highest")
+}
+
+func TestComparisonsWithRedisHaveEqualConnections(t *testing.T) {
+	skiptest.RequirePrograms(t, "redis-server")
+	report := runScaledScenario(t, "locks,hot", "0.02")
+	checkGoal(t, report, "locks: cycles", "redsync, "+oneConnection)
+	checkGoal(t, report, "locks, "+ownConnections+": cycles", "Redis with redsync")
+	checkGoal(t, report, "locks, "+noWait+": cycles", "etcd")
+	checkGoal(t, report, "hot: hand-overs", "redsync, "+fastRetry)
+}
+
+func TestRatioIsTheMedianOfTheRounds(t *testing.T) {
+	rounds := func(ops ...int) *series {
+		s := &series{}
+		for _, n := range ops {
+			s.rounds = append(s.rounds, result{ops: n, wall: time.Second})
+		}
+		return s
+	}
+	// The ratio of the two medians would be 3.
+	got := ratiosOf(rounds(100, 300, 400), rounds(100, 50, 200), perSecond).String()
+	if want := "2.00 (quartiles 1.50 to 4.00, all rounds 1.00 to 6.00)"; got != want {
+		t.Errorf("ratios = %s; want %s", got, want)
 	}
 }
 

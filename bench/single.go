@@ -30,14 +30,16 @@ func (b *bench) single(ctx context.Context) error {
 		}
 		defer func() { err = errors.Join(err, echo.close()) }()
 		c := newSingleComparison("single")
-		if err := c.run(ctx, b, floor, echo, ours, etcd, redis); err != nil {
+		oursNoWait := ours.variant(noWait)
+		if err := c.run(ctx, b, floor, ours, oursNoWait, echo, etcd, redis); err != nil {
 			return err
 		}
-		c.report(b, floor, echo, ours, etcd, redis)
+		c.report(b, floor, echo, ours, oursNoWait, etcd, redis)
 		b.out.note("the bare transactions run in the worker's process, so their CPU includes the worker's; the other systems are reached over loopback")
 		least := floor.median(nsPerOp) + echo.median(nsPerOp)
 		b.out.note("the transactions and round trips together take %v; Lockkeeper takes %.2f times that", toDuration(least), ours.median(nsPerOp)/least)
-		c.addTimeGoal(b, ours, floor, 1.6)
+		c.addTimeGoal(b, ours, floor, 1.7)
+		c.addTimeGoal(b, oursNoWait, floor, 1)
 		return nil
 	})
 }

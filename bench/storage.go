@@ -140,11 +140,9 @@ func (b *bench) recovery(ctx context.Context) error {
 		})
 	}
 	slept := sleep(ctx, b.scaleTime(recoveryLoad))
-	err = errors.Join(slept, program.cmd.Process.Kill()) // while the workers acquire and release
+	err = errors.Join(slept, program.kill()) // while the workers acquire and release
 	stop()
 	workers.Wait()
-	program.discardOutput()
-	_ = program.cmd.Wait() // reports the signal
 	closing, cancel := context.WithCancel(ctx)
 	cancel()
 	_ = client.Close(closing) // no member can answer

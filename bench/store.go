@@ -149,21 +149,9 @@ func (s *createComparison) measure(ctx context.Context, name string, callers, op
 }
 
 func (s *createComparison) addManyCallersGoal() {
-	ours, bare := s.ours.median(perSecond), s.bare.median(perSecond)
-	least, most := ratioRange(&s.ours, &s.bare, perSecond)
-	s.bench.out.note("ratio of the rates by round: %.2f to %.2f", least, most)
-	s.bench.out.addGoal(goal{
-		name: fmt.Sprintf("creates, %d callers", manyCallers), ours: formatNumber(ours) + "/s", baseline: formatNumber(bare) + "/s by one etcd transaction each",
-		got: ours / bare, want: 4, unit: "×",
-	})
+	s.bench.out.addRatioGoal(goal{name: fmt.Sprintf("creates, %d callers", manyCallers), want: 4}, &s.ours, &s.bare, perSecond, formatRate)
 }
 
 func (s *createComparison) addOneCallerGoal() {
-	ours, bare := s.ours.median(nsPerOp), s.bare.median(nsPerOp)
-	least, most := ratioRange(&s.ours, &s.bare, nsPerOp)
-	s.bench.out.note("ratio of the times by round: %.2f to %.2f", least, most)
-	s.bench.out.addGoal(goal{
-		name: "one create, one caller", ours: formatDuration(toDuration(ours)), baseline: formatDuration(toDuration(bare)) + " by an etcd transaction",
-		got: ours / bare, want: 1.3, atMost: true, unit: "×",
-	})
+	s.bench.out.addRatioGoal(goal{name: "one create, one caller", want: 1.3, atMost: true}, &s.ours, &s.bare, nsPerOp, formatNs)
 }

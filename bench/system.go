@@ -17,6 +17,7 @@ import (
 // own, except a localServer.
 type system struct {
 	series
+	setup   string // name of the variant; empty for the original
 	version string // versions of the server and the client library
 	address string // host and port of the first server, if the system is Lockkeeper or Redis
 	servers []runningServer
@@ -109,7 +110,7 @@ func memberConfigs(kind, dir string, members int) ([]childConfig, error) {
 
 // variant returns the same system with other client settings. Close only the original system.
 func (p *system) variant(setup string) *system {
-	return &system{series: series{name: p.name + ", " + setup}, version: p.version, servers: p.servers, mutexes: p.variants[setup]}
+	return &system{series: series{name: p.name + ", " + setup}, setup: setup, version: p.version, servers: p.servers, mutexes: p.variants[setup]}
 }
 
 // moduleVersion returns the path and the version of a module that is linked into this program.

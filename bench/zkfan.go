@@ -38,11 +38,7 @@ func (b *bench) zkFan(ctx context.Context) error {
 				formatDuration(toDuration(s.lowest(wallNs))), formatDuration(toDuration(s.highest(wallNs))), formatDuration(toDuration(s.median(totalCPUNs))))
 		}
 		b.out.note("versions: %s", apache.version)
-		took, baseline := ours.median(wallNs), apache.median(wallNs)
-		b.out.addGoal(goal{
-			name: "zk-fan: time to the last event", ours: formatDuration(toDuration(took)), baseline: formatDuration(toDuration(baseline)) + " by " + apache.name,
-			got: took / baseline, want: 2, atMost: true, unit: "×",
-		})
+		b.out.addRatioGoal(goal{name: "zk-fan: time to the last event", want: 2, atMost: true}, &ours.series, &apache.series, wallNs, formatNs)
 		return nil
 	})
 }

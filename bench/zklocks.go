@@ -13,34 +13,42 @@ import (
 // zkTimeout is the session timeout of ZooKeeper clients.
 const zkTimeout = 30 * time.Second
 
+// zkWorkers is the usual number of ZooKeeper sessions.
+const zkWorkers = 64
+
 // zkLocks measures go-zookeeper's Lock on distinct paths. Each lock has its own session.
 func (b *bench) zkLocks(ctx context.Context) error {
-	for _, sessions := range []int{1, 64, lockWorkers} {
-		err := b.withZKSystems(ctx, 1, func(ours, apache *zkSystem) error {
-			want := 2.0        // the goal: our rate divided by ZooKeeper's
-			if sessions == 1 { // both servers wait for equally many fsyncs
-				want = 1.5
-			}
-			return b.compareZKLocks(ctx, fmt.Sprintf("zk-locks, %d", sessions), sessions, want, ours, apache)
-		})
-		if err != nil {
+	return b.withZKSystems(ctx, 1, func(ours, apache *zkSystem) error {
+		if err := b.compareZKLocks(ctx, "zk-locks", zkWorkers, 2, ours, apache); err != nil {
 			return err
 		}
-	}
-	return nil
+		g := goal{name: "zk-locks: CPU time of the server for a cycle", want: 0.35, atMost: true}
+		b.out.addRatioGoal(g, &ours.series, &apache.series, cpuNsPerOp, formatNs)
+		return nil
+	})
+}
+
+// zkSessions repeats zkLocks with fewer and with more sessions.
+func (b *bench) zkSessions(ctx context.Context) error {
+	return b.withZKSystems(ctx, 1, func(ours, apache *zkSystem) error {
+		// With one session, both servers wait for equally many fsyncs.
+		if err := b.compareZKLocks(ctx, "zk-sessions, 1", 1, 1.5, ours, apache); err != nil {
+			return err
+		}
+		return b.compareZKLocks(ctx, fmt.Sprint("zk-sessions, ", lockWorkers), lockWorkers, 2, ours, apache)
+	})
 }
 
 // zkThree repeats zkLocks with three members each.
 func (b *bench) zkThree(ctx context.Context) error {
-	for _, sessions := range []int{1, 64, lockWorkers} {
-		err := b.withZKSystems(ctx, clusterSize, func(ours, apache *zkSystem) error {
-			return b.compareZKLocks(ctx, fmt.Sprintf("zk-three, %d", sessions), sessions, 1.5, ours, apache)
-		})
-		if err != nil {
-			return err
+	return b.withZKSystems(ctx, clusterSize, func(ours, apache *zkSystem) error {
+		for _, sessions := range []int{1, zkWorkers, lockWorkers} {
+			if err := b.compareZKLocks(ctx, fmt.Sprint("zk-three, ", sessions), sessions, 1.5, ours, apache); err != nil {
+				return err
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func newZKLocksComparison(name string, sessions int) *comparison {

@@ -19,20 +19,42 @@ type zkSystem struct {
 	addresses []string
 }
 
-// withZKSystems starts Apache ZooKeeper and Lockkeeper with the given number of members each, calls f, and
-// stops both.
+// withZKSystems starts Apache ZooKeeper and Lockkeeper with the given number of members each, and warms
+// ZooKeeper up. Then it calls f, and stops both.
 func (b *bench) withZKSystems(ctx context.Context, members int, f func(ours, apache *zkSystem) error) (err error) {
 	apache, err := startApacheZooKeeper(ctx, b, members)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, apache.close()) }()
+	if err := b.warmUpJava(ctx, apache); err != nil {
+		return fmt.Errorf("warm up %s: %w", apache.name, err)
+	}
 	ours, err := startLockkeeperForZK(ctx, b, members)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, ours.close()) }()
 	return f(ours, apache)
+}
+
+// javaWarmup is how long ZooKeeper works before it is measured. Its rate doubles in the first ten seconds, while Java
+// compiles its code.
+const javaWarmup = 20 * time.Second
+
+// warmUpJava runs cycles on distinct locks, and hand-overs of one lock, which use watches.
+func (b *bench) warmUpJava(ctx context.Context, apache *zkSystem) error {
+	ctx, cancel := context.WithCancel(ctx) // ends the sessions
+	defer cancel()
+	names := make([]string, zkWorkers)
+	for i := range names {
+		names[i] = fmt.Sprint("warmup/", min(i, zkWorkers*3/4))
+	}
+	mutexes, err := apache.mutexes(ctx, names)
+	if err == nil {
+		_, err = runLockCycles(ctx, mutexes, b.scaleTime(javaWarmup), apache.cpu, cycleLatency, false)
+	}
+	return err
 }
 
 // startLockkeeperForZK starts a Lockkeeper cluster that accepts ZooKeeper clients.
