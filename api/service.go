@@ -20,8 +20,8 @@ import (
 // ErrNotServed is the error of operations that this member does not serve.
 var ErrNotServed = errors.New("this member does not serve this kind of request")
 
-// PriorityDivisor reserves one in so many slots for requests in progress for priority requests, such as releases and
-// keepalives. Otherwise too many acquires could keep out keepalives, and clients would lose their locks.
+// PriorityDivisor reserves one in so many slots for requests in progress for priority requests, such as releases.
+// Otherwise too many acquires could keep out the releases for which they wait.
 const PriorityDivisor = 8
 
 // A Service carries out operations. Each operation is a method that gets a Request and returns a result. Call it

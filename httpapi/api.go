@@ -12,7 +12,7 @@
 //
 // # Limits and timeouts
 //
-// [Limits] bounds everything that clients can make grow. A request above a limit gets an error immediately.
+// [Limits] bounds everything that clients can make grow. A request above a limit gets an error within a second.
 // All others end within [Limits.RequestTimeout], except for waits (for example for a lock), streams, snapshots
 // and defragmentation. A wait ends when its time has passed, when the client disconnects, or when
 // [Server.Close] is called.
@@ -115,14 +115,15 @@ type API struct {
 	metrics     *apiMetrics
 	crossOrigin *http.CrossOriginProtection
 
-	// Counters of the requests that run now. Each has a limit. inFlight and waiting include requests on WebSocket
-	// streams.
-	inFlight     atomic.Int64 // requests that do not wait, except those of the route class exempt
-	waiting      atomic.Int64 // waits, for example in a lock's queue
-	snapshots    atomic.Int64
-	diagnoses    atomic.Int64
-	eventStreams atomic.Int64
+	// Counters of the requests that run now. Each has a limit.
+	inFlight       atomic.Int64 // REST requests that do not wait, except those of the route classes renewal and exempt
+	streamInFlight atomic.Int64 // requests on WebSocket streams that do not wait
+	waiting        atomic.Int64 // waits, for example in a lock's queue, also on streams
+	snapshots      atomic.Int64
+	diagnoses      atomic.Int64
+	eventStreams   atomic.Int64
 
+	turns        turns // enforces the limit of inFlight
 	service      *api.Service
 	streamServer *streamapi.Server // serves WebSocket streams
 	streamCalls  sync.WaitGroup    // counts the calls of the stream's route, which outlive their HTTP connections
@@ -149,6 +150,7 @@ func New(cfg Config) (*API, error) {
 		readSlots:   newReadSlots(),
 	}
 	a.service = &api.Service{Services: cfg.Services, Accounts: cfg.Accounts, Limits: a.limits.text(), Shares: a.limits.shares(), Audit: cfg.Audit, Log: a.log}
+	a.turns = newTurns(a.limits.MaxInFlight)
 	a.shutdown, a.startShutdown = context.WithCancel(context.Background())
 	var err error
 	if a.metrics, err = newMetrics(a); err != nil {

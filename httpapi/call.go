@@ -15,8 +15,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -36,6 +34,7 @@ type call struct {
 	body         []byte        // the complete request body
 	out          jsonWriter    // the response body
 	slot         *atomic.Int64 // the counter in which this call is counted, such as api.inFlight; nil: none
+	turn         chan struct{} // the channel of api.turns in which this call has a token; nil: none
 	accountSlot  share.Slot    // the part of slot in the share of the client's account
 	sentStatus   int           // the response status; 0: nothing has been sent
 	sentRevision int64         // the revision in the response
@@ -89,15 +88,8 @@ func (c *call) run() error {
 	if err := c.checkWebPage(); err != nil {
 		return err
 	}
-	if c.route.class != exempt {
-		limit := int64(c.api.limits.MaxInFlight)
-		var shares *share.Limit // priority requests are not limited by account
-		if c.route.class == ordinary {
-			limit, shares = limit-limit/api.PriorityDivisor, c.api.service.Shares.InFlight
-		}
-		if err := c.takeSharedSlot(&c.api.inFlight, limit, shares, store.ErrBusy); err != nil {
-			return err
-		}
+	if err := c.admit(); err != nil {
+		return err
 	}
 	if wait := c.api.cfg.WaitCaughtUp; wait != nil && !c.route.skipsCatchUp {
 		if err := wait(c.r.Context()); err != nil {
@@ -105,43 +97,6 @@ func (c *call) run() error {
 		}
 	}
 	return c.route.handle(c)
-}
-
-// takeSlot moves the call from its previous counter to counter, and returns true. If counter has reached limit,
-// takeSlot changes nothing and returns false.
-func (c *call) takeSlot(counter *atomic.Int64, limit int64) bool {
-	if counter.Add(1) > limit {
-		counter.Add(-1)
-		return false
-	}
-	c.freeSlot()
-	c.slot = counter
-	return true
-}
-
-// takeSharedSlot is takeSlot for a limit of which each account has a share. It returns errFull if the limit is reached,
-// and an error that matches errFull if the share is.
-func (c *call) takeSharedSlot(counter *atomic.Int64, limit int64, shares *share.Limit, errFull error) (err error) {
-	var slot share.Slot
-	if shares != nil {
-		if slot, err = shares.Take(access.AccountOf(c.r.Context())); err != nil {
-			return err
-		}
-	}
-	if !c.takeSlot(counter, limit) {
-		slot.Release()
-		return errFull
-	}
-	c.accountSlot = slot
-	return nil
-}
-
-func (c *call) freeSlot() {
-	c.accountSlot.Release()
-	if c.slot != nil {
-		c.slot.Add(-1)
-		c.slot = nil
-	}
 }
 
 // finish ends the call and returns it to the pool. If the handler panicked, finish sends an internal error or, if

@@ -25,9 +25,9 @@ type Limits struct {
 	PageLimit         int // number of entries in a list; default 1000
 	MaxValueBytes     int // size of the data written to a znode; default 64 KiB
 
-	// MaxInFlight is the maximum number of requests that run at the same time, not counting waits and event
-	// streams; default 8192. An eighth is reserved for releases and keepalives, so that no client loses a lock because
-	// others overload the member with acquires.
+	// MaxInFlight is the maximum number of REST requests that run at the same time, not counting waits, keepalives and
+	// event streams; default 8192. An eighth is reserved for releases. The requests of all WebSocket streams have a second
+	// limit of this size, of which each stream is sure of an equal part.
 	MaxInFlight     int
 	MaxWaiting      int // number of requests that wait at the same time, for example for a lock; default 8192
 	MaxEventStreams int // number of open event streams; default 256

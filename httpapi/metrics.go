@@ -41,14 +41,16 @@ func newMetrics(a *API) (*apiMetrics, error) {
 			Help: "Connections rejected because too many were open.",
 		}),
 	}
-	gauge := func(name, help string, n *atomic.Int64) prometheus.Collector {
-		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(n.Load()) })
+	gauge := func(name, help string, read func() int64) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(read()) })
 	}
 	for _, c := range []prometheus.Collector{
 		m.requests, m.seconds, m.rejectedConns,
-		gauge("lockkeeper_http_in_flight", "Requests in progress, including those on WebSocket streams, without waits.", &a.inFlight),
-		gauge("lockkeeper_http_waiting", "Requests that are waiting, for example for a lock.", &a.waiting),
-		gauge("lockkeeper_http_event_streams", "Open event streams.", &a.eventStreams),
+		gauge("lockkeeper_http_in_flight", "Requests in progress, including those on WebSocket streams, without waits.", func() int64 {
+			return a.inFlight.Load() + a.streamInFlight.Load()
+		}),
+		gauge("lockkeeper_http_waiting", "Requests that are waiting, for example for a lock.", a.waiting.Load),
+		gauge("lockkeeper_http_event_streams", "Open event streams.", a.eventStreams.Load),
 	} {
 		if err := a.cfg.Metrics.Register(c); err != nil {
 			return nil, fmt.Errorf("register metrics of the REST API: %w", err)

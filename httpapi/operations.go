@@ -63,7 +63,7 @@ func listOf[T any](minEntries int, op api.Operation[T], send func(*call, T) erro
 // respond carries out an operation with the request in c.in, and sends its result.
 func respond[T any](ctx context.Context, c *call, op api.Operation[T], send func(*call, T) error) error {
 	r := &c.in.Request
-	r.Protocol, r.RemoteAddr, r.Needs, r.RenewsOrReleases = apiName, c.r.RemoteAddr, c.route.needs, c.route.class == priority
+	r.Protocol, r.RemoteAddr, r.Needs, r.RenewsOrReleases = apiName, c.r.RemoteAddr, c.route.needs, c.route.class == priority || c.route.class == renewal
 	switch c.route.variable {
 	case "{name}":
 		if r.Name = c.param; r.Name == "" {

@@ -15,7 +15,8 @@ type class uint8
 
 const (
 	ordinary class = iota // may use MaxInFlight, except for the share that is reserved for priority
-	priority              // releases something or keeps it alive; may use all of MaxInFlight
+	priority              // releases something; may use all of MaxInFlight
+	renewal               // keeps a session alive; limited only by the number of connections
 	exempt                // must work even under overload, or has its own limit
 )
 
@@ -42,7 +43,10 @@ type route struct {
 // shared returns the route of an operation whose rules also apply to streams.
 func shared(method, pattern string, op operation.Rules, handle func(*call) error) route {
 	r := route{method: method, pattern: pattern, handle: handle, needs: op.Needs, action: op.Action}
-	if op.Priority {
+	switch {
+	case op.Renews:
+		r.class = renewal
+	case op.Priority:
 		r.class = priority
 	}
 	return r

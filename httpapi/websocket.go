@@ -2,8 +2,8 @@ package httpapi
 
 import "github.com/lockkeeper/lockkeeper/streamapi"
 
-// newStreamServer returns the server for WebSocket streams. It shares services, error codes and the limits
-// on requests and waits with the REST API.
+// newStreamServer returns the server for WebSocket streams. It shares services, error codes and the limit
+// on waits with the REST API.
 func (a *API) newStreamServer() (*streamapi.Server, error) {
 	c := &a.cfg
 	return streamapi.New(streamapi.Config{
@@ -12,7 +12,7 @@ func (a *API) newStreamServer() (*streamapi.Server, error) {
 			p := problemOf(err)
 			return p.code, p.retry
 		},
-		InFlight: streamapi.Slots{Count: &a.inFlight, Limit: int64(a.limits.MaxInFlight)},
+		InFlight: streamapi.Slots{Count: &a.streamInFlight, Limit: int64(a.limits.MaxInFlight)},
 		Waiting:  streamapi.Slots{Count: &a.waiting, Limit: int64(a.limits.MaxWaiting)},
 		Metrics:  c.Metrics, Logger: a.log, Limits: a.limits.stream(),
 	})

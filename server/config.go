@@ -109,7 +109,7 @@ type Limits struct {
 	MaxLabelBytes     int // of all labels of one session
 	MaxMetadataBytes  int // of all metadata of one waiter or holder
 	MaxConns          int // open connections of each HTTP listener, except WebSocket streams
-	MaxInFlight       int // concurrent REST and stream requests, except waits and event streams
+	MaxInFlight       int // concurrent REST requests, and also those of all streams; not waits, keepalives and event streams
 	MaxWaiting        int // concurrent REST and stream requests that wait for a lock
 	MaxEventStreams   int // open event streams; the same limit applies to observers of elections
 	PageLimit         int // locks or sessions on one page of a list

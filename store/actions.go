@@ -6,7 +6,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/store/replication"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // Store drives two state machines: the forwarder, which sends this member's requests to the leader, and the
@@ -49,7 +48,6 @@ func (s *Store) runActions(now time.Duration) {
 			s.runAction(now, &actions[i])
 		}
 		if !s.sendLocal(now) && len(actions) == 0 {
-			s.inbox.setFree(max(0, s.cfg.MaxInFlight-s.forwarder.Outstanding()))
 			s.inbox.callerRuns.Store(s.canTakeRequests())
 			if !s.inbox.callerRuns.Load() || s.inbox.empty() {
 				break
@@ -66,22 +64,6 @@ func (s *Store) runActions(now time.Duration) {
 		default:
 		}
 	}
-}
-
-// An answer is the result that a caller of Do waits for.
-type answer struct {
-	to      chan<- answer // has room for this answer
-	outcome znode.Outcome
-	err     error
-}
-
-// answerCallers delivers the answers that have arrived since the last call.
-func (s *Store) answerCallers() {
-	for i := range s.answers {
-		s.answers[i].to <- s.answers[i]
-	}
-	clear(s.answers)
-	s.answers = s.answers[:0]
 }
 
 // canTakeRequests reports whether a new request can be processed now. It returns false while this member leads

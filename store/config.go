@@ -47,7 +47,7 @@ func (ChangeFunc) Rebuilt(*znode.Tree, int64) {}
 type Config struct {
 	Logger *slog.Logger // nil: no log
 
-	MaxInFlight       int           // maximum number of this member's unanswered requests; further ones fail with ErrBusy
+	MaxInFlight       int           // maximum number of this member's unanswered requests; further ones fail with ErrBusy, except a few of each session
 	KeepAliveInterval time.Duration // interval at which this member sends its sessions' keepalives to the leader
 	EnforceQuota      bool          // as leader, reject requests that exceed a hard quota
 	ContainerCheck    time.Duration // interval between removals of empty containers and expired TTL znodes

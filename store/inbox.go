@@ -1,13 +1,21 @@
 package store
 
 import (
-	"runtime"
 	"sync"
 	"sync/atomic"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/store/replication"
-	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+const (
+	// window is how many of a member's requests are on their way through the leader at a time. That fills a batch. More
+	// would only lengthen the leader's queue, and their answers would wake more goroutines than the processors can run
+	// before a keepalive is due.
+	window = 1024
+
+	// sessionReserve is how many requests of each session the backlog takes beyond Config.MaxInFlight, so that other
+	// sessions cannot keep it out.
+	sessionReserve = 4
 )
 
 // An inbox collects the requests of callers, so that they do not wait for Store.mu: hundreds can arrive
@@ -17,46 +25,64 @@ type inbox struct {
 	// goroutine will call runActions, which takes the request from the inbox.
 	callerRuns atomic.Bool
 
-	mu     sync.Mutex // may be locked while Store.mu is held
-	list   []*replication.Pending
-	free   int // maximum length of list
-	closed bool
+	mu        sync.Mutex             // may be locked while Store.mu is held
+	list      []*replication.Pending // those that fit into the window, in the order of arrival
+	backlog   backlog                // the others
+	forwarded int                    // number of requests that the forwarder had after the last take
+	limit     int                    // Config.MaxInFlight
+	closed    bool
 }
 
 // put adds a request. It returns ErrBusy or ErrClosed if the inbox does not accept it.
 func (b *inbox) put(p *replication.Pending) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	inWindow, session := b.forwarded+len(b.list), p.Request.Session
 	switch {
 	case b.closed:
 		return ErrClosed
-	case len(b.list) >= b.free:
+	case b.backlog.len == 0 && inWindow < min(window, b.limit):
+		b.list = append(b.list, p)
+	case inWindow+b.backlog.len < b.limit, session != 0 && b.backlog.lenOf(session) < sessionReserve:
+		b.backlog.push(p)
+	default:
 		return ErrBusy
 	}
-	b.list = append(b.list, p)
 	return nil
 }
 
-// take removes and returns all requests. The inbox reuses the memory of spare.
-func (b *inbox) take(spare []*replication.Pending) []*replication.Pending {
+// take removes and returns the requests that fit into the window, or all if the inbox is closed. forwarded is the
+// number of requests that the forwarder has. The inbox reuses the memory of spare.
+func (b *inbox) take(forwarded int, spare []*replication.Pending) []*replication.Pending {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	list := b.list
-	b.list = spare[:0]
-	b.free -= len(list)
+	for b.backlog.len > 0 && (b.closed || forwarded+len(list) < min(window, b.limit)) {
+		list = append(list, b.backlog.pop())
+	}
+	b.list, b.forwarded = spare[:0], forwarded+len(list)
 	return list
 }
 
-func (b *inbox) setFree(free int) {
+// withdraw removes a request from the backlog, and reports whether it was there.
+func (b *inbox) withdraw(p *replication.Pending) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.free = free
+	return b.backlog.remove(p)
 }
 
+// empty reports whether no request has arrived in the window since the last take.
 func (b *inbox) empty() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.list) == 0
+}
+
+// backlogLen returns the number of requests that wait for room in the window.
+func (b *inbox) backlogLen() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.backlog.len
 }
 
 // close makes put reject all requests.
@@ -66,10 +92,9 @@ func (b *inbox) close() {
 	b.closed = true
 }
 
-// drainInbox passes the requests in the inbox to the forwarder and reports whether there were any.
-// Store.mu is held.
+// drainInbox passes requests from the inbox to the forwarder and reports whether there were any. Store.mu is held.
 func (s *Store) drainInbox() bool {
-	list := s.inbox.take(s.spareRequests)
+	list := s.inbox.take(s.forwarder.Outstanding(), s.spareRequests)
 	for _, p := range list {
 		if p.Request.Session != 0 {
 			s.forwarder.KeepAlive(p.Request.Session)
@@ -80,41 +105,4 @@ func (s *Store) drainInbox() bool {
 	clear(list)
 	s.spareRequests = list[:0]
 	return len(list) > 0
-}
-
-// submit adds a request to the inbox, and calls runActions if no other goroutine will. If the request is too
-// large, submit rejects it at once through done.
-func (s *Store) submit(r *znode.Request, done func(znode.Outcome, error)) (*replication.Pending, error) {
-	p := replication.NewPending(r, done)
-	if p.Size > maxRequestBytes {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		done(tooLargeOutcome(r, s.replica.Position().Revision), nil)
-		s.answerCallers()
-		return p, nil
-	}
-	if err := s.inbox.put(p); err != nil {
-		return nil, err
-	}
-	if s.inbox.callerRuns.Load() {
-		runtime.Gosched() // let other callers add their requests to the same batch
-	}
-	if s.inbox.callerRuns.Load() && !s.inbox.empty() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.runActions(clock.Boot())
-	}
-	return p, nil
-}
-
-// maxRequestBytes is the size above which a member rejects a request without forwarding it. A forwarded message
-// with such a request could exceed gRPC's limit, quorum.MaxTxnBytes. That would break the stream, which other
-// requests share. A smaller request can still be too large for a transaction, together with the parents that it
-// creates. The leader then rejects it.
-const maxRequestBytes = 16 << 20
-
-// tooLargeOutcome returns the outcome of a request above maxRequestBytes. This rejection need not go through
-// the log, because it does not depend on the tree.
-func tooLargeOutcome(r *znode.Request, revision int64) znode.Outcome {
-	return znode.Outcome{Code: znode.ErrTooLarge, Results: make([]znode.Result, len(r.Ops)), Revision: revision}
 }

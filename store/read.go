@@ -20,7 +20,11 @@ type Read struct {
 // Concurrent callers share a read index. Sync returns ErrUnavailable if ctx ends first, or after some seconds
 // without a quorum. It returns ErrClosed if the store closes.
 func (s *Store) Sync(ctx context.Context) error {
-	if err := s.q.ReadIndex(ctx); err != nil {
+	err := context.Cause(ctx) // a caller that must not block passes a context that has ended
+	if err == nil {
+		err = s.q.ReadIndex(ctx)
+	}
+	if err != nil {
 		if s.ctx.Err() != nil {
 			return ErrClosed
 		}

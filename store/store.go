@@ -12,6 +12,9 @@
 // leader takes over: it commits a new epoch, a number like raft's term but counted separately. From then on,
 // the batches of earlier leaders fail.
 //
+// A member sends only a window of requests at a time. Under overload, the others wait in a backlog, in which the
+// sessions take turns. Keepalives pass both the backlog and the leader's queue.
+//
 // # Reads
 //
 // Each member applies the log to its own copy of the tree and answers reads from it. Reads are
@@ -41,20 +44,18 @@
 //  6. the mutex of zkapi's server, or of one of its connections; never both
 //
 // The callbacks of [Observer], [Store.View] and [Store.Watches] run with mutex 2 held. OpenConfig.OnConfirmed
-// and the callbacks of [Store.Start] and [Store.DoWithCleanup] run with mutex 1 held. All of them may take the
+// and the callbacks of [Store.Start], [Store.Begin] and [Store.DoWithCleanup] run with mutex 1 held. All of them may take the
 // mutexes 3 to 6, but must not call a method of Store. The other mutexes of these packages can be taken
 // at any time, because their holders take no further mutex.
 package store
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/notice"
@@ -106,7 +107,7 @@ type Store struct {
 	runningActions bool                                    // runActions is running
 	spareActions   []replication.Action                    // reused by the writer
 	spareRequests  []*replication.Pending                  // reused by the inbox
-	answers        []answer                                // to callers of Do, not delivered yet
+	answers        []*Call                                 // whose callers do not know of the answer yet
 }
 
 // New returns a store that is not open. Until it is, only RegisterForwarding, Close and the methods of
@@ -121,6 +122,7 @@ func New(cfg Config) *Store {
 		wake:          make(chan struct{}, 1),
 		failed:        make(chan error, 1),
 	}
+	s.inbox.limit = cfg.MaxInFlight
 	s.Stats.init()
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s
@@ -139,7 +141,6 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	if err != nil {
 		return err
 	}
-	s.inbox.setFree(s.cfg.MaxInFlight)
 	s.inbox.callerRuns.Store(true)
 	s.mu.Lock()
 	s.writer = replication.NewWriter(replication.WriterConfig{
@@ -180,80 +181,6 @@ func (s *Store) Close() {
 	s.mu.Unlock()
 	s.revisions.close()
 	s.wg.Wait()
-}
-
-// Do sends a request to the leader and waits until this member's tree shows the outcome. If r.Auth is nil, Do sets
-// it to the credentials of the client in ctx; see [access.WithClient]. The request also counts as a keepalive of
-// its session. The caller must not change r afterwards, because the store may send it again.
-//
-// If ctx ends or the store closes first, Do returns ErrUncertain if the request was sent. Otherwise it was not
-// applied, and Do returns ErrUnavailable or ErrClosed. Do also returns ErrUncertain if this member had to load its
-// tree again, and may have missed the outcome. It returns ErrBusy or ErrClosed at once if the store does not accept
-// the request. A rejected request is not an error: its Outcome has the reason.
-func (s *Store) Do(ctx context.Context, r *znode.Request) (znode.Outcome, error) {
-	return s.DoWithCleanup(ctx, r, nil)
-}
-
-// DoWithCleanup is Do for callers that must undo a request when they stop waiting for it. If Do would
-// return ErrUncertain, cleanup is called once: when the outcome arrives, or with an error if the outcome
-// will never be known. The apply loop, Close or DoWithCleanup itself calls cleanup, so cleanup must not block
-// and must not call the store.
-func (s *Store) DoWithCleanup(ctx context.Context, r *znode.Request, cleanup func(znode.Outcome, error)) (znode.Outcome, error) {
-	if r.Auth == nil {
-		r.Auth = access.Credentials(ctx)
-	}
-	answers := make(chan answer, 1)
-	p, err := s.submit(r, func(o znode.Outcome, err error) { s.answers = append(s.answers, answer{answers, o, err}) })
-	if err != nil {
-		return znode.Outcome{}, err
-	}
-	select {
-	case a := <-answers:
-		return a.result(cleanup)
-	case <-ctx.Done():
-	}
-	s.mu.Lock()
-	s.drainInbox()
-	withdrawn := s.forwarder.Withdraw(p)
-	select {
-	case a := <-answers: // the answer arrived while ctx ended
-		s.mu.Unlock()
-		return a.result(cleanup)
-	default:
-		if cleanup != nil {
-			p.Done = cleanup
-		}
-	}
-	s.mu.Unlock()
-	if withdrawn {
-		return znode.Outcome{}, errors.Join(ErrUnavailable, context.Cause(ctx))
-	}
-	return znode.Outcome{}, errors.Join(ErrUncertain, context.Cause(ctx))
-}
-
-// result returns the answer. ErrUncertain means that the outcome will never be known, so result then calls
-// cleanup.
-func (a *answer) result(cleanup func(znode.Outcome, error)) (znode.Outcome, error) {
-	if cleanup != nil && errors.Is(a.err, ErrUncertain) {
-		cleanup(a.outcome, a.err)
-	}
-	return a.outcome, a.err
-}
-
-// Barrier sends a request that changes nothing and waits for its answer. The leader evaluates the requests
-// of a member in order. So when Barrier returns nil, each earlier request of this member is in the log or
-// will never be applied. Errors are those of Do. The barriers of package barrier are unrelated.
-func (s *Store) Barrier(ctx context.Context) error {
-	_, err := s.Do(ctx, &znode.Request{Ops: []znode.Op{{Kind: znode.OpCheck, Path: "/", Version: -1}}})
-	return err
-}
-
-// Start is Do without waiting, and without a ctx: the caller must set r.Auth if the client has limited rights.
-// done is called once: by the apply loop, by Close, or by Start itself if the request is too large for the log.
-// done must not block and must not call the store. If Start returns an error, done is not called.
-func (s *Store) Start(r *znode.Request, done func(znode.Outcome, error)) error {
-	_, err := s.submit(r, done)
-	return err
 }
 
 // KeepAlive records a keepalive of a session. The store sends it to the leader in the next round, together

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/store"
 )
 
 // receive starts the requests of one message. It closes a stream that sends a malformed message.
@@ -74,38 +72,6 @@ func (s *stream) idInUseLocked(id uint64) bool {
 	return used
 }
 
-// admitLocked counts a request against Config.InFlight (it takes a slot), or returns why the request is rejected.
-func (s *stream) admitLocked(j *job) error {
-	kind := j.request.Kind
-	switch {
-	case handlers[kind].handle == nil:
-		return api.ErrNotServed
-	case s.draining:
-		return errShuttingDown
-	case s.gotHello == (kind == wire.Hello): // a second HELLO, or a request before the first
-		return errHelloOrder
-	case len(s.inFlight)-s.waitCount >= s.server.limits.MaxInFlight:
-		return store.ErrBusy
-	}
-	if kind == wire.Hello { // checked here, not in the handler: once gotHello is set, the next request is admitted
-		if err := api.CheckLength("client", len(j.request.Client), s.server.cfg.Service.Limits.MaxTextBytes); err != nil {
-			return err
-		}
-	}
-	slots := &s.server.cfg.InFlight
-	reserve, shares := slots.Limit/api.PriorityDivisor, s.server.cfg.Service.Shares.InFlight
-	if handlers[kind].Priority {
-		reserve, shares = 0, nil
-	}
-	if err := j.takeSlot(slots, reserve, shares, store.ErrBusy); err != nil {
-		return err
-	}
-	if kind == wire.Hello {
-		s.gotHello = true
-	}
-	return nil
-}
-
 func (s *stream) cancelRequestLocked(id uint64) {
 	if j := s.inFlight[id]; j != nil {
 		j.cancel(errCancelled)
@@ -120,6 +86,9 @@ func (s *stream) finishLocked(j *job) {
 	delete(s.inFlight, j.request.ID)
 	if j.waiting {
 		s.waitCount--
+	}
+	if j.renews {
+		s.renewals--
 	}
 	j.releaseSlot()
 	s.recheckAnswerLocked(j)

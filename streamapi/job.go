@@ -26,6 +26,7 @@ type job struct {
 	// The stream's mutex guards these.
 	accountSlot      share.Slot // the part of slot in the share of the client's account
 	slot             *Slots     // the limit, shared with other APIs, that counts this request; nil: none
+	renews           bool       // the request counts in the stream's renewals
 	waiting          bool       // the request counts as waiting, not as in progress
 	ticket           string     // of the request's place in the queue
 	lockName         string     // the lock that the request waits for now, if the request names several
@@ -66,30 +67,6 @@ func (j *job) Value(key any) any {
 		return nil
 	}
 	return j.stream.clientContext.Value(key)
-}
-
-// takeSlot moves the job from its previous slot to one of slots, and counts it in the share of the client's account. It
-// leaves reserve slots free. If it fails, it changes nothing, and returns errFull or the share's error.
-func (j *job) takeSlot(slots *Slots, reserve int64, shares *share.Limit, errFull error) error {
-	slot, err := shares.Take(j.stream.account)
-	if err != nil {
-		return err
-	}
-	if !slots.acquire(reserve) {
-		slot.Release()
-		return errFull
-	}
-	j.releaseSlot()
-	j.slot, j.accountSlot = slots, slot
-	return nil
-}
-
-func (j *job) releaseSlot() {
-	if j.slot != nil {
-		j.slot.release()
-		j.accountSlot.Release()
-		j.slot = nil
-	}
 }
 
 // cancel ends the context with a cause. Later calls have no effect. The caller holds the stream's mutex.
@@ -134,6 +111,6 @@ func (s *stream) freeLocked(j *job) {
 	j.request.Reset()
 	j.answer.Reset()
 	j.in = api.Request{}
-	j.waiting, j.ticket, j.lockName, j.reportedPosition, j.slot = false, "", "", -1, nil
+	j.renews, j.waiting, j.ticket, j.lockName, j.reportedPosition, j.slot = false, false, "", "", -1, nil
 	s.freeJobs = append(s.freeJobs, j)
 }

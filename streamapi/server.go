@@ -69,7 +69,7 @@ type Config struct {
 
 	// ErrorCode returns the code of an error, and whether the same request may succeed later.
 	ErrorCode func(err error) (code string, retry bool)
-	InFlight  Slots // for requests in progress; shared with other APIs
+	InFlight  Slots // for requests in progress; a stream can always use its equal part, and send keepalives
 	Waiting   Slots // for waiting requests; shared with other APIs
 
 	Metrics prometheus.Registerer // nil: metrics are not registered
@@ -85,36 +85,14 @@ type Hello struct {
 	Endpoints []string // HTTP addresses of all members
 }
 
-// Slots limit the number of concurrent requests, in total for all APIs that share Count. A nil Count means no limit.
-type Slots struct {
-	Count *atomic.Int64
-	Limit int64
-}
-
-// acquire takes a slot, unless that would leave fewer than reserve slots free. It reports whether it took one.
-func (s *Slots) acquire(reserve int64) bool {
-	if s.Count == nil {
-		return true
-	}
-	if s.Count.Add(1) > s.Limit-reserve {
-		s.Count.Add(-1)
-		return false
-	}
-	return true
-}
-
-func (s *Slots) release() {
-	if s.Count != nil {
-		s.Count.Add(-1)
-	}
-}
-
 // A Server serves streams. It is safe for concurrent use. Close stops it.
 type Server struct {
 	cfg     Config
 	limits  Limits
 	log     *slog.Logger
 	metrics *metrics
+
+	numStreams atomic.Int64 // len(streams), for callers that hold a stream's mutex
 
 	mu          sync.Mutex // guards the fields below; never block under it: the apply loop waits for it
 	draining    bool       // Drain was called
@@ -188,6 +166,7 @@ func (srv *Server) add(s *stream) error {
 		return ErrTooManyStreams
 	}
 	srv.streams[s] = struct{}{}
+	srv.numStreams.Add(1)
 	srv.serving.Add(1)
 	return nil
 }
@@ -195,6 +174,7 @@ func (srv *Server) add(s *stream) error {
 func (srv *Server) remove(s *stream) {
 	srv.mu.Lock()
 	delete(srv.streams, s)
+	srv.numStreams.Add(-1)
 	srv.mu.Unlock()
 	srv.serving.Done()
 }
@@ -237,8 +217,4 @@ func (srv *Server) Close(ctx context.Context) error {
 }
 
 // Len returns the number of open streams.
-func (srv *Server) Len() int {
-	srv.mu.Lock()
-	defer srv.mu.Unlock()
-	return len(srv.streams)
-}
+func (srv *Server) Len() int { return int(srv.numStreams.Load()) }

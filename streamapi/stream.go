@@ -46,6 +46,7 @@ type stream struct {
 	workers          workerPool
 	inFlight         map[uint64]*job            // by request id
 	waitCount        int                        // how many jobs in inFlight are waiting
+	renewals         int                        // how many jobs in inFlight have passed the limits as keepalives
 	freeJobs         []*job                     // finished ones, for reuse
 	subs             map[uint64]*subscription   // by request id
 	sessions         map[lease.ID]streamSession // those attached to this stream

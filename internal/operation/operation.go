@@ -11,18 +11,19 @@ import (
 type Rules struct {
 	Needs    znode.Role // lowest role that may request it
 	Priority bool       // it releases something or keeps it alive, so it may use the reserved slots for requests in progress
+	Renews   bool       // a session expires without it, so other requests never keep it out; it also has Priority
 	Action   string     // its name in the audit log; empty: only a client that lacks the right gets an entry
 }
 
 // Sessions and streams.
 var (
-	Hello         = Rules{Needs: znode.Viewer, Priority: true}
+	Hello         = Rules{Needs: znode.Viewer, Priority: true, Renews: true}
 	OpenSession   = Rules{Needs: znode.User}
-	AttachSession = Rules{Needs: znode.User, Priority: true}
+	AttachSession = Rules{Needs: znode.User, Priority: true, Renews: true}
 	CloseSession  = Rules{Needs: znode.User, Priority: true, Action: access.CloseSession}
-	KeepAlive     = Rules{Needs: znode.User, Priority: true}   // of a session or a hold, over REST
-	Touch         = Rules{Needs: znode.Viewer, Priority: true} // of the sessions that are attached to a stream
-	Subscribe     = Rules{Needs: znode.Viewer}                 // to events or to an election
+	KeepAlive     = Rules{Needs: znode.User, Priority: true, Renews: true}   // of a session or a hold, over REST
+	Touch         = Rules{Needs: znode.Viewer, Priority: true, Renews: true} // of the sessions that are attached to a stream
+	Subscribe     = Rules{Needs: znode.Viewer}                               // to events or to an election
 	Unsubscribe   = Rules{Needs: znode.Viewer, Priority: true}
 )
 
