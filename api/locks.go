@@ -74,14 +74,18 @@ func (s *Service) release(ctx context.Context, r *Request, method func(Locks, co
 	if err != nil {
 		return lock.ReleaseResult{}, err
 	}
-	d, err := method(s.Locks, ctx, lock.Release{
-		Name: r.Name, Session: r.Session, Generation: r.Generation, Token: r.Token, RequestID: r.RequestID,
-		Force: r.Force, Reason: r.Reason,
-	})
+	d, err := method(s.Locks, ctx, releaseOf(r))
 	if err == nil && (r.Force || acquire.IsForeign(ctx)) {
 		s.noteForcedRelease(r, &d)
 	}
 	return d, err
+}
+
+func releaseOf(r *Request) lock.Release {
+	return lock.Release{
+		Name: r.Name, Session: r.Session, Generation: r.Generation, Token: r.Token, RequestID: r.RequestID,
+		Force: r.Force, Reason: r.Reason,
+	}
 }
 
 // KeepAlive keeps a session alive, and returns its hold of a lock or its waiter in the lock's queue.

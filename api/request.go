@@ -24,7 +24,8 @@ type Request struct {
 	Connection       znode.Owner   // the connection to which a new session is attached; zero: none
 	Token            lock.Token    // of a hold or a waiter; for a fence, the token to check
 	Ticket           string
-	Force            bool // release another session's lock
+	Force            bool   // release another session's lock
+	OnAnswer         func() // for [BeginAcquire] and the like: the first request to the leader has its answer
 
 	Permits     int    // to acquire; 0: one
 	PermitLimit int    // the semaphore's total number of permits; 0: not given

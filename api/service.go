@@ -40,17 +40,27 @@ type Operation[T any] func(s *Service, ctx context.Context, r *Request) (T, erro
 
 // Do checks a request and carries out an operation.
 func Do[T any](ctx context.Context, s *Service, op Operation[T], r *Request) (result T, err error) {
-	if err := s.Limits.check(r); err != nil {
-		return result, err
-	}
-	if err := s.authorize(ctx, r); err != nil {
+	if err := s.check(ctx, r); err != nil {
 		return result, err
 	}
 	result, err = op(s, ctx, r)
+	s.hideCycle(ctx, err)
+	return result, err
+}
+
+// check returns an error if a request exceeds a limit or the client's rights.
+func (s *Service) check(ctx context.Context, r *Request) error {
+	if err := s.Limits.check(r); err != nil {
+		return err
+	}
+	return s.authorize(ctx, r)
+}
+
+// hideCycle applies hideNames to the cycle in err, if it reports a deadlock.
+func (s *Service) hideCycle(ctx context.Context, err error) {
 	if e, ok := errors.AsType[*lock.DeadlockError](err); ok {
 		s.hideNames(ctx, e.Cycle)
 	}
-	return result, err
 }
 
 // requireSession returns an error if a request has no session.

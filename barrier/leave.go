@@ -196,8 +196,8 @@ func (b *Barriers) leaveAndWait(ctx context.Context, e *departure, w *waiter, c 
 
 // deleteParticipant deletes the participant's znode, and also "ready" if no other participant is left.
 func (b *Barriers) deleteParticipant(ctx context.Context, e *departure) error {
-	r := attempt.Release{Contender: e.Contender, WithToken: e.Token}
-	state, err := b.core.Release(ctx, &r, e.request.Generation, r.Next)
+	r := acquire.Release{Release: attempt.Release{Contender: e.Contender, WithToken: e.Token}, Generation: e.request.Generation}
+	state, err := b.core.Release(ctx, &r)
 	switch {
 	case errors.Is(err, znode.ErrSessionMoved), errors.Is(err, lease.ErrLost):
 	case err != nil:
@@ -212,8 +212,8 @@ func (b *Barriers) deleteParticipant(ctx context.Context, e *departure) error {
 // until the outcome is known. If this member dies first, the end of the session deletes the participant.
 func (b *Barriers) leaveInBackground(e *departure) {
 	b.core.Do(func(ctx context.Context) error {
-		r := attempt.Release{Contender: e.Contender, WithToken: e.Token}
-		state, err := b.core.Release(access.WithClient(ctx, e.client), &r, 0, r.Next)
+		r := acquire.Release{Release: attempt.Release{Contender: e.Contender, WithToken: e.Token}}
+		state, err := b.core.Release(access.WithClient(ctx, e.client), &r)
 		if err == nil && e.oneShot && state == attempt.Done {
 			_, err = b.store.Do(ctx, &znode.Request{Session: e.Session, Ops: []znode.Op{{Kind: znode.OpCloseSession}}})
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -19,27 +20,28 @@ func (l *Locker) Release(ctx context.Context, r Release) (ReleaseResult, error) 
 }
 
 func (l *Locker) release(ctx context.Context, kind attempt.Kind, r *Release) (ReleaseResult, error) {
-	path, err := Path(r.Name)
+	release, err := l.prepareRelease(ctx, kind, r)
 	if err != nil {
 		return ReleaseResult{}, err
 	}
-	release := newRelease(kind, path, r)
+	return release.Finish(ctx)
+}
+
+// prepareRelease checks a request, and returns its releasing.
+func (l *Locker) prepareRelease(ctx context.Context, kind attempt.Kind, r *Release) (*releasing, error) {
+	path, err := Path(r.Name)
+	if err != nil {
+		return nil, err
+	}
 	if !r.Force {
 		if r.Session == 0 {
-			return ReleaseResult{}, &lease.InputError{Field: "session", Problem: "is missing", Fix: "send the session that acquire returned, or set force"}
+			return nil, &lease.InputError{Field: "session", Problem: "is missing", Fix: "send the session that acquire returned, or set force"}
 		}
 		if _, err := l.sessions.Owner(ctx, r.Session, r.Generation); err != nil {
-			return ReleaseResult{}, err
+			return nil, err
 		}
 	}
-	result, gone, err := l.runRelease(ctx, &release, r.Generation)
-	switch {
-	case !gone:
-		return result, err
-	case r.Force && release.Path == "":
-		return ReleaseResult{}, ErrNotHeld
-	}
-	return l.repeatedRelease(&release, Token(cmp.Or(release.WithToken, release.Token)))
+	return l.newReleasing(newRelease(kind, path, r), r.Generation), nil
 }
 
 // newRelease returns the attempt to release a contender of the lock or semaphore at path. A forced release without a
@@ -53,32 +55,75 @@ func newRelease(kind attempt.Kind, path string, r *Release) attempt.Release {
 	return release
 }
 
-// runRelease runs a release. gone says that it has found nothing to release.
-func (l *Locker) runRelease(ctx context.Context, r *attempt.Release, generation int64) (result ReleaseResult, gone bool, err error) {
-	state, err := l.core.Release(ctx, r, generation, func(t *znode.Tree) attempt.Step {
-		if r.WithToken != 0 && (!r.Force || r.Path != "") { // a hand-over may have given the contender a new token
-			r.WithToken = int64(l.currentToken(holdKey{Token(r.WithToken), r.Dir}))
+// A releasing is one attempt of a release at this member.
+type releasing struct {
+	acquire.Release
+	locker *Locker
+	from   *Contender // of a forced or foreign release
+}
+
+func (l *Locker) newReleasing(release attempt.Release, generation int64) *releasing {
+	r := &releasing{Release: acquire.Release{Release: release, Generation: generation}, locker: l}
+	r.Look = r.look
+	return r
+}
+
+func (r *releasing) look(t *znode.Tree) attempt.Step {
+	if r.WithToken != 0 && (!r.Force || r.Path != "") { // a hand-over may have given the contender a new token
+		r.WithToken = int64(r.locker.currentToken(holdKey{Token(r.WithToken), r.Dir}))
+	}
+	step := r.Next(t)
+	if (r.Force || r.Foreign) && len(step.Ops) > 0 {
+		if n, ok := t.Get(r.Path); ok {
+			r.from = new(Describe(t, n))
 		}
-		step := r.Next(t)
-		if (r.Force || r.Foreign) && len(step.Ops) > 0 {
-			if n, ok := t.Get(r.Path); ok {
-				result.From = Describe(t, n)
-			}
-		}
-		return step
-	})
+	}
+	return step
+}
+
+// Poll implements [acquire.Begun].
+func (r *releasing) Poll() (ReleaseResult, bool) {
+	if r.locker.core.PollRelease(&r.Release) != attempt.Done {
+		return ReleaseResult{}, false
+	}
+	return r.result(), true
+}
+
+// Finish implements [acquire.Begun]. It also runs a release that has not begun.
+func (r *releasing) Finish(ctx context.Context) (ReleaseResult, error) {
+	result, gone, err := r.run(ctx)
 	switch {
+	case !gone:
+		return result, err
+	case r.Force && r.Path == "":
+		return ReleaseResult{}, ErrNotHeld
+	}
+	return r.locker.repeatedRelease(&r.Release.Release, Token(cmp.Or(r.WithToken, r.Token)))
+}
+
+// run runs the release. gone says that it has found nothing to release.
+func (r *releasing) run(ctx context.Context) (result ReleaseResult, gone bool, err error) {
+	switch state, err := r.locker.core.Release(ctx, &r.Release); {
 	case err != nil:
 		return ReleaseResult{}, false, err
 	case state == attempt.Gone:
 		return ReleaseResult{}, true, nil
 	case state == attempt.Rejected:
-		return ReleaseResult{}, false, l.codeError(r.Code, r.Session)
-	case r.Repeated:
-		r.Revision = l.store.Revision()
+		return ReleaseResult{}, false, r.locker.codeError(r.Code, r.Session)
 	}
-	result.Name, result.Token, result.Count, result.Revision, result.Repeated = nameOf(&r.Contender), Token(r.Token), r.Count, r.Revision, r.Repeated
-	return result, false, nil
+	return r.result(), false, nil
+}
+
+// result returns the result of a release that is done.
+func (r *releasing) result() ReleaseResult {
+	result := ReleaseResult{Name: nameOf(&r.Contender), Token: Token(r.Token), Count: r.Count, Revision: r.Revision, Repeated: r.Repeated}
+	if r.Repeated {
+		result.Revision = r.locker.store.Revision()
+	}
+	if r.from != nil {
+		result.From = *r.from
+	}
+	return result
 }
 
 // ProtocolOf returns the protocol over which a session has asked for the lock or semaphore called name. It returns

@@ -165,13 +165,13 @@ func (l *Locker) Leave(ctx context.Context, text string) (ReleaseResult, error) 
 	if err != nil {
 		return ReleaseResult{}, err
 	}
-	r := attempt.Release{Contender: *c, ByTicket: true}
-	result, gone, err := l.runRelease(ctx, &r, 0)
+	r := l.newReleasing(attempt.Release{Contender: *c, ByTicket: true}, 0)
+	result, gone, err := r.run(ctx)
 	switch hold := keyOf(&r.Contender); {
 	case !gone:
 		return result, err
 	case l.remembers(hold):
-		return l.repeatedRelease(&r, l.currentToken(hold))
+		return l.repeatedRelease(&r.Release.Release, l.currentToken(hold))
 	}
 	return ReleaseResult{}, ErrNoTicket
 }

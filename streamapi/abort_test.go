@@ -23,7 +23,7 @@ func TestAbortResetsTheConnection(t *testing.T) {
 			}
 			streams := make(chan *stream, 1)
 			server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				s := newStream(srv)
+				s := newStream(srv, nil)
 				if s.upgrade(w, r) {
 					streams <- s
 				}

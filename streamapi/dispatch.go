@@ -4,11 +4,13 @@ import (
 	"errors"
 	"io"
 
+	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 // receive starts the requests of one message. It closes a stream that sends a malformed message.
 func (s *stream) receive(batch []byte) {
+	defer api.Flush(s.server.cfg.Service) // all requests of the message share a batch
 	d := wire.NewDecoder(batch)
 	for {
 		s.mu.Lock()
@@ -31,7 +33,7 @@ func (s *stream) receive(batch []byte) {
 	}
 }
 
-// startRequest hands a request to a worker, or rejects it. It reports whether to continue with the message.
+// startRequest begins a request, hands it to a worker, or rejects it. It reports whether to continue with the message.
 func (s *stream) startRequest(j *job) bool {
 	f := &j.request
 	s.mu.Lock()
@@ -59,7 +61,9 @@ func (s *stream) startRequest(j *job) bool {
 	}
 	j.started, j.reportedPosition = s.elapsed(), -1
 	s.inFlight[f.ID] = j
-	s.enqueueJobLocked(j)
+	if !s.beginLocked(j) {
+		s.enqueueJobLocked(j)
+	}
 	return true
 }
 

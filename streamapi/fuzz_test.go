@@ -177,7 +177,7 @@ func FuzzReceive(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := newStream(srv)
+		s := newStream(srv, nil)
 		s.out.hasSender = true // there is no connection: the answers stay queued
 		s.receive(b)
 		s.checkTimeouts()

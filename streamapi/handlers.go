@@ -77,10 +77,44 @@ var handlers = [wire.MaxRequest + 1]struct {
 	wire.Observe:    {"observe", operation.Subscribe, (*stream).observe, 0},
 }
 
-// process carries out a request, and encodes the answer for finishLocked.
+// process carries out a request, or the rest of it, in a worker.
 func (s *stream) process(j *job) {
+	handle := (*stream).handle
+	if j.begun != nil {
+		handle = inlineHandlers[j.request.Kind].finish
+	}
+	s.encodeAnswer(j, s.callHandler(j, handle))
+}
+
+func (s *stream) handle(j *job) error {
+	if err := s.checkRole(j); err != nil {
+		return err
+	}
+	return handlers[j.request.Kind].handle(s, j)
+}
+
+// checkRole returns an error if the client lacks the request's role for every name.
+func (s *stream) checkRole(j *job) error {
+	return s.server.cfg.Service.Accounts.CheckAny(s.client, access.RequiredRole(j.rules.Needs))
+}
+
+// callHandler calls handle. If that panics, the client gets an error and the member keeps running.
+func (s *stream) callHandler(j *job, handle func(*stream, *job) error) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			s.server.log.Error("stream handler panicked", "kind", int(j.request.Kind), "panic", fmt.Sprint(v), "stack", string(debug.Stack()))
+			err = errInternal
+		}
+	}()
+	h := &handlers[j.request.Kind]
+	j.flags, j.rules = h.flags, h.Rules
+	return handle(s, j)
+}
+
+// encodeAnswer encodes the answer for finishLocked. err is the result of the handler.
+func (s *stream) encodeAnswer(j *job, err error) {
 	code := "ok"
-	switch err := s.callHandler(j); {
+	switch {
 	case err == nil:
 		j.answer.Kind, j.answer.ID = wire.OK, j.request.ID
 		j.encoded = wire.AppendFrame(j.encoded[:0], &j.answer)
@@ -91,22 +125,6 @@ func (s *stream) process(j *job) {
 		j.encoded = wire.AppendFrame(j.encoded[:0], &j.answer)
 	}
 	s.server.metrics.countRequest(j.request.Kind, code, s.elapsed()-j.started)
-}
-
-// callHandler calls the handler of j. If the handler panics, the client gets an error and the member keeps running.
-func (s *stream) callHandler(j *job) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			s.server.log.Error("stream handler panicked", "kind", int(j.request.Kind), "panic", fmt.Sprint(v), "stack", string(debug.Stack()))
-			err = errInternal
-		}
-	}()
-	h := &handlers[j.request.Kind]
-	j.flags, j.rules = h.flags, h.Rules
-	if err := s.server.cfg.Service.Accounts.CheckAny(s.client, access.RequiredRole(h.Needs)); err != nil {
-		return err
-	}
-	return h.handle(s, j)
 }
 
 func (s *stream) hello(j *job) error {

@@ -26,19 +26,23 @@ type job struct {
 	// The stream's mutex guards these.
 	accountSlot      share.Slot // the part of slot in the share of the client's account
 	slot             *Slots     // the limit, shared with other APIs, that counts this request; nil: none
+	parked           bool       // no goroutine has the job; see inlineHandler
+	committed        bool       // the first request of begun has its answer
 	renews           bool       // the request counts in the stream's renewals
 	waiting          bool       // the request counts as waiting, not as in progress
 	ticket           string     // of the request's place in the queue
 	lockName         string     // the lock that the request waits for now, if the request names several
 	reportedPosition int        // the last queue position sent to the client; -1: none yet
 
-	request wire.Frame
-	flags   flags               // of the request's kind
-	rules   operation.Rules     // of the request's kind
-	in      api.Request         // made from request by readRequest
-	onWait  func(ticket string) // calls reportWait; made once for all requests that use the job
-	answer  wire.Frame
-	encoded []byte // the answer as a frame of a message
+	request  wire.Frame
+	flags    flags               // of the request's kind
+	rules    operation.Rules     // of the request's kind
+	in       api.Request         // made from request by readRequest
+	onWait   func(ticket string) // calls reportWait; made once for all requests that use the job
+	onCommit func()              // calls noteCommit; likewise
+	begun    any                 // the acquire.Begun of an inlineHandler; nil: none
+	answer   wire.Frame
+	encoded  []byte // the answer as a frame of a message
 
 	done  chan struct{}
 	cause atomic.Pointer[error]
@@ -73,6 +77,7 @@ func (j *job) Value(key any) any {
 func (j *job) cancel(cause error) {
 	if j.cause.CompareAndSwap(nil, &cause) {
 		close(j.done)
+		j.stream.unparkLocked(j)
 	}
 }
 
@@ -91,6 +96,7 @@ func (s *stream) newJobLocked() *job {
 	}
 	j := &job{stream: s, done: make(chan struct{})}
 	j.onWait = func(ticket string) { s.reportWait(j, ticket) }
+	j.onCommit = func() { s.noteCommit(j) }
 	return j
 }
 
@@ -110,7 +116,7 @@ func (s *stream) freeLocked(j *job) {
 	}
 	j.request.Reset()
 	j.answer.Reset()
-	j.in = api.Request{}
+	j.in, j.begun, j.committed = api.Request{}, nil, false
 	j.renews, j.waiting, j.ticket, j.lockName, j.reportedPosition, j.slot = false, false, "", "", -1, nil
 	s.freeJobs = append(s.freeJobs, j)
 }

@@ -63,7 +63,7 @@ func (s *stream) readRequest(j *job) error {
 			Mode: lock.Mode(f.Mode), Compat: lock.Compat(f.Compat), Deadlock: lock.DeadlockMode(f.Deadlock), LockDelay: millis(f.LockDelayMS), Reentrant: f.Reentrant, MaxQueue: int(min(max(f.MaxQueue, 0), math.MaxInt32)),
 			LastToken: lock.Token(f.LastToken), Protocol: apiName, ClientKeepsAlive: true, OnWait: j.onWait,
 		},
-		Names: f.Names, Wait: millis(f.WaitMS), RemoteAddr: s.remoteAddr, Needs: j.rules.Needs, RenewsOrReleases: j.rules.Priority, Token: lock.Token(f.Token), Ticket: f.Ticket, Force: f.Force,
+		Names: f.Names, Wait: millis(f.WaitMS), RemoteAddr: s.remoteAddr, Needs: j.rules.Needs, RenewsOrReleases: j.rules.Priority, Token: lock.Token(f.Token), Ticket: f.Ticket, Force: f.Force, OnAnswer: j.onCommit,
 		Permits: int(f.Permits), PermitLimit: int(f.PermitLimit), Count: int(min(f.Count, math.MaxInt32)), Participant: f.Participant,
 		Value: f.Value, Priority: f.Priority, Candidate: lock.Token(f.Candidate),
 		Data: f.Data, Version: int32(f.DataVersion), Lock: f.Lock,

@@ -97,10 +97,15 @@ func (s *stream) becomeSenderLocked() bool {
 // sendAsWorkerLocked sends the next message, after becomeSenderLocked has returned true. The writer sends the rest.
 func (s *stream) sendAsWorkerLocked() {
 	if s.out.isEmpty() || s.sendNextLocked() {
-		s.out.hasSender = false
-		if !s.out.isEmpty() || s.closing != nil {
-			s.wakeWriterLocked()
-		}
+		s.stopSendingLocked()
+	}
+}
+
+// stopSendingLocked ends a turn of the writer or a worker, and wakes the writer if there is more to do.
+func (s *stream) stopSendingLocked() {
+	s.out.hasSender = false
+	if !s.out.isEmpty() || len(s.committed) > 0 || s.closing != nil && !s.closing.flushed {
+		s.wakeWriterLocked()
 	}
 }
 
@@ -128,8 +133,6 @@ func (s *stream) writeLoop() {
 	for {
 		select {
 		case <-s.wake:
-			// Let workers that are about to answer run first: then their answers leave in the same message.
-			runtime.Gosched()
 			if !s.flush() {
 				return
 			}
@@ -145,17 +148,23 @@ func (s *stream) writeLoop() {
 // the connection is still open.
 func (s *stream) flush() bool {
 	s.mu.Lock()
+	if len(s.committed) == 0 { // let workers that are about to answer run first: then their answers leave in the same message
+		s.mu.Unlock()
+		runtime.Gosched()
+		s.mu.Lock()
+	}
+	s.answerCommittedLocked()
 	for !s.out.isEmpty() {
 		if !s.sendNextLocked() {
 			s.mu.Unlock()
 			return false
 		}
 	}
-	s.out.hasSender = false
 	closing := s.closing
 	if closing != nil {
 		closing.flushed = true
 	}
+	s.stopSendingLocked()
 	s.mu.Unlock()
 	if closing != nil {
 		s.closeHandshake(closing)

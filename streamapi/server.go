@@ -10,9 +10,9 @@
 //
 // # Cost of a stream
 //
-// A stream has one goroutine that reads, one that writes, one for each subscription, and a pool of workers. The pool has
-// as many workers as the stream recently had requests in progress. A request occupies a worker until it is answered,
-// also while it waits, but needs no timer or context of its own. Frames that are ready together leave in one message.
+// A stream has one goroutine that reads, one that writes, one for each subscription, and a pool of workers. An acquire of a
+// free lock and a release need no worker: the reader begins them, and the writer answers them. Any other request occupies
+// a worker until it is answered, also while it waits, but needs no timer or context of its own. Frames that are ready together leave in one message.
 //
 // # Lock order
 //
@@ -135,11 +135,8 @@ func (srv *Server) Serve(w http.ResponseWriter, r *http.Request) error {
 	if !strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
 		return ErrNotWebSocket
 	}
-	s := newStream(srv)
+	s := newStream(srv, access.ClientOf(r.Context()))
 	s.remoteAddr = r.RemoteAddr
-	if s.client = access.ClientOf(r.Context()); s.client != nil {
-		s.clientContext = access.WithClient(context.Background(), s.client)
-	}
 	s.account = access.AccountOf(r.Context())
 	slot, err := srv.cfg.Service.Shares.Streams.Take(s.account)
 	if err != nil {

@@ -33,6 +33,7 @@ type stream struct {
 	remoteAddr    string          // the client's address
 	client        *access.Client  // nil: the listener requires no account
 	clientContext context.Context // carries client as a value
+	noWait        context.Context // clientContext, but ended: with it, a call fails where it would block
 	account       string          // the first account of client; empty: none
 	lastReceived  atomic.Int64    // when the last message or ping arrived, in nanoseconds since started
 	wake          chan struct{}   // wakes the writer, the goroutine of writeLoop
@@ -48,6 +49,8 @@ type stream struct {
 	waitCount        int                        // how many jobs in inFlight are waiting
 	renewals         int                        // how many jobs in inFlight have passed the limits as keepalives
 	freeJobs         []*job                     // finished ones, for reuse
+	committed        []*job                     // wait for the writer; see inlineHandler
+	spareCommitted   []*job                     // for reuse as committed
 	subs             map[uint64]*subscription   // by request id
 	sessions         map[lease.ID]streamSession // those attached to this stream
 	reservedSessions int                        // how many sessions are about to be attached
@@ -67,7 +70,7 @@ type closeStatus struct {
 	flushed bool   // all queued messages were sent, and no more are accepted
 }
 
-func newStream(srv *Server) *stream {
+func newStream(srv *Server, client *access.Client) *stream {
 	// Large answers start while at most half of MaxUnsentBytes are unsent (see waitForRoom). The other half has room
 	// for largeAnswers of them.
 	largeAnswers := max(1, srv.limits.MaxUnsentBytes/2/srv.limits.MaxFrameBytes)
@@ -79,6 +82,12 @@ func newStream(srv *Server) *stream {
 		sessions: map[lease.ID]streamSession{}, lostTokens: map[int64]struct{}{},
 	}
 	s.jobReady.L = &s.mu
+	if s.client, s.clientContext = client, context.Background(); client != nil {
+		s.clientContext = access.WithClient(s.clientContext, client)
+	}
+	noWait, cancel := context.WithCancel(s.clientContext)
+	cancel()
+	s.noWait = noWait
 	return s
 }
 
@@ -284,7 +293,11 @@ func (s *stream) closeIfDrainedLocked() {
 // stopWork cancels all requests and subscriptions, because the connection is closed.
 func (s *stream) stopWork() {
 	s.mu.Lock()
-	s.ended = true
+	s.ended, s.workers.idle = true, 0 // the idle workers exit, so each further job gets a new one
+	for _, j := range s.committed {   // the writer may have returned
+		s.enqueueJobLocked(j)
+	}
+	s.committed = nil
 	for _, j := range s.inFlight {
 		j.cancel(errStreamEnded)
 	}

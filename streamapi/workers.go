@@ -75,7 +75,7 @@ func (s *stream) retireIdleLocked() {
 	}
 	w.minIdle = w.idle
 	if len(s.inFlight) == 0 {
-		s.freeJobs = nil
+		s.freeJobs, s.committed, s.spareCommitted = nil, nil, nil
 		if w.head == len(w.queue) {
 			w.queue, w.head = nil, 0
 		}

@@ -45,6 +45,7 @@ type Acquisition struct {
 	KeepAliveSent time.Duration
 
 	client *access.Client // nil: the listener requires no account
+	first  firstRequest
 	late   lateOutcome
 }
 
@@ -77,9 +78,14 @@ func (c *Core) OneShotOp(ctx context.Context, a *Acquisition, o lease.Options, k
 // Advance sends the acquisition's requests until it waits or has its answer, and returns that state. It returns the
 // states Uncertain and Rejected as errors if they mean the same for all recipes.
 func (c *Core) Advance(ctx context.Context, a *Acquisition) (attempt.State, error) {
+	if a.first.call != nil {
+		if err := a.first.end(ctx, a.Outcome, c.lateOutcomeOf(a)); err != nil {
+			a.late.expected = errors.Is(err, store.ErrUncertain)
+			return 0, err
+		}
+	}
 	for {
-		var step attempt.Step
-		c.store.View(func(t *znode.Tree, _ int64) { step = a.Next(t) })
+		step := c.nextStep(&a.first, a.Next)
 		switch {
 		case step.State == attempt.Uncertain:
 			return 0, store.ErrUncertain
@@ -112,7 +118,7 @@ func (c *Core) send(ctx context.Context, a *Acquisition, step attempt.Step) erro
 		keepAlive = c.sessions.ExpectKeepAlive(step.Session)
 	}
 	sent := clock.Boot()
-	out, err := c.store.DoWithCleanup(ctx, request, func(o znode.Outcome, err error) { c.arrivedLate(a, o, err) })
+	out, err := c.store.DoWithCleanup(ctx, request, c.lateOutcomeOf(a))
 	if confirm && (err != nil || out.Code != znode.OK) {
 		keepAlive.Drop()
 	}
@@ -139,43 +145,3 @@ func (c *Core) request(ctx context.Context, step attempt.Step, generation int64)
 	}
 	return r, err
 }
-
-// Release runs a release, and returns Done, Gone or Rejected. generation is that of the client's connection. look is
-// called in place of r.Next, which it must call.
-func (c *Core) Release(ctx context.Context, r *attempt.Release, generation int64, look func(*znode.Tree) attempt.Step) (attempt.State, error) {
-	r.Tracked, r.Foreign, r.Rules = c.store.SupportsAttempts(), IsForeign(ctx), rule.All
-	for {
-		var step attempt.Step
-		c.store.View(func(t *znode.Tree, _ int64) { step = look(t) })
-		if step.State == attempt.Sync {
-			if err := c.store.Sync(ctx); err != nil {
-				return 0, err
-			}
-			r.Synced()
-			continue
-		}
-		if len(step.Ops) == 0 {
-			return step.State, nil
-		}
-		request, err := c.request(ctx, step, generation)
-		if err != nil {
-			return 0, err
-		}
-		out, err := c.store.Do(ctx, request)
-		if err != nil {
-			return 0, err
-		}
-		r.Outcome(&out)
-	}
-}
-
-type foreignKey struct{}
-
-// AsForeign returns a context for a request that names the session of another client. A hold that such a request ends
-// is lost, not released.
-func AsForeign(ctx context.Context) context.Context {
-	return context.WithValue(ctx, foreignKey{}, true)
-}
-
-// IsForeign reports whether ctx comes from [AsForeign].
-func IsForeign(ctx context.Context) bool { return ctx.Value(foreignKey{}) != nil }

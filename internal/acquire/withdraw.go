@@ -42,14 +42,16 @@ func (c *Core) Abandon(a *Acquisition, cause error) {
 	}
 }
 
-// arrivedLate gets an outcome for which the caller has not waited, or an error if it will never be known. It may run
-// in the apply loop.
-func (c *Core) arrivedLate(a *Acquisition, out znode.Outcome, err error) {
-	if err == nil {
-		a.late.outcome = &out
-	}
-	if a.late.events.Add(1) == 2 {
-		c.withdraw(a, 0)
+// lateOutcomeOf returns the function that gets an outcome for which the caller has not waited, or an error if it will
+// never be known. The function may run in the apply loop.
+func (c *Core) lateOutcomeOf(a *Acquisition) func(znode.Outcome, error) {
+	return func(out znode.Outcome, err error) {
+		if err == nil {
+			a.late.outcome = &out
+		}
+		if a.late.events.Add(1) == 2 {
+			c.withdraw(a, 0)
+		}
 	}
 }
 
