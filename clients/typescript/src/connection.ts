@@ -1,0 +1,200 @@
+import type { IncomingMessage } from "node:http";
+import { connect } from "node:net";
+import WebSocket from "ws";
+import { now } from "./clock.js";
+import type { Identity } from "./credentials.js";
+import type { Endpoint } from "./endpoints.js";
+import { memberError, UnauthenticatedError } from "./errors.js";
+import { decode, encode, type Frame, Kind } from "./wire.js";
+
+// The smallest limit that a member can have. It applies until HELLO is answered.
+const MIN_FRAME_BYTES = 64 * 1024;
+
+// Of the body of an HTTP error, only this many characters are read.
+const MAX_PROBLEM_LENGTH = 4096;
+
+/** Receives the answer to a request, and before that its WAITING pushes. It is not called after the connection has closed. */
+export type Listener = (frame: Frame) => void;
+
+/** A Connection is one stream to a member. It does not keep the process alive. */
+export class Connection {
+  readonly #socket: WebSocket;
+  readonly #listeners = new Map<number, Listener>();
+  readonly #inFlight = new Map<number, number>(); // send times of the requests that are neither answered nor waiting, oldest first
+  #lastId = 0;
+  #outbox: Buffer[] = [];
+  #outboxBytes = 0;
+  #maxFrame = MIN_FRAME_BYTES;
+  #maxInFlight = 1;
+  #resolveClosed!: (reason: Error) => void;
+
+  /** False once the connection has closed. */
+  open = true;
+
+  /** Resolves with the reason when the connection has closed. */
+  readonly closed = new Promise<Error>((resolve) => (this.#resolveClosed = resolve));
+
+  /** Receives the pushes about sessions and holds. */
+  onPush?: Listener;
+
+  constructor(endpoint: Endpoint, { tls, secret }: Identity) {
+    const { socketPath } = endpoint;
+    this.#socket = new WebSocket(endpoint.url, "lockkeeper.v1", {
+      ...tls,
+      ...(socketPath && { createConnection: () => connect(socketPath) }),
+      headers: secret && endpoint.mayGetSecret ? { authorization: `Bearer ${secret}` } : {},
+      perMessageDeflate: false,
+      finishRequest: (request) => request.on("socket", (socket) => socket.unref()).end(),
+    });
+    this.#socket.on("open", () => this.#flush());
+    this.#socket.on("message", (message: Buffer) => this.#receive(message));
+    this.#socket.on("unexpected-response", (_request, response) => this.#readProblem(endpoint, response));
+    this.#socket.on("error", (error) => this.close(explain(endpoint, error)));
+    this.#socket.on("close", (status, reason) => this.close(new Error(`the connection closed with status ${status} ${reason.toString()}`.trim())));
+  }
+
+  /** Sends HELLO, and returns the member's cluster, which may be unknown. It rejects if the member cannot be used. */
+  async hello(timeoutMs: number): Promise<string | undefined> {
+    const answer = await this.ask({ kind: Kind.HELLO, client: "lockkeeper-typescript" }, timeoutMs);
+    if (answer?.kind === Kind.ERROR) this.close(memberError("the member rejects the client", answer));
+    if (!answer || !this.open) throw await this.closed;
+    this.#maxFrame = answer.maxFrame ?? MIN_FRAME_BYTES;
+    this.#maxInFlight = answer.maxInFlight ?? Infinity;
+    return answer.cluster;
+  }
+
+  /** Reports whether the member accepts another request, and still a keepalive. */
+  get hasRoom(): boolean {
+    return this.#inFlight.size < Math.max(this.#maxInFlight - 1, 1);
+  }
+
+  /** The send time of the oldest request that the member has not reacted to. */
+  get oldestSentAt(): number {
+    return this.#inFlight.values().next().value ?? Infinity;
+  }
+
+  /** Sends a request, and returns its id. The requests of one turn of the event loop share a message. */
+  send(request: Frame, listener: Listener): number {
+    const id = (request.id = ++this.#lastId);
+    const bytes = encode(request);
+    this.#listeners.set(id, listener);
+    this.#inFlight.set(id, now());
+    if (bytes.length <= this.#maxFrame) {
+      this.#write(bytes);
+    } else {
+      // The member would close the stream, and the next one as well.
+      const message = `the request has ${bytes.length} bytes, but the member accepts ${this.#maxFrame}; shorten its name and texts`;
+      process.nextTick(() => this.#dispatch({ kind: Kind.ERROR, id, code: "body_too_large", message }));
+    }
+    return id;
+  }
+
+  /** Like send, but closes the connection if the answer takes longer than timeoutMs. */
+  sendUrgent(request: Frame, timeoutMs: number, listener: Listener): void {
+    const id = this.send(request, (answer) => {
+      clearTimeout(timer);
+      listener(answer);
+    });
+    const expire = () => {
+      if (this.#listeners.has(id)) this.close(new Error("no answer"));
+    };
+    // After a blocked event loop, timers run before sockets are read. The answer may be there already.
+    const timer = setTimeout(() => setImmediate(expire), timeoutMs).unref();
+  }
+
+  /** Like sendUrgent, but returns the answer, or undefined if the connection closes first. */
+  ask(request: Frame, timeoutMs: number): Promise<Frame | undefined> {
+    return new Promise((resolve) => {
+      this.sendUrgent(request, timeoutMs, resolve);
+      void this.closed.then(() => resolve(undefined));
+    });
+  }
+
+  /** Asks the member to end a waiting request. That request still gets an answer. */
+  cancel(id: number): void {
+    this.#write(encode({ kind: Kind.CANCEL, target: id }));
+  }
+
+  /** Drops the connection without waiting for the member. */
+  close(reason = new Error("the client closed the connection")): void {
+    if (!this.open) return;
+    this.open = false;
+    this.#listeners.clear();
+    this.#socket.terminate();
+    this.#resolveClosed(reason);
+  }
+
+  #write(bytes: Buffer): void {
+    if (this.#outboxBytes + bytes.length > this.#maxFrame) this.#flush();
+    if (this.#outbox.push(bytes) === 1) process.nextTick(() => this.#flush());
+    this.#outboxBytes += bytes.length;
+  }
+
+  #flush(): void {
+    if (this.#outbox.length === 0 || this.#socket.readyState !== WebSocket.OPEN) return;
+    this.#socket.send(Buffer.concat(this.#outbox, this.#outboxBytes));
+    this.#outbox = [];
+    this.#outboxBytes = 0;
+  }
+
+  #receive(message: Buffer): void {
+    let frames: Frame[];
+    try {
+      frames = decode(message);
+    } catch (error) {
+      this.close(new Error(`invalid message from the member: ${(error as Error).message}`));
+      return;
+    }
+    for (const frame of frames) this.#dispatch(frame);
+  }
+
+  // Listeners are called synchronously. Code after an await would register a hold only after the next frame, which can
+  // report the hold's loss.
+  #dispatch(frame: Frame): void {
+    if (!this.open) return;
+    const { kind, id = 0 } = frame;
+    if (kind === Kind.OK || kind === Kind.ERROR || kind === Kind.WAITING) {
+      const listener = this.#listeners.get(id);
+      if (kind !== Kind.WAITING) this.#listeners.delete(id);
+      this.#inFlight.delete(id);
+      listener?.(frame);
+    } else if (kind === Kind.GOING) {
+      this.close(new Error("the member is stopping, or no longer accepts the credentials"));
+    } else {
+      this.onPush?.(frame);
+    }
+  }
+
+  #readProblem(endpoint: Endpoint, response: IncomingMessage): void {
+    let body = "";
+    const finish = () => this.close(explainResponse(endpoint, response.statusCode, body));
+    response.setEncoding("utf8").on("end", finish).on("error", finish);
+    response.on("data", (text: string) => {
+      body += text;
+      if (body.length > MAX_PROBLEM_LENGTH) finish();
+    });
+  }
+}
+
+function explainResponse(endpoint: Endpoint, status: number | undefined, body: string): Error {
+  if (body.includes("HTTP request to an HTTPS server")) return new Error(`the member speaks HTTPS; write ${endpoint.name.replace("http:", "https:")}`);
+  if (status === 426) return new Error("a proxy has dropped the WebSocket's headers; let it pass on Upgrade and Connection");
+  try {
+    const { code, detail, fix } = JSON.parse(body) as Record<string, string | undefined>;
+    if (code) return memberError("the member rejects the client", { code, message: detail, fix });
+  } catch {
+    // Another server has answered.
+  }
+  return new Error(`HTTP status ${status}; check that this is the address of a member's --http-listen`);
+}
+
+function explain(endpoint: Endpoint, error: NodeJS.ErrnoException): Error {
+  const { code = "", message } = error;
+  if (/alert.*(certificate|unknown ca)/.test(message)) {
+    return new UnauthenticatedError(`the member rejects the client's certificate, or requires one (${code}); check certFile and keyFile`);
+  }
+  if (message.includes("wrong version number")) return new Error(`the member does not speak HTTPS; write ${endpoint.name.replace("https:", "http:")}`);
+  if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) return new Error(`${message}; name the members' authority in caFile or LOCKKEEPER_CA_FILE`);
+  if (code === "ECONNREFUSED") return new Error("connection refused; check the port, or start a member with 'lockkeeper serve'");
+  return error;
+}

@@ -1,0 +1,338 @@
+import { randomUUID } from "node:crypto";
+import { jitter, now } from "./clock.js";
+import type { Cluster } from "./cluster.js";
+import type { Connection, Listener } from "./connection.js";
+import { type LockkeeperError, memberError } from "./errors.js";
+import { type Frame, Kind } from "./wire.js";
+
+// Timers do not count suspended time, so the clock is read at least this often.
+const CLOCK_INTERVAL_MS = 250;
+
+// Members close silent streams, however long the TTL is.
+const MAX_KEEPALIVE_INTERVAL_MS = 10_000;
+
+// The clocks of the client and the leader may differ in speed by 0.1 %.
+const SAFE_SHARE_OF_TTL = 0.999;
+
+// By default, a member answers each request that does not wait within 11 s.
+const OVERDUE_MS = 15_000;
+
+// After these errors, another member may do better. The new ATTACH also ends any attempt that is still under way.
+const RECONNECT_CODES = new Set(["session_moved", "uncertain", "unavailable", "shutting_down"]);
+
+/** A Participant is a waiter or a holder. While a session has participants, it keeps the process alive. */
+export interface Participant {
+  /** The session has ended. This may be called several times. */
+  sessionEnded(end: End): void;
+  /** The session has a new connection. answer, to its ATTACH, lists the holds that it still has. */
+  attached(answer: Frame, isListed: (name: string, token: number) => boolean): void;
+  /** The session cannot send requests at present, for a reason that needs an operator. */
+  rejected(error: LockkeeperError): void;
+}
+
+/** How a session has ended. */
+export interface End {
+  /** The cause of the loss of its holds. */
+  readonly cause: string;
+  /** A member has reported the end. Otherwise the client has ended the session, and the service may still have it. */
+  readonly reported: boolean;
+}
+
+/** A Call is a request that the session repeats until it has a final answer. */
+export interface Call {
+  readonly request: Frame;
+  readonly listener: Listener;
+  attempts: number;
+  /** The request's id while it is unanswered on the current connection; otherwise 0. */
+  id: number;
+  /** Set by withdraw. */
+  onSettled?: () => void;
+}
+
+/** A Session opens a session at the service, keeps it alive, and carries its requests from one connection to the next. */
+export class Session {
+  readonly #cluster: Cluster;
+  readonly #participants = new Set<Participant>();
+  readonly #calls = new Set<Call>();
+  #unsent = new Set<Call>();
+  #connection?: Connection;
+  #attached = false; // to #connection
+  #timer: NodeJS.Timeout;
+
+  #id?: string;
+  #ttlMs: number;
+  #opening?: { requestId: string; firstSentAt: number };
+  #attachment?: string;
+  #openAttempts = 0; // OPEN and ATTACH requests without an OK, which may take effect late
+  #safeUntil = Infinity;
+  #renewAt = Infinity; // Infinity while a renewal is unanswered
+  #end?: End;
+
+  /** The listeners for HOLD_LOST, by holdKey. */
+  readonly holds = new Map<string, Listener>();
+
+  constructor(cluster: Cluster, ttlMs: number) {
+    this.#cluster = cluster;
+    this.#ttlMs = ttlMs;
+    this.#timer = setTimeout(() => this.#tick(), CLOCK_INTERVAL_MS).unref();
+    void this.#stayConnected();
+  }
+
+  /** Returns how the session has ended, or undefined if it is safe to use. It reads the clock: a timer can be late. */
+  ended(): End | undefined {
+    if (!this.#end && now() >= this.#safeUntil) {
+      this.#connection?.close(); // nothing may renew the session
+      this.#finish({ cause: "expired", reported: false });
+    }
+    return this.#end;
+  }
+
+  get connected(): boolean {
+    return this.#attached && this.#connection?.open === true;
+  }
+
+  join(participant: Participant): void {
+    this.#participants.add(participant);
+    this.#timer.ref();
+  }
+
+  /** Removes a participant. The holder of a lost hold leaves only when its program has stopped the work. */
+  leave(participant: Participant): void {
+    if (!this.#participants.delete(participant) || this.#participants.size > 0) return;
+    this.#timer.unref();
+    // After an outage, the service gives the session a whole TTL again. Its entries would block the queues that long.
+    if (this.#end?.cause === "expired" && !this.#end.reported) void this.#closeAtService();
+  }
+
+  /** Sends a request for this session. The listener is not called after the session has ended. */
+  call(request: Frame, listener: Listener): Call {
+    const call = { request, listener, attempts: 0, id: 0 };
+    this.#calls.add(call);
+    this.#unsent.add(call);
+    this.#sendCalls();
+    return call;
+  }
+
+  /**
+   * Stops repeating a call, and ignores its answer. onSettled is called as soon as a new request cannot overtake the
+   * call: after its answer, or when its connection has closed, because new requests then wait for the next ATTACH.
+   */
+  withdraw(call: Call, onSettled: () => void = () => undefined): void {
+    call.onSettled = onSettled;
+    if (call.id === 0) this.#settle(call);
+    else if (call.request.kind === Kind.CAMPAIGN) this.#connection?.cancel(call.id);
+  }
+
+  /** Ends all holds and waits, and closes the session. It rejects if they may remain at the service until the TTL has passed. */
+  async close(timeoutMs: number): Promise<void> {
+    if (this.ended()) return;
+    const inUse = this.#participants.size > 0;
+    const connection = this.connected ? this.#connection : undefined;
+    if (!connection) this.#connection?.close();
+    this.#finish({ cause: "closed", reported: false });
+    if (!this.#id || (!inUse && !connection)) return;
+    const limitMs = Math.min(inUse ? timeoutMs : this.#answerTimeoutMs(), this.#ttlMs);
+    let timer: NodeJS.Timeout | undefined;
+    const timedOut = new Promise<boolean>((resolve) => (timer = setTimeout(resolve, limitMs, false)));
+    const closed = await Promise.race([this.#closeAtService(connection), timedOut]);
+    clearTimeout(timer);
+    connection?.close();
+    if (inUse && !closed) throw this.#cluster.unavailable("the locks may stay held until their TTL has passed");
+  }
+
+  #answerTimeoutMs(): number {
+    return Math.min(Math.max(this.#ttlMs / 6, 500), 5000);
+  }
+
+  #retryDelayMs({ retryMs = 0 }: Frame): number {
+    return jitter(Math.min(Math.max(retryMs, 20), this.#answerTimeoutMs()));
+  }
+
+  async #stayConnected(): Promise<void> {
+    const connections = this.#cluster.connections({
+      wanted: () => !this.ended(),
+      timeoutMs: () => this.#answerTimeoutMs(),
+      rejected: (error) => this.#reject(error),
+    });
+    for await (const connection of connections) {
+      this.#connection = connection;
+      connection.onPush = (push) => this.#handlePush(push);
+      this.#renew(connection);
+      await connection.closed;
+      this.#attached = false;
+      for (const call of this.#calls) {
+        call.id = 0;
+        if (call.onSettled) this.#settle(call);
+      }
+    }
+  }
+
+  #tick(): void {
+    if (this.ended()) return;
+    if (!this.#id && this.#participants.size === 0) {
+      this.#connection?.close();
+      this.#finish({ cause: "closed", reported: false }); // no call needs the session any more
+      return;
+    }
+    const connection = this.#connection;
+    if (connection?.open && now() >= connection.oldestSentAt + OVERDUE_MS) connection.close(new Error("no answer"));
+    if (connection?.open && now() >= this.#renewAt) this.#renew(connection);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    const due = Math.min(this.#safeUntil, this.#connection?.open ? this.#renewAt : Infinity);
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#tick(), Math.max(Math.min(due - now(), CLOCK_INTERVAL_MS), 1));
+    if (this.#participants.size === 0) this.#timer.unref();
+  }
+
+  // renew sends the request that extends the safe time: OPEN or ATTACH on a new connection, and then TOUCH.
+  #renew(connection: Connection): void {
+    let sentAt = now();
+    let request: Frame = { kind: Kind.TOUCH, sessions: this.#id };
+    if (!this.#id) {
+      // The TTL counts from the first attempt. If that was long ago, a new session has more time left.
+      if (!this.#opening || sentAt - this.#opening.firstSentAt > this.#ttlMs / 2) this.#opening = { requestId: randomUUID(), firstSentAt: sentAt };
+      request = { kind: Kind.OPEN, ttlMs: this.#ttlMs, requestId: this.#opening.requestId };
+      sentAt = this.#opening.firstSentAt;
+    } else if (!this.#attached) {
+      request = { kind: Kind.ATTACH, session: this.#id };
+    }
+    if (!this.#attached) this.#openAttempts++;
+    this.#renewAt = Infinity;
+    connection.sendUrgent(request, this.#answerTimeoutMs(), (answer) => {
+      if (this.ended()) return; // a late answer does not revive the holds
+      const lost = answer.code === "session_lost" ? answer : answer.lost?.find(({ session }) => session === this.#id);
+      if (lost) this.#handleLoss(lost.cause);
+      else if (answer.kind === Kind.OK) this.#handleRenewal(answer, sentAt);
+      else this.#handleFailedRenewal(connection, answer);
+      if (!this.#end) this.#schedule();
+    });
+  }
+
+  #handleRenewal(answer: Frame, sentAt: number): void {
+    const attaches = !this.#attached;
+    if (attaches) {
+      this.#openAttempts--;
+      this.#id ??= answer.session;
+      this.#attachment = answer.attachment;
+      this.#ttlMs = answer.ttlMs ?? 0;
+    }
+    this.#safeUntil = sentAt + SAFE_SHARE_OF_TTL * this.#ttlMs;
+    this.#renewAt = sentAt + Math.min(this.#ttlMs / 3, MAX_KEEPALIVE_INTERVAL_MS);
+    if (!attaches || this.ended()) return;
+    const { contenders = [], names = [] } = answer;
+    const listed = new Set(names.map((name, i) => holdKey(name, contenders[i]?.token)));
+    for (const participant of [...this.#participants]) participant.attached(answer, (name, token) => listed.has(holdKey(name, token)));
+    this.#attached = true;
+    this.#unsent = new Set(this.#calls);
+    this.#sendCalls();
+  }
+
+  #handleFailedRenewal(connection: Connection, answer: Frame): void {
+    if (answer.code === "too_many_requests") {
+      this.#renewAt = now() + this.#retryDelayMs(answer);
+      return;
+    }
+    const error = memberError(this.#id ? "renew the session" : "open a session", answer);
+    connection.close(error);
+    if (!this.#id && !RECONNECT_CODES.has(error.code)) this.#reject(error);
+  }
+
+  #sendCalls(): void {
+    const connection = this.#connection;
+    if (!connection || !this.connected) return;
+    for (const call of this.#unsent) {
+      if (!connection.hasRoom) return;
+      this.#unsent.delete(call);
+      call.attempts++;
+      call.request.session = this.#id;
+      call.id = connection.send(call.request, (answer) => {
+        if (this.ended()) return;
+        this.#handleAnswer(connection, call, answer);
+        this.#sendCalls();
+      });
+    }
+  }
+
+  #handleAnswer(connection: Connection, call: Call, answer: Frame): void {
+    if (answer.kind === Kind.WAITING) {
+      call.listener(answer);
+      return;
+    }
+    const { code = "" } = answer;
+    call.id = 0;
+    if (RECONNECT_CODES.has(code)) {
+      connection.close(memberError("the member cannot serve", answer));
+    } else if (code === "session_lost") {
+      this.#handleLoss(answer.cause);
+    } else if (call.onSettled) {
+      this.#settle(call);
+    } else if (code === "too_many_requests" || (code === "too_many_waits" && call.request.kind === Kind.AWAIT)) {
+      setTimeout(() => {
+        if (this.#calls.has(call) && call.id === 0) this.#unsent.add(call);
+        this.#sendCalls();
+      }, this.#retryDelayMs(answer)).unref();
+    } else {
+      this.#calls.delete(call);
+      call.listener(answer);
+    }
+  }
+
+  #settle(call: Call): void {
+    this.#unsent.delete(call);
+    if (this.#calls.delete(call)) call.onSettled?.();
+  }
+
+  #handlePush(push: Frame): void {
+    if (this.ended() || push.session !== this.#id) return;
+    if (push.kind === Kind.HOLD_LOST) this.holds.get(holdKey(push.name, push.token))?.(push);
+    else if (push.kind === Kind.SESSION_LOST) this.#handleLoss(push.cause);
+    else if (push.kind === Kind.DETACHED) this.#connection?.close(new Error("another stream has attached the session"));
+  }
+
+  #handleLoss(cause = "unknown"): void {
+    this.#connection?.close();
+    this.#finish({ cause, reported: true });
+  }
+
+  #reject(error: LockkeeperError): void {
+    for (const participant of [...this.#participants]) participant.rejected(error);
+  }
+
+  #finish(end: End): void {
+    this.#end = end;
+    clearTimeout(this.#timer);
+    this.#calls.clear();
+    this.#unsent.clear();
+    for (const participant of [...this.#participants]) participant.sessionEnded(end);
+  }
+
+  // closeAtService closes the session after the client has ended it. It reports whether a member has answered.
+  async #closeAtService(attached?: Connection): Promise<boolean> {
+    if (attached && (await this.#sendClose(attached))) return true;
+    attached?.close();
+    for await (const connection of this.#cluster.connections({ wanted: () => true, timeoutMs: () => this.#answerTimeoutMs() })) {
+      if (await this.#sendClose(connection)) return true;
+      connection.close();
+    }
+    return false;
+  }
+
+  async #sendClose(connection: Connection): Promise<boolean> {
+    const ask = (kind: number, attachment?: string) => connection.ask({ kind, session: this.#id, attachment }, this.#answerTimeoutMs());
+    let answer = await ask(Kind.CLOSE, this.#attachment);
+    if (answer?.code === "session_moved") {
+      if (this.#openAttempts === 0) return true; // another program has taken over the session
+      answer = await ask(Kind.ATTACH);
+      if (answer?.kind === Kind.OK) answer = await ask(Kind.CLOSE, answer.attachment);
+    }
+    return answer !== undefined && answer.code !== "too_many_requests" && !RECONNECT_CODES.has(answer.code ?? "");
+  }
+}
+
+/** Identifies a hold in Session.holds. */
+export function holdKey(name = "", token = 0): string {
+  return `${token} ${name}`;
+}

@@ -1,0 +1,98 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
+/** A granted lock, a number of permits, or an election's term. The client renews it until it is released or lost. */
+export interface Hold extends AsyncDisposable {
+  readonly name: string;
+
+  /** The fencing token, which grows with each grant. Send it with each write, and let the resource reject older ones. */
+  readonly token: number;
+
+  /** Aborts when the hold ends. After a loss, its reason is a `LostError`. Reading `aborted` checks the clock. */
+  readonly signal: AbortSignal;
+
+  /** Throws the reason of `signal` if the hold has ended. It checks the clock, and sends no request. */
+  check(): void;
+
+  /**
+   * Ends the hold, and gives the lock back. It resolves when a member has confirmed that, or the session has ended.
+   * It rejects with a `LostError` if the hold was lost before. Further calls have the same result.
+   */
+  release(): Promise<void>;
+}
+
+/** The settings of a client. Files are read again for each connection. */
+export interface ClientOptions {
+  /** All members, such as "lock1.example.com:7070". Default: LOCKKEEPER_ENDPOINTS, or else "127.0.0.1:7070". */
+  endpoints?: string | readonly string[] | undefined;
+
+  /** How long the locks outlive a client that has died or is cut off. Default: 15,000. Members grant at least 2,000. */
+  ttlMs?: number | undefined;
+
+  /** How long a call tries to reach the cluster if it does not wait, or no member has ever answered. Default: 15,000. */
+  requestTimeoutMs?: number | undefined;
+
+  /** A PEM file with the authorities that sign the members' certificates. Default: LOCKKEEPER_CA_FILE. */
+  caFile?: string | undefined;
+
+  /** A PEM file with the certificate of the client's account. Default: LOCKKEEPER_CERT_FILE. */
+  certFile?: string | undefined;
+
+  /** A PEM file with the key of `certFile`. Default: LOCKKEEPER_KEY_FILE. */
+  keyFile?: string | undefined;
+
+  /** A file with a secret or a JWT of the client's account. Default: LOCKKEEPER_SECRET_FILE. */
+  secretFile?: string | undefined;
+}
+
+/** The options of all calls. */
+export interface HoldOptions {
+  /** Names the holder for people. Default: the host and the process id, such as "app1:4711". */
+  owner?: string | undefined;
+
+  /** Tells people why the lock is held. */
+  reason?: string | undefined;
+
+  /** With "all", unmodified kazoo clients wait for the lock, too. An election also accepts "latch", for Curator's LeaderLatch. */
+  compat?: "all" | "latch" | undefined;
+}
+
+/** The options that limit a wait. Without them, a call waits for its turn however long that takes. */
+export interface WaitOptions extends HoldOptions {
+  /** Do not wait. If the lock is held, the hold is null. */
+  ifAvailable?: boolean | undefined;
+
+  /** Reject with a `HeldError` after this time. 0 does not wait. */
+  timeoutMs?: number | undefined;
+
+  /** Ends the wait with the signal's reason. It has no effect after the grant. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface LockOptions extends WaitOptions {
+  /** Default: "exclusive". */
+  mode?: "exclusive" | "shared" | undefined;
+}
+
+export interface SemaphoreOptions extends WaitOptions {
+  /** The number of permits that the semaphore has. Default: its current limit. */
+  limit?: number | undefined;
+
+  /** The number of permits to take. Default: 1. */
+  permits?: number | undefined;
+}
+
+export interface LeadOptions extends HoldOptions {
+  /** Text that other clients can read while this one leads, such as its address. */
+  value?: string | undefined;
+
+  /** Ends the campaign. It also aborts the signal of the current term, which lasts until the work has returned. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface OnceOptions extends HoldOptions {
+  /** The shortest time between the starts of two runs: above the machines' clock differences, and below the job's interval. */
+  gapMs: number;
+}
+
+/** A function that runs under a hold. */
+export type Work<T, H = Hold> = (hold: H) => T | PromiseLike<T>;

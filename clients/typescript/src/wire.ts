@@ -1,0 +1,210 @@
+// The protobuf messages of httpapi/wire/stream.proto, as far as this client uses them. A protobuf library could conflict
+// with the application's version.
+
+export const Kind = {
+  HELLO: 1,
+  OPEN: 2,
+  ATTACH: 3,
+  CLOSE: 4,
+  TOUCH: 5,
+  ACQUIRE: 6,
+  ENQUEUE: 7,
+  AWAIT: 8,
+  RELEASE: 10,
+  QUEUE: 11,
+  CANCEL: 16,
+  OK: 32,
+  ERROR: 33,
+  WAITING: 48,
+  SESSION_LOST: 50,
+  HOLD_LOST: 51,
+  DETACHED: 52,
+  GOING: 53,
+  CAMPAIGN: 64,
+  ACQUIRE_PERMITS: 72,
+  ENQUEUE_PERMITS: 73,
+  RELEASE_PERMITS: 74,
+  SEMAPHORE: 75,
+  GET_VALUE: 90,
+  PUT_VALUE: 91,
+} as const;
+
+export const State = { HELD: 1 } as const;
+
+// A table maps the fields of a message to their numbers and types. An "id" is a fixed64. It does not fit a number, so it
+// stays in its eight bytes, as hexadecimal text. "texts" and a nested table are repeated fields.
+type Table = Readonly<Record<string, readonly [number, Type]>>;
+type Type = "int" | "id" | "text" | "texts" | { readonly repeated: Table };
+type Message<T extends Table> = { -readonly [Name in keyof T]?: Value<T[Name][1]> };
+type Value<T> = T extends "int" ? number : T extends "texts" ? string[] : T extends { repeated: infer U extends Table } ? Message<U>[] : string;
+
+const contenderFields = { token: [1, "int"], state: [3, "int"], owner: [5, "text"] } as const;
+const lostFields = { session: [1, "id"], cause: [2, "text"] } as const;
+
+export const frameFields = {
+  kind: [1, "int"],
+  id: [2, "int"],
+  session: [3, "id"],
+  name: [4, "text"],
+  token: [5, "int"],
+  requestId: [6, "text"],
+  waitMs: [7, "int"],
+  ttlMs: [8, "int"],
+  owner: [9, "text"],
+  reason: [10, "text"],
+  ticket: [13, "text"],
+  target: [15, "int"],
+  sessions: [17, "id"], // repeated, but a client has only one
+  client: [18, "text"],
+  state: [20, "int"],
+  sinceMs: [24, "int"],
+  contenders: [25, { repeated: contenderFields }],
+  total: [26, "int"],
+  cause: [27, "text"],
+  lost: [30, { repeated: lostFields }],
+  compat: [31, "text"],
+  mode: [32, "text"],
+  names: [33, "texts"],
+  deadlock: [36, "text"],
+  permits: [37, "int"],
+  permitLimit: [38, "int"],
+  code: [40, "text"],
+  message: [41, "text"],
+  fix: [43, "text"],
+  retryMs: [45, "int"],
+  attachment: [47, "text"],
+  cluster: [51, "text"],
+  maxFrame: [53, "int"],
+  maxInFlight: [54, "int"],
+  value: [60, "text"],
+  data: [76, "text"],
+  dataVersion: [77, "int"],
+  lock: [78, "text"],
+} as const;
+
+/** A request, an answer or a push. The member omits fields that are zero or empty. */
+export type Frame = Message<typeof frameFields>;
+
+const batchFields = { frames: [1, { repeated: frameFields }] } as const;
+
+// The wire types of protobuf.
+const VARINT = 0;
+const FIXED64 = 1;
+const BYTES = 2;
+const FIXED32 = 5;
+
+/** Returns a batch with one frame. Batches can be concatenated. */
+export function encode(frame: Frame): Buffer {
+  return Buffer.from(encodeMessage({ frames: [frame] }, batchFields), "latin1");
+}
+
+// The encoder builds strings with one character for each byte, which is faster than many small buffers.
+function encodeMessage(message: Record<string, unknown>, table: Table): string {
+  let bytes = "";
+  for (const name in message) {
+    const value = message[name];
+    const field = table[name];
+    if (!value || !field) continue;
+    const [number, type] = field;
+    if (type === "int") bytes += varint(number * 8 + VARINT) + varint(value as number);
+    else if (type === "id") bytes += varint(number * 8 + FIXED64) + Buffer.from(value as string, "hex").toString("latin1");
+    else if (type === "text") bytes += delimited(number, utf8(value as string));
+    else if (type === "texts") for (const text of value as string[]) bytes += delimited(number, utf8(text));
+    else for (const entry of value as Record<string, unknown>[]) bytes += delimited(number, encodeMessage(entry, type.repeated));
+  }
+  return bytes;
+}
+
+function utf8(text: string): string {
+  return Buffer.byteLength(text) === text.length ? text : Buffer.from(text).toString("latin1");
+}
+
+function delimited(number: number, bytes: string): string {
+  return varint(number * 8 + BYTES) + varint(bytes.length) + bytes;
+}
+
+// varint uses no bit operators: they cut numbers to 32 bits, and tokens are larger.
+function varint(value: number): string {
+  let bytes = "";
+  if (value < 0) {
+    // Two's complement in 64 bits. Rounding down keeps the sign in each step.
+    for (let i = 0; i < 9; i++, value = Math.floor(value / 128)) bytes += String.fromCharCode(((value % 128) + 128) % 128 + 128);
+    return bytes + "\x01";
+  }
+  for (; value >= 128; value = Math.floor(value / 128)) bytes += String.fromCharCode((value % 128) + 128);
+  return bytes + String.fromCharCode(value);
+}
+
+/** Returns the frames of a batch, without unknown fields. It throws a RangeError if the batch is malformed. */
+export function decode(batch: Buffer): Frame[] {
+  return (new Reader(batch).message(batchFields, batch.length) as Message<typeof batchFields>).frames ?? [];
+}
+
+const fieldsByTag = new Map<Table, Map<number, readonly [string, Type]>>();
+
+function indexByTag(table: Table): Map<number, readonly [string, Type]> {
+  const index = new Map<number, readonly [string, Type]>();
+  for (const [name, [number, type]] of Object.entries(table)) {
+    index.set(number * 8 + (type === "int" ? VARINT : type === "id" ? FIXED64 : BYTES), [name, type]);
+  }
+  fieldsByTag.set(table, index);
+  return index;
+}
+
+class Reader {
+  readonly #bytes: Buffer;
+  #at = 0;
+
+  constructor(bytes: Buffer) {
+    this.#bytes = bytes;
+  }
+
+  message(table: Table, end: number): Record<string, unknown> {
+    const fields = fieldsByTag.get(table) ?? indexByTag(table);
+    const message: Record<string, unknown> = {};
+    while (this.#at < end) {
+      const tag = this.#varint(end);
+      const field = fields.get(tag);
+      if (tag % 8 === VARINT) {
+        const value = this.#varint(end);
+        if (field) message[field[0]] = value;
+        continue;
+      }
+      const length = this.#length(tag % 8, end);
+      const next = this.#at + length;
+      if (length < 0 || next > end) throw new RangeError("a field is longer than its message");
+      if (field) {
+        const [name, type] = field;
+        const value = typeof type === "object" ? this.message(type.repeated, next) : this.#bytes.toString(type === "id" ? "hex" : "utf8", this.#at, next);
+        if (type === "id" || type === "text") message[name] = value;
+        else ((message[name] ??= []) as unknown[]).push(value);
+      }
+      this.#at = next;
+    }
+    return message;
+  }
+
+  #length(wireType: number, end: number): number {
+    if (wireType === BYTES) return this.#varint(end);
+    if (wireType === FIXED64) return 8;
+    if (wireType === FIXED32) return 4;
+    throw new RangeError(`a field has the wire type ${wireType}`);
+  }
+
+  #varint(end: number): number {
+    const start = this.#at;
+    let value = 0;
+    for (let scale = 1; this.#at < end && this.#at < start + 10; scale *= 128) {
+      const byte = this.#bytes[this.#at++] ?? 0;
+      value += (byte % 128) * scale;
+      if (byte < 128) return value < 2 ** 63 ? value : this.#negative(start);
+    }
+    throw new RangeError("a number has no end");
+  }
+
+  // negative reads a varint again, because its sum as a number was not exact.
+  #negative(start: number): number {
+    const bits = this.#bytes.subarray(start, this.#at).reduceRight((sum, byte) => sum * 128n + BigInt(byte % 128), 0n);
+    return Number(BigInt.asIntN(64, bits));
+  }
+}

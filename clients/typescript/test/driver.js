@@ -1,0 +1,90 @@
+// The driver of the conformance suite. internal/e2e/conformance/README.md describes its commands and events.
+import { createInterface } from "node:readline";
+import { HeldError, Lockkeeper, LostError, UnauthenticatedError, UnavailableError } from "lockkeeper-client";
+
+class Cancelled extends Error {}
+
+const kinds = { held: HeldError, lost: LostError, unavailable: UnavailableError, unauthenticated: UnauthenticatedError, cancelled: Cancelled };
+
+let client;
+
+// The state of each lock, semaphore, lead and once, by its id: its latest hold, and how to cancel it or end its work.
+const targets = new Map();
+
+function emit(id, event, fields) {
+  process.stdout.write(JSON.stringify({ id, event, ...fields }) + "\n");
+}
+
+function begin(id) {
+  const controller = new AbortController();
+  targets.set(id, { controller });
+  return controller.signal;
+}
+
+function report(id, hold) {
+  targets.get(id).hold = hold;
+  const { signal } = hold;
+  emit(id, "held", { token: hold.token });
+  const reportLoss = () => {
+    if (signal.reason instanceof LostError) emit(id, "lost", { cause: signal.reason.cause, reason: signal.reason.reason });
+  };
+  if (signal.aborted) reportLoss();
+  else signal.addEventListener("abort", reportLoss);
+}
+
+function work(id) {
+  return (hold) =>
+    new Promise((resolve) => {
+      targets.get(id).endWork = resolve;
+      report(id, hold);
+    });
+}
+
+// Each command returns the fields of its event "done", or null if it has none.
+const commands = {
+  connect({ ttl_ms }) {
+    client = new Lockkeeper({ ttlMs: ttl_ms });
+  },
+  async lock({ id, name, shared, timeout_ms, owner, reason, compat }) {
+    report(id, await client.lock(name, { mode: shared ? "shared" : "exclusive", timeoutMs: timeout_ms, owner, reason, compat, signal: begin(id) }));
+    return null;
+  },
+  async semaphore({ id, name, limit, permits, timeout_ms, owner, reason }) {
+    report(id, await client.semaphore(name, { limit, permits, timeoutMs: timeout_ms, owner, reason, signal: begin(id) }));
+    return null;
+  },
+  async lead({ id, name, value, owner }) {
+    await client.lead(name, { value, owner, signal: begin(id) }, work(id));
+  },
+  async once({ id, name, gap_ms, owner }) {
+    begin(id);
+    return { ran: await client.once(name, { gapMs: gap_ms, owner }, work(id)) };
+  },
+  cancel({ target }) {
+    const { controller, hold } = targets.get(target);
+    if (!hold || hold.signal.aborted) controller.abort(new Cancelled("cancelled"));
+  },
+  check({ target, stop }) {
+    const { hold } = targets.get(target);
+    if (stop) process.kill(process.pid, "SIGSTOP");
+    hold.check();
+  },
+  async release({ target }) {
+    const { hold, endWork } = targets.get(target);
+    await (endWork ? endWork() : hold.release());
+  },
+  close: () => client.close(),
+};
+
+async function execute(command) {
+  try {
+    const fields = await commands[command.do](command);
+    if (fields !== null) emit(command.id, "done", fields);
+  } catch (error) {
+    const kind = Object.keys(kinds).find((name) => error instanceof kinds[name]) ?? "other";
+    emit(command.id, "error", { kind, message: error.message, code: error.code });
+  }
+}
+
+for await (const line of createInterface({ input: process.stdin })) void execute(JSON.parse(line));
+await client?.close().catch(console.error);

@@ -1,0 +1,236 @@
+import assert from "node:assert/strict";
+import { getEventListeners } from "node:events";
+import { after, test } from "node:test";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { HeldError, LostError } from "lockkeeper-client";
+import { aborted, eventually, newClient, startMember, startRelay } from "./support.js";
+
+// The limits are small, so that the tests exceed them.
+const member = await startMember("--max-stream-in-flight", "16", "--max-stream-waiting", "32", "--page-limit", "4");
+after(() => member.stop());
+
+test("request returns the result of its work, and releases the lock also after an error", async (t) => {
+  const locks = newClient(t, member);
+  const first = await locks.request("räume/1", (hold) => hold);
+  assert(first.token > 2 ** 32);
+  assert.throws(first.check, { code: "released" });
+  assert.equal(first.signal.reason.code, "released");
+  await assert.rejects(locks.request("räume/1", () => Promise.reject(new Error("mine"))), { message: "mine" });
+  assert((await locks.request("räume/1", { ifAvailable: true }, (hold) => hold.token)) > first.token);
+});
+
+test("tasks of one client exclude each other, and get growing tokens", async (t) => {
+  const locks = newClient(t, member);
+  const tokens = [];
+  let inside = 0;
+  const work = async ({ token }) => {
+    assert.equal(++inside, 1);
+    tokens.push(token);
+    await nextTurn();
+    inside--;
+  };
+  await Promise.all(Array.from({ length: 40 }, () => locks.request("tasks", work))); // more than may wait at once
+  assert.deepEqual(tokens, [...new Set(tokens)].sort((a, b) => a - b));
+});
+
+test("a burst above the member's limit of requests succeeds", async (t) => {
+  const locks = newClient(t, member);
+  const names = Array.from({ length: 300 }, (_, i) => `burst/${i}`);
+  assert.deepEqual(await Promise.all(names.map((name) => locks.request(name, (hold) => hold.name))), names);
+});
+
+test("a call that does not wait, or not long enough, names the holder and leaves no waiter", async (t) => {
+  const locks = newClient(t, member);
+  await locks.lock("busy", { owner: "first" });
+  assert.equal(await locks.request("busy", { ifAvailable: true }, (hold) => hold), null);
+  assert.equal(await locks.lock("busy", { ifAvailable: true }), null);
+  await assert.rejects(locks.lock("busy", { timeoutMs: 0 }), { name: "HeldError", code: "lock_held", holder: "first", message: /first/ });
+  // On a slow machine, the time can pass before the member has answered. That is an UnavailableError.
+  await eventually(() => assert.rejects(locks.lock("busy", { timeoutMs: 200 }), { name: "HeldError", holder: "first", message: /by first after 200 ms/ }));
+  await member.untilQueue("busy", ["first"]);
+});
+
+test("readers share a lock, and a writer waits for them", async (t) => {
+  const locks = newClient(t, member);
+  const readers = [await locks.lock("prices", { mode: "shared", owner: "a" }), await locks.lock("prices", { mode: "shared", owner: "b" })];
+  const writer = locks.lock("prices", { owner: "c" });
+  await member.untilQueue("prices", ["a", "b", "c"]);
+  await Promise.all(readers.map((hold) => hold.release()));
+  assert((await writer).token > readers[1].token);
+});
+
+test("a semaphore grants permits up to its limit", async (t) => {
+  const locks = newClient(t, member);
+  const first = await locks.semaphore("gpus", { limit: 3, permits: 2 });
+  await assert.rejects(locks.semaphore("gpus", { permits: 2, timeoutMs: 0 }), (error) => error instanceof HeldError && error.code === "no_permits");
+  await assert.rejects(locks.semaphore("gpus", { limit: 4 }), { name: "LockkeeperError", code: "limit_differs" });
+  const waiting = locks.semaphore("gpus", { permits: 3 });
+  await eventually(async () => assert.equal((await member.get("semaphores/gpus")).waiters.length, 1));
+  await first.release();
+  const second = await waiting;
+  assert.equal((await member.get("semaphores/gpus")).holders[0].token, second.token);
+  await second.release();
+  assert.equal((await member.get("semaphores/gpus")).in_use, 0);
+});
+
+test("a signal ends the wait with its reason, but not the hold", async (t) => {
+  const locks = newClient(t, member);
+  const [early, late, reason] = [new AbortController(), new AbortController(), new Error("enough")];
+  const hold = await locks.lock("signal", { owner: "first", signal: late.signal });
+  assert.equal(getEventListeners(late.signal, "abort").length, 0);
+  late.abort(reason);
+  hold.check();
+  await assert.rejects(locks.lock("signal", { signal: late.signal }), reason);
+  const waiting = locks.request("signal", { owner: "second", signal: early.signal }, assert.fail);
+  await member.untilQueue("signal", ["first", "second"]);
+  early.abort(reason);
+  await assert.rejects(waiting, reason);
+  await member.untilQueue("signal", ["first"]);
+});
+
+for (const contended of [false, true]) {
+  test(`an abort while the grant of a ${contended ? "held" : "free"} lock is on its way releases the lock`, async (t) => {
+    const relay = await startRelay(member);
+    const [locks, name, controller] = [newClient(t, relay, { ttlMs: 600_000 }), `grant/${contended}`, new AbortController()];
+    const other = await locks.lock(`${name}/other`);
+    const rival = contended ? await newClient(t, member).lock(name, { owner: "rival" }) : relay.keepBack();
+    const waiting = locks.request(name, { owner: "late", signal: controller.signal }, assert.fail);
+    if (contended) {
+      await member.untilQueue(name, ["rival", "late"]);
+      await locks.request(`${name}/sync`, () => undefined); // the answer to ENQUEUE has arrived
+      relay.keepBack();
+      await rival.release();
+    }
+    await member.untilQueue(name, ["late"]);
+    controller.abort();
+    await assert.rejects(waiting, { name: "AbortError" });
+    relay.deliver();
+    await member.untilQueue(name, []);
+    other.check();
+  });
+}
+
+test("a hold that is lost together with its grant never reaches the work", async (t) => {
+  const relay = await startRelay(member);
+  const locks = newClient(t, relay, { ttlMs: 600_000 });
+  await locks.request("together/open", () => undefined);
+  relay.keepBack();
+  const requested = locks.request("together", { owner: "me" }, assert.fail);
+  await member.untilQueue("together", ["me"]);
+  await member.forceRelease("together", "at once");
+  await relay.untilKept("at once");
+  relay.deliver();
+  await assert.rejects(requested, { name: "LostError", cause: "forced", reason: "at once" });
+});
+
+test("request waits for its work, and then reports a loss, unless the work has its own error", async (t) => {
+  const locks = newClient(t, member);
+  const outcome = (finish) =>
+    locks.request("forced", async (hold) => {
+      await member.forceRelease("forced", "deploy");
+      await aborted(hold.signal);
+      return finish(hold);
+    });
+  const lost = { name: "LostError", code: "hold_lost", cause: "forced", reason: "deploy", message: '"forced" is lost: forced (deploy)' };
+  await assert.rejects(outcome(() => "done"), lost);
+  await assert.rejects(outcome(({ signal }) => sleep(1, null, { signal })), lost);
+  await assert.rejects(outcome(() => Promise.reject(new Error("mine"))), { message: "mine" });
+});
+
+test("a release reports a loss whose push has not arrived", async (t) => {
+  const relay = await startRelay(member);
+  const hold = await newClient(t, relay).lock("unnoticed");
+  relay.refusing = true;
+  relay.cut();
+  await member.forceRelease("unnoticed");
+  const released = hold.release();
+  relay.refusing = false;
+  await assert.rejects(released, LostError);
+  await assert.rejects(hold.release(), LostError);
+});
+
+test("after a break, exactly the missing holds are lost, also if the member lists only some", async (t) => {
+  const relay = await startRelay(member);
+  const locks = newClient(t, relay);
+  const holds = await Promise.all(Array.from({ length: 10 }, (_, i) => (i < 7 ? locks.lock(`many/${i}`) : locks.semaphore(`many/${i}`, { limit: 1 }))));
+  relay.refusing = true;
+  relay.cut();
+  await member.forceRelease("many/2");
+  const forced = await fetch(`http://${member.address}/v1/semaphores/many/8/release?force=true&token=${holds[8].token}`, { method: "POST" });
+  assert.equal(forced.status, 200);
+  relay.refusing = false;
+  await Promise.all([aborted(holds[2].signal), aborted(holds[8].signal)]);
+  await locks.request("many/sync", () => undefined);
+  const results = await Promise.allSettled(holds.map((hold) => hold.release()));
+  assert.deepEqual(results.flatMap(({ reason }) => reason?.message ?? []), ['"many/2" is lost: unknown', '"many/8" is lost: unknown']);
+});
+
+test("lead campaigns again after a loss, when the work has ended", async (t) => {
+  const tokens = [];
+  const result = await newClient(t, member).lead("scheduler", { value: "app1:8080" }, async (term) => {
+    assert.equal((await member.get("elections/scheduler")).leader.value, "app1:8080");
+    if (tokens.push(term.token) === 2) return "finished";
+    await member.forceRelease("scheduler");
+    await aborted(term.signal);
+    await member.untilQueue("scheduler", []);
+    throw new Error("the resource has rejected the token");
+  });
+  assert.equal(result, "finished");
+  assert(tokens[1] > tokens[0]);
+  await member.untilQueue("scheduler", []);
+});
+
+test("the signal of lead ends a campaign at once, and a term after its work", async (t) => {
+  const locks = newClient(t, member);
+  const [leader, candidate, reason] = [new AbortController(), new AbortController(), new LostError("another lock", "forced")];
+  const leading = locks.lead("stop", { owner: "leader", signal: leader.signal }, async (term) => {
+    const waiting = locks.lead("stop", { owner: "candidate", signal: candidate.signal }, assert.fail);
+    await member.untilQueue("stop", ["leader", "candidate"]);
+    candidate.abort(reason);
+    await assert.rejects(waiting, reason);
+    leader.abort(reason);
+    assert.equal(term.signal.reason, reason);
+    await member.untilQueue("stop", ["leader"]);
+  });
+  await assert.rejects(leading, (error) => error === reason);
+  await member.untilQueue("stop", []);
+});
+
+test("once runs a job one time in each gap, even if it fails", async (t) => {
+  const clients = [newClient(t, member), newClient(t, member), newClient(t, member)];
+  let runs = 0;
+  const ran = await Promise.all(clients.map((locks) => locks.once("nightly", { gapMs: 3_600_000 }, () => runs++)));
+  assert.deepEqual([ran.filter(Boolean).length, runs], [1, 1]);
+  assert.equal(await clients[0].once("nightly", { gapMs: 1 }, assert.fail), false);
+
+  await assert.rejects(clients[0].once("failing", { gapMs: 3_600_000 }, () => Promise.reject(new Error("mine"))), { message: "mine" });
+  assert.equal(await clients[1].once("failing", { gapMs: 3_600_000 }, assert.fail), false);
+
+  assert.equal(await clients[0].once("often", { gapMs: 50 }, () => sleep(100)), true);
+  assert.equal(await clients[1].once("often", { gapMs: 50 }, () => undefined), true);
+});
+
+test("once does not overwrite a value that is no time", async (t) => {
+  await fetch(`http://${member.address}/v1/data/foreign/not-before`, { method: "PUT", body: "tomorrow" });
+  await assert.rejects(newClient(t, member).once("foreign", { gapMs: 1 }, assert.fail), { message: /"foreign\/not-before" is not a time/ });
+});
+
+test("close ends holds and waits, and frees the locks at once", async (t) => {
+  const locks = newClient(t, member, { ttlMs: 600_000 });
+  const hold = await locks.lock("closing", { owner: "a" });
+  const waiting = assert.rejects(locks.lock("closing", { owner: "b" }), { code: "closed" });
+  await member.untilQueue("closing", ["a", "b"]);
+  await locks[Symbol.asyncDispose]();
+  assert.notEqual(await newClient(t, member).lock("closing", { ifAvailable: true }), null);
+  assert.throws(hold.check, { name: "LostError", cause: "closed" });
+  await waiting;
+  await assert.rejects(locks.lock("closing"), { code: "closed" });
+});
+
+test("a request that the member cannot accept fails alone", async (t) => {
+  const locks = newClient(t, member);
+  const hold = await locks.lock("bystander");
+  await assert.rejects(locks.lock("/orders"), { code: "bad_request", message: /starts with a slash; use another name/ });
+  await assert.rejects(locks.lock("orders", { reason: "x".repeat(1_000_000) }), { code: "body_too_large" });
+  await hold.release();
+});

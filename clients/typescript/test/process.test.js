@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { newClient, startMember, startProgram, startRelay } from "./support.js";
+
+const member = await startMember();
+after(() => member.stop());
+
+// A program without a reason to stay exits within this time, except on a busy machine. There the tests prove less.
+const EXIT_MS = 700;
+
+test("a process that holds nothing exits by itself, and its release has arrived", async (t) => {
+  const program = startProgram(t, member, 'const hold = await locks.lock("exit"); void hold.release();');
+  assert.equal(await program.exitCode, 0);
+  assert.notEqual(await newClient(t, member).lock("exit", { ifAvailable: true }), null);
+});
+
+test("a process stays while it holds, and exits after a loss", async (t) => {
+  const program = startProgram(t, member, 'await locks.lock("holding"); console.log("held");');
+  assert.equal(await program.nextLine(), "held");
+  await sleep(EXIT_MS);
+  assert.equal(program.child.exitCode, null);
+  await member.forceRelease("holding");
+  assert.equal(await program.exitCode, 0);
+});
+
+test("a process stays while it waits, also without a connection", async (t) => {
+  const relay = await startRelay(member);
+  const hold = await newClient(t, member).lock("waiting", { owner: "first" });
+  const program = startProgram(t, relay, 'void locks.request("waiting", { owner: "second" }, () => console.log("held"));');
+  await member.untilQueue("waiting", ["first", "second"]);
+  relay.refusing = true;
+  relay.cut();
+  await sleep(EXIT_MS);
+  await hold.release();
+  relay.refusing = false;
+  assert.equal(await program.nextLine(), "held");
+  assert.equal(await program.exitCode, 0);
+});
+
+test("a process that gives up a wait leaves the queue before it exits", async (t) => {
+  await newClient(t, member).lock("impatient", { owner: "first" });
+  const source = `const stop = new AbortController();
+    process.on("SIGTERM", () => stop.abort());
+    await locks.lock("impatient", { owner: "second", signal: stop.signal }).catch(() => undefined);`;
+  const program = startProgram(t, member, source);
+  await member.untilQueue("impatient", ["first", "second"]);
+  program.child.kill("SIGTERM");
+  assert.equal(await program.exitCode, 0);
+  assert.deepEqual((await member.get("locks/impatient")).waiters ?? [], []);
+});
+
+test("a process exits when no member answers", async (t) => {
+  const relay = await startRelay(member);
+  relay.keepBack();
+  const program = startProgram(t, relay, 'await locks.lock("nobody", { timeoutMs: 100 }).catch((error) => console.log(error.name));');
+  assert.equal(await program.nextLine(), "UnavailableError");
+  assert.equal(await program.exitCode, 0);
+});
+
+test("requests of one turn that exceed a message are sent in several", async (t) => {
+  const locks = newClient(t, member);
+  const names = Array.from({ length: 600 }, (_, i) => `large/${i}`);
+  assert.deepEqual(await Promise.all(names.map((name) => locks.request(name, { reason: "x".repeat(500) }, (hold) => hold.name))), names);
+});
+
+test("a holder and a waiter survive a restart of their member", async (t) => {
+  const locks = newClient(t, member, { ttlMs: 120_000 });
+  const hold = await locks.lock("restart", { owner: "first" });
+  const waiting = locks.lock("restart", { owner: "second" });
+  await member.untilQueue("restart", ["first", "second"]);
+  const [{ token }] = (await member.get("locks/restart")).waiters;
+  await member.stop();
+  await member.start();
+  await hold.release();
+  assert.equal((await waiting).token, token);
+});

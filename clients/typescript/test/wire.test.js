@@ -1,0 +1,107 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import fc from "fast-check";
+import { decode, encode, frameFields, Kind, State } from "../dist/wire.js";
+
+fc.configureGlobal({ seed: 20261226, numRuns: 300 });
+
+const proto = readFileSync(new URL("../../../httpapi/wire/stream.proto", import.meta.url), "utf8").replace(/\/\/.*/g, "");
+
+// Returns the entries of a message or an enum in stream.proto, by name.
+function declared(block) {
+  const [, body] = new RegExp(`(?:message|enum) ${block} {([^}]*)}`).exec(proto);
+  const entries = [...body.matchAll(/^\s*(repeated )?(?:(\S+) )?(\w+) = (\d+);/gm)];
+  return new Map(entries.map(([, repeated, type, name, number]) => [name, { repeated: Boolean(repeated), type, number: Number(number) }]));
+}
+
+test("the tables agree with stream.proto", () => {
+  const types = { int: ["int64", "uint64", "Kind", "State"], id: ["fixed64"], text: ["string", "bytes"], texts: ["string"] };
+  const compare = (message, table) => {
+    for (const [name, [number, type]] of Object.entries(table)) {
+      const field = declared(message).get(name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
+      assert.equal(field?.number, number, `number of ${message}.${name}`);
+      assert.equal(field.repeated, type === "texts" || Boolean(type.repeated) || name === "sessions", `repetition of ${message}.${name}`);
+      if (type.repeated) compare(field.type, type.repeated);
+      else assert(types[type].includes(field.type), `type of ${message}.${name}`);
+    }
+  };
+  compare("Frame", frameFields);
+  for (const [block, values] of Object.entries({ Kind, State })) {
+    for (const [name, number] of Object.entries(values)) assert.equal(declared(block).get(name)?.number, number, name);
+  }
+});
+
+test("the codec agrees with the example in docs/stream.md", () => {
+  const requests = Buffer.concat([encode({ kind: Kind.HELLO, id: 1, client: "demo/1.0" }), encode({ kind: Kind.OPEN, id: 2, ttlMs: 30_000 })]);
+  assert.equal(requests.toString("hex"), "0a0f0801100192010864656d6f2f312e30" + "0a080802100240b0ea01");
+  const answer = Buffer.from("0a14082010021904d7e9521b6c0a3f40b0ea01a80176", "hex");
+  assert.deepEqual(decode(answer), [{ kind: Kind.OK, id: 2, session: "04d7e9521b6c0a3f", ttlMs: 30_000 }]);
+});
+
+const integers = fc.oneof(fc.maxSafeInteger(), fc.integer({ min: -300, max: 300 }), fc.constantFrom(2 ** 31, 2 ** 32, -(2 ** 32), 2 ** 53 - 1)).filter(Boolean);
+const texts = fc.string({ unit: "binary", minLength: 1, maxLength: 200, size: "max" });
+
+function messages(table) {
+  const list = (entries) => fc.array(entries, { minLength: 1, maxLength: 3 });
+  const ids = fc.uint8Array({ minLength: 8, maxLength: 8 }).map((bytes) => Buffer.from(bytes).toString("hex"));
+  const values = { int: integers, id: ids, text: texts, texts: list(texts) };
+  const fields = Object.entries(table).map(([name, [, type]]) => [name, values[type] ?? list(messages(type.repeated))]);
+  return fc.record(Object.fromEntries(fields), { requiredKeys: [], noNullPrototype: true });
+}
+
+// An independent encoder of varints.
+function varint(value) {
+  const bytes = [];
+  let bits = BigInt.asUintN(64, BigInt(value));
+  for (; bits > 127n; bits >>= 7n) bytes.push(Number(bits & 127n) | 128);
+  return [...bytes, Number(bits)];
+}
+
+const batchOf = (bytes) => Buffer.from([0x0a, ...varint(bytes.length), ...bytes]);
+
+test("decode returns the frames that encode has got", () => {
+  const batches = fc.array(messages(frameFields), { maxLength: 3 });
+  fc.assert(fc.property(batches, (frames) => assert.deepEqual(decode(Buffer.concat(frames.map(encode))), frames)), { numRuns: 100 });
+});
+
+test("integers are 64-bit varints", () => {
+  fc.assert(fc.property(integers, (token) => assert.deepEqual(encode({ token }), batchOf([5 * 8, ...varint(token)]))));
+});
+
+test("decode skips unknown fields of each wire type", () => {
+  const payloads = fc.oneof(
+    fc.bigInt(0n, 2n ** 64n - 1n).map((value) => [0, varint(value)]),
+    fc.uint8Array({ minLength: 8, maxLength: 8 }).map((bytes) => [1, bytes]),
+    fc.uint8Array().map((bytes) => [2, [...varint(bytes.length), ...bytes]]),
+    fc.uint8Array({ minLength: 4, maxLength: 4 }).map((bytes) => [5, bytes]),
+  );
+  fc.assert(
+    fc.property(fc.integer({ min: 100, max: 2 ** 29 - 1 }), payloads, (number, [wireType, payload]) => {
+      assert.deepEqual(decode(batchOf([8, Kind.OK, ...varint(number * 8 + wireType), ...payload, 16, 7])), [{ kind: Kind.OK, id: 7 }]);
+    }),
+  );
+});
+
+test("decode rejects a batch that is cut off", () => {
+  fc.assert(
+    fc.property(messages(frameFields), fc.nat(), (frame, at) => {
+      const bytes = encode(frame);
+      assert.throws(() => decode(bytes.subarray(0, 1 + (at % (bytes.length - 1)))), RangeError);
+    }),
+    { numRuns: 50 },
+  );
+});
+
+test("decode ends for any bytes, with frames or a RangeError", () => {
+  fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
+      try {
+        return decode(batchOf(bytes)).length === 1;
+      } catch (error) {
+        return error instanceof RangeError;
+      }
+    }),
+    { numRuns: 3000 },
+  );
+});
