@@ -1,0 +1,57 @@
+"""Checks of the program's arguments. They run in the caller's thread, before anything is sent."""
+
+import inspect
+from collections.abc import Callable
+from datetime import timedelta
+
+Duration = float | timedelta
+
+MAX_SECONDS = 100 * 365 * 24 * 3600  # of a duration; the members have the same limit
+MAX_PERMITS = 2**31 - 1
+
+
+def seconds(field: str, value: Duration, *, least: float = 0.001) -> float:
+    """Return a duration in seconds."""
+    if isinstance(value, timedelta):
+        value = value.total_seconds()
+    elif isinstance(value, bool) or not isinstance(value, int | float):
+        raise TypeError(f"{field} is {value!r}; pass seconds, such as 30, or a timedelta")
+    if not least <= value <= MAX_SECONDS:  # also rejects NaN
+        raise ValueError(f"{field} is {value!r}; pass at least {least:g} seconds, and at most 100 years")
+    return value
+
+
+def text(field: str, value: str) -> str:
+    """Return a string that UTF-8 can encode."""
+    if not isinstance(value, str):
+        raise TypeError(f"{field} is {value!r}; pass a str")
+    try:
+        value.encode()
+    except UnicodeEncodeError:
+        raise ValueError(f"{field} {value!r} contains a surrogate; pass valid Unicode") from None
+    return value
+
+
+def count(field: str, value: int, most: int = MAX_PERMITS) -> int:
+    """Return a number of permits."""
+    if isinstance(value, bool) or not isinstance(value, int):
+        raise TypeError(f"{field} is {value!r}; pass an int")
+    if not 1 <= value <= most:
+        raise ValueError(f"{field} is {value}; pass a number from 1 to {most}")
+    return value
+
+
+def callback(field: str, function: Callable[..., object], *, may_be_async: bool) -> None:
+    """Check that a function accepts a hold. A later failure would waste the run of a job, or hide a loss."""
+    if not callable(function):
+        raise TypeError(f"{field} is {function!r}; pass a function that takes the hold")
+    if inspect.iscoroutinefunction(function) and not may_be_async:
+        raise TypeError(f"{field} is an async function; pass a plain one, or use AsyncClient")
+    try:
+        signature = inspect.signature(function, follow_wrapped=False)
+    except ValueError:  # some built-in functions have none
+        return
+    try:
+        signature.bind(None)
+    except TypeError:
+        raise TypeError(f"{field} must take the hold as its argument; write lambda hold: ...") from None

@@ -1,0 +1,221 @@
+"""The client for asyncio. It only waits for the engine, so a busy event loop does not stop the keepalives."""
+
+import asyncio
+import contextlib
+import inspect
+from collections.abc import Awaitable, Callable, Coroutine, Generator
+from types import TracebackType
+from typing import Any, Self, TypeVar
+
+from . import _arguments
+from ._arguments import Duration
+from ._connector import log
+from ._contender import Contender
+from ._core import BaseClient, BaseHold, Compat, ElectionCompat
+from ._errors import Error, Held, Lost
+
+T = TypeVar("T")
+
+
+class _LossEvent(asyncio.Event):
+    """An event that reads the clock: after a pause, the program can run before the engine does."""
+
+    def __init__(self, contender: Contender) -> None:
+        super().__init__()
+        self._contender = contender
+        contender.lost.subscribe_loop(self.set)
+
+    def is_set(self) -> bool:
+        return self._contender.is_lost() or super().is_set()
+
+
+class AsyncHold(BaseHold):
+    """A granted lock, permits or leadership. Any task may use it.
+
+    In `async with`, a loss cancels the block, unless the call had `cancel=False`. The block then raises
+    `Lost`, unless it raises an error of its own, or other code has cancelled the task too.
+    """
+
+    def __init__(self, contender: Contender, cancel: bool) -> None:
+        super().__init__(contender)
+        self.lost: asyncio.Event = _LossEvent(contender)
+        """An event that is set when the hold is lost, but not by its release."""
+        self._cancel = cancel
+        self._task: asyncio.Task[Any] | None = None  # that a loss cancels
+        self._cancelled = False  # by the loss
+        self._earlier_cancels = 0
+
+    async def release(self) -> None:
+        """Release the hold, as `Hold.release` does. If the task is cancelled, the release continues."""
+        contender = self._contender
+        if contender.release():
+            await contender.finished.wait_async(contender.core.request_timeout)
+        contender.raise_failure()
+
+    async def __aenter__(self) -> Self:
+        self._enter()
+        if self._cancel and (task := asyncio.current_task()):
+            self._task, self._earlier_cancels = task, task.cancelling()
+            self._contender.lost.subscribe_loop(self._cancel_task)
+        return self
+
+    def _cancel_task(self) -> None:
+        if self._task:
+            self._cancelled = self._task.cancel()
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        task, self._task = self._task, None
+        only_ours = task and self._cancelled and task.uncancel() <= self._earlier_cancels
+        if error is None or (only_ours and isinstance(error, asyncio.CancelledError)):
+            await self.release()
+        elif isinstance(error, Exception):
+            with contextlib.suppress(Error):
+                await self.release()
+        else:  # a cancelled task should not wait for the network
+            self._contender.release()
+
+
+class PendingHold(Coroutine[Any, Any, AsyncHold]):
+    """The result of `lock` and `semaphore`: a coroutine that also works in `async with`."""
+
+    def __init__(self, acquire: Coroutine[Any, Any, AsyncHold]) -> None:
+        self._acquire = acquire
+
+    def __await__(self) -> Generator[Any, None, AsyncHold]:
+        return self._acquire.__await__()
+
+    def send(self, value: object) -> object:
+        return self._acquire.send(value)
+
+    def throw(self, *exception: Any) -> object:  # noqa: ANN401
+        return self._acquire.throw(*exception)
+
+    def close(self) -> None:
+        self._acquire.close()
+
+    async def __aenter__(self) -> AsyncHold:
+        self._hold = await self._acquire
+        return await self._hold.__aenter__()
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self._hold.__aexit__(kind, error, traceback)
+
+
+class AsyncClient(BaseClient):
+    """A connection to a Lockkeeper cluster, with the calls of `Client`. It belongs to no event loop.
+
+    A cancelled call leaves the queue, and releases a grant that has just arrived. A loss cancels the
+    block or the work; with `cancel=False` it may finish.
+    """
+
+    def lock(
+        self,
+        name: str,
+        *,
+        shared: bool = False,
+        timeout: Duration | None = None,
+        cancel: bool = True,
+        owner: str | None = None,
+        reason: str = "",
+        compat: Compat = None,
+    ) -> PendingHold:
+        """Acquire a lock, as `Client.lock` does. Use the result in `async with`, or await it."""
+        fields = self._core.request(name, owner, reason, compat)
+        return PendingHold(_acquire(self._core.lock(fields, shared, timeout), cancel))
+
+    def semaphore(
+        self,
+        name: str,
+        *,
+        limit: int | None = None,
+        permits: int = 1,
+        timeout: Duration | None = None,
+        cancel: bool = True,
+        owner: str | None = None,
+        reason: str = "",
+        compat: Compat = None,
+    ) -> PendingHold:
+        """Acquire permits, as `Client.semaphore` does. Use the result in `async with`, or await it."""
+        fields = self._core.request(name, owner, reason, compat)
+        return PendingHold(_acquire(self._core.semaphore(fields, limit, permits, timeout), cancel))
+
+    async def lead(
+        self,
+        name: str,
+        work: Callable[[AsyncHold], Awaitable[T]],
+        *,
+        value: str = "",
+        cancel: bool = True,
+        owner: str | None = None,
+        reason: str = "",
+        compat: ElectionCompat = None,
+    ) -> T:
+        """Await `work(hold)` while this program leads an election, as `Client.lead` does."""
+        _arguments.callback("work", work, may_be_async=True)
+        fields = self._core.request(name, owner, reason, compat)
+        while True:
+            contender = self._core.campaign(fields, value)
+            try:
+                async with await _acquire(contender, cancel) as hold:
+                    return await _call(work, hold)
+            except Exception as error:
+                if not contender.lost.is_set:
+                    raise
+                log.warning("%s is lost; campaigning again", contender, exc_info=not isinstance(error, Lost))
+
+    async def once(
+        self,
+        name: str,
+        work: Callable[[AsyncHold], Awaitable[object]],
+        *,
+        gap: Duration,
+        cancel: bool = True,
+        owner: str | None = None,
+        reason: str = "",
+        compat: Compat = None,
+    ) -> bool:
+        """Await `work(hold)` if the job is due, as `Client.once` does. Returns whether it ran."""
+        _arguments.callback("work", work, may_be_async=True)
+        job = self._core.job(self._core.request(name, owner, reason, compat), gap)
+        try:
+            hold = await _acquire(job, cancel)
+        except Held:
+            return False
+        async with hold:
+            if job.due:
+                await _call(work, hold)
+        return job.due
+
+    async def close(self, timeout: Duration = 5) -> None:
+        """Release all holds and end all waits, as `Client.close` does."""
+        await self._core.close(timeout).wait_async()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+
+async def _acquire(contender: Contender, cancel: bool) -> AsyncHold:
+    try:
+        contender.start()
+        if not await contender.decided.wait_async(contender.patience):
+            contender.time_out()
+            await contender.decided.wait_async()
+        contender.check()
+        return AsyncHold(contender, cancel)
+    except BaseException:  # the task may be cancelled just as the grant arrives
+        contender.release()
+        raise
+
+
+async def _call(work: Callable[[AsyncHold], Awaitable[T]], hold: AsyncHold) -> T:
+    result = work(hold)
+    if not inspect.isawaitable(result):
+        raise TypeError("work has returned no awaitable; pass an async function, or use Client")
+    return await result

@@ -1,0 +1,141 @@
+"""Fail-over: the search for a member that answers."""
+
+import functools
+import logging
+import random
+import threading
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from . import _clock
+from ._credentials import Credentials
+from ._endpoints import Endpoint
+from ._errors import Error, Unavailable
+from ._stream import Stream, dial
+
+MIN_PAUSE, MAX_PAUSE = 0.05, 2.0  # seconds between two rounds of attempts
+STABLE_AFTER = 1.0  # a stream that fails sooner counts as a failed attempt
+MAX_ATTEMPTS = 16  # in progress at once; a name lookup or a file can hang without limit
+REJECTED_ROUNDS = 4  # one is not enough: a member may not know a new account yet
+
+log = logging.getLogger("lockkeeper")
+
+
+@dataclass
+class Cluster:
+    """The members of a client, and its credentials for them."""
+
+    endpoints: Sequence[Endpoint]
+    credentials: Credentials
+    id: str = ""  # from the first member that has answered
+
+
+class Connector:
+    """Tries the endpoints in turn. Only the engine's thread may call it.
+
+    Each attempt has its own thread, because name lookups, files and log handlers can block. `post` passes
+    the result to the engine's thread.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        post: Callable[[Callable[[], None]], None],
+        on_stream: Callable[[Stream], None],
+        on_rejection: Callable[[Error], None],
+    ) -> None:
+        self.next_at = 0.0  # when `attempt` is due
+        self.has_connected = False
+        self._cluster, self._post, self._on_stream, self._on_rejection = (
+            cluster,
+            post,
+            on_stream,
+            on_rejection,
+        )
+        self._random = random.Random()  # leaves the program's seeded sequence alone
+        self._errors: dict[Endpoint, Error] = {}  # the last one of each endpoint
+        self._warnings: list[str] = []  # for the next attempt to log
+        self._turn = self._running = self._failures = self._rejected_rounds = 0
+        self._connected_at = 0.0
+        self._patience = MAX_PAUSE
+
+    def attempt(self, patience: float) -> None:
+        """Try the next endpoint. After `patience` seconds the next attempt is due, but this one goes on."""
+        self._patience = patience
+        self.next_at = _clock.now() + patience
+        if self._running >= MAX_ATTEMPTS:
+            return
+        endpoints = self._cluster.endpoints
+        endpoint = endpoints[self._turn % len(endpoints)]
+        self._turn += 1
+        warnings, self._warnings = self._warnings, []
+        try:
+            threading.Thread(target=self._dial, args=(endpoint, warnings), daemon=True).start()
+            self._running += 1
+        except RuntimeError as error:  # too many threads, or the interpreter exits
+            self._failed(endpoint, Unavailable(str(error)))
+
+    def connected(self, stream: Stream) -> None:
+        """Record that the engine uses a stream."""
+        self.has_connected = True
+        self._connected_at = _clock.now()
+        self._errors.clear()
+        self._rejected_rounds = 0
+        self._turn = self._cluster.endpoints.index(stream.endpoint) + 1
+
+    def disconnected(self, stream: Stream, reason: str) -> None:
+        """Record that the engine has given up a stream."""
+        if _clock.now() - self._connected_at >= STABLE_AFTER:
+            self._failures = 0
+        self._failed(stream.endpoint, Unavailable(reason))
+
+    def unavailable(self, subject: str) -> Unavailable:
+        """Return an error with the last failure of each endpoint."""
+        failures = (f"{each} ({self._errors.get(each, 'no answer')})" for each in self._cluster.endpoints)
+        return Unavailable(f"{subject}: no member answers at {', '.join(failures)}")
+
+    def _dial(self, endpoint: Endpoint, warnings: list[str]) -> None:
+        result: Stream | Error
+        try:
+            result = dial(endpoint, self._cluster.credentials.current())
+        except Error as error:
+            result = error
+        self._post(functools.partial(self._dialed, endpoint, result))
+        for warning in warnings:
+            log.warning("%s", warning)
+
+    def _dialed(self, endpoint: Endpoint, result: Stream | Error) -> None:
+        self._running -= 1
+        if isinstance(result, Error):
+            self._failed(endpoint, result)
+            return
+        found = result.hello.cluster  # empty if the member of a new cluster does not know it yet
+        self._cluster.id = first = self._cluster.id or found
+        if found in ("", first):
+            self._on_stream(result)
+            return
+        result.close()
+        problem = f"it belongs to cluster {found}, not {first}; list the members of one cluster, and restart"
+        self._failed(endpoint, Unavailable(f"{problem} this program if the cluster was created anew"))
+
+    def _failed(self, endpoint: Endpoint, error: Error) -> None:
+        if str(self._errors.get(endpoint)) != str(error):
+            self._warnings.append(f"Lockkeeper at {endpoint}: {error}")
+        self._errors[endpoint] = error
+        self._failures += 1
+        self.next_at = _clock.now()
+        rounds, rest = divmod(self._failures, len(self._cluster.endpoints))
+        if rest:
+            return
+        pause = min(MIN_PAUSE * 2 ** min(rounds - 1, 10), MAX_PAUSE, self._patience)
+        self.next_at += self._random.uniform(pause / 2, pause)
+        self._count_rejections()
+
+    def _count_rejections(self) -> None:
+        for endpoint, error in self._errors.items():
+            if error.code in ("unauthenticated", "not_permitted"):
+                self._rejected_rounds += 1
+                if self._rejected_rounds >= REJECTED_ROUNDS:
+                    self._on_rejection(type(error)(f"{endpoint}: {error}", code=error.code))
+                return
+        self._rejected_rounds = 0

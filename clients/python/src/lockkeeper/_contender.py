@@ -1,0 +1,271 @@
+"""One acquire, from its request until its release."""
+
+import functools
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from . import _clock
+from ._calls import Call
+from ._errors import Error, Held, Lost, frame_error
+from ._latch import Latch
+from ._session import Session
+from ._wire import HELD, Frame, Kind
+
+if TYPE_CHECKING:
+    from ._core import Core
+
+RETRY_PAUSE = 1.0  # seconds until a release is repeated after an internal error of the member
+
+_ACQUIRES = (Kind.ACQUIRE, Kind.ENQUEUE, Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS, Kind.CAMPAIGN)
+_SEMAPHORE = (Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS)
+
+
+class Contender:
+    """A waiter, and then a holder.
+
+    Any thread may use the latches, and the methods up to `release`. The others run in the engine's thread.
+    """
+
+    def __init__(self, core: "Core", request: Frame, timeout: float | None) -> None:
+        self.name = request.name
+        self.token = 0  # until the grant
+        self.decided = Latch()  # the wait is over
+        self.lost = Latch()
+        self.finished = Latch()  # the release is answered, or needs no answer
+        self.patience = timeout or core.request_timeout  # after this time, the caller calls `time_out`
+        self.core = core  # keeps the client open
+        self._engine = core.engine()
+        self._request, self._timeout = request, timeout
+        self._session: Session | None = None
+        self._call: Call | None = None
+        self._error: Error | None = None  # of the wait, or of the release
+        self._loss: tuple[str, str, str] | None = None  # cause, reason and code
+        self._released = False  # by the program
+        self._leaving = False  # the engine has begun the release
+        self._holder = ""
+
+    def __str__(self) -> str:
+        kind = self._request.kind
+        noun = "semaphore" if kind in _SEMAPHORE else "election" if kind == Kind.CAMPAIGN else "lock"
+        return f'{noun} "{self.name:.200}"'
+
+    def start(self) -> None:
+        self._engine.post(self._enqueue)
+
+    def time_out(self) -> None:
+        self._engine.post(self._time_out)
+
+    def is_lost(self) -> bool:
+        """Return whether the hold is lost. Reads the clock: after a pause, the engine may run later."""
+        if self._loss is None and not self._released and (session := self._session):
+            if self._engine.forked:
+                self._loss = ("forked", "", "")
+            elif session.has_ended():
+                self.lose(session.cause)
+        return self._loss is not None
+
+    def lose(self, cause: str, reason: str = "", code: str = "") -> None:
+        self._loss = self._loss or (cause or "unknown", reason, code)
+        self.lost.set()
+        self.decided.set()
+
+    def raise_failure(self) -> None:
+        """Raise the error of the wait or the release, or else the loss."""
+        if self._error:
+            raise self._error
+        if self.is_lost() and self._loss:
+            cause, reason, code = self._loss
+            message = f"{self} is lost: {cause}" + (f" ({reason})" if reason else "")
+            raise Lost(message, code=code, cause=cause, reason=reason)
+
+    def check(self) -> None:
+        """Raise an error unless the program may work under the hold."""
+        if self._released and not self._loss:
+            raise Lost(f"{self} is released; acquire it again", cause="released")
+        self.raise_failure()
+
+    def release(self) -> bool:
+        """Release the hold, or leave the queue. Returns whether to wait for `finished`."""
+        lost = self.token and self.is_lost()
+        self._released = True
+        self._engine.post(self._leave)
+        return not lost and not self._engine.forked
+
+    def fail(self, error: Error) -> None:
+        """End the wait with an error, unless it is over."""
+        if not self.decided.is_set:
+            self._error = error
+            self._leave()
+            self.decided.set()
+
+    def not_listed(self, *, list_is_complete: bool) -> None:
+        """Handle an answer to ATTACH that lacks the hold."""
+        if self._leaving:  # the answer to the release has the outcome
+            return
+        if list_is_complete:
+            self.lose("unknown")
+        elif self._request.kind in _SEMAPHORE:
+            self._engine.calls.submit(
+                Call(Frame(kind=Kind.SEMAPHORE, name=self.name, token=self.token), self._on_holders)
+            )
+        else:
+            self._engine.calls.submit(Call(Frame(kind=Kind.QUEUE, name=self.name), self._on_holders))
+
+    def session_ended(self) -> None:
+        assert self._session
+        cause, self._call = self._session.cause, None
+        if self._leaving or self._released:
+            # The program has finished before the safe time. But another client may have closed the session.
+            if self.token and cause != "expired" and not self._engine.closing:
+                self.lose(cause)
+            self._finish()
+        elif self.token:
+            self.lose(cause)  # the session stays open until the program has released the hold
+        else:
+            self._leave_session()
+            self._enqueue()
+
+    def _submit(self, request: Frame, on_answer: Callable[[Frame], None]) -> None:
+        self._call = self._engine.calls.submit(Call(request, on_answer, self._on_waiting))
+
+    def _enqueue(self) -> None:
+        if self._engine.closing:
+            self.fail(Error(f"{self}: the client is closed"))
+        elif not self.decided.is_set:
+            self._session = self._engine.join(self)
+            self._request.session, self._request.request_id = 0, self._session.new_request_id()
+            self._submit(self._request, self._on_acquire)
+
+    def _on_waiting(self, frame: Frame) -> None:
+        if frame.contenders:
+            self._holder = frame.contenders[0].owner
+
+    def _on_acquire(self, answer: Frame) -> None:
+        assert self._session
+        self._call = None
+        if answer.code in ("lock_held", "no_permits"):  # a refusal leaves nothing to release
+            self._on_waiting(answer)
+            self._finish()
+            self.fail(self._held(answer.code, f": {answer.message}" if answer.code == "no_permits" else ""))
+        elif self._leaving:
+            self._send_release()
+        elif answer.code in ("hold_lost", "not_held", "no_ticket"):
+            self.lose(answer.cause, answer.reason, answer.code)
+        elif answer.kind == Kind.ERROR:
+            self.fail(frame_error(str(self), answer))
+        elif answer.state == HELD:
+            self.token = answer.token
+            self._session.holds[self.name, self.token] = self
+            self._granted(answer)
+        else:
+            self._submit(Frame(kind=Kind.AWAIT, ticket=answer.ticket, wait_ms=-1), self._on_acquire)
+
+    def _granted(self, grant: Frame) -> None:
+        self.decided.set()
+
+    def _on_holders(self, answer: Frame) -> None:
+        """Handle the answer to `not_listed`. A hold that it does not confirm counts as lost."""
+        held = any(each.token == self.token and each.state == HELD for each in answer.contenders)
+        if not held and not self._leaving:
+            self.lose("unknown")
+
+    def _held(self, code: str, details: str) -> Held:
+        holder = f" by {self._holder}" if self._holder else ""
+        return Held(f"{self} is held{holder}{details}", code=code, holder=self._holder)
+
+    def _time_out(self) -> None:
+        engine = self._engine
+        if self._timeout is None and engine.connector.has_connected:
+            return
+        if self._timeout and engine.session and engine.session.attached:
+            code = "no_permits" if self._request.kind in _SEMAPHORE else "lock_held"
+            self.fail(self._held(code, f"; waited {self._timeout:g} s"))
+        else:
+            self.fail(engine.connector.unavailable(str(self)))
+
+    def _leave(self) -> None:
+        if self._leaving or self.finished.is_set:
+            return
+        self._leaving, call = True, self._call
+        if self._session is None or self._session is not self._engine.session:
+            self._finish()
+            return
+        if call and call.request.kind in _ACQUIRES and call.id:
+            # A release could overtake the acquire. Wait for its answer, or for the next ATTACH.
+            call.repeat = False
+            if call.request.kind == Kind.CAMPAIGN:
+                self._engine.calls.cancel(call)
+            return
+        if call:
+            self._engine.calls.drop(call)
+        if call and call.request.kind in _ACQUIRES and not call.in_doubt:  # no member has done it
+            self._finish()
+        else:
+            self._send_release()
+
+    def _send_release(self) -> None:
+        kind = Kind.RELEASE_PERMITS if self._request.kind in _SEMAPHORE else Kind.RELEASE
+        request = Frame(kind=kind, session=0, name=self.name, request_id=self._request.request_id)
+        self._submit(request, self._on_release)
+
+    def _on_release(self, answer: Frame) -> None:
+        call = self._call
+        assert call
+        if answer.code == "internal":
+            call.in_doubt = True
+            self._engine.calls.delay(call, _clock.now() + RETRY_PAUSE)
+            return
+        if not self.token or answer.kind == Kind.OK or (answer.code == "not_held" and call.in_doubt):
+            pass
+        elif answer.code in ("hold_lost", "not_held"):
+            self.lose(answer.cause, answer.reason, answer.code)
+        else:
+            self._error = self._error or frame_error(f"release {self}", answer)
+        self._finish()
+
+    def _leave_session(self) -> None:
+        session, self._session, self._call = self._session, None, None
+        if session:
+            session.holds.pop((self.name, self.token), None)
+            self._engine.leave(self, session)
+
+    def _finish(self) -> None:
+        self._leave_session()
+        self.finished.set()
+
+
+class Job(Contender):
+    """The contender of `once`. After the grant, it finds out whether the job is due, and records the run."""
+
+    def __init__(self, core: "Core", request: Frame, gap: float) -> None:
+        super().__init__(core, request, timeout=0)
+        self.due = False
+        self._gap_ms = round(gap * 1000)
+        self._path = f"{self.name}/not-before"
+
+    def _granted(self, grant: Frame) -> None:
+        on_read = functools.partial(self._on_read, grant.since_ms)
+        self._submit(Frame(kind=Kind.GET_VALUE, name=self._path), on_read)
+
+    def _on_read(self, now_ms: int, answer: Frame) -> None:
+        text = answer.data.strip() or b"0"
+        if answer.kind == Kind.ERROR and answer.code != "no_value":
+            self.fail(frame_error(f"read {self._path}", answer))
+        elif not text.isdigit() or len(text) > 19:
+            self.fail(Error(f"{self._path} is {text[:40]!r}, not a time; delete it, or use another name"))
+        elif int(text) > now_ms:
+            self.decided.set()
+        else:
+            value = {"name": self._path, "data": b"%d" % (now_ms + self._gap_ms), "data_version": -1}
+            self._submit(
+                Frame(kind=Kind.PUT_VALUE, lock=self.name, token=self.token, **value), self._on_write
+            )
+
+    def _on_write(self, answer: Frame) -> None:
+        if answer.kind == Kind.OK:
+            self.due = True
+            self.decided.set()
+        elif answer.code == "not_holder":
+            self.lose("unknown", code=answer.code)
+        else:
+            self.fail(frame_error(f"write {self._path}", answer))

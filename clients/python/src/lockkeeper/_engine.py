@@ -1,0 +1,346 @@
+"""The thread that keeps a client's session alive.
+
+It owns the stream, the session and all calls. Other threads only post functions to it, so the client needs no
+mutex. It never blocks, except to wait for its socket, and it runs no code of the program.
+"""
+
+import atexit
+import contextlib
+import functools
+import math
+import os
+import selectors
+import socket
+import threading
+import weakref
+from collections import deque
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from . import _clock
+from ._calls import UNANSWERED, Call, Calls
+from ._connector import Connector
+from ._errors import Error, frame_error
+from ._latch import Latch
+from ._session import Session, patience
+from ._stream import Stream, forget_streams
+from ._wire import Frame, Kind
+
+if TYPE_CHECKING:
+    from ._contender import Contender
+    from ._core import Core
+
+CLOCK_INTERVAL = 0.25  # seconds between two looks at the clock; timers do not count suspended time
+MIN_PAUSE = 1.0  # if the thread wakes later than this, the process was paused
+EXIT_TIMEOUT = 2.0  # for closing the sessions when the program exits
+
+_TRY_ELSEWHERE = ("uncertain", "unavailable", "shutting_down")
+
+_running: set["Engine"] = set()
+
+
+class Engine:
+    """Serves one client in one process. Other threads may use `post`, `close`, `stopped` and `forked`."""
+
+    def __init__(self, core: "Core") -> None:
+        self.calls = Calls()
+        self.connector = Connector(core.cluster, self.post, self._connected, self._reject)
+        self.session: Session | None = None
+        self.closing = False
+        self.stopped = Latch()
+        self._core = weakref.ref(core)  # the engine closes when the program has dropped the client
+        self._ttl, self._request_timeout = core.ttl, core.request_timeout
+        self._pid = os.getpid()
+        self._stream: Stream | None = None
+        self._renewal: Call | None = None
+        self._renewal_sent = self._paused = self._wake_at = 0.0
+        self._stop_at = math.inf
+        self._inbox: deque[Callable[[], None]] = deque()
+        self._sleeping = False
+        self._bell, self._ear = socket.socketpair()
+        self._bell.setblocking(False)
+        self._ear.setblocking(False)
+        # Not epoll: a forked child would share its list of sockets.
+        self._selector = getattr(selectors, "PollSelector", selectors.SelectSelector)()
+        self._selector.register(self._ear, selectors.EVENT_READ)
+        threading.Thread(target=self._run, name="lockkeeper", daemon=True).start()
+        _running.add(self)
+
+    @property
+    def forked(self) -> bool:
+        """Whether this is a forked child's copy, which must not touch the parent's session."""
+        return self._pid != os.getpid()
+
+    def post(self, function: Callable[[], None]) -> None:
+        """Run a function in the engine's thread."""
+        if self.forked:
+            return
+        self._inbox.append(function)
+        if self.stopped.is_set:
+            self._run_inbox()
+        elif self._sleeping:
+            self._sleeping = False
+            with contextlib.suppress(OSError):  # the engine has just stopped
+                self._bell.send(b"!")
+
+    def close(self, timeout: float) -> None:
+        """End all holds and waits, close the session, and stop within the timeout."""
+        self.post(functools.partial(self._close, timeout))
+
+    def forget(self) -> None:
+        """Make a forked child start an engine of its own."""
+        self._pid = 0
+        if core := self._core():
+            core.engines.clear()
+        self._bell.close()
+        self._ear.close()
+
+    def join(self, contender: "Contender") -> Session:
+        """Add a contender to the current session, or to a new one."""
+        self.session = self.session or Session(self._ttl)
+        self.session.contenders[contender] = None
+        return self.session
+
+    def leave(self, contender: "Contender", session: Session) -> None:
+        """Remove a contender that the program has finished with."""
+        del session.contenders[contender]
+        if session is not self.session:
+            self._close_if_unused(session)
+
+    def _close_if_unused(self, session: Session) -> None:
+        """Close an expired session, which the members may still have, once no work depends on it."""
+        if session.id and session.cause == "expired" and not session.contenders and not self.closing:
+            session.close(self.calls)
+
+    def _run(self) -> None:
+        try:
+            while True:
+                readable = self._sleep()
+                if self.forked:  # under gevent, this thread survives a fork
+                    return
+                self._step(readable)
+                if self.closing and (not self.calls or self._due(self._stop_at)):
+                    return
+        finally:
+            if not self.forked:
+                self._stop()
+
+    def _sleep(self) -> bool:
+        """Wait for a post, a timer or the stream, and return whether the stream is ready."""
+        self._sleeping = True
+        start = _clock.now()
+        timeout = 0 if self._inbox else min(max(self._wake_at - start, 0), CLOCK_INTERVAL)
+        ready = [key.fileobj for key, _ in self._selector.select(timeout)]
+        self._sleeping = False
+        self._wake_at = math.inf
+        if (late := _clock.now() - start - timeout) > MIN_PAUSE:
+            self._paused += late
+        if self._ear in ready and not self.forked:
+            ready.remove(self._ear)
+            with contextlib.suppress(BlockingIOError):
+                self._ear.recv(4096)
+        return bool(ready)
+
+    def _due(self, when: float) -> bool:
+        """Return whether a time has come. If not, the next sleep ends by then."""
+        if _clock.now() >= when:
+            return True
+        self._wake_at = min(self._wake_at, when)
+        return False
+
+    def _step(self, readable: bool) -> None:
+        if self.session and self.session.has_ended():
+            self._end_session(self.session.cause)
+        try:
+            if readable and (stream := self._stream):
+                for frame in stream.receive():
+                    self._handle(frame)
+                    if self._stream is not stream:
+                        break
+        except OSError as error:
+            self._disconnect(str(error))
+        self._run_inbox()
+        if self._core() is None:
+            self._close(EXIT_TIMEOUT)
+        try:
+            if self._stream:
+                self._send(self._stream)
+        except OSError as error:
+            self._disconnect(str(error))
+        if not self._stream and (self.session or self.calls) and self._due(self.connector.next_at):
+            self.connector.attempt(patience(self.session.ttl if self.session else self._ttl))
+            self._due(self.connector.next_at)
+        if self.session and self._due(self.session.safe_until):
+            self._wake_at = 0
+
+    def _run_inbox(self) -> None:
+        while self._inbox:
+            try:
+                function = self._inbox.popleft()
+            except IndexError:  # after the engine has stopped, any thread empties the inbox
+                return
+            function()
+
+    def _send(self, stream: Stream) -> None:
+        session, now = self.session, _clock.now()
+        if session and session.has_ended():  # nothing may renew it
+            return
+        if not session and not self.calls:
+            self._disconnect("")
+            return
+        limit = self._request_timeout if session else patience(self._ttl)  # no keepalive tests the member
+        if now >= self.calls.oldest_send_time() + limit:
+            raise TimeoutError("the member did not answer a request in time")
+        if session:
+            if not self._renewal and self._due(session.renew_at):
+                request, self._paused = session.renewal(now, self._paused), 0
+                self._renewal = Call(
+                    request, functools.partial(self._renewed, session, request), repeat=False
+                )
+                self._renewal_sent = now
+                self.calls.send(self._renewal, now, stream.hello.max_frame)
+            if self._renewal and self._due(self._renewal_sent + patience(session.ttl)):
+                raise TimeoutError("the member did not renew the session in time")
+        if not session or session.attached:
+            self.calls.send_backlog(session.id if session else 0, now, stream.hello)
+        stream.send(self.calls.take_output())
+        events = selectors.EVENT_READ | (selectors.EVENT_WRITE if stream.unsent else 0)
+        self._selector.modify(stream.socket, events)
+
+    def _handle(self, frame: Frame) -> None:
+        """Handle one frame completely: the next one may report the loss of a hold that this one grants."""
+        kind, session = frame.kind, self.session
+        if kind in (Kind.OK, Kind.ERROR):
+            if call := self.calls.find(frame):
+                self._answered(call, frame)
+        elif kind == Kind.WAITING:
+            self.calls.waiting(frame)
+        elif kind == Kind.GOING:
+            self._disconnect("the member is stopping, or no longer accepts the credentials")
+        elif session is None or frame.session != session.id:
+            pass
+        elif kind == Kind.HOLD_LOST:
+            if hold := session.holds.get((frame.name, frame.token)):
+                hold.lose(frame.cause, frame.reason)
+        elif kind == Kind.SESSION_LOST:
+            self._end_session(frame.cause)
+        elif kind == Kind.DETACHED:
+            self._disconnect("another stream has attached the session")
+
+    def _answered(self, call: Call, answer: Frame) -> None:
+        code = answer.code
+        current = not (call.cleanup or call.dropped)
+        if code in _TRY_ELSEWHERE or (code == "session_moved" and current):
+            self._disconnect(f"{answer.message} ({code})")  # the next stream repeats the call
+            return
+        self.calls.answered(call)
+        if call.dropped:
+            return
+        if current and (code == "session_lost" or (code == "hold_lost" and answer.cause == "expired")):
+            self._end_session(answer.cause)
+        elif code == "too_many_requests" and call.repeat:
+            self.calls.delay(call, _clock.now() + answer.retry_ms / 1000)
+        else:
+            call.on_answer(answer)
+
+    def _renewed(self, session: Session, request: Frame, answer: Frame) -> None:
+        self._renewal = None
+        if answer is UNANSWERED:
+            session.late_attaches += request.kind != Kind.TOUCH
+        elif answer.code == "too_many_requests":
+            session.renew_at = _clock.now() + min(answer.retry_ms / 1000, patience(session.ttl))
+        elif answer.kind == Kind.ERROR and request.kind == Kind.OPEN:
+            self._reject(frame_error("open a session", answer))
+        elif answer.kind == Kind.ERROR:
+            self._disconnect(f"{answer.message} ({answer.code})")
+        elif lost := [each for each in answer.lost if each.session == session.id]:
+            self._end_session(lost[0].cause)
+        else:
+            session.renewed(request, self._renewal_sent, answer)
+            if request.kind == Kind.ATTACH:
+                tokens = (contender.token for contender in answer.contenders)
+                listed = set(zip(answer.names, tokens, strict=False))  # old members send no names
+                for key, hold in list(session.holds.items()):
+                    if key not in listed:
+                        hold.not_listed(list_is_complete=answer.total <= len(listed))
+
+    def _connected(self, stream: Stream) -> None:
+        if self._stream or self.stopped.is_set:
+            stream.close()
+            return
+        self._stream = stream
+        self._selector.register(stream.socket, selectors.EVENT_READ)
+        self.connector.connected(stream)
+
+    def _disconnect(self, failure: str) -> None:
+        stream, self._stream = self._stream, None
+        if not stream:
+            return
+        self._selector.unregister(stream.socket)
+        stream.close()
+        if self.session:
+            self.session.attached, self.session.renew_at = False, -math.inf
+        self.calls.disconnected()
+        if failure:
+            self.connector.disconnected(stream, failure)
+
+    def _reject(self, error: Error) -> None:
+        """Fail the waiters. The holds last until the safe time, in case a member accepts the client again."""
+        if session := self.session:
+            for contender in list(session.contenders):
+                contender.fail(type(error)(f"{contender}: {error}", code=error.code))
+            if not session.id:  # the next call tries again
+                self._end_session("closed")
+
+    def _end_session(self, cause: str) -> None:
+        """Lose the session's holds for good. Its waiters queue again in a new session."""
+        session, self.session = self.session, None
+        if not session:
+            return
+        session.cause = session.cause or cause or "unknown"
+        self.calls.drop_all_but_cleanups()
+        if self._renewal:
+            self._renewal = None
+            session.late_attaches += 1
+        if not self.closing:  # nothing on this stream may renew the session
+            self._disconnect(f"the session has ended: {session.cause}" if session.id else "")
+        self._close_if_unused(session)
+        for contender in list(session.contenders):
+            contender.session_ended()
+
+    def _close(self, timeout: float) -> None:
+        self._stop_at = min(self._stop_at, _clock.now() + timeout)
+        self.closing = True
+        session = self.session
+        self._end_session("closed")
+        if session and session.id:
+            session.close(self.calls)
+
+    def _stop(self) -> None:
+        self._close(0)
+        self._disconnect("")
+        self._selector.close()
+        self._bell.close()
+        self._ear.close()
+        _running.discard(self)
+        self.stopped.set()
+        self._run_inbox()
+
+
+@atexit.register
+def _close_all() -> None:
+    engines = [engine for engine in _running.copy() if not engine.forked]
+    for engine in engines:
+        engine.close(EXIT_TIMEOUT)
+    for engine in engines:
+        engine.stopped.wait(EXIT_TIMEOUT)
+
+
+def _forget_all() -> None:
+    forget_streams()
+    while _running:
+        _running.pop().forget()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_forget_all)

@@ -1,0 +1,87 @@
+"""A session, its safe time, and its cleanup after it has ended."""
+
+import itertools
+import math
+import os
+from typing import TYPE_CHECKING
+
+from . import _clock
+from ._calls import Call, Calls
+from ._wire import Frame, Kind
+
+if TYPE_CHECKING:
+    from ._contender import Contender
+
+CLOCK_TOLERANCE = 0.999  # the members' clocks may run 0.1 % faster
+MAX_KEEPALIVE_INTERVAL = 10.0
+MIN_PATIENCE, MAX_PATIENCE = 0.5, 5.0
+
+
+def patience(ttl: float) -> float:
+    """Return how long a member may take to answer before the client tries another one."""
+    return min(max(ttl / 6, MIN_PATIENCE), MAX_PATIENCE)
+
+
+class Session:
+    """A client's lease. Any thread may call `has_ended`; the rest belongs to the engine's thread."""
+
+    def __init__(self, ttl: float) -> None:
+        self.id = 0  # until OPEN is answered
+        self.ttl = ttl
+        self.cause = ""  # why it has ended
+        self.safe_until = math.inf
+        self.renew_at = -math.inf
+        self.attached = False  # to the current stream
+        self.attachment = ""
+        self.late_attaches = 0  # requests without an answer that may still attach the session
+        self.contenders: dict[Contender, None] = {}  # in order of arrival
+        self.holds: dict[tuple[str, int], Contender] = {}  # by name and token
+        self._prefix, self._numbers = os.urandom(16).hex(), itertools.count()
+        self._open_id, self._first_open = "", -math.inf
+
+    def has_ended(self) -> bool:
+        """Read the clock, and return whether the session has ended. Once true, it stays true."""
+        if _clock.now() >= self.safe_until and not self.cause:
+            self.cause = "expired"
+        return bool(self.cause)
+
+    def new_request_id(self) -> str:
+        return f"{self._prefix}-{next(self._numbers)}"
+
+    def renewal(self, now: float, paused: float) -> Frame:
+        """Return the request that opens, attaches or renews the session."""
+        if self.attached:
+            return Frame(kind=Kind.TOUCH, sessions=[self.id], paused_ms=round(paused * 1000))
+        if self.id:
+            return Frame(kind=Kind.ATTACH, session=self.id)
+        if now - self._first_open > self.ttl / 2:  # the session of the first attempt would have little time
+            self._open_id, self._first_open = self.new_request_id(), now
+        return Frame(kind=Kind.OPEN, ttl_ms=round(self.ttl * 1000), request_id=self._open_id)
+
+    def renewed(self, request: Frame, sent: float, answer: Frame) -> None:
+        """Extend the safe time after the OK to a renewal."""
+        if request.kind == Kind.OPEN:
+            self.id, sent = answer.session, self._first_open
+        if request.kind != Kind.TOUCH:
+            self.attached, self.attachment, self.ttl = True, answer.attachment, answer.ttl_ms / 1000
+        if not self.has_ended():
+            self.safe_until = sent + CLOCK_TOLERANCE * self.ttl
+            self.renew_at = sent + min(self.ttl / 3, MAX_KEEPALIVE_INTERVAL)
+
+    def close(self, calls: Calls) -> None:
+        """Close an ended session at the members, so that others need not wait for its TTL."""
+
+        def on_close(answer: Frame) -> None:
+            if answer.code == "session_moved" and self.late_attaches > 0:
+                self.late_attaches -= 1
+                calls.submit(Call(Frame(kind=Kind.ATTACH, session=self.id), on_attach, cleanup=True))
+
+        def on_attach(answer: Frame) -> None:
+            if answer.kind == Kind.OK:
+                self.attachment = answer.attachment
+                self.close(calls)
+            else:
+                on_close(answer)
+
+        request = Frame(kind=Kind.CLOSE, session=self.id, attachment=self.attachment)
+        calls.submit(Call(request, on_close, cleanup=True))

@@ -1,0 +1,174 @@
+"""The drivers of the conformance suite: python driver.py sync|asyncio
+
+internal/e2e/conformance/README.md describes the commands and events.
+"""
+
+import asyncio
+import contextlib
+import json
+import os
+import signal
+import sys
+import threading
+
+import lockkeeper
+
+KINDS = {
+    lockkeeper.Held: "held",
+    lockkeeper.Lost: "lost",
+    lockkeeper.Unavailable: "unavailable",
+    lockkeeper.Unauthenticated: "unauthenticated",
+    asyncio.CancelledError: "cancelled",
+}
+holds = {}  # the latest hold of each command
+may_return = {}  # for each lead and once, the event that ends its work
+
+
+def emit(command, event, **fields):
+    os.write(1, json.dumps({"id": command["id"], "event": event, **fields}).encode() + b"\n")
+
+
+@contextlib.contextmanager
+def errors_of(command):
+    try:
+        yield
+    except (Exception, asyncio.CancelledError) as error:
+        code = {"code": error.code} if getattr(error, "code", "") else {}
+        emit(command, "error", kind=KINDS.get(type(error), "other"), message=str(error), **code)
+
+
+def options(command):
+    fields = {key: value for key, value in command.items() if key not in ("id", "do")}
+    return {key.removesuffix("_ms"): value / 1000 if "_ms" in key else value for key, value in fields.items()}
+
+
+def report_hold(command, hold):
+    holds[command["id"]] = hold
+    emit(command, "held", token=hold.token)
+
+
+def report_loss(command, hold):
+    try:
+        hold.check()
+    except lockkeeper.Lost as loss:
+        emit(command, "lost", cause=loss.cause, reason=loss.reason)
+
+
+def check(command):
+    hold = holds[command["target"]]
+    if command.get("stop"):
+        os.kill(os.getpid(), signal.SIGSTOP)
+    hold.check()
+
+
+class SyncDriver:
+    def run(self):
+        for line in sys.stdin:
+            command = json.loads(line)
+            if command["do"] in ("connect", "check", "close"):
+                self.execute(command)
+            else:
+                threading.Thread(target=self.execute, args=(command,), daemon=True).start()
+
+    def execute(self, command):
+        with errors_of(command):
+            result = {}
+            match command["do"]:
+                case "connect":
+                    self.client = lockkeeper.Client(**options(command))
+                case "lock" | "semaphore" as call:
+                    self.hold(command, getattr(self.client, call)(**options(command)))
+                    return
+                case "lead":
+                    self.client.lead(work=lambda hold: self.work(command, hold), **options(command))
+                case "once":
+                    ran = self.client.once(work=lambda hold: self.work(command, hold), **options(command))
+                    result = {"ran": ran}
+                case "check":
+                    check(command)
+                case "release" if command["target"] in may_return:
+                    may_return[command["target"]].set()
+                case "release":
+                    holds[command["target"]].release()
+                case "close":
+                    self.client.close()
+            emit(command, "done", **result)
+
+    def hold(self, command, hold):
+        def watch():
+            hold.lost.wait()
+            report_loss(command, hold)
+
+        report_hold(command, hold)
+        threading.Thread(target=watch, daemon=True).start()
+
+    def work(self, command, hold):
+        may_return[command["id"]] = released = threading.Event()
+        self.hold(command, hold)
+        released.wait()
+
+
+class AsyncDriver:
+    def __init__(self):
+        self.client = None
+        self.waits = {}  # the tasks that cancel may end
+        self.tasks = []
+
+    async def run(self):
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            command = json.loads(line)
+            self.waits[command["id"]] = task = asyncio.create_task(self.execute(command))
+            self.tasks.append(task)
+            await asyncio.sleep(0)  # the task starts before a cancel can reach it
+        if self.client:
+            await self.client.close()
+        os._exit(0)  # the work of lead and once ignores a cancel
+
+    async def execute(self, command):
+        with errors_of(command):
+            result = {}
+            match command["do"]:
+                case "connect":
+                    self.client = lockkeeper.AsyncClient(**options(command))
+                case "lock" | "semaphore" as call:
+                    self.hold(command, await getattr(self.client, call)(**options(command)))
+                    return
+                case "lead":
+                    await self.client.lead(work=lambda hold: self.work(command, hold), **options(command))
+                case "once":
+                    ran = self.client.once(work=lambda hold: self.work(command, hold), **options(command))
+                    result = {"ran": await ran}
+                case "cancel" if command["target"] in self.waits:
+                    self.waits[command["target"]].cancel()
+                case "check":
+                    check(command)
+                case "release" if command["target"] in may_return:
+                    may_return[command["target"]].set()
+                case "release":
+                    await holds[command["target"]].release()
+                case "close":
+                    await self.client.close()
+            emit(command, "done", **result)
+
+    def hold(self, command, hold):
+        async def watch():
+            await hold.lost.wait()
+            report_loss(command, hold)
+
+        del self.waits[command["id"]]
+        report_hold(command, hold)
+        self.tasks.append(asyncio.create_task(watch()))
+
+    async def work(self, command, hold):
+        may_return[command["id"]] = released = asyncio.Event()
+        self.hold(command, hold)
+        while not released.is_set():
+            with contextlib.suppress(asyncio.CancelledError):
+                await released.wait()
+        self.waits[command["id"]] = asyncio.current_task()
+
+
+if sys.argv[1] == "sync":
+    SyncDriver().run()  # the client closes at the exit
+else:
+    asyncio.run(AsyncDriver().run())
