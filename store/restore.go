@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/record"
@@ -43,7 +44,8 @@ func Summarize(ctx context.Context, f *quorum.SnapshotFile) (*SnapshotSummary, e
 }
 
 // RestoreOps returns the operations that prepare the snapshot's keys for a new cluster, and the new epoch.
-// They turn the data into storage format 1, which all versions can read. They raise the epoch by times *
+// They turn the data into storage format 1, which all versions can read, unless a session was imported from
+// ZooKeeper: only format 3 has such sessions. They raise the epoch by times *
 // RestoreEpochs and delete the registrations of the old members. times is 1 for the first restore of a
 // snapshot, 2 for the second and so on, so that no two restored clusters issue the same tokens. Sessions are kept:
 // after the first takeover, those whose clients do not return expire.
@@ -52,12 +54,27 @@ func (s *SnapshotSummary) RestoreOps(times int64) (ops []quorum.Op, epoch uint64
 	if times < 1 || epoch+RestoreEpochs >= replication.MaxEpoch {
 		return nil, 0, fmt.Errorf("cannot raise epoch %d for %d restores: the result must stay below %d", s.Epoch, times, replication.MaxEpoch-RestoreEpochs)
 	}
-	ops = append(s.replica.CompleteTable(),
+	ops, format := s.replica.CompleteTable(), record.Format1
+	if s.hasImportedSession() {
+		format = record.Format3
+		ops = slices.DeleteFunc(ops, func(op quorum.Op) bool { return op.Key == record.MarkerKey })
+		ops = append(ops, quorum.Op{Key: record.MarkerKey, Value: record.AppendMarker(nil, record.Marker{})}) // the table is complete
+	}
+	ops = append(ops,
 		quorum.Op{Key: record.EpochKey, Value: record.AppendEpoch(nil, record.Epoch{Number: epoch})},
-		quorum.Op{Key: record.GuardKey, Value: record.AppendGuard(nil, record.Guard{Format: record.Format1, Epoch: epoch, Zxid: int64(epoch) * replication.ZxidsPerEpoch})},
+		quorum.Op{Key: record.GuardKey, Value: record.AppendGuard(nil, record.Guard{Format: format, Epoch: epoch, Zxid: int64(epoch) * replication.ZxidsPerEpoch})},
 	)
 	for member := range s.replica.Registrations() {
 		ops = append(ops, quorum.Op{Key: record.RegistrationKey(member), Delete: true})
 	}
 	return ops, epoch, nil
+}
+
+func (s *SnapshotSummary) hasImportedSession() (found bool) {
+	s.replica.View(func(t *znode.Tree, _ int64) {
+		for session := range t.AllSessions() {
+			found = found || session.ImportedZxid != 0
+		}
+	})
+	return found
 }

@@ -95,11 +95,11 @@ func (c *conn) openSession(ctx context.Context, q *jute.ConnectRequest, timeout 
 	} else {
 		id := lease.ID(q.SessionID)
 		password, perr := c.server.sessionPassword(ctx, id)
-		switch {
-		case perr != nil:
+		if perr == nil && !hmac.Equal(password[:], q.Password) {
+			perr = c.server.checkImported(q)
+		}
+		if perr != nil {
 			return perr
-		case !hmac.Equal(password[:], q.Password):
-			return errWrongPassword
 		}
 		if err := c.server.checkSessionAccount(id); err != nil { // check first, because Attach is a keepalive
 			return err

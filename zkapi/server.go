@@ -47,6 +47,7 @@ type Server struct {
 	rejectedCounts limitCounts         // of requests
 	trace          atomic.Int64        // ZooKeeper's trace mask: clients can read and set it, but it has no effect
 	appliedZxid    atomic.Int64        // the highest zxid in this member's tree, for use without locking the tree
+	outdatedImport sync.Once           // logs the first errOutdatedImport
 
 	draining context.Context // done once Drain or Close is called
 	drain    context.CancelFunc

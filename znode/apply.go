@@ -51,7 +51,7 @@ func (t *Tree) Apply(c *Change) Effect {
 		}
 		record := c.Record
 		if old, moved := t.Session(record.ID); moved {
-			record.Ended = old.Ended
+			record.Ended, record.ImportedZxid = old.Ended, old.ImportedZxid
 		}
 		t.setSession(record)
 		e.Result.Session = c.Record

@@ -75,9 +75,9 @@ func (b *Batch) setKind(n *batchNode, kind Kind) {
 	c.Node, c.SideEffect = kind, true
 }
 
-// clientContainerTTL, in the TTL field of a container, is a mark and not a duration: a client has created the
+// ClientContainerTTL, in the TTL field of a container, is a mark and not a duration: a client has created the
 // container explicitly. Containers that were created as missing parents have 0.
-const clientContainerTTL = 1
+const ClientContainerTTL = 1
 
 // tokenMadePersistent is the Token of an [ACLSet] that makes a container persistent and does not change its ACL.
 // keepDirectory uses it instead of a [KindSet], for which members of earlier versions would have to load their
@@ -90,7 +90,7 @@ const tokenMadePersistent = 1
 // ZooKeeper, kazoo's directories are persistent too, so no more znodes remain here than there. The znode stays a
 // container if a client has created it as such, or if the child's name shows that its client copes with containers.
 func (b *Batch) keepDirectory(dir, child *batchNode) {
-	if dir.Kind != Container || dir.TTL == clientContainerTTL || dir.keepsKind() || isCuratorName(child.name()) {
+	if dir.Kind != Container || dir.TTL == ClientContainerTTL || dir.keepsKind() || isCuratorName(child.name()) {
 		return
 	}
 	if dir.name() == limitName {

@@ -96,7 +96,7 @@ func (b *Batch) moveSession(s *batchSession, record Session) {
 	b.setRecord(s, &record)
 	c := b.addChange(SessionMoved)
 	c.Record = record
-	c.Record.Ended = nil // the tree keeps them
+	c.Record.Ended, c.Record.ImportedZxid = nil, 0 // the tree keeps them
 }
 
 // raisesTTL reports whether an OpAttachSession raises the TTL of a session that stays attached to its connection.

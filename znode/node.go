@@ -97,7 +97,7 @@ func (n *Node) ACL() []ACL { return n.acl }
 func (n *Node) Kind() Kind { return n.kind }
 
 // TTL returns the time to live of a [TTL] znode, or the lock-delay of an [Ephemeral] queue entry (see
-// [Op.LockDelay]), in milliseconds. For a [Container], it is not a duration: it is clientContainerTTL if a client
+// [Op.LockDelay]), in milliseconds. For a [Container], it is not a duration: it is ClientContainerTTL if a client
 // created the container explicitly, and 0 if it was created as a missing parent.
 func (n *Node) TTL() int64 { return n.ttl }
 

@@ -189,6 +189,10 @@ type Session struct {
 	Opened   int64             // time of the open, in milliseconds since 1970, by the leader's clock
 	Czxid    int64             // zxid of the open
 	Ended    []uint64          // keys of its last ended requests, the oldest first; see OpEndRequest; nil in a Change
+
+	// ImportedZxid is not 0 for a session that was imported from Apache ZooKeeper. It is the last zxid in the imported
+	// files. Only such a session accepts ZooKeeper's password. It is 0 in a Change and in an Op.
+	ImportedZxid int64
 }
 
 // A Protocol is a client protocol.

@@ -7,13 +7,13 @@ package znode
 // recordBytes is the approximate size of a znode, session or fence in etcd's database, without its texts and data.
 const recordBytes = 128
 
-// nodeBytes returns the size that a znode counts against the storage limit.
-func nodeBytes(path string, data []byte, acl []ACL) int64 {
+// StoredSize returns the size that a znode counts against the storage limit.
+func StoredSize(path string, data []byte, acl []ACL) int64 {
 	return int64(recordBytes + len(path) + len(data) + aclSize(acl))
 }
 
-func (n *Node) storedBytes() int64      { return nodeBytes(n.path, n.data, n.acl) }
-func (n *batchNode) storedBytes() int64 { return nodeBytes(n.path, n.Data, n.ACL) }
+func (n *Node) storedBytes() int64      { return StoredSize(n.path, n.data, n.acl) }
+func (n *batchNode) storedBytes() int64 { return StoredSize(n.path, n.Data, n.ACL) }
 
 // storedBytes returns the size that a session counts against the storage limit, or 0 if s is nil.
 func (s *Session) storedBytes() int64 {

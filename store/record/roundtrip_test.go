@@ -35,7 +35,7 @@ func generateBatch(t *rapid.T) Batch {
 	b.Checkpoint = b.Checkpoint && b.Format > Format1
 	for i := range b.Changes {
 		c := &b.Changes[i]
-		c.Record.Ended = nil
+		c.Record.Ended, c.Record.ImportedZxid = nil, 0
 		if b.Format < Format2 {
 			c.Data = nil
 		}
@@ -68,7 +68,7 @@ func generateMessage(t *rapid.T) Message {
 		for i := range m.Forward.Requests {
 			for j := range m.Forward.Requests[i].Ops {
 				op := &m.Forward.Requests[i].Ops[j]
-				if op.Session.Ended = nil; op.Kind == znode.OpCheckFree {
+				if op.Session.Ended, op.Session.ImportedZxid = nil, 0; op.Kind == znode.OpCheckFree {
 					op.TreatDirectoryAsMissing = false
 				} else {
 					op.Shared = false

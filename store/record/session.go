@@ -19,8 +19,15 @@ const (
 	sessionClient              // Protocol and Account; not in storage format 1
 )
 
+// importedVersion begins the value of a session that was imported from ZooKeeper. ImportedZxid and the usual value
+// follow. Only storage format 3 has such values.
+const importedVersion = 3
+
 // AppendSession appends the value of a session's key. It sorts labels by name.
 func AppendSession(dst []byte, s *znode.Session) []byte {
+	if s.ImportedZxid != 0 {
+		dst = appendInt64(append(dst, importedVersion), s.ImportedZxid)
+	}
 	dst = appendSession(append(dst, versionFor(len(s.Ended) > 0)), s)
 	if len(s.Ended) > 0 {
 		return appendKeys(dst, s.Ended)
@@ -30,15 +37,26 @@ func AppendSession(dst []byte, s *znode.Session) []byte {
 
 // DecodeSession decodes the value of a session's key. Labels is nil if the session has none.
 func DecodeSession(v []byte) (znode.Session, error) {
+	var imported int64
+	if len(v) > 0 && v[0] == importedVersion {
+		r := reader{record: "session", b: v, pos: 1}
+		imported = r.int64()
+		r.requireCanonical(imported != 0)
+		if r.err != nil {
+			return finished(&r, znode.Session{})
+		}
+		v = v[r.pos:]
+	}
 	r, extended := newExtendedReader("session", v)
 	s := r.session()
+	s.ImportedZxid = imported
 	if extended {
 		s.Ended = r.keys()
 	}
 	return finished(&r, s)
 }
 
-// appendSession appends a session as a part of another record, without Ended. [reader.session] reads it.
+// appendSession appends a session as a part of another record, without Ended and ImportedZxid. [reader.session] reads it.
 func appendSession(dst []byte, s *znode.Session) []byte {
 	at := len(dst)
 	f := fields{dst: append(dst, 0)}

@@ -1,0 +1,4 @@
+package zkapi
+
+// ApachePassword is for TestOnlyImportedSessionsAcceptApachePassword.
+var ApachePassword = apachePassword

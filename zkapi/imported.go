@@ -1,0 +1,54 @@
+package zkapi
+
+import (
+	"crypto/hmac"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/zkapi/jute"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// errOutdatedImport closes the connection of a client that has seen changes in ZooKeeper which the import lacks. The
+// client may hold a lock that the tree does not show, so it must not continue its session.
+var errOutdatedImport = errors.New("client has seen changes that the import from ZooKeeper lacks")
+
+// checkImported returns nil if q may continue a session that was imported from Apache ZooKeeper. It returns
+// errWrongPassword for all other sessions, because anyone can compute ZooKeeper's password from a session's id.
+func (srv *Server) checkImported(q *jute.ConnectRequest) error {
+	var last int64
+	srv.cfg.Store.View(func(t *znode.Tree, _ int64) {
+		if s, ok := t.Session(znode.SessionID(q.SessionID)); ok {
+			last = s.ImportedZxid
+		}
+	})
+	if last == 0 || !hmac.Equal(apachePassword(q.SessionID), q.Password) {
+		return errWrongPassword
+	}
+	seen := q.LastZxidSeen
+	isChange := uint32(seen) != 0 // after an election, ZooKeeper reports the new epoch with the counter 0
+	if seen <= last || !isChange || seen>>32 >= last>>32+store.RestoreEpochs {
+		return nil
+	}
+	srv.outdatedImport.Do(func() {
+		srv.log.Error("a client has seen changes that the import lacks: stop the members and ZooKeeper, and import the files of all ZooKeeper servers again",
+			"session", lease.FormatID(lease.ID(q.SessionID)), "seen_zxid", fmt.Sprintf("%#x", seen), "imported_zxid", fmt.Sprintf("%#x", last))
+	})
+	return errOutdatedImport
+}
+
+// apachePassword returns the password that Apache ZooKeeper gives a session: the first 16 bytes of java.util.Random,
+// a linear congruential generator, with a seed that depends only on the session's id.
+func apachePassword(session int64) []byte {
+	const salt, multiplier, increment = 0xB3415C00, 0x5DEECE66D, 0xB
+	state := uint64(session) ^ salt ^ multiplier
+	password := make([]byte, 0, jute.PasswordLen)
+	for len(password) < jute.PasswordLen {
+		state = state*multiplier + increment
+		password = binary.LittleEndian.AppendUint32(password, uint32(state>>16))
+	}
+	return password
+}
