@@ -14,6 +14,7 @@ const cli = "cmd/lockkeeper/internal/"
 var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"internal/redact", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
+		"internal/zkimport", "internal/zkverify", cli + "atomicfile",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -64,6 +65,10 @@ var allowedImports = map[string][]string{
 
 	"internal/barrierdata": {},
 
+	"internal/zkdata":   {"zkapi/jute", "znode"},
+	"internal/zkimport": {"internal/zkdata", "quorum", "store", "store/record", "store/replication", "znode"},
+	"internal/zkverify": {"internal/zkdata", "internal/zkimport", "quorum", "store", "store/replication", "zkapi/jute", "znode"},
+
 	"internal/clock":      {},
 	"internal/defaults":   {},
 	"internal/lifetime":   {},
@@ -108,6 +113,7 @@ var restrictedImports = []struct {
 // purePackages do no I/O. They import only the standard library and the packages listed here.
 var purePackages = map[string][]string{
 	"internal/attempt": {},
+	"internal/zkdata":  {"github.com/golang/snappy"},
 	"znode":            {"github.com/tidwall/btree"},
 	"zkapi/jute":       {"github.com/tidwall/btree"}, // needed by znode
 
