@@ -56,7 +56,7 @@ func newRoot(a *app) *cobra.Command {
 		newLock(a), newLocks(a), newInspect(a), newRelease(a), newDeadlocks(a), newEvents(a), newBarrier(a), newSidecar(a))
 	addGroup(root, groupElections, "Elections:", newElect(a), newLeader(a))
 	addGroup(root, groupCluster, "Cluster:", newServe(a), newTop(a), newStatus(a), newHealth(a), newDoctor(a), newMember(a), newCert(a), newAccount(a), newWhoAmI(a))
-	addGroup(root, groupData, "Data:", newFence(a), newSnapshot(a), newDefrag(a))
+	addGroup(root, groupData, "Data:", newFence(a), newSnapshot(a), newImport(a), newDefrag(a))
 	root.AddCommand(newVersion(a), newMan(), newGuard())
 	acceptSpellings(root)
 	return root

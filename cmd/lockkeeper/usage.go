@@ -24,6 +24,7 @@ var commandSynonyms = map[string]string{
 	"backup": "snapshot save", "save": "snapshot save", "restore": "snapshot restore",
 	"start": "serve", "run": "serve",
 	"campaign": "elect",
+	"migrate":  "import zookeeper",
 	"watch":    "events", "follow": "events", "tail": "events",
 
 	"member ls": "member list", "member rm": "member remove", "member delete": "member remove",

@@ -75,6 +75,15 @@ func (f Files) parseSecret(text string) (string, error) {
 	return secret, nil
 }
 
+// TLSConfig reads the files once, and returns the configuration for a connection that is not HTTP.
+func (f Files) TLSConfig() (*tls.Config, error) {
+	now, err := f.read(contents{})
+	if err != nil {
+		return nil, err
+	}
+	return f.tlsConfig(now)
+}
+
 func (f Files) tlsConfig(now contents) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.CA != "" {

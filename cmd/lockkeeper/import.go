@@ -1,0 +1,216 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/zkimport"
+	"github.com/lockkeeper/lockkeeper/server"
+)
+
+// shownZnodes is how many znodes a list in the output of the import commands has. Their JSON has all.
+const shownZnodes = 20
+
+func newImport(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "import",
+		Short: "Move from Apache ZooKeeper with data, sessions and locks",
+		Long: "An import turns the files of stopped ZooKeeper servers into a snapshot. If members that are restored from it\n" +
+			"start at ZooKeeper's addresses within the session timeout, clients keep their sessions and locks.",
+	}
+	return parentCommand(cmd, newImportZooKeeper(a), newImportVerify(a))
+}
+
+// An importConfig has the flags of 'import zookeeper'.
+type importConfig struct {
+	zkimport.Options
+	logDirs       []string
+	out           string
+	recordBytes   settings.Size
+	check, asJSON bool
+}
+
+func newImportZooKeeper(a *app) *cobra.Command {
+	members := server.DefaultConfig()
+	cfg := importConfig{recordBytes: zkimport.DefaultMaxRecordBytes}
+	cfg.MaxDatabaseBytes = members.Limits.MaxDatabaseBytes
+	cmd := &cobra.Command{
+		Use:   "zookeeper DIR...",
+		Short: "Turn ZooKeeper's files into a snapshot",
+		Long: "Each DIR is the dataDir of a ZooKeeper server, or its subdirectory version-2. Stop all servers first, and\n" +
+			"give the directories of all, or at least of a majority. The import uses the most advanced one. It keeps\n" +
+			"znodes, sequence counters, sessions and ephemerals, and never changes ZooKeeper's files.\n\n" +
+			"The snapshot appears only when it is complete. Existing files are not overwritten. Continue with\n" +
+			"'lockkeeper snapshot restore'.\n\n" +
+			"--check writes nothing, and exits with 1 if a part of the data will not work.",
+		Example: "  lockkeeper import zookeeper --check zk1/version-2\n" +
+			"  lockkeeper import zookeeper zk1/version-2 zk2/version-2 zk3/version-2 --out locks.snapshot",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return fmt.Errorf("name ZooKeeper's dataDir: %s --check /var/lib/zookeeper", cmd.CommandPath())
+			}
+			return cfg.validate(len(args))
+		},
+		RunE: func(cmd *cobra.Command, dirs []string) error { return cfg.run(cmd.Context(), a, dirs) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&cfg.out, "out", "", "the snapshot `file` to write")
+	flags.BoolVar(&cfg.check, "check", false, "write nothing, and report what will not work")
+	flags.StringArrayVar(&cfg.logDirs, "data-log-dir", nil, "ZooKeeper's dataLogDir; give one `directory` for each DIR, in the same order (default: DIR)")
+	flags.Var(&cfg.recordBytes, "max-record-bytes", "maximum `size` of a transaction or a znode in the files")
+	flags.DurationVar(&cfg.MaxSessionTimeout, "zookeeper-max-session-timeout", members.ZooKeeper.MaxSessionTimeout, "the members' setting, to report sessions above it")
+	flags.IntVar(&cfg.MaxBufferBytes, "zookeeper-max-buffer-bytes", members.ZooKeeper.MaxBufferBytes, "the members' setting in `bytes`, to report znodes above it")
+	flags.Var((*settings.Size)(&cfg.MaxDatabaseBytes), "max-database-bytes", "the members' setting, to report data above this `size`")
+	flags.BoolVar(&cfg.asJSON, "json", false, "print JSON")
+	return cmd
+}
+
+func (c *importConfig) validate(dirs int) error {
+	switch {
+	case c.check && c.out != "":
+		return errors.New("--check writes nothing: remove --out or --check")
+	case !c.check && (c.out == "" || c.out == "-"):
+		return errors.New("name the snapshot file with --out locks.snapshot, or rehearse with --check")
+	case len(c.logDirs) != 0 && len(c.logDirs) != dirs:
+		return fmt.Errorf("--data-log-dir: is given %d times for %d servers; give it once for each, in the same order", len(c.logDirs), dirs)
+	case c.MaxSessionTimeout <= 0 || c.MaxBufferBytes <= 0 || c.MaxDatabaseBytes <= 0:
+		return errors.New("--zookeeper-max-session-timeout, --zookeeper-max-buffer-bytes and --max-database-bytes must be above 0")
+	}
+	return checkRecordBytes(c.recordBytes)
+}
+
+func checkRecordBytes(size settings.Size) error {
+	if size < 1 || size > 1<<30 {
+		return errors.New("--max-record-bytes: must be from 1B to 1GiB")
+	}
+	return nil
+}
+
+// An importSummary is the output of 'import zookeeper'.
+type importSummary struct {
+	File     string `json:"file,omitempty"`
+	DataDir  string `json:"data_dir"`
+	Snapshot string `json:"zookeeper_snapshot"`
+	Logs     int    `json:"zookeeper_logs"`
+	zkimport.Counts
+	Zxid     string             `json:"last_zxid"`
+	Epoch    int64              `json:"epoch"`
+	Warnings []string           `json:"warnings,omitempty"`
+	Problems []zkimport.Problem `json:"problems,omitempty"`
+}
+
+func (c *importConfig) run(ctx context.Context, a *app, dirs []string) error {
+	if !c.check {
+		if err := checkNewFile(c.out); err != nil {
+			return err
+		}
+	}
+	sources := make([]zkimport.Source, len(dirs))
+	for i, dir := range dirs {
+		if sources[i].DataDir = dir; len(c.logDirs) > 0 {
+			sources[i].LogDir = c.logDirs[i]
+		}
+	}
+	c.MaxRecordBytes, c.Progress = int(c.recordBytes), newProgress(a.stderr)
+	im, err := zkimport.Load(ctx, sources, c.Options)
+	if err != nil {
+		return err
+	}
+	for _, warning := range im.Warnings {
+		_, _ = fmt.Fprintln(a.stderr, "lockkeeper: warning:", terminal.Escaped(warning)) // the import also runs without standard error
+	}
+	if !c.check {
+		if err := writeImport(ctx, im, c.out); err != nil {
+			return err
+		}
+	}
+	s := importSummary{
+		File: c.out, DataDir: im.DataDir, Snapshot: im.Snapshot, Logs: im.Logs, Counts: im.Counts(),
+		Zxid: fmt.Sprintf("%#x", im.Zxid()), Epoch: im.Epoch, Warnings: im.Warnings, Problems: im.Problems(),
+	}
+	if err := s.print(a.stdout, c.asJSON); err != nil || !c.check || len(s.Problems) == 0 {
+		return err
+	}
+	return exit.With(exit.Failure, exit.ErrSilent)
+}
+
+// checkNewFile fails early if the file of --out exists, or its directory does not.
+func checkNewFile(path string) error {
+	if _, err := os.Lstat(path); err == nil {
+		return fmt.Errorf("--out: %s exists; remove it, or name a new file", path)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("--out: %w", err)
+	}
+	if _, err := os.Stat(filepath.Dir(path)); err != nil {
+		return fmt.Errorf("--out: %w; create the directory", err)
+	}
+	return nil
+}
+
+// writeImport writes the snapshot to a temporary file that only its owner can read, and then renames it.
+func writeImport(ctx context.Context, im *zkimport.Import, path string) error {
+	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".")
+	if err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	if err := errors.Join(temp.Close(), im.Write(ctx, temp.Name())); err != nil {
+		return errors.Join(err, os.Remove(temp.Name()))
+	}
+	return atomicfile.MoveToNew(temp.Name(), path)
+}
+
+func (s *importSummary) print(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return terminal.WriteJSON(w, s)
+	}
+	table := terminal.NewTable(w)
+	if s.File != "" {
+		fmt.Fprintf(table, "file:\t%s\n", s.File)
+	}
+	fmt.Fprintf(table, "ZooKeeper's snapshot:\t%s\n", s.Snapshot)
+	fmt.Fprintf(table, "logs after it:\t%d\n", s.Logs)
+	fmt.Fprintf(table, "zk_znode_count:\t%d\n", s.Znodes)
+	fmt.Fprintf(table, "zk_ephemerals_count:\t%d\n", s.Ephemerals)
+	fmt.Fprintf(table, "zk_global_sessions:\t%d\n", s.Sessions)
+	fmt.Fprintf(table, "last zxid:\t%s\n", s.Zxid)
+	fmt.Fprintf(table, "epoch:\t%d\n", s.Epoch)
+	fmt.Fprintf(table, "problems:\t%d\n", len(s.Problems))
+	for _, p := range s.Problems {
+		fmt.Fprintf(table, "\n%s\n", terminal.Escaped(p.Text))
+		printZnodes(table, len(p.Znodes), func(i int) string { return p.Znodes[i] })
+	}
+	return table.Flush()
+}
+
+// printZnodes prints the first of n lines about znodes. The caller flushes w, and gets its errors then.
+func printZnodes(w io.Writer, n int, line func(i int) string) {
+	for i := range min(n, shownZnodes) {
+		fmt.Fprintf(w, "  %s\n", terminal.Escaped(line(i)))
+	}
+	if n > shownZnodes {
+		fmt.Fprintf(w, "  and %d more; --json lists all\n", n-shownZnodes)
+	}
+}
+
+// newProgress returns a function that prints the progress of a long command once a second.
+func newProgress(w io.Writer) func(step string, done, total int64) {
+	last := time.Now()
+	return func(step string, done, total int64) {
+		if time.Since(last) >= time.Second {
+			last = time.Now()
+			_, _ = fmt.Fprintf(w, "%s: %d%%\n", step, 100*done/max(total, done, 1)) // the command also runs without standard error
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+)
+
+func TestImportWritesOnlyCompleteSnapshots(t *testing.T) {
+	const files = "../../internal/zkdata/testdata/3.8-plain"
+	dir, foreign := t.TempDir(), t.TempDir()
+	for _, name := range []string{"snapshot.1", "log.1"} {
+		if err := os.WriteFile(filepath.Join(foreign, name), []byte("<!doctype html>"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	out := filepath.Join(dir, "locks.snapshot")
+	for _, step := range []struct {
+		args  []string
+		code  int
+		text  string
+		files int // in dir afterwards
+	}{
+		{[]string{"zookeeper", "--check"}, exit.Usage, "name ZooKeeper's dataDir", 0},
+		{[]string{"zookeeper", files}, exit.Usage, "--out locks.snapshot", 0},
+		{[]string{"zookeeper", files, "--check", "--out", out}, exit.Usage, "--check writes nothing", 0},
+		{[]string{"zookeeper", files, files, "--check", "--data-log-dir", files}, exit.Usage, "once for each", 0},
+		{[]string{"zookeeper", files, "--check"}, exit.OK, "zk_ephemerals_count:   1\n", 0},
+		{[]string{"zookeeper", files, "--check", "--zookeeper-max-session-timeout", "20s"}, exit.Failure, "to 30s\n  /lock/x-lock-0000000001\n", 0},
+		{[]string{"zookeeper", foreign, "--out", out}, exit.Failure, "log.1: offset 0: this is not a log", 0},
+		{[]string{"zookeeper", files, "--out", filepath.Join(dir, "missing", "x")}, exit.Failure, "create the directory", 0},
+		{[]string{"zookeeper", files, "--out", out, "--json"}, exit.OK, `"0x1c"`, 1},
+		{[]string{"zookeeper", files, "--out", out}, exit.Failure, "exists", 1},
+		{[]string{"verify", out}, exit.Usage, "--zookeeper: give the address", 1},
+	} {
+		var output bytes.Buffer
+		err := run(t.Context(), append([]string{"import"}, step.args...), nil, &output, &output)
+		if err != nil {
+			output.WriteString(err.Error())
+		}
+		if left, _ := os.ReadDir(dir); exit.Code(err) != step.code || !strings.Contains(output.String(), step.text) || len(left) != step.files {
+			t.Errorf("import %v exits with %d, prints %q and leaves %v; want %d, %q and %d files", step.args, exit.Code(err), &output, left, step.code, step.text, step.files)
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package zkimport
+
+import (
+	"cmp"
+	"crypto/sha1" //nolint:gosec // only for the size of ZooKeeper's digests
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/zkdata"
+	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/store/replication"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// maxEpoch is the highest epoch of a snapshot that a restore accepts.
+const maxEpoch = int64(replication.MaxEpoch) - 2*store.RestoreEpochs - 1
+
+// lowEpochs is the number of remaining epochs below which an import reports them: a hundred restores.
+const lowEpochs = 100 * store.RestoreEpochs
+
+// A Problem is a part of the data that will not work as it did in ZooKeeper.
+type Problem struct {
+	Text   string   `json:"text"`
+	Znodes []string `json:"znodes,omitempty"` // the affected ones, in order
+}
+
+// Counts are the numbers that ZooKeeper's command mntr reports.
+type Counts struct {
+	Znodes     int `json:"zk_znode_count"` // counts the root twice, as mntr does
+	Ephemerals int `json:"zk_ephemerals_count"`
+	Sessions   int `json:"zk_global_sessions"`
+}
+
+// Counts counts the znodes and sessions.
+func (im *Import) Counts() Counts {
+	c := Counts{Znodes: len(im.state.Nodes) + 1, Sessions: len(im.state.Sessions)}
+	for _, n := range im.state.Nodes {
+		if kind, _ := im.state.Kind(n); kind == znode.Ephemeral {
+			c.Ephemerals++
+		}
+	}
+	return c
+}
+
+// Problems returns the parts of the data that will not work on members with the settings in [Options].
+func (im *Import) Problems() []Problem {
+	o, st := &im.options, im.state
+	affected := map[string][]string{} // znodes by the text of their problem
+	sessionProblem := im.sessionProblems()
+	for _, text := range sessionProblem {
+		affected[text] = nil
+	}
+	size := int64(len(st.Sessions)) * znode.StoredSize("", nil, nil)
+	for path, n := range st.Nodes {
+		size += znode.StoredSize(path, n.Data, n.ACL)
+		texts := aclProblems(n.ACL)
+		if text := sessionProblem[n.Owner]; text != "" {
+			texts = append(texts, text)
+		}
+		if len(n.Data) > o.MaxBufferBytes {
+			texts = append(texts, fmt.Sprintf("data above %d bytes can be read, but not written again: raise --zookeeper-max-buffer-bytes", o.MaxBufferBytes))
+		}
+		for _, text := range texts {
+			affected[text] = append(affected[text], path)
+		}
+	}
+	var list []Problem
+	for _, text := range slices.Sorted(maps.Keys(affected)) {
+		slices.Sort(affected[text])
+		list = append(list, Problem{Text: text, Znodes: affected[text]})
+	}
+	if size > o.MaxDatabaseBytes {
+		list = append(list, Problem{Text: fmt.Sprintf("the data have %d bytes, so members with a limit of %d reject new znodes and sessions: raise --max-database-bytes", size, o.MaxDatabaseBytes)})
+	}
+	if err := im.checkEpoch(); err != nil {
+		list = append(list, Problem{Text: err.Error()})
+	} else if left := maxEpoch - im.Epoch; left < lowEpochs {
+		list = append(list, Problem{Text: fmt.Sprintf("the epoch is %d, so only %d epochs remain: each change of leader uses one, and each restore %d", im.Epoch, left, store.RestoreEpochs)})
+	}
+	return list
+}
+
+func (im *Import) checkEpoch() error {
+	if im.Epoch > maxEpoch {
+		return fmt.Errorf("the epoch %d is above %d, so fencing tokens cannot continue: this ensemble cannot be imported", im.Epoch, maxEpoch)
+	}
+	return nil
+}
+
+// sessionProblems returns the text of each session's problem, if it has one.
+func (im *Import) sessionProblems() map[int64]string {
+	var negative, long []int64
+	var longest time.Duration
+	for id, ms := range im.state.Sessions {
+		switch timeout := time.Duration(ms) * time.Millisecond; {
+		case id < 0:
+			negative = append(negative, id)
+		case timeout > im.options.MaxSessionTimeout:
+			long, longest = append(long, id), max(longest, timeout)
+		}
+	}
+	texts := map[int64]string{}
+	text := fmt.Sprintf("sessions with an id below zero (%d), from servers with an id from 128: their clients get SessionExpired, and their ephemerals stay for one timeout", len(negative))
+	for _, id := range negative {
+		texts[id] = text
+	}
+	text = fmt.Sprintf("sessions with a timeout above %v (%d) get that shorter timeout when they reconnect: set --zookeeper-max-session-timeout to %v", im.options.MaxSessionTimeout, len(long), longest)
+	for _, id := range long {
+		texts[id] = text
+	}
+	return texts
+}
+
+// aclProblems returns a text for each kind of entry that no client of Lockkeeper can match as it did in ZooKeeper.
+func aclProblems(acl []znode.ACL) (texts []string) {
+	for _, a := range acl {
+		var text string
+		switch a.Scheme {
+		case "world", "ip", "x509":
+		case "digest":
+			if _, hash, _ := strings.Cut(a.ID, ":"); len(hash) > base64.StdEncoding.EncodedLen(sha1.Size) {
+				text = "digest ACLs with another algorithm than SHA-1 grant nothing: set them again with SHA-1 before the move"
+			}
+		default:
+			text = fmt.Sprintf("ACLs of the scheme %q are not supported: replace them by digest or x509 entries before the move", a.Scheme)
+		}
+		if text != "" && !slices.Contains(texts, text) {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+// configLine matches a server in the data of [zkdata.ConfigPath].
+var configLine = regexp.MustCompile(`(?m)^server\.(\d+)=.*:(participant|observer)`)
+
+// checkMajority warns unless the servers are a majority of their ensemble. The files list the ensemble only if
+// ZooKeeper has written a snapshot since its first election.
+func (im *Import) checkMajority(servers []*server) {
+	if im.Epoch == 0 { // standalone
+		return
+	}
+	given, voters := len(servers), 0
+	for _, m := range configLine.FindAllSubmatch(cmp.Or(im.state.Nodes[zkdata.ConfigPath], &zkdata.Node{}).Data, -1) {
+		if string(m[2]) == "participant" {
+			voters++
+		} else if slices.ContainsFunc(servers, func(s *server) bool { return s.id == string(m[1]) }) {
+			given--
+		}
+	}
+	const risk = "acknowledged changes may be missing, and a lock may get a second holder: give the directories of all servers"
+	switch {
+	case voters > 0 && given <= voters/2:
+		im.warn("these are the files of %d of the ensemble's %d voting servers, which is no majority; %s", given, voters, risk)
+	case voters == 0 && given == 1:
+		im.warn("these are the files of only one server of an ensemble; %s", risk)
+	}
+}
