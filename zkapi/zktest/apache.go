@@ -1,6 +1,8 @@
 package zktest
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -36,28 +38,88 @@ func JavaFlags() []string {
 
 // Apache starts a standalone Apache ZooKeeper, or an ensemble of n servers. It returns the servers' client
 // addresses once all of them open sessions. The servers are killed when the test ends.
-func Apache(tb testing.TB, n int) []string {
+func Apache(tb testing.TB, n int) (addresses []string) {
 	tb.Helper()
-	path := classPath(tb)
-	skiptest.RequirePrograms(tb, "java")
-	ports := freeport.Ports(tb, 3*n)
-	ensemble := ""
-	for i := range n {
-		if n > 1 {
-			ensemble += fmt.Sprintf("server.%d=127.0.0.1:%d:%d\n", i+1, ports[3*i+1], ports[3*i+2])
-		}
-	}
-	var addresses []string
-	for i := range n {
-		addresses = append(addresses, startApache(tb, path, i+1, ports[3*i], ensemble))
-	}
-	for _, address := range addresses {
-		waitServing(tb, address)
+	servers := NewEnsemble(tb, n)
+	servers.Start(tb)
+	for _, s := range servers {
+		addresses = append(addresses, s.Address)
 	}
 	return addresses
 }
 
-func classPath(tb testing.TB) string {
+// An ApacheServer is a server of Apache ZooKeeper. The exported fields may be changed before it starts.
+type ApacheServer struct {
+	Address    string   // for clients, on 127.0.0.1
+	DataDir    string   // has the file myid
+	LogDir     string   // its dataLogDir; empty: DataDir
+	ClassPath  string   // empty: Debian's ZooKeeper 3.8
+	Settings   string   // more lines of its configuration
+	Properties []string // Java's system properties, such as "zookeeper.snapCount=100"
+
+	id      int
+	members string // the lines of the configuration that list all servers; empty: standalone
+	cmd     *exec.Cmd
+}
+
+// An Ensemble is a list of servers, or one standalone server.
+type Ensemble []*ApacheServer
+
+// NewEnsemble returns n servers without starting them.
+func NewEnsemble(tb testing.TB, n int) (e Ensemble) {
+	tb.Helper()
+	skiptest.RequirePrograms(tb, "java")
+	ports := freeport.Ports(tb, 3*n)
+	members := ""
+	for i := range n {
+		if n > 1 {
+			members += fmt.Sprintf("server.%d=127.0.0.1:%d:%d\n", i+1, ports[3*i+1], ports[3*i+2])
+		}
+	}
+	for i := range n {
+		e = append(e, &ApacheServer{Address: fmt.Sprintf("127.0.0.1:%d", ports[3*i]), DataDir: tb.TempDir(), id: i + 1, members: members})
+	}
+	return e
+}
+
+// Start starts the servers, or starts them again with their data. It waits until all of them open sessions. They are
+// killed when the test ends.
+func (e Ensemble) Start(tb testing.TB) {
+	tb.Helper()
+	for _, s := range e {
+		s.start(tb)
+	}
+	for _, s := range e {
+		waitServing(tb, s.Address)
+	}
+}
+
+// Kill sends SIGKILL to the running servers at the same time, and waits until they have exited.
+func (e Ensemble) Kill() {
+	for _, s := range e {
+		if s.cmd != nil {
+			_ = s.cmd.Process.Kill() // it may have exited
+		}
+	}
+	for _, s := range e {
+		if s.cmd != nil {
+			_ = s.cmd.Wait() // reports that the process was killed
+			s.cmd = nil
+		}
+	}
+}
+
+// ImportArgs returns the arguments of 'lockkeeper import zookeeper' that name the servers' directories.
+func (e Ensemble) ImportArgs() (args []string) {
+	for _, s := range e {
+		if args = append(args, s.DataDir); s.LogDir != "" {
+			args = append(args, "--data-log-dir", s.LogDir)
+		}
+	}
+	return args
+}
+
+func debianClassPath(tb testing.TB) string {
 	list, err := filepath.Glob(jarDir + "*.jar")
 	server, _ := filepath.Glob(jarDir + "zookeeper-3*.jar")
 	if err != nil || len(server) == 0 {
@@ -66,32 +128,36 @@ func classPath(tb testing.TB) string {
 	return strings.Join(list, ":")
 }
 
-// startApache starts one server and returns its client address. path is the class path. ensemble has the lines
-// of the configuration that list all servers; it is empty for a standalone server.
-func startApache(tb testing.TB, path string, id, port int, ensemble string) (address string) {
+func (s *ApacheServer) start(tb testing.TB) {
 	tb.Helper()
-	dir := tb.TempDir()
+	if s.ClassPath == "" {
+		s.ClassPath = debianClassPath(tb)
+	}
 	text := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxClientCnxns=0\nadmin.enableServer=false\n"+
-		"4lw.commands.whitelist=*\nextendedTypesEnabled=true\ndataDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\n%s", dir, port, ensemble)
-	config := filepath.Join(dir, "zoo.cfg")
-	for name, content := range map[string]string{config: text, filepath.Join(dir, "myid"): fmt.Sprintln(id)} {
+		"4lw.commands.whitelist=*\nextendedTypesEnabled=true\ndataDir=%s\ndataLogDir=%s\nclientPort=%s\nclientPortAddress=127.0.0.1\n%s",
+		s.DataDir, cmp.Or(s.LogDir, s.DataDir), strings.TrimPrefix(s.Address, "127.0.0.1:"), s.members+s.Settings)
+	config := filepath.Join(s.DataDir, "zoo.cfg")
+	for name, content := range map[string]string{config: text, filepath.Join(s.DataDir, "myid"): fmt.Sprintln(s.id)} {
 		if err := os.WriteFile(name, []byte(content), 0o644); err != nil {
 			tb.Fatal(err)
 		}
 	}
 	var out quorumtest.LogBuffer
 	// The server does not sync to disk, because no test simulates a power failure.
-	cmd := exec.Command("java", append(JavaFlags(), "-Dzookeeper.forceSync=no", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+SuperDigest,
-		"-Dznode.container.checkIntervalMs=3600000", "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.enforceQuota=true",
-		"-cp", path, mainClass, config)...)
+	args := append(JavaFlags(), "-Dzookeeper.forceSync=no", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+SuperDigest,
+		"-Dznode.container.checkIntervalMs=3600000", "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.enforceQuota=true")
+	for _, property := range s.Properties {
+		args = append(args, "-D"+property)
+	}
+	cmd := exec.CommandContext(context.Background(), "java", append(args, "-cp", s.ClassPath, mainClass, config)...) // the cleanup kills it
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		tb.Fatal(err)
 	}
+	s.cmd = cmd
 	tb.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // reports that the process was killed
+		Ensemble{s}.Kill()
 		if tb.Failed() {
 			tail := out.String()
 			tb.Logf("the end of Apache ZooKeeper's log: %s", tail[max(0, len(tail)-2000):])
@@ -100,7 +166,6 @@ func startApache(tb testing.TB, path string, id, port int, ensemble string) (add
 	// A client that connects during the start can prevent the server from ever serving. ZKAuditProvider logs at
 	// the end of the start.
 	waitFor(tb, "Apache ZooKeeper has started", func() bool { return strings.Contains(out.String(), "ZKAuditProvider") })
-	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
 // waitServing waits until a server opens sessions.

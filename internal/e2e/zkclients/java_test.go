@@ -54,7 +54,7 @@ var compiling sync.Mutex
 // added. The classes are cached until a source, a jar or the compiler changes.
 func compileJava(t *testing.T, classPath string, sources ...string) string {
 	t.Helper()
-	dir := filepath.Join(cacheDir(t), "classes-"+compileKey(t, classPath, sources))
+	dir := filepath.Join(zktest.CacheDir(t), "classes-"+compileKey(t, classPath, sources))
 	compiling.Lock()
 	defer compiling.Unlock()
 	if _, err := os.Stat(dir); err == nil {
@@ -100,18 +100,4 @@ func compileKey(t *testing.T, classPath string, sources []string) string {
 		fmt.Fprintf(hash, "%s %q\n", source, text)
 	}
 	return fmt.Sprintf("%x", hash.Sum(nil))
-}
-
-// cacheDir returns a directory for files that later runs of the tests use again.
-func cacheDir(t *testing.T) string {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		cache = os.TempDir() // not t.TempDir: the shared JVM loads classes after this test has ended
-	}
-	dir := filepath.Join(cache, "lockkeeper-tests")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	return dir
 }

@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -26,13 +24,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
 )
 
 const (
 	kafkaRoot           = "/kafka" // the brokers' chroot
 	kafkaSessionTimeout = 10 * time.Second
 	kafkaStepTimeout    = 3 * time.Minute // for one step of a broker or its clients
-	mavenTimeout        = 4 * time.Minute // for the first download
 )
 
 // TestKafka runs a cluster of two Kafka brokers that keeps its state in Lockkeeper. It shows statement 122. A
@@ -97,60 +95,14 @@ func TestKafka(t *testing.T) {
 	})
 }
 
-// mavenClassPath returns the class path of a project in testdata, which Maven downloads once into its own repository.
-// The path is cached in a file, because Maven takes long to print it.
+// mavenClassPath returns the class path of a project in testdata.
 func mavenClassPath(t *testing.T, project string) string {
 	t.Helper()
-	file := filepath.Join("testdata", project, "pom.xml")
-	pom, err := os.ReadFile(file)
+	pom, err := os.ReadFile(filepath.Join("testdata", project, "pom.xml"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	cached := filepath.Join(cacheDir(t), fmt.Sprintf("%s-%x", project, sha256.Sum256(pom)))
-	if classPath, ok := readClassPath(cached); ok {
-		return classPath
-	}
-	output := filepath.Join(t.TempDir(), "path")
-	runMaven := func(flags ...string) ([]byte, error) {
-		ctx, cancel := context.WithTimeout(t.Context(), mavenTimeout)
-		defer cancel()
-		args := append(flags, "-B", "-q", "-f", file, "dependency:build-classpath", "-Dmdep.outputFile="+output)
-		cmd := exec.CommandContext(ctx, "mvn", args...)
-		cmd.Env = append(os.Environ(), "MAVEN_OPTS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC") // start quickly
-		return cmd.CombinedOutput()
-	}
-	if _, err := runMaven("-o"); err != nil {
-		if out, err := runMaven(); err != nil {
-			skiptest.Skip(t, "Maven cannot download %s: %v\n%s", project, err, out)
-		}
-	}
-	classPath, ok := readClassPath(output)
-	if !ok {
-		t.Fatal("Maven has written no class path, or one with missing files")
-	}
-	if err := os.WriteFile(cached+".new", []byte(classPath), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(cached+".new", cached); err != nil {
-		t.Fatal(err)
-	}
-	return classPath
-}
-
-// readClassPath reads a class path from a file. It returns false if the file or one of its entries is
-// missing.
-func readClassPath(file string) (classPath string, ok bool) {
-	text, err := os.ReadFile(file)
-	classPath = strings.TrimSpace(string(text))
-	if err != nil || classPath == "" {
-		return "", false
-	}
-	for _, jar := range filepath.SplitList(classPath) {
-		if _, err := os.Stat(jar); err != nil {
-			return "", false
-		}
-	}
-	return classPath, true
+	return zktest.MavenClassPath(t, project, pom)
 }
 
 // compileRecords compiles testdata/kafka/Records.java. It returns the class path of Kafka and the program.

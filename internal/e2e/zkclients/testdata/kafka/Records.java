@@ -26,6 +26,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * Each line of the input has: the brokers, the topic, the number of replicas of each partition that must be
  * in sync first, and the number of records that the topic already has. A missing topic is created with two
  * partitions and two replicas. The response is a line with the number of records read, or with the error.
+ * For a line with only the brokers and a consumer group, the response is the sum of the group's committed offsets.
  */
 class Records {
     static final int WRITTEN = 100;
@@ -39,6 +40,10 @@ class Records {
             end = System.nanoTime() + TimeUnit.SECONDS.toNanos(180);
             try {
                 String[] words = line.split(" ");
+                if (words.length == 2) {
+                    answers.println(committed(words[0], words[1]) + " committed");
+                    continue;
+                }
                 int existing = Integer.parseInt(words[3]);
                 run(words[0], words[1], Integer.parseInt(words[2]), existing);
                 answers.println(existing + WRITTEN + " records");
@@ -48,6 +53,12 @@ class Records {
             }
         }
         System.exit(0); // do not wait for clients that try to reach a stopped broker
+    }
+
+    static long committed(String brokers, String group) throws Exception {
+        try (Admin admin = Admin.create(Map.of("bootstrap.servers", brokers))) {
+            return admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get().values().stream().mapToLong(o -> o.offset()).sum();
+        }
     }
 
     static void run(String brokers, String topic, int inSync, int existing) throws Exception {
