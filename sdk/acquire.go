@@ -23,7 +23,7 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 			s = m.client.Session()
 		}
 		k := newCall(s, f)
-		k.cfg = m.cfg
+		k.cfg, k.step = m.cfg, firstStep(&f)
 		send := m.client.requestHold
 		if m.cfg.reentrant && f.Kind == wire.Acquire {
 			send = m.client.acquireReentrant
@@ -38,6 +38,7 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 // newTicket returns the ticket that the answer to a request contains.
 func (m *Mutex) newTicket(k *call) *Ticket {
 	t := &Ticket{mutex: m, session: k.session, text: k.answer.Ticket, token: Token(k.answer.Token)}
+	k.session.hasTickets.Store(true)
 	t.position.Store(k.answer.Position)
 	t.expected.Store(k.answer.ExpectedMS * int64(time.Millisecond))
 	return t

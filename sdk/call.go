@@ -16,7 +16,7 @@ import (
 // it may be in none of these states, and ends with the session. The creator sets the fields down to done.
 // Client.mu guards the others until the call is finished. Times are those of the client's clock.
 type call struct {
-	frame       wire.Frame      // as it is sent
+	frame       wire.Frame      // as it is sent, unless step says otherwise
 	session     *Session        // must be attached before the call is sent; nil: none
 	cfg         *lockConfig     // options of the lock that the call requests; nil: it requests none
 	released    []*Hold         // the holds of a background release; nil: the call is none
@@ -41,6 +41,8 @@ type call struct {
 	finished  bool          // has its result
 	abandoned bool          // no caller waits for the result; whatever the call acquires is released
 	answered  bool          // has had an answer since it was last sent
+	step      step          // of a call that keeps its place in the queue
+	place     string        // its ticket, in the step awaiting
 	maybeDone bool          // an earlier attempt may have taken effect
 	sends     int           // how often it was sent, over all streams
 	size      int           // of its frame in bytes, when it was last sent
@@ -93,7 +95,7 @@ func (k *call) hadNoEffect() bool { return !k.maybeDone && (k.answered || k.send
 func (k *call) mayBlock() bool {
 	switch k.frame.Kind {
 	case wire.Acquire, wire.AcquireAll, wire.AcquirePermits, wire.Await, wire.AwaitBarrier, wire.Enter, wire.Exit, wire.Campaign:
-		return true
+		return k.step != enqueuing
 	}
 	return false
 }
@@ -182,7 +184,7 @@ func (c *Client) sendLocked(k *call) {
 		k.firstSent = k.lastSent
 	}
 	k.inFlight, k.answered = true, false
-	k.size = c.stream.queueFrame(&k.frame)
+	k.size = k.queueOn(c.stream)
 	c.stream.occupy(k)
 	if k.size == 0 {
 		c.finishLocked(k, fmt.Errorf("%w: the member accepts at most %d bytes", ErrTooLarge, c.stream.maxMessageBytes))
@@ -352,6 +354,8 @@ func (c *Client) abandon(k *call) bool {
 		k.frame.WaitMS = 0 // if an EXIT is sent again, it does not wait for the other participants
 	}
 	switch {
+	case k.step == awaiting: // the release also ends the AWAIT
+		c.releaseAbandonedLocked(k)
 	case k.inFlight && k.mayBlock():
 		c.stream.queueFrame(&wire.Frame{Kind: wire.Cancel, Target: k.frame.ID})
 	case k.inFlight, k.releases(), k.acquires() && k.sends > 0: // continues until it has its result

@@ -62,7 +62,8 @@ func (e *Election) Name() string { return e.mutex.name }
 
 // Campaign blocks until this candidate leads, and returns its term. Other clients can read value, which
 // is at most 8 KiB long, such as the leader's address. If ctx ends first, the candidate leaves the queue. If
-// it has become the leader by then, it resigns in the background. Errors are those of [Mutex.Lock].
+// it has become the leader by then, it resigns in the background. If the connection breaks, the candidate may move to
+// the end of the queue. Errors are those of [Mutex.Lock].
 func (e *Election) Campaign(ctx context.Context, value string) (*Term, error) {
 	return e.campaign(ctx, value, -1)
 }

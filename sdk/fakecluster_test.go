@@ -352,6 +352,8 @@ func (s *fakeStream) executeLocked(f *wire.Frame) *wire.Frame {
 		return &wire.Frame{TTLMS: f.TTLMS}
 	case wire.Acquire, wire.Enqueue:
 		return s.acquireLocked(f)
+	case wire.Await:
+		return s.awaitLocked(f)
 	case wire.Release:
 		return s.releaseLocked(f)
 	case wire.Cancel:
@@ -395,13 +397,29 @@ func (s *fakeStream) acquireLocked(f *wire.Frame) *wire.Frame {
 		i = len(q)
 		c.queues[f.Name] = append(q, &fakeWaiter{token: c.token, session: f.Session, owner: f.Owner, requestID: f.RequestID})
 	}
-	p := c.queues[f.Name][i]
-	if i == 0 {
-		return &wire.Frame{State: wire.Held, Token: p.token}
+	if p := c.queues[f.Name][i]; i > 0 && f.Kind == wire.Enqueue {
+		return &wire.Frame{State: wire.Waits, Token: p.token, Position: int64(i), Ticket: strconv.FormatInt(p.token, 10)}
 	}
-	if p.stream, p.waitID = s, f.ID; f.WaitMS != 0 {
+	return s.waitLocked(f, c.queues[f.Name], i)
+}
+
+func (s *fakeStream) awaitLocked(f *wire.Frame) *wire.Frame {
+	for _, q := range s.cluster.queues {
+		if i := slices.IndexFunc(q, func(p *fakeWaiter) bool { return strconv.FormatInt(p.token, 10) == f.Ticket }); i >= 0 {
+			return s.waitLocked(f, q, i)
+		}
+	}
+	return &wire.Frame{Code: wire.CodeNoTicket}
+}
+
+// waitLocked lets a request wait for entry i of a queue.
+func (s *fakeStream) waitLocked(f *wire.Frame, q []*fakeWaiter, i int) *wire.Frame {
+	if i == 0 {
+		return &wire.Frame{State: wire.Held, Token: q[0].token}
+	}
+	if q[i].stream, q[i].waitID = s, f.ID; f.WaitMS != 0 {
 		s.sendLocked(&wire.Frame{Kind: wire.Waiting, ID: f.ID, Position: int64(i), Contenders: []wire.Contender{{
-			Token: c.queues[f.Name][0].token, State: wire.Held, Owner: c.queues[f.Name][0].owner,
+			Token: q[0].token, State: wire.Held, Owner: q[0].owner,
 		}}})
 	}
 	return nil

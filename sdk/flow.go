@@ -12,7 +12,7 @@ type rank int
 
 const (
 	rankRenewal rank = iota // keeps sessions alive
-	rankRelease             // other clients may wait for it
+	rankRelease             // other clients may wait for it: a release, or an AWAIT whose lock may be granted
 	rankOther
 	ranks
 )
@@ -21,7 +21,7 @@ func rankOf(kind wire.Kind) rank {
 	switch kind {
 	case wire.Touch, wire.Open, wire.Attach:
 		return rankRenewal
-	case wire.Release, wire.ReleaseAll, wire.ReleasePermits, wire.Leave, wire.Exit, wire.Close:
+	case wire.Release, wire.ReleaseAll, wire.ReleasePermits, wire.Leave, wire.Exit, wire.Close, wire.Await:
 		return rankRelease
 	}
 	return rankOther
@@ -113,7 +113,7 @@ func (c *Client) resumeLocked(now time.Duration, next *time.Duration) {
 // sendOrBacklogLocked sends a call if the stream has room, and otherwise adds it to the backlog. A keepalive is always
 // sent at once.
 func (c *Client) sendOrBacklogLocked(k *call) {
-	f, r := &c.stream.flow, rankOf(k.frame.Kind)
+	f, r := &c.stream.flow, rankOf(k.kind())
 	if k.frame.Kind == wire.Touch || f.hasRoom(r) {
 		c.sendLocked(k)
 	} else {

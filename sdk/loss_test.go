@@ -89,7 +89,7 @@ func TestLockFailsWhenTheLossArrivesBeforeTheGrant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)
 		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
-			if r.Kind == wire.Acquire {
+			if r.Kind == wire.Enqueue {
 				s.sendLocked(&wire.Frame{Kind: wire.HoldLost, Session: r.Session, Name: r.Name, Token: f.token, Cause: "forced"})
 			}
 			return true

@@ -34,7 +34,8 @@ func newMultiLock(c *Client, s *Session, names []string, opts []LockOption) *Mul
 
 // Lock blocks until all locks are held. One request joins all queues at once, so programs that take all their
 // locks in one MultiLock never deadlock with each other, whatever the order of the names. [OnWait] reports the
-// missing locks one after the other. In all other respects, Lock works like [Mutex.Lock].
+// missing locks one after the other. If the connection breaks, the request may move to the end of the queues. In all
+// other respects, Lock works like [Mutex.Lock].
 func (m *MultiLock) Lock(ctx context.Context) (*MultiHold, error) {
 	return m.lock(ctx, -1)
 }

@@ -104,7 +104,7 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 	k.maybeDone = k.maybeDone || errors.Is(err, ErrUncertain)
 	switch {
 	case k.session != nil && k.session.endCause() != nil && k.frame.Kind != wire.Close &&
-		(errors.Is(err, ErrSessionLost) || errors.Is(err, ErrSessionMoved)):
+		(errors.Is(err, ErrSessionLost) || errors.Is(err, ErrSessionMoved) || k.step == awaiting):
 		// The session is being closed. The answer to the close ends this call, too: until then, some locks of the
 		// session may still be held.
 		c.clearInFlightLocked(k)
@@ -140,6 +140,11 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 			c.finishLocked(k, cause)
 		}
 		c.handleSessionLostLocked(k.session, cause)
+	case k.step == awaiting && errors.Is(err, ErrNoTicket): // the waiter was removed while the client was away
+		c.continueLocked(k, enqueuing)
+	case k.step != single && k.sends > 1: // an earlier ENQUEUE may have left a waiter, which no member removes
+		c.finishLocked(k, err)
+		c.undoAcquireLocked(k)
 	default:
 		c.finishLocked(k, err)
 	}
@@ -183,6 +188,9 @@ func (c *Client) handleOKLocked(k *call, f *wire.Frame) {
 		return
 	case k.frame.Kind == wire.AcquireAll:
 		c.handleAllGrantedLocked(k, f)
+		return
+	case k.step == enqueuing && f.State != wire.Held:
+		c.handleEnqueuedLocked(k, f.Ticket)
 		return
 	case !k.abandoned && k.cfg != nil && f.State == wire.Held && !k.enqueues():
 		var err error

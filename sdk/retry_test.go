@@ -40,7 +40,7 @@ func TestRequestIsSentAgainWhenItsAnswerIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)
 		c := f.client(t)
-		for _, kind := range []wire.Kind{wire.Open, wire.Acquire, wire.Release, wire.Check, wire.Close} {
+		for _, kind := range []wire.Kind{wire.Open, wire.Enqueue, wire.Release, wire.Check, wire.Close} {
 			lost := 0
 			f.locked(func() {
 				f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
@@ -102,7 +102,7 @@ func TestUnansweredRequestIsSentToAnotherMember(t *testing.T) {
 
 func TestTemporaryErrorsAreRetried(t *testing.T) {
 	for _, code := range []string{wire.CodeUncertain, wire.CodeUnavailable, wire.CodeTooManyRequests, wire.CodeShuttingDown} {
-		for _, kind := range []wire.Kind{wire.Open, wire.Attach, wire.Acquire, wire.Release, wire.Touch, wire.Check, wire.Close} {
+		for _, kind := range []wire.Kind{wire.Open, wire.Attach, wire.Enqueue, wire.Release, wire.Touch, wire.Check, wire.Close} {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFakeCluster(fakeTTL)
 				rejected := 0
@@ -142,9 +142,9 @@ func TestCancelledLockLeavesNothingBehind(t *testing.T) {
 		after func(s *fakeStream, r *wire.Frame) bool
 	}{
 		{"while it waits", nil},
-		{"before the answer", func(_ *fakeStream, r *wire.Frame) bool { return r.Kind != wire.Acquire }},
+		{"before the answer", func(_ *fakeStream, r *wire.Frame) bool { return r.Kind != wire.Enqueue }},
 		{"when the stream breaks", func(s *fakeStream, r *wire.Frame) bool {
-			if r.Kind == wire.Cancel {
+			if r.Kind == wire.Release {
 				s.breakLocked()
 			}
 			return true

@@ -20,6 +20,7 @@ type Session struct {
 	ttl         atomic.Int64  // a time.Duration, as granted by the service
 	deadline    atomic.Int64  // when the session is lost unless a keepalive is answered, by the client's clock; 0: not open yet
 	timedOut    atomic.Bool   // lost by the client's clock; it may still exist at the service
+	hasTickets  atomic.Bool   // Enqueue has returned a ticket of this session
 	lastRenewal atomic.Int64  // when the last answered keepalive, OPEN or ATTACH was sent, by the client's clock
 
 	opened chan struct{} // closed when the session is open or has ended

@@ -1,0 +1,97 @@
+package sdk
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+// A step says which request a call sends next. A member removes the waiter of an ACQUIRE when its connection breaks.
+// So a call that may wait for a lock or for permits sends ENQUEUE instead, whose waiter stays. If the lock is free, the
+// answer is the hold. Otherwise the call continues with AWAIT.
+//
+// All steps have the same id and request id, and at most one is in flight. The client must remove the waiter itself if
+// the call ends without a hold.
+type step uint8
+
+const (
+	single    step = iota // the call sends its frame, and has no other step
+	enqueuing             // ENQUEUE or ENQUEUE_PERMITS
+	awaiting              // AWAIT
+	acquiring             // ACQUIRE in place of AWAIT; see handleEnqueuedLocked
+)
+
+// firstStep returns the step with which a request begins. The stream has no ENQUEUE for several locks or a campaign.
+func firstStep(f *wire.Frame) step {
+	if f.WaitMS != 0 && (f.Kind == wire.Acquire || f.Kind == wire.AcquirePermits) {
+		return enqueuing
+	}
+	return single
+}
+
+// kind returns the kind of the request of the call's current step.
+func (k *call) kind() wire.Kind {
+	switch {
+	case k.step == awaiting:
+		return wire.Await
+	case k.step != enqueuing:
+		return k.frame.Kind
+	case k.frame.Kind == wire.AcquirePermits:
+		return wire.EnqueuePermits
+	}
+	return wire.Enqueue
+}
+
+// queueOn passes the request of the call's current step to [stream.queueFrame].
+func (k *call) queueOn(st *stream) (size int) {
+	switch k.step {
+	case enqueuing:
+		f := k.frame
+		f.Kind, f.WaitMS = k.kind(), 0
+		return st.queueFrame(&f)
+	case awaiting:
+		return st.queueFrame(&wire.Frame{Kind: wire.Await, ID: k.frame.ID, Ticket: k.place, WaitMS: -1})
+	}
+	return st.queueFrame(&k.frame)
+}
+
+// handleEnqueuedLocked continues a call whose ENQUEUE has made it a waiter.
+func (c *Client) handleEnqueuedLocked(k *call, ticket string) {
+	k.place = ticket
+	if k.frame.Kind == wire.Acquire && k.frame.Deadlock == string(DeadlockRefuse) && c.mayBlockItselfLocked(k) {
+		// ENQUEUE has refused any cycle through other owners. A member refuses an owner that blocks itself only after a
+		// while, and only in an ACQUIRE. That costs a commit. From storage format 3 on, it keeps the place, too.
+		c.continueLocked(k, acquiring)
+		return
+	}
+	c.continueLocked(k, awaiting)
+}
+
+// continueLocked sends the next step of a call that has had an answer.
+func (c *Client) continueLocked(k *call, next step) {
+	k.step = next
+	c.clearInFlightLocked(k)
+	c.routeLocked(k)
+}
+
+// mayBlockItselfLocked reports whether the session and owner of k may have another hold or waiter of k's lock.
+func (c *Client) mayBlockItselfLocked(k *call) bool {
+	s, name := k.session, k.frame.Name
+	if s.hasTickets.Load() { // the client does not know which of them are still in a queue
+		return true
+	}
+	isOwner := func(cfg *lockConfig) bool { return cmp.Or(cfg.owner, c.cfg.owner) == k.frame.Owner }
+	for key, h := range s.holds {
+		if key.name == name && isOwner(h.cfg) {
+			return true
+		}
+	}
+	for _, other := range c.calls {
+		if other != k && other.session == s && other.cfg != nil && isOwner(other.cfg) &&
+			(other.frame.Name == name || slices.Contains(other.frame.Names, name)) {
+			return true
+		}
+	}
+	return false
+}
