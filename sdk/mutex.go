@@ -100,22 +100,30 @@ const unlockTimeout = 5 * time.Second
 // Do returns the error of f, joined with the error of the release. If the result matches [ErrLost], another
 // client may have held the lock while f was running. If the lock cannot be acquired, Do returns the error
 // of [Mutex.Lock] without calling f.
-func (c *Client) Do(ctx context.Context, name string, f func(ctx context.Context, token Token) error) (err error) {
+func (c *Client) Do(ctx context.Context, name string, f func(ctx context.Context, token Token) error) error {
 	hold, err := c.Mutex(name).Lock(ctx)
 	if err != nil {
 		return err
 	}
-	holdCtx, cancel := context.WithCancelCause(hold.Context())
+	return hold.run(ctx, f)
+}
+
+// run calls f with a context that ends with ctx and with the hold, and then releases the lock.
+func (h *Hold) run(ctx context.Context, f func(context.Context, Token) error) (err error) {
+	holdCtx, cancel := context.WithCancelCause(h.Context())
 	stop := context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })
 	defer func() {
 		stop()
 		cancel(nil)
 	}()
 	// Deferred, so that the lock is released even if f panics.
-	defer func() {
-		releaseCtx, cancelRelease := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
-		defer cancelRelease()
-		err = errors.Join(err, hold.Unlock(releaseCtx))
-	}()
-	return f(holdCtx, hold.Token())
+	defer func() { err = errors.Join(err, h.unlockWithTimeout(ctx)) }()
+	return f(holdCtx, h.Token())
+}
+
+// unlockWithTimeout is Unlock for at most unlockTimeout, even if ctx has ended.
+func (h *Hold) unlockWithTimeout(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
+	defer cancel()
+	return h.Unlock(ctx)
 }

@@ -41,6 +41,7 @@ func TestFlagsInDocs(t *testing.T) {
 		flags []docFlag
 	}{
 		{"lock", docFlags((&runConfig{}).bind)},
+		{"once", docFlags(newOnceConfig().bind)},
 		{"elect", docFlags(newElectConfig().bind)},
 		{"barrier enter", docFlags(newEnterConfig().bind)},
 		{"sidecar", docFlags(newSidecarConfig().bind)},
@@ -176,7 +177,7 @@ func markdownTable(heading []string, rows [][]string) string {
 }
 
 // flagsInOwnTable are the commands whose flags are in generated tables, which [inDocs] checks.
-var flagsInOwnTable = []string{"serve", "lock", "elect", "sidecar", "barrier enter"}
+var flagsInOwnTable = []string{"serve", "lock", "once", "elect", "sidecar", "barrier enter"}
 
 // commonFlags are the flags of all commands that talk to members. They share a section.
 var commonFlags = append([]string{"timeout", "json"}, memberFlags...)
@@ -276,6 +277,7 @@ func TestExitCodesInDocs(t *testing.T) {
 	}{
 		{exit.Help, codes(section(t, text, "## Exit codes"))},
 		{lockExitHelp, ofLock},
+		{onceExitHelp, slices.DeleteFunc(slices.Clone(ofLock), func(code string) bool { return code == "112" })},
 		{electExitHelp, ofLock},
 		{enterExitHelp, append(codes(section(t, text, "## barrier enter: a command together with others")), ofLock...)},
 	} {

@@ -25,7 +25,6 @@ func newLock(a *app) *cobra.Command {
 			"a while. docs/run-under-a-lock.md has the details and the limits.\n\n" + lockExitHelp,
 		Example: "  lockkeeper lock nightly-report -- ./report.sh --all\n" +
 			"  lockkeeper lock deploy/web --try --reason 'release 42' -- make deploy\n" +
-			"  lockkeeper lock nightly --try --quiet --conflict-exit-code 0 --keep 1m -- ./nightly.sh\n" +
 			"  lockkeeper lock orders/42 --wait 30s -- sh -c 'flush && push \"$LOCKKEEPER_TOKEN\"'\n" +
 			"  lockkeeper lock encoder --permits 1 --limit 4 -- ./encode.sh",
 		ValidArgsFunction: completeLockCommand(a),

@@ -32,8 +32,8 @@ const (
 	connectUsage  = "time limit to reach a member at the start (variable LOCKKEEPER_TIMEOUT)"
 )
 
-// A runConfig has the flags and arguments of the commands that run another command: lock, elect, barrier
-// enter and sidecar in gate mode.
+// A runConfig has the flags and arguments of the commands that run another command: lock, once, elect,
+// barrier enter and sidecar in gate mode.
 type runConfig struct {
 	runner.Config
 	members clientConfig
@@ -73,8 +73,12 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 	if c.Barrier != nil {
 		bindBarrier(fs, c.Barrier)
 	}
-	fs.DurationVar(&c.Wait, "wait", 0, waitUsage)
-	if c.Barrier == nil {
+	if c.Once != nil {
+		bindOnce(fs, &c.Config)
+	} else {
+		fs.DurationVar(&c.Wait, "wait", 0, waitUsage)
+	}
+	if c.Barrier == nil && c.Once == nil {
 		fs.BoolVar(&c.Try, "try", false, "do not wait")
 		fs.BoolVar(&c.Quiet, "quiet", false, "print nothing if others hold the lock or lead")
 		fs.IntVar(&c.ConflictCode, "conflict-exit-code", exit.NotAcquired, "exit `code` if others hold the lock or lead, with --try or after --wait")
@@ -89,7 +93,7 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 		fs.DurationVar(&c.Grace, "grace", 0, "time between SIGTERM and SIGKILL (default: a third of --ttl, at most 5s)")
 	}
 	switch {
-	case c.Barrier != nil: // has none of these flags
+	case c.Barrier != nil, c.Once != nil: // have none of these flags
 	case c.Elect != nil:
 		bindElection(fs, c.Elect, &c.Again)
 		fs.StringVar(&c.Compat, "compat", "", "`all`: let kazoo clients take part, too; latch: share the election with Curator's LeaderLatch instead of its LeaderSelector")
@@ -171,6 +175,11 @@ func (c *runConfig) complete(fs *pflag.FlagSet, environ []string) error {
 	}
 	if c.Elect != nil {
 		if err := validateElection(c.Elect); err != nil {
+			return err
+		}
+	}
+	if c.Once != nil {
+		if err := validateOnce(fs, c.Once); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ package cron
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -44,7 +45,7 @@ func TestCron(t *testing.T) {
 		t.Fatal(err)
 	}
 	crontab := strings.NewReplacer(
-		"127.0.0.1:7070", cluster.Members[0].HTTP, " lockkeeper lock", " "+clustertest.Binary(t)+" lock", "/var/log/report.log", log,
+		"127.0.0.1:7070", cluster.Members[0].HTTP, " lockkeeper once", " "+clustertest.Binary(t)+" once", "/var/log/report.log", log,
 	).Replace(strings.TrimSpace(string(text)))
 	crontab += fmt.Sprintf("; echo \"$(hostname) exits with $?\" >> %s\n", log)
 	if err := os.Mkdir(filepath.Join(dir, "cron.d"), 0o755); err != nil {
@@ -68,22 +69,24 @@ func TestCron(t *testing.T) {
 	}
 	var winner string
 	clustertest.Eventually(t, clustertest.WaitTimeout, "the job has run, and the other machines have skipped it", func() bool {
-		skipped := 0
+		ended := 0
 		for name := range machines {
 			if logged(name + " writes") {
 				winner = name
 			}
 			if logged(name + " exits with 0") {
-				skipped++
+				ended++
 			}
 		}
-		return winner != "" && skipped == len(machines)-1
+		return winner != "" && ended == len(machines)
 	})
 	machines[winner].Kill(t)
 	delete(machines, winner)
-	clustertest.Eventually(t, clustertest.WaitTimeout, "the lock of the dead machine has expired", func() bool {
-		return strings.Contains(cluster.Run(t, "inspect", "report").Out, "free")
-	})
+	// The member's clock does not jump to the next day, so end the gap by hand.
+	client := clustertest.NewClient(clustertest.ClientOptions{Endpoints: cluster.Endpoints()})
+	if err := client.Do(t.Context(), http.MethodDelete, "/v1/data/report/not-before", nil, 0, nil); err != nil {
+		t.Fatal(err)
+	}
 	for name, p := range machines {
 		p.Kill(t)
 		start(name, "2026-03-05 02:59:57")

@@ -30,7 +30,7 @@ func (r *runner) acquire(ctx context.Context) (grant, error) {
 	defer cancel(nil)
 	defer r.cancelOnSignal(cancel)()
 	switch { // --timeout and --wait include the wait for a quorum
-	case r.cfg.Try:
+	case r.cfg.Try, r.cfg.Once != nil:
 		var stop context.CancelFunc
 		ctx, stop = context.WithTimeoutCause(ctx, r.cfg.Timeout, noAnswerError(r.cfg.Timeout, "--timeout"))
 		defer stop()
@@ -101,6 +101,9 @@ func (r *runner) requestGrant(ctx context.Context, options []sdk.LockOption, lin
 	}
 	if r.cfg.Elect != nil {
 		return r.campaign(ctx, options)
+	}
+	if r.cfg.Once != nil {
+		return r.client.Mutex(r.cfg.Name, options...).TryLockOnce(ctx, r.cfg.Once.Gap)
 	}
 	if r.cfg.Permits > 0 {
 		if r.cfg.Limit > 0 {

@@ -1,4 +1,4 @@
-// Package runner runs the command of 'lockkeeper lock', elect, barrier enter or gate mode while it holds a lock.
+// Package runner runs the command of 'lockkeeper lock', once, elect, barrier enter or gate mode while it holds a lock.
 package runner
 
 import (
@@ -49,8 +49,15 @@ type Config struct {
 	IsApplication  bool // the command is a service, which holds the lock for as long as it runs
 	EndDescendants bool // end the descendants outside the command's process group after a normal end, too
 
+	Once    *Once     // nil: not a scheduled job
 	Elect   *Election // nil: not an election
 	Barrier *Barrier  // nil: not a double barrier
+}
+
+// A Once has the flags that only 'lockkeeper once' has.
+type Once struct {
+	Gap      time.Duration // minimum time between the starts of two runs
+	SkipCode int           // exit code of a skipped run
 }
 
 // An Election has the flags of an election that locks do not have.

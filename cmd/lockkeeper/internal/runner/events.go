@@ -21,16 +21,18 @@ const eventWriteTimeout = 500 * time.Millisecond
 // A runEvent is one line of --events, described in docs/run-under-a-lock.md.
 type runEvent struct {
 	Time     time.Time `json:"time"`
-	Event    string    `json:"event"` // waiting, acquired, entered, jeopardy, held, lost, asked, ended, leaving, left, released
+	Event    string    `json:"event"` // waiting, skipped, acquired, entered, jeopardy, held, lost, asked, ended, leaving, left, released
 	Lock     string    `json:"lock"`
 	Token    sdk.Token `json:"token,omitempty"`
 	Position int       `json:"position,omitempty"` // number of clients ahead; at a barrier, number of missing participants
 	Holder   string    `json:"holder,omitempty"`   // who holds the lock; in the event "asked", the candidate that asks for leadership
 	Since    time.Time `json:"since,omitzero"`     // when Holder got the lock
-	Cause    string    `json:"cause,omitempty"`    // of a loss: an [sdk.Cause], or "overdue" if no renewal succeeded in time
+	Cause    string    `json:"cause,omitempty"`    // of a loss: an [sdk.Cause], or "overdue" if no renewal succeeded in time; of a skip: "held" or "gap"
 	Reason   string    `json:"reason,omitempty"`   // why Holder needs the lock, or the reason of a forced release
 	Deadline time.Time `json:"deadline,omitzero"`  // when the lock counts as lost unless it is renewed
 	ExitCode *int      `json:"exit_code,omitempty"`
+
+	NotBefore time.Time `json:"not_before,omitzero"` // when a skipped job may start again
 }
 
 // An eventLog writes events as JSON lines. The zero eventLog writes nothing. It is safe for concurrent use.
@@ -76,11 +78,16 @@ func (e *eventLog) write(event runEvent) {
 }
 
 func (e *eventLog) waiting(w sdk.Wait) {
-	event := runEvent{Event: "waiting", Position: w.Position, Since: w.Holder.Since, Reason: w.Holder.Reason}
-	if w.Holder.Owner != "" || w.Holder.Session != 0 {
-		event.Holder = w.Holder.Who()
+	e.write(holderEvent(w.Holder, runEvent{Event: "waiting", Position: w.Position}))
+}
+
+// holderEvent adds the holder of the lock to an event.
+func holderEvent(holder sdk.Contender, event runEvent) runEvent {
+	event.Since, event.Reason = holder.Since, holder.Reason
+	if holder.Owner != "" || holder.Session != 0 {
+		event.Holder = holder.Who()
 	}
-	e.write(event)
+	return event
 }
 
 func (e *eventLog) close() {

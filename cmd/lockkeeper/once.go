@@ -1,0 +1,57 @@
+package main
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
+)
+
+func newOnceConfig() *runConfig {
+	return &runConfig{Config: runner.Config{Once: &runner.Once{}}}
+}
+
+func newOnce(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "once NAME --gap DURATION [flags] -- COMMAND [ARG...]",
+		Short: "Run a scheduled command on only one of several machines",
+		Long: "Once is for a job that is in the crontab of several machines. It runs COMMAND under the lock NAME, like\n" +
+			"'lockkeeper lock --try'. It skips COMMAND, says why and exits with 0 if the lock is held, or if a run of NAME\n" +
+			"began less than its --gap ago. A run counts even if COMMAND fails or this process is killed.\n\n" +
+			"Choose --gap above the differences between the machines' clocks, and below the job's interval.\n\n" + onceExitHelp,
+		Example: "  lockkeeper once nightly-report --gap 5m -- ./report.sh --all\n" +
+			"  lockkeeper once every-minute --gap 30s --quiet -- ./poll.sh",
+		ValidArgsFunction: completeLockCommand(a),
+	}
+	return setUpRun(a, cmd, newOnceConfig())
+}
+
+const onceExitHelp = `Exit codes: that of the command, 128 + n if signal n ended it, 0 or --skip-exit-code if it was skipped, or
+  113  the lock was lost or could not be renewed while the command ran, so the command was ended
+  114  the outcome is unknown: the run may count, but the command was not run; or the command
+       returned 0, but the lock may have been lost before that
+  115  no member was reachable, or there was no quorum; the command was not run
+  125  wrong flag or argument, or an internal error
+  126  the command cannot be run
+  127  the command does not exist`
+
+func bindOnce(fs *pflag.FlagSet, c *runner.Config) {
+	fs.DurationVar(&c.Once.Gap, "gap", 0, "time after the start of a run in which other runs are skipped (required)")
+	fs.BoolVar(&c.Quiet, "quiet", false, "print nothing if the run is skipped")
+	fs.IntVar(&c.Once.SkipCode, "skip-exit-code", 0, "exit `code` if the run is skipped")
+	fs.StringVar(&c.Reason, "reason", "", reasonUsage)
+}
+
+func validateOnce(fs *pflag.FlagSet, c *runner.Once) error {
+	switch {
+	case !fs.Changed("gap"):
+		return errors.New("--gap: is required; give a time above the machines' clock differences and below the job's interval, such as --gap 5m")
+	case c.Gap <= 0:
+		return errors.New("--gap: must be greater than 0")
+	case c.SkipCode < 0 || c.SkipCode > 255:
+		return errors.New("--skip-exit-code: must be from 0 to 255")
+	}
+	return nil
+}
