@@ -12,7 +12,8 @@ need mkfs.ext4 e2fsprogs             # slow and full disks in internal/e2e/robus
 need curl curl                       # the commands in README.md
 need jq jq                           # examples/languages
 python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv) # clients/python
-need node nodejs                     # examples/languages
+need node nodejs                     # clients/typescript
+need npm npm                         # clients/typescript
 need cron cron                       # examples/cron
 need faketime faketime               # examples/cron
 need openssl openssl                 # checks the certificates of "lockkeeper cert"

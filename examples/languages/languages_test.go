@@ -21,6 +21,7 @@ func TestMain(m *testing.M) { clustertest.Main(m) }
 // Then the first continues, and its write is refused.
 func TestLanguages(t *testing.T) {
 	skiptest.RequirePrograms(t, "curl", "jq", "python3", "node")
+	exampletest.InstallNodePackages(t)
 	member := clustertest.Start(t, 1, clustertest.Options{}).Members[0]
 	languages := []struct {
 		name    string

@@ -1,21 +1,18 @@
 // Writes a value while it holds a lock: node lock.mjs http://127.0.0.1:7070 orders/42
 import { once } from "node:events";
-const [server, name] = process.argv.slice(2);
+import { Lockkeeper } from "lockkeeper-client";
 
-async function send(method, path, options) {
-  const response = await fetch(`${server}/v1/${path}`, { method, ...options });
+const [endpoints, name] = process.argv.slice(2);
+const [member] = endpoints.split(",");
+const locks = new Lockkeeper({ endpoints, ttlMs: 10_000 });
+
+await locks.request(name, async ({ token, signal }) => {
+  console.log(`token ${token}: press Enter to write`);
+  await once(process.stdin, "data", { signal }); // the signal aborts if the lock is lost
+  process.stdin.destroy();
+
+  // The member refuses the write unless the token still holds the lock.
+  const url = `${member}/v1/data/results/${name}?lock=${name}&if_token=${token}`;
+  const response = await fetch(url, { method: "PUT", body: `JavaScript, token ${token}`, signal });
   if (!response.ok) throw new Error(await response.text());
-  return response.json();
-}
-
-const { session, token } = await send("POST", `locks/${name}/acquire?wait=4m&ttl=10s`);
-const keepAlive = () => send("POST", `locks/${name}/keepalive?session=${session}`, { signal: AbortSignal.timeout(3000) });
-await keepAlive(); // the wait may have used up the TTL
-const timer = setInterval(keepAlive, 3000); // if it fails, Node.js ends the program
-
-console.log(`token ${token}: press Enter to write`);
-await once(process.stdin, "data");
-await send("PUT", `data/results/${name}?lock=${name}&if_token=${token}`, { body: `JavaScript, token ${token}` });
-clearInterval(timer);
-await send("POST", `locks/${name}/release?session=${session}`);
-process.exit();
+});

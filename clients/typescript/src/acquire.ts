@@ -48,18 +48,18 @@ export function acquire(client: Client, request: Request, timeoutMs: number | un
     signal?.addEventListener("abort", abort);
 
     const { cluster, requestTimeoutMs } = client;
-    const subject = JSON.stringify(request.name);
+    const unavailable = () => cluster.unavailable(JSON.stringify(request.name));
     const limit = (ms: number, expire: () => void) => {
       if (ms < Infinity) timer = setTimeout(expire, ms);
     };
     if (timeoutMs === 0) {
-      limit(requestTimeoutMs, () => waiter.giveUp(cluster.unavailable(subject)));
+      limit(requestTimeoutMs, () => waiter.giveUp(unavailable()));
     } else if (timeoutMs !== undefined) {
-      limit(timeoutMs, () => waiter.giveUp(waiter.heldError(timeoutMs) ?? cluster.unavailable(subject)));
+      limit(timeoutMs, () => waiter.giveUp(waiter.heldError(timeoutMs) ?? unavailable()));
     } else if (!cluster.reached) {
       // With a wrong address, the call would wait for ever without a word.
       limit(requestTimeoutMs, () => {
-        if (!cluster.reached) waiter.giveUp(cluster.unavailable(subject));
+        if (!cluster.reached) waiter.giveUp(unavailable());
       });
     }
   });
@@ -79,7 +79,6 @@ class Waiter implements Participant {
   readonly #request: Request;
   #outcome?: Outcome; // undefined once it is reported
   #call: Call;
-  #queued = false;
   #blocker?: string;
 
   constructor(session: Session, request: Request, outcome: Outcome) {
@@ -90,10 +89,10 @@ class Waiter implements Participant {
     this.#call = session.call(this.#request, (answer) => this.#handle(answer));
   }
 
-  /** Returns the error for a time-out, or undefined if it is not known that others have the lock. */
+  /** Returns the error for a time-out, or undefined if the session has no connection. */
   heldError(timeoutMs: number): HeldError | undefined {
-    if (!this.#queued || !this.#session.connected) return undefined;
-    const message = `${JSON.stringify(this.#request.name)} is still held${this.#blocker ? ` by ${this.#blocker}` : ""} after ${timeoutMs} ms`;
+    if (!this.#session.connected) return undefined;
+    const message = `${JSON.stringify(this.#request.name)} was not granted within ${timeoutMs} ms${this.#blocker ? `; ${this.#blocker} holds it` : ""}`;
     return new HeldError(this.#request.permits ? "no_permits" : "lock_held", message, this.#blocker);
   }
 
@@ -135,7 +134,6 @@ class Waiter implements Participant {
     if (answer.kind === Kind.ERROR) {
       this.#fail(answer);
     } else if (answer.kind === Kind.WAITING) {
-      this.#queued = true;
       this.#blocker = answer.contenders?.[0]?.owner;
     } else if (answer.state === State.HELD) {
       const holder = new Holder(this.#session, this.#request, answer);
@@ -144,7 +142,6 @@ class Waiter implements Participant {
     } else {
       // With a ticket, the place in the queue outlives the connection.
       const ticket = answer.ticket ?? this.#call.request.ticket;
-      this.#queued = true;
       this.#call = this.#session.call({ kind: Kind.AWAIT, ticket, waitMs: -1 }, (grant) => this.#handle(grant));
     }
   }

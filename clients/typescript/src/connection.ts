@@ -22,8 +22,7 @@ export class Connection {
   readonly #listeners = new Map<number, Listener>();
   readonly #inFlight = new Map<number, number>(); // send times of the requests that are neither answered nor waiting, oldest first
   #lastId = 0;
-  #outbox: Buffer[] = [];
-  #outboxBytes = 0;
+  #outbox = ""; // encoded frames
   #maxFrame = MIN_FRAME_BYTES;
   #maxInFlight = 1;
   #resolveClosed!: (reason: Error) => void;
@@ -124,17 +123,16 @@ export class Connection {
     this.#resolveClosed(reason);
   }
 
-  #write(bytes: Buffer): void {
-    if (this.#outboxBytes + bytes.length > this.#maxFrame) this.#flush();
-    if (this.#outbox.push(bytes) === 1) process.nextTick(() => this.#flush());
-    this.#outboxBytes += bytes.length;
+  #write(bytes: string): void {
+    if (this.#outbox.length + bytes.length > this.#maxFrame) this.#flush();
+    if (this.#outbox === "") process.nextTick(() => this.#flush());
+    this.#outbox += bytes;
   }
 
   #flush(): void {
-    if (this.#outbox.length === 0 || this.#socket.readyState !== WebSocket.OPEN) return;
-    this.#socket.send(Buffer.concat(this.#outbox, this.#outboxBytes));
-    this.#outbox = [];
-    this.#outboxBytes = 0;
+    if (this.#outbox === "" || this.#socket.readyState !== WebSocket.OPEN) return;
+    this.#socket.send(Buffer.from(this.#outbox, "latin1"));
+    this.#outbox = "";
   }
 
   #receive(message: Buffer): void {

@@ -11,7 +11,7 @@ export class LockkeeperError extends Error {
   }
 }
 
-/** Others have the lock or the permits, and the call does not wait, or its `timeoutMs` has passed. */
+/** The call does not wait and others have the lock or the permits, or its `timeoutMs` has passed. */
 export class HeldError extends LockkeeperError {
   override name = "HeldError";
 

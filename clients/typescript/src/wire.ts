@@ -32,7 +32,7 @@ export const Kind = {
 export const State = { HELD: 1 } as const;
 
 // A table maps the fields of a message to their numbers and types. An "id" is a fixed64. It does not fit a number, so it
-// stays in its eight bytes, as hexadecimal text. "texts" and a nested table are repeated fields.
+// stays in its eight bytes, one character for each. "texts" and a nested table are repeated fields.
 type Table = Readonly<Record<string, readonly [number, Type]>>;
 type Type = "int" | "id" | "text" | "texts" | { readonly repeated: Table };
 type Message<T extends Table> = { -readonly [Name in keyof T]?: Value<T[Name][1]> };
@@ -93,12 +93,14 @@ const FIXED64 = 1;
 const BYTES = 2;
 const FIXED32 = 5;
 
-/** Returns a batch with one frame. Batches can be concatenated. */
-export function encode(frame: Frame): Buffer {
-  return Buffer.from(encodeMessage({ frames: [frame] }, batchFields), "latin1");
+/**
+ * Returns a batch with one frame. Batches can be concatenated. The string has one character for each byte ("latin1"),
+ * which is faster than many small buffers.
+ */
+export function encode(frame: Frame): string {
+  return delimited(batchFields.frames[0], encodeMessage(frame, frameFields));
 }
 
-// The encoder builds strings with one character for each byte, which is faster than many small buffers.
 function encodeMessage(message: Record<string, unknown>, table: Table): string {
   let bytes = "";
   for (const name in message) {
@@ -107,7 +109,7 @@ function encodeMessage(message: Record<string, unknown>, table: Table): string {
     if (!value || !field) continue;
     const [number, type] = field;
     if (type === "int") bytes += varint(number * 8 + VARINT) + varint(value as number);
-    else if (type === "id") bytes += varint(number * 8 + FIXED64) + Buffer.from(value as string, "hex").toString("latin1");
+    else if (type === "id") bytes += varint(number * 8 + FIXED64) + (value as string);
     else if (type === "text") bytes += delimited(number, utf8(value as string));
     else if (type === "texts") for (const text of value as string[]) bytes += delimited(number, utf8(text));
     else for (const entry of value as Record<string, unknown>[]) bytes += delimited(number, encodeMessage(entry, type.repeated));
@@ -175,7 +177,7 @@ class Reader {
       if (length < 0 || next > end) throw new RangeError("a field is longer than its message");
       if (field) {
         const [name, type] = field;
-        const value = typeof type === "object" ? this.message(type.repeated, next) : this.#bytes.toString(type === "id" ? "hex" : "utf8", this.#at, next);
+        const value = typeof type === "object" ? this.message(type.repeated, next) : this.#bytes.toString(type === "id" ? "latin1" : "utf8", this.#at, next);
         if (type === "id" || type === "text") message[name] = value;
         else ((message[name] ??= []) as unknown[]).push(value);
       }

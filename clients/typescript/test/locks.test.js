@@ -45,8 +45,8 @@ test("a call that does not wait, or not long enough, names the holder and leaves
   assert.equal(await locks.request("busy", { ifAvailable: true }, (hold) => hold), null);
   assert.equal(await locks.lock("busy", { ifAvailable: true }), null);
   await assert.rejects(locks.lock("busy", { timeoutMs: 0 }), { name: "HeldError", code: "lock_held", holder: "first", message: /first/ });
-  // On a slow machine, the time can pass before the member has answered. That is an UnavailableError.
-  await eventually(() => assert.rejects(locks.lock("busy", { timeoutMs: 200 }), { name: "HeldError", holder: "first", message: /by first after 200 ms/ }));
+  // On a slow machine, the time can pass before the member has named the holder.
+  await eventually(() => assert.rejects(locks.lock("busy", { timeoutMs: 200 }), { name: "HeldError", holder: "first", message: /within 200 ms; first holds it/ }));
   await member.untilQueue("busy", ["first"]);
 });
 

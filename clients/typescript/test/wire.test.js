@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import fc from "fast-check";
-import { decode, encode, frameFields, Kind, State } from "../dist/wire.js";
+import { decode, encode as encodeText, frameFields, Kind, State } from "../dist/wire.js";
 
 fc.configureGlobal({ seed: 20261226, numRuns: 300 });
+
+const encode = (frame) => Buffer.from(encodeText(frame), "latin1");
 
 const proto = readFileSync(new URL("../../../httpapi/wire/stream.proto", import.meta.url), "utf8").replace(/\/\/.*/g, "");
 
@@ -36,7 +38,7 @@ test("the codec agrees with the example in docs/stream.md", () => {
   const requests = Buffer.concat([encode({ kind: Kind.HELLO, id: 1, client: "demo/1.0" }), encode({ kind: Kind.OPEN, id: 2, ttlMs: 30_000 })]);
   assert.equal(requests.toString("hex"), "0a0f0801100192010864656d6f2f312e30" + "0a080802100240b0ea01");
   const answer = Buffer.from("0a14082010021904d7e9521b6c0a3f40b0ea01a80176", "hex");
-  assert.deepEqual(decode(answer), [{ kind: Kind.OK, id: 2, session: "04d7e9521b6c0a3f", ttlMs: 30_000 }]);
+  assert.deepEqual(decode(answer), [{ kind: Kind.OK, id: 2, session: "\x04\xd7\xe9\x52\x1b\x6c\x0a\x3f", ttlMs: 30_000 }]);
 });
 
 const integers = fc.oneof(fc.maxSafeInteger(), fc.integer({ min: -300, max: 300 }), fc.constantFrom(2 ** 31, 2 ** 32, -(2 ** 32), 2 ** 53 - 1)).filter(Boolean);
@@ -44,7 +46,7 @@ const texts = fc.string({ unit: "binary", minLength: 1, maxLength: 200, size: "m
 
 function messages(table) {
   const list = (entries) => fc.array(entries, { minLength: 1, maxLength: 3 });
-  const ids = fc.uint8Array({ minLength: 8, maxLength: 8 }).map((bytes) => Buffer.from(bytes).toString("hex"));
+  const ids = fc.uint8Array({ minLength: 8, maxLength: 8 }).map((bytes) => String.fromCharCode(...bytes));
   const values = { int: integers, id: ids, text: texts, texts: list(texts) };
   const fields = Object.entries(table).map(([name, [, type]]) => [name, values[type] ?? list(messages(type.repeated))]);
   return fc.record(Object.fromEntries(fields), { requiredKeys: [], noNullPrototype: true });

@@ -1,0 +1,15 @@
+// Writes a report on one of several replicas: node report.js [SCHEDULE [GAP_SECONDS]]
+import { Lockkeeper } from "lockkeeper-client";
+import cron from "node-cron";
+
+const [schedule = "* * * * *", gapSeconds = "30"] = process.argv.slice(2);
+const locks = new Lockkeeper(); // reads LOCKKEEPER_ENDPOINTS
+
+cron.schedule(schedule, async ({ date }) => {
+  const tick = date.toISOString();
+  const ran = await locks.once("report", { gapMs: 1000 * gapSeconds }, ({ token }) => {
+    // Longer work also takes the hold's signal, which aborts if the lock is lost.
+    console.log(`${tick}: writing the report with token ${token}`);
+  });
+  if (!ran) console.log(`${tick}: skipped`);
+});
