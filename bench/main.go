@@ -33,6 +33,7 @@
 //	recipes                      read locks, a semaphore and elections with the Go SDK, compared with Curator
 //	                             and Apache ZooKeeper; 5 minutes
 //	python                       the Python client, compared with redis-py's Lock; 4 minutes
+//	typescript                   the TypeScript client, compared with redlock; 4 minutes
 //	sidecar                      memory and CPU of a sidecar with ten locks and an election; 4 minutes
 //	large                        a long queue, a long list, a session with 100,000 locks; 3 minutes
 //	builds                       locks, hot and single, compared with the lockkeeper binaries in -others;
@@ -111,6 +112,7 @@ var scenarios = []struct {
 	{"zk-three", (*bench).zkThree},
 	{"recipes", (*bench).recipes},
 	{"python", (*bench).python},
+	{"typescript", (*bench).typescript},
 	{"sidecar", (*bench).sidecar},
 	{"large", (*bench).large},
 	{"builds", (*bench).builds},
