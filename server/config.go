@@ -16,6 +16,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/store"
 )
 
 // Off, as a listen address, disables a listener.
@@ -112,6 +113,7 @@ type Limits struct {
 	MaxInFlight       int // concurrent REST requests, and also those of all streams; not waits, keepalives and event streams
 	MaxWaiting        int // concurrent REST and stream requests that wait for a lock
 	MaxEventStreams   int // open event streams; the same limit applies to observers of elections
+	CommitWindow      int // changes that this member passes to the leader at a time; 0: store.DefaultWindow
 	PageLimit         int // locks or sessions on one page of a list
 
 	MaxStreams             int           // open streams: WebSocket connections that carry many requests each
@@ -189,6 +191,7 @@ func DefaultLimits() Limits {
 		MaxMetadataBytes:  api.DefaultLimits.MaxMetadataBytes,
 		MaxConns:          defaults.MaxConns,
 		MaxInFlight:       defaults.MaxInFlight,
+		CommitWindow:      store.DefaultWindow,
 		MaxWaiting:        defaults.MaxWaiting,
 		MaxEventStreams:   defaults.MaxEventStreams,
 		PageLimit:         defaults.PageLimit,

@@ -164,7 +164,7 @@ func newMember(cfg Config) *member {
 	m.store = store.New(store.Config{
 		Logger:      m.log.With("component", "store"),
 		MinFreeDisk: uint64(limits.MinFreeDisk), MaxDatabase: limits.MaxDatabaseBytes,
-		TokensAbove:    cfg.FirstTokenAbove,
+		TokensAbove: cfg.FirstTokenAbove, Window: limits.CommitWindow,
 		ContainerCheck: cfg.ZooKeeper.ContainerCheck, EnforceQuota: cfg.ZooKeeper.EnforceQuota, AccountShare: limits.AccountShare,
 	})
 	m.sessions = lease.New(lease.Config{Store: m.store, MinTTL: limits.MinTTL, MaxTTL: limits.MaxTTL, MaxSessions: limits.MaxSessions})

@@ -196,6 +196,9 @@ func (l *Limits) validate(bad addProblem) {
 	requirePositive(bad, "max-metadata-bytes", l.MaxMetadataBytes)
 	requirePositive(bad, "max-conns", l.MaxConns)
 	requirePositive(bad, "max-in-flight", l.MaxInFlight)
+	if l.CommitWindow != 0 { // programs that fill in Limits themselves may not know the field
+		requirePositive(bad, "commit-window", l.CommitWindow)
+	}
 	requirePositive(bad, "max-waiting", l.MaxWaiting)
 	requirePositive(bad, "max-event-streams", l.MaxEventStreams)
 	requirePositive(bad, "max-streams", l.MaxStreams)

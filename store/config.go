@@ -15,6 +15,7 @@ import (
 // Defaults of Config, and fixed settings.
 const (
 	DefaultMaxInFlight       = 32768
+	DefaultWindow            = 256
 	DefaultKeepAliveInterval = 50 * time.Millisecond
 	DefaultCheckpointEvery   = 5 * time.Minute
 	DefaultContainerCheck    = 60 * time.Second
@@ -56,6 +57,11 @@ type Config struct {
 	MaxDatabase       int64         // limit of [Store.StoredBytes]; a leader with more rejects requests as for MinFreeDisk; 0: no limit
 	AccountShare      int           // as leader, limit each account to this percentage of the sessions and of MaxDatabase; 0: 100
 
+	// Window is how many of this member's requests are on their way through the leader at a time. It should keep the
+	// leader busy for the time of a commit. More only lengthens the leader's queue, and the answers then wake more
+	// goroutines than the processors can run before a keepalive is due.
+	Window int
+
 	// TokensAbove is a fencing token. As leader, this member issues only greater ones. Set it when a
 	// new cluster replaces one whose data was lost. At most MaxTokensAbove.
 	TokensAbove int64
@@ -80,6 +86,7 @@ type OpenConfig struct {
 func (c *Config) fill() {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	c.MaxInFlight = cmp.Or(c.MaxInFlight, DefaultMaxInFlight)
+	c.Window = cmp.Or(c.Window, DefaultWindow)
 	c.KeepAliveInterval = cmp.Or(c.KeepAliveInterval, DefaultKeepAliveInterval)
 	c.CheckpointEvery = cmp.Or(c.CheckpointEvery, DefaultCheckpointEvery)
 	c.ContainerCheck = cmp.Or(c.ContainerCheck, DefaultContainerCheck)

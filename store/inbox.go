@@ -7,16 +7,9 @@ import (
 	"github.com/lockkeeper/lockkeeper/store/replication"
 )
 
-const (
-	// window is how many of a member's requests are on their way through the leader at a time. That fills a batch. More
-	// would only lengthen the leader's queue, and their answers would wake more goroutines than the processors can run
-	// before a keepalive is due.
-	window = 1024
-
-	// sessionReserve is how many requests of each session the backlog takes beyond Config.MaxInFlight, so that other
-	// sessions cannot keep it out.
-	sessionReserve = 4
-)
+// sessionReserve is how many requests of each session the backlog takes beyond Config.MaxInFlight, so that other
+// sessions cannot keep it out.
+const sessionReserve = 4
 
 // An inbox collects the requests of callers, so that they do not wait for Store.mu: hundreds can arrive
 // while the writer evaluates a batch. It is safe for concurrent use.
@@ -29,6 +22,7 @@ type inbox struct {
 	list      []*replication.Pending // those that fit into the window, in the order of arrival
 	backlog   backlog                // the others
 	forwarded int                    // number of requests that the forwarder had after the last take
+	window    int                    // Config.Window
 	limit     int                    // Config.MaxInFlight
 	closed    bool
 }
@@ -41,7 +35,7 @@ func (b *inbox) put(p *replication.Pending) error {
 	switch {
 	case b.closed:
 		return ErrClosed
-	case b.backlog.len == 0 && inWindow < min(window, b.limit):
+	case b.backlog.len == 0 && inWindow < b.window:
 		b.list = append(b.list, p)
 	case inWindow+b.backlog.len < b.limit, session != 0 && b.backlog.lenOf(session) < sessionReserve:
 		b.backlog.push(p)
@@ -57,7 +51,7 @@ func (b *inbox) take(forwarded int, spare []*replication.Pending) []*replication
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	list := b.list
-	for b.backlog.len > 0 && (b.closed || forwarded+len(list) < min(window, b.limit)) {
+	for b.backlog.len > 0 && (b.closed || forwarded+len(list) < b.window) {
 		list = append(list, b.backlog.pop())
 	}
 	b.list, b.forwarded = spare[:0], forwarded+len(list)

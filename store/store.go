@@ -122,7 +122,7 @@ func New(cfg Config) *Store {
 		wake:          make(chan struct{}, 1),
 		failed:        make(chan error, 1),
 	}
-	s.inbox.limit = cfg.MaxInFlight
+	s.inbox.window, s.inbox.limit = min(cfg.Window, cfg.MaxInFlight), cfg.MaxInFlight
 	s.Stats.init()
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s

@@ -83,6 +83,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.IntVar(&l.MaxMetadataBytes, "max-metadata-bytes", l.MaxMetadataBytes, "maximum `bytes` of all metadata of a holder or waiter")
 	fs.IntVar(&l.MaxConns, "max-conns", l.MaxConns, "maximum `number` of open HTTP connections of each listener, except streams")
 	fs.IntVar(&l.MaxInFlight, "max-in-flight", l.MaxInFlight, "maximum `number` of REST requests in progress, and of those on streams, except waits and keepalives")
+	fs.IntVar(&l.CommitWindow, "commit-window", l.CommitWindow, "maximum `number` of changes that the member passes to the leader at a time; others wait their turn; raise it if commits take over 10 ms")
 	fs.IntVar(&l.MaxWaiting, "max-waiting", l.MaxWaiting, "maximum `number` of REST and stream requests that wait for a lock")
 	fs.IntVar(&l.MaxEventStreams, "max-event-streams", l.MaxEventStreams, "maximum `number` of open event streams, over REST and WebSockets; observers of elections have a separate limit of this size")
 	fs.IntVar(&l.MaxStreams, "max-streams", l.MaxStreams, "maximum `number` of open streams")
