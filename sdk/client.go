@@ -40,6 +40,7 @@ type Client struct {
 	dialFailures   map[string]error             // the last error of each endpoint
 	raisedTTL      time.Duration                // the longest TTL that a session has reached with WithTTLMax; new sessions start with it
 	nextCheck      time.Duration                // when keepAliveLoop must run again, by the client's clock; 0: no session is open
+	slowAnswer     time.Duration                // how long members have recently needed for a renewal; see noteAnswerTime
 	paused         time.Duration                // how long the process was paused, not yet reported to the service
 
 	clusterID, clusterIDFrom string // the cluster of the first member that reported one, and the endpoint of that member

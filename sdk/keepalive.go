@@ -13,6 +13,7 @@ const (
 	minPause             = time.Second            // if a check is late by more than this, the process was paused
 	maxKeepAliveInterval = 10 * time.Second       // applies even with long TTLs, because members close silent streams
 	minAnswerTimeout     = 500 * time.Millisecond // lower bound of the timeout for the answer to a keepalive
+	slowAnswerTimeout    = time.Second            // that lower bound if members have been slow
 	maxAnswerTimeout     = 5 * time.Second        // upper bound of that timeout
 )
 
@@ -143,11 +144,12 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 	st := c.stream
 	timeout, interval := maxAnswerTimeout, maxKeepAliveInterval
 	if shortest > 0 {
-		timeout = min(max(shortest/6, minAnswerTimeout), maxAnswerTimeout)
+		timeout = min(max(shortest/6, minAnswerTimeout, min(4*c.slowAnswer, slowAnswerTimeout, shortest/2)), maxAnswerTimeout)
 		interval = min(shortest/3, maxKeepAliveInterval)
 	}
 	if st.pendingRenewals > 0 {
 		if now >= st.lastProgress+timeout {
+			c.noteAnswerTime(timeout)
 			st.fail(errMemberSilent)
 			return
 		}
@@ -168,6 +170,10 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 	st.keepAliveSent = k.lastSent
 	*next = min(*next, timeout)
 }
+
+// noteAnswerTime records how long a renewal has taken. After slow answers, the client waits longer for the next one. In
+// an overloaded cluster all members are slow, and moving from one to the next would use up a short TTL. Client.mu is held.
+func (c *Client) noteAnswerTime(took time.Duration) { c.slowAnswer = max(took, c.slowAnswer*3/4) }
 
 // handleKeepAliveLocked handles the answer to a keepalive. It renews the sessions that were attached when
 // the keepalive was sent.

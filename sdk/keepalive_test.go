@@ -3,6 +3,7 @@ package sdk
 import (
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -165,5 +166,37 @@ func TestClientLeavesASilentMemberBeforeTheTTLEnds(t *testing.T) {
 			}
 			wantState(t, h, Held)
 		}
+	})
+}
+
+func TestClientWaitsLongerForMembersThatHaveBeenSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(2 * time.Second)
+		c := f.client(t)
+		h := lock(t, c.Mutex("a"))
+		var late sync.WaitGroup
+		f.locked(func() {
+			f.afterRequest = func(s *fakeStream, request *wire.Frame) bool {
+				if request.Kind != wire.Touch {
+					return true
+				}
+				answer := wire.Frame{Kind: wire.OK, ID: request.ID}
+				late.Go(func() {
+					time.Sleep(minAnswerTimeout + 100*time.Millisecond)
+					f.locked(func() { s.sendLocked(&answer) })
+				})
+				return false
+			}
+		})
+		time.Sleep(time.Minute)
+		if err := h.Err(); err != nil {
+			t.Errorf("the hold has ended: %v", err)
+		}
+		f.locked(func() {
+			if f.afterRequest = nil; len(f.streams) != 2 {
+				t.Errorf("the client has opened %d streams; want 2: it leaves only the first slow member", len(f.streams))
+			}
+		})
+		late.Wait()
 	})
 }

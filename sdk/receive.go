@@ -93,7 +93,9 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 	} else {
 		st.speedUp()
 		if k.renewal {
-			st.lastProgress = c.cfg.clock()
+			now := c.cfg.clock()
+			c.noteAnswerTime(now - st.lastProgress)
+			st.lastProgress = now
 		}
 	}
 	if f.Kind == wire.OK {
