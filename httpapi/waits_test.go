@@ -145,7 +145,10 @@ func TestRequestsAndWaitsAreLimited(t *testing.T) {
 		}
 		wantProblem(t, do(t, a, http.MethodPost, release, ""), http.StatusTooManyRequests, "too_many_requests")
 
-		// Health checks and metrics still work.
+		// Keepalives, health checks and metrics still work.
+		if rec := do(t, a, http.MethodPost, "/v1/locks/a/keepalive?session=0000000000000007", ""); rec.Code != http.StatusOK {
+			t.Errorf("keepalive under overload = %d; want 200", rec.Code)
+		}
 		for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
 			if rec := do(t, a, http.MethodGet, path, ""); rec.Code != http.StatusOK {
 				t.Errorf("%s under overload = %d; want 200", path, rec.Code)
@@ -156,5 +159,32 @@ func TestRequestsAndWaitsAreLimited(t *testing.T) {
 		if w, f := a.waiting.Load(), a.inFlight.Load(); w != 0 || f != 0 {
 			t.Errorf("waiting, in flight = %d, %d at the end; want 0, 0", w, f)
 		}
+	})
+}
+
+func TestRequestsAboveTheLimitWaitForTheirTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newFixture()
+		b.Limits.MaxInFlight = 1
+		served := make(chan string, 4)
+		b.locks.acquire = func(_ context.Context, r lock.Request, _ time.Duration) (lock.Hold, error) {
+			time.Sleep(maxTurnWait * 2 / 5)
+			served <- r.Name
+			return lock.Hold{}, lock.ErrTooManyWaiters
+		}
+		a := b.start(t)
+		var wg sync.WaitGroup
+		var last *httptest.ResponseRecorder
+		for _, name := range []string{"a", "b", "c", "d"} {
+			last = inBackground(&wg, a, http.MethodPost, "/v1/locks/"+name+"/acquire", t.Context())
+		}
+		wg.Wait()
+		if n := len(served); n != 3 {
+			t.Fatalf("%d requests were served; want the 3 whose turn came within a second", n)
+		}
+		if order := <-served + <-served + <-served; order != "abc" {
+			t.Errorf("served in the order %q; want that of their arrival", order)
+		}
+		wantProblem(t, last, http.StatusTooManyRequests, "too_many_requests")
 	})
 }

@@ -36,7 +36,7 @@ var allowedImports = map[string][]string{
 	"httpapi":           {"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share", "internal/suggest"},
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
-	"streamapi":         {"internal/redact", "access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/defaults", "internal/operation", "internal/share"},
+	"streamapi":         {"internal/redact", "access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/acquire", "internal/defaults", "internal/operation", "internal/share"},
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
 	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp", "internal/lifetime"},
