@@ -84,7 +84,7 @@ test: build ## run the tests that need only Go
 	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 4 -skip '^Test(System|Timed)' $(UNITS)
 
 .PHONY: test-all
-test-all: test-deps alone race suites modules typescript readme fuzz check lint ## run all other tests and checks; installs missing programs (Debian, root)
+test-all: test-deps alone race suites modules python typescript readme fuzz check lint ## run all other tests and checks; installs missing programs (Debian, root)
 	@scripts/slowest.sh
 
 .PHONY: test-deps
@@ -122,6 +122,10 @@ modules: build # the tests of the separate modules
 		race=; [ $$module != internal/e2e/fencesql ] || race=-race; \
 		(cd $$module && $(GO_TEST) $$race -p $(PARALLEL) ./...) || failed=1; \
 	done; exit $$failed
+
+.PHONY: python
+python: build ## check and test the Python client: ruff, mypy and pytest
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' scripts/check-python.sh
 
 .PHONY: typescript
 typescript: build ## check the TypeScript client's types, run ESLint, and test the client

@@ -116,14 +116,17 @@ class Engine:
         try:
             while True:
                 readable = self._sleep()
-                if self.forked:  # under gevent, this thread survives a fork
+                if self.forked:
                     return
                 self._step(readable)
                 if self.closing and (not self.calls or self._due(self._stop_at)):
                     return
         finally:
-            if not self.forked:
-                self._stop()
+            if self.forked:
+                # Under gevent, this thread survives a fork. The module threading has forgotten it by then,
+                # and would report an error at its end.
+                threading.Event().wait()
+            self._stop()
 
     def _sleep(self) -> bool:
         """Wait for a post, a timer or the stream, and return whether the stream is ready."""

@@ -118,8 +118,10 @@ class Stream:
             for event in self._read():
                 if isinstance(event, http11.Response) and event.status_code != 101:
                     raise _refusal(event)
+        if "HTTP/1.0 400" in str(getattr(self._protocol.handshake_exc, "__cause__", "")):
+            raise Unavailable("the member speaks HTTPS; write https://")  # only its TLS layer uses HTTP/1.0
         if self._protocol.subprotocol != SUBPROTOCOL:
-            raise Unavailable(f"no HTTP response came; if the member runs, {_WRONG_PORT}, or it needs https")
+            raise Unavailable(f"it opened no stream; perhaps {_WRONG_PORT}")
 
     def _greet(self) -> None:
         self.send([_wire.encode(Frame(kind=Kind.HELLO, id=1, client=f"lockkeeper-python/{__version__}"))])
@@ -160,14 +162,11 @@ def dial(endpoint: Endpoint, identity: Identity) -> Stream:
 
 
 def _refusal(response: http11.Response) -> Error:
-    body = bytes(response.body or b"")
     with contextlib.suppress(ValueError, LookupError, TypeError):
-        problem = json.loads(body)
+        problem = json.loads(response.body or b"")
         return member_error(problem["code"], problem["detail"], problem.get("fix", ""))
     if response.status_code == 401:
         return Unauthenticated("the server asks for a login", code="unauthenticated")
-    if b"HTTP request to an HTTPS server" in body:
-        return Unavailable("the member speaks HTTPS; write https://")
     hint = f"; perhaps {_WRONG_PORT}" if response.status_code < 500 else ""
     return Unavailable(f"it answered {response.status_code} {response.reason_phrase}{hint}")
 

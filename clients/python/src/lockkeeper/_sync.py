@@ -4,7 +4,7 @@ import contextlib
 import math
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from types import TracebackType
 from typing import Self, TypeVar
 
@@ -152,7 +152,7 @@ class Client(BaseClient):
             contender = self._core.campaign(fields, value)
             try:
                 with _acquire(contender, on_lost) as hold:
-                    return work(hold)
+                    return _call(work, hold)
             except Exception as error:
                 if not contender.lost.is_set:
                     raise
@@ -182,7 +182,7 @@ class Client(BaseClient):
             return False
         with hold:
             if job.due:
-                work(hold)
+                _call(work, hold)
         return job.due
 
     def close(self, timeout: Duration = 5) -> None:
@@ -217,6 +217,14 @@ def _acquire(contender: Contender, on_lost: OnLost | None) -> Hold:
         contender.release()
         raise
     return hold
+
+
+def _call(work: Callable[[Hold], T], hold: Hold) -> T:
+    result = work(hold)
+    if isinstance(result, Coroutine):  # it would run without the hold, or never
+        result.close()
+        raise TypeError("work has returned a coroutine; pass a plain function, or use AsyncClient")
+    return result
 
 
 def _watch(hold: Hold, on_lost: OnLost) -> None:

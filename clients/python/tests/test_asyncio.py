@@ -1,0 +1,179 @@
+import asyncio
+import time
+
+import pytest
+from support import PATIENCE, eventually
+
+import lockkeeper
+from lockkeeper import Held, Lost
+
+
+@pytest.fixture
+def locks():
+    client = lockkeeper.AsyncClient(ttl=300)
+    yield client
+    asyncio.run(client.close())
+
+
+async def queued(member, name, count):
+    await asyncio.to_thread(eventually, lambda: len(member.queue(name)) == count)
+
+
+def test_a_client_serves_several_event_loops(locks, member, name):
+    async def main():
+        async with locks.semaphore(f"{name}/permits", limit=1):
+            hold = await locks.lock(name)
+            with pytest.raises(Held):
+                await locks.lock(name, timeout=0.01)
+            await hold.release()
+            return hold.token
+
+    assert asyncio.run(main()) < asyncio.run(main())
+
+
+def test_a_busy_event_loop_loses_no_lock(member, name):
+    async def main():
+        async with lockkeeper.AsyncClient(ttl=4) as locks, locks.lock(name) as hold:
+            end = time.monotonic() + 6
+            while time.monotonic() < end:
+                pass
+            assert member.queue(name)[0]["token"] == hold.token
+
+    asyncio.run(main())
+
+
+def test_a_loss_cancels_the_block(locks, member, name):
+    async def block():
+        async with locks.lock(name):
+            member.force_release(name)
+            await asyncio.Event().wait()
+
+    async def main():
+        with pytest.raises(Lost, match="forced"):
+            await block()
+        assert asyncio.current_task().cancelling() == 0
+        await asyncio.sleep(0)
+
+    asyncio.run(main())
+
+
+def test_a_loss_does_not_swallow_another_cancel(locks, member, name):
+    async def main():
+        async with locks.lock(name) as hold:
+            member.force_release(name)
+            eventually(hold.lost.is_set)
+            asyncio.current_task().cancel()
+            await asyncio.Event().wait()
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(main())
+
+
+def test_a_loss_cancels_nothing_after_its_block(locks, member, name):
+    async def block():
+        async with locks.lock(name) as hold:
+            member.force_release(name)
+            eventually(hold.lost.is_set)  # blocks the loop, which has yet to cancel the task
+
+    async def main():
+        with pytest.raises(Lost):
+            await block()
+        await asyncio.sleep(0.05)
+
+    asyncio.run(main())
+
+
+def test_work_may_finish_without_cancel(locks, member, name):
+    steps = []
+
+    async def main():
+        async with locks.lock(name, cancel=False) as hold:
+            member.force_release(name)
+            await hold.lost.wait()
+            await asyncio.sleep(0.05)
+            steps.append("finished")
+
+    with pytest.raises(Lost):
+        asyncio.run(main())
+    assert steps == ["finished"]
+
+
+def test_a_task_cancelled_at_the_grant_releases_it(locks, rival, member, name):
+    async def main():
+        first = rival.lock(name)
+        task = asyncio.create_task(locks.lock(name))
+        await queued(member, name, 2)
+        first.release()
+        # The loop stays blocked until the engine has the grant, so the task cannot see it.
+        eventually(lambda: any(each.session.holds for each in locks._core.engines.values()))
+        task.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await task
+        await queued(member, name, 0)
+
+    asyncio.run(main())
+
+
+def test_cancels_at_any_moment_leave_nothing(locks, member, name):
+    async def cycle():
+        async with locks.lock(name):
+            await asyncio.sleep(0)
+
+    async def campaign():
+        await locks.lead(name, lambda hold: asyncio.sleep(0))
+
+    async def main():
+        await cycle()
+        for step in range(60):
+            tasks = [asyncio.create_task(work()) for work in (cycle, campaign, cycle)]
+            await asyncio.sleep(step / 10_000)
+            for task in tasks:
+                task.cancel()
+            results = await asyncio.gather(*tasks, return_exceptions=True)
+            assert not [each for each in results if isinstance(each, Exception)]
+        await asyncio.wait_for(cycle(), PATIENCE)
+        await queued(member, name, 0)
+
+    asyncio.run(main())
+
+
+def test_lead_cancels_the_work_and_campaigns_again(locks, member, name):
+    steps = []
+
+    async def work(hold):
+        steps.append("leads")
+        if len(steps) > 1:
+            return "done"
+        member.force_release(name)
+        try:
+            return await asyncio.Event().wait()
+        finally:
+            steps.append("stops")
+
+    assert asyncio.run(locks.lead(name, work)) == "done"
+    assert steps == ["leads", "stops", "leads"]
+
+
+def test_once_runs_in_one_of_many_tasks(locks, name):
+    async def main():
+        return await asyncio.gather(
+            *(locks.once(name, lambda _: asyncio.sleep(0), gap=60) for _ in range(20))
+        )
+
+    assert sum(asyncio.run(main())) == 1
+
+
+def test_more_holds_than_the_members_limits_survive_a_reconnect(relay, member, name):
+    """2,500 requests exceed the member's window, and 2,500 holds the list in its answer to ATTACH."""
+
+    async def main():
+        async with lockkeeper.AsyncClient(relay.url, ttl=300) as locks:
+            holds = await asyncio.gather(*(locks.lock(f"{name}/{i}") for i in range(2500)))
+            relay.open.clear()
+            relay.cut()
+            member.force_release(holds[-1].name)
+            relay.open.set()
+            await asyncio.wait_for(holds.pop().lost.wait(), PATIENCE)
+            await asyncio.gather(*(hold.release() for hold in holds))
+
+    asyncio.run(main())

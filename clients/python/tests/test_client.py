@@ -1,0 +1,235 @@
+import gc
+import os
+import pickle
+import queue
+import signal
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+
+import pytest
+from support import PATIENCE, eventually
+
+import lockkeeper
+from lockkeeper import Error, Held, Lost, Unavailable
+
+
+def test_threads_exclude_each_other_and_get_growing_tokens(client, name):
+    inside, tokens = threading.Lock(), []
+
+    def cycle(_):
+        with client.lock(name) as hold:
+            assert inside.acquire(blocking=False)
+            tokens.append(hold.token)
+            threading.Event().wait(0.001)
+            inside.release()
+
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(cycle, range(80)))
+    assert tokens == sorted(set(tokens))
+    assert len(tokens) == 80
+
+
+def test_operators_see_owner_and_reason(client, member, name):
+    with client.lock(f"{name}/größe", reason="Übergabe") as hold:
+        [holder] = member.queue(f"{name}/gr%C3%B6%C3%9Fe")
+    assert (holder["token"], holder["reason"]) == (hold.token, "Übergabe")
+    assert holder["owner"] == f"{socket.gethostname()}:{os.getpid()}"
+
+
+def test_a_try_names_the_holder(client, rival, name):
+    with rival.lock(name), pytest.raises(Held, match="is held by rival") as caught:
+        client.lock(name, timeout=0)
+    copy = pickle.loads(pickle.dumps(caught.value))  # as Celery and multiprocessing do
+    assert (type(copy), copy.code, copy.holder) == (Held, "lock_held", "rival")
+
+
+def test_a_timeout_leaves_the_queue(client, member, name):
+    with client.lock(name):
+        with pytest.raises(Held, match=r"waited 0\.2 s"):
+            client.lock(name, timeout=timedelta(milliseconds=200))
+        eventually(lambda: len(member.queue(name)) == 1)
+
+
+def test_an_interrupt_leaves_the_queue(client, rival, member, name):
+    def interrupt():
+        eventually(lambda: len(member.queue(name)) == 2)
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)  # background jobs ignore SIGINT
+    with rival.lock(name), ThreadPoolExecutor() as pool:
+        pool.submit(interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            client.lock(name)
+        eventually(lambda: len(member.queue(name)) == 1)
+    signal.signal(signal.SIGINT, previous)
+
+
+def test_readers_share_a_lock(client, name):
+    with client.lock(name, shared=True), client.lock(name, shared=True, timeout=0), pytest.raises(Held):
+        client.lock(name, timeout=0)
+
+
+def test_a_semaphore_keeps_its_limit(client, name):
+    with client.semaphore(name, limit=3, permits=2), client.semaphore(name):
+        with pytest.raises(Held) as held:
+            client.semaphore(name, limit=3, timeout=0)
+        with pytest.raises(Error) as differs:
+            client.semaphore(name, limit=4)
+    assert (held.value.code, differs.value.code) == ("no_permits", "limit_differs")
+    client.semaphore(name, limit=3, permits=3, timeout=0).release()
+
+
+def test_a_loss_reaches_every_signal(client, member, name):
+    reports = queue.Queue()
+    hold = client.lock(name, on_lost=reports.put)
+    member.force_release(name)
+    assert hold.lost.wait(PATIENCE)
+    assert reports.get(timeout=PATIENCE) is hold
+    for call in hold.check, hold.release, hold.check:
+        with pytest.raises(Lost, match=r"is lost: forced \(test\)") as caught:
+            call()
+        assert (caught.value.cause, caught.value.reason) == ("forced", "test")
+
+
+def test_a_block_raises_the_loss_unless_its_work_has_failed(client, member, name):
+    def block(work):
+        with client.lock(name):
+            member.force_release(name)
+            work()
+
+    with pytest.raises(Lost):
+        block(lambda: None)
+    with pytest.raises(ZeroDivisionError):
+        block(lambda: 1 / 0)
+
+
+def test_a_removed_waiter_learns_the_reason(client, rival, member, name):
+    with rival.lock(name), ThreadPoolExecutor() as pool:
+        wait = pool.submit(client.lock, name)
+        eventually(lambda: len(member.queue(name)) == 2)
+        member.rest("POST", f"locks/{name}/release?force=true&token={member.queue(name)[1]['token']}")
+        assert isinstance(wait.exception(PATIENCE), Lost)
+
+
+def test_a_released_hold_cannot_be_used_again(client, name):
+    with client.lock(name) as hold, pytest.raises(RuntimeError, match="one block"), hold:
+        pass
+    with client.lock(name, timeout=0) as second:
+        hold.release()  # does not release the second hold
+        with pytest.raises(Held):
+            client.lock(name, timeout=0)
+        second.check()
+    with pytest.raises(Lost, match="is released"):
+        hold.check()
+    assert not hold.lost.wait(0)
+
+
+def test_lead_campaigns_again_after_a_loss(client, member, name):
+    tokens = []
+
+    def work(hold):
+        tokens.append(hold.token)
+        if len(tokens) == 1:
+            member.force_release(name)
+            hold.lost.wait()
+            raise OSError("the resource has refused the token")
+        return member.rest("GET", f"elections/{name}")["leader"]["value"]
+
+    assert client.lead(name, work, value="app1.example.com") == "app1.example.com"
+    assert tokens[0] < tokens[1]
+    with pytest.raises(ZeroDivisionError):
+        client.lead(name, lambda hold: 1 / 0)
+    assert member.queue(name) == []
+
+
+def test_once_counts_a_failed_run(client, rival, name):
+    with pytest.raises(ZeroDivisionError):
+        client.once(name, lambda hold: 1 / 0, gap=3600)
+    assert rival.once(name, pytest.fail, gap=3600) is False
+
+
+def test_once_runs_again_after_the_gap(client, name):
+    runs = []
+    assert client.once(name, runs.append, gap=0.05) is True
+    eventually(lambda: client.once(name, runs.append, gap=3600))
+    assert len(runs) == 2
+
+
+def test_once_keeps_a_foreign_value(client, member, name):
+    member.rest("PUT", f"data/{name}/not-before", b"tomorrow")
+    with pytest.raises(Error, match="not-before is b'tomorrow', not a time"):
+        client.once(name, pytest.fail, gap=1)
+    eventually(lambda: member.queue(name) == [])
+
+
+@pytest.mark.parametrize(
+    ("bad", "code"), [("/a", "bad_request"), ("", "bad_request"), ("a" * 2**20, "body_too_large")], ids=len
+)
+def test_a_rejected_name_harms_no_other_hold(client, name, bad, code):
+    with client.lock(name), pytest.raises(Error) as caught:
+        client.lock(bad)
+    assert caught.value.code == code
+
+
+def test_close_ends_holds_and_waits(client, member, name):
+    hold = client.lock(name)
+    with ThreadPoolExecutor() as pool:
+        wait = pool.submit(client.lock, name)
+        eventually(lambda: len(member.queue(name)) == 2)
+        client.close(PATIENCE)
+        assert "the client is closed" in str(wait.exception(PATIENCE))
+    assert member.queue(name) == []
+    with pytest.raises(Lost, match="closed"):
+        hold.release()
+    with pytest.raises(Error, match="the client is closed"):
+        client.lock(name)
+
+
+def test_a_dropped_client_stops_but_not_while_it_holds(member, name):
+    before = set(threading.enumerate())
+    hold = lockkeeper.Client().lock(name)
+    [engine] = [each for each in set(threading.enumerate()) - before if each.name == "lockkeeper"]
+    gc.collect()
+    assert not hold.lost.wait(0.6)
+    hold.release()
+    del hold
+    eventually(lambda: gc.collect() >= 0 and not engine.is_alive())
+
+
+def test_a_dead_endpoint_is_skipped(dead_endpoint, member, name):
+    with lockkeeper.Client([dead_endpoint, member.socket]) as client, client.lock(name) as hold:
+        assert member.queue(name)[0]["token"] == hold.token
+
+
+@pytest.mark.parametrize("timeout", [None, 0, 0.1])
+def test_an_unreachable_cluster_is_reported(dead_endpoint, name, timeout):
+    def reported():
+        with pytest.raises(Unavailable, match=f"no member answers at http://{dead_endpoint}") as caught:
+            client.lock(name, timeout=timeout)
+        return "Connection refused" in str(caught.value)
+
+    with lockkeeper.Client(dead_endpoint, request_timeout=0.1) as client:
+        eventually(reported)
+
+
+def test_a_wait_outlasts_the_request_timeout(rival, member, name):
+    with lockkeeper.Client(request_timeout=2) as client, ThreadPoolExecutor() as pool:
+        client.lock(name, timeout=PATIENCE).release()
+        with rival.lock(name):
+            wait = pool.submit(client.lock, name)
+            with pytest.raises(TimeoutError):
+                wait.result(3)
+        wait.result(PATIENCE).check()
+
+
+def test_an_unconfirmed_release_continues(relay, member, name):
+    with lockkeeper.Client(relay.url, ttl=300, request_timeout=1) as client:
+        hold = client.lock(name, timeout=PATIENCE)
+        relay.open.clear()
+        hold.release()
+        assert len(member.queue(name)) == 1
+        relay.cut()
+        relay.open.set()
+        eventually(lambda: member.queue(name) == [])

@@ -1,0 +1,87 @@
+import asyncio
+import threading
+import types
+
+import pytest
+from support import PATIENCE, eventually
+
+import lockkeeper
+from lockkeeper import Lost, _clock
+
+
+@pytest.fixture
+def suspend(monkeypatch):
+    """A function that moves the client's clock forward, as a suspend of the machine does."""
+
+    def jump(seconds, *, only_here=False):
+        before, here = _clock.now, threading.current_thread()
+
+        def now():
+            return before() + (0 if only_here and threading.current_thread() is not here else seconds)
+
+        monkeypatch.setattr(_clock, "now", now)
+
+    return jump
+
+
+def test_the_first_check_after_a_suspend_fails_for_good(client, suspend, monkeypatch, name):
+    hold, other, real = client.lock(name), client.lock(f"{name}/other"), _clock.now
+    suspend(300, only_here=True)  # the client's own thread has not noticed
+    with pytest.raises(Lost, match="expired"):
+        hold.check()
+    monkeypatch.setattr(_clock, "now", real)
+    assert hold.lost.is_set()
+    assert other.lost.is_set()
+
+
+def test_the_event_reads_the_clock(client, suspend, name):
+    hold = client.lock(name)
+    assert not hold.lost.is_set()
+    suspend(300, only_here=True)
+    assert hold.lost.wait(0)
+
+
+def test_a_suspend_within_the_ttl_loses_nothing(client, suspend, name):
+    with client.lock(name) as hold:
+        suspend(200)
+        assert not hold.lost.wait(0.6)
+
+
+def test_a_suspend_cancels_a_sleeping_task(suspend, name):
+    async def main():
+        async with lockkeeper.AsyncClient(ttl=300) as client, client.lock(name):
+            suspend(300)
+            await asyncio.sleep(PATIENCE)
+            pytest.fail("the block goes on")
+
+    with pytest.raises(Lost, match="expired"):
+        asyncio.run(main())
+
+
+def test_an_expired_session_is_closed_only_after_its_last_release(client, suspend, member, name):
+    first, last = client.lock(name), client.lock(f"{name}/last")
+    suspend(300)
+    with pytest.raises(Lost):
+        first.release()
+    client.lock(f"{name}/new").release()  # in a new session
+    assert member.queue(last.name)[0]["token"] == last.token
+    with pytest.raises(Lost):
+        last.release()
+    eventually(lambda: member.queue(name) == [])
+
+
+def test_the_portable_clock_takes_the_larger_step(monkeypatch):
+    clocks = {"monotonic": 5.0, "wall": 1000.0}
+    fake = types.SimpleNamespace(monotonic=lambda: clocks["monotonic"], time=lambda: clocks["wall"])
+    monkeypatch.setattr(_clock, "time", fake)
+    clock = _clock.PortableClock()
+
+    def advance(monotonic, wall):
+        before = clock.now()
+        clocks.update(monotonic=clocks["monotonic"] + monotonic, wall=clocks["wall"] + wall)
+        return clock.now() - before
+
+    assert advance(0, 60) == 60  # a suspend
+    assert advance(2, -500) == 2  # the wall clock is set back
+    assert advance(0, 60) == 60  # which hides no later suspend
+    assert advance(0.25, 0) + advance(0, 0.25) == 0.25  # two clocks that tick in turn count once

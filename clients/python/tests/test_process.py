@@ -1,0 +1,132 @@
+"""Forks, gevent and the program's exit, each in a process of its own."""
+
+import pytest
+from support import run_python
+
+GEVENT = "from gevent import monkey; monkey.patch_all()"
+
+
+@pytest.mark.parametrize("prelude", ["", GEVENT], ids=["threads", "gevent"])
+def test_a_forked_child_has_its_own_session(member, name, prelude):
+    source = f"""
+        {prelude}
+        import os, sys, lockkeeper
+
+        client, name = lockkeeper.Client(ttl=300), sys.argv[1]
+        with client.lock(name) as hold:
+            if os.fork() == 0:
+                assert hold.lost.is_set()
+                try:
+                    hold.check()
+                except lockkeeper.Lost as loss:
+                    print(loss.cause)
+                try:
+                    client.lock(name, timeout=0)
+                except lockkeeper.Held as held:
+                    print("held by the parent:", held.holder.endswith(f":{{os.getppid()}}"))
+                client.lock(name + "/child")
+                sys.exit()  # leaves the parent's block, and closes the child's session
+            assert os.wait()[1] == 0
+            client.lock(name + "/child", timeout=0).release()
+            try:
+                client.lock(name, timeout=0)
+            except lockkeeper.Held:
+                print("still held")
+    """
+    # The parent would log a broken connection to standard error.
+    assert run_python(source, name) == ["forked", "held by the parent: True", "still held"]
+    assert member.queue(name) == []
+
+
+def test_forks_while_threads_use_the_client(name):
+    source = """
+        import multiprocessing, sys, threading, lockkeeper
+
+        client, name, stop = lockkeeper.Client(ttl=300), sys.argv[1], threading.Event()
+
+        def cycle(_=None):
+            with client.lock(name) as hold:
+                return hold.token
+
+        def keep_busy():
+            while not stop.is_set():
+                cycle()
+
+        for _ in range(3):
+            threading.Thread(target=keep_busy).start()
+        with multiprocessing.get_context("fork").Pool(2, maxtasksperchild=1) as pool:
+            print(len(set(pool.map(cycle, range(12), chunksize=1))))
+        stop.set()
+    """
+    assert run_python(source, name) == ["12"]
+
+
+@pytest.mark.parametrize("early", [False, True], ids=["patched first", "client first"])
+def test_greenlets_exclude_each_other_and_stay_alive(member, name, early):
+    create = "import lockkeeper; client = lockkeeper.Client(ttl=4)"
+    source = f"""
+        import warnings; warnings.simplefilter("ignore")  # gevent warns if ssl was imported before
+        {create if early else GEVENT}
+        {GEVENT if early else create}
+        import asyncio, sys, gevent
+
+        name, total = sys.argv[1], 0
+
+        def add():
+            global total
+            with client.lock(name):
+                before = total
+                gevent.sleep(0.001)
+                total = before + 1
+
+        gevent.joinall([gevent.spawn(add) for _ in range(50)], raise_error=True)
+        with client.lock(name):
+            with gevent.Timeout({0.1 if early else 6}, False):
+                client.lock(name)
+            print(total, asyncio._get_running_loop())  # Django refuses queries while a loop runs
+        client.lock(name, timeout=30)
+    """
+    assert run_python(source, name) == ["50 None"]
+    assert member.queue(name) == []
+
+
+@pytest.mark.parametrize(
+    "statements",
+    [
+        "lockkeeper.Client(ttl=300).lock(name, on_lost=lambda hold: None)",
+        "async def main(): await lockkeeper.AsyncClient(ttl=300).lock(name)\nasyncio.run(main())",
+    ],
+    ids=["sync", "asyncio"],
+)
+def test_the_exit_frees_the_locks(member, name, statements):
+    source = f"import asyncio, sys, lockkeeper\nname = sys.argv[1]\n{statements}\nprint('held')"
+    assert run_python(source, name) == ["held"]
+    assert member.queue(name) == []
+
+
+def test_a_thread_keeps_its_lock_after_the_main_thread_has_ended(name):
+    source = """
+        import sys, threading, lockkeeper
+
+        hold = lockkeeper.Client(ttl=300).lock(sys.argv[1])
+
+        def work():
+            with hold:
+                threading.main_thread().join()
+                print("lost:", hold.lost.wait(0.3))
+
+        threading.Thread(target=work).start()
+    """
+    assert run_python(source, name) == ["lost: False"]
+
+
+def test_a_program_exits_while_its_member_is_silent(start_member, name):
+    member = start_member()
+    source = """
+        import os, signal, sys, lockkeeper
+
+        lockkeeper.Client(sys.argv[1], ttl=3600).lock("a")
+        os.kill(int(sys.argv[2]), signal.SIGSTOP)
+        print("exits")
+    """
+    assert run_python(source, member.url, str(member.process.pid)) == ["exits"]
