@@ -28,7 +28,7 @@ func TestLanguages(t *testing.T) {
 		command []string
 	}{
 		{"shell", []string{"./lock.sh"}},
-		{"Python", []string{"python3", "lock.py"}},
+		{"Python", []string{childtest.Python(t), "lock.py"}},
 		{"JavaScript", []string{"node", "lock.mjs"}},
 		{"Java", childtest.Java(t, "CuratorLock.java")},
 	}

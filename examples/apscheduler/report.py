@@ -1,0 +1,25 @@
+"""Writes a report every five seconds, in one of any number of replicas: python3 report.py"""
+
+import time
+
+from apscheduler.schedulers.blocking import BlockingScheduler
+
+import lockkeeper
+
+client = lockkeeper.Client()
+scheduler = BlockingScheduler(timezone="UTC")
+
+
+def write_report(hold: lockkeeper.Hold) -> None:
+    print(f"writing the report with token {hold.token}", flush=True)
+
+
+@scheduler.scheduled_job("cron", second="*/5")
+def tick() -> None:
+    started = time.strftime("%H:%M:%S", time.localtime(time.time() // 5 * 5))
+    # The gap is above the differences between the replicas' clocks, and below the interval.
+    ran = client.once("report", write_report, gap=4)
+    print(started, "ran" if ran else "skipped", flush=True)
+
+
+scheduler.start()
