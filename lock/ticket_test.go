@@ -99,3 +99,29 @@ func TestTickets(t *testing.T) {
 		}
 	})
 }
+
+func TestAwaitOfPermitsNeedsNoCommitAfterTheGrant(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t, func(c *membertest.Config) { c.Store.CheckpointEvery = time.Hour }) // a checkpoint has revisions, too
+	holder, r := session(t, m), permitRequest("s", session(t, m), 4)
+	acquirePermits(t, m, permitRequest("s", holder, 4))
+	r.RequestID = "waiter"
+	ticket := enqueuePermits(t, m, r).Ticket
+	waits, waited := make(chan struct{}), make(chan error, 1)
+	go func() {
+		_, err := m.Locks.AwaitNotify(patient(t), ticket, forever, func(string) { close(waits) })
+		waited <- err
+	}()
+	select {
+	case <-waits:
+	case err := <-waited:
+		t.Fatalf("AwaitNotify returns %v before the release", err)
+	}
+	released, err := m.Locks.ReleasePermits(patient(t), lock.Release{Name: "s", Session: holder})
+	if err := errors.Join(err, <-waited); err != nil {
+		t.Fatal(err)
+	}
+	if after := readSemaphore(t, m, "s"); after.Revision != released.Revision || after.InUse != 4 {
+		t.Errorf("%d permits are in use at revision %d; want 4 at the release's revision, %d", after.InUse, after.Revision, released.Revision)
+	}
+}

@@ -49,6 +49,10 @@ type Part struct {
 	joined  int64 // czxid of the last znode that this attempt has created, found or written
 	version int32 // of that znode afterwards
 	found   bool  // another attempt had used the znode, or the reentrant entry, before
+
+	// witness is the id of an attempt whose submission has joined the waiter for permits that this attempt relies on.
+	// 0: none is known.
+	witness uint64
 }
 
 // A phase says how far an attempt has come before its verdict.
@@ -215,8 +219,12 @@ func (a *Acquire) look(t *znode.Tree) Step {
 			a.Current = i
 			return a.decide(Gone)
 		}
-		if n, _ := t.Get(p.Path); a.waits(t, p, n) && (waiter == nil || n.Czxid() < waiter.Czxid()) {
+		n, _ := t.Get(p.Path)
+		if a.waits(t, p, n) && (waiter == nil || n.Czxid() < waiter.Czxid()) {
 			a.Current, waiter = i, n
+		}
+		if p.Kind == Permits && a.Ticket {
+			p.followGrant(n)
 		}
 	}
 	if waiter != nil && a.timeUp {
@@ -235,6 +243,19 @@ func (a *Acquire) look(t *znode.Tree) Step {
 		return Step{State: Waiting}
 	}
 	return Step{State: Granted}
+}
+
+// followGrant lets a ticket rely on the permits n if the leader has made them from the ticket's waiter. That saves a
+// commit in each hand-over. A grant copies the waiter's version and attempts. A znode of version 0 lists only attempts
+// whose submission has joined it, and each attempt is submitted once.
+func (p *Part) followGrant(n *znode.Node) {
+	switch attempts := n.Attempts(); {
+	case n.Stat().Version != 0 || len(attempts) == 0 || attempts[0].ID == 0:
+	case n.Czxid() == p.joined:
+		p.witness = attempts[0].ID
+	case attempts[0].ID == p.witness:
+		p.joined = n.Czxid()
+	}
 }
 
 func (a *Acquire) waits(t *znode.Tree, p *Part, n *znode.Node) bool {

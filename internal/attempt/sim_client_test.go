@@ -171,9 +171,9 @@ func (r *request) newAttempt() *call {
 	if w.trace != nil {
 		c.name = fmt.Sprintf("attempt %d (%x) of request %s", r.attempts, a.ID>>52, r.id)
 	}
-	resumes := r.ticket != nil
+	c.resumes = r.ticket != nil
 	c.start = func(tracked bool) {
-		if a.Tracked = tracked; resumes {
+		if a.Tracked = tracked; c.resumes {
 			a.Resume()
 		} else {
 			a.Start(r.ops())

@@ -78,6 +78,7 @@ type call struct {
 	release *attempt.Release
 	start   func(tracked bool)
 	answer  func(attempt.State) // gets the verdict, unless the connection is closed
+	resumes bool                // acquire waits with a ticket
 	arrives int                 // step
 	closes  int                 // step at which the member sees the end of the connection; 0: never
 
@@ -234,6 +235,7 @@ func (w *world) advance(m *member, c *call) {
 			w.logf("%s: the time is up", c.name)
 			c.acquire.TimeUp("")
 		}
+	case step.State == attempt.Waiting && c.resumes && !w.quiet && !w.chance(w.odds.timeUp): // it keeps waiting
 	case c.callerGone:
 		c.finished = true
 	default:
