@@ -8,7 +8,7 @@ SHELL       := /usr/bin/env bash
 .NOTPARALLEL:
 
 GO      ?= go
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION ?= $(shell scripts/version.sh)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 
 # There are only two kinds of builds: release builds, and builds with the race detector, which needs cgo. With

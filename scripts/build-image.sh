@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 
 image=${1:?usage: scripts/build-image.sh NAME:TAG}
 buildah=${BUILDAH:-buildah}
-version=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo dev)}
+version=${VERSION:-$(scripts/version.sh)}
 revision=$(git rev-parse HEAD 2>/dev/null || echo unknown)
 # The time stamp of all files in the image. The default is the time of the last commit.
 date=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
@@ -16,6 +16,7 @@ context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 mkdir "$context/data"
 CGO_ENABLED=0 GOOS= GOARCH= GOFLAGS= go -C deploy/image/roots run -trimpath . >"$context/ca-certificates.crt"
+scripts/licences.sh --image >"$context/third-party-licences.txt"
 for arch in ${ARCHES:-amd64 arm64}; do
 	mkdir "$context/$arch"
 	CGO_ENABLED=0 GOOS=linux GOARCH=$arch GOFLAGS= go build -trimpath -buildvcs=false \

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints the version of the Debian package: scripts/debian-version.sh VERSION EPOCH. VERSION is the output of
-# "git describe --tags --always --dirty", and EPOCH is the time of the commit in Unix seconds.
+# Prints the version of the Debian package: scripts/debian-version.sh VERSION EPOCH. VERSION is a version such as
+# v1.2.3 or the output of "git describe --tags --always --dirty", and EPOCH is the time of the commit in Unix seconds.
 set -euo pipefail
 
 version=${1#v}

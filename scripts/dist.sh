@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Builds a tarball and a Debian package for each architecture: VERSION=v1.2.3 scripts/dist.sh NFPM…, where
+# Builds a tarball and a Debian package for each architecture: [VERSION=v1.2.3] scripts/dist.sh NFPM…, where
 # NFPM is the command to run nfpm. The variable ARCHES lists the architectures (default: amd64 arm64), and
 # DIST is the target directory (default: bin/dist). Builds of the same commit are identical.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-version=${VERSION:?VERSION must be set}
+version=${VERSION:-$(scripts/version.sh)}
 dist=${DIST:-bin/dist}
 epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 work=$(mktemp -d)
@@ -26,6 +26,13 @@ mkdir "$work/completion"
 "$work/lockkeeper" completion fish >"$work/completion/lockkeeper.fish"
 "$work/lockkeeper" man "$work/man"
 
+# The manual. A link to a file that only the source tree has becomes plain text.
+mkdir "$work/doc"
+cp -r README.md CHANGELOG.md SECURITY.md docs "$work/doc"
+scripts/licences.sh >"$work/doc/third-party-licences.txt"
+find "$work/doc" -name '*.md' -execdir perl -pi -e 's/\[([^][]*)\]\((?![a-z]+:)([^)#]+)[^)]*\)/-e $2 ? $& : $1/ge' {} +
+chmod -R go=rX,u+rw "$work/doc"
+
 debian=$(scripts/debian-version.sh "$version" "$epoch")
 for arch in ${ARCHES:-amd64 arm64}; do
 	stage=$work/lockkeeper_${version}_linux_$arch
@@ -33,8 +40,8 @@ for arch in ${ARCHES:-amd64 arm64}; do
 	if [ "$arch" = "$host" ]; then cp "$work/lockkeeper" "$stage"; else build "$arch" "$stage/lockkeeper"; fi
 	cp -r "$work/completion" "$work/man" "$stage"
 	cp -r deploy/systemd "$stage/systemd"
-	cp -r deploy/package/lockkeeper.yaml README.md docs "$stage"
-	STAGE=$stage ARCH=$arch VERSION=$debian DATE=$(date -u -d "@$epoch" +%Y-%m-%dT%H:%M:%SZ) SOURCE_DATE_EPOCH=$epoch \
+	cp -r deploy/package/lockkeeper.yaml "$work"/doc/* "$stage"
+	STAGE=$stage DOC=$work/doc ARCH=$arch VERSION=$debian DATE=$(date -u -d "@$epoch" +%Y-%m-%dT%H:%M:%SZ) SOURCE_DATE_EPOCH=$epoch \
 		"$@" package --config deploy/package/nfpm.yaml --packager deb --target "$dist/lockkeeper_${version}_$arch.deb" >/dev/null
 	tar --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX,u+rw --mtime="@$epoch" -C "$work" -cf - "$(basename "$stage")" |
 		gzip -n >"$dist/$(basename "$stage").tar.gz"

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/version"
 )
 
 const (
@@ -185,7 +185,7 @@ func (c *Client) dial(ctx context.Context, endpoint string) (*stream, error) {
 }
 
 func handshake(t transport) (*wire.Frame, error) {
-	f := &wire.Frame{Kind: wire.Hello, ID: helloID, Client: clientName()}
+	f := &wire.Frame{Kind: wire.Hello, ID: helloID, Client: clientName}
 	if err := t.Write(wire.AppendFrame(nil, f)); err != nil {
 		return nil, err
 	}
@@ -211,19 +211,8 @@ func handshake(t transport) (*wire.Frame, error) {
 	}
 }
 
-// clientName returns the name and version of this client, for the member's log.
-func clientName() string {
-	const name = "lockkeeper-go"
-	if info, ok := debug.ReadBuildInfo(); ok {
-		const module = "github.com/lockkeeper/lockkeeper"
-		for _, m := range append(info.Deps, &info.Main) {
-			if m.Path == module && m.Version != "" {
-				return name + "/" + m.Version
-			}
-		}
-	}
-	return name
-}
+// clientName is the name and version of this client, which the member shows with its sessions.
+const clientName = "lockkeeper-go/" + version.Number
 
 // onConnect continues all sessions, calls and subscriptions over a new stream.
 func (c *Client) onConnect(st *stream) {

@@ -16,8 +16,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
-// version is set by the linker: -ldflags "-X main.version=v1.2.3". If it is empty, [readBuild] uses the module's
-// version, or "dev".
+// version can be set by the linker: -ldflags "-X main.version=v1.2.3". If it is empty, [readBuild] uses the version of
+// the source tree.
 var version string
 
 func main() {

@@ -51,12 +51,13 @@ func newServe(a *app) *cobra.Command {
 				return &exit.UsageError{Err: err}
 			}
 			if cfg.print {
-				return settings.PrintConfig(a.stdout, cmd.Flags(), origins)
+				return settings.PrintConfig(a.stdout, "serve", cmd.Flags(), origins)
 			}
 			return serve(cmd.Context(), a, cfg, cmd.Flags())
 		},
 	}
 	cfg.bind(cmd.Flags())
+	cmd.SetUsageFunc(printServeUsage)
 	return cmd
 }
 

@@ -2,10 +2,13 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"os"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/certs"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/server"
@@ -17,8 +20,9 @@ type serveConfig struct {
 	server.Config
 	log logConfig
 
-	file  string // --config
-	print bool   // --print-config
+	file   string // --config
+	print  bool   // --print-config
+	tlsDir string // --tls-dir
 }
 
 func newServeConfig() *serveConfig {
@@ -59,6 +63,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "during shutdown, keep serving for this long after /readyz reports shutdown (default: none)")
 	fs.DurationVar(&c.DrainTimeout, "drain-timeout", c.DrainTimeout, "during shutdown, time limit for clients to leave and requests to finish")
 	fs.BoolVar(&c.InsecureClientListen, "insecure-client-listen", c.InsecureClientListen, "allow --client-listen and --peer-listen to accept other machines without TLS; only for closed networks")
+	fs.StringVar(&c.tlsDir, "tls-dir", "", "this member's `directory` of 'lockkeeper cert create'; it sets those of the next six flags that are not given")
 	fs.StringVar(&c.TLS.CertFile, "tls-cert-file", c.TLS.CertFile, "PEM `file` with the certificate that this member shows to other members")
 	fs.StringVar(&c.TLS.KeyFile, "tls-key-file", c.TLS.KeyFile, "PEM `file` with the key of --tls-cert-file")
 	fs.StringVar(&c.TLS.CAFile, "tls-ca-file", c.TLS.CAFile, "PEM `file` with the authorities that sign members' certificates")
@@ -161,6 +166,9 @@ func (c *serveConfig) load(fs *pflag.FlagSet, environ []string) (origins map[str
 			return nil, err
 		}
 	}
+	if err := c.applyTLSDir(fs, origins); err != nil {
+		return nil, err
+	}
 	// Accept URLs for listeners, like --initial-cluster. The TLS flags decide whether members use TLS.
 	for _, address := range []*string{&c.HTTPListen, &c.StatusListen, &c.ClientListen, &c.PeerListen, &c.AdvertiseClient, &c.AdvertisePeer} {
 		bare, ok := strings.CutPrefix(*address, "http://")
@@ -178,4 +186,25 @@ func (c *serveConfig) load(fs *pflag.FlagSet, environ []string) (origins map[str
 		return nil, err
 	}
 	return origins, nil
+}
+
+// applyTLSDir sets the flags of certificates, keys and CAs that are empty to the files in --tls-dir.
+func (c *serveConfig) applyTLSDir(fs *pflag.FlagSet, origins map[string]string) error {
+	if c.tlsDir == "" {
+		return nil
+	}
+	for _, file := range certs.MemberFiles(c.tlsDir) {
+		value := fs.Lookup(file.Flag).Value
+		if value.String() != "" {
+			continue
+		}
+		if _, err := os.Stat(file.Path); errors.Is(err, os.ErrNotExist) {
+			return fmt.Errorf("--tls-dir: %s does not exist; give the directory that 'lockkeeper cert create DIR --member NAME=ADDRESS' has made for this member, DIR/NAME", file.Path)
+		}
+		origins[file.Flag] = "--tls-dir"
+		if err := value.Set(file.Path); err != nil {
+			return err
+		}
+	}
+	return nil
 }

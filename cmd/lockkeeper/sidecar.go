@@ -43,6 +43,9 @@ func newSidecar(a *app) *cobra.Command {
 			if err := cfg.load(cmd.Flags(), a.environ); err != nil {
 				return &exit.UsageError{Err: err}
 			}
+			if cfg.print {
+				return cfg.printConfig(a.stdout, cmd.Flags())
+			}
 			return runSidecar(cmd.Context(), a, cfg, cmd.Flags())
 		},
 	}

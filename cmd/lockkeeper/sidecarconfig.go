@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -27,6 +29,7 @@ type sidecarConfig struct {
 	log  logConfig
 
 	file       string   // --config
+	print      bool     // --print-config
 	locks      []string // --lock
 	elections  []string // --elect
 	value      string   // --value; applies to each election of --elect
@@ -35,7 +38,9 @@ type sidecarConfig struct {
 	always     bool     // --app-always
 	signal     string   // --notify-signal
 
-	ignoredKeys []string // keys in the file that work only in gate mode; the sidecar logs a warning for each
+	origins     map[string]string // the source of each setting that was set: a flag, a variable or the file
+	fileKeys    map[string]any    // those of the file, with its locks and elections
+	ignoredKeys []string          // keys in the file that work only in gate mode; the sidecar logs a warning for each
 }
 
 func newSidecarConfig() *sidecarConfig {
@@ -46,6 +51,7 @@ func newSidecarConfig() *sidecarConfig {
 func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.SortFlags = false
 	fs.StringVar(&c.file, "config", "", "YAML `file` with settings, locks and elections; flags take precedence")
+	fs.BoolVar(&c.print, "print-config", false, "print the settings in effect as a YAML file, and exit")
 	c.gate.members.bindMembers(fs)
 	fs.StringVar(&c.Listen, "listen", c.Listen, "`address` for the application: host:port, unix:PATH or off")
 	fs.Var((*settings.Mode)(&c.SocketMode), "socket-mode", "`permissions` of a unix socket")
@@ -98,7 +104,8 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 
 // load sets flags from the environment and the file, and checks them. Gate mode uses [gateConfig.load].
 func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
-	origins := map[string]string{}
+	c.origins = map[string]string{}
+	fs.Visit(func(f *pflag.Flag) { c.origins[f.Name] = "--" + f.Name })
 	if err := rejectGateFlags(fs); err != nil {
 		return err
 	}
@@ -107,7 +114,7 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 		// name of its own lock. Ignore this variable, because it would set --lock.
 		environ = settings.WithoutHoldVariables(environ)
 	}
-	if err := settings.ApplyEnv(fs, serveFlags(), environ, origins); err != nil {
+	if err := settings.ApplyEnv(fs, serveFlags(), environ, c.origins); err != nil {
 		return err
 	}
 	var fileClaims []sidecar.Claim
@@ -116,6 +123,7 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 		if err != nil {
 			return err
 		}
+		c.fileKeys = maps.Clone(keys)
 		if fileClaims, err = parseClaims(c.file, keys); err != nil {
 			return err
 		}
@@ -124,7 +132,7 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 				c.ignoredKeys = append(c.ignoredKeys, key)
 			}
 		}
-		if err := settings.ApplyKeys(fs, "sidecar", c.file, keys, origins); err != nil {
+		if err := settings.ApplyKeys(fs, "sidecar", c.file, keys, c.origins); err != nil {
 			return err
 		}
 	}
@@ -160,6 +168,17 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 		return err
 	}
 	return nil
+}
+
+// printConfig writes the loaded settings as a file for --config.
+func (c *sidecarConfig) printConfig(w io.Writer, fs *pflag.FlagSet) error {
+	err := settings.PrintConfig(w, "sidecar", fs, c.origins, gateFlags...)
+	for _, key := range []string{"locks", "elections"} {
+		if claims, ok := c.fileKeys[key]; ok && err == nil {
+			err = settings.PrintKey(w, key, claims)
+		}
+	}
+	return err
 }
 
 // chooseWatch selects the way to detect the application. More than one is an error. If none is given, Validate

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	source "github.com/lockkeeper/lockkeeper/internal/version"
 )
 
 // A build describes this binary.
@@ -48,12 +49,9 @@ func (b build) String() string {
 }
 
 func readBuild() build {
-	b := build{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	b := build{Version: cmp.Or(version, source.Number), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if ok {
-		if b.Version == "" && info.Main.Version != "(devel)" {
-			b.Version = info.Main.Version
-		}
 		for _, dep := range info.Deps {
 			if dep.Path == "go.etcd.io/etcd/server/v3" {
 				b.Etcd = dep.Version
@@ -65,6 +63,5 @@ func readBuild() build {
 			}
 		}
 	}
-	b.Version = cmp.Or(b.Version, "dev")
 	return b
 }

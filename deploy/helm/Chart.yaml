@@ -2,5 +2,5 @@ apiVersion: v2
 name: lockkeeper
 description: A distributed lock service in one binary
 type: application
-version: 0.2.0
-appVersion: latest
+version: 0.3.0
+appVersion: v0.3.0

@@ -3,7 +3,7 @@
 
 image:
   repository: lockkeeper
-  tag: "" # empty: the chart's appVersion
+  tag: latest # empty: the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 

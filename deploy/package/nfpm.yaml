@@ -1,5 +1,5 @@
-# The Debian package. "make dist" sets the variables, and puts the binary, completions, man pages and
-# documentation into ${STAGE}.
+# The Debian package. "make dist" sets the variables, and puts the binary, completions and man pages
+# into ${STAGE}, and the documentation into ${DOC}.
 name: lockkeeper
 arch: ${ARCH}
 platform: linux
@@ -10,7 +10,8 @@ maintainer: Lockkeeper
 description: |
   Distributed lock service in one binary.
   A quorum of members grants locks with fencing tokens, in order of arrival.
-  Clients use HTTP, the Go SDK, the command line or a ZooKeeper client.
+  Clients use HTTP, the clients for Go, Python and TypeScript, the command line
+  or a ZooKeeper client.
 section: net
 priority: optional
 depends:
@@ -49,17 +50,9 @@ contents:
     expand: true
     dst: /usr/share/man/man1
     file_info: {mode: 0644}
-  - src: ${STAGE}/README.md
+  - src: ${DOC}/
     expand: true
-    dst: /usr/share/doc/lockkeeper/README.md
-    file_info: {mode: 0644}
-  - src: ${STAGE}/docs/*.md
-    expand: true
-    dst: /usr/share/doc/lockkeeper/docs
-    file_info: {mode: 0644}
-  - src: ${STAGE}/docs/adr/*.md
-    expand: true
-    dst: /usr/share/doc/lockkeeper/docs/adr
+    dst: /usr/share/doc/lockkeeper
     file_info: {mode: 0644}
 scripts:
   postinstall: deploy/package/postinst.sh

@@ -81,6 +81,9 @@ func testImageContent(t *testing.T, p *podman) {
 	if n := strings.Count(roots, "BEGIN CERTIFICATE"); n < 50 || !x509.NewCertPool().AppendCertsFromPEM([]byte(roots)) {
 		t.Errorf("the image has %d root CAs; want those of public issuers", n)
 	}
+	if got := p.run(t, "exec", "content", "/busybox", "cat", "/usr/share/doc/lockkeeper/third-party-licences.txt"); !strings.Contains(got, "x509roots") {
+		t.Error("the image lacks the licence of the root CAs' module")
+	}
 	if got := p.run(t, "exec", "content", "/lockkeeper", "version"); !strings.HasPrefix(got, "lockkeeper v0.0.0-test ") {
 		t.Errorf("the binary's version is %q", got)
 	}

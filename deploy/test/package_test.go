@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/version"
 )
 
 // nfpmCommand returns the command that the Makefile uses for nfpm.
@@ -42,8 +43,8 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 	for range 2 {
 		dir = t.TempDir()
 		// GZIP selects the fastest compression. The default level takes as long as linking the binary.
-		runProgram(t, []string{"VERSION=v1.2.3", "ARCHES=" + runtime.GOARCH, "DIST=" + dir, "GZIP=-1"}, "scripts/dist.sh", nfpmCommand(t)...)
-		text, err := os.ReadFile(filepath.Join(dir, "lockkeeper_v1.2.3_sha256sums.txt"))
+		runProgram(t, []string{"VERSION=", "ARCHES=" + runtime.GOARCH, "DIST=" + dir, "GZIP=-1"}, "scripts/dist.sh", nfpmCommand(t)...)
+		text, err := os.ReadFile(filepath.Join(dir, "lockkeeper_"+version.Number+"_sha256sums.txt"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,9 +54,9 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 		t.Errorf("two builds of the packages differ:\n%s%s", sums[0], sums[1])
 	}
 
-	deb := filepath.Join(dir, fmt.Sprintf("lockkeeper_v1.2.3_%s.deb", runtime.GOARCH))
-	if version := runProgram(t, nil, "dpkg-deb", "--field", deb, "Version"); version != "1.2.3" {
-		t.Errorf("the version of the package is %q; want 1.2.3", version)
+	deb := filepath.Join(dir, fmt.Sprintf("lockkeeper_%s_%s.deb", version.Number, runtime.GOARCH))
+	if got := runProgram(t, nil, "dpkg-deb", "--field", deb, "Version"); "v"+got != version.Number {
+		t.Errorf("the version of the package is %q; want that of %s", got, version.Number)
 	}
 	if conffiles := runProgram(t, nil, "dpkg-deb", "--info", deb, "conffiles"); conffiles != "/etc/lockkeeper/lockkeeper.yaml" {
 		t.Errorf("the package's conffiles are %q; want only lockkeeper.yaml, which upgrades must not overwrite", conffiles)
@@ -81,21 +82,23 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 		}
 	}
 	program := filepath.Join(into, "usr/bin/lockkeeper")
-	if version := runProgram(t, nil, program, "version"); !strings.HasPrefix(version, "lockkeeper v1.2.3 ") {
-		t.Errorf("lockkeeper version printed %q", version)
-	}
+	checkInstalled(t, program)
+	checkManual(t, filepath.Join(into, "usr/share/doc/lockkeeper"))
 	config := runProgram(t, nil, program, "serve", "--print-config", "--config", filepath.Join(into, "etc/lockkeeper/lockkeeper.yaml"))
 	if !strings.Contains(config, "data-dir: /var/lib/lockkeeper") {
 		t.Errorf("the packaged configuration has another data directory:\n%s", config)
 	}
 
-	top := "lockkeeper_v1.2.3_linux_" + runtime.GOARCH
+	top := "lockkeeper_" + version.Number + "_linux_" + runtime.GOARCH
 	list := strings.Split(runProgram(t, nil, "tar", "-tzf", filepath.Join(dir, top+".tar.gz")), "\n")
 	for _, path := range []string{"lockkeeper", "README.md", "lockkeeper.yaml", "systemd/lockkeeper.service", "man/lockkeeper-lock.1", "completion/_lockkeeper", "docs/operations.md"} {
 		if !slices.Contains(list, top+"/"+path) {
 			t.Errorf("the tarball has no %s: %q", path, list)
 		}
 	}
+	runProgram(t, nil, "tar", "-xzf", filepath.Join(dir, top+".tar.gz"), "-C", into)
+	checkInstalled(t, filepath.Join(into, top, "lockkeeper"))
+	checkManual(t, filepath.Join(into, top))
 }
 
 // TestPackageVersionsSortByAge checks with dpkg that the versions of later builds are higher.

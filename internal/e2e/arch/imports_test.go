@@ -13,7 +13,7 @@ const cli = "cmd/lockkeeper/internal/"
 // the packages of the client protocols never import each other. Each new package needs a line here.
 var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
-		"internal/redact", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
+		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		"internal/zkimport", "internal/zkverify", cli + "atomicfile",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
@@ -40,7 +40,7 @@ var allowedImports = map[string][]string{
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
 	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp", "internal/lifetime"},
-	"sdk":               {"httpapi/wire", "internal/memberhttp"},
+	"sdk":               {"httpapi/wire", "internal/memberhttp", "internal/version"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
 	"lock":              {"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock", "internal/lifetime"},
@@ -71,6 +71,7 @@ var allowedImports = map[string][]string{
 
 	"internal/clock":      {},
 	"internal/defaults":   {},
+	"internal/version":    {},
 	"internal/lifetime":   {},
 	"internal/memberhttp": {"internal/redact", "internal/pemfile"},
 	"internal/pemcopy":    {},
@@ -189,7 +190,7 @@ func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"):
-		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/pemfile", "internal/redact"}, p.name()):
+		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/version", "internal/pemfile", "internal/redact"}, p.name()):
 		default:
 			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
 		}

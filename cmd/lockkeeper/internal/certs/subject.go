@@ -27,14 +27,33 @@ type Subject struct {
 	kinds []certKind
 }
 
-// Flags returns the flags for the certificates of h in dir, a line for each certificate.
+// Flags returns a line with the flags for the certificates of h in dir.
 func (h *Subject) Flags(dir string) string {
-	text := ""
-	for _, k := range h.kinds {
-		file := func(name string) string { return terminal.ShellQuote(filepath.Join(dir, h.Name, name)) }
-		text += fmt.Sprintf("  --%[1]scert-file %[2]s --%[1]skey-file %[3]s --%[1]sca-file %[4]s\n", k.prefix, file(k.name+".crt"), file(k.name+".key"), file(k.ca+".crt"))
+	dir = filepath.Join(dir, h.Name)
+	if len(h.hosts) > 0 {
+		return "  --tls-dir " + terminal.ShellQuote(dir) + "\n"
 	}
-	return text
+	text := " "
+	for _, file := range filesOf(dir, h.kinds) {
+		text += " --" + file.Flag + " " + terminal.ShellQuote(file.Path)
+	}
+	return text + "\n"
+}
+
+// A File is a certificate, key or CA, with the flag that takes it.
+type File struct{ Flag, Path string }
+
+// MemberFiles returns the files in a member's directory.
+func MemberFiles(dir string) []File { return filesOf(dir, memberKinds) }
+
+func filesOf(dir string, kinds []certKind) (files []File) {
+	for _, k := range kinds {
+		files = append(files,
+			File{k.prefix + "cert-file", filepath.Join(dir, k.name+".crt")},
+			File{k.prefix + "key-file", filepath.Join(dir, k.name+".key")},
+			File{k.prefix + "ca-file", filepath.Join(dir, k.ca+".crt")})
+	}
+	return files
 }
 
 // A certKind is a kind of certificate. The names of its files begin with its name, as in member.crt.

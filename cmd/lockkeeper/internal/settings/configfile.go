@@ -16,7 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// oneStartFlags are flags of serve that apply to a single start. They have no environment variables and are
+// oneStartFlags are flags that apply to a single start. They have no environment variables and are
 // not keys of a configuration file.
 var oneStartFlags = []string{"print-config", "found-anyway"}
 
@@ -87,16 +87,16 @@ func flagTexts(f *pflag.Flag, value any) ([]string, error) {
 }
 
 // PrintConfig writes the settings in effect as a file for --config. Comments describe each setting, and say
-// what set it if it is not the default.
-func PrintConfig(w io.Writer, fs *pflag.FlagSet, origins map[string]string) error {
+// what set it if it is not the default. It leaves out the flags in omit.
+func PrintConfig(w io.Writer, command string, fs *pflag.FlagSet, origins map[string]string, omit ...string) error {
 	var out bytes.Buffer
-	out.WriteString("# Lockkeeper configuration: lockkeeper serve --config THIS-FILE\n")
+	fmt.Fprintf(&out, "# Lockkeeper configuration: lockkeeper %s --config THIS-FILE\n", command)
 	var failed error
 	fs.VisitAll(func(f *pflag.Flag) {
-		if slices.Contains(NotInFile, f.Name) {
+		if slices.Contains(NotInFile, f.Name) || slices.Contains(omit, f.Name) {
 			return
 		}
-		value, err := yamlValue(f)
+		value, err := yamlValue(fs, f)
 		if err != nil && failed == nil {
 			failed = fmt.Errorf("print setting %q: %w", f.Name, err)
 		}
@@ -115,22 +115,45 @@ func PrintConfig(w io.Writer, fs *pflag.FlagSet, origins map[string]string) erro
 }
 
 // yamlValue returns the value of a flag as YAML, with the space or line break after the colon.
-func yamlValue(f *pflag.Flag) (string, error) {
+func yamlValue(fs *pflag.FlagSet, f *pflag.Flag) (string, error) {
 	if cluster, ok := f.Value.(*Cluster); ok {
-		if len(*cluster.Members) == 0 {
-			return " {}", nil
-		}
-		text, err := yaml.Marshal(*cluster.Members)
-		indented := strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", "\n  ")
-		return "\n  " + indented, err
+		return yamlBlock(*cluster.Members)
+	}
+	if list, ok := f.Value.(pflag.SliceValue); ok {
+		return yamlBlock(list.GetSlice())
 	}
 	switch f.Value.Type() {
 	case "bool", "int":
 		return " " + f.Value.String(), nil
+	case "stringToString":
+		pairs, err := fs.GetStringToString(f.Name)
+		if err != nil {
+			return "", err
+		}
+		return yamlBlock(pairs)
 	default:
 		text, err := yaml.Marshal(f.Value.String())
 		return " " + strings.TrimSpace(string(text)), err
 	}
+}
+
+// yamlBlock is yamlValue for a list or a map.
+func yamlBlock(value any) (string, error) {
+	encoded, err := yaml.Marshal(value)
+	text := strings.TrimSpace(string(encoded))
+	if text == "{}" || text == "[]" {
+		return " " + text, err
+	}
+	return "\n  " + strings.ReplaceAll(text, "\n", "\n  "), err
+}
+
+// PrintKey writes a key that is not a flag, with its value from [ReadFile], as [PrintConfig] does.
+func PrintKey(w io.Writer, key string, value any) error {
+	text, err := yamlBlock(value)
+	if err == nil {
+		_, err = fmt.Fprintf(w, "\n%s:%s\n", key, text)
+	}
+	return err
 }
 
 // Values returns the value of each setting.

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// A flagGroup is a heading in a command's help, with the names of its flags or patterns for them.
+type flagGroup struct {
+	title string
+	flags []string
+}
+
+// serveGroups has the groups of 'serve --help'. A flag's name takes precedence over patterns, and the first pattern over
+// later ones.
+var serveGroups = []flagGroup{
+	{"Member", []string{"config", "print-config", "name", "data-dir", "console", "log-*", "help"}},
+	{"Addresses", []string{"*-listen", "advertise-*", "browser-hosts"}},
+	{"Cluster", []string{"initial-cluster", "join", "heartbeat", "election", "drain-*"}},
+	{"Security", []string{"tls-*", "http-*", "anonymous", "require-account", "oidc-*", "audit*"}},
+	{"Deadlocks", []string{"deadlock*"}},
+	{"ZooKeeper clients", []string{"zookeeper-*"}},
+	{"Limits", []string{"*"}},
+	{"Dangerous (read docs/operations.md first)", []string{"found-anyway", "first-token-above", "insecure-client-listen"}},
+}
+
+// printServeUsage is cobra's usage text, but with the flags in groups.
+func printServeUsage(cmd *cobra.Command) error {
+	var text strings.Builder
+	fmt.Fprintf(&text, "Usage:\n  %s\n\nExamples:\n%s\n", cmd.UseLine(), cmd.Example)
+	for i, group := range serveGroups {
+		flags := pflag.NewFlagSet(group.title, pflag.ContinueOnError)
+		flags.SortFlags = false
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if serveGroupOf(f.Name) == i {
+				flags.AddFlag(f)
+			}
+		})
+		fmt.Fprintf(&text, "\n%s:\n%s", group.title, flags.FlagUsages())
+	}
+	_, err := fmt.Fprint(cmd.OutOrStderr(), text.String())
+	return err
+}
+
+// serveGroupOf returns the index of a flag's group.
+func serveGroupOf(name string) int {
+	if i := slices.IndexFunc(serveGroups, func(g flagGroup) bool { return slices.Contains(g.flags, name) }); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(serveGroups, func(g flagGroup) bool {
+		return slices.ContainsFunc(g.flags, func(pattern string) bool {
+			matched, _ := path.Match(pattern, name) // the patterns are valid
+			return matched
+		})
+	})
+}

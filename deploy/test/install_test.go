@@ -1,0 +1,106 @@
+//go:build linux
+
+package deploy
+
+import (
+	"bufio"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/version"
+)
+
+// TestGoInstallFromAGitURL installs the last commit as the README describes.
+func TestGoInstallFromAGitURL(t *testing.T) {
+	t.Parallel()
+	const module = "github.com/lockkeeper/lockkeeper"
+	root, err := filepath.Abs(repositoryRoot)
+	if err != nil {
+		t.Fatal(err)
+	}
+	bin := t.TempDir()
+	install := exec.CommandContext(t.Context(), "go", "install", module+"/cmd/lockkeeper@"+runProgram(t, nil, "git", "rev-parse", "HEAD"))
+	install.Dir, install.Env = bin, append(os.Environ(), "GOBIN="+bin, "CGO_ENABLED=0", "GOPRIVATE="+module, "GIT_ALLOW_PROTOCOL=file",
+		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+root+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+module)
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("go install: %v\n%s", err, out)
+	}
+	checkInstalled(t, filepath.Join(bin, "lockkeeper"))
+}
+
+// checkInstalled checks that a program has this tree's version, and runs a command under a lock in an empty directory.
+func checkInstalled(t *testing.T, program string) {
+	t.Helper()
+	if got := runProgram(t, nil, program, "version"); !strings.HasPrefix(got, "lockkeeper "+version.Number+" ") {
+		t.Errorf("%s version printed %q; want %s", program, got, version.Number)
+	}
+	const anyPort = "127.0.0.1:0"
+	member := exec.CommandContext(t.Context(), program, "serve", "--http-listen", anyPort, "--client-listen", anyPort, "--peer-listen", anyPort, "--zookeeper-listen", "off")
+	member.Dir = t.TempDir()
+	out, err := member.StdoutPipe()
+	if err == nil {
+		err = member.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _, _ = member.Process.Kill(), member.Wait() }()
+	ready, _ := bufio.NewReader(out).ReadString('\n')
+	url := regexp.MustCompile(` http=(\S+)`).FindStringSubmatch(ready)
+	if url == nil {
+		t.Fatalf("serve printed %q; want its addresses", ready)
+	}
+	lock := exec.CommandContext(t.Context(), program, "lock", "nightly", "--endpoints", url[1], "--timeout", "1m", "--", "sh", "-c", "echo token $LOCKKEEPER_TOKEN")
+	lock.Dir = member.Dir
+	if got, err := lock.CombinedOutput(); err != nil || !regexp.MustCompile(`token \d+`).Match(got) {
+		t.Errorf("%s lock: %v\n%s", program, err, got)
+	}
+}
+
+// checkManual checks that an installed manual has the licences, and the target of each link.
+func checkManual(t *testing.T, dir string) {
+	t.Helper()
+	licences, err := os.ReadFile(filepath.Join(dir, "third-party-licences.txt"))
+	for _, want := range []string{"======== Go: ", "======== web-console: ", "======== go.etcd.io/etcd/server/v3@", "Apache License"} {
+		if !strings.Contains(string(licences), want) {
+			t.Errorf("the licences in %s lack %q: %v", dir, want, err)
+		}
+	}
+	link := regexp.MustCompile(`\]\(([^)#:]+)[)#]`)
+	err = fs.WalkDir(os.DirFS(dir), ".", func(page string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(page) != ".md" {
+			return err
+		}
+		text, err := os.ReadFile(filepath.Join(dir, page))
+		for _, found := range link.FindAllSubmatch(text, -1) {
+			if _, err := os.Stat(filepath.Join(dir, filepath.Dir(page), string(found[1]))); err != nil {
+				t.Errorf("%s has a dead link: %v", page, err)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// TestAllPartsHaveOneVersion compares the versions that other files state with that of the Go code.
+func TestAllPartsHaveOneVersion(t *testing.T) {
+	t.Parallel()
+	number := strings.TrimPrefix(version.Number, "v")
+	for file, want := range map[string]string{
+		"CHANGELOG.md":                              "\n## " + number,
+		"deploy/helm/Chart.yaml":                    "\nappVersion: " + version.Number + "\n",
+		"clients/typescript/package.json":           `"version": "` + number + `"`,
+		"clients/python/src/lockkeeper/__init__.py": `__version__ = "` + number + `"`,
+	} {
+		if text, err := os.ReadFile(filepath.Join(repositoryRoot, file)); !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %q: %v", file, want, err)
+		}
+	}
+}
