@@ -30,6 +30,8 @@
 //	zk-fan                       one watch event for 10,000 clients
 //	zk-three                     zk-locks with three members
 //	zk-idle                      15,000 idle ZooKeeper connections; 6 minutes
+//	zk-import                    the import of 100,000 and 1,000,000 znodes, and ZooKeeper's own start; 1 minute
+//	zk-switch                    the move of three ZooKeeper servers with Curator holders; 1 minute
 //	recipes                      read locks, a semaphore and elections with the Go SDK, compared with Curator
 //	                             and Apache ZooKeeper; 5 minutes
 //	python                       the Python client, compared with redis-py's Lock; 4 minutes
@@ -110,6 +112,8 @@ var scenarios = []struct {
 	{"zk-fan", (*bench).zkFan},
 	{"zk-idle", (*bench).zkIdle},
 	{"zk-three", (*bench).zkThree},
+	{"zk-import", (*bench).zkImport},
+	{"zk-switch", (*bench).zkSwitch},
 	{"recipes", (*bench).recipes},
 	{"python", (*bench).python},
 	{"typescript", (*bench).typescript},
