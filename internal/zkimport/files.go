@@ -94,7 +94,7 @@ func readNumber(path string) (int64, error) {
 	} else if err != nil {
 		return 0, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it was only read
 	text, err := io.ReadAll(io.LimitReader(f, 32))
 	if err != nil {
 		return 0, err
@@ -125,7 +125,7 @@ func (o *Options) read(ctx context.Context, path string, parse func(io.Reader) e
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it was only read
 	var done int64
 	err = parse(readerFunc(func(p []byte) (int, error) {
 		if ctx.Err() != nil {

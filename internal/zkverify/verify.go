@@ -54,7 +54,7 @@ func Verify(ctx context.Context, file string, s Server, progress func(step strin
 	if err != nil {
 		return nil, err
 	}
-	defer c.nc.Close()
+	defer func() { _ = c.nc.Close() }() // all replies have been read
 	defer context.AfterFunc(ctx, func() { _ = c.nc.Close() })()
 	v := &verifier{
 		conn: c, tree: summary.Tree, changed: map[string]bool{}, report: Report{Differences: []Difference{}},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +26,9 @@ const (
 	ballastZnodes = 1000 // make a snapshot take long enough for scripts to change the tree meanwhile
 )
 
+// firstSnapshot matches the snapshots that ZooKeeper writes before the first transaction of an epoch.
+var firstSnapshot = regexp.MustCompile(`snapshot\.(0|[0-9a-f]+0{8})(\.|$)`)
+
 // TestImportOfRandomHistories kills Apache ZooKeeper while it serves random scripts and writes snapshots. The imported
 // tree must equal the one that ZooKeeper serves after a restart.
 func TestImportOfRandomHistories(t *testing.T) {
@@ -34,6 +38,7 @@ func TestImportOfRandomHistories(t *testing.T) {
 				apache := zktest.NewEnsemble(t, len(methods))
 				for j, s := range apache {
 					s.Properties = []string{"zookeeper.snapCount=150", "zookeeper.preAllocSize=4096", "zookeeper.snapshot.compression.method=" + strings.TrimPrefix(methods[j], "plain")}
+					s.Settings = "minSessionTimeout=600000\nmaxSessionTimeout=600000\n" // no session expires during the comparison
 					if version == "3.9" {
 						s.ClassPath = zktest.ClassPath39(t)
 					}
@@ -69,7 +74,7 @@ func checkImport(t *testing.T, apache zktest.Ensemble, seed uint64) {
 		t.Fatal(err)
 	}
 	isSerious := func(warning string) bool { return !strings.Contains(warning, "using an older snapshot") } // the kill may tear one
-	if slices.ContainsFunc(summary.Warnings, isSerious) || strings.HasSuffix(strings.Split(filepath.Base(summary.Snapshot), ".")[1], "00000000") {
+	if slices.ContainsFunc(summary.Warnings, isSerious) || firstSnapshot.MatchString(summary.Snapshot) {
 		t.Errorf("the import reports %+v; want a snapshot that was taken under writes, and no warning", summary)
 	}
 	// The last transactions may be on only one server. They survive ZooKeeper's election only if that server takes part.
@@ -104,7 +109,7 @@ func mustCall(t *testing.T, c *zktest.Conn, q jute.Request) jute.Reply {
 // owns /held.
 func createFixtures(t *testing.T, address string) *zktest.Conn {
 	t.Helper()
-	c, err := zktest.Dial(address, 2*timeout, jute.ConnectResponse{}, 0)
+	c, err := zktest.Dial(address, timeout, jute.ConnectResponse{}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
