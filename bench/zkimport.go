@@ -119,7 +119,7 @@ func fillZooKeeper(ctx context.Context, address string, n int) (bytes int64, err
 	if err != nil {
 		return 0, err
 	}
-	defer c.conn.Close()
+	defer closeZKConns([]*zkConn{c})
 	data := make([]byte, smallBytes)
 	for first := 0; first < n && ctx.Err() == nil; first += importDirectory {
 		dir := fmt.Sprintf("/imported-directory-%05d", first/importDirectory)
