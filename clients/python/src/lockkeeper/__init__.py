@@ -9,7 +9,7 @@ The client renews its locks, waits in order of arrival, and reports a loss befor
 `AsyncClient` has the same calls for asyncio.
 """
 
-__version__ = "0.1.0"
+__version__ = "0.3.0"
 
 from ._async import AsyncClient, AsyncHold, PendingHold
 from ._errors import Error, Held, Lost, Unauthenticated, Unavailable
