@@ -1,0 +1,222 @@
+//go:build linux
+
+package conformance
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// goDriverArgument makes the test binary the driver of the Go SDK.
+const goDriverArgument = "go-driver"
+
+// A goDriver executes commands with the public API of the Go SDK.
+type goDriver struct {
+	ttl time.Duration
+
+	mu     sync.Mutex
+	client *sdk.Client // nil until the first use
+}
+
+// A goCall is a lock, semaphore, lead or once.
+type goCall struct {
+	id       int
+	cancel   context.CancelFunc
+	released chan struct{} // lets the work of lead or once return
+
+	mu     sync.Mutex
+	hold   context.Context // of the latest hold
+	unlock func(context.Context) error
+}
+
+func runGoDriver() {
+	var d goDriver
+	calls := map[int]*goCall{}
+	for input := json.NewDecoder(os.Stdin); ; {
+		var c command
+		if input.Decode(&c) != nil {
+			_ = d.close() // the suite no longer reads
+			return
+		}
+		switch c.Do {
+		case "connect":
+			d.ttl = time.Duration(c.TTLMS) * time.Millisecond
+			reply(c.ID, nil)
+		case "cancel":
+			calls[c.Target].cancel()
+			reply(c.ID, nil)
+		case "check":
+			reply(c.ID, calls[c.Target].check(c.Stop))
+		case "release":
+			go func(k *goCall) { reply(c.ID, k.release()) }(calls[c.Target])
+		case "close":
+			reply(c.ID, d.close())
+		default:
+			ctx, cancel := context.WithCancel(context.Background())
+			k := &goCall{id: c.ID, cancel: cancel, released: make(chan struct{}, 1)}
+			calls[c.ID] = k
+			go func() {
+				if err := d.run(ctx, c, k); err != nil {
+					reply(c.ID, err)
+				}
+			}()
+		}
+	}
+}
+
+func (d *goDriver) dial(ctx context.Context) (client *sdk.Client, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.client == nil {
+		d.client, err = sdk.Dial(ctx, strings.Split(os.Getenv("LOCKKEEPER_ENDPOINTS"), ","), sdk.WithTTL(d.ttl),
+			sdk.WithCA(os.Getenv("LOCKKEEPER_CA_FILE")), sdk.WithSecretFile(os.Getenv("LOCKKEEPER_SECRET_FILE")),
+			sdk.WithCertificate(os.Getenv("LOCKKEEPER_CERT_FILE"), os.Getenv("LOCKKEEPER_KEY_FILE")))
+	}
+	return d.client, err
+}
+
+func (d *goDriver) close() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.client == nil {
+		return nil
+	}
+	return d.client.Close(context.Background())
+}
+
+func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
+	if c.TimeoutMS != nil && *c.TimeoutMS > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(*c.TimeoutMS)*time.Millisecond)
+		defer cancel()
+	}
+	client, err := d.dial(ctx)
+	if err != nil {
+		return err
+	}
+	options := []sdk.LockOption{sdk.WithReason(c.Reason)}
+	if c.Owner != "" {
+		options = append(options, sdk.WithLockOwner(c.Owner))
+	}
+	if c.Compat == "all" {
+		options = append(options, sdk.WithCompatAll())
+	}
+	switch c.Do {
+	case "lead":
+		err = client.Election(c.Name, options...).Run(ctx, c.Value, func(ctx context.Context, term *sdk.Term) error {
+			return k.work(term.Context(), term.Token())
+		})
+		reply(c.ID, err)
+		return nil
+	case "once":
+		ran, err := client.Once(ctx, c.Name, time.Duration(c.GapMS)*time.Millisecond, k.work, options...)
+		if err == nil {
+			emit(event{ID: c.ID, Event: "done", Ran: ran})
+		}
+		return err
+	}
+	hold, err := acquire(ctx, client, c, options)
+	if err == nil {
+		k.report(hold.Context(), hold.Token(), hold.Unlock)
+	}
+	return err
+}
+
+func acquire(ctx context.Context, client *sdk.Client, c command, options []sdk.LockOption) (*sdk.Hold, error) {
+	try := c.TimeoutMS != nil && *c.TimeoutMS == 0
+	switch {
+	case c.Do == "semaphore" && try:
+		return client.Semaphore(c.Name, append(options, sdk.WithLimit(c.Limit))...).TryAcquire(ctx, c.Permits)
+	case c.Do == "semaphore":
+		return client.Semaphore(c.Name, append(options, sdk.WithLimit(c.Limit))...).Acquire(ctx, c.Permits)
+	case c.Shared && try:
+		return client.RWMutex(c.Name, options...).TryRLock(ctx)
+	case c.Shared:
+		return client.RWMutex(c.Name, options...).RLock(ctx)
+	case try:
+		return client.Mutex(c.Name, options...).TryLock(ctx)
+	}
+	return client.Mutex(c.Name, options...).Lock(ctx)
+}
+
+// report writes "held" now, and "lost" if the hold is lost.
+func (k *goCall) report(hold context.Context, token sdk.Token, unlock func(context.Context) error) {
+	k.mu.Lock()
+	k.hold, k.unlock = hold, unlock
+	k.mu.Unlock()
+	emit(event{ID: k.id, Event: "held", Token: int64(token)})
+	context.AfterFunc(hold, func() {
+		if lost, ok := errors.AsType[*sdk.LostError](context.Cause(hold)); ok {
+			emit(event{ID: k.id, Event: "lost", Cause: string(lost.Cause), Reason: lost.Reason})
+		}
+	})
+}
+
+func (k *goCall) work(hold context.Context, token sdk.Token) error {
+	k.report(hold, token, func(context.Context) error {
+		k.released <- struct{}{}
+		return nil
+	})
+	<-k.released
+	return nil
+}
+
+func (k *goCall) check(stop bool) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if stop {
+		// A signal to the whole process may reach another thread, and this one would run on for a moment.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		if err := syscall.Tgkill(os.Getpid(), syscall.Gettid(), syscall.SIGSTOP); err != nil {
+			return err
+		}
+	}
+	if k.hold.Err() != nil {
+		return context.Cause(k.hold)
+	}
+	return nil
+}
+
+func (k *goCall) release() error {
+	k.mu.Lock()
+	unlock := k.unlock
+	k.mu.Unlock()
+	return unlock(context.Background())
+}
+
+func emit(e event) { fmt.Println(e) }
+
+func reply(id int, err error) {
+	if err == nil {
+		emit(event{ID: id, Event: "done"})
+		return
+	}
+	e := event{ID: id, Event: "error", Kind: "other", Message: err.Error()}
+	switch {
+	case errors.Is(err, sdk.ErrLost):
+		e.Kind = "lost"
+	case errors.Is(err, sdk.ErrUnauthenticated):
+		e.Kind = "unauthenticated"
+	case errors.Is(err, sdk.ErrUnavailable), errors.Is(err, sdk.ErrUnreachable):
+		e.Kind = "unavailable"
+	case errors.Is(err, sdk.ErrHeld), errors.Is(err, sdk.ErrNoPermits), errors.Is(err, context.DeadlineExceeded):
+		e.Kind = "held"
+	case errors.Is(err, context.Canceled):
+		e.Kind = "cancelled"
+	}
+	if remote, ok := errors.AsType[*sdk.RemoteError](err); ok {
+		e.Code = remote.Code
+	}
+	emit(e)
+}

@@ -1,0 +1,59 @@
+//go:build linux
+
+// Package conformance runs the same scenarios against the clients for Go, Python and TypeScript, with real members and
+// a proxy that injects faults. README.md describes the drivers, through which the scenarios use the clients.
+package conformance
+
+import (
+	"os"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) == 2 && os.Args[1] == goDriverArgument {
+		runGoDriver()
+		return
+	}
+	clustertest.Main(m)
+}
+
+// TestScenarios runs all scenarios. They share one cluster, except those that stop members or need other settings.
+func TestScenarios(t *testing.T) {
+	clients := installClients(t)
+	cluster := clustertest.Start(t, 3, clustertest.Options{})
+	for _, scenario := range []struct {
+		name string
+		run  func(*scene)
+	}{
+		{"01 all kinds of clients wait in one queue", oneQueue},
+		{"02 a try names the holder", eachClient(tryHeldLock)},
+		{"03 readers, writers and permits", eachClient(readersAndPermits)},
+		{"04 two tasks of one client exclude each other", eachClient(twoTasks)},
+		{"05 holds outlast the TTL", eachClient(longHold)},
+		{"06 an abandoned wait leaves nothing", eachClient(abandonedWaits)},
+		{"07 a forced release is reported", eachClient(forcedRelease)},
+		{"08 a forced release is noticed after a reconnect", eachClient(forcedWhileDisconnected)},
+		{"09 a waiter keeps its place", eachClient(waiterReconnects)},
+		{"10 a repeated request is done once", eachClient(droppedFrames)},
+		{"11 late requests do no harm", eachClient(lateRequests)},
+		{"12 holds survive the failure of a member", memberFaults},
+		{"13 holds are lost in silence", eachClient(silence)},
+		{"14 the safe time counts from sending", eachClient(delayedKeepAlive)},
+		{"15 the first check after a pause fails", eachClient(pausedClient)},
+		{"16 holds are lost without a quorum", lostQuorum},
+		{"17 the end of a client frees its locks", eachClient(endOfClient)},
+		{"18 a deposed leader ends its work first", eachClient(deposedLeader)},
+		{"19 a job runs once", runOnce},
+		{"20 TLS and accounts", credentials},
+		{"21 another cluster is refused", otherCluster},
+		{"22 a newer member changes nothing", eachClient(newerMember)},
+		{"23 a counter stays exact under random faults", fencedCounter},
+	} {
+		t.Run(scenario.name, func(t *testing.T) {
+			t.Parallel()
+			scenario.run(newScene(t, cluster, clients))
+		})
+	}
+}

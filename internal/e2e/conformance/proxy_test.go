@@ -1,0 +1,341 @@
+//go:build linux
+
+package conformance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+// A proxy passes the streams of one driver to the members, frame by frame. It has an endpoint for each member.
+type proxy struct {
+	t         *testing.T
+	trace     *trace
+	endpoints []string
+	ctx       context.Context
+	streams   sync.WaitGroup
+
+	mu      sync.Mutex
+	admits  func(member int) bool // nil: all
+	links   []*link
+	filters []*filter
+	packets []*packet              // all that have arrived, also those that a filter has withheld
+	write   func(*link, []*packet) // writes to the client; nil: in one plain message
+}
+
+// A link is a client's connection to the proxy, with the proxy's connection to a member.
+type link struct {
+	number, member int
+	client, server *websocket.Conn
+	requests       map[uint64]*packet // by id
+	lingers        bool               // the member does not learn that the client's connection has ended
+}
+
+// A packet is a frame on its way.
+type packet struct {
+	wire.Frame
+	link     *link
+	toMember bool
+	request  *packet // of an answer; otherwise nil
+	arrived  time.Time
+}
+
+// A filter sees each packet, with the proxy locked. It may change the packet, or withhold it.
+type filter func(*packet) (withhold bool)
+
+func startProxy(t *testing.T, trace *trace, members []string) *proxy {
+	ctx, cancel := context.WithCancel(context.Background())
+	p := &proxy{t: t, trace: trace, ctx: ctx}
+	t.Cleanup(p.streams.Wait)
+	for i, member := range members {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serve(w, r, i, member) }))
+		t.Cleanup(server.Close)
+		p.endpoints = append(p.endpoints, server.URL)
+	}
+	t.Cleanup(cancel)
+	return p
+}
+
+func (p *proxy) serve(w http.ResponseWriter, r *http.Request, member int, url string) {
+	p.streams.Add(1)
+	defer p.streams.Done()
+	protocols := []string{wire.Subprotocol}
+	server, _, err := websocket.Dial(p.ctx, url+r.URL.Path, &websocket.DialOptions{Subprotocols: protocols}) //nolint:bodyclose // Dial closes it
+	if err != nil {
+		panic(http.ErrAbortHandler) // closes the client's connection
+	}
+	defer server.CloseNow()
+	l := &link{member: member, server: server, requests: map[uint64]*packet{}}
+	if !p.accept(w, r, l) {
+		panic(http.ErrAbortHandler)
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		p.pump(l, l.client, true)
+		p.trace.add("link %d   the client's connection has ended", l.number)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if !l.lingers {
+			_ = l.server.CloseNow() // ends the other pump
+		}
+	})
+	p.pump(l, l.server, false)
+	_ = l.client.CloseNow() // ends the other pump
+	wg.Wait()
+}
+
+func (p *proxy) accept(w http.ResponseWriter, r *http.Request, l *link) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.admits != nil && !p.admits(l.member) {
+		return false
+	}
+	var err error
+	if l.client, err = websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{wire.Subprotocol}}); err != nil {
+		return false
+	}
+	p.links = append(p.links, l)
+	l.number = len(p.links)
+	p.trace.add("link %d   connected to endpoint %d", l.number, l.member)
+	return true
+}
+
+func (p *proxy) pump(l *link, from *websocket.Conn, toMember bool) {
+	from.SetReadLimit(-1)
+	for {
+		_, message, err := from.Read(p.ctx)
+		if err != nil {
+			return
+		}
+		var passing []*packet
+		for frames := wire.NewDecoder(message); ; {
+			k := &packet{link: l, toMember: toMember, arrived: time.Now()}
+			if err := frames.Next(&k.Frame); errors.Is(err, io.EOF) {
+				break
+			} else if err != nil {
+				p.t.Errorf("the proxy cannot decode the message %x: %v", message, err)
+				return
+			}
+			if p.passes(k) {
+				passing = append(passing, k)
+			}
+		}
+		p.forward(passing)
+	}
+}
+
+// passes records a packet and applies the filters.
+func (p *proxy) passes(k *packet) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if k.toMember {
+		k.link.requests[k.ID] = k
+	} else if k.Kind == wire.OK || k.Kind == wire.Error {
+		k.request = k.link.requests[k.ID]
+	}
+	p.packets = append(p.packets, k)
+	if slices.ContainsFunc(p.filters, func(f *filter) bool { return (*f)(k) }) {
+		p.trace.add("%s WITHHELD", k)
+		return false
+	}
+	p.trace.add("%s", k)
+	return true
+}
+
+// forward sends packets of one link and direction in one message. Packets of a broken connection are lost.
+func (p *proxy) forward(packets []*packet) {
+	if len(packets) == 0 {
+		return
+	}
+	p.mu.Lock()
+	write := p.write
+	p.mu.Unlock()
+	l := packets[0].link
+	to := l.client
+	if packets[0].toMember {
+		to = l.server
+	} else if write != nil {
+		write(l, packets)
+		return
+	}
+	var message []byte
+	for _, k := range packets {
+		message = wire.AppendFrame(message, &k.Frame)
+	}
+	_ = to.Write(p.ctx, websocket.MessageBinary, message)
+}
+
+// deliver sends withheld or invented packets in one message.
+func (p *proxy) deliver(packets ...*packet) {
+	for _, k := range packets {
+		p.trace.add("%s DELIVERED", k)
+	}
+	p.forward(packets)
+}
+
+// filter adds a filter, which applies until remove is called.
+func (p *proxy) filter(f filter) (remove func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.filters = append(p.filters, &f)
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.filters = slices.DeleteFunc(p.filters, func(other *filter) bool { return other == &f })
+	}
+}
+
+// withhold withholds the packets that match until stop is called, which returns them.
+func (p *proxy) withhold(matches filter) (stop func() []*packet) {
+	var withheld []*packet
+	remove := p.filter(func(k *packet) bool {
+		if !matches(k) {
+			return false
+		}
+		withheld = append(withheld, k)
+		return true
+	})
+	return func() []*packet {
+		remove()
+		return withheld
+	}
+}
+
+// trap withholds the next packet that matches. The returned function waits for it.
+func (p *proxy) trap(matches filter) (wait func() *packet) {
+	caught, armed := make(chan *packet, 1), true
+	p.filter(func(k *packet) bool {
+		if !armed || !matches(k) {
+			return false
+		}
+		armed = false
+		caught <- k
+		return true
+	})
+	return func() *packet {
+		p.t.Helper()
+		return receive(p.t, caught, "the proxy sees the expected frame")
+	}
+}
+
+// seen returns the packets that have matched so far.
+func (p *proxy) seen(matches filter) []*packet {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(p.packets), func(k *packet) bool { return !matches(k) })
+}
+
+// admit limits new connections to the endpoints for which admits returns true. nil admits all.
+func (p *proxy) admit(admits func(member int) bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.admits = admits
+}
+
+// cut breaks all connections.
+func (p *proxy) cut() {
+	p.mu.Lock()
+	links := slices.Clone(p.links)
+	p.mu.Unlock()
+	p.trace.add("cut")
+	for _, l := range links {
+		_ = l.client.CloseNow() // it may be closed already
+	}
+}
+
+// disconnect breaks all connections, and refuses new ones until reconnect is called.
+func (p *proxy) disconnect() (reconnect func()) {
+	p.admit(func(int) bool { return false })
+	p.cut()
+	return func() { p.admit(nil) }
+}
+
+// silence drops the packets that match until heal is called. No connection survives that, because TCP loses nothing.
+func (p *proxy) silence(matches filter) (heal func()) {
+	remove := p.filter(matches)
+	return func() {
+		reconnect := p.disconnect()
+		remove()
+		reconnect()
+	}
+}
+
+// abandon breaks the client's connection of a link, and keeps the member's.
+func (p *proxy) abandon(l *link) {
+	p.mu.Lock()
+	l.lingers = true
+	p.mu.Unlock()
+	_ = l.client.CloseNow() // it may be closed already
+}
+
+// Filters that select packets.
+
+func everything(*packet) bool { return true }
+
+func frames(kinds ...wire.Kind) filter {
+	return func(k *packet) bool { return slices.Contains(kinds, k.Kind) }
+}
+
+func answerTo(request filter) filter {
+	return func(k *packet) bool { return k.request != nil && request(k.request) }
+}
+
+// acquires matches the requests that join the queue of the command's name.
+func acquires(c command) filter {
+	kinds := frames(wire.Acquire, wire.Enqueue, wire.AcquirePermits, wire.EnqueuePermits, wire.Campaign)
+	return func(k *packet) bool { return kinds(k) && k.Name == c.Name }
+}
+
+func grants(k *packet) bool { return k.Kind == wire.OK && k.State == wire.Held }
+
+var releases = frames(wire.Release, wire.ReleasePermits, wire.Leave)
+
+var kindNames = map[wire.Kind]string{
+	wire.Hello: "HELLO", wire.Open: "OPEN", wire.Attach: "ATTACH", wire.Close: "CLOSE", wire.Touch: "TOUCH",
+	wire.Acquire: "ACQUIRE", wire.Enqueue: "ENQUEUE", wire.Await: "AWAIT", wire.Leave: "LEAVE", wire.Release: "RELEASE",
+	wire.Queue: "QUEUE", wire.Cancel: "CANCEL", wire.Campaign: "CAMPAIGN", wire.GetValue: "GET_VALUE", wire.PutValue: "PUT_VALUE",
+	wire.AcquirePermits: "ACQUIRE_PERMITS", wire.EnqueuePermits: "ENQUEUE_PERMITS", wire.ReleasePermits: "RELEASE_PERMITS",
+	wire.Semaphore: "SEMAPHORE", wire.OK: "OK", wire.Error: "ERROR", wire.Waiting: "WAITING", wire.Going: "GOING",
+	wire.SessionLost: "SESSION_LOST", wire.HoldLost: "HOLD_LOST", wire.Detached: "DETACHED",
+}
+
+func (k *packet) String() string {
+	arrow := "<-"
+	if k.toMember {
+		arrow = "->"
+	}
+	name, known := kindNames[k.Kind]
+	if !known {
+		name = fmt.Sprint("kind ", int(k.Kind))
+	}
+	text := fmt.Sprintf("link %d   %s %s", k.link.number, arrow, name)
+	for _, field := range [][2]any{
+		{"id", k.ID},
+		{"session", k.Session},
+		{"name", k.Name},
+		{"request_id", k.RequestID},
+		{"wait_ms", k.WaitMS},
+		{"target", k.Target},
+		{"state", int(k.State)},
+		{"token", k.Token},
+		{"code", k.Code},
+		{"cause", k.Cause},
+	} {
+		if value := fmt.Sprint(field[1]); value != "" && value != "0" {
+			text += fmt.Sprintf(" %s=%s", field[0], value)
+		}
+	}
+	return text
+}

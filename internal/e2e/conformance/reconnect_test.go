@@ -1,0 +1,187 @@
+//go:build linux
+
+package conformance
+
+import (
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+func forcedWhileDisconnected(s *scene, c client) {
+	d := s.start(c, longTTL)
+	kept := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election())}
+	for _, listed := range []bool{true, false} {
+		if !listed { // as if the session had more holds than fit one answer
+			d.proxy.filter(func(k *packet) bool {
+				if answerTo(frames(wire.Attach))(k) {
+					k.Contenders, k.Names = nil, nil
+				}
+				return false
+			})
+		}
+		forced := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election())}
+		reconnect := d.proxy.disconnect()
+		for _, k := range forced {
+			s.force(k.command, k.token)
+			s.rival(k.command).held() // the name has a holder, but another one
+		}
+		reconnect()
+		for _, k := range forced {
+			k.lost("unknown", "forced")
+		}
+		d.roundTrip()
+		for _, k := range kept {
+			k.stillHeld()
+		}
+	}
+}
+
+func waiterReconnects(s *scene, c client) {
+	d := s.start(c, longTTL)
+	for _, grantedMeanwhile := range []bool{false, true} {
+		shared := lock()
+		shared.Shared = true
+		for _, l := range []command{lock(), shared, semaphore()} {
+			holder := s.rival(l)
+			k := d.send(l)
+			s.await(l, 1, 1)
+			next := s.rival(l)
+			reconnect := d.proxy.disconnect()
+			clustertest.Sleep(s.t, settle) // the member notices the break
+			if !grantedMeanwhile {
+				reconnect()
+				d.roundTrip()
+			}
+			holder.release()
+			s.eventually("there is a new holder", func() bool { return len(s.queue(l).holders) == 1 })
+			if q := s.queue(l); q.holders[0].Session == next.Session {
+				s.t.Fatalf("%s has lost its place in the queue of %s: %+v", c.name, l.Name, q)
+			}
+			reconnect()
+			k.held()
+			k.stillHeld()
+			k.release()
+			next.held()
+			s.await(l, 1, 0)
+		}
+	}
+}
+
+// droppedFrames loses a request or its answer in several ways.
+func droppedFrames(s *scene, c client) {
+	// refuse answers the trapped request, or replaces the trapped answer.
+	refuse := func(code string) func(*proxy, *packet) {
+		return func(p *proxy, k *packet) {
+			p.deliver(&packet{link: k.link, Frame: wire.Frame{Kind: wire.Error, ID: k.ID, Code: code, Message: "injected", RetryMS: 50}})
+		}
+	}
+	cut := func(p *proxy, _ *packet) { p.cut() }
+	request := func(f filter) filter { return f }
+	for _, fault := range []struct {
+		name   string
+		frame  func(request filter) filter
+		inject func(*proxy, *packet)
+	}{
+		{"the request is lost", request, cut},
+		{"the answer is lost", answerTo, cut},
+		{"uncertain", answerTo, refuse(wire.CodeUncertain)},
+		{"unavailable", request, refuse(wire.CodeUnavailable)},
+		{"too many requests", request, refuse(wire.CodeTooManyRequests)},
+	} {
+		s.run(fault.name, func(s *scene) {
+			d := s.start(c, longTTL)
+			during := func(request filter, send func() *call) *call {
+				s.t.Helper()
+				trapped := d.proxy.trap(fault.frame(request))
+				k := send()
+				fault.inject(d.proxy, trapped())
+				return k
+			}
+			witness := during(frames(wire.Open), func() *call { return d.send(lock()) })
+			witness.held()
+			for _, l := range []command{lock(), semaphore(), lock().within(0), election()} {
+				k := during(acquires(l), func() *call { return d.send(l) })
+				k.held()
+				k.stillHeld()
+				s.await(l, 1, 0)
+				next := s.rival(l)
+				ofThisHold := func(x *packet) bool { return releases(x) && (x.Name == l.Name || x.Kind == wire.Leave) }
+				during(ofThisHold, func() *call { return k.do("release") }).done()
+				if l.Do == "lead" {
+					k.done()
+				}
+				next.held()
+				d.roundTrip()
+				s.await(l, 1, 0)
+				k.quiet()
+			}
+			witness.stillHeld()
+		})
+	}
+}
+
+// lateRequests lets the member execute a request of an old connection after those of the new one.
+func lateRequests(s *scene, c client) {
+	d := s.start(c, longTTL)
+	p := d.proxy
+	verify := d.witness()
+	deliverLate := func(request *packet) {
+		s.t.Helper()
+		answer := p.trap(answerTo(func(k *packet) bool { return k == request }))
+		p.deliver(request)
+		answer()
+	}
+
+	for _, l := range []command{lock(), semaphore()} {
+		trapped := p.trap(acquires(l))
+		k := d.send(l)
+		late := trapped()
+		p.abandon(late.link)
+		k.held()
+		k.release()
+		s.awaitFree(l)
+		deliverLate(late)
+		if q := s.queue(l); len(q.holders)+len(q.waiters) > 0 {
+			s.t.Fatalf("the late request has left %+v", q)
+		}
+	}
+
+	k := d.hold(lock())
+	trapped := p.trap(frames(wire.Attach))
+	p.cut()
+	late := trapped()
+	p.abandon(late.link)
+	d.roundTrip()
+	deliverLate(late)
+	d.roundTrip()
+	k.stillHeld()
+	s.force(k.command, k.token) // the client must get the session's pushes again
+	k.lost("forced", "unknown")
+	verify()
+}
+
+func otherCluster(s *scene) {
+	const own, foreign = 0, 1
+	other := clustertest.Start(s.t, 1, clustertest.Options{})
+	eachClient(func(s *scene, c client) {
+		d := s.startWith(c, longTTL, []string{own: s.cluster.Members[0].URL(), foreign: other.Members[0].URL()})
+		d.proxy.admit(func(member int) bool { return member == own })
+		verify := d.witness()
+
+		d.proxy.admit(func(member int) bool { return member == foreign })
+		d.proxy.cut()
+		k := d.send(lock())
+		toForeign := func(k *packet) bool { return k.toMember && k.link.member == foreign }
+		s.eventually("the client has tried the other cluster twice", func() bool { return len(d.proxy.seen(toForeign)) >= 2 })
+		for _, request := range d.proxy.seen(toForeign) {
+			if request.Kind != wire.Hello {
+				s.t.Fatalf("%s has sent a request to another cluster: %s", c.name, request)
+			}
+		}
+
+		d.proxy.admit(nil)
+		k.held()
+		k.stillHeld()
+		verify()
+	})(s)
+}
