@@ -84,7 +84,7 @@ func TestCron(t *testing.T) {
 	delete(machines, winner)
 	// The member's clock does not jump to the next day, so end the gap by hand.
 	client := clustertest.NewClient(clustertest.ClientOptions{Endpoints: cluster.Endpoints()})
-	if err := client.Do(t.Context(), http.MethodDelete, "/v1/data/report/not-before", nil, 0, nil); err != nil {
+	if err := client.Do(t.Context(), http.MethodDelete, "/v1/data/report/not-before", nil, 0, new(any)); err != nil {
 		t.Fatal(err)
 	}
 	for name, p := range machines {

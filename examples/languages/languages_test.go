@@ -5,8 +5,11 @@ package languages
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
@@ -14,15 +17,22 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
+const ttl = 10 * time.Second // of all programs
+
 func TestMain(m *testing.M) { clustertest.Main(m) }
 
 // TestLanguages gives each language a lock of its own. Its first holder, in that language, is paused until its
-// session has expired. The second, in the next language, is killed. The third, again in that language, writes.
-// Then the first continues, and its write is refused.
+// session has expired. The second, in the next language, is killed. The third, again in that language, outlives
+// a restart of the member, and writes. Then the first continues, and its write is refused.
 func TestLanguages(t *testing.T) {
-	skiptest.RequirePrograms(t, "curl", "jq", "python3", "node")
+	skiptest.RequirePrograms(t, "curl", "python3", "node")
 	exampletest.InstallNodePackages(t)
-	member := clustertest.Start(t, 1, clustertest.Options{}).Members[0]
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	member, bin := cluster.Members[0], t.TempDir()
+	if err := os.Symlink(clustertest.Binary(t), filepath.Join(bin, "lockkeeper")); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", bin+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	languages := []struct {
 		name    string
 		command []string
@@ -63,6 +73,10 @@ func TestLanguages(t *testing.T) {
 		p.Kill(t)
 	}
 	writers, third := startHolders(0)
+	member.Kill(t)
+	member.Restart(t)
+	cluster.WaitReady(t, member)
+	clustertest.Sleep(t, ttl+2*time.Second) // a program that has not reconnected loses its lock
 	for i, l := range languages {
 		if first[i] >= second[i] || second[i] >= third[i] {
 			t.Errorf("%s: the tokens are %d, %d and %d; want growing ones", l.name, first[i], second[i], third[i])
