@@ -21,6 +21,7 @@ type Services struct {
 	Values    Values // reads and writes the data of znodes
 	Elections Elections
 	Fences    Fences    // lists and deletes fences
+	Names     Names     // searches the names in use
 	Subscribe Subscribe // subscribes to lock events; see [Subscriber]
 }
 
@@ -71,6 +72,11 @@ type Sessions interface {
 type Fences interface {
 	ListFences(ctx context.Context, prefix, after string, limit int, mayRead func(name string) bool, read lock.Read) (lock.FencePage, error)
 	DeleteFence(ctx context.Context, name string, token lock.Token) (lock.Fence, error)
+}
+
+// Names has the method of [lock.Locker] that finds names of all kinds. The rules of [Sessions] apply.
+type Names interface {
+	Search(ctx context.Context, q lock.Query, read lock.Read) (lock.SearchPage, error)
 }
 
 // Locks has the methods of [lock.Locker] that clients use, for locks, semaphores and fences. The rules of

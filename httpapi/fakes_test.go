@@ -385,7 +385,7 @@ func newAPIOf(t *testing.T, m *membertest.Member, log *slog.Logger, tweaks ...fu
 	cfg := Config{
 		Logger: log,
 		Services: api.Services{
-			Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Elections: m.Elections, Barriers: m.Barriers, Subscribe: api.Subscriber(m.Locks.Subscribe),
+			Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Names: m.Locks, Elections: m.Elections, Barriers: m.Barriers, Subscribe: api.Subscriber(m.Locks.Subscribe),
 		},
 		Accounts: accounts, AccountManager: &access.Manager{Store: m.Store},
 		Health: func() Health { return Health{} }, Status: func() Status { return Status{} }, Revision: m.Store.Revision, Member: m.Quorum.ID(),

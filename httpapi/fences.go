@@ -1,35 +1,24 @@
 package httpapi
 
-import (
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/lock"
-)
+import "github.com/lockkeeper/lockkeeper/lock"
 
 func (c *call) listFences() error {
 	if c.api.cfg.Fences == nil {
 		return errUnknownRoute
 	}
-	q, consistency, limit, err := c.pageParams("prefix", "after")
+	_, query, consistency, err := c.listParams()
 	if err != nil {
 		return err
 	}
-	prefix, err := c.prefix(q, "prefix")
-	if err != nil {
-		return err
-	}
-	after, err := c.prefix(q, "after")
-	if err != nil {
-		return err
-	}
-	mayRead, fencesToRead := c.mayRead, max(limit, scanSize)
-	if mayRead(access.AllNames) {
-		mayRead, fencesToRead = func(string) bool { return true }, limit
+	listed, fencesToRead := nameFilter(&query), max(query.Limit, scanSize)
+	if listed == nil {
+		listed, fencesToRead = func(string) bool { return true }, query.Limit
 	}
 	ctx, err := c.longReadContext(fencesToRead, &consistency)
 	if err != nil {
 		return err
 	}
-	page, err := c.api.cfg.Fences.ListFences(ctx, prefix, after, limit, mayRead, consistency)
+	page, err := c.api.cfg.Fences.ListFences(ctx, query.Prefix, query.After, query.Limit, listed, consistency)
 	if err != nil {
 		return err
 	}

@@ -5,39 +5,32 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 
-	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
 )
 
 func (c *call) listLocks() error {
-	q, consistency, limit, err := c.pageParams("prefix", "after", "order")
-	if err != nil {
+	q, query, consistency, err := c.listParams("owner", "order")
+	switch {
+	case err != nil:
 		return err
+	case q.Get("order") != "":
+		return c.listLongest(lock.Order(q.Get("order")), &query, consistency)
+	case query.Contains != "" || query.Owner != "":
+		query.Kinds = []lock.Kind{lock.KindLock, lock.KindElection}
+		return c.sendUses("locks", &query, consistency, func(o *jsonWriter, u *lock.Use) { o.lockFields(&u.Queue) })
 	}
-	prefix, err := c.prefix(q, "prefix")
-	if err != nil {
-		return err
-	}
-	after, err := c.prefix(q, "after")
-	if err != nil {
-		return err
-	}
-	if q.Get("order") != "" {
-		return c.listLongest(q, prefix, limit, consistency)
-	}
-	list, locksToRead := c.api.cfg.Locks.List, limit
-	if !c.mayRead(access.AllNames) {
-		list, locksToRead = c.listReadable, max(limit, scanSize)
+	list, locksToRead := c.api.cfg.Locks.List, query.Limit
+	if query.MayRead != nil {
+		list, locksToRead = c.listReadable, max(query.Limit, scanSize)
 	}
 	ctx, err := c.longReadContext(locksToRead, &consistency)
 	if err != nil {
 		return err
 	}
-	page, err := list(ctx, prefix, after, limit, consistency)
+	page, err := list(ctx, query.Prefix, query.After, query.Limit, consistency)
 	if err != nil {
 		return err
 	}
@@ -50,14 +43,16 @@ func (c *call) listLocks() error {
 }
 
 // listLongest sends the locks with the longest waits, holds or queues.
-func (c *call) listLongest(q url.Values, prefix string, limit int, consistency lock.Read) error {
-	order := lock.Order(q.Get("order"))
+func (c *call) listLongest(order lock.Order, query *lock.Query, consistency lock.Read) error {
 	switch order {
 	case lock.LongestWait, lock.LongestHold, lock.LongestQueue:
 	default:
 		return badInput("order", fmt.Sprintf("%q is unknown", shorten(string(order))), "use waiting, held or queue, or leave it out to sort by name")
 	}
-	if q.Get("after") != "" {
+	if query.Owner != "" {
+		return badInput("owner", "cannot be combined with order", "leave out one of them")
+	}
+	if query.After != "" {
 		return badInput("after", "cannot be combined with order", "leave it out, and raise limit to get more locks")
 	}
 	// Longest examines all locks, however few it returns. So it always counts as a long read: maxShortPage+1 is the
@@ -66,11 +61,7 @@ func (c *call) listLongest(q url.Values, prefix string, limit int, consistency l
 	if err != nil {
 		return err
 	}
-	mayRead := c.mayRead
-	if mayRead(access.AllNames) {
-		mayRead = nil
-	}
-	list, revision, err := c.api.cfg.Locks.Longest(ctx, order, prefix, limit, mayRead, consistency)
+	list, revision, err := c.api.cfg.Locks.Longest(ctx, order, query.Prefix, query.Limit, nameFilter(query), consistency)
 	if err != nil {
 		return err
 	}
@@ -164,14 +155,18 @@ func (c *call) sendAllReleased(results []lock.ReleaseResult) error {
 
 func (c *call) sendSemaphore(s lock.Semaphore) error {
 	o := c.beginObject()
+	o.semaphoreFields(&s)
+	o.contenders("holders", s.Holders)
+	o.contenders("waiters", s.Waiters)
+	return c.ok(s.Revision)
+}
+
+func (o *jsonWriter) semaphoreFields(s *lock.Semaphore) {
 	o.str("name", s.Name)
 	o.num("limit", int64(s.Limit))
 	o.num("in_use", int64(s.InUse))
 	o.num("holding", int64(s.Holding))
 	o.num("waiting", int64(s.Waiting))
-	o.contenders("holders", s.Holders)
-	o.contenders("waiters", s.Waiters)
-	return c.ok(s.Revision)
 }
 
 func (c *call) sendLimit(set lock.LimitSet) error {

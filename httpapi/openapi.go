@@ -12,9 +12,9 @@ var openAPIFiles embed.FS
 // openAPI is the OpenAPI 3.1 description. It is split into files of a readable size. Each file continues the YAML text
 // before it.
 var openAPI = joinOpenAPI(
-	"paths", "semaphores", "barriers-paths", "operation-paths", "accounts-paths", "notices-paths",
-	"schemas", "barriers-schemas", "operation-schemas", "accounts-schemas", "notices-schemas",
-	"responses", "barriers-responses", "operation-responses", "accounts-responses", "notices-responses",
+	"paths", "semaphores", "barriers-paths", "operation-paths", "accounts-paths", "notices-paths", "lists-paths",
+	"schemas", "barriers-schemas", "operation-schemas", "accounts-schemas", "notices-schemas", "lists-schemas",
+	"responses", "barriers-responses", "operation-responses", "accounts-responses", "notices-responses", "lists-responses",
 )
 
 // joinOpenAPI joins the files and inserts the fields of queue-fields.yaml. YAML's own merge keys cannot extend a list

@@ -7,6 +7,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/operation"
+	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -62,6 +63,7 @@ func routes() []route {
 		{method: get, pattern: "/v1/sessions/{id}/holds", needs: znode.User, handle: (*call).getSessionHolds},
 		shared(post, "/v1/sessions/{id}/keepalive", operation.KeepAlive, (*call).keepSessionAlive),
 
+		{method: get, pattern: "/v1/names", needs: znode.Viewer, handle: (*call).listNames},
 		{method: get, pattern: "/v1/locks", needs: znode.Viewer, handle: (*call).listLocks},
 		shared(get, "/v1/locks/{name}", operation.Read, list((*api.Service).Queue, (*call).sendQueue)),
 		shared(post, "/v1/locks/{name}/acquire", operation.Acquire, change(acquireFields|fields("wait"), (*api.Service).Acquire, (*call).sendHold)),
@@ -74,6 +76,7 @@ func routes() []route {
 		shared(post, "/v1/multilocks/acquire", operation.Acquire, change(acquireFields&^fields("reentrant")|fields("wait", "names"), (*api.Service).AcquireAll, (*call).sendHolds)),
 		shared(post, "/v1/multilocks/release", operation.Release, change(holdFields|fields("token", "request_id", "names"), (*api.Service).ReleaseAll, (*call).sendAllReleased)),
 
+		{method: get, pattern: "/v1/semaphores", needs: znode.Viewer, handle: listKind("semaphores", lock.KindSemaphore)},
 		shared(get, "/v1/semaphores/{name}", operation.Read, list((*api.Service).Semaphore, (*call).sendSemaphore)),
 		shared(put, "/v1/semaphores/{name}", operation.SetLimit, change(fields("limit"), (*api.Service).SetLimit, (*call).sendLimit)),
 		shared(post, "/v1/semaphores/{name}/acquire", operation.Acquire, change(permitFields|fields("wait"), (*api.Service).AcquirePermits, (*call).sendHold)),
@@ -89,10 +92,12 @@ func routes() []route {
 		shared(get, "/v1/fences/{name}", operation.Read, read((*api.Service).Fence, (*call).sendFence)),
 		shared(post, "/v1/fences/{name}/check", operation.CheckFence, change(fields("token"), (*api.Service).CheckFence, (*call).sendFence)),
 
+		{method: get, pattern: "/v1/barriers", needs: znode.Viewer, handle: listKind("barriers", lock.KindBarrier)},
 		shared(get, "/v1/barriers/{name}", operation.Read, read((*api.Service).Barrier, (*call).sendBarrier)),
 		shared(put, "/v1/barriers/{name}", operation.SetBarrier, change(fields("owner"), (*api.Service).SetBarrier, (*call).sendBarrier)),
 		shared(del, "/v1/barriers/{name}", operation.RemoveBarrier, change(0, (*api.Service).RemoveBarrier, (*call).sendBarrier)),
 		shared(post, "/v1/barriers/{name}/wait", operation.WaitBarrier, change(fields("wait"), (*api.Service).WaitBarrier, (*call).sendBarrier)),
+		{method: get, pattern: "/v1/double-barriers", needs: znode.Viewer, handle: listKind("double_barriers", lock.KindDoubleBarrier)},
 		shared(get, "/v1/double-barriers/{name}", operation.Read, list((*api.Service).DoubleBarrier, (*call).sendDoubleBarrier)),
 		shared(post, "/v1/double-barriers/{name}/enter", operation.EnterBarrier, change(holdFields|fields("ttl", "labels", "wait", "owner", "count", "id", "request_id", "attempt"), (*api.Service).EnterBarrier, (*call).sendEntered)),
 		shared(post, "/v1/double-barriers/{name}/leave", operation.LeaveBarrier, change(holdFields|fields("wait", "id", "token"), (*api.Service).LeaveBarrier, (*call).sendLeft)),
@@ -101,6 +106,7 @@ func routes() []route {
 		{method: put, pattern: "/v1/data/{name}", needs: operation.WriteValue.Needs, handle: (*call).putValue, rawBody: true},
 		shared(del, "/v1/data/{name}", operation.WriteValue, (*call).deleteValue),
 
+		{method: get, pattern: "/v1/elections", needs: znode.Viewer, handle: listKind("elections", lock.KindElection)},
 		shared(get, "/v1/elections/{name}", operation.Read, list((*api.Service).Candidates, (*call).sendElection)),
 		{method: get, pattern: "/v1/elections/{name}/observe", needs: operation.Subscribe.Needs, handle: (*call).observe, class: exempt},
 		shared(post, "/v1/elections/{name}/campaign", operation.Acquire, change(campaignFields|fields("wait"), (*api.Service).Campaign, (*call).sendTerm)),

@@ -13,6 +13,7 @@ import (
 // remembers how holds end, and records events. It is part of the store's Observer. The apply loop calls it with the
 // tree locked, so it must return quickly.
 func (l *Locker) Changed(t *znode.Tree, revision int64, c *znode.Change, e *znode.Effect) {
+	l.indexChange(t, c, e.Node)
 	if c.Kind != znode.Created && c.Kind != znode.Deleted && c.Kind != znode.DelayStarted && c.Kind != znode.KindSet {
 		return
 	}
@@ -202,7 +203,11 @@ func (l *Locker) Rebuilt(t *znode.Tree, revision int64) {
 	clear(l.waitStates)
 	l.holdTimes.reset()
 	l.permits = permitHolds{holds: map[permitHoldKey]*permitHoldState{}}
+	l.recipes = recipeIndex{}
 	for n := range t.All() {
+		if !n.InQueue() {
+			l.recipes.update(t, n)
+		}
 		if n.QueueLen() > 0 && !isSemaphoreQueue(t, n.Path()) {
 			l.heldLocks.Set(n.Path(), struct{}{})
 			l.waitStates.AddQueue(n)

@@ -100,7 +100,7 @@ func (l *Locker) ListFences(ctx context.Context, prefix, after string, limit int
 	}
 	var page FencePage
 	for ctx.Err() == nil {
-		part, revision := l.readFences(prefix, after)
+		part, revision := l.readFences(prefix, after, fencesPerView)
 		page.Revision = cmp.Or(page.Revision, revision)
 		for _, f := range part {
 			switch {
@@ -120,12 +120,12 @@ func (l *Locker) ListFences(ctx context.Context, prefix, after string, limit int
 	return FencePage{}, store.ErrBusy
 }
 
-// readFences returns the first fencesPerView fences whose names begin with prefix and are greater than after.
-func (l *Locker) readFences(prefix, after string) (list []Fence, revision int64) {
+// readFences returns the first limit fences whose names begin with prefix and are greater than after.
+func (l *Locker) readFences(prefix, after string, limit int) (list []Fence, revision int64) {
 	l.store.View(func(t *znode.Tree, at int64) {
 		revision = at
 		for name, token := range t.FencesFrom(max(prefix, after+"\x00")) {
-			if !strings.HasPrefix(name, prefix) || len(list) == fencesPerView {
+			if !strings.HasPrefix(name, prefix) || len(list) == limit {
 				break
 			}
 			list = append(list, Fence{Name: name, Token: Token(token), Revision: at})

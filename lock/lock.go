@@ -98,6 +98,7 @@ type Locker struct {
 	heldLocks *btree.Map[string, struct{}] // paths of the locks with a holder, or in their lock-delay
 	ended     endedHolds                   // how recent holds and waits have ended
 	permits   permitHolds
+	recipes   recipeIndex
 	events    eventLog
 
 	subscribers []Subscriber // notified of lost holds

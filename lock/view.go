@@ -168,11 +168,16 @@ func (l *Locker) List(ctx context.Context, prefix, after string, limit int, fres
 }
 
 // listPaths returns the paths of at most limit locks with contenders, for List.
-func (l *Locker) listPaths(prefix, after string, limit int) (dirs []string) {
+func (l *Locker) listPaths(prefix, after string, limit int) []string {
+	return l.pathsIn(l.heldLocks, prefix, after, limit)
+}
+
+// pathsIn returns at most limit paths of a set that l.mu guards. Their names begin with prefix and are greater than after.
+func (l *Locker) pathsIn(set *pathSet, prefix, after string, limit int) (dirs []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	prefix, last := "/"+prefix, "/"+after
-	l.heldLocks.Ascend(max(prefix, last), func(dir string, _ struct{}) bool {
+	set.Ascend(max(prefix, last), func(dir string, _ struct{}) bool {
 		if !strings.HasPrefix(dir, prefix) {
 			return false
 		}

@@ -24,6 +24,7 @@ type contenderData struct {
 	Value    string            `json:"value,omitempty"`    // of an election's candidate
 	Priority int64             `json:"priority,omitempty"` // of an election's candidate
 	Permits  int               `json:"permits,omitempty"`  // of a request for permits
+	Election bool              `json:"election,omitempty"` // marks a candidate that has neither a value nor a priority
 }
 
 // The JSON around the protocol in data without other fields.
@@ -35,7 +36,7 @@ func (c *contenderData) encode() ([]byte, error) {
 			return nil, &lease.InputError{Field: f.field, Problem: "is not UTF-8", Fix: "send UTF-8 text"}
 		}
 	}
-	if c.Owner == "" && c.Reason == "" && len(c.Metadata) == 0 && len(c.Entries) == 0 && c.Value == "" && c.Priority == 0 && c.Permits == 0 {
+	if c.Owner == "" && c.Reason == "" && len(c.Metadata) == 0 && len(c.Entries) == 0 && c.Value == "" && c.Priority == 0 && c.Permits == 0 && !c.Election {
 		return []byte(protocolPrefix + c.Protocol + protocolSuffix), nil
 	}
 	return json.Marshal(c)

@@ -313,7 +313,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 	m.noticeWatch.register(metrics)
 	m.api, err = httpapi.New(httpapi.Config{
 		Services: api.Services{
-			Sessions: m.sessions, Locks: m.locks, Fences: m.locks, Barriers: m.barriers, Values: m.values, Elections: m.elections,
+			Sessions: m.sessions, Locks: m.locks, Fences: m.locks, Names: m.locks, Barriers: m.barriers, Values: m.values, Elections: m.elections,
 			Subscribe: api.Subscriber(m.locks.Subscribe),
 		},
 		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit,

@@ -175,6 +175,8 @@ paths:
       parameters:
         - $ref: "#/components/parameters/LockOrder"
         - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/Contains"
+        - $ref: "#/components/parameters/OwnerPart"
         - $ref: "#/components/parameters/AfterName"
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"
@@ -515,6 +517,7 @@ paths:
         Lists the fences that the client may read, sorted by name.
       parameters:
         - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/AfterName"
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"

@@ -36,6 +36,16 @@
       in: query
       description: "The beginning of the names. It can end within a path segment."
       schema: {type: string, maxLength: 1024}
+    Contains:
+      name: contains
+      in: query
+      description: Only names with this part, in any case.
+      schema: {type: string, maxLength: 1024}
+    OwnerPart:
+      name: owner
+      in: query
+      description: "Only names with a holder, waiter or participant whose owner, or whose session's label host or address, has this part, in any case. For a barrier, the owner that closed it. Not with order."
+      schema: {type: string, maxLength: 1024}
     LockOrder:
       name: order
       in: query

@@ -188,6 +188,7 @@ components:
         holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "Not used in lists."}
         contenders: {type: integer, minimum: 0, description: "Number of holders and waiters."}
         waiting: {type: integer, minimum: 0, description: "Number of waiters."}
+        match: {$ref: "#/components/schemas/Match"}
         first_waiter: {$ref: "#/components/schemas/Contender", description: "The next holder. Only in lists with order."}
     Lock:
       type: object

@@ -47,3 +47,23 @@ func Count(data []byte) int {
 	count, _ := strconv.Atoi(string(rest[:end])) // 0 if it is no number
 	return count
 }
+
+// MayBeBarrier reports, without a JSON parser, whether data begins like that of a barrier that a Lockkeeper client
+// has closed.
+func MayBeBarrier(data []byte) bool {
+	return len(data) <= maxBarrierBytes && (bytes.HasPrefix(data, []byte(`{"owner":"`)) || bytes.HasPrefix(data, []byte(`{"door":"`)))
+}
+
+// maxBarrierBytes keeps large values from being parsed. It is far above the size of the data with the longest owner.
+const maxBarrierBytes = 64 << 10
+
+// DecodeBarrier decodes the data of a barrier that a Lockkeeper client has closed. ok is false for other data, such as
+// a value that also has the field "owner".
+func DecodeBarrier(data []byte) (d Data, ok bool) {
+	if !MayBeBarrier(data) {
+		return Data{}, false
+	}
+	d = Decode(data)
+	encoded, err := d.Encode()
+	return d, err == nil && d.Protocol != "" && bytes.Equal(encoded, data)
+}

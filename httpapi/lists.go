@@ -1,0 +1,126 @@
+package httpapi
+
+import (
+	"net/url"
+
+	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/lock"
+)
+
+// listParams returns the parameters of a list of names. own are those that the route accepts in addition to prefix,
+// after, contains and the parameters of all lists.
+func (c *call) listParams(own ...string) (q url.Values, query lock.Query, consistency lock.Read, err error) {
+	q, consistency, query.Limit, err = c.pageParams(append(own, "prefix", "after", "contains")...)
+	if err != nil {
+		return q, query, consistency, err
+	}
+	if query.Prefix, err = c.prefix(q, "prefix"); err != nil {
+		return q, query, consistency, err
+	}
+	if query.After, err = c.prefix(q, "after"); err != nil {
+		return q, query, consistency, err
+	}
+	query.Name, query.Contains, query.Owner = q.Get("name"), q.Get("contains"), q.Get("owner")
+	for _, key := range []string{"name", "contains", "owner"} {
+		if err := api.CheckLength(key, len(q.Get(key)), c.api.limits.MaxNameBytes); err != nil {
+			return q, query, consistency, err
+		}
+	}
+	if !c.mayRead(access.AllNames) {
+		query.MayRead = c.mayRead
+	}
+	return q, query, consistency, nil
+}
+
+// nameFilter returns a function that reports whether a name belongs in the list. It returns nil if all names do.
+func nameFilter(query *lock.Query) func(name string) bool {
+	if query.Contains == "" {
+		return query.MayRead
+	}
+	return func(name string) bool {
+		return query.MatchesName(name) && (query.MayRead == nil || query.MayRead(name))
+	}
+}
+
+// listKind returns the handler that lists the names of one kind, in the field key.
+func listKind(key string, kind lock.Kind) func(*call) error {
+	return func(c *call) error {
+		_, query, consistency, err := c.listParams("owner")
+		if err != nil {
+			return err
+		}
+		query.Kinds = []lock.Kind{kind}
+		return c.sendUses(key, &query, consistency, (*jsonWriter).useFields)
+	}
+}
+
+// listNames lists the names of all kinds.
+func (c *call) listNames() error {
+	_, query, consistency, err := c.listParams("owner", "name")
+	if err != nil {
+		return err
+	}
+	if query.Name != "" {
+		if query.Prefix != "" {
+			return badInput("prefix", "cannot be combined with name", "leave out one of them")
+		}
+		if _, err := lock.Path(query.Name); err != nil {
+			return err
+		}
+	}
+	return c.sendUses("names", &query, consistency, func(o *jsonWriter, u *lock.Use) {
+		o.useFields(u)
+		o.str("kind", string(u.Kind))
+	})
+}
+
+// sendUses searches, and sends the result in the field key.
+func (c *call) sendUses(key string, query *lock.Query, consistency lock.Read, fields func(*jsonWriter, *lock.Use)) error {
+	if c.api.cfg.Names == nil {
+		return errUnknownRoute
+	}
+	namesToRead := scanSize // a search may examine all names, however few it returns
+	if query.Name != "" {
+		namesToRead = 1
+	}
+	ctx, err := c.longReadContext(namesToRead, &consistency)
+	if err != nil {
+		return err
+	}
+	page, err := c.api.cfg.Names.Search(ctx, *query, consistency)
+	if err != nil {
+		return err
+	}
+	o := c.beginObject()
+	o.objects(key, len(page.Uses), func(i int) {
+		fields(o, &page.Uses[i])
+		o.optContender("match", &page.Uses[i].Match)
+	})
+	o.optStr("next", page.Next)
+	return c.ok(page.Revision)
+}
+
+// useFields writes the entry of a list.
+func (o *jsonWriter) useFields(u *lock.Use) {
+	switch u.Kind {
+	case lock.KindLock:
+		o.lockFields(&u.Queue)
+	case lock.KindElection:
+		o.electionFields(&u.Queue)
+	case lock.KindSemaphore:
+		o.semaphoreFields(&u.Semaphore)
+	case lock.KindBarrier:
+		o.str("name", u.Name)
+		o.str("state", barrierState(false))
+		o.optStr("owner", u.Owner)
+		o.optTime("since", u.Since)
+	case lock.KindDoubleBarrier:
+		o.str("name", u.Name)
+		o.str("state", barrierState(u.Open))
+		o.optNum("count", int64(u.Count))
+		o.num("total", int64(u.Participants))
+	case lock.KindFence:
+		o.fenceFields(&lock.Fence{Name: u.Name, Token: u.Highest})
+	}
+}

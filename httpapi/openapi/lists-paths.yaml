@@ -1,0 +1,118 @@
+  /v1/names:
+    get:
+      operationId: listNames
+      tags: [locks]
+      summary: List the names of all kinds
+      description: |
+        Lists every use of a name, with its kind. One name can have several entries, such as a lock and
+        its fence. The parameter limit counts names.
+        The list is sorted by name, and has only names that the client may read.
+      parameters:
+        - {name: name, in: query, description: Only this name. Not with prefix., schema: {$ref: "#/components/schemas/Name"}}
+        - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/Contains"
+        - $ref: "#/components/parameters/OwnerPart"
+        - $ref: "#/components/parameters/AfterName"
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/MinRevision"
+      responses:
+        "200": {$ref: "#/components/responses/NamePage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/elections:
+    get:
+      operationId: listElections
+      tags: [elections]
+      summary: List the elections
+      description: |
+        Lists the elections whose leader is a Lockkeeper client or Curator's LeaderLatch. Other elections
+        of ZooKeeper clients appear as locks.
+        The list is sorted by name, and has only names that the client may read.
+      parameters:
+        - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/Contains"
+        - $ref: "#/components/parameters/OwnerPart"
+        - $ref: "#/components/parameters/AfterName"
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/MinRevision"
+      responses:
+        "200": {$ref: "#/components/responses/ElectionPage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/semaphores:
+    get:
+      operationId: listSemaphores
+      tags: [semaphores]
+      summary: List the semaphores
+      description: |
+        Lists the semaphores that have a limit or permits in use.
+        The list is sorted by name, and has only names that the client may read.
+      parameters:
+        - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/Contains"
+        - $ref: "#/components/parameters/OwnerPart"
+        - $ref: "#/components/parameters/AfterName"
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/MinRevision"
+      responses:
+        "200": {$ref: "#/components/responses/SemaphorePage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/barriers:
+    get:
+      operationId: listBarriers
+      tags: [barriers]
+      summary: List the closed barriers
+      description: |
+        Lists the barriers that Lockkeeper clients have closed.
+        The list is sorted by name, and has only names that the client may read.
+      parameters:
+        - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/Contains"
+        - $ref: "#/components/parameters/OwnerPart"
+        - $ref: "#/components/parameters/AfterName"
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/MinRevision"
+      responses:
+        "200": {$ref: "#/components/responses/BarrierPage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/double-barriers:
+    get:
+      operationId: listDoubleBarriers
+      tags: [barriers]
+      summary: List the double barriers
+      description: |
+        Lists the double barriers that have participants.
+        The list is sorted by name, and has only names that the client may read.
+      parameters:
+        - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/Contains"
+        - $ref: "#/components/parameters/OwnerPart"
+        - $ref: "#/components/parameters/AfterName"
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/MinRevision"
+      responses:
+        "200": {$ref: "#/components/responses/DoubleBarrierPage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}

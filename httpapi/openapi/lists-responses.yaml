@@ -1,0 +1,25 @@
+    NamePage:
+      description: A page of names.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/NamePage"}}}
+    ElectionPage:
+      description: A page of elections.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/ElectionPage"}}}
+    SemaphorePage:
+      description: A page of semaphores.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/SemaphorePage"}}}
+    BarrierPage:
+      description: A page of barriers.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/BarrierPage"}}}
+    DoubleBarrierPage:
+      description: A page of double barriers.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/DoubleBarrierPage"}}}

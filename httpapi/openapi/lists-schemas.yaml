@@ -1,0 +1,88 @@
+    Match: {$ref: "#/components/schemas/Contender", description: "With the parameter owner, the first holder or waiter that matches."}
+    ElectionRow:
+      type: object
+      required: [name, state, total]
+      additionalProperties: false
+      properties:
+        name: {$ref: "#/components/schemas/Name"}
+        state: {enum: [leader, none]}
+        leader: {$ref: "#/components/schemas/Candidate"}
+        total: {type: integer, minimum: 1, description: "Number of all candidates, including the leader."}
+        candidates: {type: array, maxItems: 0, items: {$ref: "#/components/schemas/Candidate"}, description: Empty in a list.}
+        match: {$ref: "#/components/schemas/Match"}
+    SemaphoreRow:
+      type: object
+      required: [name, limit, in_use, holding, waiting]
+      additionalProperties: false
+      properties:
+        name: {$ref: "#/components/schemas/Name"}
+        limit: {type: integer, minimum: 0, description: "Number of permits. 0 if it is not set."}
+        in_use: {type: integer, minimum: 0}
+        holding: {type: integer, minimum: 0}
+        waiting: {type: integer, minimum: 0}
+        match: {$ref: "#/components/schemas/Match"}
+    BarrierRow:
+      type: object
+      required: [name, state, since]
+      additionalProperties: false
+      properties:
+        name: {$ref: "#/components/schemas/Name"}
+        state: {enum: [closed]}
+        owner: {type: string}
+        since: {$ref: "#/components/schemas/Time"}
+    DoubleBarrierRow:
+      type: object
+      required: [name, state, total]
+      additionalProperties: false
+      properties:
+        name: {$ref: "#/components/schemas/Name"}
+        state: {enum: [open, closed]}
+        count: {$ref: "#/components/schemas/ParticipantCount"}
+        total: {type: integer, minimum: 1, description: Number of participants.}
+    NameRow:
+      type: object
+      required: [name, kind]
+      description: One use of a name. It also has the fields of an entry in the list of its kind.
+      properties:
+        name: {$ref: "#/components/schemas/Name"}
+        kind: {enum: [lock, election, semaphore, barrier, double_barrier, fence]}
+    NamePage:
+      type: object
+      required: [names, revision]
+      additionalProperties: false
+      properties:
+        names: {type: array, items: {$ref: "#/components/schemas/NameRow"}}
+        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        revision: {$ref: "#/components/schemas/Revision"}
+    ElectionPage:
+      type: object
+      required: [elections, revision]
+      additionalProperties: false
+      properties:
+        elections: {type: array, items: {$ref: "#/components/schemas/ElectionRow"}}
+        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        revision: {$ref: "#/components/schemas/Revision"}
+    SemaphorePage:
+      type: object
+      required: [semaphores, revision]
+      additionalProperties: false
+      properties:
+        semaphores: {type: array, items: {$ref: "#/components/schemas/SemaphoreRow"}}
+        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        revision: {$ref: "#/components/schemas/Revision"}
+    BarrierPage:
+      type: object
+      required: [barriers, revision]
+      additionalProperties: false
+      properties:
+        barriers: {type: array, items: {$ref: "#/components/schemas/BarrierRow"}}
+        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        revision: {$ref: "#/components/schemas/Revision"}
+    DoubleBarrierPage:
+      type: object
+      required: [double_barriers, revision]
+      additionalProperties: false
+      properties:
+        double_barriers: {type: array, items: {$ref: "#/components/schemas/DoubleBarrierRow"}}
+        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        revision: {$ref: "#/components/schemas/Revision"}

@@ -1,0 +1,192 @@
+package lock
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// A Kind says what a name is used as. One name can have several uses, for example as a lock and as its fence.
+type Kind string
+
+// The kinds of names.
+const (
+	KindLock          Kind = "lock"
+	KindElection      Kind = "election" // a lock whose holder is the candidate of a Lockkeeper client or of a LeaderLatch
+	KindSemaphore     Kind = "semaphore"
+	KindBarrier       Kind = "barrier" // closed by a Lockkeeper client; those of ZooKeeper clients look like any other znode
+	KindDoubleBarrier Kind = "double_barrier"
+	KindFence         Kind = "fence"
+)
+
+// A Query selects names for [Locker.Search]. An empty field does not restrict the result.
+type Query struct {
+	Kinds    []Kind
+	Name     string // the whole name; Prefix is then ignored
+	Prefix   string
+	After    string // only greater names
+	Contains string // a part of the name, in any case
+	// Owner is a part, in any case, of the owner of a holder, a waiter, a participant or a barrier, or of
+	// the label "host" or "address" of its session.
+	Owner   string
+	Limit   int                    // maximum number of names, at least 1
+	MayRead func(name string) bool // leaves out the names for which it returns false; may call the store
+}
+
+// MatchesName reports whether name has the part q.Contains.
+func (q *Query) MatchesName(name string) bool { return containsFold(name, q.Contains) }
+
+func (q *Query) wants(kind Kind) bool { return len(q.Kinds) == 0 || slices.Contains(q.Kinds, kind) }
+
+func containsFold(text, part string) bool {
+	return part == "" || strings.Contains(strings.ToLower(text), strings.ToLower(part))
+}
+
+// A Use describes one use of a name. Its Kind determines which other fields are set.
+type Use struct {
+	Name string
+	Kind Kind
+
+	Queue     Queue     // of a lock or an election, with its first contender only
+	Semaphore Semaphore // without Holders and Waiters
+	Match     Contender // the first holder or waiter that matches [Query].Owner; else its Token is 0
+
+	Owner        string    // the client that closed a barrier
+	Since        time.Time // when a barrier was closed
+	Open         bool      // a double barrier has opened
+	Count        int       // number of participants that open a double barrier; 0: not known
+	Participants int       // of a double barrier
+	Highest      Token     // the highest token that a fence has seen
+
+	first []contenderSnapshot // becomes Queue.Contenders
+	match *contenderSnapshot  // becomes Match
+}
+
+// A SearchPage is a part of the result of a search.
+type SearchPage struct {
+	Uses     []Use  // sorted by name; a page has all uses of its names
+	Next     string // the value of After for the following page; empty: this is the last
+	Revision int64  // at which the search began
+}
+
+// znodesPerStep is the number of znodes after which a search unlocks the tree, because the apply loop waits while the
+// tree is being read. A step does not end within a queue.
+const znodesPerStep = 250
+
+// Search returns the names in use that match q. It reads the tree in short steps, so the result is no snapshot: it
+// has every name that matches during the whole search. The error is [store.ErrBusy] if ctx ends before the search does.
+func (l *Locker) Search(ctx context.Context, q Query, fresh store.Read) (SearchPage, error) {
+	if err := l.store.WaitFresh(ctx, fresh); err != nil {
+		return SearchPage{}, err
+	}
+	q.Limit, q.Contains, q.Owner = max(q.Limit, 1), strings.ToLower(q.Contains), strings.ToLower(q.Owner)
+	s := &search{Query: q, locker: l}
+	page := SearchPage{Revision: l.store.Revision()}
+	for _, src := range s.sources() {
+		uses, err := s.scan(ctx, src)
+		if err != nil {
+			return SearchPage{}, err
+		}
+		page.Uses = append(page.Uses, uses...)
+	}
+	slices.SortStableFunc(page.Uses, func(a, b Use) int { return cmp.Compare(a.Name, b.Name) })
+	page.truncate(q.Limit)
+	for i := range page.Uses {
+		page.Uses[i].decode()
+	}
+	return page, nil
+}
+
+// truncate keeps the uses of the first limit names.
+func (p *SearchPage) truncate(limit int) {
+	for i := 1; i < len(p.Uses); i++ {
+		if p.Uses[i].Name == p.Uses[i-1].Name {
+			continue
+		}
+		if limit--; limit == 0 {
+			p.Uses, p.Next = p.Uses[:i], p.Uses[i-1].Name
+		}
+	}
+}
+
+// decode decodes the contenders, which would take too long while the tree is locked.
+func (u *Use) decode() {
+	u.Queue.Contenders = contenders(u.first)
+	if u.match != nil {
+		u.Match = u.match.contender()
+	}
+	if u.Kind == KindElection && u.Queue.Contenders[0].Owner == u.Queue.Contenders[0].Value {
+		u.Queue.Contenders[0].Owner = "" // the data is a bare value
+	}
+	u.first, u.match = nil, nil
+}
+
+// A search is one call of [Locker.Search].
+type search struct {
+	Query
+	locker   *Locker
+	examined int // znodes in the current step
+}
+
+// A source finds the uses of one kind.
+type source struct {
+	// paths returns, in order, the paths of up to limit names that may be in use. The names begin with prefix and are
+	// greater than after.
+	paths func(prefix, after string, limit int) []string
+	// describe fills in u if the path is in use and matches the owner. It runs while the tree is locked.
+	describe func(t *znode.Tree, path string, u *Use) bool
+}
+
+// scan returns the matching uses of a source. It stops at one more than the limit, which shows that a page follows.
+func (s *search) scan(ctx context.Context, src source) (found []Use, err error) {
+	for after := s.After; ; {
+		paths := []string{"/" + s.Name}
+		switch {
+		case s.Name == "":
+			paths = src.paths(s.Prefix, after, znodesPerStep)
+		case s.Name <= after:
+			paths = nil
+		}
+		if len(paths) == 0 {
+			return found, nil
+		}
+		after = lockName(paths[len(paths)-1])
+		paths = slices.DeleteFunc(paths, func(path string) bool { return !s.MatchesName(lockName(path)) })
+		for len(paths) > 0 {
+			var uses []Use
+			uses, paths = s.step(src, paths)
+			for i := range uses {
+				if s.MayRead != nil && !s.MayRead(uses[i].Name) {
+					continue
+				}
+				if found = append(found, uses[i]); len(found) > s.Limit {
+					return found, nil
+				}
+			}
+		}
+		if ctx.Err() != nil {
+			return nil, store.ErrBusy
+		}
+		runtime.Gosched() // the apply loop may wait for this processor
+	}
+}
+
+// step describes paths until it has examined znodesPerStep znodes. It returns the other paths as rest.
+func (s *search) step(src source, paths []string) (uses []Use, rest []string) {
+	s.locker.store.View(func(t *znode.Tree, _ int64) {
+		var u Use
+		for s.examined = 0; len(paths) > 0 && s.examined < znodesPerStep; paths = paths[1:] {
+			s.examined++
+			if u = (Use{Name: lockName(paths[0])}); src.describe(t, paths[0], &u) {
+				uses = append(uses, u)
+			}
+		}
+	})
+	return uses, paths
+}

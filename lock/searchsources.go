@@ -1,0 +1,220 @@
+package lock
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/barrierdata"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// A pathSet is a sorted set of paths.
+type pathSet = btree.Map[string, struct{}]
+
+// A recipeIndex has the paths that may be semaphores, barriers and double barriers, so that a search need not read all
+// znodes. The search checks each of them against the tree. The Locker's mutex guards the index.
+type recipeIndex struct{ semaphores, barriers, doubleBarriers pathSet }
+
+// indexChange updates the recipeIndex after a change of the znode n. It returns early for the znodes of locks.
+func (l *Locker) indexChange(t *znode.Tree, c *znode.Change, n *znode.Node) {
+	if n == nil || n.InQueue() {
+		return
+	}
+	if n.IsDirectory() && (c.Kind == znode.Created || c.Kind == znode.Deleted) {
+		if _, ok := znode.SemaphoreOf(c.Path); !ok {
+			return
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.recipes.update(t, n)
+}
+
+// update adds or removes the paths whose use depends on n, which may have been deleted.
+func (x *recipeIndex) update(t *znode.Tree, n *znode.Node) {
+	path := n.Path()
+	if n.Kind() == znode.Ephemeral {
+		if _, isPermit, _ := parseSemaphorePath(path); !isPermit {
+			dir, _ := znode.Split(path)
+			parent, ok := t.Get(dir)
+			include(&x.doubleBarriers, dir, ok && dir != "/" && parent.NumParticipants() > 0)
+		}
+		return
+	}
+	if semaphore, ok := znode.SemaphoreOf(path); ok && semaphore != "/" {
+		_, hasLimit := t.Get(znode.SemaphoreLimit(semaphore))
+		_, hasLeases := t.Get(znode.SemaphoreLeases(semaphore))
+		include(&x.semaphores, semaphore, hasLimit || hasLeases)
+	}
+	_, exists := t.Get(path)
+	include(&x.barriers, path, exists && barrierdata.MayBeBarrier(n.Data()))
+}
+
+func include(set *pathSet, path string, included bool) {
+	if included {
+		set.Set(path, struct{}{})
+	} else {
+		set.Delete(path)
+	}
+}
+
+// sources returns the sources of the kinds that the search wants.
+func (s *search) sources() (list []source) {
+	l := s.locker
+	add := func(wanted bool, set *pathSet, describe func(*znode.Tree, string, *Use) bool) {
+		if wanted {
+			list = append(list, source{func(prefix, after string, limit int) []string { return l.pathsIn(set, prefix, after, limit) }, describe})
+		}
+	}
+	add(s.wants(KindLock) || s.wants(KindElection), l.heldLocks, s.describeLock)
+	add(s.wants(KindSemaphore), &l.recipes.semaphores, s.describeSemaphore)
+	add(s.wants(KindBarrier), &l.recipes.barriers, s.describeBarrier)
+	add(s.wants(KindDoubleBarrier), &l.recipes.doubleBarriers, s.describeDoubleBarrier)
+	if s.wants(KindFence) && s.Owner == "" {
+		list = append(list, source{l.fencePaths, describeFence})
+	}
+	return list
+}
+
+// owns reports whether the search's owner matches the contender or participant n, which has the given owner.
+func (s *search) owns(t *znode.Tree, n *znode.Node, owner string) bool {
+	s.examined++
+	if containsFold(owner, s.Owner) {
+		return true
+	}
+	session, ok := t.Session(n.Owner())
+	return ok && (containsFold(session.Labels["host"], s.Owner) || containsFold(session.Labels["address"], s.Owner))
+}
+
+// firstMatch returns the first contender in the queue of dir that matches the search's owner, or nil.
+func (s *search) firstMatch(t *znode.Tree, dir *znode.Node) *znode.Node {
+	for n := range dir.Queue() {
+		if s.owns(t, n, string(ownerOf(n.Data()))) {
+			return n
+		}
+	}
+	return nil
+}
+
+func (s *search) describeLock(t *znode.Tree, path string, u *Use) bool {
+	dir, ok := t.Get(path)
+	if !ok || dir.QueueLen() == 0 || isSemaphoreQueue(t, path) {
+		return false
+	}
+	if s.Owner != "" {
+		n := s.firstMatch(t, dir)
+		if n == nil {
+			return false
+		}
+		u.match = new(s.locker.snapshot(t, n, positionOf(attempt.Lock, n)))
+	}
+	if u.Kind = KindLock; isCandidate(t, dir.QueueHead()) {
+		u.Kind = KindElection
+	}
+	if !s.wants(u.Kind) {
+		return false
+	}
+	u.Queue.Name = u.Name
+	u.first = s.locker.readQueue(t, &u.Queue, path, 1)
+	return true
+}
+
+// isCandidate reports whether the contender n is an election's candidate. Of the candidates of ZooKeeper clients,
+// only those of Curator's LeaderLatch differ from the contenders of a lock.
+func isCandidate(t *znode.Tree, n *znode.Node) bool {
+	if strings.Contains(n.Name(), latchInfix) {
+		return true
+	}
+	data := n.Data()
+	has := func(key string) bool { return bytes.Contains(data, []byte(key)) }
+	if len(data) == 0 || data[0] == '{' && !has(`"value":`) && !has(`"priority":`) && !has(`"election":`) {
+		return false // most locks need no JSON parser
+	}
+	if session, ok := t.Session(n.Owner()); !ok || session.FromZooKeeper() {
+		return false
+	}
+	c := decodeContenderData(data)
+	return c.Value != "" || c.Priority != 0 || c.Election
+}
+
+func (s *search) describeSemaphore(t *znode.Tree, path string, u *Use) bool {
+	u.Kind, u.Semaphore.Name = KindSemaphore, u.Name
+	if u.Semaphore.Limit, u.Semaphore.InUse = semaphoreUsage(t, path); u.Semaphore.Limit == 0 && u.Semaphore.InUse == 0 {
+		return false
+	}
+	if leases, ok := t.Get(znode.SemaphoreLeases(path)); ok {
+		s.examined += u.Semaphore.InUse
+		for n, count := range holdsInLeases(leases) {
+			u.Semaphore.Holding++
+			if s.Owner != "" && u.match == nil && s.owns(t, n, string(ownerOf(n.Data()))) {
+				u.match = new(snapshotPermits(t, n, 0, count))
+			}
+		}
+	}
+	if locks, ok := t.Get(znode.SemaphoreLocks(path)); ok {
+		u.Semaphore.Waiting = locks.QueueLen()
+		if s.Owner != "" && u.match == nil {
+			if n := s.firstMatch(t, locks); n != nil {
+				_, count, _ := znode.ParsePermitWaiter(n.Name())
+				ahead, _ := locks.Position(n.Name())
+				u.match = new(snapshotPermits(t, n, ahead+1, max(1, int(count)))) // Curator's waiters have no count
+			}
+		}
+	}
+	return s.Owner == "" || u.match != nil
+}
+
+func (s *search) describeBarrier(t *znode.Tree, path string, u *Use) bool {
+	n, ok := t.Get(path)
+	if !ok || n.Kind() == znode.Ephemeral {
+		return false
+	}
+	d, ok := barrierdata.DecodeBarrier(n.Data())
+	u.Kind, u.Owner, u.Since = KindBarrier, d.Owner, fromMillis(n.Stat().Mtime)
+	return ok && containsFold(d.Owner, s.Owner)
+}
+
+func (s *search) describeDoubleBarrier(t *znode.Tree, path string, u *Use) bool {
+	dir, ok := t.Get(path)
+	if !ok {
+		return false
+	}
+	s.examined += min(dir.NumChildren(), maxChildrenChecked)
+	if !HasDoubleBarrier(dir) {
+		return false
+	}
+	ready, ok := dir.Child("ready")
+	u.Kind, u.Open, u.Participants = KindDoubleBarrier, ok && !ready.IsDirectory(), dir.NumParticipants()
+	matches := s.Owner == ""
+	for n := range dir.Children() {
+		if !n.IsParticipant() {
+			continue
+		}
+		u.Count = max(u.Count, barrierdata.Count(n.Data()))
+		// The first test spares most participants the JSON parser, unless they have escaped characters.
+		matches = matches || s.owns(t, n, "") ||
+			(containsFold(string(n.Data()), s.Owner) || bytes.ContainsRune(n.Data(), '\\')) && containsFold(barrierdata.Decode(n.Data()).Owner, s.Owner)
+		if matches && u.Count > 0 {
+			break
+		}
+	}
+	return matches
+}
+
+// fencePaths is like listPaths for fences. A fence has no znode, so its path is only its name after a slash.
+func (l *Locker) fencePaths(prefix, after string, limit int) (paths []string) {
+	fences, _ := l.readFences(prefix, after, limit)
+	for _, f := range fences {
+		paths = append(paths, "/"+f.Name)
+	}
+	return paths
+}
+
+func describeFence(t *znode.Tree, _ string, u *Use) bool {
+	token, ok := t.Fence(u.Name)
+	u.Kind, u.Highest = KindFence, Token(token)
+	return ok
+}
