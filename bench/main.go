@@ -38,6 +38,7 @@
 //	typescript                   the TypeScript client, compared with redlock; 4 minutes
 //	sidecar                      memory and CPU of a sidecar with ten locks and an election; 4 minutes
 //	large                        a long queue, a long list, a session with 100,000 locks; 3 minutes
+//	search                       a search by owner among 100,000 locks, and acquires beside it; 30 seconds
 //	builds                       locks, hot and single, compared with the lockkeeper binaries in -others;
 //	                             1 minute for each binary
 //
@@ -119,6 +120,7 @@ var scenarios = []struct {
 	{"typescript", (*bench).typescript},
 	{"sidecar", (*bench).sidecar},
 	{"large", (*bench).large},
+	{"search", (*bench).search},
 	{"builds", (*bench).builds},
 }
 

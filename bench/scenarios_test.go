@@ -117,6 +117,12 @@ func TestLargeReportsItsGoal(t *testing.T) {
 	checkGoal(t, report, "large: longest cycle of another client", "locks closes")
 }
 
+func TestSearchReportsItsGoals(t *testing.T) {
+	report := runScaledScenario(t, "search", "0.01")
+	checkGoal(t, report, "search: longest search by owner", "locks")
+	checkGoal(t, report, "search: delay of the longest acquire", "without searches")
+}
+
 func TestStorageReportsItsGoals(t *testing.T) {
 	report := runScenario(t, "storage")
 	checkGoal(t, report, "recovery after SIGKILL at full load", "")
