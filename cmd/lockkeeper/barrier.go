@@ -36,7 +36,7 @@ func newBarrier(a *app) *cobra.Command {
 			"Double barriers let several participants start together, and continue when all have finished: see\n" +
 			"'barrier enter'.",
 	}
-	return parentCommand(cmd, newBarrierSet(a), newBarrierRemove(a), newBarrierWait(a), newBarrierEnter(a))
+	return parentCommand(cmd, newBarrierSet(a), newBarrierRemove(a), newBarrierWait(a), newBarrierList(a), newBarrierEnter(a))
 }
 
 func newBarrierSet(a *app) *cobra.Command {

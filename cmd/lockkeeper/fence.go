@@ -48,6 +48,7 @@ func newFenceList(a *app) *cobra.Command {
 		Args:    cobra.MaximumNArgs(1),
 	}
 	cmd.Flags().IntVar(&limit, "limit", 10_000, "maximum `number` of fences to list")
+	contains := cmd.Flags().String("contains", "", containsUsage)
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		if limit < 1 {
 			return &exit.UsageError{Err: errors.New("--limit: must be greater than 0")}
@@ -56,7 +57,7 @@ func newFenceList(a *app) *cobra.Command {
 		if len(args) > 0 {
 			prefix = lockName(args[0])
 		}
-		all, err := listFences(ctx, c, prefix, limit)
+		all, err := listFences(ctx, c, prefix, *contains, limit)
 		if err != nil {
 			return err
 		}
@@ -79,10 +80,11 @@ func newFenceList(a *app) *cobra.Command {
 }
 
 // listFences reads up to limit fences, page by page.
-func listFences(ctx context.Context, c *restclient.Client, prefix string, limit int) (fencePage, error) {
+func listFences(ctx context.Context, c *restclient.Client, prefix, contains string, limit int) (fencePage, error) {
 	all := fencePage{Fences: []fenceView{}}
 	for {
 		query := pageQuery(prefix, all.Next, min(limit-len(all.Fences), pageSize))
+		setIfGiven(query, "contains", contains)
 		query.Set("consistency", "linearizable")
 		var page fencePage
 		if err := c.Do(ctx, http.MethodGet, "/v1/fences", query, nil, &page); err != nil {

@@ -84,9 +84,10 @@ func newInspect(a *app) *cobra.Command {
 	blockers, asSemaphore := false, false
 	cmd := &cobra.Command{
 		Use:   "inspect NAME",
-		Short: "Show the holder and the waiters of a lock or semaphore",
+		Short: "Show a lock, semaphore, election or barrier, with its holders and waiters",
 		Long: "Inspect shows who holds a lock, since when and why, and who waits for it, with the expected wait.\n" +
-			"If the lock is free, it shows the semaphore NAME, if there is one. Exit code 3: there is no holder.",
+			"If the lock is free, it shows the semaphore, barrier or double barrier NAME, if there is one. Further\n" +
+			"uses of the name follow, such as its fence. Exit code 3: there is no holder, closed barrier or participant.",
 		Example: "  lockkeeper inspect orders/42\n" +
 			"  lockkeeper inspect orders/42 --json | jq -r .holder.owner",
 		Args:              oneArg("name the lock", "orders/42"),
@@ -94,7 +95,7 @@ func newInspect(a *app) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&blockers, "blockers", false, "also show what the holder itself waits for, who holds that, and so on")
 	cmd.Flags().BoolVar(&asSemaphore, "semaphore", false, "show the semaphore NAME, even if there is a lock of that name")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
+	return clientCommand(a, cmd, inspectAnyKind(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		name := lockName(args[0])
 		if asSemaphore {
 			raw, s, err := getSemaphore(ctx, c, name)
@@ -137,7 +138,7 @@ func newInspect(a *app) *cobra.Command {
 			return exit.With(exit.NotFound, exit.ErrSilent)
 		}
 		return err
-	})
+	}))
 }
 
 // expectedText formats the field expected_wait.

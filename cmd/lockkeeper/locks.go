@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
-// pageSize is the maximum number of locks that one request asks for.
+// pageSize is the maximum number of names that one request asks for.
 const pageSize = 500
 
 // A lockPage is a response of GET /v1/locks.
@@ -26,33 +27,52 @@ type lockPage struct {
 	Next  string     `json:"next"`  // name after which the next page begins; empty: this is the last
 }
 
+const (
+	listHelp = "The list is sorted by name. It has all names, or those that begin with PREFIX. Without a quorum, the\n" +
+		"command lists what one member knows, which may be outdated, and exits with 5."
+	containsUsage = "list only names that contain this `text`, in any case"
+)
+
 func newLocks(a *app) *cobra.Command {
-	var limit int
-	cmd := &cobra.Command{
+	return listCommand(a, &cobra.Command{
 		Use:   "locks [PREFIX]",
 		Short: "List locks and elections with their holders",
-		Long: "Locks lists the locks and elections that are held or waited for, in the order of their names: all, or\n" +
-			"those whose name begins with PREFIX. To see a semaphore, use 'lockkeeper inspect NAME --semaphore'.\n\n" +
-			"Without a quorum, it lists what one member knows, which may be outdated, and exits with 5.",
-		Example:           "  lockkeeper locks\n  lockkeeper locks orders/ --json",
-		Args:              cobra.MaximumNArgs(1),
+		Long: "Locks lists the locks and elections that are held or waited for. 'lockkeeper names' also lists semaphores,\n" +
+			"barriers and fences.\n\n" + listHelp,
+		Example:           "  lockkeeper locks\n  lockkeeper locks orders/ --json\n  lockkeeper locks --owner worker-7",
 		ValidArgsFunction: completeLocks(a),
-	}
-	cmd.Flags().IntVar(&limit, "limit", 10_000, "maximum `number` of locks to list")
+	}, func() *nameList {
+		return &nameList{route: "locks", header: "LOCK\tHOLDER\tSINCE\tTOKEN\tWAITING\tREASON", row: func(entry json.RawMessage, now time.Time) (string, error) {
+			var l lockView
+			err := json.Unmarshal(entry, &l)
+			return l.row(now), err
+		}}
+	})
+}
+
+// listCommand lets cmd print the list that choose returns, and adds the flags of all lists.
+func listCommand(a *app, cmd *cobra.Command, choose func() *nameList) *cobra.Command {
+	cmd.Args = cobra.MaximumNArgs(1)
+	limit := cmd.Flags().Int("limit", 10_000, "maximum `number` of names to list")
+	contains := cmd.Flags().String("contains", "", containsUsage)
+	owner := cmd.Flags().String("owner", "", "list only names with a holder, waiter or participant whose owner or host contains this `text`, in any case")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
-		if limit < 1 {
-			return &exit.UsageError{Err: fmt.Errorf("--limit: must be greater than 0")}
+		if *limit < 1 {
+			return &exit.UsageError{Err: errors.New("--limit: must be greater than 0")}
 		}
-		prefix := ""
+		if *owner == "" && cmd.Flags().Changed("owner") { // a script with an unset variable must not get all names
+			return &exit.UsageError{Err: errors.New("--owner: is empty; give a part of an owner or a host, or leave it out")}
+		}
+		l := choose()
+		l.client, l.contains, l.owner = c, *contains, *owner
 		if len(args) > 0 {
-			prefix = lockName(args[0])
+			l.prefix = lockName(args[0])
 		}
-		l := &lockLister{client: c, prefix: prefix}
 		list := l.printTable
 		if cfg.json {
 			list = l.printJSON
 		}
-		if err := list(ctx, a, limit); err != nil {
+		if err := list(ctx, a, *limit); err != nil {
 			return err
 		}
 		if l.stale {
@@ -62,88 +82,135 @@ func newLocks(a *app) *cobra.Command {
 	})
 }
 
-// A lockLister reads the list of locks page by page.
-type lockLister struct {
-	client *restclient.Client
-	prefix string
-	stale  bool // there is no quorum, so one member's view is listed
+// A nameList reads and prints a list of names, page by page.
+type nameList struct {
+	route  string // the path below /v1/
+	header string // of the table
+	row    func(entry json.RawMessage, now time.Time) (string, error)
+
+	client                  *restclient.Client
+	prefix, contains, owner string
+	stale                   bool // there is no quorum, so one member's view is listed
 }
 
-// fetchPage decodes a page of up to limit locks into page. after is Next of the previous page, or empty.
-// fetchPage asks for an up-to-date list. Without a quorum it falls back to one member's view, also for the
-// following pages.
-func (l *lockLister) fetchPage(ctx context.Context, after string, limit int, page any) error {
-	query := pageQuery(l.prefix, after, limit)
+// key returns the field of a response that has the entries.
+func (l *nameList) key() string { return strings.ReplaceAll(l.route, "-", "_") }
+
+// A namePage is a part of a nameList.
+type namePage struct {
+	entries  []json.RawMessage // may be empty even if a next page follows
+	Next     string            `json:"next"` // name after which the next page begins; empty: this is the last
+	Revision int64             `json:"revision"`
+}
+
+// fetchPage returns a page of up to limit names. after is Next of the previous page, or empty.
+func (l *nameList) fetchPage(ctx context.Context, after string, limit int) (page namePage, err error) {
+	query := pageQuery(l.prefix, after, min(limit, pageSize))
+	setIfGiven(query, "contains", l.contains)
+	setIfGiven(query, "owner", l.owner)
+	var raw json.RawMessage
+	if err := l.get(ctx, query, &raw); err != nil {
+		return page, err
+	}
+	var fields map[string]json.RawMessage
+	if err := errors.Join(json.Unmarshal(raw, &page), json.Unmarshal(raw, &fields), json.Unmarshal(fields[l.key()], &page.entries)); err != nil {
+		return page, fmt.Errorf("read the answer: %w", err)
+	}
+	return page, nil
+}
+
+// get asks for an up-to-date page. Without a quorum it falls back to one member's view, also for the following pages.
+func (l *nameList) get(ctx context.Context, query url.Values, page any) error {
 	if !l.stale {
 		query.Set("consistency", "linearizable")
 		first, cancel := restclient.WithShare(ctx, 2) // leaves half of the time for the second request
-		err := l.client.Do(first, http.MethodGet, "/v1/locks", query, nil, page)
+		err := l.client.Do(first, http.MethodGet, "/v1/"+l.route, query, nil, page)
 		cancel()
 		if exit.Code(err) != exit.Unavailable {
 			return err
 		}
 		query.Del("consistency")
 	}
-	err := l.client.Do(ctx, http.MethodGet, "/v1/locks", query, nil, page)
+	err := l.client.Do(ctx, http.MethodGet, "/v1/"+l.route, query, nil, page)
 	l.stale = err == nil
 	return err
 }
 
 func pageQuery(prefix, after string, limit int) url.Values {
 	query := url.Values{"limit": {strconv.Itoa(limit)}}
-	if prefix != "" {
-		query.Set("prefix", prefix)
-	}
-	if after != "" {
-		query.Set("after", after)
-	}
+	setIfGiven(query, "prefix", prefix)
+	setIfGiven(query, "after", after)
 	return query
 }
 
+func setIfGiven(query url.Values, key, value string) {
+	if value != "" {
+		query.Set(key, value)
+	}
+}
+
 // printTable prints each page as it arrives.
-func (l *lockLister) printTable(ctx context.Context, a *app, limit int) error {
+func (l *nameList) printTable(ctx context.Context, a *app, limit int) error {
 	table := terminal.NewTable(a.stdout)
-	fmt.Fprintln(table, "LOCK\tHOLDER\tSINCE\tTOKEN\tWAITING\tREASON")
+	if l.owner != "" {
+		l.header += "\tMATCH"
+	}
+	fmt.Fprintln(table, l.header)
 	for after := ""; limit > 0; {
-		var page lockPage
-		if err := l.fetchPage(ctx, after, min(limit, pageSize), &page); err != nil {
+		page, err := l.fetchPage(ctx, after, limit)
+		if err != nil {
 			return err
 		}
-		for _, lock := range page.Locks {
-			fmt.Fprintln(table, lock.row(time.Now()))
+		for _, entry := range page.entries {
+			row, err := l.row(entry, time.Now())
+			if err != nil {
+				return fmt.Errorf("read the answer: %w", err)
+			}
+			if l.owner != "" {
+				row += "\t" + matchText(entry)
+			}
+			fmt.Fprintln(table, row)
 		}
 		if err := table.Flush(); err != nil {
 			return fmt.Errorf("print the list: %w", err)
 		}
-		limit -= len(page.Locks)
+		limit -= len(page.entries)
 		if after = page.Next; after == "" {
 			return nil
 		}
-		if limit <= 0 {
-			fmt.Fprintln(a.stderr, "lockkeeper: there are more locks; raise --limit or give a longer PREFIX")
-		}
 	}
+	fmt.Fprintf(a.stderr, "lockkeeper: there are more %s; raise --limit or give a longer PREFIX\n", strings.ReplaceAll(l.route, "-", " "))
 	return nil
 }
 
-// printJSON prints one document with all locks, as the members sent them.
-func (l *lockLister) printJSON(ctx context.Context, a *app, limit int) error {
-	type rawPage struct {
-		Locks    []json.RawMessage `json:"locks"`
-		Next     string            `json:"next,omitempty"`
-		Revision int64             `json:"revision"`
-		Stale    bool              `json:"stale,omitempty"` // there is no quorum
+// matchText describes the holder or waiter of an entry that matches --owner.
+func matchText(entry json.RawMessage) string {
+	var u nameUse
+	if json.Unmarshal(entry, &u) != nil || u.Match == nil {
+		return "-"
 	}
-	all := rawPage{Locks: []json.RawMessage{}}
-	for {
-		var page rawPage
-		if err := l.fetchPage(ctx, all.Next, min(limit, pageSize), &page); err != nil {
+	return u.Match.who() + " (" + terminal.Printable(u.Match.State) + ")"
+}
+
+// printJSON prints one document with all entries, as the members sent them.
+func (l *nameList) printJSON(ctx context.Context, a *app, limit int) error {
+	entries := []json.RawMessage{}
+	for after := ""; ; {
+		page, err := l.fetchPage(ctx, after, limit-len(entries))
+		if err != nil {
 			return err
 		}
-		all.Locks = append(all.Locks, page.Locks...)
-		all.Next, all.Revision, all.Stale = page.Next, page.Revision, l.stale
-		if limit -= len(page.Locks); page.Next == "" || limit <= 0 {
-			return terminal.WriteJSON(a.stdout, all)
+		entries, after = append(entries, page.entries...), page.Next
+		if after != "" && len(entries) < limit {
+			continue
 		}
+		all := map[string]any{l.key(): entries, "revision": page.Revision}
+		if after != "" {
+			all["next"] = after
+		}
+		if l.stale {
+			all["stale"] = true
+		}
+		return terminal.WriteJSON(a.stdout, all)
 	}
 }

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+)
+
+// A nameUse is an entry of any list of names. Its kind determines which fields it has.
+type nameUse struct {
+	Name  string      `json:"name"`
+	Kind  string      `json:"kind"` // only in the response of GET /v1/names
+	State string      `json:"state"`
+	Match *queueEntry `json:"match"` // the first holder or waiter that matches --owner
+
+	Holder  *queueEntry `json:"holder"`  // of a lock
+	Leader  *candidate  `json:"leader"`  // of an election
+	Waiting int         `json:"waiting"` // for a lock or a semaphore
+	Total   int         `json:"total"`   // candidates of an election, or participants of a double barrier
+	Limit   int         `json:"limit"`   // of a semaphore; 0: none set
+	InUse   int         `json:"in_use"`  // permits of a semaphore
+	Owner   string      `json:"owner"`   // that closed a barrier
+	Since   time.Time   `json:"since"`   // when a barrier was closed
+	Count   int         `json:"count"`   // participants that open a double barrier; 0: unknown
+	Highest int64       `json:"highest"` // token of a fence
+}
+
+func (u *nameUse) kindText() string {
+	return terminal.Printable(strings.ReplaceAll(u.Kind, "_", " "))
+}
+
+// summary describes the state in a few words.
+func (u *nameUse) summary(now time.Time) string {
+	switch {
+	case u.Holder != nil && u.State == "resting":
+		return fmt.Sprintf("lock-delay after %s, %d waiting", u.Holder.who(), u.Waiting)
+	case u.Holder != nil:
+		return fmt.Sprintf("held by %s for %s, %d waiting", u.Holder.who(), terminal.DurationText(now, u.Holder.Since), u.Waiting)
+	case u.Leader != nil:
+		text := fmt.Sprintf("led by %s for %s, %d waiting", u.Leader.who(), terminal.DurationText(now, u.Leader.Since), u.Total-1)
+		if u.Leader.Owner != "" && u.Leader.Value != "" {
+			text += ", value " + terminal.Printable(u.Leader.Value)
+		}
+		return text
+	case u.Kind == "semaphore" && u.Limit == 0:
+		return fmt.Sprintf("%d permits in use, %d waiting", u.InUse, u.Waiting)
+	case u.Kind == "semaphore":
+		return fmt.Sprintf("%d of %d permits in use, %d waiting", u.InUse, u.Limit, u.Waiting)
+	case u.Kind == "barrier" && u.Owner == "":
+		return "closed for " + terminal.DurationText(now, u.Since)
+	case u.Kind == "barrier":
+		return fmt.Sprintf("closed by %s for %s", terminal.Printable(u.Owner), terminal.DurationText(now, u.Since))
+	case u.Kind == "double_barrier":
+		return terminal.Printable(u.State) + ", participants: " + participantsText(u.Total, u.Count)
+	case u.Kind == "fence":
+		return fmt.Sprintf("highest token %d", u.Highest)
+	}
+	return terminal.Printable(u.State)
+}
+
+// participantsText returns a text such as "2 of 3". count is 0 if it is not known.
+func participantsText(total, count int) string {
+	if count == 0 {
+		return fmt.Sprint(total)
+	}
+	return fmt.Sprintf("%d of %d", total, count)
+}
+
+// useList returns the list at /v1/route of the names of one kind or, if kind is empty, of all kinds.
+func useList(route, kind string) *nameList {
+	header := strings.ToUpper(strings.ReplaceAll(kind, "_", "-")) + "\tSTATE"
+	if kind == "" {
+		header = "NAME\tKIND\tSTATE"
+	}
+	return &nameList{route: route, header: header, row: func(entry json.RawMessage, now time.Time) (string, error) {
+		u := nameUse{Kind: kind}
+		err := json.Unmarshal(entry, &u)
+		if kind == "" {
+			return terminal.Printable(u.Name) + "\t" + u.kindText() + "\t" + u.summary(now), err
+		}
+		return terminal.Printable(u.Name) + "\t" + u.summary(now), err
+	}}
+}
+
+func newNames(a *app) *cobra.Command {
+	return listCommand(a, &cobra.Command{
+		Use:     "names [PREFIX]",
+		Short:   "List everything in use, or everything of one owner",
+		Long:    "Names lists the locks, elections, semaphores, barriers and fences in use.\n\n" + listHelp,
+		Example: "  lockkeeper names --owner worker-7\n  lockkeeper names --contains invoice",
+	}, func() *nameList { return useList("names", "") })
+}
+
+func newSemaphores(a *app) *cobra.Command {
+	return listCommand(a, &cobra.Command{
+		Use:     "semaphores [PREFIX]",
+		Short:   "List semaphores with their permits",
+		Long:    "Semaphores lists the semaphores that have a limit or permits in use.\n\n" + listHelp,
+		Example: "  lockkeeper semaphores\n  lockkeeper semaphores --owner worker-7",
+	}, func() *nameList { return useList("semaphores", "semaphore") })
+}
+
+func newElections(a *app) *cobra.Command {
+	return listCommand(a, &cobra.Command{
+		Use:   "elections [PREFIX]",
+		Short: "List elections with their leaders",
+		Long: "Elections lists the elections that have a leader. If the leader is a ZooKeeper client other than Curator's\n" +
+			"LeaderLatch, the election looks like a lock: see 'lockkeeper locks'.\n\n" + listHelp,
+		Example: "  lockkeeper elections\n  lockkeeper elections --owner worker-7",
+	}, func() *nameList { return useList("elections", "election") })
+}
+
+func newBarrierList(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "list [PREFIX]",
+		Short:   "List closed barriers, or double barriers",
+		Long:    "List lists the barriers that Lockkeeper clients have closed.\n\n" + listHelp,
+		Example: "  lockkeeper barrier list\n  lockkeeper barrier list --double",
+	}
+	double := cmd.Flags().Bool("double", false, "list the double barriers that have participants instead")
+	return listCommand(a, cmd, func() *nameList {
+		if *double {
+			return useList("double-barriers", "double_barrier")
+		}
+		return useList("barriers", "barrier")
+	})
+}
