@@ -39,7 +39,7 @@ type proxy struct {
 type link struct {
 	number, member int
 	client, server *websocket.Conn
-	requests       map[uint64]*packet // by id
+	requests       map[uint64]*packet // the latest with each id
 	lingers        bool               // the member does not learn that the client's connection has ended
 }
 
@@ -48,7 +48,7 @@ type packet struct {
 	wire.Frame
 	link     *link
 	toMember bool
-	request  *packet // of an answer; otherwise nil
+	request  *packet // of an answer or a WAITING; otherwise nil
 	arrived  time.Time
 }
 
@@ -142,7 +142,7 @@ func (p *proxy) passes(k *packet) bool {
 	defer p.mu.Unlock()
 	if k.toMember {
 		k.link.requests[k.ID] = k
-	} else if k.Kind == wire.OK || k.Kind == wire.Error {
+	} else if k.Kind == wire.OK || k.Kind == wire.Error || k.Kind == wire.Waiting {
 		k.request = k.link.requests[k.ID]
 	}
 	p.packets = append(p.packets, k)
@@ -289,7 +289,7 @@ func frames(kinds ...wire.Kind) filter {
 }
 
 func answerTo(request filter) filter {
-	return func(k *packet) bool { return k.request != nil && request(k.request) }
+	return func(k *packet) bool { return k.request != nil && k.Kind != wire.Waiting && request(k.request) }
 }
 
 // acquires matches the requests that join the queue of the command's name.

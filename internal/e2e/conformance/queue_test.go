@@ -262,10 +262,7 @@ func abandonAtEachMoment(d *driver, newCommand func() command, cancel bool) {
 
 	// queued matches the answer or push with which the member reports that a request waits.
 	queued := func(l command) filter {
-		return func(k *packet) bool {
-			request := k.link.requests[k.ID]
-			return !k.toMember && request != nil && acquires(l)(request)
-		}
+		return func(k *packet) bool { return k.request != nil && acquires(l)(k.request) }
 	}
 	d.trace.add("the client waits in the queue")
 	l = newCommand()
