@@ -35,7 +35,7 @@ func (b *bench) search(ctx context.Context) (err error) {
 	}
 	n := b.scaleOps(searchLocks, searchCallers)
 	if _, err := runOps(ctx, searchCallers, n, p.cpu, func(ctx context.Context, caller, i int) error {
-		_, err := s.Mutex(fmt.Sprintf("bench/search/%d/%d", i, caller)).Lock(ctx, sdk.WithLockOwner(fmt.Sprintf("app@host-%d:4711", caller)))
+		_, err := s.Mutex(fmt.Sprintf("bench/search/%d/%d", i, caller), sdk.WithLockOwner(fmt.Sprintf("app@host-%d:4711", caller))).Lock(ctx)
 		return err
 	}); err != nil {
 		return err
