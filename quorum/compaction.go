@@ -11,17 +11,23 @@ import (
 
 // compactLoop removes old revisions from the databases of all members while this member leads. Etcd's own
 // auto-compaction runs only every five minutes, and in that time a busy lock service writes gigabytes.
+//
+// Each compaction reads the whole database, so only a member that writes much compacts before CompactEvery has passed.
 func (m *Member) compactLoop() {
-	tick := time.Tick(m.cfg.CompactEvery)
+	const ticksPerInterval = 5
+	tick := time.Tick(m.cfg.CompactEvery / ticksPerInterval)
+	ticks, written := 0, int64(0) // since the last compaction; up to the last compaction
 	for {
 		select {
 		case <-tick:
 		case <-m.ctx.Done():
 			return
 		}
-		if !m.IsLeader() {
+		ticks++
+		if !m.IsLeader() || ticks < ticksPerInterval && m.written.total()-written < m.cfg.KeepBytes/2 {
 			continue
 		}
+		ticks, written = 0, m.written.total()
 		if err := m.compact(); err != nil && m.ctx.Err() == nil {
 			m.log.Warn("cannot start compaction", "err", err)
 		}
@@ -83,6 +89,13 @@ func (w *writtenBytes) add(revision int64, bytes int) {
 	if n := len(w.marks); n == 0 || w.bytes-w.marks[n-1].bytes >= markStep {
 		w.marks = append(w.marks, writeMark{revision, w.bytes})
 	}
+}
+
+// total returns the number of bytes written since the start.
+func (w *writtenBytes) total() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.bytes
 }
 
 // recount forgets all writes, and returns a function that adds each stored change and passes it to fn. So KeepBytes

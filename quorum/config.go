@@ -19,7 +19,7 @@ const (
 	DefaultElection      = time.Second
 	DefaultCompactEvery  = 5 * time.Second
 	DefaultKeepRevisions = 10_000
-	DefaultKeepBytes     = 256 << 20
+	DefaultKeepBytes     = 16 << 20
 	DefaultCompareEvery  = time.Minute
 )
 
@@ -106,7 +106,8 @@ type Config struct {
 
 	// CompactEvery is the interval at which the leader removes old revisions, if [Member.AllowCompaction] allows
 	// it. It keeps the last KeepRevisions revisions, or fewer if their size exceeds about KeepBytes
-	// bytes. A [Watch] that still needs a removed revision ends with ErrGap. Zero: the defaults.
+	// bytes. The interval is shorter if the leader writes more than half of KeepBytes in it. A [Watch] that still
+	// needs a removed revision ends with ErrGap. Zero: the defaults.
 	CompactEvery  time.Duration
 	KeepRevisions int64
 	KeepBytes     int64

@@ -15,7 +15,7 @@ import (
 // These values let compaction keep up with a busy lock service, and limit the raft log in memory. They were chosen by
 // measurements.
 const (
-	snapshotCount    = 2000 // log entries between two raft snapshots
+	snapshotCount    = 1000 // log entries between two raft snapshots; the log files keep those since the last one
 	catchUpEntries   = 2000 // log entries kept in memory for a slow follower, whatever their size; see padLoop
 	compactionBatch  = 5000 // revisions that one step of a compaction removes; compactionPause follows each step
 	compactionPause  = time.Millisecond
@@ -51,6 +51,7 @@ func (r *resolvedConfig) embedConfig(mode startMode, socket string, exit *exitSt
 
 	c.SnapshotCount, c.SnapshotCatchUpEntries = snapshotCount, catchUpEntries
 	c.AutoCompactionRetention = "0" // off: see compactLoop
+	c.MaxWalFiles = 0 // off: see purgeLoop
 	c.CompactionBatchLimit, c.CompactionSleepInterval = compactionBatch, compactionPause
 	c.BackendBatchLimit = backendBatch
 	// The quota is off: above it, etcd would reject every transaction with a put, and so every batch of package store.

@@ -55,6 +55,12 @@ func CorruptValue(m *Member, key string) error {
 // OpenSnapshotReader starts to read m's database, as etcd does for a member that is far behind.
 func OpenSnapshotReader(m *Member) io.Closer { return m.server.Backend().Snapshot() }
 
+// StopEtcd stops m's etcd without closing m.
+func StopEtcd(m *Member) { m.server.HardStop() }
+
+// PurgeWAL removes old log files now.
+func PurgeWAL(m *Member) error { return m.purgeWAL() }
+
 // RevokeLeases revokes all etcd leases and returns their number.
 func RevokeLeases(ctx context.Context, m *Member) (int, error) {
 	list, err := m.server.LeaseLeases(ctx, &etcdserverpb.LeaseLeasesRequest{})

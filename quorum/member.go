@@ -131,6 +131,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	m.tasks.Go(m.watchExit)
 	m.tasks.Go(m.compactLoop)
 	m.tasks.Go(m.padLoop)
+	m.tasks.Go(m.purgeLoop)
 	m.tasks.Go(m.compareLoop)
 	return m, nil
 }
@@ -155,6 +156,7 @@ func (m *Member) tryStartEtcd(ctx context.Context, mode startMode) error {
 	if err != nil {
 		return err
 	}
+	setWALFileSize()
 	conf := m.cfg.embedConfig(mode, socket, m.exit, m.register)
 	type started struct {
 		etcd *embed.Etcd

@@ -131,6 +131,7 @@ func prepareDataDir(dir string) (workDir string, err error) {
 // buildDataDir lets etcd create the data directory, and then applies ops. On a fatal error, such as
 // a full disk, etcd panics or ends the calling goroutine, so it runs in a separate goroutine.
 func (r *resolvedConfig) buildDataDir(config snapshot.RestoreConfig, ops []Op) (revision int64, err error) {
+	setWALFileSize()
 	exit := newExitState()
 	log := newZap(r.Logger, exit)
 	err = ErrStopped // remains if a fatal log entry ends the goroutine

@@ -16,7 +16,7 @@ import (
 
 // Limits of checkpoints.
 const (
-	checkpointLogBytes = 32 << 20    // a checkpoint begins when the batches since the last one have about this size
+	checkpointLogBytes = 16 << 20    // a checkpoint begins when the batches since the last one have about this size
 	diskFullInterval   = time.Second // between checkpoints while the disk is full
 	revisionOverhead   = 512         // approximate size of a batch in the database, without its value
 	checkpointTxnOps   = 100         // soft limit of a transaction's operations; more would delay the batches behind it

@@ -1,0 +1,80 @@
+package quorum_test
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/quorum"
+)
+
+func logFiles(t *testing.T, cfg quorum.Config) []string {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(cfg.DataDir, "member", "wal", "*.wal"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
+// fillLogFiles starts a member, and writes three log files with too few entries for a raft snapshot.
+func fillLogFiles(t *testing.T) (*quorum.Member, quorum.Config) {
+	t.Helper()
+	cfg := quorumtest.Config(t, "m1")
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	for range 20 {
+		put(t, m, "large", strings.Repeat("x", 1<<20))
+	}
+	if files := logFiles(t, cfg); len(files) != 3 {
+		t.Fatalf("20 MiB are in the log files %v; want three", files)
+	}
+	return m, cfg
+}
+
+// checkRestart starts a closed member, which must have the given revision.
+func checkRestart(t *testing.T, cfg quorum.Config, revision int64) {
+	t.Helper()
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	if got := m.Revision(); got != revision {
+		t.Errorf("revision after the restart = %d; want %d", got, revision)
+	}
+}
+
+func TestLogFilesBeforeASnapshotAreRemoved(t *testing.T) {
+	m, cfg := fillLogFiles(t)
+	var last int64
+	for range 1100 { // enough for a snapshot
+		last = put(t, m, "small", "1")
+	}
+	quorumtest.Eventually(t, "one log file remains", func() bool { return len(logFiles(t, cfg)) == 1 })
+	quorumtest.Close(t, m)
+	checkRestart(t, cfg, last)
+}
+
+func TestLogFilesSinceASnapshotAreKept(t *testing.T) {
+	for _, test := range []struct {
+		name string
+		stop func(*quorum.Member)
+	}{
+		{"while etcd runs", func(*quorum.Member) {}},
+		{"after etcd has stopped by itself, which unlocks them", quorum.StopEtcd},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			m, cfg := fillLogFiles(t)
+			files, last := logFiles(t, cfg), put(t, m, "small", "1")
+			test.stop(m)
+			if err := quorum.PurgeWAL(m); err != nil {
+				t.Fatal(err)
+			}
+			if got := logFiles(t, cfg); !slices.Equal(got, files) {
+				t.Fatalf("log files = %v; want %v", got, files)
+			}
+			quorumtest.Close(t, m)
+			checkRestart(t, cfg, last)
+		})
+	}
+}
