@@ -51,7 +51,7 @@ func (r *resolvedConfig) embedConfig(mode startMode, socket string, exit *exitSt
 
 	c.SnapshotCount, c.SnapshotCatchUpEntries = snapshotCount, catchUpEntries
 	c.AutoCompactionRetention = "0" // off: see compactLoop
-	c.MaxWalFiles = 0 // off: see purgeLoop
+	c.MaxWalFiles = 0               // off: see purgeLoop
 	c.CompactionBatchLimit, c.CompactionSleepInterval = compactionBatch, compactionPause
 	c.BackendBatchLimit = backendBatch
 	// The quota is off: above it, etcd would reject every transaction with a put, and so every batch of package store.
