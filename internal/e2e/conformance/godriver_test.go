@@ -195,7 +195,7 @@ func (k *goCall) release() error {
 	return unlock(context.Background())
 }
 
-func emit(e event) { fmt.Println(e) }
+func emit(e event) { fmt.Fprintln(os.Stdout, e) }
 
 func reply(id int, err error) {
 	if err == nil {

@@ -72,14 +72,14 @@ func (p *proxy) serve(w http.ResponseWriter, r *http.Request, member int, url st
 	p.streams.Add(1)
 	defer p.streams.Done()
 	protocols := []string{wire.Subprotocol}
-	server, _, err := websocket.Dial(p.ctx, url+r.URL.Path, &websocket.DialOptions{Subprotocols: protocols}) //nolint:bodyclose // Dial closes it
+	server, _, err := websocket.Dial(p.ctx, url+r.URL.Path, &websocket.DialOptions{Subprotocols: protocols})
 	if err != nil {
-		panic(http.ErrAbortHandler) // closes the client's connection
+		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http then closes the connection without an answer
 	}
 	defer server.CloseNow()
 	l := &link{member: member, server: server, requests: map[uint64]*packet{}}
 	if !p.accept(w, r, l) {
-		panic(http.ErrAbortHandler)
+		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http then closes the connection without an answer
 	}
 	var wg sync.WaitGroup
 	wg.Go(func() {
