@@ -7,6 +7,7 @@ from support import PATIENCE, eventually
 
 import lockkeeper
 from lockkeeper import Lost, _clock
+from lockkeeper._session import Patience
 
 
 @pytest.fixture
@@ -85,3 +86,13 @@ def test_the_portable_clock_takes_the_larger_step(monkeypatch):
     assert advance(2, -500) == 2  # the wall clock is set back
     assert advance(0, 60) == 60  # which hides no later suspend
     assert advance(0.25, 0) + advance(0, 0.25) == 0.25  # two clocks that tick in turn count once
+
+
+def test_slow_answers_make_the_client_more_patient():
+    patience = Patience()
+    assert [patience.seconds(ttl) for ttl in (2, 15, 3600)] == [0.5, 2.5, 5]
+    patience.record(0.5)
+    assert [patience.seconds(ttl) for ttl in (0.5, 1.5, 2, 15)] == [0.5, 0.75, 1, 2.5]
+    for _ in range(5):
+        patience.record(0.001)
+    assert patience.seconds(2) == 0.5

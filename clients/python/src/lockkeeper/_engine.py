@@ -22,7 +22,7 @@ from ._calls import UNANSWERED, Call, Calls
 from ._connector import Connector
 from ._errors import Error, frame_error
 from ._latch import Latch
-from ._session import Session, patience
+from ._session import Patience, Session
 from ._stream import Stream, forget_streams
 from ._wire import Frame, Kind
 
@@ -52,6 +52,7 @@ class Engine:
         self._ttl, self._request_timeout = core.ttl, core.request_timeout
         self._pid = os.getpid()
         self._stream: Stream | None = None
+        self._patience = Patience()
         self._renewal: Call | None = None
         self._renewal_sent = self._paused = self._wake_at = 0.0
         self._stop_at = math.inf
@@ -151,6 +152,9 @@ class Engine:
         self._wake_at = min(self._wake_at, when)
         return False
 
+    def _answer_timeout(self) -> float:
+        return self._patience.seconds(self.session.ttl if self.session else self._ttl)
+
     def _step(self, readable: bool) -> None:
         if self.session and self.session.has_ended():
             self._end_session(self.session.cause)
@@ -171,7 +175,7 @@ class Engine:
         except OSError as error:
             self._disconnect(str(error))
         if not self._stream and (self.session or self.calls) and self._due(self.connector.next_at):
-            self.connector.attempt(patience(self.session.ttl if self.session else self._ttl))
+            self.connector.attempt(self._answer_timeout())
             self._due(self.connector.next_at)
         if self.session and self._due(self.session.safe_until):
             self._wake_at = 0
@@ -191,7 +195,7 @@ class Engine:
         if not session and not self.calls:
             self._disconnect("")
             return
-        limit = self._request_timeout if session else patience(self._ttl)  # no keepalive tests the member
+        limit = self._request_timeout if session else self._answer_timeout()  # no keepalive tests it
         if now >= self.calls.oldest_send_time() + limit:
             raise TimeoutError("the member did not answer a request in time")
         if session:
@@ -202,7 +206,8 @@ class Engine:
                 )
                 self._renewal_sent = now
                 self.calls.send(self._renewal, now, stream.hello.max_frame)
-            if self._renewal and self._due(self._renewal_sent + patience(session.ttl)):
+            if self._renewal and self._due(self._renewal_sent + self._answer_timeout()):
+                self._patience.record(self._answer_timeout())
                 raise TimeoutError("the member did not renew the session in time")
         if not session or session.attached:
             self.calls.send_backlog(session.id if session else 0, now, stream.hello)
@@ -251,7 +256,7 @@ class Engine:
         if answer is UNANSWERED:
             session.late_attaches += request.kind != Kind.TOUCH
         elif answer.code == "too_many_requests":
-            session.renew_at = _clock.now() + min(answer.retry_ms / 1000, patience(session.ttl))
+            session.renew_at = _clock.now() + min(answer.retry_ms / 1000, self._answer_timeout())
         elif answer.kind == Kind.ERROR and request.kind == Kind.OPEN:
             self._reject(frame_error("open a session", answer))
         elif answer.kind == Kind.ERROR:
@@ -259,6 +264,7 @@ class Engine:
         elif lost := [each for each in answer.lost if each.session == session.id]:
             self._end_session(lost[0].cause)
         else:
+            self._patience.record(_clock.now() - self._renewal_sent)
             session.renewed(request, self._renewal_sent, answer)
             if request.kind == Kind.ATTACH:
                 tokens = (contender.token for contender in answer.contenders)

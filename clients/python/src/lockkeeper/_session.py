@@ -15,11 +15,25 @@ if TYPE_CHECKING:
 CLOCK_TOLERANCE = 0.999  # the members' clocks may run 0.1 % faster
 MAX_KEEPALIVE_INTERVAL = 10.0
 MIN_PATIENCE, MAX_PATIENCE = 0.5, 5.0
+LOADED_PATIENCE = 1.0  # replaces the minimum while answers are slow
 
 
-def patience(ttl: float) -> float:
-    """Return how long a member may take to answer before the client tries another one."""
-    return min(max(ttl / 6, MIN_PATIENCE), MAX_PATIENCE)
+class Patience:
+    """How long a member may take to answer before the client tries another one.
+
+    Under overload all members are slow. A client with a short TTL that keeps changing them loses its locks.
+    """
+
+    def __init__(self) -> None:
+        self._slow = 0.0  # the longest recent latency
+
+    def record(self, latency: float) -> None:
+        """Record the latency of a renewal, or the time after which the client has given it up."""
+        self._slow = max(latency, 0.75 * self._slow)
+
+    def seconds(self, ttl: float) -> float:
+        under_load = min(4 * self._slow, LOADED_PATIENCE, ttl / 2)
+        return min(max(ttl / 6, under_load, MIN_PATIENCE), MAX_PATIENCE)
 
 
 class Session:

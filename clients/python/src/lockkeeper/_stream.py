@@ -114,12 +114,12 @@ class Stream:
             request.headers["Authorization"] = f"Bearer {secret}"
         self._protocol.send_request(request)
         self.send(())
+        if self.endpoint.scheme == "http" and self.socket.recv(12, socket.MSG_PEEK) == b"HTTP/1.0 400":
+            raise Unavailable("the member speaks HTTPS; write https://")  # only its TLS layer uses HTTP/1.0
         while self._protocol.state is State.CONNECTING and self._protocol.handshake_exc is None:
             for event in self._read():
                 if isinstance(event, http11.Response) and event.status_code != 101:
                     raise _refusal(event)
-        if "HTTP/1.0 400" in str(getattr(self._protocol.handshake_exc, "__cause__", "")):
-            raise Unavailable("the member speaks HTTPS; write https://")  # only its TLS layer uses HTTP/1.0
         if self._protocol.subprotocol != SUBPROTOCOL:
             raise Unavailable(f"it opened no stream; perhaps {_WRONG_PORT}")
 
