@@ -39,7 +39,7 @@ func (s *Service) EnterBarrier(ctx context.Context, r *Request) (p barrier.Parti
 	}
 	return s.Barriers.Enter(ctx, barrier.Entry{
 		Name: r.Name, ID: r.Participant, RequestID: r.RequestID, Attempt: r.Attempt, Session: r.Session, Generation: r.Generation, TTL: r.TTL, Labels: r.Labels,
-		Count: r.Count, Owner: r.Owner, Protocol: r.Protocol, ClientKeepsAlive: r.ClientKeepsAlive, OnWait: onWait(r),
+		Count: r.Count, Owner: r.Owner, Protocol: r.Protocol, Origin: r.Origin, ClientKeepsAlive: r.ClientKeepsAlive, OnWait: onWait(r),
 	}, r.Wait)
 }
 

@@ -29,6 +29,7 @@ type Entry struct {
 	Count      int               // number of participants that the barrier opens for
 	Owner      string            // shown to people
 	Protocol   string            // the client's protocol: "rest" or "stream"
+	Origin     znode.Origin      // of the one-shot session's client
 
 	// ClientKeepsAlive means that the client sends keepalives itself, and computes from them how long its
 	// session lives. Enter then does not wait for a confirmed keepalive, and returns no Deadline. It
@@ -191,7 +192,7 @@ func (b *Barriers) start(ctx context.Context, e *participation) error {
 		if r.RequestID != "" { // each round has its own session
 			key += "\x00" + r.RequestID
 		}
-		op, err := b.core.OneShotOp(ctx, &e.Acquisition, lease.Options{TTL: r.TTL, Labels: r.Labels, Protocol: r.Protocol}, key)
+		op, err := b.core.OneShotOp(ctx, &e.Acquisition, lease.Options{TTL: r.TTL, Labels: r.Labels, Protocol: r.Protocol, Origin: r.Origin}, key)
 		if err != nil {
 			return err
 		}

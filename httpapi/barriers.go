@@ -66,7 +66,7 @@ func (c *call) sendDoubleBarrier(g barrier.DoubleBarrierState) error {
 		o.optSession("session", p.Session)
 		o.optNum("count", int64(p.Count))
 		o.optStr("owner", p.Owner)
-		o.optStr("door", p.Protocol) // "door" is the old word for protocol
+		o.protocol(p.Protocol)
 		o.optTime("since", p.Since)
 	})
 	return c.ok(g.Revision)

@@ -51,7 +51,7 @@ func (o *jsonWriter) actors(name string, list []lock.BlockedActor) {
 		k := &list[i]
 		o.optSession("session", k.Session)
 		o.optStr("owner", k.Owner)
-		o.optStr("door", k.Protocol)
+		o.protocol(k.Protocol)
 		o.optLockRef("holds", &k.Holds)
 		o.optLockRef("waits", &k.Waits)
 	})

@@ -103,7 +103,14 @@ func (o *jsonWriter) duration(name string, value time.Duration) { o.str(name, va
 
 func (o *jsonWriter) ttl(granted time.Duration) {
 	o.duration("ttl", granted)
+	o.num("ttl_ms", granted.Milliseconds())
 	o.optStr("warning", o.ttlWarning)
+}
+
+// protocol writes a client's protocol, also under its older name.
+func (o *jsonWriter) protocol(name string) {
+	o.optStr("protocol", name)
+	o.optStr("door", name)
 }
 
 func (o *jsonWriter) optTime(name string, value time.Time) {

@@ -66,7 +66,7 @@ func (o *jsonWriter) contenderFields(c *lock.Contender) {
 	o.optStr("owner", c.Owner)
 	o.optStr("reason", c.Reason)
 	o.optMap("metadata", c.Metadata)
-	o.optStr("door", c.Protocol) // "door" is the JSON name for the client's protocol
+	o.protocol(c.Protocol)
 	o.optTime("enqueued", c.Enqueued)
 	o.optTime("since", c.Since)
 	o.optStr("mode", string(c.Mode))

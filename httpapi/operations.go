@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // apiName is the protocol that is recorded for holders and waiters that use the REST API.
@@ -64,6 +65,9 @@ func listOf[T any](minEntries int, op api.Operation[T], send func(*call, T) erro
 func respond[T any](ctx context.Context, c *call, op api.Operation[T], send func(*call, T) error) error {
 	r := &c.in.Request
 	r.Protocol, r.RemoteAddr, r.Needs, r.RenewsOrReleases = apiName, c.r.RemoteAddr, c.route.needs, c.route.class == priority || c.route.class == renewal
+	if r.Session == 0 { // the request may open a session
+		r.Origin = znode.Origin{Address: c.r.RemoteAddr, Client: c.r.UserAgent()}
+	}
 	switch c.route.variable {
 	case "{name}":
 		if r.Name = c.param; r.Name == "" {

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/lockkeeper/lockkeeper/api"
@@ -57,7 +58,10 @@ func (c *call) getSession() error {
 	if err != nil {
 		return err
 	}
-	c.beginObject().sessionFields(&s)
+	found, unknown := c.api.service.Liveness(ctx, []lease.ID{id})
+	o := c.beginObject()
+	o.sessionFields(&s)
+	o.livenessFields(&s, found, unknown)
 	return c.ok(revision)
 }
 
@@ -126,9 +130,15 @@ func (c *call) listSessions() error {
 	if err != nil {
 		return err
 	}
+	ids := make([]lease.ID, len(page))
+	for i := range page {
+		ids[i] = page[i].ID
+	}
+	found, unknown := c.api.service.Liveness(ctx, ids)
 	o := c.beginObject()
 	o.objects("sessions", len(page), func(i int) {
 		o.sessionFields(&page[i])
+		o.livenessFields(&page[i], found, unknown)
 	})
 	o.optSession("next", next)
 	return c.ok(revision)
@@ -172,4 +182,29 @@ func (o *jsonWriter) sessionFields(s *lease.Session) {
 		o.num("generation", s.Owner.Generation)
 		o.str("member", fmt.Sprintf("%016x", s.Owner.Member))
 	}
+}
+
+// livenessFields writes where a session's client runs, and whether it is alive. found and unknown are the results of
+// [api.Service.Liveness].
+func (o *jsonWriter) livenessFields(s *lease.Session, found map[lease.ID]lease.Liveness, unknown error) {
+	o.optStr("protocol", s.Protocol)
+	o.optStr("address", s.Origin.Address)
+	o.optStr("client", s.Origin.Client)
+	l, ok := found[s.ID]
+	switch {
+	case errors.Is(unknown, api.ErrNotServed):
+		return
+	case unknown != nil:
+		o.str("keepalive_unknown", unknown.Error())
+		return
+	case !ok:
+		o.str("keepalive_unknown", "the leader does not have this session: it has just opened or ended")
+		return
+	case l.Inherited:
+		o.str("keepalive_unknown", "the leader has received no keepalive since it took over")
+		o.num("silent_ms", l.Silent.Milliseconds())
+	default:
+		o.num("keepalive_age_ms", l.Silent.Milliseconds())
+	}
+	o.num("expires_in_ms", l.ExpiresIn.Milliseconds())
 }

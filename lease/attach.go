@@ -54,6 +54,11 @@ func (s *Sessions) current(ctx context.Context, id ID, generation int64) (Sessio
 // Attach returns the error of [Sessions.AllowedTTL] for the TTL, a [*LostError], [znode.ErrSessionMoved] if
 // the session was attached to another connection at the same time, and errors of [store.Store.Do].
 func (s *Sessions) Attach(ctx context.Context, id ID, member uint64, ttl time.Duration) (KeepAliveResult, error) {
+	return s.AttachFrom(ctx, id, member, ttl, znode.Origin{})
+}
+
+// AttachFrom is [Sessions.Attach] that also replaces the session's origin, unless origin is zero.
+func (s *Sessions) AttachFrom(ctx context.Context, id ID, member uint64, ttl time.Duration, origin znode.Origin) (KeepAliveResult, error) {
 	// Another member may just have assigned the latest generation.
 	if err := s.store.Sync(ctx); err != nil {
 		return KeepAliveResult{}, err
@@ -63,7 +68,7 @@ func (s *Sessions) Attach(ctx context.Context, id ID, member uint64, ttl time.Du
 		return KeepAliveResult{}, s.Lost(id)
 	}
 	keepAlive := s.ExpectKeepAlive(id) // the request of Move also counts as a keepalive
-	session, err := s.Move(ctx, id, znode.Owner{Member: member, Generation: before.Owner.Generation + 1}, ttl)
+	session, err := s.move(ctx, id, znode.Owner{Member: member, Generation: before.Owner.Generation + 1}, ttl, origin)
 	if err != nil {
 		keepAlive.Drop()
 		return KeepAliveResult{}, err
@@ -83,6 +88,10 @@ func (s *Sessions) Attach(ctx context.Context, id ID, member uint64, ttl time.Du
 // keepalive. From then on, the leader rejects requests that name an older generation. A ttl other than 0
 // replaces the session's TTL, within the limits of [Config].
 func (s *Sessions) Move(ctx context.Context, id ID, owner znode.Owner, ttl time.Duration) (Session, error) {
+	return s.move(ctx, id, owner, ttl, znode.Origin{})
+}
+
+func (s *Sessions) move(ctx context.Context, id ID, owner znode.Owner, ttl time.Duration, origin znode.Origin) (Session, error) {
 	if ttl != 0 {
 		var err error
 		if ttl, err = s.AllowedTTL(ttl); err != nil {
@@ -90,7 +99,7 @@ func (s *Sessions) Move(ctx context.Context, id ID, owner znode.Owner, ttl time.
 		}
 	}
 	out, err := s.store.Do(ctx, &znode.Request{Session: id, Ops: []znode.Op{{
-		Kind: znode.OpAttachSession, Session: znode.Session{ID: id, Owner: owner, TTL: ttl},
+		Kind: znode.OpAttachSession, Session: znode.Session{ID: id, Owner: owner, TTL: ttl, Origin: s.storedOrigin(origin)},
 	}}})
 	switch {
 	case err != nil:

@@ -71,6 +71,9 @@ type Session struct {
 	Account string            // of the client that opened it; empty: none
 
 	FromZooKeeper bool // the client uses the ZooKeeper protocol
+
+	Protocol string       // of the client that opened it: "rest", "stream" or "zookeeper"; empty: not known
+	Origin   znode.Origin // of the client that opened it, or that last attached it to a connection
 }
 
 // A KeepAliveResult describes a session after a confirmed keepalive.
@@ -88,6 +91,7 @@ type Options struct {
 	RequestID string            // an Open with the same id and account returns the same session while that exists; empty: always a new session
 	Owner     znode.Owner       // the connection to which the session is attached; zero: none
 	Protocol  string            // of the client: "rest", "stream" or "zookeeper"; empty: not known
+	Origin    znode.Origin      // of the client; zero: not known
 }
 
 // A Cause is how a session ended.

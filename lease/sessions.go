@@ -81,7 +81,7 @@ func (s *Sessions) NewRecord(ctx context.Context, o Options) (znode.Session, err
 	if err != nil {
 		return znode.Session{}, err
 	}
-	record := znode.Session{TTL: ttl, OneShot: o.OneShot, Labels: o.Labels, Owner: o.Owner}
+	record := znode.Session{TTL: ttl, OneShot: o.OneShot, Labels: o.Labels, Owner: o.Owner, Origin: s.storedOrigin(o.Origin)}
 	if s.store.SupportsAccounts() {
 		record.Protocol = znode.ParseProtocol(o.Protocol)
 	}
@@ -143,7 +143,7 @@ func (s *Sessions) Open(ctx context.Context, o Options) (KeepAliveResult, error)
 		return KeepAliveResult{}, ErrTooManySessions
 	case znode.ErrSessionExists: // the request is repeated
 		if o.Owner != (znode.Owner{}) {
-			return s.Attach(ctx, record.ID, o.Owner.Member, 0) // 0: keep the TTL
+			return s.AttachFrom(ctx, record.ID, o.Owner.Member, 0, o.Origin) // 0: keep the TTL
 		}
 		return s.KeepAlive(ctx, record.ID, anyGeneration)
 	}
@@ -161,7 +161,9 @@ func Deadline(sent, ttl time.Duration) time.Time {
 }
 
 func fromRecord(r *znode.Session) Session {
-	return Session{ID: r.ID, TTL: r.TTL, Labels: r.Labels, OneShot: r.OneShot, Opened: time.UnixMilli(r.Opened), Owner: r.Owner, Account: r.Account, FromZooKeeper: r.FromZooKeeper()}
+	s := Session{ID: r.ID, TTL: r.TTL, Labels: r.Labels, OneShot: r.OneShot, Opened: time.UnixMilli(r.Opened), Owner: r.Owner, Account: r.Account, FromZooKeeper: r.FromZooKeeper()}
+	s.Protocol, s.Origin = clientOf(r)
+	return s
 }
 
 // Get returns a session and the tree's revision. consistency states how recent the tree must be. If

@@ -153,7 +153,7 @@ func (l *Locker) firstOps(ctx context.Context, a *acquisition, name string, try 
 	if r.Session != 0 {
 		ops = make([]znode.Op, 0, count)
 	} else {
-		op, err := l.core.OneShotOp(ctx, &a.Acquisition, lease.Options{TTL: r.TTL, Labels: r.Labels, Protocol: r.Protocol}, name+"\x00"+r.RequestID)
+		op, err := l.core.OneShotOp(ctx, &a.Acquisition, lease.Options{TTL: r.TTL, Labels: r.Labels, Protocol: r.Protocol, Origin: r.Origin}, name+"\x00"+r.RequestID)
 		if err != nil {
 			return nil, err
 		}

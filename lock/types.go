@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A Token is a fencing token. Protected resources use it to reject requests from former holders. It is the
@@ -91,6 +92,7 @@ type Request struct {
 	Generation int64             // number of the session's attachment to a connection; an old one is rejected; 0: not checked
 	TTL        time.Duration     // of the one-shot session; see [lease.Options]
 	Labels     map[string]string // of the one-shot session; see [lease.Options]
+	Origin     znode.Origin      // of the one-shot session's client
 	Owner      string            // who holds the lock, for people; see also Reentrant and [BlockedActor]
 	Reason     string            // why, for people
 	Metadata   map[string]string

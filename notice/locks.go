@@ -48,6 +48,7 @@ type Hold struct {
 	Held                 time.Duration
 	Usual                time.Duration // mean of earlier holds
 	Waiters              int
+	Host                 string // where the holder runs; empty: not known
 }
 
 func longHolds(m *Measurements) (found []Notice) {
@@ -57,7 +58,7 @@ func longHolds(m *Measurements) (found []Notice) {
 		n := Notice{
 			Kind: HoldLong, Session: h.Session, Owner: shorten(h.Owner), Names: []string{h.Name}, subject: h.Name + "\x00" + h.Session,
 			Text: fmt.Sprintf("%s has held %s for %s, usually it is held for %s.", holder, shorten(h.Name), readable(h.Held), readable(h.Usual)),
-			Fix:  fmt.Sprintf("Check whether %s still works. If it hangs, stop it: its locks become free after its TTL.", holder),
+			Fix:  fmt.Sprintf("Check whether %s still works. If it hangs, stop it: its locks become free after its TTL.", holder+onHost(h.Host)),
 		}
 		if h.Waiters == 1 {
 			n.Text += " 1 client waits."
@@ -69,12 +70,20 @@ func longHolds(m *Measurements) (found []Notice) {
 	return found
 }
 
+func onHost(host string) string {
+	if host == "" {
+		return ""
+	}
+	return " on the host " + shorten(host)
+}
+
 // A Wait is the wait of a lock's first waiter.
 type Wait struct {
 	Name, Session, Owner string
 	Waited               time.Duration
 	Blockers             []Blocker // each waits for the next one
 	Cycle                bool      // the last one waits for an earlier one, or for the waiter itself
+	BlockerHost          string    // where the last one runs; empty: not known
 }
 
 // A Blocker is a holder that others wait for.
@@ -89,7 +98,7 @@ func longWaits(m *Measurements) (found []Notice) {
 		w := &m.Waits[i]
 		n := Notice{
 			Kind: WaitLong, Session: w.Session, Owner: shorten(w.Owner), Names: []string{w.Name}, subject: w.Name + "\x00" + w.Session,
-			Fix: "Check the last holder of this chain. 'lockkeeper inspect --blockers' shows the current one.",
+			Fix: "Check the last holder of this chain" + onHost(w.BlockerHost) + ". 'lockkeeper inspect --blockers' shows the current one.",
 		}
 		var chain strings.Builder
 		fmt.Fprintf(&chain, "%s has waited for %s for %s.", who(w.Owner, w.Session), shorten(w.Name), readable(w.Waited))

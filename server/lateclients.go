@@ -65,10 +65,40 @@ func (m *member) describeClient(id lease.ID) (c lateClient) {
 			c.locks--
 		}
 	}
-	if session, _, ok := m.sessions.GetLocal(id); ok {
-		c.host = hostOf(session.Labels, c.owner)
-	}
+	c.host = m.clientHost(id, c.owner)
 	return c
+}
+
+// clientHost returns the host of a session's client, or "" if it is not known. It prefers the name that the client gives
+// to the address of its connection, which may be that of a proxy.
+func (m *member) clientHost(id lease.ID, owner string) string {
+	session, _, ok := m.sessions.GetLocal(id)
+	if !ok {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(session.Origin.Address) // on an error, the host is not known
+	if session.FromZooKeeper {
+		return host // the label has only the first connection's address
+	}
+	return cmp.Or(hostOf(session.Labels, owner), host)
+}
+
+// addHosts adds the hosts of the holders to the long holds and waits.
+func (m *member) addHosts(values *notice.Measurements) {
+	host := func(session, owner string) string {
+		id, _ := lease.ParseID("session", session) // 0 for a holder without a session, during a lock-delay
+		return m.clientHost(id, owner)
+	}
+	for i := range values.Holds {
+		h := &values.Holds[i]
+		h.Host = host(h.Session, h.Owner)
+	}
+	for i := range values.Waits {
+		if chain := values.Waits[i].Blockers; len(chain) > 0 {
+			last := &chain[len(chain)-1]
+			values.Waits[i].BlockerHost = host(last.Session, last.Owner)
+		}
+	}
 }
 
 // hostOf returns the host of a client, or "" if it is not known. The Go SDK and the commands have the host in the owner,

@@ -122,6 +122,8 @@ func (s *Store) connectRemote(leader uint64, conns map[uint64]*grpc.ClientConn) 
 		delete(conns, leader)
 		return fmt.Errorf("open: %w", err)
 	}
+	s.leaderConn.Store(conn)
+	defer s.leaderConn.Store(nil)
 
 	s.mu.Lock()
 	s.lastStream++

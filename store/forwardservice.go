@@ -31,7 +31,8 @@ var streamDesc = grpc.StreamDesc{StreamName: streamMethod, ServerStreams: true, 
 func (s *Store) RegisterForwarding(g *grpc.Server) {
 	stream := streamDesc
 	stream.Handler = func(_ any, g grpc.ServerStream) error { return s.serveForwardStream(g) }
-	g.RegisterService(&grpc.ServiceDesc{ServiceName: ForwardServiceName, HandlerType: (*any)(nil), Streams: []grpc.StreamDesc{stream}}, nil)
+	liveness := grpc.StreamDesc{StreamName: livenessMethod, Handler: func(_ any, g grpc.ServerStream) error { return s.serveLiveness(g) }}
+	g.RegisterService(&grpc.ServiceDesc{ServiceName: ForwardServiceName, HandlerType: (*any)(nil), Streams: []grpc.StreamDesc{stream, liveness}}, nil)
 }
 
 // A forwardStream is an open stream from another member.

@@ -56,6 +56,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/notice"
@@ -87,8 +89,9 @@ type Store struct {
 	inbox          inbox
 	revisions      revisionWaiters
 	catchUp        catchUp
-	leaderAnswered atomic.Int64 // when the leader last answered, by clock.Boot; 0: never
-	lowDisk        bool         // the disk had less free space than cfg.MinFreeDisk; only tickLoop uses it
+	leaderAnswered atomic.Int64                    // when the leader last answered, by clock.Boot; 0: never
+	leaderConn     atomic.Pointer[grpc.ClientConn] // carries the forwarding stream to another member; nil: there is none
+	lowDisk        bool                            // the disk had less free space than cfg.MinFreeDisk; only tickLoop uses it
 	Stats          Stats
 
 	mu             sync.Mutex          // guards the fields below; see the lock order above

@@ -2,6 +2,7 @@ package streamapi
 
 import (
 	"math"
+	"strings"
 	"sync/atomic"
 
 	"github.com/lockkeeper/lockkeeper/api"
@@ -73,7 +74,9 @@ func (s *stream) admitLocked(j *job) error {
 	if j.renews = renews; renews {
 		s.renewals++
 	}
-	s.gotHello = true
+	if !s.gotHello { // the handler of HELLO would be too late for an OPEN in the same message
+		s.gotHello, s.clientName = true, strings.Clone(j.request.Client)
+	}
 	return nil
 }
 

@@ -37,7 +37,7 @@ func (s *stream) openSession(j *job) error {
 	defer release()
 	// A new session's first attachment has the generation 1.
 	j.in = api.Request{
-		Request:    lock.Request{TTL: millis(f.TTLMS), Labels: f.Labels, RequestID: f.RequestID, Protocol: apiName},
+		Request:    lock.Request{TTL: millis(f.TTLMS), Labels: f.Labels, RequestID: f.RequestID, Protocol: apiName, Origin: s.origin()},
 		Connection: s.ownerOf(1), Needs: j.rules.Needs,
 	}
 	t, err := api.Do(j, s.server.cfg.Service, (*api.Service).OpenSession, &j.in)
@@ -45,6 +45,10 @@ func (s *stream) openSession(j *job) error {
 		return err
 	}
 	return s.finishAttach(j, &t)
+}
+
+func (s *stream) origin() znode.Origin {
+	return znode.Origin{Address: s.remoteAddr, Client: s.clientName}
 }
 
 func checkTTL(ms int64) error {
@@ -70,7 +74,7 @@ func (s *stream) attachSession(j *job) error {
 	if err := api.AuthorizeSession(j, s.server.cfg.Service, lease.ID(f.Session)); err != nil {
 		return err
 	}
-	t, err := s.server.cfg.Service.Sessions.Attach(j, lease.ID(f.Session), s.server.cfg.Member, millis(f.TTLMS))
+	t, err := s.server.cfg.Service.AttachSession(j, lease.ID(f.Session), s.server.cfg.Member, millis(f.TTLMS), s.origin())
 	if err != nil {
 		return err
 	}

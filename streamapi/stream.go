@@ -31,6 +31,7 @@ type stream struct {
 	netConn       net.Conn // the network connection under conn and under TLS, if any; nil before upgrade
 	started       time.Time
 	remoteAddr    string          // the client's address
+	clientName    string          // from HELLO; set before the first request runs
 	client        *access.Client  // nil: the listener requires no account
 	clientContext context.Context // carries client as a value
 	noWait        context.Context // clientContext, but ended: with it, a call fails where it would block

@@ -83,14 +83,15 @@ func (srv *Server) awaitZxid(ctx context.Context, zxid int64) error {
 // openSession opens a new session, or attaches the client's existing session to this connection.
 func (c *conn) openSession(ctx context.Context, q *jute.ConnectRequest, timeout time.Duration) error {
 	sessions := c.server.cfg.Sessions
-	sent := clock.Boot() // before the request is sent: a later time would overstate how long the session lives
+	sent := clock.Boot()                                        // before the request is sent: a later time would overstate how long the session lives
+	origin := znode.Origin{Address: c.nc.RemoteAddr().String()} // the protocol has no field for the client's version
 	var opened lease.KeepAliveResult
 	var err error
 	if q.SessionID == 0 {
 		opened, err = sessions.Open(ctx, lease.Options{
 			TTL: timeout, Owner: znode.Owner{Member: c.server.cfg.Store.Member(), Generation: 1}, // the session's first connection
-			Labels:   map[string]string{"door": "zookeeper", "address": c.nc.RemoteAddr().String()}, // "door" is the stored name for the protocol; see znode.Session.FromZooKeeper
-			Protocol: "zookeeper",
+			Labels:   map[string]string{"door": "zookeeper", "address": origin.Address}, // "door" is the stored name for the protocol; see znode.Session.FromZooKeeper
+			Protocol: "zookeeper", Origin: origin,
 		})
 	} else {
 		id := lease.ID(q.SessionID)
@@ -104,7 +105,7 @@ func (c *conn) openSession(ctx context.Context, q *jute.ConnectRequest, timeout 
 		if err := c.server.checkSessionAccount(id); err != nil { // check first, because Attach is a keepalive
 			return err
 		}
-		opened, err = sessions.Attach(ctx, id, c.server.cfg.Store.Member(), timeout)
+		opened, err = sessions.AttachFrom(ctx, id, c.server.cfg.Store.Member(), timeout, origin)
 	}
 	if err != nil {
 		return err

@@ -113,15 +113,15 @@ func (t *Tree) savedNode(path string) savedNode {
 	return savedNode{Content: n.Content(), Counters: n.Counters(), exists: true}
 }
 
-// ForgetClients clears Protocol, Account and Ended in all sessions, and the attempts of all znodes. Members of earlier
+// ForgetClients clears Protocol, Account, Origin and Ended in all sessions, and the attempts of all znodes. Members of earlier
 // versions cannot read these fields.
 func (t *Tree) ForgetClients() {
 	t.forgetAttempts()
 	for _, s := range slices.Collect(t.sessions.all) {
-		if s.Protocol != UnknownProtocol || s.Account != "" || s.Ended != nil {
+		if s.Protocol != UnknownProtocol || s.Account != "" || s.Origin != (Origin{}) || s.Ended != nil {
 			t.diff.sessions.change(s.ID, false)
 			old := *s
-			old.Protocol, old.Account, old.Ended = UnknownProtocol, "", nil
+			old.Protocol, old.Account, old.Origin, old.Ended = UnknownProtocol, "", Origin{}, nil
 			t.setSession(old)
 		}
 	}

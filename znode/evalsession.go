@@ -29,7 +29,7 @@ func (b *Batch) openSession(op *Op) Code {
 	}
 	record.Opened, record.Czxid, record.Account = b.now, b.zxid, accountOf(b.auth)
 	if b.OldFormat {
-		record.Protocol, record.Account = UnknownProtocol, ""
+		record.Protocol, record.Account, record.Origin = UnknownProtocol, "", Origin{}
 	}
 	b.setRecord(s, &record)
 	b.addChange(SessionOpened).Record = record
@@ -83,6 +83,9 @@ func (b *Batch) attachSession(op *Op) Code {
 	}
 	record := *s.record
 	record.Owner = op.Session.Owner
+	if op.Session.Origin != (Origin{}) && !b.OldFormat {
+		record.Origin = op.Session.Origin
+	}
 	if op.Session.TTL != 0 {
 		record.TTL = op.Session.TTL
 	}
@@ -148,6 +151,7 @@ func (b *Batch) setRecord(s *batchSession, record *Session) {
 	s.record, s.dirty = record, true
 	b.size += sessionSize
 	if record != nil {
+		b.size += 2 * record.Origin.size()
 		for k, v := range record.Labels {
 			b.size += 2 * (len(k) + len(v)) // once in the key and once in the change
 		}

@@ -185,6 +185,7 @@ type Session struct {
 	OneShot  bool              // opened for one hold, or one participant of a double barrier; closed when that ends
 	Protocol Protocol          // of the client that opened it
 	Account  string            // of that client; empty: none
+	Origin   Origin            // of the client that opened it, or that last attached it to a connection
 	Labels   map[string]string // describe the client: host, pid, name; never changed after the open
 	Opened   int64             // time of the open, in milliseconds since 1970, by the leader's clock
 	Czxid    int64             // zxid of the open
@@ -194,6 +195,14 @@ type Session struct {
 	// files. Only such a session accepts ZooKeeper's password. It is 0 in a Change and in an Op.
 	ImportedZxid int64
 }
+
+// An Origin describes where a session's client runs. It is only shown to people, and needs storage format 3.
+type Origin struct {
+	Address string // of the client's connection, such as "192.0.2.7:51234"; empty: not known
+	Client  string // the name and version that the client reports, such as "curl/8.5.0"; empty: none
+}
+
+func (o Origin) size() int { return len(o.Address) + len(o.Client) }
 
 // A Protocol is a client protocol.
 type Protocol uint8
@@ -210,6 +219,14 @@ var protocolNames = []string{REST: "rest", Stream: "stream", ZooKeeper: "zookeep
 
 // ParseProtocol returns the protocol called name, or UnknownProtocol.
 func ParseProtocol(name string) Protocol { return Protocol(max(slices.Index(protocolNames, name), 0)) }
+
+// Name returns the protocol's name, such as "rest", or "" if the protocol is not known.
+func (p Protocol) Name() string {
+	if int(p) >= len(protocolNames) {
+		return ""
+	}
+	return protocolNames[p]
+}
 
 // FromZooKeeper reports whether the session belongs to a ZooKeeper client. Records of earlier versions, in storage
 // format 1 or from a restored snapshot have the protocol only in the label "door".

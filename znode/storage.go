@@ -20,7 +20,7 @@ func (s *Session) storedBytes() int64 {
 	if s == nil {
 		return 0
 	}
-	size := recordBytes
+	size := recordBytes + s.Origin.size()
 	for key, value := range s.Labels {
 		size += len(key) + len(value)
 	}

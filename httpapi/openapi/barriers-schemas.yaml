@@ -31,7 +31,8 @@
               session: {$ref: "#/components/schemas/SessionID"}
               count: {type: integer, minimum: 1}
               owner: {type: string}
-              door: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+              protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+              door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
               since: {$ref: "#/components/schemas/Time"}
         revision: {$ref: "#/components/schemas/Revision"}
     Place:
@@ -48,6 +49,7 @@
         count: {type: integer, minimum: 1}
         participants: {type: integer, minimum: 0, description: Current number of participants.}
         ttl: {$ref: "#/components/schemas/Duration"}
+        ttl_ms: {type: integer, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
         one_shot: {type: boolean, description: The session was opened for this participant and is closed when it leaves.}

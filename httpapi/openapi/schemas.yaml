@@ -34,10 +34,18 @@ components:
       properties:
         session: {$ref: "#/components/schemas/SessionID"}
         ttl: {$ref: "#/components/schemas/Duration"}
+        ttl_ms: {type: integer, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         labels: {$ref: "#/components/schemas/Strings"}
         one_shot: {type: boolean, description: "The session was opened for one hold, or one place in a double barrier, and is closed with it."}
         account: {type: string, description: Account of the client that opened the session.}
+        protocol: {enum: [rest, stream, zookeeper], description: "Protocol of the client that opened the session. Only GET returns this and the next six fields."}
+        address: {type: string, description: "Address of the client that opened the session, or that last attached it to a connection."}
+        client: {type: string, description: "The User-Agent of that client, or the client of its HELLO; at most 200 bytes."}
+        keepalive_age_ms: {type: integer, minimum: 0, description: Time since the leader received the last keepalive.}
+        keepalive_unknown: {type: string, description: Why keepalive_age_ms is absent. For people.}
+        silent_ms: {type: integer, minimum: 0, description: "Time since the leader took over, if it has received no keepalive since."}
+        expires_in_ms: {type: integer, minimum: 0, description: "The rest of the TTL. Without a keepalive, the session expires up to 1.5 s later."}
         opened: {$ref: "#/components/schemas/Time"}
         generation: {$ref: "#/components/schemas/Generation"}
         member: {type: string, pattern: "^[0-9a-f]{16}$", description: Id of the member to which the session is attached.}
@@ -78,6 +86,7 @@ components:
         state: {enum: [held, waiting]}
         permits: {$ref: "#/components/schemas/Permits"}
         ttl: {$ref: "#/components/schemas/Duration"}
+        ttl_ms: {type: integer, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
         position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
@@ -142,7 +151,8 @@ components:
         owner: {type: string}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
-        door: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
@@ -164,7 +174,8 @@ components:
         owner: {type: string}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
-        door: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
@@ -249,7 +260,8 @@ components:
       properties:
         session: {$ref: "#/components/schemas/SessionID"}
         owner: {type: string}
-        door: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
         holds: {$ref: "#/components/schemas/Stand", description: "The lock for which the previous one in the chain waits. If the state is waiting, this one does not hold the lock, but is ahead in its queue."}
         waits: {$ref: "#/components/schemas/Stand", description: The lock for which this one waits.}
     Links: {type: array, items: {$ref: "#/components/schemas/Link"}}
@@ -292,6 +304,7 @@ components:
         token: {$ref: "#/components/schemas/Token"}
         state: {enum: [held, waiting]}
         ttl: {$ref: "#/components/schemas/Duration"}
+        ttl_ms: {type: integer, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
         position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others."}
@@ -324,7 +337,8 @@ components:
         owner: {type: string}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
-        door: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}

@@ -39,11 +39,13 @@ type Set struct {
 // An entry is the state of one session. Points in time are as in the package comment.
 type entry struct {
 	id            znode.SessionID
-	lastKeepAlive time.Duration // when the last keepalive arrived
+	lastKeepAlive time.Duration // from when the TTL counts: the last keepalive, a takeover, or later after Shift
+	heard         time.Duration // when the last keepalive really arrived or, with inherited, the time of the takeover
 	ttl           time.Duration // the TTL in the tree when last read; negative: see Moved
 	due           time.Duration // when Due checks the session; never later than its real deadline
 	index         int32         // index in the heap; -1: not in it
 	closing       bool          // Due has returned the session, so keepalives no longer count
+	inherited     bool          // no keepalive has arrived since the takeover
 
 	// These fields belong to lateSessions.
 	unproven  bool   // the leader has had a long pause since Due last examined this session
@@ -74,7 +76,7 @@ func (d *Set) Takeover(now time.Duration, sessions iter.Seq[*znode.Session]) {
 	d.queue = d.queue[:0]
 	d.late.reset(now)
 	for s := range sessions {
-		e := &entry{id: s.ID, lastKeepAlive: now, ttl: s.TTL}
+		e := &entry{id: s.ID, lastKeepAlive: now, heard: now, inherited: true, ttl: s.TTL}
 		d.late.add(e, s.Owner.Member)
 		if o := old[s.ID]; o != nil && d.rules.Off(rule.ResetKeepAlives) {
 			e.lastKeepAlive = o.lastKeepAlive
@@ -100,6 +102,7 @@ func (d *Set) KeepAlive(id znode.SessionID, now time.Duration) bool {
 		return false
 	}
 	e.lastKeepAlive = max(e.lastKeepAlive, now)
+	e.heard, e.inherited = max(e.heard, now), false
 	if e.lateIndex != 0 {
 		d.late.resumed(e)
 	}
@@ -111,7 +114,7 @@ func (d *Set) Opened(s *znode.Session, now time.Duration) {
 	if d.sessions[s.ID] != nil {
 		return // Takeover has found it in the tree already
 	}
-	e := &entry{id: s.ID, lastKeepAlive: now, ttl: s.TTL}
+	e := &entry{id: s.ID, lastKeepAlive: now, heard: now, ttl: s.TTL}
 	d.late.add(e, s.Owner.Member)
 	d.sessions[s.ID] = e
 	d.push(e)

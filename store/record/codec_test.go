@@ -159,6 +159,7 @@ func generate[T any]() *rapid.Generator[T] {
 			reflect.TypeFor[[]znode.ACL]():      list.AsAny(),
 			reflect.TypeFor[znode.Kind]():       rapid.SampledFrom(upTo(znode.Persistent, znode.TTL)).AsAny(),
 			reflect.TypeFor[znode.ChangeKind](): rapid.SampledFrom(upTo(znode.Created, znode.FenceDeleted)).AsAny(),
+			reflect.TypeFor[znode.Protocol]():   rapid.SampledFrom(upTo(znode.UnknownProtocol, withOrigin-1)).AsAny(),
 			reflect.TypeFor[Format]():           rapid.SampledFrom([]Format{Format1, Format2, Format3}).AsAny(),
 			reflect.TypeFor[znode.OpKind]():     rapid.SampledFrom(upTo(znode.OpCreate, znode.OpDeleteFence)).AsAny(),
 		},

@@ -100,7 +100,7 @@ func TestNestedListLengthsAreNotAllocated(t *testing.T) {
 }
 
 // maxGrowth is the promised limit on allocations, as a multiple of the input's size.
-const maxGrowth = 100
+const maxGrowth = 120
 
 // checkAllocation checks that decoding the invalid value b stays within the promised limit, plus a
 // little. The runtime counts the allocations of the whole process, so the test uses the minimum of

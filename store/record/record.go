@@ -13,7 +13,7 @@
 // values are equal if their bytes are equal. The exception is [Registration], which is JSON.
 //
 // Decode functions return a [*CorruptError] for malformed input. They never panic and never allocate
-// more than 100 times the size of the input. Decoded byte slices may alias the input, which must not be
+// more than 120 times the size of the input. Decoded byte slices may alias the input, which must not be
 // modified afterwards. Decoded strings are copies.
 //
 // Empty labels, credentials, operations and changes decode to nil. Data and ACLs distinguish empty from

@@ -127,3 +127,8 @@ func TestRoundTripOfZeroValues(t *testing.T) {
 	messages.checkRoundTrip(t, Message{Kind: HelloKind})
 	messages.checkRoundTrip(t, Message{Kind: ForwardKind})
 }
+
+func TestRoundTripOfOrigins(t *testing.T) {
+	sessions.checkRoundTrip(t, znode.Session{Origin: znode.Origin{Address: "192.0.2.7:51234"}})
+	sessions.checkRoundTrip(t, znode.Session{ID: 1, Protocol: znode.REST, Account: "ci", Origin: znode.Origin{Address: "[::1]:1", Client: "curl/8.5.0"}})
+}

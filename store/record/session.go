@@ -16,8 +16,11 @@ const (
 	sessionLabels              // Labels
 	sessionOpened              // Opened
 	sessionCzxid               // Czxid
-	sessionClient              // Protocol and Account; not in storage format 1
+	sessionClient              // Protocol, Account and Origin; not in storage format 1
 )
+
+// withOrigin is set in the byte of a session's protocol if an Origin follows the account. Only storage format 3 has it.
+const withOrigin = 0x80
 
 // importedVersion begins the value of a session that was imported from ZooKeeper. ImportedZxid and the usual value
 // follow. Only storage format 3 has such values.
@@ -93,19 +96,41 @@ func (f *fields) sessionFields(s *znode.Session) {
 	optInt64(f, sessionOpened, &s.Opened)
 	optInt64(f, sessionCzxid, &s.Czxid)
 	switch {
-	case !f.has(sessionClient, s.Protocol != 0 || s.Account != ""):
+	case !f.has(sessionClient, hasClient(s)):
 	case f.decode == nil:
-		f.dst = appendString(append(f.dst, byte(s.Protocol)), s.Account)
+		f.dst = appendClient(f.dst, s)
 	default:
-		s.Protocol, s.Account = znode.Protocol(f.decode.byte()), f.decode.string() // a copy, because the tree keeps it
-		f.decode.requireCanonical(s.Protocol != 0 || s.Account != "")
+		f.decode.client(s)
 	}
+}
+
+func hasClient(s *znode.Session) bool {
+	return s.Protocol != 0 || s.Account != "" || s.Origin != znode.Origin{}
+}
+
+func appendClient(dst []byte, s *znode.Session) []byte {
+	if s.Origin == (znode.Origin{}) {
+		return appendString(append(dst, byte(s.Protocol)), s.Account)
+	}
+	dst = appendString(append(dst, byte(s.Protocol)|withOrigin), s.Account)
+	return appendString(appendString(dst, s.Origin.Address), s.Origin.Client)
+}
+
+// client reads what appendClient has written. The texts are copies, because the tree keeps them.
+func (r *reader) client(s *znode.Session) {
+	protocol := r.byte()
+	s.Protocol, s.Account = znode.Protocol(protocol&^withOrigin), r.string()
+	if protocol&withOrigin != 0 {
+		s.Origin = znode.Origin{Address: r.string(), Client: r.string()}
+		r.requireCanonical(s.Origin != znode.Origin{})
+	}
+	r.requireCanonical(hasClient(s))
 }
 
 // isZero reports whether all fields of s are zero, so that its encoding is one byte without flags.
 func isZero(s *znode.Session) bool {
 	return s.ID == 0 && s.TTL == 0 && s.Owner == znode.Owner{} && !s.OneShot &&
-		len(s.Labels) == 0 && s.Opened == 0 && s.Czxid == 0 && s.Protocol == 0 && s.Account == ""
+		len(s.Labels) == 0 && s.Opened == 0 && s.Czxid == 0 && !hasClient(s)
 }
 
 func appendOwner(dst []byte, o znode.Owner) []byte {

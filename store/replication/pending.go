@@ -29,6 +29,7 @@ func requestSize(r *znode.Request) int {
 		for _, a := range op.ACL {
 			n += len(a.Scheme) + len(a.ID) + 8
 		}
+		n += len(op.Session.Origin.Address) + len(op.Session.Origin.Client)
 		for k, v := range op.Session.Labels {
 			n += len(k) + len(v) + 8
 		}

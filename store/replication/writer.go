@@ -313,7 +313,7 @@ func (w *Writer) shrinkNextBatch(now time.Duration, txn *inflightTxn) {
 		txn.requests[0].tooLarge = true
 	default:
 		for _, id := range txn.closes {
-			w.tracker.KeepAlive(id, now)
+			w.tracker.Extend(id, now)
 		}
 	}
 }
