@@ -23,7 +23,7 @@ type observedSessions interface {
 var _ observedSessions = (*lease.Sessions)(nil)
 
 // AttachSession attaches a session to a connection from origin; see [lease.Sessions.AttachFrom]. It checks no rights.
-func (s *Service) AttachSession(ctx context.Context, id lease.ID, member uint64, ttl time.Duration, origin znode.Origin) (lease.KeepAliveResult, error) {
+func AttachSession(ctx context.Context, s *Service, id lease.ID, member uint64, ttl time.Duration, origin znode.Origin) (lease.KeepAliveResult, error) {
 	if sessions, ok := s.Sessions.(observedSessions); ok {
 		return sessions.AttachFrom(ctx, id, member, ttl, origin)
 	}
@@ -32,7 +32,7 @@ func (s *Service) AttachSession(ctx context.Context, id lease.ID, member uint64,
 
 // Liveness asks the leader about the keepalives of sessions; see [lease.Sessions.Liveness]. It checks no rights. The
 // error is [ErrNotServed] if s.Sessions cannot ask.
-func (s *Service) Liveness(ctx context.Context, ids []lease.ID) (map[lease.ID]lease.Liveness, error) {
+func Liveness(ctx context.Context, s *Service, ids []lease.ID) (map[lease.ID]lease.Liveness, error) {
 	if sessions, ok := s.Sessions.(observedSessions); ok {
 		return sessions.Liveness(ctx, ids)
 	}

@@ -108,7 +108,7 @@ func TestBarrierAndDataRoutes(t *testing.T) {
 		{"open a barrier", "DELETE", "/v1/barriers/a/b", "", 200, "105", `"state":"open"`},
 		{"wait at a barrier", "POST", "/v1/barriers/a/b/wait?wait=5s", "", 200, "105", `"name":"a/b","state":"open"`},
 		{"get a double barrier", "GET", "/v1/double-barriers/a/b?limit=2", "", 200, "108", `"state":"closed","count":3,"total":2,"participants":[{"id":"p1","session":"` + id + `","count":3,`},
-		{"enter a double barrier", "POST", "/v1/double-barriers/a/b/enter?count=3&wait=5s", "", 200, "106", `{"name":"a/b","id":"p1","state":"entered","session":"` + id + `","count":3,"participants":3,"ttl":"15s","deadline":`},
+		{"enter a double barrier", "POST", "/v1/double-barriers/a/b/enter?count=3&wait=5s", "", 200, "106", `{"name":"a/b","id":"p1","state":"entered","session":"` + id + `","count":3,"participants":3,"ttl":"15s","ttl_ms":15000,"deadline":`},
 		{"enter with all fields", "POST", "/v1/double-barriers/a/b/enter", `{"count":3,"id":"p1","session":"` + id + `","generation":2,"wait":"forever","owner":"ann"}`, 200, "106", `"entered"`},
 		{"leave a double barrier", "POST", "/v1/double-barriers/a/b/leave?id=p1&session=" + id, "", 200, "107", `"state":"left"`},
 		{"write data", "PUT", "/v1/data/a/b", "bytes", 200, "110", `{"name":"a/b","version":4,"czxid":4,"mzxid":6,`},

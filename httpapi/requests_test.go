@@ -31,9 +31,9 @@ func TestEveryRoute(t *testing.T) {
 		{"close session", "DELETE", "/v1/sessions/" + id, "", 200, "100", `"state":"closed"`},
 		{"keep session alive", "POST", "/v1/sessions/" + id + "/keepalive", "", 200, "100", `"session":"` + id + `"`},
 		{"keep session alive with a generation", "POST", "/v1/sessions/" + id + "/keepalive", `{"generation":3}`, 200, "100", `"deadline"`},
-		{"acquire with defaults", "POST", "/v1/locks/orders/42/acquire", "", 200, "101", `{"name":"orders/42","session":"` + id + `","token":9,"state":"held","ttl":"15s","deadline":"2026-03-04T12:00:15.0000005Z","position":0,`},
+		{"acquire with defaults", "POST", "/v1/locks/orders/42/acquire", "", 200, "101", `{"name":"orders/42","session":"` + id + `","token":9,"state":"held","ttl":"15s","ttl_ms":15000,"deadline":"2026-03-04T12:00:15.0000005Z","position":0,`},
 		{"acquire with escaped text", "POST", "/v1/locks/orders/42/acquire", "", 200, "101", `"reason":"deploy \"x\"\n"`},
-		{"enqueue", "POST", "/v1/locks/orders/42/enqueue", `{"session":"` + id + `"}`, 202, "101", `"state":"waiting","ttl":"15s","position":2,"ticket":"orders/42:9"`},
+		{"enqueue", "POST", "/v1/locks/orders/42/enqueue", `{"session":"` + id + `"}`, 202, "101", `"state":"waiting","ttl":"15s","ttl_ms":15000,"position":2,"ticket":"orders/42:9"`},
 		{"release", "POST", "/v1/locks/orders/42/release", `{"session":"` + id + `","token":9}`, 200, "102", `{"name":"orders/42","token":9,"state":"released","repeated":true,"revision":102}`},
 		{"release by query", "POST", "/v1/locks/orders/42/release?force=true&reason=stuck", "", 200, "102", `"released"`},
 		{"keep lock alive", "POST", "/v1/locks/orders/42/keepalive?session=" + id, "", 200, "101", `"deadline"`},
@@ -109,6 +109,9 @@ func TestAcquireRequestIsParsed(t *testing.T) {
 				t.Fatalf("response = %d %s; want 200", rec.Code, rec.Body)
 			}
 			tt.want.Protocol = "rest"
+			if tt.want.Session == 0 {
+				tt.want.Origin.Address = "192.0.2.1:1234" // of every request of httptest
+			}
 			if diff := cmp.Diff(tt.want, b.locks.request); diff != "" {
 				t.Errorf("request (-want +got):\n%s", diff)
 			}

@@ -58,7 +58,7 @@ func (c *call) getSession() error {
 	if err != nil {
 		return err
 	}
-	found, unknown := c.api.service.Liveness(ctx, []lease.ID{id})
+	found, unknown := api.Liveness(ctx, c.api.service, []lease.ID{id})
 	o := c.beginObject()
 	o.sessionFields(&s)
 	o.livenessFields(&s, found, unknown)
@@ -134,7 +134,7 @@ func (c *call) listSessions() error {
 	for i := range page {
 		ids[i] = page[i].ID
 	}
-	found, unknown := c.api.service.Liveness(ctx, ids)
+	found, unknown := api.Liveness(ctx, c.api.service, ids)
 	o := c.beginObject()
 	o.objects("sessions", len(page), func(i int) {
 		o.sessionFields(&page[i])
@@ -185,7 +185,7 @@ func (o *jsonWriter) sessionFields(s *lease.Session) {
 }
 
 // livenessFields writes where a session's client runs, and whether it is alive. found and unknown are the results of
-// [api.Service.Liveness].
+// [api.Liveness].
 func (o *jsonWriter) livenessFields(s *lease.Session, found map[lease.ID]lease.Liveness, unknown error) {
 	o.optStr("protocol", s.Protocol)
 	o.optStr("address", s.Origin.Address)

@@ -51,7 +51,7 @@ func TestKeepAliveOnlyRaisesTheTTL(t *testing.T) {
 		{`{"ttl":"30s"}`, `"ttl":"30s"`},
 		{`{"ttl":"20s"}`, `"ttl":"30s"`},
 		{``, `"ttl":"30s"`},
-		{`{"ttl":"48h"}`, `"ttl":"1h0m0s","warning":"ttl 48h0m0s is above the limit of 1h0m0s (--max-ttl)"`},
+		{`{"ttl":"48h"}`, `"ttl":"1h0m0s","ttl_ms":3600000,"warning":"ttl 48h0m0s is above the limit of 1h0m0s (--max-ttl)"`},
 		{`{"ttl":"-1s"}`, `"code":"bad_request"`},
 	} {
 		rec := do(t, a, http.MethodPost, "/v1/sessions/"+session+"/keepalive", test.ttl)

@@ -74,7 +74,7 @@ func (s *stream) attachSession(j *job) error {
 	if err := api.AuthorizeSession(j, s.server.cfg.Service, lease.ID(f.Session)); err != nil {
 		return err
 	}
-	t, err := s.server.cfg.Service.AttachSession(j, lease.ID(f.Session), s.server.cfg.Member, millis(f.TTLMS), s.origin())
+	t, err := api.AttachSession(j, s.server.cfg.Service, lease.ID(f.Session), s.server.cfg.Member, millis(f.TTLMS), s.origin())
 	if err != nil {
 		return err
 	}

@@ -57,6 +57,8 @@ type lockView struct {
 	Waiting *int         `json:"waiting"`    // number of all waiters; nil: the member has an earlier version
 
 	FirstWaiter *queueEntry `json:"first_waiter"` // only in the response of GET /v1/locks?order=…; nil: no one waits
+
+	session *sessionView // of Holder; nil: not read
 }
 
 // numWaiting returns the number of all waiters. Members of earlier versions do not report it. For a lock from
@@ -117,6 +119,7 @@ func newInspect(a *app) *cobra.Command {
 				return showSemaphore(a, cfg, raw, s)
 			}
 		}
+		raw = l.addSession(ctx, c, raw)
 		var chain *blockerChain
 		var rawChain json.RawMessage
 		if blockers {
@@ -180,6 +183,10 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 		fmt.Fprintf(table, "protocol:\t%s\n", terminal.Printable(h.Protocol))
 		for _, key := range slices.Sorted(maps.Keys(h.Metadata)) {
 			fmt.Fprintf(table, "metadata:\t%s=%s\n", terminal.Printable(key), terminal.Printable(h.Metadata[key]))
+		}
+		if l.session != nil {
+			fmt.Fprintln(table)
+			l.session.printLiveness(table)
 		}
 	}
 	for i := 1; i < len(l.Holders); i++ { // the first one is l.Holder

@@ -43,7 +43,8 @@ func newRelease(a *app) *cobra.Command {
 		Use:   "release NAME --force",
 		Short: "Take a lock from its holder, or permits of a semaphore",
 		Long: "Release takes a lock from its holder and gives it to the next waiter. The holder is notified, but its\n" +
-			"process may continue to work: make sure that it is dead, or that its writes are fenced.\n\n" +
+			"process may continue to work: make sure that it is dead, or that its writes are fenced. 'lockkeeper inspect NAME'\n" +
+			"shows its last keepalive. If that is recent, release prints a warning, and still takes the lock.\n\n" +
 			"Release affects only the hold that it has read. If the lock changes hands meanwhile, the new holder\n" +
 			"keeps it.\n\n" +
 			"If several readers hold the lock, release takes only the first one's hold, and the others keep theirs.\n" +
@@ -79,6 +80,9 @@ func newRelease(a *app) *cobra.Command {
 		request := releaseRequest{Force: true, Token: r.token, Reason: r.reason}
 		if from != nil {
 			request.Token = from.Token
+		}
+		if from != nil && from.Position == 0 && from.Session != "" {
+			warnIfAlive(ctx, a, c, from.Session)
 		}
 		var done releaseResult
 		if err := c.Do(ctx, http.MethodPost, restclient.RoutePath(collection, name, "release"), nil, request, &done); err != nil {

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+)
+
+// A sessionView is the response of GET /v1/sessions/{id}.
+type sessionView struct {
+	Session  string            `json:"session"`
+	TTL      string            `json:"ttl"`
+	TTLMS    int64             `json:"ttl_ms"`
+	Opened   time.Time         `json:"opened"`
+	Labels   map[string]string `json:"labels"`
+	Account  string            `json:"account"`
+	Protocol string            `json:"protocol"`
+	Address  string            `json:"address"`
+	Client   string            `json:"client"`
+
+	AgeMS       *int64 `json:"keepalive_age_ms"`  // nil: not known
+	SilentMS    *int64 `json:"silent_ms"`         // time since a takeover without a keepalive; nil: does not apply
+	ExpiresInMS *int64 `json:"expires_in_ms"`     // nil: not known
+	Unknown     string `json:"keepalive_unknown"` // why AgeMS is nil; empty if the member has an earlier version
+}
+
+func getSession(ctx context.Context, c *restclient.Client, id string) (json.RawMessage, *sessionView, error) {
+	s := &sessionView{}
+	raw, err := c.Get(ctx, restclient.RoutePath("sessions", id, ""), nil, s)
+	return raw, s, err
+}
+
+// peekSession is getSession for a command that also works without the session, which the account may not be allowed to
+// read. It uses only a part of the command's time. After an error, raw is nil, and the view's Unknown has the reason.
+func peekSession(ctx context.Context, c *restclient.Client, id string) (json.RawMessage, *sessionView) {
+	ctx, cancel := restclient.WithShare(ctx, 3)
+	defer cancel()
+	raw, s, err := getSession(ctx, c, id)
+	if err != nil {
+		return nil, &sessionView{Session: id, Unknown: "cannot read the session: " + err.Error()}
+	}
+	return raw, s
+}
+
+// addSession reads the session of the lock's holder. It returns raw, the lock's JSON, with the field holder_session.
+func (l *lockView) addSession(ctx context.Context, c *restclient.Client, raw json.RawMessage) json.RawMessage {
+	if l.Holder == nil || l.Holder.Session == "" {
+		return raw
+	}
+	var session json.RawMessage
+	if session, l.session = peekSession(ctx, c, l.Holder.Session); session == nil {
+		return raw
+	}
+	return withField(raw, "holder_session", session)
+}
+
+// withField appends a field to a JSON object that has other fields already, and keeps their order.
+func withField(object json.RawMessage, name string, value json.RawMessage) json.RawMessage {
+	open := bytes.TrimSuffix(bytes.TrimSpace(object), []byte("}"))
+	return fmt.Appendf(nil, "%s,%q:%s}", open, name, value)
+}
+
+// millisText formats milliseconds, such as "1.2s" or "3m5s".
+func millisText(ms int64) string {
+	d := time.Duration(ms) * time.Millisecond
+	if d >= time.Minute {
+		return d.Truncate(time.Second).String()
+	}
+	return fmt.Sprintf("%.1fs", d.Seconds())
+}
+
+// keepAliveText returns the age of the last keepalive.
+func (s *sessionView) keepAliveText() string {
+	switch {
+	case s.AgeMS != nil:
+		return millisText(*s.AgeMS) + " ago"
+	case s.SilentMS != nil:
+		return "over " + millisText(*s.SilentMS) + " ago"
+	}
+	return "unknown"
+}
+
+// whyUnknown returns why the age of the last keepalive is not known, or "" if it is known.
+func (s *sessionView) whyUnknown() string {
+	if s.AgeMS != nil {
+		return ""
+	}
+	return terminal.Escaped(cmp.Or(s.Unknown, "the member runs a version that does not report keepalives"))
+}
+
+func (s *sessionView) expiresText() string {
+	if s.ExpiresInMS == nil {
+		return "unknown"
+	}
+	return "in " + millisText(*s.ExpiresInMS)
+}
+
+// printLiveness adds rows to a table of two columns: where the client runs, and whether it is alive.
+func (s *sessionView) printLiveness(table io.Writer) {
+	for _, row := range [][2]string{{"address", s.Address}, {"account", s.Account}, {"client", s.Client}} {
+		if row[1] != "" {
+			fmt.Fprintf(table, "%s:\t%s\n", row[0], terminal.Escaped(row[1]))
+		}
+	}
+	keepAlive := s.keepAliveText()
+	if why := s.whyUnknown(); why != "" {
+		keepAlive += " (" + why + ")"
+	}
+	fmt.Fprintf(table, "last keepalive:\t%s\n", keepAlive)
+	if s.ExpiresInMS != nil {
+		fmt.Fprintf(table, "expires:\t%s without a keepalive (TTL %s)\n", s.expiresText(), terminal.Printable(s.TTL))
+	}
+}
+
+// warnIfAlive warns if a session's client is probably still working, or if the leader cannot know yet. Clients send a
+// keepalive after each third of their TTL, so the last one of a live client is younger than half of the TTL.
+func warnIfAlive(ctx context.Context, a *app, c *restclient.Client, session string) {
+	_, s := peekSession(ctx, c, session)
+	who := "the client"
+	if s.Address != "" {
+		who += " at " + terminal.Printable(s.Address)
+	}
+	switch {
+	case s.AgeMS != nil && *s.AgeMS <= s.TTLMS/2:
+		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s sent a keepalive %s and may still be working; stop it, unless its writes are fenced\n", who, s.keepAliveText())
+	case s.SilentMS != nil && *s.SilentMS <= s.TTLMS/2:
+		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s may still be working: the leader took over only %s ago\n", who, millisText(*s.SilentMS))
+	}
+}

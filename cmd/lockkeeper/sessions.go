@@ -1,0 +1,198 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+)
+
+const exampleSession = "3f0a6c1b52e9d705"
+
+func newSessions(a *app) *cobra.Command {
+	cmd := newSessionsList(a, "sessions", "List, show and close sessions")
+	cmd.AddCommand(newSessionsList(a, "list", "List sessions with their clients and last keepalives"), newSessionsShow(a), newSessionsClose(a))
+	return cmd
+}
+
+func newSessionsList(a *app, use, short string) *cobra.Command {
+	var limit int
+	cmd := &cobra.Command{
+		Use:   use,
+		Short: short,
+		Long: "Sessions lists the sessions with their clients' addresses and the age of their last keepalives. With accounts,\n" +
+			"it needs the role operator. Without a leader, it lists what one member knows, without keepalives.",
+		Example: "  lockkeeper sessions\n  lockkeeper sessions show " + exampleSession,
+		Args:    noArgs,
+	}
+	cmd.Flags().IntVar(&limit, "limit", 10_000, "maximum `number` of sessions to list")
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
+		if limit < 1 {
+			return &exit.UsageError{Err: errors.New("--limit: must be greater than 0")}
+		}
+		all, err := listSessions(ctx, c, limit)
+		if err != nil {
+			return err
+		}
+		if cfg.json {
+			return terminal.WriteJSON(a.stdout, all)
+		}
+		return printSessions(a, all)
+	})
+}
+
+// A sessionPage is a response of GET /v1/sessions.
+type sessionPage struct {
+	Sessions []json.RawMessage `json:"sessions"`
+	Next     string            `json:"next,omitempty"` // empty: this is the last page
+	Revision int64             `json:"revision"`
+}
+
+// listSessions joins pages until it has limit sessions or all.
+func listSessions(ctx context.Context, c *restclient.Client, limit int) (*sessionPage, error) {
+	all := &sessionPage{Sessions: []json.RawMessage{}}
+	for {
+		var page sessionPage
+		if err := c.Do(ctx, http.MethodGet, "/v1/sessions", pageQuery("", all.Next, min(limit-len(all.Sessions), pageSize)), nil, &page); err != nil {
+			return nil, err
+		}
+		all.Sessions, all.Next, all.Revision = append(all.Sessions, page.Sessions...), page.Next, page.Revision
+		if all.Next == "" || len(all.Sessions) >= limit {
+			return all, nil
+		}
+	}
+}
+
+func printSessions(a *app, all *sessionPage) error {
+	table := terminal.NewTable(a.stdout)
+	fmt.Fprintln(table, "SESSION\tADDRESS\tACCOUNT\tPROTOCOL\tKEEPALIVE\tEXPIRES\tTTL\tCLIENT")
+	unknown := ""
+	for _, raw := range all.Sessions {
+		var s sessionView
+		if err := json.Unmarshal(raw, &s); err != nil {
+			return fmt.Errorf("read a session: %w", err)
+		}
+		if unknown == "" {
+			unknown = s.whyUnknown()
+		}
+		text := terminal.Printable
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", text(s.Session), text(s.Address), text(s.Account), text(s.Protocol), s.keepAliveText(), s.expiresText(), text(s.TTL), text(s.Client))
+	}
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	if unknown != "" {
+		fmt.Fprintln(a.stderr, "lockkeeper: the age of some keepalives is not known:", unknown)
+	}
+	if all.Next != "" {
+		fmt.Fprintln(a.stderr, "lockkeeper: there are more sessions; raise --limit")
+	}
+	return nil
+}
+
+// sessionArg accepts one session id. The member checks its format.
+func sessionArg(cmd *cobra.Command, args []string) error {
+	if len(args) == 1 && args[0] == "" { // such as an unset variable
+		args = nil
+	}
+	return oneArg("name the session", exampleSession)(cmd, args)
+}
+
+// sessionHolds is the response of GET /v1/sessions/{id}/holds.
+type sessionHolds struct {
+	Holds []struct {
+		queueEntry
+
+		Name string `json:"name"`
+		Kind string `json:"kind"`
+	} `json:"holds"`
+	Total int `json:"total"` // Holds may be truncated
+}
+
+func newSessionsShow(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "show ID",
+		Short:   "Show a session's client, last keepalive, holds and waits",
+		Long:    "Show shows where a session's client runs, whether it is alive, and its holds and waits.\nExit code 3: the session has ended.",
+		Example: "  lockkeeper sessions show " + exampleSession,
+		Args:    sessionArg,
+	}
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
+		raw, s, err := getSession(ctx, c, args[0])
+		if err != nil {
+			return err
+		}
+		var holds sessionHolds
+		rawHolds, err := c.Get(ctx, restclient.RoutePath("sessions", args[0], "holds"), nil, &holds)
+		if err != nil {
+			return err
+		}
+		if cfg.json {
+			return terminal.WriteJSON(a.stdout, map[string]json.RawMessage{"session": raw, "holds": rawHolds})
+		}
+		return printSession(a.stdout, s, &holds, time.Now())
+	})
+}
+
+func printSession(w io.Writer, s *sessionView, holds *sessionHolds, now time.Time) error {
+	table, text := terminal.NewTable(w), terminal.Printable
+	fmt.Fprintf(table, "session:\t%s\n", text(s.Session))
+	fmt.Fprintf(table, "opened:\t%s (%s)\n", s.Opened.Format(time.RFC3339), terminal.Ago(now, s.Opened))
+	fmt.Fprintf(table, "protocol:\t%s\n", text(s.Protocol))
+	s.printLiveness(table)
+	for _, key := range slices.Sorted(maps.Keys(s.Labels)) {
+		fmt.Fprintf(table, "label:\t%s=%s\n", text(key), text(s.Labels[key]))
+	}
+	if len(holds.Holds) > 0 {
+		fmt.Fprintln(table, "\nNAME\tKIND\tSTATE\tFOR\tTOKEN\tOWNER")
+	}
+	for i := range holds.Holds {
+		h := &holds.Holds[i]
+		since := h.Since
+		if since.IsZero() {
+			since = h.Enqueued
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%d\t%s\n", text(h.Name), text(h.Kind), text(h.State), terminal.Ago(now, since), h.Token, text(h.Owner))
+	}
+	terminal.PrintOmitted(table, holds.Total-len(holds.Holds))
+	return table.Flush()
+}
+
+func newSessionsClose(a *app) *cobra.Command {
+	force := false
+	cmd := &cobra.Command{
+		Use:   "close ID --force",
+		Short: "Close a session and release all that it holds",
+		Long: "Close closes a session. Its locks and permits go to the next waiters at once, without a lock-delay. Its client\n" +
+			"may continue to work: make sure that it is dead, or that its writes are fenced.",
+		Example: "  lockkeeper sessions close " + exampleSession + " --force",
+		Args:    sessionArg,
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "close the session although its client may still be working (required)")
+	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
+		if !force {
+			return &exit.UsageError{Err: errors.New("close takes all locks from a client that may still be working; confirm with --force")}
+		}
+		warnIfAlive(ctx, a, c, args[0])
+		var raw json.RawMessage
+		if err := c.Do(ctx, http.MethodDelete, restclient.RoutePath("sessions", args[0], ""), nil, nil, &raw); err != nil {
+			return err
+		}
+		if cfg.json {
+			return terminal.WriteJSON(a.stdout, raw)
+		}
+		_, err := fmt.Fprintf(a.stdout, "session %s closed\n", args[0])
+		return err
+	})
+}
