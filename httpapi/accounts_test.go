@@ -98,7 +98,9 @@ func (s accountServer) newAccount(name, body string) (secret string) {
 // These routes tell each client with an account about the cluster, or about objects that it may read.
 var forEveryAccount = []string{
 	"GET /v1/whoami", "GET /v1/status", "GET /v1/members", "GET /v1/diagnosis", "GET /v1/notices", "GET /metrics",
-	"GET /v1/locks", "GET /v1/fences", "GET /v1/events", "GET " + wire.Path,
+	"GET /v1/locks", "GET /v1/fences",
+	"GET /v1/names", "GET /v1/semaphores", "GET /v1/barriers", "GET /v1/double-barriers", "GET /v1/elections",
+	"GET /v1/events", "GET " + wire.Path,
 }
 
 func TestEachRouteRefusesClientsWithoutTheRight(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // listParams returns the parameters of a list of names. own are those that the route accepts in addition to prefix,
@@ -29,6 +30,9 @@ func (c *call) listParams(own ...string) (q url.Values, query lock.Query, consis
 	}
 	if !c.mayRead(access.AllNames) {
 		query.MayRead = c.mayRead
+	}
+	if client := access.ClientOf(c.r.Context()); client != nil && query.Owner != "" && c.api.cfg.Accounts.CheckAny(client, znode.Operator) != nil {
+		query.MayReadSession = func(s *znode.Session) bool { return client.MayUse(s.Account) && !s.FromZooKeeper() }
 	}
 	return q, query, consistency, nil
 }

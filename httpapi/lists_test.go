@@ -93,13 +93,17 @@ func TestListsHaveOnlyTheNamesOfTheAccount(t *testing.T) {
 	viewer := s.newAccount("viewer", `{"role":"viewer","names":["b","d"]}`)
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		s.send(user, "PUT", "/v1/barriers/"+name+"/gate", `{"owner":"ann"}`)
-		s.send(user, "POST", "/v1/locks/"+name+"/lock/acquire", `{"ttl":"1h","owner":"ann"}`)
+		s.send(user, "POST", "/v1/locks/"+name+"/lock/acquire", `{"ttl":"1h","owner":"ann","labels":{"host":"hidden"}}`)
+	}
+	if _, body := s.send(user, "GET", "/v1/locks?owner=hidden&prefix=b", ""); listed(t, body) != "b/lock@ann/held" {
+		t.Errorf("a search for the host of an own session found %q", listed(t, body))
 	}
 	for path, want := range map[string]string{
 		"barriers?limit=1":              "b/gate …b/gate",
 		"barriers?limit=1&after=b/gate": "d/gate",
 		"locks?owner=ann":               "b/lock@ann/held d/lock@ann/held",
 		"locks?contains=lo&order=held":  "b/lock d/lock",
+		"locks?owner=hidden":            "", // only its own account and operators may read a session
 		"names?name=a/gate":             "",
 	} {
 		if status, body := s.send(viewer, "GET", "/v1/"+path, ""); status != http.StatusOK || listed(t, body) != want {

@@ -37,6 +37,8 @@ type Query struct {
 	Owner   string
 	Limit   int                    // maximum number of names, at least 1
 	MayRead func(name string) bool // leaves out the names for which it returns false; may call the store
+	// MayReadSession reports whether Owner is also compared with a session. It runs while the tree is locked.
+	MayReadSession func(s *znode.Session) bool
 }
 
 // MatchesName reports whether name has the part q.Contains.

@@ -79,20 +79,29 @@ func (s *search) sources() (list []source) {
 	return list
 }
 
-// owns reports whether the search's owner matches the contender or participant n, which has the given owner.
-func (s *search) owns(t *znode.Tree, n *znode.Node, owner string) bool {
+// matchesSession reports whether the search's owner matches the session of the contender or participant n.
+func (s *search) matchesSession(t *znode.Tree, n *znode.Node) bool {
 	s.examined++
-	if containsFold(owner, s.Owner) {
-		return true
-	}
 	session, ok := t.Session(n.Owner())
-	return ok && (containsFold(session.Labels["host"], s.Owner) || containsFold(session.Labels["address"], s.Owner))
+	if !ok || s.MayReadSession != nil && !s.MayReadSession(session) {
+		return false
+	}
+	return containsFold(session.Labels["host"], s.Owner) || containsFold(session.Labels["address"], s.Owner)
+}
+
+// matchesContender reports whether the search's owner matches the session of n, or the owner that lists show for n.
+func (s *search) matchesContender(t *znode.Tree, n *znode.Node) bool {
+	owner := string(ownerOf(n.Data()))
+	if owner == "" {
+		owner = snapshotContender(t, n, 0).address
+	}
+	return s.matchesSession(t, n) || containsFold(owner, s.Owner)
 }
 
 // firstMatch returns the first contender in the queue of dir that matches the search's owner, or nil.
 func (s *search) firstMatch(t *znode.Tree, dir *znode.Node) *znode.Node {
 	for n := range dir.Queue() {
-		if s.owns(t, n, string(ownerOf(n.Data()))) {
+		if s.matchesContender(t, n) {
 			return n
 		}
 	}
@@ -149,7 +158,7 @@ func (s *search) describeSemaphore(t *znode.Tree, path string, u *Use) bool {
 		s.examined += u.Semaphore.InUse
 		for n, count := range holdsInLeases(leases) {
 			u.Semaphore.Holding++
-			if s.Owner != "" && u.match == nil && s.owns(t, n, string(ownerOf(n.Data()))) {
+			if s.Owner != "" && u.match == nil && s.matchesContender(t, n) {
 				u.match = new(snapshotPermits(t, n, 0, count))
 			}
 		}
@@ -194,8 +203,8 @@ func (s *search) describeDoubleBarrier(t *znode.Tree, path string, u *Use) bool 
 			continue
 		}
 		u.Count = max(u.Count, barrierdata.Count(n.Data()))
-		// The first test spares most participants the JSON parser, unless they have escaped characters.
-		matches = matches || s.owns(t, n, "") ||
+		// The tests of the raw data spare most participants the JSON parser, unless they have escaped characters.
+		matches = matches || s.matchesSession(t, n) ||
 			(containsFold(string(n.Data()), s.Owner) || bytes.ContainsRune(n.Data(), '\\')) && containsFold(barrierdata.Decode(n.Data()).Owner, s.Owner)
 		if matches && u.Count > 0 {
 			break
