@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 )
 
 // listed returns the entries of a list as "name:kind", with "@owner/state" of a match, and then "…next".
@@ -88,15 +90,18 @@ func TestListsFindEveryKindOfName(t *testing.T) {
 }
 
 func TestListsHaveOnlyTheNamesOfTheAccount(t *testing.T) {
-	s, _ := newAccountServer(t)
+	s, m := newAccountServer(t)
+	quorumtest.Eventually(t, "sessions to have an address", m.Store.SupportsAttempts)
 	user := s.newAccount("user", `{"role":"user","names":["*"]}`)
 	viewer := s.newAccount("viewer", `{"role":"viewer","names":["b","d"]}`)
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		s.send(user, "PUT", "/v1/barriers/"+name+"/gate", `{"owner":"ann"}`)
 		s.send(user, "POST", "/v1/locks/"+name+"/lock/acquire", `{"ttl":"1h","owner":"ann","labels":{"host":"hidden"}}`)
 	}
-	if _, body := s.send(user, "GET", "/v1/locks?owner=hidden&prefix=b", ""); listed(t, body) != "b/lock@ann/held" {
-		t.Errorf("a search for the host of an own session found %q", listed(t, body))
+	for _, host := range []string{"hidden", "127.0.0.1:"} {
+		if _, body := s.send(user, "GET", "/v1/locks?prefix=b&owner="+host, ""); listed(t, body) != "b/lock@ann/held" {
+			t.Errorf("a search for the host %q of an own session found %q", host, listed(t, body))
+		}
 	}
 	for path, want := range map[string]string{
 		"barriers?limit=1":              "b/gate …b/gate",

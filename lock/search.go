@@ -33,7 +33,7 @@ type Query struct {
 	After    string // only greater names
 	Contains string // a part of the name, in any case
 	// Owner is a part, in any case, of the owner of a holder, a waiter, a participant or a barrier, or of
-	// the label "host" or "address" of its session.
+	// the address or the label "host" of its session.
 	Owner   string
 	Limit   int                    // maximum number of names, at least 1
 	MayRead func(name string) bool // leaves out the names for which it returns false; may call the store

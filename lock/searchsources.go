@@ -86,7 +86,8 @@ func (s *search) matchesSession(t *znode.Tree, n *znode.Node) bool {
 	if !ok || s.MayReadSession != nil && !s.MayReadSession(session) {
 		return false
 	}
-	return containsFold(session.Labels["host"], s.Owner) || containsFold(session.Labels["address"], s.Owner)
+	return containsFold(session.Labels["host"], s.Owner) || containsFold(session.Labels["address"], s.Owner) ||
+		containsFold(session.Origin.Address, s.Owner)
 }
 
 // matchesContender reports whether the search's owner matches the session of n, or the owner that lists show for n.

@@ -44,7 +44,7 @@
     OwnerPart:
       name: owner
       in: query
-      description: "Only names with a holder, waiter or participant whose owner, or whose session's label host or address, has this part, in any case. For a barrier, the owner that closed it. Not with order."
+      description: "Only names with a holder, waiter or participant whose owner, or whose session's address or label host, has this part, in any case. For a barrier, the owner that closed it. Not with order."
       schema: {type: string, maxLength: 1024}
     LockOrder:
       name: order
