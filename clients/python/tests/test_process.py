@@ -120,6 +120,25 @@ def test_a_thread_keeps_its_lock_after_the_main_thread_has_ended(name):
     assert run_python(source, name) == ["lost: False"]
 
 
+def test_the_exit_leaves_the_lock_of_a_daemon_thread_to_expire(member, name):
+    source = """
+        import sys, threading, time, lockkeeper
+
+        held = threading.Event()
+
+        def work():
+            with lockkeeper.Client(ttl=300).lock(sys.argv[1]):
+                held.set()
+                time.sleep(300)
+
+        threading.Thread(target=work, daemon=True).start()
+        held.wait()
+        print("exits")
+    """
+    assert run_python(source, name) == ["exits"]
+    assert len(member.queue(name)) == 1
+
+
 def test_a_program_exits_while_its_member_is_silent(start_member, name):
     member = start_member()
     source = """

@@ -70,7 +70,9 @@ class Connector:
         self._turn += 1
         warnings, self._warnings = self._warnings, []
         try:
-            threading.Thread(target=self._dial, args=(endpoint, warnings), daemon=True).start()
+            threading.Thread(
+                target=self._dial, args=(endpoint, warnings), name="lockkeeper", daemon=True
+            ).start()
             self._running += 1
         except RuntimeError as error:  # too many threads, or the interpreter exits
             self._failed(endpoint, Unavailable(str(error)))

@@ -1,6 +1,7 @@
 """One acquire, from its request until its release."""
 
 import functools
+import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
@@ -34,6 +35,7 @@ class Contender:
         self.finished = Latch()  # the release is answered, or needs no answer
         self.patience = timeout or core.request_timeout  # after this time, the caller calls `time_out`
         self.core = core  # keeps the client open
+        self._thread = threading.get_ident()  # that asked for it; under gevent, the greenlet
         self._engine = core.engine()
         self._request, self._timeout = request, timeout
         self._session: Session | None = None
@@ -63,6 +65,10 @@ class Contender:
             elif session.has_ended():
                 self.lose(session.cause)
         return self._loss is not None
+
+    def may_be_in_use_at_exit(self, daemons: bool) -> bool:
+        """Return whether code may still work under the hold. `daemons`: the program has daemon threads."""
+        return not self._released and (daemons or self._thread != threading.get_ident())
 
     def lose(self, cause: str, reason: str = "", code: str = "") -> None:
         self._loss = self._loss or (cause or "unknown", reason, code)

@@ -338,7 +338,14 @@ class Engine:
 
 @atexit.register
 def _close_all() -> None:
-    engines = [engine for engine in _running.copy() if not engine.forked]
+    """Close the sessions. One whose holds may be in use stays, and expires after the process has ended."""
+    daemons = any(thread.daemon and thread.name != "lockkeeper" for thread in threading.enumerate())
+
+    def in_use(session: Session | None) -> bool:
+        holds = session.holds.copy() if session else {}
+        return any(hold.may_be_in_use_at_exit(daemons) for hold in holds.values())
+
+    engines = [engine for engine in _running.copy() if not engine.forked and not in_use(engine.session)]
     for engine in engines:
         engine.close(EXIT_TIMEOUT)
     for engine in engines:

@@ -212,7 +212,7 @@ def _acquire(contender: Contender, on_lost: OnLost | None) -> Hold:
         hold = Hold(contender)
         if on_lost is not None:
             # The thread starts now: at the loss, a failure to start it could not be reported.
-            threading.Thread(target=_watch, args=(hold, on_lost), daemon=True).start()
+            threading.Thread(target=_watch, args=(hold, on_lost), name="lockkeeper", daemon=True).start()
     except BaseException:  # also KeyboardInterrupt, or the time limit of a task
         contender.release()
         raise
