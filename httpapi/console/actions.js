@@ -1,7 +1,8 @@
 // Buttons and dialogs for requests that change something.
 import { useLayoutEffect, useRef, useState } from './vendor/hooks.js'
 import { ApiError, get, pathOf, request, shared } from './api.js'
-import { Details, html, nameOf, Problem } from './parts.js'
+import { Client } from './liveness.js'
+import { html, nameOf, Problem } from './parts.js'
 import { canChange, may, service } from './service.js'
 
 /**
@@ -99,7 +100,7 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
   }
   return html`<${Dialog} danger title=${holds ? 'Release by force' : 'Remove from the queue'} button=${holds ? 'Release by force' : 'Remove'} submit=${submit} close=${close}>
     <p><bdi class="name">${name}</bdi> ${holds ? 'is held by:' : 'is awaited by:'}</p>
-    <${Details} brief client=${seen} />
+    <${Client} brief warns=${holds} client=${seen} />
     ${holds && html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> gets it next.` : 'Nobody waits for it.'}${' '}
       Make sure that the holder has stopped. If it still works, only a check of tokens stops its writes.</p>`}
     <label>Reason <span class="quiet">for the log and for the holder</span>

@@ -89,6 +89,13 @@ export async function request(method, path, body, anyStatus, headers) {
 
 export const get = path => request('GET', path)
 
+/** Returns the text at an absolute path, such as /metrics. */
+export async function getText(path) {
+  const response = await fetch('..' + path, { signal: AbortSignal.timeout(timeout) }).catch(() => undefined)
+  if (!response?.ok) throw new ApiError(response?.status || 0, response ? {} : { code: 'unreachable', detail: 'This member does not answer' })
+  return response.text()
+}
+
 // The last path segments that the API treats as actions. A name that ends with one needs a slash after it.
 const actions = {
   locks: ['acquire', 'enqueue', 'release', 'keepalive', 'downgrade', 'blockers'],

@@ -2,14 +2,15 @@
 import { render } from './vendor/preact.js'
 import { useEffect, useRef, useState } from './vendor/hooks.js'
 import { loginNeeded, request } from './api.js'
-import { link, parseLink } from './format.js'
-import { startLive, streaming } from './live.js'
-import { Announcements, Heading, html, navigated, Problem } from './parts.js'
+import { duration, link, parseLink } from './format.js'
+import { startLive, streaming, useSecond } from './live.js'
+import { Announcements, Heading, html, navigated, Problem, viewLoaded } from './parts.js'
 import { forgetOutcome, Outcome } from './actions.js'
-import { may, service, State, Trouble, useService } from './service.js'
+import { useRates } from './rates.js'
+import { canChange, may, service, State, Trouble, useService } from './service.js'
 import { Overview } from './views/overview.js'
 import { Lock } from './views/lock.js'
-import { Locks } from './views/locks.js'
+import { List, lists } from './views/lists.js'
 import { Session } from './views/session.js'
 import { Semaphore } from './views/semaphore.js'
 import { Election } from './views/election.js'
@@ -19,8 +20,8 @@ import { Accounts } from './views/accounts.js'
 import { Find } from './views/find.js'
 
 const views = {
-  '': Overview, lock: Lock, locks: Locks, session: Session, semaphore: Semaphore, election: Election, barrier: Barrier,
-  members: Members, accounts: Accounts, find: Find,
+  '': Overview, lock: Lock, session: Session, semaphore: Semaphore, election: Election, barrier: Barrier,
+  members: Members, accounts: Accounts, find: Find, ...Object.fromEntries(Object.keys(lists).map(view => [view, List])),
 }
 
 const needsName = ['lock', 'session', 'semaphore', 'election', 'barrier', 'find']
@@ -44,6 +45,7 @@ function App() {
   useEffect(() => known ? startLive() : undefined, [known])
   const asksLogin = loginNeeded.use()
   const { view, name, query } = parseLink(hash)
+  useRates(known && !asksLogin, view === '')
   const View = needsName.includes(view) && !name ? Unknown : views[view] || Unknown
   const skip = event => {
     event.preventDefault() // the address names the view
@@ -59,7 +61,7 @@ function App() {
     <${Trouble} />
     <main id="content" tabindex="-1" ref=${main}>
       <${Outcome} />
-      ${asksLogin ? html`<${Login} />` : !s.ready?.waiting_for && (s.ready || !s.answers) && html`<${View} key=${hash} name=${name} query=${query} />`}
+      ${asksLogin ? html`<${Login} />` : !s.ready?.waiting_for && (s.ready || !s.answers) && html`<${View} key=${hash} view=${view} name=${name} query=${query} />`}
     </main>
     <${Footer} s=${s} />
     <${Announcements} />`
@@ -68,9 +70,9 @@ function App() {
 const Unknown = () => html`<${Heading} title="Not found">Not found<//><p>There is no such view. <a href=${link('')}>Open the overview</a>.</p>`
 
 function Navigation({ view, s }) {
-  const items = [['', 'Overview'], ['locks', 'Locks'], ['members', 'Members'], may('admin') && !s.me?.open && ['accounts', 'Accounts']].filter(Boolean)
+  const items = [['', 'Overview'], ['locks', 'In use'], ['members', 'Members'], may('admin') && !s.me?.open && ['accounts', 'Accounts']].filter(Boolean)
   return html`<nav aria-label="Views">${items.map(([name, text]) =>
-    html`<a key=${name} href=${link(name)} aria-current=${name === view ? 'page' : undefined}>${text}</a>`)}</nav>`
+    html`<a key=${name} href=${link(name)} aria-current=${name === (Object.hasOwn(lists, view) ? 'locks' : view) ? 'page' : undefined}>${text}</a>`)}</nav>`
 }
 
 function Search({ text }) {
@@ -80,7 +82,7 @@ function Search({ text }) {
     if (wanted) location.hash = link('find', wanted)
   }
   return html`<form role="search" onSubmit=${search}>
-    <input type="search" name="text" aria-label="Name of a lock, semaphore or barrier, or a session" placeholder="Find a name or a session" defaultValue=${text} autocomplete="off" spellcheck=${false} />
+    <input type="search" name="text" aria-label="Part of a name, owner or address, or a session" placeholder="Name, owner or session" defaultValue=${text} autocomplete="off" spellcheck=${false} />
     <button type="submit">Find</button>
   </form>`
 }
@@ -113,6 +115,16 @@ function Login() {
     </form>`
 }
 
+/** The age of the view's data, and how the page learns of changes. */
+function Freshness({ s }) {
+  useSecond()
+  const at = viewLoaded.use()
+  const updates = streaming.use() ? 'Receives live events' : 'Polls for changes'
+  if (!at) return null
+  const loaded = `Loaded ${duration((Date.now() - at) / 1000)} ago`
+  return html`<span class="freshness">${canChange(s) ? `${loaded}. ${updates}.` : `${loaded}, but the member's data may be older.`}</span>`
+}
+
 function Footer({ s }) {
   const [theme, setTheme] = useState(document.documentElement.dataset.theme || 'system')
   const choose = event => {
@@ -129,7 +141,7 @@ function Footer({ s }) {
   const account = s.me?.accounts[0]
   return html`<footer>
     <span>${s.status && html`Member <bdi>${s.status.member}</bdi> ${s.status.version}`}</span>
-    <span>${streaming.use() ? 'Updates at once' : 'Updates every 5 s'}</span>
+    <${Freshness} s=${s} />
     ${account && html`<span><bdi>${account.account}</bdi> (${s.me.role}) <button type="button" onClick=${logout}>Log out</button></span>`}
     ${s.me && !s.me.open && !account && html`<span>No account (${s.me.role}) <button type="button" onClick=${() => loginNeeded.set(true)}>Log in</button></span>`}
     <label>Colours <select value=${theme} onChange=${choose}>${['system', 'light', 'dark'].map(t => html`<option key=${t} value=${t}>${t}</option>`)}</select></label>

@@ -18,7 +18,9 @@ const maxEvents = 500 // per second; more would keep the browser and the member 
 const pollTime = 5000 // milliseconds between two loads without events
 const pause = 20_000 // milliseconds until the next attempt after the stream was refused, or had too many events
 
-const channel = new BroadcastChannel('lockkeeper')
+// A proxy may serve several clusters under one host, each below its own path. Only tabs of the same path share a stream.
+const streamName = `lockkeeper ${new URL('..', location.href).pathname}`
+const channel = new BroadcastChannel(streamName)
 let reads = false // this tab reads the stream
 let source // EventSource
 
@@ -94,7 +96,7 @@ export function startLive() {
     if (!navigator.locks) return // browsers offer Web Locks only at localhost, at loopback addresses and over TLS
     channel.postMessage({ hello: true })
     const { signal } = turn = new AbortController()
-    navigator.locks.request('lockkeeper', { signal }, () => new Promise(done => {
+    navigator.locks.request(streamName, { signal }, () => new Promise(done => {
       if (signal.aborted) return done()
       reads = true
       signal.addEventListener('abort', done)
@@ -129,10 +131,10 @@ export function useLoad(load, inputs, isAffected = () => true, every = 15_000) {
     let ended = false, running, again = false, timer = 0, idleUntil = 0
     const run = async () => {
       const began = performance.now()
-      loader.current.began = Date.now()
+      const at = loader.current.began = Date.now() // the data may be as old as the request
       try {
         const data = await latest.current.load()
-        if (!ended) setResult({ data, at: Date.now() })
+        if (!ended) setResult({ data, at })
       } catch (error) {
         if (!ended) setResult(old => ({ ...old, error }))
       }
@@ -144,7 +146,7 @@ export function useLoad(load, inputs, isAffected = () => true, every = 15_000) {
       running ||= run().finally(() => {
         running = undefined
         loader.current.began = 0
-        if (!ended && !document.hidden) schedule(again ? 0 : streaming.get() ? every : pollTime)
+        if (!ended && !document.hidden) schedule(again ? 0 : streaming.get() ? every : Math.min(every, pollTime))
         again = false
       })
       return running

@@ -37,26 +37,32 @@ export const LockLink = ({ name, view = 'lock' }) => html`<a href=${link(view, n
 /** Links to locks. */
 export const Names = ({ names = [] }) => names.slice(0, 5).map(name => html`<span key=${name}> · <${LockLink} name=${name} /></span>`)
 
-/** What the API knows about a client. brief leaves out what a decision does not need. */
-export function Details({ client, session, brief }) {
-  const pairs = list => Object.entries(list).filter(([key]) => key !== 'door').map(([k, v]) => html`<span key=${k} class="pair"><bdi>${k}</bdi>=<bdi>${v}</bdi></span> `)
+/** A description list of rows [name, value]. It leaves out rows without a value. */
+export const Rows = ({ rows }) => html`<dl>${rows.map(([key, value], i) => value ? html`<div key=${i}><dt><bdi>${key}</bdi></dt><dd>${value}</dd></div>` : null)}</dl>`
+
+/** The details of a client. liveness has the rows about its session. brief leaves out rows that a decision does not need. */
+export function Details({ client, session, liveness, brief }) {
+  const pairs = list => {
+    const entries = Object.entries(list).filter(([key]) => key !== 'door')
+    return entries.length > 0 && entries.map(([k, v]) => html`<span key=${k} class="pair"><bdi>${k}</bdi>=<bdi>${v}</bdi></span> `)
+  }
   const rows = [
     ['owner', client.owner && html`<bdi>${client.owner}</bdi>`],
     ['reason', client.reason && html`<bdi>${client.reason}</bdi>`],
     ['since', html`<${Clock} time=${client.since || client.enqueued} />, for <${Age} since=${client.since || client.enqueued} />`],
+    ...liveness,
+    ['protocol', !session?.protocol && protocol(client.door)],
     ['value', client.value && html`<bdi>${client.value}</bdi>`],
     ['priority', client.priority],
     ['permits', client.permits],
     ['mode', client.mode],
-    ['protocol', protocol(client.door)],
-    ['account', session?.account],
     ['session', !brief && client.session && html`<a href=${link('session', client.session)}><code>${client.session}</code></a>${session && `, TTL ${duration(seconds(session.ttl))}`}`],
     ['labels', session?.labels && pairs(session.labels)],
     ['metadata', client.metadata && pairs(client.metadata)],
     ['token', html`<code>${client.token}</code>`],
     ['znode', !brief && client.znode && html`<code>${client.znode}</code>`],
   ]
-  return html`<dl>${rows.map(([key, value]) => value && html`<div key=${key}><dt>${key}</dt><dd>${value}</dd></div>`)}</dl>`
+  return html`<${Rows} rows=${rows} />`
 }
 
 /**
@@ -93,9 +99,16 @@ export function Table({ caption, isPart, head, items, keyOf, row, empty }) {
 /** An error, with the advice of the member. */
 export const Problem = ({ error }) => html`<p class="problem" role="alert">✕ <bdi>${error.message}</bdi>${error.fix && !error.message.includes(error.fix) && html`<br /><bdi>${error.fix}</bdi>`}</p>`
 
+/** When the data of the current view were requested, by this computer's clock; 0: the view has no data. */
+export const viewLoaded = shared(0)
+
 /** What a view shows in place of its data, or above them if they are old. */
 export function Loading({ data, error, at, waitsSince }) {
   useSecond()
+  useLayoutEffect(() => {
+    viewLoaded.set(at)
+    return () => viewLoaded.set(0)
+  }, [at])
   const waits = waitsSince() > 0 && Date.now() - waitsSince() > 2000
   if (!data) return error ? html`<${Problem} error=${error} />` : html`<p class="quiet">${waits && 'The member has not answered yet…'}</p>`
   const old = duration((Date.now() - at) / 1000)

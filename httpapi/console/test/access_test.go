@@ -77,6 +77,11 @@ func TestLoginShowsWhatTheRoleAllows(t *testing.T) {
 		if shown("Force release") != tt.release || shown("Accounts") != tt.accounts {
 			t.Errorf("%s: force release is shown: %v, accounts: %v; want %v and %v", tt.role, shown("Force release"), shown("Accounts"), tt.release, tt.accounts)
 		}
+		if tt.release {
+			p.wait("without another keepalive")
+		} else {
+			p.wait("Only operators and admins see the address")
+		}
 		if tt.accounts {
 			p.goTo("#/accounts")
 			p.wait("5 accounts")
@@ -135,7 +140,7 @@ func TestKeyboardIsEnough(t *testing.T) {
 	enqueue(t, client, "orders/42", "ann")
 	enqueue(t, client, "orders/42", "bob")
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
-	p.wait("orders/42", "Updates at once")
+	p.wait("orders/42", "Receives live events")
 	p.run(chromedp.KeyEvent(kb.Tab))
 	p.waitFocus("Skip to the content")
 	p.run(chromedp.KeyEvent(kb.Enter))
@@ -219,6 +224,10 @@ func TestEveryViewIsAccessible(t *testing.T) {
 		{"#/lock/orders/42", "Queue"},
 		{"#/lock/free", "Nobody holds it"},
 		{"#/locks", "2 locks"},
+		{"#/locks?owner=a1", "Matching client"},
+		{"#/semaphores", "2 of 2"},
+		{"#/barriers", "1 closed barrier"},
+		{"#/names", "4 results"},
 		{"#/session/" + hold.Session, "orders/42"},
 		{"#/semaphore/encoders", "2 of 2 permits"},
 		{"#/election/orders/42", "Candidates"},

@@ -93,7 +93,7 @@ func TestQueueIsUpToDateWhileTheLeaderFails(t *testing.T) {
 
 	// The member answers 503 to /readyz, and may end the event stream, while there is no leader.
 	p := open(t, startBrowser(t), viewOf(member, "#/lock/orders/42"), "status of 503", "ERR_")
-	p.wait("Nobody holds it", "The service works", "Updates at once")
+	p.wait("Nobody holds it", "The service works", "Receives live events")
 	p.run(chromedp.Evaluate(`document.body.dataset.sameDocument = "yes"`, nil))
 
 	release := holdWithCurator(t, member, "/orders/42", "stock-sync@d4")
@@ -180,7 +180,7 @@ func TestTabsShareAnEventStream(t *testing.T) {
 	var tabs []*tab
 	for range 8 {
 		p := open(t, browser, viewOf(c.Members[0], "#/lock/orders/42"))
-		p.wait("Nobody holds it", "Updates at once")
+		p.wait("Nobody holds it", "Receives live events")
 		tabs = append(tabs, p)
 	}
 	enqueue(t, client, "orders/42", "ann")
@@ -204,7 +204,7 @@ func TestPageAsksForChangesWithoutWebLocks(t *testing.T) {
 		_, err := page.AddScriptToEvaluateOnNewDocument(`Object.defineProperty(Navigator.prototype, "locks", {value: undefined})`).Do(ctx)
 		return err
 	}), chromedp.Navigate(viewOf(c.Members[0], "#/lock/orders/42")))
-	p.wait("Nobody holds it", "Updates every 5 s")
+	p.wait("Nobody holds it", "Polls for changes")
 	enqueue(t, client, "orders/42", "ann")
 	p.wait("ann has held it")
 	if streams := metric(t, c.Members[0], "lockkeeper_http_event_streams"); streams != "0" {
@@ -292,7 +292,7 @@ func TestClientsTextsAreNotMarkup(t *testing.T) {
 		}
 	}
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
-	for _, hash := range []string{"#/", "#/locks", "#/lock/" + evilName, "#/election/" + evilName, "#/session/" + hold.Session, "#/find/%3Cimg", "#/locks/%3Cimg"} {
+	for _, hash := range []string{"#/", "#/locks", "#/lock/" + evilName, "#/election/" + evilName, "#/session/" + hold.Session, "#/find/%3Cimg", "#/locks/%3Cimg", "#/names?owner=%3Cimg"} {
 		p.goTo(hash)
 		p.wait("<img src=x onerror=alert(1)>")
 		if images := evaluate[int](p, `document.querySelectorAll("main img, main script").length`); images != 0 {

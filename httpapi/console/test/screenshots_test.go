@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -86,13 +88,17 @@ func TestScreenshots(t *testing.T) {
 	browser := startBrowser(t)
 	p := open(t, browser, viewOf(m, "#/lock/orders/42"))
 	p.wait("stock-sync@d4", "billing@a1", "export@e5", "stock@b2", "stream")
+	if *update {
+		keepBusy(t, client)
+	}
 	clustertest.Sleep(t, age)
-	p.picture("console-lock", 1100, 620)
+	p.picture("console-lock", 1100, 760)
 	p.goTo("#/lock/reports/daily")
-	p.wait("report@c3 has held it")
+	p.wait("report@c3 has held it", "without another keepalive")
 	p.run(emulation.SetDeviceMetricsOverride(390, 780, 2, true))
 	p.click("Force release")
 	p.fill("reason", "host c3 is gone, OPS-7")
+	p.wait("The holder may still be running")
 	p.save("console-release-dark.webp", "dark")
 	p.click("Cancel")
 
@@ -101,7 +107,28 @@ func TestScreenshots(t *testing.T) {
 	}
 	p.goTo("#/")
 	p.wait("report@c3 has sent no keepalive")
-	p.picture("console-overview", 1100, 660)
+	p.picture("console-overview", 1100, 800)
+}
+
+// keepBusy gives the overview's charts something to show, until the test ends: clients take turns at a lock, at a pace that
+// changes.
+func keepBusy(t *testing.T, client *clustertest.Client) {
+	t.Helper()
+	var clients sync.WaitGroup
+	t.Cleanup(clients.Wait) // the test's context ends first
+	for i := range 3 {
+		clients.Go(func() {
+			for n := 0; t.Context().Err() == nil; n++ {
+				h, err := client.Acquire(t.Context(), "jobs/mail", clustertest.Acquire{TTL: ttl, Wait: time.Minute, Owner: fmt.Sprint("mail@a", i+1)})
+				if err != nil {
+					return
+				}
+				time.Sleep(100 * time.Millisecond)
+				_, _ = client.Release(t.Context(), "jobs/mail", h.Session, h.Token) // only the pictures depend on it
+				time.Sleep(time.Duration(n%25*(i+1)) * 20 * time.Millisecond)
+			}
+		})
+	}
 }
 
 // picture takes a picture of the page in both colour modes.

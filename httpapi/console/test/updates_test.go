@@ -57,7 +57,12 @@ func TestPageSaysWhichDataMayBeOld(t *testing.T) {
 	p.wait("This member answers only some requests; the rest may be old")
 	p.run(chromedp.Evaluate(`failing = "/"`, nil))
 	p.becomeVisible()
-	p.wait("This member does not answer", "These data are")
+	p.wait("This member does not answer", "These data are", "but the member's data may be older")
+	p.until("the footer counts the age of the view", func() bool {
+		var age int
+		_, err := fmt.Sscanf(evaluate[string](p, `document.querySelector(".freshness").innerText`), "Loaded %d", &age)
+		return err == nil && age >= 3
+	})
 }
 
 // TestTableWithTheFocusForgetsRows ends most waits of a queue while one of its rows has the focus.

@@ -3,23 +3,24 @@ import { useState } from '../vendor/hooks.js'
 import { get, optional, pathOf, request } from '../api.js'
 import { count, link, number, protocol } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Details, Heading, html, Loading, nameOf, Table, useAnnounced, Who } from '../parts.js'
+import { Age, Heading, html, Loading, nameOf, Table, useAnnounced, Who } from '../parts.js'
 import { Action, Dialog, ForceRelease } from '../actions.js'
-import { History, sessionOf } from './lock.js'
+import { Client } from '../liveness.js'
+import { History } from './lock.js'
 
 async function load(name) {
   const [election, history] = await Promise.all([
     get(`${pathOf('elections', name)}?limit=100`),
     optional(get(`${pathOf('history', name)}?limit=20`)),
   ])
-  return { election, history, session: election.leader && await sessionOf(election.leader) }
+  return { election, history }
 }
 
 export function Election({ name }) {
   const [releasing, setReleasing] = useState()
   const [next, setNext] = useState()
   const loaded = useLoad(() => load(name), [], change => change.names.includes(name))
-  const { election, history, session } = loaded.data || {}
+  const { election, history } = loaded.data || {}
   const leader = election?.leader
   useAnnounced(election && (leader?.token || 0), () => leader ? `${nameOf(leader)} leads ${name} now.` : `${name} has no leader.`)
   // ZooKeeper clients would take the move of their znode for a loss, so the service refuses a hand-over.
@@ -38,7 +39,7 @@ export function Election({ name }) {
     ${election && html`
       <p class="summary">${leader ? html`<span class="badge">leader</span> <${Who} inSentence client=${leader} /> has led for <strong><${Age} since=${leader.since} /></strong>.` : html`<span class="badge warn">no leader</span>`}
         ${' '}<strong>${count(election.total - (leader ? 1 : 0), 'candidate waits', 'candidates wait')}</strong>.</p>
-      ${leader && html`<section><h2>Leader</h2><${Details} client=${leader} session=${session} /></section>`}
+      ${leader && html`<section><h2>Leader</h2><${Client} client=${leader} /></section>`}
       <section><h2>Candidates</h2>
         <${Table} caption=${`${number(election.candidates.length)} in the order of the queue`} items=${election.candidates} keyOf=${c => c.token} empty="No candidate waits."
           head=${[['Candidate'], ['Value'], ['Waits for', 'time wide'], ['Priority', 'time'], ['Protocol', 'wide'], ['']]}

@@ -1,36 +1,52 @@
-// Search: one field for names, beginnings of names and sessions.
+// Search: one field for names, parts of names, owners, addresses and sessions.
 import { useEffect } from '../vendor/hooks.js'
-import { get, optional, pathOf } from '../api.js'
-import { link } from '../format.js'
+import { get, optional } from '../api.js'
+import { count, link } from '../format.js'
 import { useLoad } from '../live.js'
 import { Heading, html, Loading } from '../parts.js'
-import { sameName } from './lock.js'
+import { Entries, lists, viewOf } from './lists.js'
+
+const rows = 20
 
 async function load(text) {
-  const found = []
-  if (/^[0-9a-f]{16}$/.test(text) && await optional(get(`sessions/${text}`))) found.push(['session', text])
   const exact = text.replace(/\/+$/, '') // no name ends with a slash
-  const [lock, others, { locks, next }] = await Promise.all([
-    get(`${pathOf('locks', exact)}?limit=1`).catch(() => ({})),
-    sameName(exact),
-    get(`locks?limit=20&prefix=${encodeURIComponent(text)}`),
+  const search = (field, value, limit) => get(`names?limit=${limit}&${field}=${encodeURIComponent(value)}`)
+  const [session, first, byName, byOwner] = await Promise.all([
+    /^[0-9a-f]{16}$/.test(text) ? optional(get(`sessions/${text}`)) : undefined,
+    optional(search('prefix', exact, 1)), // the name itself, which many other names may contain
+    search('contains', text, rows),
+    search('owner', text, rows),
   ])
-  if (lock.holder) found.push(['lock', lock.name])
-  for (const view of others) found.push([view, exact])
-  for (const { name } of locks) if (name !== lock.name) found.push(['lock', name])
-  return { exact, found, more: next }
+  const names = [...(first?.names || []).filter(n => n.name === exact), ...byName.names.filter(n => n.name !== exact)]
+  return { exact, session, byName: { ...byName, names }, byOwner }
+}
+
+/** Returns the address of the only result, or '' if there are several. A search by owner always shows its list. */
+function onlyResult(text, { session, byName, byOwner }) {
+  const links = new Set(byName.names.map(n => link(viewOf(n.kind), n.name)))
+  if (session) links.add(link('session', text))
+  return links.size === 1 && !byOwner.names.length && byName.names.some(n => n.kind !== 'fence') === !session ? [...links][0] : ''
+}
+
+function Results({ title, page, all }) {
+  if (!page.names.length) return null
+  return html`<section><h2>${title}</h2>
+    <${Entries} list=${lists.names} items=${page.names} caption=${`${page.next ? 'The first ' : ''}${count(page.names.length, 'result')}`} />
+    ${page.next && html`<p><a href=${link('names', '', all)}>Show all</a></p>`}
+  </section>`
 }
 
 export function Find({ name: text }) {
   const loaded = useLoad(() => load(text), [], () => false)
-  const { exact, found, more } = loaded.data || {}
-  const only = found?.length === 1 ? link(found[0][0], found[0][1]) : ''
+  const { exact, session, byName, byOwner } = loaded.data || {}
+  const only = loaded.data ? onlyResult(text, loaded.data) : ''
   useEffect(() => { if (only) location.replace(only) }, [only])
   return html`
     <header class="view"><${Heading} title=${text}>Search for <bdi class="name">${text}</bdi><//></header>
     <${Loading} ...${loaded} />
-    ${found && !only && (found.length
-      ? html`<ul>${found.map(([view, name]) => html`<li key=${view + name}><a href=${link(view, name)}><bdi class="name">${name}</bdi></a> <span class="quiet">${view}</span></li>`)}</ul>
-        ${more && html`<p><a href=${link('locks', text)}>Show all locks that begin like this</a></p>`}`
-      : html`<p>Nothing of this name is in use. <a href=${link('lock', exact)}>Show its last events</a>.</p>`)}`
+    ${loaded.data && !only && html`
+      ${session && html`<p>There is a <a href=${link('session', text)}>session with this id</a>.</p>`}
+      <${Results} title="By name" page=${byName} all=${{ contains: text }} />
+      <${Results} title="By owner or address" page=${byOwner} all=${{ owner: text }} />
+      ${!session && !byName.names.length && !byOwner.names.length && html`<p>No name or owner in use contains this text. <a href=${link('lock', exact)}>Show the last events of this name</a>.</p>`}`}`
 }

@@ -3,29 +3,26 @@ import { useState } from '../vendor/hooks.js'
 import { get, optional, pathOf } from '../api.js'
 import { age, count, duration, link, number, protocol, seconds } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
-import { Age, Clock, Details, Heading, html, Loading, LockLink, nameOf, Table, useAnnounced, Who } from '../parts.js'
+import { Age, Clock, Heading, html, Loading, LockLink, nameOf, Table, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
-import { may, Notices, service } from '../service.js'
+import { Client } from '../liveness.js'
+import { Notices, service } from '../service.js'
+import { Timeline } from '../timeline.js'
 
 const firstRows = 50
+const drawnEvents = 200 // for the time line
+const listedEvents = 20
 const mostRows = 1000 // the API's default maximum for a list
 
 /** Loads a queue, and what explains it. */
 async function load(name, limit) {
   const [lock, history] = await Promise.all([
     get(`${pathOf('locks', name)}?limit=${Math.min(limit + 1, mostRows)}`), // with the holder
-    optional(get(`${pathOf('history', name)}?limit=20`)),
+    optional(get(`${pathOf('history', name)}?limit=${drawnEvents}`)),
   ])
   if (!lock.holder) return { lock, history, others: await sameName(name) }
-  const [blockers, session] = await Promise.all([
-    optional(get(pathOf('locks', name, 'blockers'))), // the holder may have changed meanwhile
-    sessionOf(lock.holder),
-  ])
-  return { lock, history, session, blockers }
+  return { lock, history, blockers: await optional(get(pathOf('locks', name, 'blockers'))) } // the holder may have changed meanwhile
 }
-
-/** Returns the session of a client, or nothing if it has ended or the account may not see it. */
-export const sessionOf = client => may('operator') && client.session ? optional(get(`sessions/${client.session}`)) : undefined
 
 /** Returns the views of a semaphore or barrier with the same name. */
 export async function sameName(name) {
@@ -38,7 +35,7 @@ export function Lock({ name }) {
   const [limit, setLimit] = useState(firstRows)
   const [releasing, setReleasing] = useState()
   const loaded = useLoad(() => load(name, limit), [limit], change => change.names.includes(name))
-  const { lock, history, session, blockers, others } = loaded.data || {}
+  const { lock, history, blockers, others } = loaded.data || {}
   const holder = lock?.holder
   useAnnounced(lock && (holder?.token || 0), () => holder ? `${nameOf(holder)} holds ${name} now.` : `${name} is free now.`)
   const notices = service.use().notices.filter(n => n.names?.includes(name) || holder && n.session === holder.session)
@@ -57,8 +54,9 @@ export function Lock({ name }) {
         <${Notices} list=${notices} />
       </section>`}
       <div class="columns">
-        ${holder && html`<section><h2>Holder</h2><${Details} client=${holder} session=${session} /></section>`}
+        ${holder && html`<section><h2>Holder</h2><${Client} client=${holder} /></section>`}
         <section class="queue">
+          <${Timeline} loadedAt=${loaded.at} history=${history} contenders=${[...lock.holders || (holder ? [holder] : []), ...lock.waiters.slice(0, firstRows)]} />
           ${lock.holders && html`<${Readers} list=${lock.holders} release=${setReleasing} />`}
           <${Queue} total=${lock.waiting} list=${lock.waiters} limit=${limit} setLimit=${setLimit} release=${setReleasing} />
         </section>
@@ -123,8 +121,10 @@ const causes = { expired: 'lost it: its session expired', deleted: 'lost it: its
 /** The earlier events of a name. */
 export function History({ history }) {
   if (!history) return null
+  const events = history.events.slice(0, listedEvents)
+  const hasMore = history.events.length > events.length
   return html`<section><h2>Last events</h2>
-    <${Table} isPart=${!history.complete && history.events.length > 0} caption=${history.complete ? 'Newest first' : 'Newest first; this member no longer knows earlier ones'} empty=${history.complete ? 'No events.' : 'This member knows none. Another one may.'} items=${history.events}
+    <${Table} isPart=${hasMore || !history.complete && events.length > 0} caption=${hasMore ? `The last ${listedEvents}, newest first` : history.complete ? 'Newest first' : 'Newest first; this member no longer knows earlier ones'} empty=${history.complete ? 'No events.' : 'This member knows none. Another one may.'} items=${events}
       keyOf=${e => e.id} head=${[['Time', 'clock'], ['Client'], ['Event']]}
       row=${e => [html`<${Clock} time=${e.time} />`, html`<${Who} client=${e} />`,
         html`${e.kind === 'lost' ? causes[e.cause] || 'lost it' : eventTexts[e.kind] || e.kind}${e.reason && html` (<bdi>${e.reason}</bdi>)`}`]} />

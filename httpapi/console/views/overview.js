@@ -3,6 +3,7 @@ import { get } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Heading, html, Loading, LockLink, Table, useAnnounced, Who } from '../parts.js'
+import { Rates } from '../rates.js'
 import { isOfMember, knowsMembers, Notices, readsAllNames, service, verdict } from '../service.js'
 import { Chain } from './lock.js'
 
@@ -30,6 +31,7 @@ export function Overview() {
     <${Facts} s=${s} />
     ${deadlocks?.total > 0 && html`<${Deadlocks} deadlocks=${deadlocks} />`}
     ${notices.length > 0 && html`<section><h2>Notices</h2><${Notices} list=${notices} /></section>`}
+    <${Rates} />
     <${Loading} ...${loaded} />
     ${loaded.data && html`
       <section><h2>Longest waits</h2>

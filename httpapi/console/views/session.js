@@ -3,8 +3,9 @@ import { useState } from '../vendor/hooks.js'
 import { get, pathOf, request } from '../api.js'
 import { count, duration, number, seconds } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Clock, Heading, html, Loading, LockLink, Table } from '../parts.js'
+import { Age, Clock, Heading, html, Loading, LockLink, Rows, Table } from '../parts.js'
 import { Action, Dialog } from '../actions.js'
+import { AliveWarning, livenessInterval, livenessRows } from '../liveness.js'
 import { Notices, service } from '../service.js'
 
 async function load(id, limit) {
@@ -15,7 +16,7 @@ async function load(id, limit) {
 export function Session({ name: id }) {
   const [closing, setClosing] = useState(false)
   const [limit, setLimit] = useState(100)
-  const loaded = useLoad(() => load(id, limit), [limit])
+  const loaded = useLoad(() => load(id, limit), [limit], undefined, livenessInterval)
   const { session, holds, total } = loaded.data || {}
   const ended = loaded.error?.code === 'session_lost'
   const notices = service.use().notices.filter(n => n.session === id)
@@ -32,13 +33,14 @@ export function Session({ name: id }) {
     ${ended ? html`<p class="summary"><span class="badge">ended</span> This session has ended. It holds nothing.</p>` : html`<${Loading} ...${loaded} />`}
     ${session && !ended && html`
       <${Notices} list=${notices} />
-      <dl>
-        <div><dt>TTL</dt><dd>${duration(seconds(session.ttl))}</dd></div>
-        ${session.opened && html`<div><dt>opened</dt><dd><${Clock} time=${session.opened} /></dd></div>`}
-        ${session.account && html`<div><dt>account</dt><dd><bdi>${session.account}</bdi></dd></div>`}
-        ${session.member && html`<div><dt>connected to</dt><dd><${MemberName} id=${session.member} /></dd></div>`}
-        ${Object.entries(session.labels || {}).map(([key, value]) => html`<div key=${key}><dt><bdi>${key === 'door' ? 'protocol' : key}</bdi></dt><dd><bdi>${value}</bdi></dd></div>`)}
-      </dl>
+      <${Rows} rows=${[
+        ...livenessRows(session, loaded.error?.message),
+        ['TTL', duration(seconds(session.ttl))],
+        ['opened', session.opened && html`<${Clock} time=${session.opened} />`],
+        ['member', session.member && html`<${MemberName} id=${session.member} />`],
+        ...Object.entries(session.labels || {}).filter(([key]) => key !== 'door' || !session.protocol)
+          .map(([key, value]) => [key === 'door' ? 'protocol' : key, html`<bdi>${value}</bdi>`]),
+      ]} />
       <section><h2>Locks and permits</h2>
         <${Table} isPart=${holds.length < total} caption=${holds.length < total ? `The first ${holds.length} of ${number(total)}` : count(total, 'hold or wait', 'holds and waits')} items=${holds} keyOf=${h => h.name + h.token} empty="It holds nothing, and waits for nothing."
           head=${[['Name'], ['State'], ['For', 'time'], ['Owner', 'wide']]}
@@ -48,6 +50,7 @@ export function Session({ name: id }) {
       </section>`}
     ${closing && html`<${Dialog} danger title="Close the session" button="Close the session" submit=${close} close=${() => setClosing(false)}>
       <p>Its client loses everything that the session holds, and its places in queues. Make sure that the client has stopped.</p>
+      ${!loaded.error && html`<${AliveWarning} session=${session} who="The client" />`}
       <ul>${holds.slice(0, 8).map(h => html`<li key=${h.name + h.token}><bdi class="name">${h.name}</bdi></li>`)}${total > 8 && html`<li>and ${number(total - 8)} more</li>`}</ul>
     <//>`}`
 }

@@ -1,0 +1,66 @@
+// Whether a client is alive: its address, the age of its last keepalive, and the time until its session expires.
+import { get } from './api.js'
+import { duration, protocol, seconds } from './format.js'
+import { useLoad } from './live.js'
+import { Details, html } from './parts.js'
+import { may } from './service.js'
+
+/** Keepalives cause no events, so views that show them load the session this often. In milliseconds. */
+export const livenessInterval = 2000
+
+/** Returns a time in milliseconds as a text. Below 10 seconds it has tenths. */
+const precise = ms => ms < 9950 ? `${(Math.max(0, ms) / 1000).toFixed(1)}s` : duration(Math.round(ms / 1000))
+
+/** Clients send a keepalive after a third of the TTL. One that is older than half of the TTL is late. */
+const lateAfter = session => (session.ttl_ms ?? 1000 * seconds(session.ttl)) / 2
+
+const unknown = reason => html`<span class="quiet">unknown. <bdi>${reason}</bdi></span>`
+
+/** Returns the age of the last keepalive. It does not count up between loads, because a newer keepalive may have arrived. */
+function keepalive(session) {
+  const { keepalive_age_ms: age, silent_ms: silent } = session
+  const late = (age ?? silent) > lateAfter(session) && html` <span class="badge warn">late</span>`
+  if (age !== undefined) return html`<strong>${precise(age)} ago</strong>${late}`
+  if (silent !== undefined) return html`<strong>none for at least ${precise(silent)}</strong>${late} <bdi class="quiet">${session.keepalive_unknown}</bdi>`
+  return unknown(session.keepalive_unknown || 'This member does not report keepalives.')
+}
+
+/**
+ * Returns the rows of a description list for a session's client.
+ * @param {object} [session]
+ * @param {string} [problem] why the session is absent, or old
+ */
+export function livenessRows(session, problem) {
+  return [
+    ['address', session && (session.address ? html`<bdi class="name">${session.address}</bdi>` : unknown('The session has no recorded address.'))],
+    ['keepalive', problem ? unknown(problem) : session && keepalive(session)],
+    ['expires', !problem && session?.expires_in_ms !== undefined && `in ${precise(session.expires_in_ms)}, without another keepalive`],
+    ['account', session?.account && html`<bdi>${session.account}</bdi>`],
+    ['protocol', session?.protocol && protocol(session.protocol)],
+    ['client', session?.client && html`<bdi>${session.client}</bdi>`],
+  ]
+}
+
+/** A warning before an action that is safe only if the client has stopped. */
+export function AliveWarning({ session, who }) {
+  if (!session || !(session.keepalive_age_ms <= lateAfter(session))) return null
+  // Screen readers read an alert again after each change, so they get a text without the age.
+  return html`<p class="alive"><span role="alert"><strong>! ${who} may still be running.</strong></span> It sent a keepalive ${precise(session.keepalive_age_ms)} ago.</p>`
+}
+
+/** The details of a holder or waiter, with its session, which this part keeps up to date. warns adds the AliveWarning. */
+export function Client({ client, brief, warns }) {
+  const id = client.session
+  const refusal = !id ? 'The client has no session.' : !may('operator') && 'Only operators and admins see the address and the keepalives.'
+  const load = async () => {
+    try {
+      return { id, session: refusal ? undefined : await get(`sessions/${id}`) }
+    } catch (error) {
+      return { id, problem: error.code === 'session_lost' ? 'The session has ended.' : error.message }
+    }
+  }
+  const { data } = useLoad(load, [id, refusal], () => false, livenessInterval)
+  const { session, problem } = data?.id === id && data || {} // until the next load ends, data is of the previous client
+  return html`<${Details} brief=${brief} client=${client} session=${session} liveness=${livenessRows(session, refusal || problem)} />
+    ${warns && html`<${AliveWarning} session=${session} who="The holder" />`}`
+}

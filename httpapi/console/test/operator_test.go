@@ -1,0 +1,211 @@
+//go:build linux
+
+package consoletest
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp/kb"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// send sends a request that must succeed.
+func send(t *testing.T, c *clustertest.Client, method, path string, body map[string]any) {
+	t.Helper()
+	if err := c.Do(t.Context(), method, path, body, 0, &struct{}{}); err != nil {
+		t.Fatalf("%s %s: %v", method, path, err)
+	}
+}
+
+// waitMatch waits until the text of the first element with the selector matches a regular expression.
+func (p *tab) waitMatch(selector, pattern string) {
+	p.Helper()
+	want := regexp.MustCompile(pattern)
+	p.until(selector+" matches "+pattern, func() bool {
+		return want.MatchString(evaluate[string](p, fmt.Sprintf(`document.querySelector(%q)?.innerText ?? ""`, selector)))
+	})
+}
+
+// TestHolderShowsItsAddressAndKeepalive looks at a holder of each protocol: on the lock's page, in the dialog, and on the
+// session's page.
+func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	rest := enqueue(t, client, "rest", "ann")
+	if _, err := client.KeepSessionAlive(t.Context(), rest.Session); err != nil {
+		t.Fatal(err)
+	}
+	goClient, err := sdk.Dial(t.Context(), c.Endpoints(), sdk.WithOwner("bob"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = goClient.Close(context.Background()) }()
+	if _, err := goClient.Mutex("stream").Lock(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	defer holdWithCurator(t, c.Members[0], "/zookeeper-client", "eve")()
+
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
+	for _, tt := range []struct{ name, owner, protocol string }{{"rest", "ann", "REST"}, {"stream", "bob", "stream"}, {"zookeeper-client", "eve", "ZooKeeper"}} {
+		facts := `(?s)address\s+127\.0\.0\.1:\d+\s+keepalive\s+\d[^\n]* ago.*expires\s+in \d.*protocol\s+` + tt.protocol
+		p.goTo("#/lock/" + tt.name)
+		p.waitMatch("main dl", facts)
+		p.click("Force release")
+		p.waitMatch("dialog", facts+`.*The holder may still be running\. It sent a keepalive \d`)
+		p.click("Cancel")
+		p.click(tt.owner)
+		p.wait("Locks and permits")
+		p.waitMatch("main dl", facts)
+	}
+}
+
+// TestDialogFollowsTheKeepalives keeps the dialog open while the holder is late, sends a keepalive, and closes its session.
+func TestDialogFollowsTheKeepalives(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/lock/orders/42"))
+	p.wait("Nobody holds it")
+	h, err := client.Enqueue(t.Context(), "orders/42", clustertest.Acquire{TTL: 50 * time.Second, Owner: "ann"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.click("Force release")
+	p.waitMatch("dialog", `keepalive\s+[^\n]*late`)
+	if evaluate[bool](p, `!!document.querySelector("dialog .alive")`) {
+		t.Error("the dialog warns about a holder whose keepalive is late")
+	}
+	if _, err := client.KeepSessionAlive(t.Context(), h.Session); err != nil {
+		t.Fatal(err)
+	}
+	p.waitMatch("dialog", "The holder may still be running")
+	if err := client.CloseSession(t.Context(), h.Session); err != nil {
+		t.Fatal(err)
+	}
+	p.waitMatch("dialog", `keepalive\s+unknown\. The session has ended`)
+}
+
+// TestChartsShowHoldsWaitsAndLosses compares the overview's totals and the lock's time line with a known sequence.
+func TestChartsShowHoldsWaitsAndLosses(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	enqueue(t, client, "earlier", "zoe") // the charts must not count it
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
+	p.wait("Grants 0/s")
+
+	holds := map[string]clustertest.Hold{}
+	for _, owner := range []string{"ann", "bob", "eve", "joe", "kim"} {
+		holds[owner] = enqueue(t, client, "orders/42", owner)
+	}
+	for _, owner := range []string{"joe", "ann"} {
+		if _, err := client.Release(t.Context(), "orders/42", holds[owner].Session, holds[owner].Token); err != nil {
+			t.Fatal(err)
+		}
+	}
+	send(t, client, "POST", "/v1/locks/orders/42/release", map[string]any{"force": true, "reason": "gone"})
+	for chart, total := range map[string]int{"grants": 3, "waits": 4, "losses": 1} {
+		p.waitMatch(".rates ."+chart+" p", fmt.Sprintf(`^%d in total`, total))
+		if !evaluate[bool](p, fmt.Sprintf(`document.querySelector(".%s path").getBBox().height > 0`, chart)) {
+			t.Errorf("the chart of %s is empty", chart)
+		}
+	}
+
+	p.goTo("#/lock/orders/42")
+	p.wait("eve has held it")
+	lanes := evaluate[[]string](p, `[...document.querySelectorAll(".lane")].map(l => [l.previousElementSibling.innerText, ...[...l.children].map(s => s.className)].join(" ")).sort()`)
+	if want := []string{"ann hold", "bob wait lost", "eve wait hold", "joe wait", "kim wait"}; !slices.Equal(lanes, want) {
+		t.Errorf("the time line has %q; want %q", lanes, want)
+	}
+}
+
+// TestListsFindEveryKind pages through a list, and searches by a part of the name and by owner.
+func TestListsFindEveryKind(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	var group errgroup.Group
+	group.SetLimit(16)
+	for i := range 130 {
+		group.Go(func() error {
+			return client.Do(t.Context(), "PUT", fmt.Sprintf("/v1/semaphores/pool/%03d", i), map[string]any{"limit": 4}, 0, &struct{}{})
+		})
+	}
+	if err := group.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	hold := enqueue(t, client, "orders/42", "ann@a1")
+	enqueue(t, client, "orders/42", "bob@host7")
+	enqueue(t, client, "orders/43", "ann@a1")
+	send(t, client, "POST", "/v1/fences/orders/42/check", map[string]any{"token": hold.Token})
+	send(t, client, "POST", "/v1/semaphores/pool/129/enqueue?ttl=30m&owner=encoder@host7", nil)
+	send(t, client, "POST", "/v1/elections/scheduler/enqueue?ttl=30m&owner=cron@a1", nil)
+	send(t, client, "PUT", "/v1/barriers/deploys?owner=release@a1", nil)
+
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/locks"))
+	p.click("Semaphores")
+	p.wait("100 semaphores; more on the next page", "pool/099")
+	p.click("Next page")
+	p.wait("30 semaphores, after pool/099", "pool/129", "1 of 4")
+	p.fill("contains", "L/12"+kb.Enter)
+	p.waitMatch("caption", "^10 semaphores$")
+	for _, tt := range []struct{ hash, row string }{
+		{"#/elections", `^scheduler\s+cron@a1`},
+		{"#/barriers", `^deploys\s+release@a1`},
+		{"#/fences", fmt.Sprintf(`^orders/42\s+%d`, hold.Token)},
+		{"#/locks?owner=host7", `^orders/42\s+bob@host7\s+waits\s+ann@a1[^/]*$`},
+	} {
+		p.goTo(tt.hash)
+		p.waitMatch("tbody", tt.row)
+	}
+	p.click("All kinds")
+	p.waitMatch("tbody", `(?s)^orders/42\s+bob@host7\s+waits.*pool/129\s+encoder@host7\s+holds`)
+
+	p.fill("text", "host7"+kb.Enter)
+	p.wait("By owner or address", "2 results")
+	p.fill("text", "-nothing"+kb.Enter)
+	p.wait("No name or owner in use contains this text")
+	p.goTo("#/find/eploy") // the only result opens at once
+	p.wait("Clients wait until it is opened")
+}
+
+// TestClustersUnderOneHostHaveTheirOwnStreams opens two clusters behind one proxy.
+func TestClustersUnderOneHostHaveTheirOwnStreams(t *testing.T) {
+	t.Parallel()
+	routes := http.NewServeMux()
+	proxy := httptest.NewServer(routes)
+	t.Cleanup(proxy.Close) // after the browser has closed its streams
+	browser := startBrowser(t)
+	for _, path := range []string{"/a", "/b"} {
+		c := clustertest.Start(t, 1, clustertest.Options{})
+		target, err := url.Parse(c.Members[0].URL())
+		if err != nil {
+			t.Fatal(err)
+		}
+		routes.Handle(path+"/", http.StripPrefix(path, httputil.NewSingleHostReverseProxy(target)))
+		p := open(t, browser, proxy.URL+path+"/console/#/lock/orders/42")
+		p.run(page.BringToFront())
+		p.wait("Nobody holds it", "Receives live events")
+		clustertest.Eventually(t, clustertest.WaitTimeout, "the cluster at "+path+" serves an event stream", func() bool {
+			return metric(t, c.Members[0], "lockkeeper_http_event_streams") == "1"
+		})
+	}
+}

@@ -1,0 +1,120 @@
+// The names in use, by kind. The member filters them by name and owner, and sorts locks by waits, holds or queues.
+import { get } from '../api.js'
+import { count, link, number } from '../format.js'
+import { useLoad } from '../live.js'
+import { Age, Heading, html, Loading, LockLink, Table, Who } from '../parts.js'
+
+const pageSize = 100
+
+const orders = { '': 'By name', waiting: 'Longest waits', held: 'Longest holds', queue: 'Longest queues' }
+
+const who = (client, none = 'nobody') => client ? html`<${Who} client=${client} />` : none
+const age = since => html`<${Age} since=${since} />`
+const participants = b => `${number(b.total)}${b.count ? ` of ${number(b.count)}` : ''}`
+
+/** Returns the view that shows an entry of /v1/names. A fence has the name of its lock. */
+export const viewOf = kind => ({ double_barrier: 'barrier', fence: 'lock' })[kind] || kind
+
+/** The state of an entry of /v1/names, in a few words. */
+const states = {
+  lock: l => html`${l.holder ? html`${l.state === 'resting' ? 'lock-delay after' : 'held by'} ${who(l.holder)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
+  election: e => e.leader ? html`led by ${who(e.leader)}` : 'no leader',
+  semaphore: s => `${number(s.in_use)} of ${count(s.limit, 'permit')} in use${s.waiting ? ` (${number(s.waiting)} waiting)` : ''}`,
+  barrier: b => html`closed${b.owner && html` by ${who(b)}`}`,
+  double_barrier: b => `${b.state}, ${participants(b)} entered`,
+  fence: f => `highest token ${f.highest}`,
+}
+
+/**
+ * The lists, by their view and route. kind is that of the entries; head and cells are the columns after the name. polls
+ * marks lists whose changes cause no events.
+ */
+export const lists = {
+  locks: {
+    title: 'Locks', noun: 'lock', kind: 'lock', head: [['Held by'], ['Held for', 'time'], ['Waiting', 'time']],
+    cells: l => [who(l.holder), age(l.holder?.since), number(l.waiting)],
+  },
+  semaphores: {
+    title: 'Semaphores', noun: 'semaphore', kind: 'semaphore', head: [['Permits in use', 'time'], ['Holders', 'time'], ['Waiting', 'time']],
+    cells: s => [`${number(s.in_use)} of ${number(s.limit)}`, number(s.holding), number(s.waiting)],
+  },
+  elections: {
+    title: 'Elections', noun: 'election', kind: 'election', head: [['Leader'], ['Leads for', 'time'], ['Waiting', 'time']],
+    cells: e => [who(e.leader), age(e.leader?.since), number(e.total - (e.leader ? 1 : 0))],
+  },
+  barriers: {
+    title: 'Barriers', noun: 'closed barrier', kind: 'barrier', polls: true, head: [['Closed by'], ['Closed for', 'time']],
+    cells: b => [who(b), age(b.since)],
+  },
+  'double-barriers': {
+    title: 'Double barriers', noun: 'double barrier', kind: 'double_barrier', polls: true, head: [['State'], ['Entered', 'time']],
+    cells: b => [b.state, participants(b)],
+  },
+  fences: {
+    title: 'Fences', noun: 'fence', kind: 'fence', polls: true, head: [['Highest token', 'time']],
+    cells: f => [html`<code>${f.highest}</code>`],
+  },
+  names: {
+    title: 'All kinds', noun: 'result', head: [['Kind', 'word'], ['State']],
+    cells: n => [n.kind.replace('_', ' '), states[n.kind]?.(n)],
+  },
+}
+
+/** A table with the entries of a list. After a search by owner, it has a column for the holder or waiter that matches. */
+export function Entries({ list, items, caption, empty, order }) {
+  const matches = items.some(item => item.match)
+  const match = ({ match: c, owner }) => c ? html`${who(c)} ${c.state === 'waiting' ? 'waits' : 'holds'}` : owner ? html`${who({ owner })} closed it` : '–'
+  // A phone has room only for the columns that explain the search or the order.
+  const onPhone = matches ? ['Kind'] : order && ['Held by', { waiting: 'Longest wait', held: 'Held for', queue: 'Waiting' }[order]]
+  const columns = [...list.head, ...(order ? [['Longest wait', 'time']] : [])]
+  const head = [['Name'], ...(matches ? [['Matching client']] : []),
+    ...columns.map(([text, kind = '']) => [text, !onPhone || onPhone.includes(text) ? kind : `${kind} wide`])]
+  return html`<${Table} isPart caption=${caption} empty=${empty} items=${items} keyOf=${item => `${item.kind} ${item.name}`} head=${head}
+    row=${item => [html`<${LockLink} name=${item.name} view=${viewOf(item.kind || list.kind)} />`, ...(matches ? [match(item)] : []), ...list.cells(item),
+      ...(order ? [age(item.first_waiter?.enqueued)] : [])]} />`
+}
+
+export function List({ view, name: prefix, query }) {
+  const list = lists[view]
+  const { after = '', contains = '' } = query
+  const hasOwners = view !== 'fences'
+  const owner = hasOwners && query.owner || ''
+  const order = view === 'locks' && !owner && query.order || '' // the member sorts a search by owner only by name
+  const limit = Number(query.limit) || pageSize
+  const parameters = new URLSearchParams(Object.entries({ prefix, contains, owner, after, order, limit: String(limit) }).filter(([, v]) => v))
+  const isListed = name => name.startsWith(prefix) && name.toLowerCase().includes(contains.toLowerCase())
+  const loaded = useLoad(() => get(`${view}?${parameters}`), [String(parameters)], change => !list.polls && change.names.some(isListed), list.polls ? 5000 : undefined)
+  const items = loaded.data?.[view.replace('-', '_')] || []
+  const next = loaded.data?.next
+  const here = changes => link(view, prefix, { contains, owner, order, ...changes })
+  const search = event => {
+    event.preventDefault()
+    const form = new FormData(event.target)
+    const text = field => String(form.get(field) || '').trim()
+    location.hash = link(view, text('prefix').replace(/^\//, ''), { contains: text('contains'), owner: text('owner'), order })
+  }
+  const field = (label, name, value, example) => html`<label>${label} <input name=${name} defaultValue=${value} autocomplete="off" autocapitalize="off" spellcheck=${false} placeholder=${example} /></label>`
+  const filtered = prefix || contains || owner
+  return html`
+    <header class="view"><${Heading} title=${prefix || list.title}>${list.title}${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//></header>
+    <nav class="kinds" aria-label="Kinds">${Object.entries(lists).map(([other, { title }]) =>
+      html`<a key=${other} href=${link(other, prefix, { contains, owner })} aria-current=${other === view ? 'true' : undefined}>${title}</a>`)}</nav>
+    <form class="fields filter" onSubmit=${search}>
+      ${field('Name begins with', 'prefix', prefix, 'orders/')}
+      ${field('Name contains', 'contains', contains)}
+      ${hasOwners && field('Owner or address', 'owner', owner, 'billing@a1')}
+      <button type="submit">Show</button>
+    </form>
+    ${view === 'locks' && !owner && html`<nav aria-label="Order">${Object.entries(orders).map(([value, text]) =>
+      html`<a key=${value} href=${here({ order: value })} aria-current=${value === order ? 'true' : undefined}>${text}</a>`)}</nav>`}
+    <${Loading} ...${loaded} />
+    ${loaded.data && html`
+      <${Entries} list=${list} items=${items} order=${order}
+        caption=${html`${count(items.length, list.noun)}${after && html`, after <bdi>${after}</bdi>`}${next ? '; more on the next page' : ''}`}
+        empty=${after ? 'This page is empty.' : filtered ? `No ${list.kind ? list.noun : 'name'} matches.` : `There is no ${list.kind ? list.noun : 'name'} in use.`} />
+      <p class="buttons pages">
+        ${after && html`<a href=${here()}>First page</a>`}
+        ${order && items.length === limit && limit < 1000 && html`<a href=${here({ limit: '1000' })}>Show more</a>`}
+        ${next && html`<a href=${here({ after: next })}>Next page</a>`}
+      </p>`}`
+}
