@@ -11,6 +11,7 @@ import { html } from './parts.js'
 const rates = shared({ intervals: [] })
 const mostIntervals = 240 // beyond this, neighbours are merged
 const shortestInterval = 1000 // milliseconds; in a shorter one, a single grant would look like a peak
+const lowestScale = 0.2 // per second; else one loss in a long interval would fill the chart
 const series = { grants: 'Grants', waits: 'Waits', losses: 'Losses' }
 let previous // the counters of the last sample
 
@@ -60,7 +61,7 @@ function Chart({ intervals, name }) {
   const peak = Math.max(0, ...intervals.map(rateOf))
   const total = intervals.reduce((sum, i) => sum + i[name], 0)
   const x = time => (100 * (time - intervals[0].from) / (last.to - intervals[0].from)).toFixed(2)
-  const y = i => (100 - 100 * rateOf(i) / peak).toFixed(2)
+  const y = i => (100 - 100 * rateOf(i) / Math.max(peak, lowestScale)).toFixed(2)
   const bars = intervals.filter(i => i[name] > 0).map(i => `M${x(i.from)} 100V${y(i)}H${x(i.to)}V100Z`).join('')
   return html`<figure class=${name}>
     <figcaption>${series[name]} <strong>${last ? perSecond(rateOf(last)) : '–'}</strong></figcaption>

@@ -101,6 +101,23 @@ func TestDialogFollowsTheKeepalives(t *testing.T) {
 	p.waitMatch("dialog", `keepalive\s+unknown\. The session has ended`)
 }
 
+// TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown stops the two other members while a follower shows a holder.
+func TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 3, clustertest.Options{})
+	member := c.Others(c.WaitLeader(t))[0]
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	enqueue(t, client, "orders/42", "ann")
+	p := open(t, startBrowser(t), viewOf(member, "#/lock/orders/42"), "status of 503", "ERR_")
+	p.waitMatch("main dl", `keepalive\s+\d[^\n]* ago`)
+	for _, m := range c.Others(member) {
+		m.Kill(t)
+	}
+	p.waitMatch("main dl", `address\s+127\.0\.0\.1:\d+\s+keepalive\s+unknown\. [^\n]*leader`)
+	p.wait("but the member's data may be older")
+}
+
 // TestChartsShowHoldsWaitsAndLosses compares the overview's totals and the lock's time line with a known sequence.
 func TestChartsShowHoldsWaitsAndLosses(t *testing.T) {
 	t.Parallel()
