@@ -48,7 +48,7 @@ func (c *Config) resolve() (*resolvedConfig, error) {
 	r.CompactEvery = cmp.Or(c.CompactEvery, DefaultCompactEvery)
 	r.KeepRevisions = cmp.Or(c.KeepRevisions, DefaultKeepRevisions)
 	r.CompareEvery = cmp.Or(c.CompareEvery, DefaultCompareEvery)
-	r.KeepBytes = cmp.Or(c.KeepBytes, DefaultKeepBytes)
+	r.KeepBytes = cmp.Or(c.KeepBytes, defaultKeepBytes)
 
 	var err error
 	r.peerListen, r.peerAdvertise, err = peerListener.resolve(cmp.Or(c.PeerURL, DefaultPeerURL), c.AdvertisePeerURL, c.PeerTLS, c.InsecurePeerListen)

@@ -19,9 +19,14 @@ const (
 	DefaultElection      = time.Second
 	DefaultCompactEvery  = 5 * time.Second
 	DefaultKeepRevisions = 10_000
-	DefaultKeepBytes     = 16 << 20
+	defaultKeepBytes     = 16 << 20
 	DefaultCompareEvery  = time.Minute
 )
+
+// DefaultKeepBytes is a value for Config.KeepBytes that keeps a long history.
+//
+// Deprecated: Leave Config.KeepBytes at 0 for the default, which is 16 MiB.
+const DefaultKeepBytes = 256 << 20
 
 // MaxTxnBytes is the largest encoded size of a transaction for [Member.Txn].
 const MaxTxnBytes = 32 << 20
