@@ -14,6 +14,7 @@ const (
 	maxKeepAliveInterval = 10 * time.Second       // applies even with long TTLs, because members close silent streams
 	minAnswerTimeout     = 500 * time.Millisecond // lower bound of the timeout for the answer to a keepalive
 	slowAnswerTimeout    = time.Second            // that lower bound if members have been slow
+	slowFactor           = 16                     // between a recent answer's time and the longest that a slow member may need
 	maxAnswerTimeout     = 5 * time.Second        // upper bound of that timeout
 )
 
@@ -144,8 +145,11 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 	st := c.stream
 	timeout, interval := maxAnswerTimeout, maxKeepAliveInterval
 	if shortest > 0 {
-		timeout = min(max(shortest/6, minAnswerTimeout, min(4*c.slowAnswer, slowAnswerTimeout, shortest/2)), maxAnswerTimeout)
+		timeout = min(max(shortest/6, minAnswerTimeout), maxAnswerTimeout)
 		interval = min(shortest/3, maxKeepAliveInterval)
+		if patient := min(slowFactor*c.slowAnswer, slowAnswerTimeout, shortest/2); patient > timeout {
+			timeout, interval = patient, interval/4 // an earlier keepalive leaves as much time for another member
+		}
 	}
 	if st.pendingRenewals > 0 {
 		if now >= st.lastProgress+timeout {
@@ -171,8 +175,9 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 	*next = min(*next, timeout)
 }
 
-// noteAnswerTime records how long a renewal has taken. After slow answers, the client waits longer for the next one. In
-// an overloaded cluster all members are slow, and moving from one to the next would use up a short TTL. Client.mu is held.
+// noteAnswerTime records how long a renewal has taken. After slow answers, the client renews earlier and waits
+// longer. In an overloaded cluster all members are slow, and moving from one to the next would use up a short TTL.
+// Client.mu is held.
 func (c *Client) noteAnswerTime(took time.Duration) { c.slowAnswer = max(took, c.slowAnswer*3/4) }
 
 // handleKeepAliveLocked handles the answer to a keepalive. It renews the sessions that were attached when

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -22,7 +23,7 @@ type inbox struct {
 	list      []*replication.Pending // those that fit into the window, in the order of arrival
 	backlog   backlog                // the others
 	forwarded int                    // number of requests that the forwarder had after the last take
-	window    int                    // Config.Window
+	window    int                    // see adaptWindow
 	limit     int                    // Config.MaxInFlight
 	closed    bool
 }
@@ -56,6 +57,25 @@ func (b *inbox) take(forwarded int, spare []*replication.Pending) []*replication
 	}
 	b.list, b.forwarded = spare[:0], forwarded+len(list)
 	return list
+}
+
+// A process with more than crowdPerProcessor goroutines for each processor has a fifth of its window, but at least
+// minWindow.
+const (
+	crowdPerProcessor = 2500
+	minWindow         = 48
+)
+
+// adaptWindow sets the window to size, or less if this process has very many goroutines, as with thousands of REST
+// requests in progress. A garbage collection then takes long, and each goroutine that runs during it must first do a part
+// of that work. Keepalives would wait until all goroutines that a full window wakes have done so.
+func (b *inbox) adaptWindow(size int) {
+	if runtime.NumGoroutine() > crowdPerProcessor*runtime.GOMAXPROCS(0) {
+		size = min(size, max(size/5, minWindow))
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.window = min(size, b.limit)
 }
 
 // withdraw removes a request from the backlog, and reports whether it was there.

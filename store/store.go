@@ -125,7 +125,8 @@ func New(cfg Config) *Store {
 		wake:          make(chan struct{}, 1),
 		failed:        make(chan error, 1),
 	}
-	s.inbox.window, s.inbox.limit = min(cfg.Window, cfg.MaxInFlight), cfg.MaxInFlight
+	s.inbox.limit = cfg.MaxInFlight
+	s.inbox.adaptWindow(cfg.Window)
 	s.Stats.init()
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s

@@ -13,6 +13,7 @@ func (s *Store) tickLoop() {
 	for {
 		select {
 		case <-tick:
+			s.inbox.adaptWindow(s.cfg.Window)
 			s.tick()
 		case <-disk:
 			s.checkStorage()
