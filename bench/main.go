@@ -141,8 +141,12 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.StringVar(&b.others, "others", "", "for the scenario builds: other lockkeeper binaries, separated by commas")
 	flags.StringVar(&floods, "floods", "all", "for the scenario overload: protocols with cluster sizes, such as stream-1,rest-3,zookeeper-3, or all")
 	flags.StringVar(&child, "child", "", "internal: run as a server process with this JSON configuration")
+	chart := flags.Bool("chart", false, "measure nothing: read the output of a run from standard input, and print a chart of its rates as SVG")
 	if err := flags.Parse(args); err != nil {
 		return err
+	}
+	if *chart {
+		return drawChart(stdout, stdin)
 	}
 	if child != "" {
 		return runChild(ctx, child, stdin, stdout)
