@@ -9,9 +9,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/version"
 )
 
@@ -39,8 +41,9 @@ func checkInstalled(t *testing.T, program string) {
 	if got := runProgram(t, nil, program, "version"); !strings.HasPrefix(got, "lockkeeper "+version.Number+" ") {
 		t.Errorf("%s version printed %q; want %s", program, got, version.Number)
 	}
-	const anyPort = "127.0.0.1:0"
-	member := exec.CommandContext(t.Context(), program, "serve", "--http-listen", anyPort, "--client-listen", anyPort, "--peer-listen", anyPort, "--zookeeper-listen", "off")
+	ports := freeport.Ports(t, 3)
+	address := func(i int) string { return "127.0.0.1:" + strconv.Itoa(ports[i]) }
+	member := exec.CommandContext(t.Context(), program, "serve", "--http-listen", address(0), "--client-listen", address(1), "--peer-listen", address(2), "--zookeeper-listen", "off")
 	member.Dir = t.TempDir()
 	out, err := member.StdoutPipe()
 	if err == nil {
