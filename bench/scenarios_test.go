@@ -137,12 +137,18 @@ func TestSidecarReportsItsGoals(t *testing.T) {
 	checkGoal(t, report, "sidecar: CPU", "of a core")
 }
 
-func TestRecipesReportTheirGoals(t *testing.T) {
+// requireJava prepares a test whose scenario runs Java programs.
+func requireJava(t *testing.T) {
+	t.Helper()
 	skiptest.RequirePrograms(t, "java", "javac")
 	if _, err := classPath(); err != nil {
 		skiptest.Skip(t, "%v", err)
 	}
 	t.Setenv("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC") // saves CPU time; the figures do not matter
+}
+
+func TestRecipesReportTheirGoals(t *testing.T) {
+	requireJava(t)
 	report := runScaledScenario(t, "recipes", "0.02")
 	checkGoal(t, report, "recipes, read: cycles", "Curator's read and Apache ZooKeeper")
 	checkGoal(t, report, "recipes, semaphore: cycles", "Curator's semaphore and Apache ZooKeeper")
