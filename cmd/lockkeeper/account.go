@@ -280,7 +280,11 @@ func newWhoAmI(a *app) *cobra.Command {
 			return err
 		}
 		for _, p := range who.Accounts {
-			fmt.Fprintf(a.stdout, "account %s, proven by %s: %s for %s\n", p.Account, who.Proof, p.Role, terminal.Printable(strings.Join(p.Names, ", ")))
+			names := "all names"
+			if p.Role != "admin" { // an admin's list of names has no effect
+				names = terminal.Printable(strings.Join(p.Names, ", "))
+			}
+			fmt.Fprintf(a.stdout, "account %s, proven by %s: %s for %s\n", p.Account, who.Proof, p.Role, names)
 		}
 		if len(who.Accounts) == 0 {
 			_, err = fmt.Fprintf(a.stdout, "no account: %s for all names\n", who.Role)

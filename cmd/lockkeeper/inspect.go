@@ -32,6 +32,8 @@ type queueEntry struct {
 	Permits  int               `json:"permits"` // semaphores only
 
 	Expected string `json:"expected_wait"` // estimate such as "1m2s"; empty: unknown
+
+	client *sessionView // a holder's session; nil: not read
 }
 
 func (e *queueEntry) who() string { return whoText(e.Owner, e.Session) }
@@ -57,8 +59,6 @@ type lockView struct {
 	Waiting *int         `json:"waiting"`    // number of all waiters; nil: the member has an earlier version
 
 	FirstWaiter *queueEntry `json:"first_waiter"` // only in the response of GET /v1/locks?order=…; nil: no one waits
-
-	session *sessionView // of Holder; nil: not read
 }
 
 // numWaiting returns the number of all waiters. Members of earlier versions do not report it. For a lock from
@@ -104,7 +104,7 @@ func newInspect(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return showSemaphore(a, cfg, raw, s)
+			return showSemaphore(ctx, a, cfg, c, raw, s)
 		}
 		raw, l, err := getLock(ctx, c, name)
 		if err != nil {
@@ -116,10 +116,10 @@ func newInspect(a *app) *cobra.Command {
 				return err
 			}
 			if s.Limit > 0 || s.InUse > 0 {
-				return showSemaphore(a, cfg, raw, s)
+				return showSemaphore(ctx, a, cfg, c, raw, s)
 			}
 		}
-		raw = l.addSession(ctx, c, raw)
+		raw = l.addSessions(ctx, c, raw)
 		var chain *blockerChain
 		var rawChain json.RawMessage
 		if blockers {
@@ -184,13 +184,22 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 		for _, key := range slices.Sorted(maps.Keys(h.Metadata)) {
 			fmt.Fprintf(table, "metadata:\t%s=%s\n", terminal.Printable(key), terminal.Printable(h.Metadata[key]))
 		}
-		if l.session != nil {
+		if h.client != nil {
 			fmt.Fprintln(table)
-			l.session.printLiveness(table)
+			h.client.printLiveness(table)
 		}
 	}
-	for i := 1; i < len(l.Holders); i++ { // the first one is l.Holder
-		fmt.Fprintf(table, "also held by:\t%s (for %s)\n", l.Holders[i].who(), terminal.DurationText(now, l.Holders[i].Since))
+	if len(l.Holders) > 1 {
+		fmt.Fprintln(table)
+		others := l.Holders[1:] // the first one is l.Holder
+		for i := range others {
+			h := &others[i]
+			address, keepAlive := h.clientCells()
+			fmt.Fprintf(table, "also held by:\t%s (for %s)\ttoken %d\tsession %s\taddress %s\tlast keepalive %s\n",
+				h.who(), terminal.DurationText(now, h.Since), h.Token, terminal.Printable(h.Session), address, keepAlive)
+		}
+		terminal.PrintOmitted(table, l.Total-l.numWaiting()-len(l.Holders))
+		printWhyUnknown(table, others)
 	}
 	if err := table.Flush(); err != nil {
 		return err
@@ -219,7 +228,8 @@ type semaphoreView struct {
 }
 
 // showSemaphore prints a semaphore. It returns an error with exit code 3 if no permits are in use.
-func showSemaphore(a *app, cfg *clientConfig, raw json.RawMessage, s *semaphoreView) (err error) {
+func showSemaphore(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, raw json.RawMessage, s *semaphoreView) (err error) {
+	raw = withSessions(raw, addSessions(ctx, c, s.Holders))
 	if cfg.json {
 		err = terminal.WriteJSON(a.stdout, raw)
 	} else {
@@ -249,12 +259,14 @@ func printSemaphore(w io.Writer, s *semaphoreView, now time.Time) error {
 	fmt.Fprintf(table, "waiting:\t%d\n", s.Waiting)
 	if len(s.Holders) > 0 {
 		fmt.Fprintln(table)
-		fmt.Fprintln(table, "PERMITS\tHOLDER\tFOR\tTOKEN\tPROTOCOL\tREASON")
+		fmt.Fprintln(table, "PERMITS\tHOLDER\tFOR\tTOKEN\tPROTOCOL\tSESSION\tADDRESS\tKEEPALIVE\tREASON")
 		for i := range s.Holders {
 			h := &s.Holders[i]
-			fmt.Fprintf(table, "%d\t%s\t%s\t%d\t%s\t%s\n", h.Permits, h.who(), terminal.Ago(now, h.Since), h.Token, terminal.Printable(h.Protocol), terminal.Printable(h.Reason))
+			address, keepAlive := h.clientCells()
+			fmt.Fprintf(table, "%d\t%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", h.Permits, h.who(), terminal.Ago(now, h.Since), h.Token, terminal.Printable(h.Protocol), terminal.Printable(h.Session), address, keepAlive, terminal.Printable(h.Reason))
 		}
 		terminal.PrintOmitted(table, s.Holding-len(s.Holders))
+		printWhyUnknown(table, s.Holders)
 	}
 	if len(s.Waiters) > 0 {
 		fmt.Fprintln(table)

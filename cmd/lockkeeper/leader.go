@@ -41,7 +41,7 @@ func newLeader(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leader NAME",
 		Short: "Show the leader and the candidates of an election",
-		Long: "Leader shows who leads an election, the leader's value, and the waiting candidates in order.\n" +
+		Long: "Leader shows who leads an election, the leader's value and last keepalive, and the waiting candidates in order.\n" +
 			"Exit code 3: there is no leader.",
 		Example:           "  lockkeeper leader scheduler\n  curl \"http://$(lockkeeper leader scheduler --value)/jobs\"",
 		Args:              oneArg("name the election", "scheduler"),
@@ -58,6 +58,11 @@ func newLeader(a *app) *cobra.Command {
 		case cfg.json:
 			err = terminal.WriteJSON(a.stdout, raw)
 		case !valueOnly:
+			if e.Leader != nil {
+				holders := []queueEntry{e.Leader.queueEntry}
+				addSessions(ctx, c, holders)
+				e.Leader.queueEntry = holders[0]
+			}
 			err = printElection(a.stdout, &e, time.Now())
 		case e.Leader != nil:
 			_, err = fmt.Fprintln(a.stdout, e.Leader.Value)
@@ -83,6 +88,10 @@ func printElection(w io.Writer, e *electionView, now time.Time) error {
 		fmt.Fprintf(table, "token:\t%d\n", l.Token)
 		fmt.Fprintf(table, "reason:\t%s\n", terminal.Printable(l.Reason))
 		fmt.Fprintf(table, "protocol:\t%s\n", terminal.Printable(l.Protocol))
+		if l.client != nil {
+			fmt.Fprintln(table)
+			l.client.printLiveness(table)
+		}
 	}
 	if err := table.Flush(); err != nil || len(e.Candidates) == 0 {
 		return err

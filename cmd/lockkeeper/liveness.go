@@ -7,8 +7,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
@@ -29,6 +33,8 @@ type sessionView struct {
 	SilentMS    *int64 `json:"silent_ms"`         // time since a takeover without a keepalive; nil: does not apply
 	ExpiresInMS *int64 `json:"expires_in_ms"`     // nil: not known
 	Unknown     string `json:"keepalive_unknown"` // why AgeMS is nil; empty if the member has an earlier version
+
+	err error // why peekSession could not read the session
 }
 
 func getSession(ctx context.Context, c *restclient.Client, id string) (json.RawMessage, *sessionView, error) {
@@ -38,27 +44,93 @@ func getSession(ctx context.Context, c *restclient.Client, id string) (json.RawM
 }
 
 // peekSession is getSession for a command that also works without the session, which the account may not be allowed to
-// read. It uses only a part of the command's time. After an error, raw is nil, and the view's Unknown has the reason.
+// read. After an error, raw is nil, and the view's Unknown has the reason.
 func peekSession(ctx context.Context, c *restclient.Client, id string) (json.RawMessage, *sessionView) {
-	ctx, cancel := restclient.WithShare(ctx, 3)
-	defer cancel()
 	raw, s, err := getSession(ctx, c, id)
 	if err != nil {
-		return nil, &sessionView{Session: id, Unknown: "cannot read the session: " + err.Error()}
+		return nil, &sessionView{Session: id, Unknown: "cannot read the session: " + err.Error(), err: err}
 	}
 	return raw, s
 }
 
-// addSession reads the session of the lock's holder. It returns raw, the lock's JSON, with the field holder_session.
-func (l *lockView) addSession(ctx context.Context, c *restclient.Client, raw json.RawMessage) json.RawMessage {
-	if l.Holder == nil || l.Holder.Session == "" {
+// sessionReaders is the number of sessions that addSessions reads at a time.
+const sessionReaders = 8
+
+// addSessions reads the sessions of holders, each once, and sets their field client. A member lists at most 100 holders,
+// and all reads share a third of the command's time. It returns the JSON of the sessions that it could read.
+func addSessions(ctx context.Context, c *restclient.Client, holders []queueEntry) []json.RawMessage {
+	ctx, cancel := restclient.WithShare(ctx, 3)
+	defer cancel()
+	var ids []string
+	for i := range holders {
+		if id := holders[i].Session; id != "" && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	raws, views := make([]json.RawMessage, len(ids)), make([]*sessionView, len(ids))
+	var group errgroup.Group
+	group.SetLimit(sessionReaders)
+	for i, id := range ids {
+		group.Go(func() error {
+			raws[i], views[i] = peekSession(ctx, c, id)
+			return nil
+		})
+	}
+	_ = group.Wait() // the views have the errors
+	for i := range holders {
+		if at := slices.Index(ids, holders[i].Session); at >= 0 {
+			holders[i].client = views[at]
+			holders[i].Protocol = cmp.Or(holders[i].Protocol, views[at].Protocol) // a leader's queue entry may have none
+		}
+	}
+	return slices.DeleteFunc(raws, func(raw json.RawMessage) bool { return raw == nil })
+}
+
+// addSessions reads the sessions of the lock's holders. It returns raw, the lock's JSON, with the field holder_session
+// and, for several readers, holder_sessions.
+func (l *lockView) addSessions(ctx context.Context, c *restclient.Client, raw json.RawMessage) json.RawMessage {
+	if l.Holder == nil {
 		return raw
 	}
-	var session json.RawMessage
-	if session, l.session = peekSession(ctx, c, l.Holder.Session); session == nil {
-		return raw
+	holders := l.Holders
+	if len(holders) == 0 {
+		holders = []queueEntry{*l.Holder}
 	}
-	return withField(raw, "holder_session", session)
+	sessions := addSessions(ctx, c, holders)
+	if *l.Holder = holders[0]; l.Holder.client != nil && l.Holder.client.err == nil {
+		raw = withField(raw, "holder_session", sessions[0])
+	}
+	if len(l.Holders) > 0 {
+		raw = withSessions(raw, sessions)
+	}
+	return raw
+}
+
+// withSessions appends the field holder_sessions to a JSON object, unless there are no sessions.
+func withSessions(object json.RawMessage, sessions []json.RawMessage) json.RawMessage {
+	list, err := json.Marshal(sessions)
+	if err != nil || len(sessions) == 0 { // no error is possible: getSession has decoded each session
+		return object
+	}
+	return withField(object, "holder_sessions", list)
+}
+
+// clientCells returns the address of a holder's client, and the age of its last keepalive.
+func (e *queueEntry) clientCells() (address, keepAlive string) {
+	if e.client == nil {
+		return "-", "-"
+	}
+	return terminal.Printable(e.client.Address), e.client.keepAliveText()
+}
+
+// printWhyUnknown prints the first reason why the age of a holder's last keepalive is not known, if there is one.
+func printWhyUnknown(w io.Writer, holders []queueEntry) {
+	for i := range holders {
+		if s := holders[i].client; s != nil && s.AgeMS == nil {
+			fmt.Fprintln(w, "the age of some keepalives is not known:", s.whyUnknown())
+			return
+		}
+	}
 }
 
 // withField appends a field to a JSON object that has other fields already, and keeps their order.
@@ -119,9 +191,11 @@ func (s *sessionView) printLiveness(table io.Writer) {
 	}
 }
 
-// warnIfAlive warns if a session's client is probably still working, or if the leader cannot know yet. Clients send a
+// warnIfAlive warns if a session's client is probably still working, or if that is not known. Clients send a
 // keepalive after each third of their TTL, so the last one of a live client is younger than half of the TTL.
 func warnIfAlive(ctx context.Context, a *app, c *restclient.Client, session string) {
+	ctx, cancel := restclient.WithShare(ctx, 3)
+	defer cancel()
 	_, s := peekSession(ctx, c, session)
 	who := "the client"
 	if s.Address != "" {
@@ -132,5 +206,7 @@ func warnIfAlive(ctx context.Context, a *app, c *restclient.Client, session stri
 		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s sent a keepalive %s and may still be working; stop it, unless its writes are fenced\n", who, s.keepAliveText())
 	case s.SilentMS != nil && *s.SilentMS <= s.TTLMS/2:
 		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s may still be working: the leader took over only %s ago\n", who, millisText(*s.SilentMS))
+	case s.AgeMS == nil && s.SilentMS == nil && exit.Code(s.err) != exit.NotFound:
+		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s may still be working; its last keepalive is not known: %s\n", who, s.whyUnknown())
 	}
 }

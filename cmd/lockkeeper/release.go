@@ -88,7 +88,9 @@ func newRelease(a *app) *cobra.Command {
 		if err := c.Do(ctx, http.MethodPost, restclient.RoutePath(collection, name, "release"), nil, request, &done); err != nil {
 			return err
 		}
-		done.From = from
+		if done.From = from; from == nil { // only now, because the token may have been wrong
+			fmt.Fprintf(a.stderr, "lockkeeper: warning: the client with token %d may still be working; the member's list was too long to include it, so its last keepalive is not known\n", done.Token)
+		}
 		if cfg.json {
 			return terminal.WriteJSON(a.stdout, done)
 		}

@@ -63,7 +63,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "during shutdown, keep serving for this long after /readyz reports shutdown (default: none)")
 	fs.DurationVar(&c.DrainTimeout, "drain-timeout", c.DrainTimeout, "during shutdown, time limit for clients to leave and requests to finish")
 	fs.BoolVar(&c.InsecureClientListen, "insecure-client-listen", c.InsecureClientListen, "allow --client-listen and --peer-listen to accept other machines without TLS; only for closed networks")
-	fs.StringVar(&c.tlsDir, "tls-dir", "", "this member's `directory` of 'lockkeeper cert create'; it sets those of the next six flags that are not given")
+	fs.StringVar(&c.tlsDir, "tls-dir", "", "this member's `directory` of 'lockkeeper cert create'; it has the defaults of all flags for certificate, key and CA files")
 	fs.StringVar(&c.TLS.CertFile, "tls-cert-file", c.TLS.CertFile, "PEM `file` with the certificate that this member shows to other members")
 	fs.StringVar(&c.TLS.KeyFile, "tls-key-file", c.TLS.KeyFile, "PEM `file` with the key of --tls-cert-file")
 	fs.StringVar(&c.TLS.CAFile, "tls-ca-file", c.TLS.CAFile, "PEM `file` with the authorities that sign members' certificates")

@@ -93,7 +93,7 @@ func newSnapshotVerify(a *app) *cobra.Command {
 // restoreFlags are the settings of serve that restore uses or checks. Its help shows only these.
 var restoreFlags = []string{
 	"config", "name", "data-dir", "client-listen", "peer-listen", "advertise-client", "advertise-peer", "initial-cluster",
-	"insecure-client-listen", "tls-cert-file", "tls-key-file", "tls-ca-file",
+	"insecure-client-listen", "tls-dir", "tls-cert-file", "tls-key-file", "tls-ca-file",
 }
 
 func newSnapshotRestore(a *app) *cobra.Command {
