@@ -139,6 +139,16 @@ func TestLongHoldsAndWaits(t *testing.T) {
 	}
 }
 
+func TestLongWaitNamesTheHostOfTheLastBlocker(t *testing.T) {
+	for host, want := range map[string]string{"a1": "of this chain on the host a1. ", "": "of this chain. "} {
+		m := quietCluster()
+		m.Waits = []Wait{{Name: "x", Session: "8", Waited: time.Hour, Blockers: []Blocker{{Session: "9", Holds: "x"}}, BlockerHost: host}}
+		if found := Find(m); len(found) != 1 || !strings.Contains(found[0].Fix, want) {
+			t.Errorf("notices for the host %q = %+v; want one that advises %q", host, found, want)
+		}
+	}
+}
+
 func TestLeadersCountsChanges(t *testing.T) {
 	var l Leaders
 	for i, leader := range []string{"a", "", "a", "b", "b", "", "a", "c"} {

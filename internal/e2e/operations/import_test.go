@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -106,5 +107,41 @@ func checkVerify(t *testing.T, c *clustertest.Cluster, file string) {
 	c.MustRun(t, "import", "zookeeper", filepath.Join(zooKeeperFiles, "../3.9-gz"), "--out", other)
 	if r := c.Run(t, append(verify, other, "--digest-file", logins)...); r.Code != 1 || !strings.Contains(r.Out, importedHolder+" has the Stat") {
 		t.Errorf("verify of another server's files = %+v", r)
+	}
+}
+
+func TestImportVerifyOverTLS(t *testing.T) {
+	t.Parallel()
+	c := clustertest.NewCluster(clustertest.NewMember(t, "m1"))
+	m, dir := c.Members[0], t.TempDir()
+	file := func(name string) string { return filepath.Join(dir, name) }
+	if err := os.WriteFile(file("logins"), []byte("ann:one\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.MustRun(t, "cert", "create", dir, "--member", "m1=127.0.0.1", "--client", "checker")
+	c.MustRun(t, "import", "zookeeper", zooKeeperFiles, "--out", file("imported"))
+	c.MustRun(t, "snapshot", "restore", file("imported"), "--name", m.Name, "--data-dir", m.DataDir, "--peer-listen", m.Peer, "--tls-dir", file("m1"))
+	m.AddFlags("--tls-dir", file("m1"))
+	m.Restart(t)
+	clustertest.EventuallyEvery(t, 100*time.Millisecond, clustertest.WaitTimeout, "the account is created", func() bool {
+		return c.Run(t, "account", "create", "checker", "--role", "viewer", "--names", "*", "--certificate", "CN=checker",
+			"--endpoints", "unix:"+filepath.Join(m.DataDir, "admin.sock")).Code == 0
+	})
+
+	ca, account := []string{"--ca-file", file("http-ca.crt")}, []string{"--cert-file", file("checker/client.crt"), "--key-file", file("checker/client.key")}
+	for _, tt := range []struct {
+		name  string
+		flags []string
+		code  int
+		text  string
+	}{
+		{"the CA and an account's certificate suffice", slices.Concat(ca, account), 0, "differences:                0\n"},
+		{"the system does not trust the member's CA", []string{"--tls"}, 1, "certificate signed by unknown authority"},
+		{"a client without an account reads nothing", ca, 1, "not permitted"},
+	} {
+		r := c.Run(t, slices.Concat([]string{"import", "verify", file("imported"), "--zookeeper", m.ZooKeeper, "--digest-file", file("logins")}, tt.flags)...)
+		if r.Code != tt.code || !strings.Contains(r.Out+r.Err, tt.text) {
+			t.Errorf("%s: verify = %+v; want exit code %d and %q", tt.name, r, tt.code, tt.text)
+		}
 	}
 }
