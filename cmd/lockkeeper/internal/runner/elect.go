@@ -19,6 +19,8 @@ func (r *runner) campaign(ctx context.Context, options []sdk.LockOption) (*sdk.H
 	options = append(options, sdk.WithPriority(c.Priority))
 	if r.cfg.Owner != "" { // elections ignore the client's owner
 		options = append(options, sdk.WithLockOwner(r.cfg.Owner))
+	} else if c.Value == "" && r.cfg.Reason != "" { // with a reason, lists do not take the value for the owner
+		options = append(options, sdk.WithLockOwner(r.client.Owner()))
 	}
 	if r.cfg.Compat == "latch" {
 		options = append(options, sdk.WithCompatLatch())
