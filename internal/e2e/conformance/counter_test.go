@@ -44,6 +44,8 @@ func (c *counter) write(token int64, value int) bool {
 // fencedCounter lets two tasks of each driver increment a counter, while their connections fail and their processes
 // pause.
 func fencedCounter(s *scene) {
+	eachClient(staleWrite)(s)
+
 	const ttl, duration = 3 * time.Second, 15 * time.Second
 	var count counter
 	var wg sync.WaitGroup
@@ -82,6 +84,23 @@ func fencedCounter(s *scene) {
 	}
 	s.awaitFree(l)
 	s.t.Logf("the fence has accepted %d writes and rejected %d", count.accepted, count.rejected)
+}
+
+// staleWrite pauses a holder between its read and its write, until the next holder has incremented the counter. Random
+// faults seldom do that.
+func staleWrite(s *scene, c client) {
+	var count counter
+	d, l := s.start(c, shortTTL), lock()
+	accepted := increment(s, d, l, &count, func() {
+		s.require(d.process.Signal(syscall.SIGSTOP))
+		token := s.rival(l).held()
+		value, _ := count.read(token)
+		count.write(token, value+1)
+		s.require(d.process.Signal(syscall.SIGCONT))
+	})
+	if accepted || count.accepted != 1 || count.rejected != 1 {
+		s.t.Fatalf("the fence has accepted %d writes and rejected %d, want only the paused holder's rejected", count.accepted, count.rejected)
+	}
 }
 
 // increment reports whether the counter has accepted the write.

@@ -89,7 +89,9 @@ func tryHeldLock(s *scene, c client) {
 
 	l := lock()
 	s.rival(l)
-	d.send(l.within(time.Second)).fails("held")
+	s.eventually("a wait times out after the member's answer", func() bool {
+		return d.send(l.within(time.Second)).fails("held", "unavailable").Kind == "held"
+	})
 
 	l = lock()
 	l.Compat = "all"

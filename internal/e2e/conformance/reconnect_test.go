@@ -65,6 +65,28 @@ func waiterReconnects(s *scene, c client) {
 			s.await(l, 1, 0)
 		}
 	}
+
+	// A candidate has no ticket. It may lose its place, but must campaign again.
+	e := election()
+	leader := s.rival(e)
+	k := d.send(e)
+	s.await(e, 1, 1)
+	reconnect := d.proxy.disconnect()
+	s.await(e, 1, 0)
+	granted := d.proxy.trap(grants)
+	reconnect()
+	s.await(e, 1, 1)
+	leader.release()
+
+	// It also campaigns again if it has missed both a grant and its loss.
+	missed := granted().Token
+	reconnect = d.proxy.disconnect()
+	s.force(e, missed)
+	reconnect()
+	if k.held() <= missed {
+		s.t.Fatalf("token %d follows %d", k.token, missed)
+	}
+	k.stillHeld()
 }
 
 // droppedFrames loses a request or its answer in several ways.
