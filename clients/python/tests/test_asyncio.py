@@ -24,7 +24,7 @@ def test_a_client_serves_several_event_loops(locks, member, name):
         async with locks.semaphore(f"{name}/permits", limit=1):
             hold = await locks.lock(name)
             with pytest.raises(Held):
-                await locks.lock(name, timeout=0.01)
+                await locks.lock(name, timeout=0)
             await hold.release()
             return hold.token
 

@@ -38,6 +38,13 @@ def test_operators_see_owner_and_reason(client, member, name):
     assert holder["owner"] == f"{socket.gethostname()}:{os.getpid()}"
 
 
+def test_operators_see_version_and_host(client, member, name):
+    with client.lock(name, owner="me"):
+        session = member.rest("GET", f"sessions/{member.queue(name)[0]['session']}")
+    assert session["client"] == f"lockkeeper-python/{lockkeeper.__version__}"
+    assert session.get("labels") == {"host": socket.gethostname()}
+
+
 def test_a_try_names_the_holder(client, rival, name):
     with rival.lock(name), pytest.raises(Held, match="is held by rival") as caught:
         client.lock(name, timeout=0)
@@ -46,10 +53,23 @@ def test_a_try_names_the_holder(client, rival, name):
 
 
 def test_a_timeout_leaves_the_queue(client, member, name):
-    with client.lock(name):
-        with pytest.raises(Held, match=r"waited 0\.2 s"):
+    def held():  # on a slow machine, the time can pass before the member has answered
+        with pytest.raises((Held, Unavailable)) as caught:
             client.lock(name, timeout=timedelta(milliseconds=200))
+        return caught.type is Held and "waited 0.2 s" in str(caught.value)
+
+    with client.lock(name):
+        eventually(held)
         eventually(lambda: len(member.queue(name)) == 1)
+
+
+def test_an_unanswered_wait_does_not_report_the_lock_as_held(relay, name):
+    with lockkeeper.Client(relay.url, ttl=300) as client:
+        client.lock(name).release()
+        relay.open.clear()
+        with pytest.raises(Unavailable):
+            client.lock(name, timeout=0.1)
+        relay.open.set()
 
 
 def test_an_interrupt_leaves_the_queue(client, rival, member, name):

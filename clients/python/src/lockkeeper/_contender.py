@@ -183,7 +183,8 @@ class Contender:
         engine = self._engine
         if self._timeout is None and engine.connector.has_connected:
             return
-        if self._timeout and engine.session and engine.session.attached:
+        queued = self._call and self._call.request.kind == Kind.AWAIT  # else the lock may be free
+        if self._timeout and queued and engine.session and engine.session.attached:
             code = "no_permits" if self._request.kind in _SEMAPHORE else "lock_held"
             self.fail(self._held(code, f"; waited {self._timeout:g} s"))
         else:

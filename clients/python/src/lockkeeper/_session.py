@@ -3,6 +3,7 @@
 import itertools
 import math
 import os
+import socket
 from typing import TYPE_CHECKING
 
 from . import _clock
@@ -70,7 +71,8 @@ class Session:
             return Frame(kind=Kind.ATTACH, session=self.id)
         if now - self._first_open > self.ttl / 2:  # the session of the first attempt would have little time
             self._open_id, self._first_open = self.new_request_id(), now
-        return Frame(kind=Kind.OPEN, ttl_ms=round(self.ttl * 1000), request_id=self._open_id)
+        labels = {"host": socket.gethostname()}
+        return Frame(kind=Kind.OPEN, ttl_ms=round(self.ttl * 1000), request_id=self._open_id, labels=labels)
 
     def renewed(self, request: Frame, sent: float, answer: Frame) -> None:
         """Extend the safe time after the OK to a renewal."""

@@ -52,6 +52,7 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
         "ttl_ms": (8, "int64"),
         "owner": (9, "string"),
         "reason": (10, "string"),
+        "labels": (11, "map<string, string>"),
         "ticket": (13, "string"),
         "target": (15, "uint64"),
         "sessions": (17, "repeated fixed64"),
@@ -128,7 +129,7 @@ _DECODERS = {
     message: {
         _tag(number, kind): (name, kind.removeprefix("repeated "), kind.startswith("repeated "))
         for name, (number, kind) in fields.items()
-        if name != "sessions"  # only clients send it
+        if name not in ("sessions", "labels")  # only clients send them
     }
     for message, fields in SCHEMA.items()
 }
@@ -141,6 +142,9 @@ def encode(request: Frame) -> bytes:
         if not value:
             continue
         tag, kind = _ENCODERS[name]
+        if isinstance(value, dict):
+            out += b"".join(tag + _map_entry(*pair) for pair in value.items())
+            continue
         out += tag
         if kind == "fixed64":
             out += value.to_bytes(8, "little")
@@ -154,6 +158,15 @@ def encode(request: Frame) -> bytes:
             out += _varint(len(value))
             out += value
     return b"\x0a" + _varint(len(out)) + out
+
+
+def _map_entry(key: str, value: str) -> bytes:
+    """Return an entry of a map: a message with the fields 1 and 2, after its length."""
+    entry = b""
+    for number, text in (1, key), (2, value):
+        data = text.encode(errors="replace")  # a host name can have any bytes
+        entry += _varint(_tag(number, "string")) + _varint(len(data)) + data
+    return _varint(len(entry)) + entry
 
 
 def decode(batch: bytes) -> Sequence[Frame]:
