@@ -89,9 +89,9 @@ class Waiter implements Participant {
     this.#call = session.call(this.#request, (answer) => this.#handle(answer));
   }
 
-  /** Returns the error for a time-out, or undefined if the session has no connection. */
+  /** Returns the error for a time-out, or undefined unless the session has a connection and a member has made the request wait. */
   heldError(timeoutMs: number): HeldError | undefined {
-    if (!this.#session.connected) return undefined;
+    if (!this.#session.connected || this.#call.request.kind !== Kind.AWAIT) return undefined;
     const message = `${JSON.stringify(this.#request.name)} was not granted within ${timeoutMs} ms${this.#blocker ? `; ${this.#blocker} holds it` : ""}`;
     return new HeldError(this.#request.permits ? "no_permits" : "lock_held", message, this.#blocker);
   }

@@ -7,6 +7,9 @@ import type { Endpoint } from "./endpoints.js";
 import { memberError, UnauthenticatedError } from "./errors.js";
 import { decode, encode, type Frame, Kind } from "./wire.js";
 
+// Operators see this with the client's sessions. The version is that of package.json, which a bundle does not contain.
+const CLIENT = "lockkeeper-typescript/0.3.0";
+
 // The smallest limit that a member can have. It applies until HELLO is answered.
 const MIN_FRAME_BYTES = 64 * 1024;
 
@@ -54,7 +57,7 @@ export class Connection {
 
   /** Sends HELLO, and returns the member's cluster, which may be unknown. It rejects if the member cannot be used. */
   async hello(timeoutMs: number): Promise<string | undefined> {
-    const answer = await this.ask({ kind: Kind.HELLO, client: "lockkeeper-typescript" }, timeoutMs);
+    const answer = await this.ask({ kind: Kind.HELLO, client: CLIENT }, timeoutMs);
     if (answer?.kind === Kind.ERROR) this.close(memberError("the member rejects the client", answer));
     if (!answer || !this.open) throw await this.closed;
     this.#maxFrame = answer.maxFrame ?? MIN_FRAME_BYTES;

@@ -121,7 +121,8 @@ export class Lockkeeper implements AsyncDisposable {
 
   /**
    * Ends all waits, and releases all locks at once. Their holds count as lost, so stop the work first. It rejects with
-   * an `UnavailableError` if locks may stay held until their TTL has passed. A client that holds nothing needs no close.
+   * an `UnavailableError` if locks may stay held until their TTL has passed. It does not wait for the locks of a session
+   * that has expired before. A client that holds nothing needs no close.
    */
   close(): Promise<void> {
     this.#closing = true;

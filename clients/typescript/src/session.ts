@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { hostname } from "node:os";
 import { jitter, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import type { Connection, Listener } from "./connection.js";
@@ -16,6 +17,9 @@ const SAFE_SHARE_OF_TTL = 0.999;
 
 // By default, a member answers each request that does not wait within 11 s.
 const OVERDUE_MS = 15_000;
+
+// The pause before a release is repeated after an internal error of the member.
+const RELEASE_RETRY_MS = 1000;
 
 // After these errors, another member may do better. The new ATTACH also ends any attempt that is still under way.
 const RECONNECT_CODES = new Set(["session_moved", "uncertain", "unavailable", "shutting_down"]);
@@ -194,7 +198,7 @@ export class Session {
     if (!this.#id) {
       // The TTL counts from the first attempt. If that was long ago, a new session has more time left.
       if (!this.#opening || sentAt - this.#opening.firstSentAt > this.#ttlMs / 2) this.#opening = { requestId: randomUUID(), firstSentAt: sentAt };
-      request = { kind: Kind.OPEN, ttlMs: this.#ttlMs, requestId: this.#opening.requestId };
+      request = { kind: Kind.OPEN, ttlMs: this.#ttlMs, requestId: this.#opening.requestId, labels: [{ key: "host", value: hostname() }] };
       sentAt = this.#opening.firstSentAt;
     } else if (!this.#attached) {
       request = { kind: Kind.ATTACH, session: this.#id };
@@ -270,14 +274,20 @@ export class Session {
     } else if (call.onSettled) {
       this.#settle(call);
     } else if (code === "too_many_requests" || (code === "too_many_waits" && call.request.kind === Kind.AWAIT)) {
-      setTimeout(() => {
-        if (this.#calls.has(call) && call.id === 0) this.#unsent.add(call);
-        this.#sendCalls();
-      }, this.#retryDelayMs(answer)).unref();
+      this.#repeatAfter(call, this.#retryDelayMs(answer));
+    } else if (code === "internal" && (call.request.kind === Kind.RELEASE || call.request.kind === Kind.RELEASE_PERMITS)) {
+      this.#repeatAfter(call, RELEASE_RETRY_MS); // the keepalives would keep the lock for ever
     } else {
       this.#calls.delete(call);
       call.listener(answer);
     }
+  }
+
+  #repeatAfter(call: Call, delayMs: number): void {
+    setTimeout(() => {
+      if (this.#calls.has(call) && call.id === 0) this.#unsent.add(call);
+      this.#sendCalls();
+    }, delayMs).unref();
   }
 
   #settle(call: Call): void {

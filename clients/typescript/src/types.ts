@@ -61,7 +61,7 @@ export interface WaitOptions extends HoldOptions {
   /** Do not wait. If the lock is held, the hold is null. */
   ifAvailable?: boolean | undefined;
 
-  /** Reject with a `HeldError` after this time. 0 does not wait. */
+  /** Reject with a `HeldError` after this time, or with an `UnavailableError` if no member answers. 0 does not wait. */
   timeoutMs?: number | undefined;
 
   /** Ends the wait with the signal's reason. It has no effect after the grant. */

@@ -39,6 +39,7 @@ type Message<T extends Table> = { -readonly [Name in keyof T]?: Value<T[Name][1]
 type Value<T> = T extends "int" ? number : T extends "texts" ? string[] : T extends { repeated: infer U extends Table } ? Message<U>[] : string;
 
 const contenderFields = { token: [1, "int"], state: [3, "int"], owner: [5, "text"] } as const;
+const labelFields = { key: [1, "text"], value: [2, "text"] } as const; // protobuf encodes a map as repeated entries
 const lostFields = { session: [1, "id"], cause: [2, "text"] } as const;
 
 export const frameFields = {
@@ -52,6 +53,7 @@ export const frameFields = {
   ttlMs: [8, "int"],
   owner: [9, "text"],
   reason: [10, "text"],
+  labels: [11, { repeated: labelFields }],
   ticket: [13, "text"],
   target: [15, "int"],
   sessions: [17, "id"], // repeated, but a client has only one

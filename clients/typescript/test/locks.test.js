@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
+import { readFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { after, test } from "node:test";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { HeldError, LostError } from "lockkeeper-client";
-import { aborted, eventually, newClient, startMember, startRelay } from "./support.js";
+import { Kind } from "../dist/wire.js";
+import { aborted, eventually, newClient, startFrameRelay, startMember, startRelay } from "./support.js";
 
 // The limits are small, so that the tests exceed them.
 const member = await startMember("--max-stream-in-flight", "16", "--max-stream-waiting", "32", "--page-limit", "4");
@@ -48,6 +51,22 @@ test("a call that does not wait, or not long enough, names the holder and leaves
   // On a slow machine, the time can pass before the member has named the holder.
   await eventually(() => assert.rejects(locks.lock("busy", { timeoutMs: 200 }), { name: "HeldError", holder: "first", message: /within 200 ms; first holds it/ }));
   await member.untilQueue("busy", ["first"]);
+});
+
+test("a wait that no member has answered does not report the lock as held", async (t) => {
+  const relay = await startRelay(member);
+  const locks = newClient(t, relay, { ttlMs: 600_000 });
+  await locks.request("unheard/open", () => undefined);
+  relay.keepBack();
+  await assert.rejects(locks.lock("unheard", { timeoutMs: 100 }), { name: "UnavailableError" });
+  relay.deliver();
+});
+
+test("operators see the client's version and host", async (t) => {
+  const { version } = JSON.parse(readFileSync(new URL("../package.json", import.meta.url)));
+  await newClient(t, member).lock("seen", { owner: "me" });
+  const { client, labels } = JSON.parse(await member.command("inspect", "seen", "--json")).holder_session;
+  assert.deepEqual([client, labels?.host], [`lockkeeper-typescript/${version}`, hostname()]);
 });
 
 test("readers share a lock, and a writer waits for them", async (t) => {
@@ -233,4 +252,12 @@ test("a request that the member cannot accept fails alone", async (t) => {
   await assert.rejects(locks.lock("/orders"), { code: "bad_request", message: /starts with a slash; use another name/ });
   await assert.rejects(locks.lock("orders", { reason: "x".repeat(1_000_000) }), { code: "body_too_large" });
   await hold.release();
+});
+
+test("a release is repeated after an internal error of the member", async (t) => {
+  let releases = 0;
+  const relay = await startFrameRelay(member, ({ kind, id }) => kind === Kind.RELEASE && releases++ === 0 && { kind: Kind.ERROR, id, code: "internal" });
+  await newClient(t, relay, { ttlMs: 600_000 }).request("internal", () => undefined);
+  assert.equal(releases, 2);
+  await member.untilQueue("internal", []);
 });

@@ -4,6 +4,7 @@ import { execFile, spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { createServer as createHttpServer } from "node:http";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +13,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Lockkeeper } from "lockkeeper-client";
+import WebSocket, { WebSocketServer } from "ws";
+import { decode, encode } from "../dist/wire.js";
 
 export const packageDir = fileURLToPath(new URL("..", import.meta.url));
 export const binary = process.env.LK_TEST_PROGRAM ?? join(packageDir, "../../bin/lockkeeper");
@@ -130,6 +133,26 @@ export async function startRelay(member) {
     },
   };
   return relay;
+}
+
+/** Starts a relay that answers a request itself if intercept returns a frame for it. It ends with the process. */
+export async function startFrameRelay(member, intercept) {
+  const server = createHttpServer().listen(0, "127.0.0.1").unref();
+  const send = (socket, frame) => socket.send(Buffer.from(encode(frame), "latin1"));
+  new WebSocketServer({ server }).on("connection", (client) => {
+    const upstream = new WebSocket(`ws://${member.address}/v1/stream`, client.protocol);
+    for (const socket of [client, upstream]) socket.on("error", () => undefined).on("close", () => [client, upstream].forEach((end) => end.terminate()));
+    client.pause();
+    upstream.on("open", () => client.resume()).on("message", (message) => client.send(message));
+    client.on("message", (message) => {
+      for (const request of decode(message)) {
+        const answer = intercept(request);
+        send(answer ? client : upstream, answer || request);
+      }
+    });
+  });
+  await once(server, "listening");
+  return { address: `127.0.0.1:${server.address().port}` };
 }
 
 /** Starts a Node.js program whose source has a client in the variable locks. */

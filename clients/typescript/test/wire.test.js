@@ -8,7 +8,10 @@ fc.configureGlobal({ seed: 20261226, numRuns: 300 });
 
 const encode = (frame) => Buffer.from(encodeText(frame), "latin1");
 
-const proto = readFileSync(new URL("../../../httpapi/wire/stream.proto", import.meta.url), "utf8").replace(/\/\/.*/g, "");
+const proto = readFileSync(new URL("../../../httpapi/wire/stream.proto", import.meta.url), "utf8")
+  .replace(/\/\/.*/g, "")
+  .replaceAll("map<string, string>", "repeated Entry") // as protobuf encodes a map
+  .concat("message Entry {\nstring key = 1;\nstring value = 2;\n}");
 
 // Returns the entries of a message or an enum in stream.proto, by name.
 function declared(block) {
