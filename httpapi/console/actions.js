@@ -83,6 +83,7 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
   const [seen] = useState(client) // updates of the view below do not change the dialog
   const holds = seen.state !== 'waiting'
   const who = nameOf(seen)
+  const isShared = kind === 'semaphores' || seen.mode === 'read' // other holders may still block the first waiter
   const submit = async ({ reason }) => {
     const changed = text => {
       reload()
@@ -96,12 +97,12 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
       throw error.code === 'not_held' ? changed(`no longer ${holds ? 'holds' : 'waits for'} ${name}`) : error
     }
     await reload()
-    return holds ? `${name} was released. ${who} has lost it.` : `${who} no longer waits for ${name}.`
+    return holds && !isShared ? `${name} was released. ${who} has lost it.` : `${who} no longer ${holds ? 'holds' : 'waits for'} ${name}.`
   }
   return html`<${Dialog} danger title=${holds ? 'Release by force' : 'Remove from the queue'} button=${holds ? 'Release by force' : 'Remove'} submit=${submit} close=${close}>
     <p><bdi class="name">${name}</bdi> ${holds ? 'is held by:' : 'is awaited by:'}</p>
     <${Client} brief warns=${holds} client=${seen} />
-    ${holds && html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> gets it next.` : 'Nobody waits for it.'}${' '}
+    ${holds && html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> ${isShared ? 'is first in the queue' : 'gets it next'}.` : 'Nobody waits for it.'}${' '}
       Make sure that the holder has stopped. If it still works, only a check of tokens stops its writes.</p>`}
     <label>Reason <span class="quiet">for the log and for the holder</span>
       <input name="reason" required maxlength="250" autocomplete="off" autofocus placeholder="host a1 is gone, OPS-7" /></label>

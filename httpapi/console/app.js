@@ -46,7 +46,7 @@ function App() {
   const asksLogin = loginNeeded.use()
   const { view, name, query } = parseLink(hash)
   useRates(known && !asksLogin, view === '')
-  const View = needsName.includes(view) && !name ? Unknown : views[view] || Unknown
+  const View = !Object.hasOwn(views, view) || needsName.includes(view) && !name ? Unknown : views[view]
   const skip = event => {
     event.preventDefault() // the address names the view
     main.current.focus()

@@ -14,12 +14,14 @@ const precise = ms => ms < 9950 ? `${(Math.max(0, ms) / 1000).toFixed(1)}s` : du
 /** Clients send a keepalive after a third of the TTL. One that is older than half of the TTL is late. */
 const lateAfter = session => (session.ttl_ms ?? 1000 * seconds(session.ttl)) / 2
 
-const unknown = reason => html`<span class="quiet">unknown. <bdi>${reason}</bdi></span>`
+const isLate = session => (session.keepalive_age_ms ?? session.silent_ms) > lateAfter(session)
+
+const unknown = reason => html`<span class="quiet">unknown. <bdi>${reason.replace(/^./, first => first.toUpperCase())}</bdi></span>`
 
 /** Returns the age of the last keepalive. It does not count up between loads, because a newer keepalive may have arrived. */
 function keepalive(session) {
   const { keepalive_age_ms: age, silent_ms: silent } = session
-  const late = (age ?? silent) > lateAfter(session) && html` <span class="badge warn">late</span>`
+  const late = isLate(session) && html` <span class="badge warn">late</span>`
   if (age !== undefined) return html`<strong>${precise(age)} ago</strong>${late}`
   if (silent !== undefined) return html`<strong>none for at least ${precise(silent)}</strong>${late} <bdi class="quiet">${session.keepalive_unknown}</bdi>`
   return unknown(session.keepalive_unknown || 'This member does not report keepalives.')
@@ -43,9 +45,10 @@ export function livenessRows(session, problem) {
 
 /** A warning before an action that is safe only if the client has stopped. */
 export function AliveWarning({ session, who }) {
-  if (!session || !(session.keepalive_age_ms <= lateAfter(session))) return null
+  if (!session || isLate(session)) return null
+  const age = session.keepalive_age_ms
   // Screen readers read an alert again after each change, so they get a text without the age.
-  return html`<p class="alive"><span role="alert"><strong>! ${who} may still be running.</strong></span> It sent a keepalive ${precise(session.keepalive_age_ms)} ago.</p>`
+  return html`<p class="alive"><span role="alert"><strong>! ${who} may still be running.</strong></span> ${age === undefined ? 'Its last keepalive is not known.' : `It sent a keepalive ${precise(age)} ago.`}</p>`
 }
 
 /** The details of a holder or waiter, with its session, which this part keeps up to date. warns adds the AliveWarning. */

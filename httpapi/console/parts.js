@@ -19,20 +19,28 @@ export function Age({ since }) {
 /** A time of the API by the local clock. */
 export const Clock = ({ time }) => time ? html`<time datetime=${time} title=${time}>${clock(time)}</time>` : '–'
 
-/** A client: its owner if it gave one, else its session. In a sentence, a long owner is cut off. */
+/** Lets lines break between the parts of a name or owner, such as "orders/42" or "ann@a1". */
+const breakable = text => text.split(/(?<=\/)(?!\/)|(?=@)/).flatMap((part, i) => i ? [h('wbr', null), part] : part)
+
+/** Returns a client's owner. Many candidates of elections have only a value. */
+const ownerOf = client => client?.owner?.trim() ? client.owner : client?.value?.trim()
+
+/** A client, with a link to its session. In a sentence, a long owner is cut off. */
 export function Who({ client, inSentence }) {
   if (!client) return '–'
-  const text = client.owner?.trim() ? html`<bdi class=${!inSentence && 'who'} title=${client.owner}>${inSentence ? shorten(client.owner) : client.owner}</bdi>` : html`<span class="quiet">no owner</span>`
+  const owner = ownerOf(client)
+  const text = owner ? html`<bdi class=${!inSentence && 'who'} title=${owner}>${breakable(inSentence ? shorten(owner) : owner)}</bdi>`
+    : html`<span class="quiet">unnamed client</span>`
   return client.session ? html`<a href=${link('session', client.session)}>${text}</a>` : text
 }
 
 /** A client as a plain text, for sentences and labels. */
-export const nameOf = client => client?.owner?.trim() ? shorten(client.owner) : client?.session ? `session ${client.session}` : 'a client'
+export const nameOf = client => ownerOf(client) ? shorten(ownerOf(client)) : client?.session ? `session ${client.session}` : 'a client'
 
 /** Returns the beginning of a long text. */
 export const shorten = (text, most = 60) => [...text].length > most ? [...text].slice(0, most).join('') + '…' : text
 
-export const LockLink = ({ name, view = 'lock' }) => html`<a href=${link(view, name)}><bdi class="name who" title=${name}>${name}</bdi></a>`
+export const LockLink = ({ name, view = 'lock' }) => html`<a href=${link(view, name)}><bdi class="name who" title=${name}>${breakable(name)}</bdi></a>`
 
 /** Links to locks. */
 export const Names = ({ names = [] }) => names.slice(0, 5).map(name => html`<span key=${name}> · <${LockLink} name=${name} /></span>`)
@@ -40,12 +48,17 @@ export const Names = ({ names = [] }) => names.slice(0, 5).map(name => html`<spa
 /** A description list of rows [name, value]. It leaves out rows without a value. */
 export const Rows = ({ rows }) => html`<dl>${rows.map(([key, value], i) => value ? html`<div key=${i}><dt><bdi>${key}</bdi></dt><dd>${value}</dd></div>` : null)}</dl>`
 
+const pairs = entries => entries.length > 0 && entries.map(([k, v]) => html`<span key=${k} class="pair"><bdi>${k}</bdi>=<bdi>${v}</bdi></span> `)
+
+/**
+ * Returns the row for a session's labels, without those that repeat its protocol and address. A client chooses its labels,
+ * so they get no rows of their own, where they would look like the member's statements.
+ */
+export const labelsRow = session => ['labels', pairs(Object.entries(session?.labels || {})
+  .filter(([key, value]) => value !== (key === 'door' ? session.protocol : key === 'address' && session.address)))]
+
 /** The details of a client. liveness has the rows about its session. brief leaves out rows that a decision does not need. */
 export function Details({ client, session, liveness, brief }) {
-  const pairs = list => {
-    const entries = Object.entries(list).filter(([key]) => key !== 'door')
-    return entries.length > 0 && entries.map(([k, v]) => html`<span key=${k} class="pair"><bdi>${k}</bdi>=<bdi>${v}</bdi></span> `)
-  }
   const rows = [
     ['owner', client.owner && html`<bdi>${client.owner}</bdi>`],
     ['reason', client.reason && html`<bdi>${client.reason}</bdi>`],
@@ -57,8 +70,8 @@ export function Details({ client, session, liveness, brief }) {
     ['permits', client.permits],
     ['mode', client.mode],
     ['session', !brief && client.session && html`<a href=${link('session', client.session)}><code>${client.session}</code></a>${session && `, TTL ${duration(seconds(session.ttl))}`}`],
-    ['labels', session?.labels && pairs(session.labels)],
-    ['metadata', client.metadata && pairs(client.metadata)],
+    labelsRow(session),
+    ['metadata', pairs(Object.entries(client.metadata || {}))],
     ['token', html`<code>${client.token}</code>`],
     ['znode', !brief && client.znode && html`<code>${client.znode}</code>`],
   ]

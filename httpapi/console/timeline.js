@@ -1,4 +1,5 @@
 // The recent holds and waits of a lock on a time line, with one lane for each client.
+import { useRef } from './vendor/hooks.js'
 import { now } from './api.js'
 import { clock, count, duration } from './format.js'
 import { html, nameOf, Who } from './parts.js'
@@ -36,15 +37,21 @@ function spansOf(events, contenders) {
   return spans.filter(s => Number.isFinite(s.from))
 }
 
-/** Returns the lanes to draw, in the order of their first span. Clients with the latest holds get a lane first. */
-function lanesOf(spans) {
-  const lanes = [...Map.groupBy(spans, s => s.client.owner?.trim() || s.client.session || s.client.token).values()]
+const clientOf = span => span.client.owner?.trim() || span.client.session || span.client.token
+
+/**
+ * Returns the lanes to draw. Clients with the latest holds get a lane first. The clients in drawn keep their order, so that
+ * a busy lock's lanes do not jump; new ones follow in the order of their first span.
+ */
+function lanesOf(spans, drawn) {
+  const lanes = [...Map.groupBy(spans, clientOf).values()]
   const lastHold = lane => Math.max(0, ...lane.filter(s => s.kind !== 'wait').map(s => s.to ?? Number.MAX_SAFE_INTEGER))
   const first = lane => Math.min(...lane.map(s => s.from))
   const waitsNow = lane => lane.some(s => s.kind === 'wait' && s.to === undefined)
   const next = lanes.filter(waitsNow).sort((a, b) => first(a) - first(b)).slice(0, 3) // earlier holders must not hide all waiters
   const byHold = lanes.toSorted((a, b) => lastHold(b) - lastHold(a) || first(a) - first(b))
-  return { total: lanes.length, lanes: [...new Set([...next, ...byHold])].slice(0, mostLanes).sort((a, b) => first(a) - first(b)) }
+  const rank = lane => drawn.includes(clientOf(lane[0])) ? drawn.indexOf(clientOf(lane[0])) : mostLanes
+  return { total: lanes.length, lanes: [...new Set([...next, ...byHold])].slice(0, mostLanes).sort((a, b) => rank(a) - rank(b) || first(a) - first(b)) }
 }
 
 const length = ms => ms < 1000 ? `${Math.max(0, Math.round(ms))}ms` : duration(ms / 1000)
@@ -57,7 +64,9 @@ function describe(span, end) {
 
 /** The time line ends at loadedAt, by this computer's clock: the page does not know whether a hold has lasted longer. */
 export function Timeline({ history, contenders, loadedAt }) {
-  const { lanes, total } = lanesOf(spansOf(history?.events || [], contenders))
+  const drawn = useRef([])
+  const { lanes, total } = lanesOf(spansOf(history?.events || [], contenders), drawn.current)
+  drawn.current = lanes.map(lane => clientOf(lane[0]))
   const spans = lanes.flat()
   if (!spans.length) return null
   const lasts = spans.some(s => s.to === undefined)

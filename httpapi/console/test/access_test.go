@@ -59,6 +59,8 @@ func TestLoginShowsWhatTheRoleAllows(t *testing.T) {
 	if lines := evaluate[int](p, `(r => (r.selectNodeContents([...document.querySelectorAll("thead th")].findLast(h => h.innerText == "Waiting")), r.getClientRects().length))(new Range())`); lines != 1 {
 		t.Errorf("on a phone, the header Waiting has %d lines", lines)
 	}
+	p.goTo("#/locks")
+	p.wait("The list has only the names that your account may read.")
 	for _, tt := range []struct {
 		role              string
 		release, accounts bool
@@ -227,6 +229,7 @@ func TestEveryViewIsAccessible(t *testing.T) {
 		{"#/locks?owner=a1", "Matching client"},
 		{"#/semaphores", "2 of 2"},
 		{"#/barriers", "1 closed barrier"},
+		{"#/double-barriers", "There is no double barrier in use"},
 		{"#/names", "4 results"},
 		{"#/session/" + hold.Session, "orders/42"},
 		{"#/semaphore/encoders", "2 of 2 permits"},
@@ -235,6 +238,7 @@ func TestEveryViewIsAccessible(t *testing.T) {
 		{"#/members", "1 of 1 voter"},
 		{"#/find/o", "orders/42"},
 		{"#/nothing", "no such view"},
+		{"#/constructor", "no such view"},
 	} {
 		p.goTo(tt.hash)
 		p.wait(tt.text)

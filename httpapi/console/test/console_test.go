@@ -291,8 +291,15 @@ func TestClientsTextsAreNotMarkup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	send(t, client, "POST", "/v1/elections/election/enqueue", map[string]any{"value": evil, "ttl": ttl.String()})
+	send(t, client, "POST", "/v1/semaphores/semaphore/enqueue?limit=1&ttl=30m&owner="+evilName, nil)
+	send(t, client, "PUT", "/v1/barriers/barrier?owner="+evilName, nil)
+	send(t, client, "POST", "/v1/double-barriers/double/enter?count=1&ttl=30m&owner="+evilName, nil)
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
-	for _, hash := range []string{"#/", "#/locks", "#/lock/" + evilName, "#/election/" + evilName, "#/session/" + hold.Session, "#/find/%3Cimg", "#/locks/%3Cimg", "#/names?owner=%3Cimg"} {
+	for _, hash := range []string{
+		"#/", "#/locks", "#/lock/" + evilName, "#/election/" + evilName, "#/session/" + hold.Session, "#/find/%3Cimg", "#/locks/%3Cimg", "#/names?owner=%3Cimg",
+		"#/elections", "#/election/election", "#/semaphore/semaphore", "#/barriers", "#/barrier/barrier", "#/barrier/double",
+	} {
 		p.goTo(hash)
 		p.wait("<img src=x onerror=alert(1)>")
 		if images := evaluate[int](p, `document.querySelectorAll("main img, main script").length`); images != 0 {

@@ -3,7 +3,6 @@
 package consoletest
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -20,7 +19,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 // send sends a request that must succeed.
@@ -51,12 +49,7 @@ func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
 	if _, err := client.KeepSessionAlive(t.Context(), rest.Session); err != nil {
 		t.Fatal(err)
 	}
-	goClient, err := sdk.Dial(t.Context(), c.Endpoints(), sdk.WithOwner("bob"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = goClient.Close(context.Background()) }()
-	if _, err := goClient.Mutex("stream").Lock(t.Context()); err != nil {
+	if _, err := dial(t, c, "bob").Mutex("stream").Lock(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	defer holdWithCurator(t, c.Members[0], "/zookeeper-client", "eve")()
@@ -64,14 +57,21 @@ func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
 	for _, tt := range []struct{ name, owner, protocol string }{{"rest", "ann", "REST"}, {"stream", "bob", "stream"}, {"zookeeper-client", "eve", "ZooKeeper"}} {
 		facts := `(?s)address\s+127\.0\.0\.1:\d+\s+keepalive\s+\d[^\n]* ago.*expires\s+in \d.*protocol\s+` + tt.protocol
+		checkFacts := func() {
+			t.Helper()
+			p.waitMatch("main dl", facts)
+			if rows := evaluate[string](p, `document.querySelector("main dl").innerText`); strings.Count(rows, "127.0.0.1") != 1 {
+				t.Errorf("the address of the %s client is repeated:\n%s", tt.protocol, rows)
+			}
+		}
 		p.goTo("#/lock/" + tt.name)
-		p.waitMatch("main dl", facts)
+		checkFacts()
 		p.click("Force release")
 		p.waitMatch("dialog", facts+`.*The holder may still be running\. It sent a keepalive \d`)
 		p.click("Cancel")
 		p.click(tt.owner)
 		p.wait("Locks and permits")
-		p.waitMatch("main dl", facts)
+		checkFacts()
 	}
 }
 
@@ -112,11 +112,12 @@ func TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown(t *testing.T) {
 	enqueue(t, client, "orders/42", "ann")
 	p := open(t, startBrowser(t), viewOf(member, "#/lock/orders/42"), "status of 503", "ERR_")
 	p.waitMatch("main dl", `keepalive\s+\d[^\n]* ago`)
+	p.click("Force release")
 	for _, m := range c.Others(member) {
 		m.Kill(t)
 	}
 	p.waitMatch("main dl", `address\s+127\.0\.0\.1:\d+\s+keepalive\s+unknown\. [^\n]*leader`)
-	p.wait("but the member's data may be older")
+	p.wait("but the member's data may be older", "The holder may still be running. Its last keepalive is not known.")
 }
 
 // TestChartsShowHoldsWaitsAndLosses compares the overview's totals and the lock's time line with a known sequence.

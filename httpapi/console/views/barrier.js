@@ -16,6 +16,8 @@ export function Barrier({ name }) {
   const loaded = useLoad(() => load(name), [], () => false, 5000) // barriers have no events
   const { barrier, double } = loaded.data || {}
   const closed = barrier?.state === 'closed'
+  // The znode of a double barrier can look like a closed barrier without an owner, but it cannot be opened like one.
+  const onlyDouble = double?.total > 0 && !barrier.owner
   const opens = action === 'open' // updates of the view do not change the dialog
   const change = async ({ owner }) => {
     await request(opens ? 'DELETE' : 'PUT', pathOf('barriers', name), opens ? undefined : { owner })
@@ -24,21 +26,27 @@ export function Barrier({ name }) {
   }
   return html`
     <header class="view">
-      <${Heading} title=${name}><bdi class="name">${name}</bdi> <span class="quiet">barrier</span><//>
-      ${barrier && html`<${Action} needs="user" onClick=${() => setAction(closed ? 'open' : 'close')}>${closed ? 'Open…' : 'Close…'}<//>`}
+      <${Heading} title=${name}><bdi class="name">${name}</bdi> <span class="quiet">${onlyDouble ? 'double barrier' : 'barrier'}</span><//>
+      ${barrier && !onlyDouble && html`<${Action} needs="user" onClick=${() => setAction(closed ? 'open' : 'close')}>${closed ? 'Open…' : 'Close…'}<//>`}
     </header>
     <${Loading} ...${loaded} />
-    ${barrier && html`
-      <p class="summary">${closed
-        ? html`<span class="badge warn">closed</span> Clients wait until it is opened. ${barrier.owner && html`<bdi>${barrier.owner}</bdi> closed it `}<strong><${Age} since=${barrier.since} /></strong> ago.`
-        : html`<span class="badge ok">open</span> Clients do not wait here.`}</p>
-      ${double.total > 0 && html`<section><h2>Double barrier</h2>
-        <p class="summary"><span class=${`badge ${double.state === 'open' ? 'ok' : 'warn'}`}>${double.state}</span> <strong>${number(double.total)}${double.count ? ` of ${number(double.count)}` : ''}</strong> participants have entered.</p>
-        <${Table} caption=${count(double.participants.length, 'participant')} items=${double.participants} keyOf=${p => p.id} head=${[['Participant'], ['Entered', 'time'], ['Protocol', 'wide']]}
-          row=${p => [html`<${Who} client=${{ ...p, owner: p.owner || p.id }} />`, html`<${Age} since=${p.since} />`, protocol(p.door)]} />
-      </section>`}`}
+    ${barrier && !onlyDouble && html`<p class="summary">${closed
+      ? html`<span class="badge warn">closed</span> Clients wait until it is opened. <bdi>${barrier.owner || 'A client'}</bdi> closed it <strong><${Age} since=${barrier.since} /></strong> ago.`
+      : html`<span class="badge ok">open</span> Clients do not wait here.`}</p>`}
+    ${double?.total > 0 && html`${!onlyDouble && html`<h2>Double barrier</h2>`}<${Participants} double=${double} />`}
     ${action && html`<${Dialog} title=${opens ? 'Open the barrier' : 'Close the barrier'} button=${opens ? 'Open' : 'Close the barrier'} submit=${change} close=${() => setAction('')}>
       ${opens ? html`<p>All clients that wait at <bdi class="name">${name}</bdi> continue.</p>` : html`<p>Clients will wait at <bdi class="name">${name}</bdi> until someone opens it.</p>
         <label>Owner <span class="quiet">who closes it</span> <input name="owner" required maxlength="250" autocomplete="off" autofocus /></label>`}
     <//>`}`
+}
+
+/** The state of a double barrier, and its participants. */
+function Participants({ double: { state, total, count: needed, participants } }) {
+  const isPart = participants.length < total
+  return html`
+    <p class="summary"><span class=${`badge ${state === 'open' ? 'ok' : 'warn'}`}>${state}</span>${' '}
+      <strong>${count(total, 'participant')}</strong> ${total === 1 ? 'is' : 'are'} inside.${state !== 'open' && needed > 0 && ` It opens when ${number(needed)} have entered.`}</p>
+    <${Table} isPart=${isPart} caption=${`${isPart ? `The first ${number(participants.length)} of ` : ''}${count(total, 'participant')}`}
+      items=${participants} keyOf=${p => p.id} head=${[['Participant'], ['Inside for', 'time'], ['Protocol', 'wide']]}
+      row=${p => [html`<${Who} client=${{ ...p, owner: p.owner || p.id }} />`, html`<${Age} since=${p.since} />`, protocol(p.door)]} />`
 }

@@ -10,7 +10,7 @@ import { History } from './lock.js'
 
 async function load(name) {
   const [election, history] = await Promise.all([
-    get(`${pathOf('elections', name)}?limit=100`),
+    get(`${pathOf('elections', name)}?limit=101`), // with the leader
     optional(get(`${pathOf('history', name)}?limit=20`)),
   ])
   return { election, history }
@@ -23,8 +23,9 @@ export function Election({ name }) {
   const { election, history } = loaded.data || {}
   const leader = election?.leader
   useAnnounced(election && (leader?.token || 0), () => leader ? `${nameOf(leader)} leads ${name} now.` : `${name} has no leader.`)
+  const waiting = election ? election.total - (leader ? 1 : 0) : 0
   // ZooKeeper clients would take the move of their znode for a loss, so the service refuses a hand-over.
-  const refused = election?.candidates.some(c => c.door === 'zookeeper') && 'Impossible while a ZooKeeper client waits'
+  const refused = election?.candidates.some(c => c.door === 'zookeeper') && 'A hand-over is impossible while a ZooKeeper client waits'
   const handOver = async () => {
     await request('POST', pathOf('elections', name, 'handover'), { session: next.leader.session, token: next.leader.token, candidate: next.token })
     await loaded.reload()
@@ -38,11 +39,13 @@ export function Election({ name }) {
     <${Loading} ...${loaded} />
     ${election && html`
       <p class="summary">${leader ? html`<span class="badge">leader</span> <${Who} inSentence client=${leader} /> has led for <strong><${Age} since=${leader.since} /></strong>.` : html`<span class="badge warn">no leader</span>`}
-        ${' '}<strong>${count(election.total - (leader ? 1 : 0), 'candidate waits', 'candidates wait')}</strong>.</p>
+        ${' '}<strong>${count(waiting, 'candidate waits', 'candidates wait')}</strong>.</p>
       ${leader && html`<section><h2>Leader</h2><${Client} client=${leader} /></section>`}
       <section><h2>Candidates</h2>
-        <${Table} caption=${`${number(election.candidates.length)} in the order of the queue`} items=${election.candidates} keyOf=${c => c.token} empty="No candidate waits."
-          head=${[['Candidate'], ['Value'], ['Waits for', 'time wide'], ['Priority', 'time'], ['Protocol', 'wide'], ['']]}
+        ${refused && html`<p class="quiet">${refused}.</p>`}
+        <${Table} isPart=${election.candidates.length < waiting} caption=${`${election.candidates.length < waiting ? `The first ${election.candidates.length} of ` : ''}${count(waiting, 'waiting candidate')}`}
+          items=${election.candidates} keyOf=${c => c.token} empty="No candidate waits."
+          head=${[['Candidate'], ['Value', 'wide'], ['Waits for', 'time wide'], ['Priority', 'time'], ['Protocol', 'wide'], ['']]}
           row=${c => [html`<${Who} client=${c} />`, html`<bdi class="who">${c.value || '–'}</bdi>`, html`<${Age} since=${c.enqueued} />`, c.priority || 0, protocol(c.door), html`<span class="buttons">
             <${Action} label=${`Hand over to ${nameOf(c)}`} off=${refused || !leader && 'It has no leader'} onClick=${() => setNext({ ...c, leader })}>Hand over…<//>
             <${Action} label=${`Remove ${nameOf(c)} from the queue`} onClick=${() => setReleasing(c)}>Remove…<//></span>`]} />

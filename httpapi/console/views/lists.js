@@ -3,12 +3,14 @@ import { get } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Heading, html, Loading, LockLink, Table, Who } from '../parts.js'
+import { readsAllNames, service } from '../service.js'
 
 const pageSize = 100
 
 const orders = { '': 'By name', waiting: 'Longest waits', held: 'Longest holds', queue: 'Longest queues' }
 
 const who = (client, none = 'nobody') => client ? html`<${Who} client=${client} />` : none
+const named = client => html`<${Who} inSentence client=${client} />`
 const age = since => html`<${Age} since=${since} />`
 const participants = b => `${number(b.total)}${b.count ? ` of ${number(b.count)}` : ''}`
 
@@ -17,33 +19,36 @@ export const viewOf = kind => ({ double_barrier: 'barrier', fence: 'lock' })[kin
 
 /** The state of an entry of /v1/names, in a few words. */
 const states = {
-  lock: l => html`${l.holder ? html`${l.state === 'resting' ? 'lock-delay after' : 'held by'} ${who(l.holder)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
-  election: e => e.leader ? html`led by ${who(e.leader)}` : 'no leader',
+  lock: l => html`${l.holder ? html`${l.state === 'resting' ? 'lock-delay after' : 'held by'} ${named(l.holder)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
+  election: e => e.leader ? html`led by ${named(e.leader)}` : 'no leader',
   semaphore: s => `${number(s.in_use)} of ${count(s.limit, 'permit')} in use${s.waiting ? ` (${number(s.waiting)} waiting)` : ''}`,
-  barrier: b => html`closed${b.owner && html` by ${who(b)}`}`,
+  barrier: b => html`closed${b.owner && html` by ${named(b)}`}`,
   double_barrier: b => `${b.state}, ${participants(b)} entered`,
   fence: f => `highest token ${f.highest}`,
 }
 
 /**
  * The lists, by their view and route. kind is that of the entries; head and cells are the columns after the name. polls
- * marks lists whose changes cause no events.
+ * marks lists whose changes cause no events. note says what a reader would not expect of the list.
  */
 export const lists = {
   locks: {
     title: 'Locks', noun: 'lock', kind: 'lock', head: [['Held by'], ['Held for', 'time'], ['Waiting', 'time']],
+    note: 'Elections are in this list, too: they use the same queues.',
     cells: l => [who(l.holder), age(l.holder?.since), number(l.waiting)],
   },
   semaphores: {
-    title: 'Semaphores', noun: 'semaphore', kind: 'semaphore', head: [['Permits in use', 'time'], ['Holders', 'time'], ['Waiting', 'time']],
+    title: 'Semaphores', noun: 'semaphore', kind: 'semaphore', head: [['Permits in use', 'time'], ['Holders', 'time wide'], ['Waiting', 'time']],
     cells: s => [`${number(s.in_use)} of ${number(s.limit)}`, number(s.holding), number(s.waiting)],
   },
   elections: {
     title: 'Elections', noun: 'election', kind: 'election', head: [['Leader'], ['Leads for', 'time'], ['Waiting', 'time']],
+    note: 'An election that a ZooKeeper client leads appears under Locks, unless it uses Curator’s LeaderLatch.',
     cells: e => [who(e.leader), age(e.leader?.since), number(e.total - (e.leader ? 1 : 0))],
   },
   barriers: {
     title: 'Barriers', noun: 'closed barrier', kind: 'barrier', polls: true, head: [['Closed by'], ['Closed for', 'time']],
+    note: 'Barriers that ZooKeeper clients have closed are not in this list.',
     cells: b => [who(b), age(b.since)],
   },
   'double-barriers': {
@@ -63,7 +68,7 @@ export const lists = {
 /** A table with the entries of a list. After a search by owner, it has a column for the holder or waiter that matches. */
 export function Entries({ list, items, caption, empty, order }) {
   const matches = items.some(item => item.match)
-  const match = ({ match: c, owner }) => c ? html`${who(c)} ${c.state === 'waiting' ? 'waits' : 'holds'}` : owner ? html`${who({ owner })} closed it` : '–'
+  const match = ({ match: c, owner }) => c ? html`${named(c)} ${c.state === 'waiting' ? 'waits' : 'holds'}` : owner ? html`${named({ owner })} closed it` : 'a participant'
   // A phone has room only for the columns that explain the search or the order.
   const onPhone = matches ? ['Kind'] : order && ['Held by', { waiting: 'Longest wait', held: 'Held for', queue: 'Waiting' }[order]]
   const columns = [...list.head, ...(order ? [['Longest wait', 'time']] : [])]
@@ -94,6 +99,8 @@ export function List({ view, name: prefix, query }) {
     location.hash = link(view, text('prefix').replace(/^\//, ''), { contains: text('contains'), owner: text('owner'), order })
   }
   const field = (label, name, value, example) => html`<label>${label} <input name=${name} defaultValue=${value} autocomplete="off" autocapitalize="off" spellcheck=${false} placeholder=${example} /></label>`
+  const isLimited = !!service.use().me && !readsAllNames()
+  const isCut = order && items.length === limit // a sorted list has no next page
   const filtered = prefix || contains || owner
   return html`
     <header class="view"><${Heading} title=${prefix || list.title}>${list.title}${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//></header>
@@ -110,11 +117,12 @@ export function List({ view, name: prefix, query }) {
     <${Loading} ...${loaded} />
     ${loaded.data && html`
       <${Entries} list=${list} items=${items} order=${order}
-        caption=${html`${count(items.length, list.noun)}${after && html`, after <bdi>${after}</bdi>`}${next ? '; more on the next page' : ''}`}
-        empty=${after ? 'This page is empty.' : filtered ? `No ${list.kind ? list.noun : 'name'} matches.` : `There is no ${list.kind ? list.noun : 'name'} in use.`} />
+        caption=${html`${isCut && 'The first '}${count(items.length, list.noun)}${after && html`, after <bdi>${after}</bdi>`}${next ? '; more on the next page' : ''}`}
+        empty=${after ? 'This page is empty.' : filtered ? `No ${list.kind ? list.noun : 'name'} matches.` : order === 'waiting' ? 'Nobody waits for a lock.' : `There is no ${list.kind ? list.noun : 'name'} in use.`} />
       <p class="buttons pages">
         ${after && html`<a href=${here()}>First page</a>`}
-        ${order && items.length === limit && limit < 1000 && html`<a href=${here({ limit: '1000' })}>Show more</a>`}
+        ${isCut && limit < 1000 && html`<a href=${here({ limit: '1000' })}>Show more</a>`}
         ${next && html`<a href=${here({ after: next })}>Next page</a>`}
-      </p>`}`
+      </p>
+      <p class="quiet">${isLimited && 'The list has only the names that your account may read. '}${list.note}</p>`}`
 }

@@ -103,8 +103,8 @@ export function Queue({ total, list, limit, setLimit, release, permits, noun = '
   return html`<h2>Queue</h2>
     <${Table} isPart=${list.length < total} caption=${list.length < total ? `The first ${number(list.length)} of ${count(total, noun)}` : count(total, noun)}
       items=${list} keyOf=${c => c.token} head=${head} empty="Nobody waits."
-      row=${c => [html`<span class="position">${c.position}</span> <${Who} client=${c} />${c.mode === 'read' && ' (read)'}`, html`<${Age} since=${c.enqueued} />`,
-        c.expected_wait ? `${duration(seconds(c.expected_wait))} more` : '–', ...(permits ? [c.permits || 1] : []), protocol(c.door),
+      row=${c => [html`<span class="queued"><span class="position">${c.position}</span> <span><${Who} client=${c} />${c.mode === 'read' && ' (read)'}</span></span>`, html`<${Age} since=${c.enqueued} />`,
+        c.expected_wait ? `${duration(Math.ceil(seconds(c.expected_wait)))} more` : '–', ...(permits ? [c.permits || 1] : []), protocol(c.door),
         html`<${Action} label=${`Remove ${nameOf(c)} from the queue`} onClick=${() => release(c)}>Remove…<//>`]} />
     ${list.length < total && html`<p>${more ? html`<button type="button" onClick=${() => setLimit(limit === firstRows ? 250 : mostRows)}>Show more</button>` : 'The API lists no more.'}</p>`}`
 }

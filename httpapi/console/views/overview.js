@@ -36,7 +36,7 @@ export function Overview() {
     ${loaded.data && html`
       <section><h2>Longest waits</h2>
         <${Table} caption="Locks with the client that has waited longest" items=${waiting} keyOf=${l => l.name} empty="Nobody waits for a lock."
-          head=${[['Lock'], ['Longest wait', 'time'], ['Waiting client', 'wide'], ['Waiting', 'time'], ['Held by']]}
+          head=${[['Lock'], ['Longest wait', 'time'], ['Waiting client', 'wide'], ['Waiting', 'time wide'], ['Held by']]}
           row=${l => [html`<${LockLink} name=${l.name} />`, html`<${Age} since=${l.first_waiter?.enqueued} />`, html`<${Who} client=${l.first_waiter} />`,
             number(l.waiting), l.holder ? html`<${Who} client=${l.holder} />` : 'nobody']} />
         ${waiting.length === rows && html`<p><a href=${link('locks', '', { order: 'waiting' })}>Show more</a></p>`}

@@ -3,7 +3,7 @@ import { useState } from '../vendor/hooks.js'
 import { get, pathOf, request } from '../api.js'
 import { count, duration, number, seconds } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Clock, Heading, html, Loading, LockLink, Rows, Table } from '../parts.js'
+import { Age, Clock, Heading, html, labelsRow, Loading, LockLink, Rows, Table } from '../parts.js'
 import { Action, Dialog } from '../actions.js'
 import { AliveWarning, livenessInterval, livenessRows } from '../liveness.js'
 import { Notices, service } from '../service.js'
@@ -23,7 +23,7 @@ export function Session({ name: id }) {
   const close = async () => {
     await request('DELETE', pathOf('sessions', id))
     await loaded.reload()
-    return `The session ${id} was closed. Its client has lost ${count(total, 'hold')}.`
+    return `The session ${id} was closed. Its holds and waits have ended.`
   }
   return html`
     <header class="view">
@@ -38,13 +38,12 @@ export function Session({ name: id }) {
         ['TTL', duration(seconds(session.ttl))],
         ['opened', session.opened && html`<${Clock} time=${session.opened} />`],
         ['member', session.member && html`<${MemberName} id=${session.member} />`],
-        ...Object.entries(session.labels || {}).filter(([key]) => key !== 'door' || !session.protocol)
-          .map(([key, value]) => [key === 'door' ? 'protocol' : key, html`<bdi>${value}</bdi>`]),
+        labelsRow(session),
       ]} />
       <section><h2>Locks and permits</h2>
-        <${Table} isPart=${holds.length < total} caption=${holds.length < total ? `The first ${holds.length} of ${number(total)}` : count(total, 'hold or wait', 'holds and waits')} items=${holds} keyOf=${h => h.name + h.token} empty="It holds nothing, and waits for nothing."
+        <${Table} isPart=${holds.length < total} caption=${holds.length < total ? `The first ${number(holds.length)} of ${number(total)}` : count(total, 'hold or wait', 'holds and waits')} items=${holds} keyOf=${h => h.name + h.token} empty="It neither holds nor waits for a lock or permit."
           head=${[['Name'], ['State'], ['For', 'time'], ['Owner', 'wide']]}
-          row=${h => [html`<${LockLink} name=${h.name} view=${h.kind} />`, h.state === 'waiting' ? `waits, ${h.position} ahead` : 'holds',
+          row=${h => [html`<${LockLink} name=${h.name} view=${h.kind} />`, h.state === 'waiting' ? `waits at position ${number(h.position)}` : 'holds',
             html`<${Age} since=${h.since || h.enqueued} />`, html`<bdi class="who">${h.owner || '–'}</bdi>`]} />
         ${holds.length < total && limit < 1000 && html`<p><button type="button" onClick=${() => setLimit(1000)}>Show more</button></p>`}
       </section>`}
