@@ -41,7 +41,7 @@ const (
 	ErrNotHolder     Code = 7 // OpCheckHolder, OpDowngrade, OpHandOver: the token's queue entry does not hold the lock
 	ErrImmovable     Code = 8 // OpHandOver: a waiter's znode cannot be recreated with a new token
 
-	ErrInUse        Code = 10 // OpWithdraw with TimeUp: the client may still wait in another attempt
+	ErrInUse        Code = 10 // OpWithdraw with TimeUp, or OpEndRequest: the client may still need the znode
 	ErrRequestEnded Code = 11 // the attempt belongs to a request that has ended, as a whole or in part
 	ErrAtLimit      Code = 12 // Op.Limit is reached
 	ErrDataLimit    Code = 13 // replaces ErrFull in a Result if Batch.MaxBytes is the reason; it matches ErrFull

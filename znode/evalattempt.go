@@ -122,6 +122,9 @@ func (b *Batch) endAttempts(op *Op) Code {
 	if b.sessionID == 0 || op.Attempt.Key == 0 {
 		return ErrBadArguments
 	}
+	if b.findProtectedChild(op.Path, op.Protected) != "" && b.Rules.On(rule.EndOnlyWithoutZnode) {
+		return ErrInUse
+	}
 	b.addChange(Unchanged)
 	b.rememberEnded(b.sessionID, op.Attempt.Key)
 	return OK

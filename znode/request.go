@@ -99,7 +99,8 @@ const (
 	// OpCheckWaiting fails with [ErrNoNode] unless the queue entry Path has the czxid Czxid and waits for its lock.
 	OpCheckWaiting
 	// OpEndRequest makes the session remember that the request Attempt.Key has ended. Numbered attempts then cannot
-	// begin that request again: they fail with [ErrRequestEnded].
+	// begin that request again: they fail with [ErrRequestEnded]. It fails with [ErrInUse] if the session has a znode
+	// with the id Protected in the directory Path.
 	OpEndRequest
 	// OpDeleteFence deletes the fence called Path, if it exists. Unless Czxid is 0, it fails with [ErrStaleToken] if the
 	// fence has seen a higher token.

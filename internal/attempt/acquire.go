@@ -282,17 +282,27 @@ func (a *Acquire) isRecordedIn(n *znode.Node) bool {
 	return slices.ContainsFunc(n.Attempts(), func(o znode.Attempt) bool { return o.ID == a.ID })
 }
 
-// end makes the refusal of a repeated request final.
+// end makes the refusal of a repeated request final. Another attempt may have taken a lock since the refusal. The
+// request then goes on, so that the next attempt returns that hold.
 func (a *Acquire) end(t *znode.Tree) Step {
 	var ops []znode.Op
+	found := 0
 	for i := range a.Parts {
 		p := &a.Parts[i]
-		if n := p.Find(t, p.UUID, 0); a.phase == ended && n != nil && p.isIn(n) {
-			return a.decide(Uncertain) // another attempt has arrived in between
+		op := znode.Op{Kind: znode.OpEndRequest, Attempt: znode.Attempt{Key: a.attempt(p).Key}}
+		if n := p.Find(t, p.UUID, 0); n != nil && p.isIn(n) {
+			found++
+		} else if op.Path, op.Protected = p.Dir, p.UUID; p.Kind == Permits {
+			waiter := op
+			waiter.Path = dirsOfPermits(p.Dir)[1]
+			ops = append(ops, waiter)
 		}
-		ops = append(ops, znode.Op{Kind: znode.OpEndRequest, Attempt: znode.Attempt{Key: a.attempt(p).Key}})
+		ops = append(ops, op)
 	}
-	if a.phase == ended {
+	switch {
+	case found == len(a.Parts), found > 0 && a.phase == ended: // a request that has lost some of its locks does end
+		return a.decide(Uncertain)
+	case a.phase == ended:
 		return a.decide(Rejected)
 	}
 	return a.send(toEnd, CleanUp, ops...)
@@ -306,7 +316,9 @@ func (a *Acquire) Outcome(out *znode.Outcome) {
 	case toJoin:
 		a.wrote(out)
 	case toEnd:
-		a.phase = ended
+		if a.phase = ended; out.Code == znode.ErrInUse {
+			a.verdict = Uncertain
+		}
 	default:
 		a.withdrew(out)
 	}

@@ -198,6 +198,8 @@ func (r *request) answered(a *attempt.Acquire, state attempt.State) {
 	case state == attempt.Uncertain, code == znode.ErrAtLimit: // the client repeats the request
 	case state == attempt.Refused, code == znode.ErrHeld, code == znode.ErrNoPermits, r.kind == attempt.Participant, r.w.wholeRequests:
 		r.finish()
+	case code == znode.ErrRequestEnded && len(r.dirs) == 1:
+		r.finish()
 	default:
 		r.giveUp()
 	}

@@ -219,6 +219,7 @@ func TestNoRaceRulesTakenOut(t *testing.T) {
 		{"a release is answered and does nothing", without(rule.ChooseAgain), scenario{recipes: reentrants, format: 3, numbered: true}, falseRelease},
 		{"a refused client gets the lock", without(rule.RefuseAfterRemoval), scenario{recipes: mutexes, format: 2}, falseRefusal},
 		{"an attempt takes the lock after the release", without(rule.RejectEndedRequests), scenario{recipes: mutexes, format: 3, numbered: true}, backAgain},
+		{"a refusal ends a request that another attempt has begun", without(rule.EndOnlyWithoutZnode), scenario{recipes: mutexes, format: 3, numbered: true}, backAgain},
 		{"a request is withdrawn lock by lock while it is repeated", without(rule.WithdrawTogether), scenario{recipes: multiLocks, format: 2, wholeRequests: true}, cycle},
 		{"a request waits again for a lock that it has lost", without(rule.RejectPartialRequests), scenario{recipes: multiLocks, format: 3}, cycle},
 		{"a late enter counts for the next round", without(rule.RejectEndedRequests), scenario{recipes: participants, format: 3, numbered: true}, backAgain},

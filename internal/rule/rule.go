@@ -97,6 +97,7 @@ const (
 	GrantBeatsTimeout     // a request whose time is up is removed only while it waits
 	MarkUnknownAttempts   // a znode that attempts without ids have used stays when a known attempt is withdrawn
 	RejectEndedRequests   // a numbered attempt does not begin a request again that has ended
+	EndOnlyWithoutZnode   // a refusal ends a request only if no other attempt has begun it meanwhile
 	RejectPartialRequests // a request for several locks does not wait for a lock that it has lost or released
 )
 

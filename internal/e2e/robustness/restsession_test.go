@@ -93,7 +93,7 @@ func (s restSession) request(ctx context.Context, r recipe) *grant {
 	}
 	if err != nil || h.State != "held" {
 		code := clustertest.ErrorCode(err)
-		refused := code == "lock_held" || code == "no_permits" || code == "deadlock" // after request_ended, an earlier attempt may hold the lock
+		refused := code == "lock_held" || code == "no_permits" || code == "deadlock" || code == "request_ended" && len(r.names) == 1
 		if !refused && !oneShot {
 			_ = release(ctx, s.ID, "request_id", body["request_id"]) // it may find nothing
 		}
