@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"os/user"
+	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
@@ -69,6 +70,9 @@ func newConfig(opts []Option) (*config, error) {
 	if c.owner == "" {
 		c.owner = defaultOwner()
 	}
+	if host, err := os.Hostname(); err == nil && len(c.session.labels) == 0 {
+		c.session.labels = map[string]string{"host": strings.ToValidUTF8(host, "?")}
+	}
 	// The recipe is nil: each kind of lock checks later whether it supports the options.
 	if err := newLockConfig(nil, c.lockOptions, nil).validate(); err != nil {
 		return nil, err
@@ -121,7 +125,8 @@ func defaultOwner() string {
 // service may choose another TTL: see [Session.TTL].
 func WithTTL(d time.Duration) Option { return func(c *config) { c.session.ttl = d } }
 
-// WithLabels sets the labels of the client's sessions. Operators can see them.
+// WithLabels sets the labels of the client's sessions. Operators can see them, and search by the label "host". The
+// default is that label alone, with the machine's name.
 func WithLabels(labels map[string]string) Option {
 	return func(c *config) { c.session.labels = labels }
 }
