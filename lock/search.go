@@ -3,7 +3,6 @@ package lock
 import (
 	"cmp"
 	"context"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -81,6 +80,9 @@ type SearchPage struct {
 // tree is being read. A step does not end within a queue.
 const znodesPerStep = 250
 
+// workPerRest is the time after which a search rests.
+const workPerRest = 2 * time.Millisecond
+
 // Search returns the names in use that match q. It reads the tree in short steps, so the result is no snapshot: it
 // has every name that matches during the whole search. The error is [store.ErrBusy] if ctx ends before the search does.
 func (l *Locker) Search(ctx context.Context, q Query, fresh store.Read) (SearchPage, error) {
@@ -88,7 +90,7 @@ func (l *Locker) Search(ctx context.Context, q Query, fresh store.Read) (SearchP
 		return SearchPage{}, err
 	}
 	q.Limit, q.Contains, q.Owner = max(q.Limit, 1), strings.ToLower(q.Contains), strings.ToLower(q.Owner)
-	s := &search{Query: q, locker: l}
+	s := &search{Query: q, locker: l, rested: time.Now()}
 	page := SearchPage{Revision: l.store.Revision()}
 	for _, src := range s.sources() {
 		uses, err := s.scan(ctx, src)
@@ -133,7 +135,8 @@ func (u *Use) decode() {
 type search struct {
 	Query
 	locker   *Locker
-	examined int // znodes in the current step
+	examined int       // znodes in the current step
+	rested   time.Time // when the last rest ended
 }
 
 // A source finds the uses of one kind.
@@ -175,7 +178,16 @@ func (s *search) scan(ctx context.Context, src source) (found []Use, err error) 
 		if ctx.Err() != nil {
 			return nil, store.ErrBusy
 		}
-		runtime.Gosched() // the apply loop may wait for this processor
+		s.rest()
+	}
+}
+
+// rest leaves the processor to other requests, if the search has worked for long. runtime.Gosched would not do: the
+// scheduler runs the search again before it looks for network input.
+func (s *search) rest() {
+	if time.Since(s.rested) > workPerRest {
+		time.Sleep(workPerRest / 4)
+		s.rested = time.Now()
 	}
 }
 
