@@ -5,7 +5,6 @@ package runner
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"time"
 
@@ -88,9 +87,6 @@ func (r *runner) dial(ctx context.Context, options []sdk.Option) (err error) {
 	}
 	ctx, stop := context.WithTimeout(ctx, r.cfg.Timeout)
 	defer stop()
-	if host, err := os.Hostname(); err == nil { // for searches and notices: an owner or an election's value may lack the host
-		options = append([]sdk.Option{sdk.WithLabels(map[string]string{"host": host})}, options...)
-	}
 	client, err := sdk.Dial(ctx, r.cfg.Endpoints, options...)
 	if err == nil {
 		r.client = client
