@@ -28,6 +28,7 @@ func inspectAnyKind(a *app, cmd *cobra.Command, inspectHolders clientRun) client
 		if err != nil {
 			return err
 		}
+		unlisted := len(uses) == 0
 		shown := func(kind string) bool { // removes the use if it is the first
 			if len(uses) == 0 || uses[0].Kind != kind {
 				return false
@@ -46,6 +47,9 @@ func inspectAnyKind(a *app, cmd *cobra.Command, inspectHolders clientRun) client
 		}
 		if cfg.json || err != nil && !errors.Is(err, exit.ErrSilent) {
 			return err
+		}
+		if unlisted && err != nil {
+			printIfZnode(ctx, a.stdout, c, name)
 		}
 		if printErr := printUses(a.stdout, uses); printErr != nil {
 			return printErr
@@ -78,6 +82,14 @@ func printUses(w io.Writer, uses []nameUse) error {
 		fmt.Fprintf(table, "%s:\t%s\n", uses[i].kindText(), uses[i].summary(time.Now()))
 	}
 	return table.Flush()
+}
+
+// printIfZnode adds a line if a name that is in no list has a znode. A ZooKeeper client's barrier is just that.
+func printIfZnode(ctx context.Context, w io.Writer, c *restclient.Client, name string) {
+	var b barrierState
+	if _, err := c.Get(ctx, restclient.RoutePath("barriers", name, ""), nil, &b); err == nil && b.State == "closed" {
+		fmt.Fprintln(w, "\nznode:  exists; if ZooKeeper clients use it as a barrier, that is closed")
+	}
 }
 
 func showBarrier(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, name string) error {
