@@ -175,20 +175,23 @@ func (s *search) scan(ctx context.Context, src source) (found []Use, err error) 
 				}
 			}
 		}
-		if ctx.Err() != nil {
+		if s.rest(ctx); ctx.Err() != nil {
 			return nil, store.ErrBusy
 		}
-		s.rest()
 	}
 }
 
 // rest leaves the processor to other requests, if the search has worked for long. runtime.Gosched would not do: the
 // scheduler runs the search again before it looks for network input.
-func (s *search) rest() {
-	if time.Since(s.rested) > workPerRest {
-		time.Sleep(workPerRest / 4)
-		s.rested = time.Now()
+func (s *search) rest(ctx context.Context) {
+	if time.Since(s.rested) < workPerRest {
+		return
 	}
+	select {
+	case <-time.After(workPerRest / 4):
+	case <-ctx.Done():
+	}
+	s.rested = time.Now()
 }
 
 // step describes paths until it has examined znodesPerStep znodes. It returns the other paths as rest.
