@@ -68,7 +68,8 @@ export const lists = {
 /** A table with the entries of a list. After a search by owner, it has a column for the holder or waiter that matches. */
 export function Entries({ list, items, caption, empty, order }) {
   const matches = items.some(item => item.match)
-  const match = ({ match: c, owner }) => c ? html`${named(c)} ${c.state === 'waiting' ? 'waits' : 'holds'}` : owner ? html`${named({ owner })} closed it` : 'a participant'
+  const match = ({ match: c, owner, kind = list.kind }) => c ? html`${named(c)} ${c.state === 'waiting' ? 'waits' : kind === 'election' ? 'leads' : 'holds'}`
+    : owner ? html`${named({ owner })} closed it` : 'a participant'
   // A phone has room only for the columns that explain the search or the order.
   const onPhone = matches ? ['Kind'] : order && ['Held by', { waiting: 'Longest wait', held: 'Held for', queue: 'Waiting' }[order]]
   const columns = [...list.head, ...(order ? [['Longest wait', 'time']] : [])]

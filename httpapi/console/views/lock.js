@@ -125,7 +125,7 @@ export function History({ history }) {
   const hasMore = history.events.length > events.length
   return html`<section><h2>Last events</h2>
     <${Table} isPart=${hasMore || !history.complete && events.length > 0} caption=${hasMore ? `The last ${listedEvents}, newest first` : history.complete ? 'Newest first' : 'Newest first; this member no longer knows earlier ones'} empty=${history.complete ? 'No events.' : 'This member knows none. Another one may.'} items=${events}
-      keyOf=${e => e.id} head=${[['Time', 'clock'], ['Client'], ['Event']]}
+      keyOf=${e => e.id} head=${[['Time', 'clock'], ['Client'], ['Event', 'event']]}
       row=${e => [html`<${Clock} time=${e.time} />`, html`<${Who} client=${e} />`,
         html`${e.kind === 'lost' ? causes[e.cause] || 'lost it' : eventTexts[e.kind] || e.kind}${e.reason && html` (<bdi>${e.reason}</bdi>)`}`]} />
   </section>`
