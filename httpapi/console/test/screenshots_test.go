@@ -10,7 +10,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -33,7 +35,7 @@ var update = flag.Bool("update", false, "take the pictures of the documentation 
 // pictures of them in docs/images. Then it needs two minutes, so that the waits in the pictures are not too short.
 func TestScreenshots(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 3, clustertest.Options{})
+	c := startWithNewestFormat(t, 3)
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	m := c.Members[0]
@@ -68,10 +70,14 @@ func TestScreenshots(t *testing.T) {
 
 	// A client that is paused while it holds a lock for which others wait.
 	pausedTTL, age := "9s", 14*time.Second // only sessions that have outlived their TTL can be late
+	program := []string{clustertest.Binary(t)}
 	if *update {
-		pausedTTL, age = "30s", 72*time.Second
+		pausedTTL, age = "54s", 72*time.Second // the session must not expire between its notice and the last picture
+		// The pictures show the client's host name, which must not be that of the developer's machine.
+		program = append([]string{"unshare", "--map-root-user", "--uts", "sh", "-c", `hostname c3 && exec "$@"`, "sh"}, program...)
 	}
-	paused := exec.CommandContext(t.Context(), clustertest.Binary(t), "lock", "reports/daily", "--ttl", pausedTTL, "--owner", "report@c3", "--endpoints", m.URL(), "--", "sleep", "600")
+	program = append(program, "lock", "reports/daily", "--ttl", pausedTTL, "--owner", "report@c3", "--endpoints", m.URL(), "--", "sleep", "600")
+	paused := exec.CommandContext(t.Context(), program[0], program[1:]...)
 	paused.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := paused.Start(); err != nil {
 		t.Fatal(err)
@@ -88,18 +94,19 @@ func TestScreenshots(t *testing.T) {
 	browser := startBrowser(t)
 	p := open(t, browser, viewOf(m, "#/lock/orders/42"))
 	p.wait("stock-sync@d4", "billing@a1", "export@e5", "stock@b2", "stream")
+	var calm atomic.Bool
 	if *update {
-		keepBusy(t, client)
+		keepBusy(t, client, &calm)
 	}
 	clustertest.Sleep(t, age)
-	p.picture("console-lock", 1100, 760)
+	p.picture("console-lock")
 	p.goTo("#/lock/reports/daily")
 	p.wait("report@c3 has held it", "without another keepalive")
 	p.run(emulation.SetDeviceMetricsOverride(390, 780, 2, true))
 	p.click("Force release")
 	p.fill("reason", "host c3 is gone, OPS-7")
 	p.wait("The holder may still be running")
-	p.save("console-release-dark.webp", "dark")
+	p.save("console-release-dark.webp", "dark", false)
 	p.click("Cancel")
 
 	if err := paused.Process.Signal(syscall.SIGSTOP); err != nil {
@@ -107,18 +114,20 @@ func TestScreenshots(t *testing.T) {
 	}
 	p.goTo("#/")
 	p.wait("report@c3 has sent no keepalive")
-	p.picture("console-overview", 1100, 800)
+	calm.Store(true) // rows that come and go would change the page's height while the picture is taken
+	p.until("the busy lock is free", func() bool { return !strings.Contains(p.text(), "jobs/mail") })
+	p.picture("console-overview")
 }
 
-// keepBusy gives the overview's charts something to show, until the test ends: clients take turns at a lock, at a pace that
-// changes.
-func keepBusy(t *testing.T, client *clustertest.Client) {
+// keepBusy gives the overview's charts something to show, until calm is set or the test ends: clients take turns at a lock,
+// at a pace that changes.
+func keepBusy(t *testing.T, client *clustertest.Client, calm *atomic.Bool) {
 	t.Helper()
 	var clients sync.WaitGroup
 	t.Cleanup(clients.Wait) // the test's context ends first
 	for i := range 3 {
 		clients.Go(func() {
-			for n := 0; t.Context().Err() == nil; n++ {
+			for n := 0; !calm.Load() && t.Context().Err() == nil; n++ {
 				h, err := client.Acquire(t.Context(), "jobs/mail", clustertest.Acquire{TTL: ttl, Wait: time.Minute, Owner: fmt.Sprint("mail@a", i+1)})
 				if err != nil {
 					return
@@ -131,15 +140,15 @@ func keepBusy(t *testing.T, client *clustertest.Client) {
 	}
 }
 
-// picture takes a picture of the page in both colour modes.
-func (p *tab) picture(name string, width, height int64) {
+// picture takes a picture of the whole page in both colour modes.
+func (p *tab) picture(name string) {
 	p.Helper()
-	p.run(emulation.SetDeviceMetricsOverride(width, height, 1.5, false))
-	p.save(name+"-light.webp", "light")
-	p.save(name+"-dark.webp", "dark")
+	p.run(emulation.SetDeviceMetricsOverride(1100, 600, 1.5, false))
+	p.save(name+"-light.webp", "light", true)
+	p.save(name+"-dark.webp", "dark", true)
 }
 
-func (p *tab) save(file, scheme string) {
+func (p *tab) save(file, scheme string, wholePage bool) {
 	p.Helper()
 	if !*update {
 		return
@@ -147,7 +156,7 @@ func (p *tab) save(file, scheme string) {
 	var picture []byte
 	p.run(emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}),
 		chromedp.ActionFunc(func(ctx context.Context) (err error) {
-			picture, err = page.CaptureScreenshot().WithFormat(page.CaptureScreenshotFormatWebp).WithQuality(75).Do(ctx)
+			picture, err = page.CaptureScreenshot().WithFormat(page.CaptureScreenshotFormatWebp).WithQuality(75).WithCaptureBeyondViewport(wholePage).Do(ctx)
 			return err
 		}))
 	directory := filepath.Join("..", "..", "..", "docs", "images")
