@@ -4,6 +4,7 @@ package operations
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -13,7 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/pkg/v3/traceutil"
+	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 
@@ -135,16 +139,25 @@ func TestSnapshotRestoresAnotherCluster(t *testing.T) {
 	}
 }
 
-// storedKeys returns all revisions of all keys in the database of a member that does not run.
+// storedKeys returns all revisions of all keys in the database of a member that does not run. It first completes the
+// compaction, as the member's start does: a restore may exit before etcd has removed the compacted revisions.
 func storedKeys(t *testing.T, m *clustertest.Member) string {
 	t.Helper()
 	db := backend.NewDefaultBackend(zap.NewNop(), filepath.Join(m.DataDir, "member", "snap", "db"))
 	defer db.Close()
+	kv := mvcc.NewStore(zap.NewNop(), db, &lease.FakeLessor{}, mvcc.StoreConfig{}) // resumes the compaction
+	defer kv.Close()
+	resumed, err := kv.Compact(traceutil.TODO(), kv.FirstRev())
+	if !errors.Is(err, mvcc.ErrCompacted) {
+		t.Fatalf("compact the database of %s again: %v; want %v", m.Name, err, mvcc.ErrCompacted)
+	}
+	<-resumed
+	kv.Commit()
 	tx := db.ReadTx()
 	tx.RLock()
 	defer tx.RUnlock()
 	var all strings.Builder
-	err := tx.UnsafeForEach(schema.Key, func(revision, keyValue []byte) error {
+	err = tx.UnsafeForEach(schema.Key, func(revision, keyValue []byte) error {
 		_, err := fmt.Fprintf(&all, "%x %x\n", revision, keyValue)
 		return err
 	})
