@@ -42,7 +42,7 @@ func (p *tab) waitMatch(selector, pattern string) {
 // session's page.
 func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
 	t.Parallel()
-	c := startWithNewestFormat(t, 1)
+	c := clustertest.StartWithNewestFormat(t, 1)
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	rest := enqueue(t, client, "rest", "ann")
@@ -78,7 +78,7 @@ func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
 // TestDialogFollowsTheKeepalives keeps the dialog open while the holder is late, sends a keepalive, and closes its session.
 func TestDialogFollowsTheKeepalives(t *testing.T) {
 	t.Parallel()
-	c := startWithNewestFormat(t, 1)
+	c := clustertest.StartWithNewestFormat(t, 1)
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/lock/orders/42"))
@@ -105,7 +105,7 @@ func TestDialogFollowsTheKeepalives(t *testing.T) {
 // TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown stops the two other members while a follower shows a holder.
 func TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown(t *testing.T) {
 	t.Parallel()
-	c := startWithNewestFormat(t, 3)
+	c := clustertest.StartWithNewestFormat(t, 3)
 	member := c.Others(c.WaitLeader(t))[0]
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
@@ -123,7 +123,7 @@ func TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown(t *testing.T) {
 // TestChartsShowHoldsWaitsAndLosses compares the overview's totals and the lock's time line with a known sequence.
 func TestChartsShowHoldsWaitsAndLosses(t *testing.T) {
 	t.Parallel()
-	c := startWithNewestFormat(t, 1)
+	c := clustertest.StartWithNewestFormat(t, 1)
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	enqueue(t, client, "earlier", "zoe") // the charts must not count it
@@ -158,7 +158,7 @@ func TestChartsShowHoldsWaitsAndLosses(t *testing.T) {
 // TestListsFindEveryKind pages through a list, and searches by a part of the name and by owner.
 func TestListsFindEveryKind(t *testing.T) {
 	t.Parallel()
-	c := startWithNewestFormat(t, 1)
+	c := clustertest.StartWithNewestFormat(t, 1)
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	var group errgroup.Group
@@ -214,7 +214,7 @@ func TestClustersUnderOneHostHaveTheirOwnStreams(t *testing.T) {
 	t.Cleanup(proxy.Close) // after the browser has closed its streams
 	browser := startBrowser(t)
 	for _, path := range []string{"/a", "/b"} {
-		c := startWithNewestFormat(t, 1)
+		c := clustertest.StartWithNewestFormat(t, 1)
 		target, err := url.Parse(c.Members[0].URL())
 		if err != nil {
 			t.Fatal(err)
@@ -227,17 +227,4 @@ func TestClustersUnderOneHostHaveTheirOwnStreams(t *testing.T) {
 			return metric(t, c.Members[0], "lockkeeper_http_event_streams") == "1"
 		})
 	}
-}
-
-// startWithNewestFormat starts a cluster, and waits for its change of the storage format. A session that is opened
-// earlier has no address, and the change is a takeover, after which the leader knows no keepalive.
-func startWithNewestFormat(t *testing.T, members int) *clustertest.Cluster {
-	t.Helper()
-	c := clustertest.Start(t, members, clustertest.Options{})
-	for _, m := range c.Members {
-		clustertest.Eventually(t, clustertest.WaitTimeout, "storage format 3", func() bool {
-			return strings.Contains(m.Get(t, "/metrics"), "\nlockkeeper_store_format 3\n")
-		})
-	}
-	return c
 }

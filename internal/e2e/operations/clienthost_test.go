@@ -19,16 +19,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// startWithAddresses starts a member, and waits until its sessions record their clients' addresses.
-func startWithAddresses(t *testing.T) (*clustertest.Cluster, *clustertest.Member) {
-	t.Helper()
-	c := clustertest.Start(t, 1, clustertest.Options{})
-	poll.Require(t, 100*time.Millisecond, clustertest.WaitTimeout, "storage format 3", func() bool {
-		return strings.Contains(c.Members[0].Get(t, "/metrics"), "\nlockkeeper_store_format 3")
-	})
-	return c, c.Members[0]
-}
-
 // A breakableDialer keeps a client's connections, so that a test can break them.
 type breakableDialer struct {
 	mu    sync.Mutex
@@ -64,7 +54,8 @@ func (d *breakableDialer) isIn(text string) bool {
 
 func TestSessionShowsTheAddressOfItsLatestConnection(t *testing.T) {
 	t.Parallel()
-	c, m := startWithAddresses(t)
+	c := clustertest.StartWithNewestFormat(t, 1)
+	m := c.Members[0]
 	for name, lock := range map[string]func(*testing.T, *breakableDialer){
 		"sdk": func(t *testing.T, d *breakableDialer) {
 			client, err := sdk.Dial(t.Context(), []string{m.URL()}, sdk.WithTTL(time.Minute),
@@ -107,7 +98,8 @@ func TestSessionShowsTheAddressOfItsLatestConnection(t *testing.T) {
 
 func TestNoticesNameTheHostOfTheClient(t *testing.T) {
 	t.Parallel()
-	c, m := startWithAddresses(t)
+	c := clustertest.StartWithNewestFormat(t, 1)
+	m := c.Members[0]
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	acquire := func(name string, body map[string]any) clustertest.Hold {

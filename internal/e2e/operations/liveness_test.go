@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -50,7 +49,7 @@ func postAs(t *testing.T, userAgent, url string) (session string) {
 
 func TestOperatorSeesWhetherAHolderIsAlive(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 3, clustertest.Options{})
+	c := clustertest.StartWithNewestFormat(t, 3)
 	leader := c.WaitLeader(t)
 	follower := c.Others(leader)[0]
 	run := func(args ...string) clustertest.Result {
@@ -64,9 +63,6 @@ func TestOperatorSeesWhetherAHolderIsAlive(t *testing.T) {
 		})
 		return out
 	}
-	poll.Require(t, 100*time.Millisecond, clustertest.WaitTimeout, "storage format 3", func() bool {
-		return strings.Contains(follower.Get(t, "/metrics"), "\nlockkeeper_store_format 3")
-	})
 
 	rest := postAs(t, "billing/1.2\u009b2J", follower.URL()+"/v1/locks/rest/acquire?ttl=1h") // with a terminal's escape
 	client, err := sdk.Dial(t.Context(), []string{follower.URL()}, sdk.WithTTL(time.Minute))
