@@ -140,6 +140,9 @@ func TestClientReportsAPauseOfItsProcessUntilTheReportIsAnswered(t *testing.T) {
 		slept.Add(int64(time.Minute))
 		h := lock(t, c.Mutex("a"))
 		time.Sleep(time.Minute)
+		// A keepalive is due at this instant. If its answer woke the client after the jump, the client would count
+		// the pause from its next planned check, a clockInterval later.
+		synctest.Wait()
 		slept.Add(int64(2 * time.Second))
 		time.Sleep(time.Minute)
 		wantState(t, h, Held)
