@@ -13,6 +13,8 @@ import (
 const (
 	minRetryDelay = 20 * time.Millisecond // if the member asks for a shorter pause, or for none
 	maxRetryDelay = 5 * time.Second       // if the member asks for a longer pause
+
+	releaseRetryDelay = time.Second // after an internal error, each of which the member logs
 )
 
 // readLoop handles the messages of the member until the stream fails.
@@ -128,6 +130,9 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 			st.pendingRenewals++ // the call is sent again, and needs another answer
 		}
 		c.retryLaterLocked(k, retryDelay(f, k))
+	case errors.Is(err, ErrInternal) && k.releases() && k.session != nil: // the keepalives would keep the lock for ever
+		k.maybeDone = true
+		c.retryLaterLocked(k, releaseRetryDelay)
 	case errors.Is(err, ErrSessionMoved) && k.session != nil && k.session.phase != sessionEnded:
 		c.clearInFlightLocked(k)
 		if k.session.phase == sessionAttached && k.lastSent >= k.session.attached { // else the session was attached again after k was sent

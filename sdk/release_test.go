@@ -1,9 +1,11 @@
 package sdk
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
@@ -28,6 +30,59 @@ func TestReleaseSucceedsWhenTheRequestLimitIsReached(t *testing.T) {
 			t.Errorf("Unlock at the limit = %v", err)
 		}
 		synctest.Wait()
+	})
+}
+
+// The keepalives continue, so a release that the client gave up would leave the lock held for as long as the program runs.
+func TestReleaseIsRepeatedAfterAnInternalError(t *testing.T) {
+	for name, release := range map[string]func(context.Context, *Hold) error{
+		"Unlock":  func(ctx context.Context, h *Hold) error { return h.Unlock(ctx) },
+		"Release": func(_ context.Context, h *Hold) error { return h.Release() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFakeCluster(fakeTTL)
+				h := lock(t, f.client(t).Mutex("x"))
+				failures := 2
+				f.locked(func() {
+					f.reject = func(r *wire.Frame) *wire.Frame {
+						if r.Kind != wire.Release || failures == 0 {
+							return nil
+						}
+						failures--
+						return &wire.Frame{Code: wire.CodeInternal}
+					}
+				})
+				start := time.Now()
+				if err := release(t.Context(), h); err != nil {
+					t.Errorf("%s = %v", name, err)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				if _, err := f.client(t).Mutex("x").Lock(ctx); err != nil {
+					t.Fatalf("the next client's Lock = %v", err)
+				}
+				if took := time.Since(start); took != 2*releaseRetryDelay {
+					t.Errorf("the lock was free after %v; want two pauses of %v", took, releaseRetryDelay)
+				}
+				synctest.Wait()
+				wantState(t, h, Released)
+			})
+		})
+	}
+}
+
+func TestForceReleaseReportsAnInternalError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		f.reject = func(r *wire.Frame) *wire.Frame {
+			if !r.Force {
+				return nil
+			}
+			return &wire.Frame{Code: wire.CodeInternal}
+		}
+		h := lock(t, f.client(t).Mutex("x"))
+		wantError(t, "ForceRelease", f.client(t).ForceRelease(t.Context(), "x", h.Token(), ""), ErrInternal)
 	})
 }
 
