@@ -1,0 +1,60 @@
+package main
+
+import (
+	"bytes"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
+)
+
+// wantReleaseWarning runs "release --force", which must succeed and warn.
+func wantReleaseWarning(t *testing.T, endpoint, want string, args ...string) {
+	t.Helper()
+	var stdout, stderr bytes.Buffer
+	err := run(t.Context(), append([]string{"release", "--force", "--endpoints", endpoint}, args...), nil, &stdout, &stderr)
+	if err != nil || !strings.Contains(stderr.String(), want) {
+		t.Errorf("release %v = %v, %q; want the warning %q", args, err, stderr.String(), want)
+	}
+}
+
+func TestReleaseWarnsIfItCannotReadTheSession(t *testing.T) {
+	s := sdktest.Start(t)
+	h, err := s.Client(t).Mutex("orders").Lock(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	member, err := url.Parse(s.Endpoints()[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	routes := http.NewServeMux()
+	routes.Handle("/", httputil.NewSingleHostReverseProxy(member))
+	routes.HandleFunc("/v1/sessions/", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
+	proxy := httptest.NewServer(routes)
+	defer proxy.Close()
+
+	wantReleaseWarning(t, proxy.URL, "may still be working; its last keepalive is not known: cannot read the session", "orders")
+	<-h.Lost()
+}
+
+func TestReleaseWarnsIfTheMemberDoesNotListTheHolder(t *testing.T) {
+	s := sdktest.Start(t)
+	semaphore := s.Client(t).Semaphore("encoders", sdk.WithLimit(200))
+	var last *sdk.Hold
+	for range 101 { // one more than a member lists
+		var err error
+		if last, err = semaphore.Acquire(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	token := strconv.FormatInt(int64(last.Token()), 10)
+	wantReleaseWarning(t, s.Endpoints()[0], "the client with token "+token+" may still be working", "encoders", "--semaphore", "--token", token)
+	<-last.Lost()
+}
