@@ -16,6 +16,7 @@ type resolvedConfig struct {
 	peerListen, peerAdvertise     *url.URL
 	clientListen, clientAdvertise *url.URL
 	join                          []*url.URL
+	etcdLog                       *slog.Logger // Logger, with another component
 
 	// memberList is InitialCluster, or this member alone if that is empty, in etcd's notation:
 	// "m1=http://192.0.2.1:2380,m2=http://192.0.2.2:2380". It is equal at all founders.
@@ -41,7 +42,8 @@ func (c *Config) resolve() (*resolvedConfig, error) {
 		return nil, err
 	}
 	r := &resolvedConfig{Config: *c}
-	r.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	log := cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	r.Logger, r.etcdLog = log.With("component", "quorum", "member", c.Name), log.With("component", "etcd", "member", c.Name)
 	r.Formats = cmp.Or[Formats](c.Formats, anyFormat{})
 	r.Heartbeat = cmp.Or(c.Heartbeat, DefaultHeartbeat)
 	r.Election = cmp.Or(c.Election, DefaultElection)

@@ -105,8 +105,8 @@ type Config struct {
 	// Formats keeps out members that cannot read the cluster's data. Nil accepts all.
 	Formats Formats
 
-	// Logger receives the member's log and etcd's. Etcd's entries have the attribute
-	// component=etcd, and its level Info becomes Debug. Nil discards both logs.
+	// Logger receives the member's log, with the attribute component=quorum, and etcd's, with
+	// component=etcd. Etcd's level Info becomes Debug. Nil discards both logs.
 	Logger *slog.Logger
 
 	// CompactEvery is the interval at which the leader removes old revisions, if [Member.AllowCompaction] allows

@@ -60,7 +60,7 @@ func (r *resolvedConfig) embedConfig(mode startMode, socket string, exit *exitSt
 	c.WarningApplyDuration, c.WarningUnaryRequestDuration = slowApplyWarning, slowApplyWarning
 	c.UnsafeNoFsync = r.NoFsync
 
-	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZap(r.Logger, exit))
+	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZap(r.etcdLog, exit))
 	return c
 }
 

@@ -102,7 +102,6 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Logger = r.Logger.With("member", r.Name)
 	if r.InsecureClientListen && r.clientListen.Scheme != "https" && !isLoopback(r.clientListen.Hostname()) {
 		r.Logger.Warn("client listener has no TLS and accepts any client", "url", r.clientListen.String())
 	}

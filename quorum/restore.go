@@ -133,7 +133,7 @@ func prepareDataDir(dir string) (workDir string, err error) {
 func (r *resolvedConfig) buildDataDir(config snapshot.RestoreConfig, ops []Op) (revision int64, err error) {
 	setWALFileSize()
 	exit := newExitState()
-	log := newZap(r.Logger, exit)
+	log := newZap(r.etcdLog, exit)
 	err = ErrStopped // remains if a fatal log entry ends the goroutine
 	done := make(chan struct{})
 	go func() { // the receive below waits for it

@@ -17,7 +17,7 @@ import (
 // example because the disk is full. Zap would then end the process, which only main may do. Instead, the
 // logger records the error in exit and ends the goroutine.
 func newZap(log *slog.Logger, exit *exitState) *zap.Logger {
-	core := &zapCore{handler: log.With("component", "etcd").Handler(), exit: exit, lastMismatch: new(atomic.Int64)}
+	core := &zapCore{handler: log.Handler(), exit: exit, lastMismatch: new(atomic.Int64)}
 	return zap.New(core, zap.WithFatalHook(fatalHook{exit}))
 }
 

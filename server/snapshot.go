@@ -107,7 +107,7 @@ func RestoreSnapshot(ctx context.Context, cfg Config, file string, restoresSince
 		return info, err
 	}
 	to := cfg.quorumConfig()
-	to.Logger = cfg.Logger.With("component", "quorum")
+	to.Logger = cfg.Logger
 	info.DataDir = cfg.DataDir
 	info.RestoredRevision, err = quorum.Restore(ctx, to, from)
 	return info, err

@@ -36,7 +36,7 @@ type startupProbes struct {
 func (m *member) startQuorum(ctx context.Context) (*quorum.Member, error) {
 	probes := &startupProbes{member: m.cfg.Name, version: m.cfg.Version, console: m.console, log: m.log, listeners: m.httpListeners}
 	cfg := m.cfg.quorumConfig()
-	cfg.Logger = m.log.With("component", "quorum")
+	cfg.Logger = m.log
 	cfg.PeerTLS, cfg.ClientTLS = m.certificates.forQuorum(), m.certificates.forQuorum()
 	cfg.FoundAnyway, cfg.OnWaiting = m.cfg.FoundAnyway, probes.setAwaited
 	cfg.Register, cfg.ServicePrefix = m.store.RegisterForwarding, []string{store.ForwardServiceName}
