@@ -194,8 +194,8 @@ func (s *search) rest(ctx context.Context) {
 	s.rested = time.Now()
 }
 
-// step describes paths until it has examined znodesPerStep znodes. It returns the other paths as rest.
-func (s *search) step(src source, paths []string) (uses []Use, rest []string) {
+// step describes paths until it has examined znodesPerStep znodes. It returns the other paths, too.
+func (s *search) step(src source, paths []string) (uses []Use, others []string) {
 	s.locker.store.View(func(t *znode.Tree, _ int64) {
 		var u Use
 		for s.examined = 0; len(paths) > 0 && s.examined < znodesPerStep; paths = paths[1:] {

@@ -292,7 +292,11 @@ func (a *Acquire) end(t *znode.Tree) Step {
 		op := znode.Op{Kind: znode.OpEndRequest, Attempt: znode.Attempt{Key: a.attempt(p).Key}}
 		if n := p.Find(t, p.UUID, 0); n != nil && p.isIn(n) {
 			found++
-		} else if op.Path, op.Protected = p.Dir, p.UUID; p.Kind == Permits {
+			ops = append(ops, op)
+			continue
+		}
+		op.Path, op.Protected = p.Dir, p.UUID // the leader may have a znode that this tree lacks
+		if p.Kind == Permits {
 			waiter := op
 			waiter.Path = dirsOfPermits(p.Dir)[1]
 			ops = append(ops, waiter)
