@@ -31,7 +31,8 @@ type queueEntry struct {
 	Since    time.Time         `json:"since"`   // when the lock was granted; zero while waiting
 	Permits  int               `json:"permits"` // semaphores only
 
-	Expected string `json:"expected_wait"` // estimate such as "1m2s"; empty: unknown
+	Expected    string `json:"expected_wait"` // estimate such as "1m2s"; empty: unknown
+	Participant string `json:"id,omitempty"`  // double barriers only
 
 	client *sessionView // a holder's session; nil: not read
 }

@@ -112,31 +112,31 @@ func showBarrier(ctx context.Context, a *app, cfg *clientConfig, c *restclient.C
 
 // A doubleBarrierView is the response of GET /v1/double-barriers/{name}.
 type doubleBarrierView struct {
-	State        string `json:"state"`
-	Count        int    `json:"count"` // 0: unknown
-	Total        int    `json:"total"` // number of participants; Participants may be truncated
-	Participants []struct {
-		queueEntry
-		ID string `json:"id"`
-	} `json:"participants"`
+	State        string       `json:"state"`
+	Count        int          `json:"count"` // 0: unknown
+	Total        int          `json:"total"` // number of participants; Participants may be truncated
+	Participants []queueEntry `json:"participants"`
 }
 
 func showDoubleBarrier(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, name string) error {
 	var b doubleBarrierView
 	raw, err := c.Get(ctx, restclient.RoutePath("double-barriers", name, ""), restclient.Linearizable(), &b)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case cfg.json:
-		return terminal.WriteJSON(a.stdout, raw)
+	}
+	sessions := addSessions(ctx, c, b.Participants)
+	if cfg.json {
+		return terminal.WriteJSON(a.stdout, withSessions(raw, sessions))
 	}
 	table := terminal.NewTable(a.stdout)
 	fmt.Fprintf(table, "double barrier:\t%s\nstate:\t%s\n", terminal.Printable(name), terminal.Printable(b.State))
-	fmt.Fprintf(table, "participants:\t%s\n\nPARTICIPANT\tSINCE\tSESSION\tPROTOCOL\tID\n", participantsText(b.Total, b.Count))
+	fmt.Fprintf(table, "participants:\t%s\n\nPARTICIPANT\tSINCE\tSESSION\tPROTOCOL\tID\tADDRESS\tKEEPALIVE\n", participantsText(b.Total, b.Count))
 	for i := range b.Participants {
 		p := &b.Participants[i]
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", p.who(), terminal.Ago(time.Now(), p.Since), terminal.Printable(p.Session), terminal.Printable(p.Protocol), terminal.Printable(p.ID))
+		address, keepAlive := p.clientCells()
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", p.who(), terminal.Ago(time.Now(), p.Since), terminal.Printable(p.Session), terminal.Printable(p.Protocol), terminal.Printable(p.Participant), address, keepAlive)
 	}
 	terminal.PrintOmitted(table, b.Total-len(b.Participants))
+	printWhyUnknown(table, b.Participants)
 	return table.Flush()
 }
