@@ -79,6 +79,11 @@ func (a *API) serve(g *gin.Context, r *route, param string) {
 // run reads the request and calls its handler. The request counts as in flight only after it has arrived
 // completely, so that slow senders cannot use up the limit.
 func (c *call) run() error {
+	if wait := c.api.cfg.WaitCaughtUp; wait != nil && !c.route.skipsCatchUp { // first, because the tree has the accounts
+		if err := wait(c.r.Context()); err != nil {
+			return err
+		}
+	}
 	if err := c.identifyClient(); err != nil {
 		return err
 	}
@@ -90,11 +95,6 @@ func (c *call) run() error {
 	}
 	if err := c.admit(); err != nil {
 		return err
-	}
-	if wait := c.api.cfg.WaitCaughtUp; wait != nil && !c.route.skipsCatchUp {
-		if err := wait(c.r.Context()); err != nil {
-			return err
-		}
 	}
 	return c.route.handle(c)
 }

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -18,18 +19,27 @@ func (c *call) identifyClient() error {
 	}
 	ctx, accounts := c.r.Context(), c.api.cfg.Accounts
 	authorization, login := c.authorization(), c.loginFromCookie()
-	identify := func() (*access.Client, error) {
+	var client *access.Client
+	identify := func() (err error) {
 		if login != "" {
-			return accounts.ByLogin(login)
+			client, err = accounts.ByLogin(login)
+		} else {
+			client, err = accounts.Identify(ctx, access.PolicyOf(ctx), c.r.TLS, authorization)
 		}
-		return accounts.Identify(ctx, access.PolicyOf(ctx), c.r.TLS, authorization)
+		return err
 	}
-	client, err := identify()
-	if errors.Is(err, access.ErrUnauthenticated) && (authorization != "" || login != "") && c.sync(ctx) == nil {
-		client, err = identify() // the secret may be new, and this member may have been behind
-		if err != nil && login != "" {
+	err := identify()
+	switch {
+	case !errors.Is(err, access.ErrUnauthenticated):
+	case login != "":
+		if c.sync(ctx) != nil {
+			return err // the browser keeps its cookie, and can log in again
+		}
+		if err = identify(); err != nil {
 			c.setLogin("", -1) // remove the cookie, or the browser would not even get anonymous rights
 		}
+	case authorization != "", c.r.TLS != nil && len(c.r.TLS.VerifiedChains) > 0:
+		err = c.confirmRejection(ctx, err, identify)
 	}
 	if err != nil || client == nil {
 		return err
@@ -47,6 +57,15 @@ func (c *call) authorization() string {
 		return ""
 	}
 	return header
+}
+
+// confirmRejection repeats a check that has rejected a client's credentials, with the latest accounts: this member may
+// have been behind. If it cannot get them, the error says that the member is unavailable, so that the client tries another.
+func (c *call) confirmRejection(ctx context.Context, rejection error, check func() error) error {
+	if err := c.sync(ctx); err != nil {
+		return fmt.Errorf("%s at this member, which cannot ask the quorum for newer accounts: %w", rejection.Error(), err)
+	}
+	return check()
 }
 
 // syncTimeout limits how long a member waits for newer accounts from the quorum after an unknown secret.

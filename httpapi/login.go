@@ -56,8 +56,11 @@ func (c *call) logIn() error {
 	}{}
 	if access.PolicyOf(ctx).RequireAccount {
 		client, login, err := accounts.LogIn(secret)
-		if errors.Is(err, access.ErrUnauthenticated) && c.sync(ctx) == nil {
-			client, login, err = accounts.LogIn(secret) // the secret may be new, and this member may have been behind
+		if errors.Is(err, access.ErrUnauthenticated) {
+			err = c.confirmRejection(ctx, err, func() (err error) {
+				client, login, err = accounts.LogIn(secret)
+				return err
+			})
 		}
 		if err != nil {
 			return err
