@@ -180,7 +180,8 @@ func TestSystemdUnitReloads(t *testing.T) {
 	if reload == nil {
 		t.Fatal("the unit has no ExecReload")
 	}
-	if got := runProgram(t, nil, "sh", "-c", "trap 'echo reloaded' HUP; export MAINPID=$$; "+string(reload[1])+"; true"); got != "reloaded" {
+	// Under nohup, the shell would inherit SIGHUP as ignored, and could not trap it.
+	if got := runProgram(t, nil, "env", "--default-signal=HUP", "sh", "-c", "trap 'echo reloaded' HUP; export MAINPID=$$; "+string(reload[1])+"; true"); got != "reloaded" {
 		t.Errorf("%s does not send SIGHUP", reload[0])
 	}
 }
