@@ -1,6 +1,10 @@
 package store
 
-import "github.com/lockkeeper/lockkeeper/internal/clock"
+import (
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/store/replication"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
 
 // LeaveZxids skips the zxids of the current epoch until only left remain. It returns false if this
 // member does not serve as leader or has a batch in flight.
@@ -10,6 +14,19 @@ func (s *Store) LeaveZxids(left int64) bool {
 	ok := s.writer.LeaveZxids(left)
 	s.runActions(clock.Boot())
 	return ok
+}
+
+// StartTogether is Start for several requests. The first makes no progress before the last has arrived.
+func (s *Store) StartTogether(requests []*znode.Request, done func(znode.Outcome, error)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range requests {
+		if err := s.inbox.put(replication.NewPending(r, done)); err != nil {
+			return err
+		}
+	}
+	s.runActions(clock.Boot())
+	return nil
 }
 
 // Outstanding returns the number of unanswered requests of this member.

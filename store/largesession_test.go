@@ -35,15 +35,13 @@ func TestOtherRequestsAreAnsweredWhileALargeSessionCloses(t *testing.T) {
 	}
 	wg.Wait()
 	outcomes := make(chan znode.Outcome, 2)
-	for _, r := range []*znode.Request{closeSession(7), create("/other")} {
-		if err := m.Store.Start(r, func(o znode.Outcome, err error) {
-			if err != nil || o.Code != znode.OK {
-				t.Errorf("%+v = %v, %v", r.Ops, o.Code, err)
-			}
-			outcomes <- o
-		}); err != nil {
-			t.Fatal(err)
+	if err := m.Store.StartTogether([]*znode.Request{closeSession(7), create("/other")}, func(o znode.Outcome, err error) {
+		if err != nil || o.Code != znode.OK {
+			t.Errorf("a request has the outcome %v, %v", o.Code, err)
 		}
+		outcomes <- o
+	}); err != nil {
+		t.Fatal(err)
 	}
 	other, closed := <-outcomes, <-outcomes
 	if batches := closed.Revision - other.Revision; batches < many/1000 {
