@@ -177,6 +177,11 @@ func TestZombieProcessCountsAsGone(t *testing.T) {
 	app := startSleep(t)
 	r := startSidecar(t, func(c *Config) { c.App.Watch, c.App.PID = WatchPID, app.Process.Pid })
 	events := openStream(t, r.appURL+"/events")
+	// A process that the sidecar has never seen has no event. It passes requests on only during a run of the application.
+	eventually(t, "the application's run", func() bool {
+		return request(t, http.MethodPost, r.appURL+"/v1/locks/"+testName(t, "l")+"/acquire", "").status == http.StatusOK
+	})
+	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+testName(t, "l")+"/release", "")
 	if err := app.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
