@@ -16,6 +16,7 @@ const (
 	MaxPairs      = 1 << 10 // in each map, such as Labels
 	MaxNames      = 1 << 12 // in each list of texts, such as Names
 	MaxLinks      = 1 << 12
+	MaxHolds      = 1 << 12 // in a Touch and in its answer
 )
 
 // A Decoder reads the frames of one WebSocket message, whose content is a protobuf Batch. The message's bytes must

@@ -54,6 +54,7 @@ var goFields = map[string]goField{
 	// Protocol buffers require readers to accept lists of numbers both packed and unpacked.
 	"repeated fixed64":   {"[]uint64", "typeBytes typeFixed64", "appendFixed64s(b, NUMBER, FIELD)", "err = decodeFixed64s(data, &FIELD)"},
 	"repeated Contender": listOf("Contender", "MaxContenders"),
+	"repeated HoldID":    listOf("HoldID", "MaxHolds"),
 	"repeated Link":      listOf("Link", "MaxLinks"),
 	"repeated Lost":      listOf("Lost", "MaxLost"),
 }

@@ -41,6 +41,8 @@ type Frame struct {
 	MaxQueue        int64    // ACQUIRE, ENQUEUE, ACQUIRE_ALL, ACQUIRE_PERMITS, ENQUEUE_PERMITS: fail with too_many_waiters if the queue already has this many holders and waiters; 0: no such limit
 	LastToken       int64    // for the same requests: fail with bad_request unless the cluster's new tokens are above this one; 0: not checked
 	PausedMS        int64    // TOUCH: how long the client's process was paused since its last answered TOUCH; 0: it was not
+	Holds           []HoldID // TOUCH: holds that the client believes in; in the answer: those of them that have ended
+	Transient       bool     // ENQUEUE, ENQUEUE_PERMITS, and the AWAIT or ACQUIRE that follows: withdraw the request with this request_id if the stream closes and the session is not attached again soon
 	Known           Known    // LEADERSHIP
 	State           State
 	Revision        int64 // of the commit, or of the tree that the answer was read from
@@ -155,6 +157,8 @@ func (m *Frame) append(b []byte, number int) []byte {
 	b = appendText(b, 78, m.Lock)
 	b = appendVarint(b, 79, uint64(m.Mzxid))
 	b = appendText(b, 80, m.Account)
+	b = appendList(b, 81, m.Holds, (*HoldID).append)
+	b = appendBool(b, 82, m.Transient)
 	return endMessage(b, start)
 }
 
@@ -302,6 +306,10 @@ func (m *Frame) decodeField(tag int, v uint64, data []byte) (err error) {
 		m.Mzxid = int64(v)
 	case 80<<3 | typeBytes:
 		m.Account, err = decodeText(data)
+	case 81<<3 | typeBytes:
+		err = decodeElement(data, &m.Holds, MaxHolds, (*HoldID).decodeField)
+	case 82<<3 | typeVarint:
+		m.Transient = v != 0
 	}
 	return err
 }
@@ -389,6 +397,33 @@ func (m *Contender) decodeField(tag int, v uint64, data []byte) (err error) {
 		m.Value, err = decodeText(data)
 	case 61<<3 | typeVarint:
 		m.Priority = int64(v)
+	}
+	return err
+}
+
+// A HoldID identifies a hold of a lock, an election or a semaphore.
+type HoldID struct {
+	Session uint64
+	Name    string
+	Token   int64
+}
+
+func (m *HoldID) append(b []byte, number int) []byte {
+	b, start := beginMessage(b, number)
+	b = appendFixed64(b, 1, m.Session)
+	b = appendText(b, 2, m.Name)
+	b = appendVarint(b, 3, uint64(m.Token))
+	return endMessage(b, start)
+}
+
+func (m *HoldID) decodeField(tag int, v uint64, data []byte) (err error) {
+	switch tag {
+	case 1<<3 | typeFixed64:
+		m.Session = binary.LittleEndian.Uint64(data)
+	case 2<<3 | typeBytes:
+		m.Name, err = decodeText(data)
+	case 3<<3 | typeVarint:
+		m.Token = int64(v)
 	}
 	return err
 }
