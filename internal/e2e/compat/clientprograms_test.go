@@ -41,6 +41,11 @@ import "os"
 var endpoints = []string{os.Getenv("ENDPOINT")}
 `
 
+// exampleSetupImports are the packages that only the replaced part imports, in any release.
+var exampleSetupImports = []string{
+	"testing", "go.uber.org/goleak", module + "/internal/quorumtest", module + "/internal/testkit/quorumtest", module + "/sdk/sdktest",
+}
+
 // buildExamples compiles the examples in the documentation of the release with the SDK of a source tree.
 func buildExamples(t *testing.T, r *buildtest.Version, tree string) (binary string) {
 	t.Helper()
@@ -58,7 +63,7 @@ func buildExamples(t *testing.T, r *buildtest.Version, tree string) (binary stri
 		if before, rest, ok := strings.Cut(example, "// endpoints are those"); ok {
 			_, after, _ := strings.Cut(rest, "func ExampleDial()")
 			example = before + "func ExampleDial()" + after
-			for _, unused := range []string{"testing", "go.uber.org/goleak", module + "/internal/quorumtest", module + "/sdk/sdktest"} {
+			for _, unused := range exampleSetupImports {
 				example = strings.Replace(example, "\t\""+unused+"\"\n", "", 1)
 			}
 		}

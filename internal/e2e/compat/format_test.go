@@ -19,9 +19,9 @@ import (
 	"github.com/lockkeeper/lockkeeper/store/record"
 )
 
-// TestReleaseCannotJoin starts each release without data, to join a cluster of the newest storage format.
+// TestReleaseCannotJoin starts each release of an earlier storage format without data, to join a cluster of the newest.
 func TestReleaseCannotJoin(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r *buildtest.Version) {
+	forReleases(t, earlierFormats, func(t *testing.T, r *buildtest.Version) {
 		c := clustertest.Start(t, 1, clustertest.Options{})
 		old := clustertest.NewMember(t, "old", "--join", c.Members[0].Client)
 		old.SetBinary(r.Binary)
@@ -33,11 +33,11 @@ func TestReleaseCannotJoin(t *testing.T) {
 	})
 }
 
-// TestReleaseDoesNotStayLeader returns a voter to each release while the cluster changes its storage format. The
+// TestReleaseDoesNotStayLeader returns a voter to an earlier release while the cluster changes its storage format. The
 // release continues to run and to vote. When it wins an election, it must not take over, and the others must take
 // leadership from it. They must not hand leadership to it either.
 func TestReleaseDoesNotStayLeader(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r *buildtest.Version) {
+	forReleases(t, earlierFormats, func(t *testing.T, r *buildtest.Version) {
 		c, old := missChangeOfFormat(t, r.Binary, clustertest.Binary(t), record.NewestFormat)
 		others := clustertest.NewCluster(c.Others(old)...)
 		leader := others.WaitLeader(t)

@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,25 +24,30 @@ import (
 // the change as the test reports it.
 var allowedChanges = map[string]string{}
 
+// newNamesFile lists the exported names outside sdk that the last release does not have, each with a reason.
+const newNamesFile = "testdata/newnames.txt"
+
 // TestNoRaceGoAPIRemains compares the exported names of the packages that programs can import with those of the releases.
+// No name may be missing or have another type. Outside sdk, a new name needs a line in [newNamesFile].
 func TestNoRaceGoAPIRemains(t *testing.T) {
 	t.Parallel()
 	now := exportedPackages(t, sourceTree, "./...")
+	third := exportedPackages(t, buildtest.Tree(t, buildtest.Third), "./...")
 	second := exportedPackages(t, buildtest.Tree(t, buildtest.Second), "./...")
-	// The engine's packages changed between the releases, so only these can match both.
+	// The engine's packages changed after the first release, so only these can match all releases.
 	first := exportedPackages(t, buildtest.Tree(t, buildtest.First), "./sdk/...", "./server", "./sidecar", "./httpapi/wire")
-	if len(first) < 6 || second["lock"] == nil {
-		t.Fatalf("the releases have the packages %v and %v; want more", first, second)
+	if len(first) < 6 || second["lock"] == nil || third["lock"] == nil {
+		t.Fatalf("the releases have the packages %v, %v and %v; want more", first, second, third)
 	}
-	for name := range now {
-		if second[name] == nil && !strings.HasPrefix(name, "sdk/") {
-			t.Errorf("package %s is new, and could never change again: move it below internal", name)
-		}
-	}
+	checkNewNames(t, addedNames(third, now))
 	used := map[string]bool{}
-	for commit, packages := range map[string]map[string]*types.Package{buildtest.First: first, buildtest.Second: second} {
+	releases := map[string]map[string]*types.Package{buildtest.First: first, buildtest.Second: second, buildtest.Third: third}
+	for commit, packages := range releases {
 	changes:
 		for _, change := range incompatibleChanges(packages, now) {
+			if commit != buildtest.Third && strings.HasPrefix(change, "httpapi/wire: Codes: changed from [") {
+				continue // this array is shorter in the first two releases
+			}
 			for start := range allowedChanges {
 				if strings.HasPrefix(change, start) {
 					used[start] = true
@@ -65,13 +71,59 @@ func incompatibleChanges(before, now map[string]*types.Package) (list []string) 
 			continue
 		}
 		for _, change := range apidiff.Changes(old, now[name]).Changes {
-			// The array wire.Codes grows with each new error code, which changes its type.
-			if !change.Compatible && (name != "httpapi/wire" || !strings.HasPrefix(change.Message, "Codes: changed from [")) {
+			if !change.Compatible {
 				list = append(list, name+": "+change.Message)
 			}
 		}
 	}
 	return list
+}
+
+// addedNames returns the new packages and exported names outside sdk, such as "lock.(*Locker).Steal".
+func addedNames(before, now map[string]*types.Package) (names []string) {
+	for path, pkg := range now {
+		switch {
+		case strings.HasPrefix(path+"/", "sdk/"):
+		case before[path] == nil:
+			names = append(names, path)
+		default:
+			for _, change := range apidiff.Changes(before[path], pkg).Changes {
+				if name, ok := strings.CutSuffix(change.Message, ": added"); ok {
+					names = append(names, path+"."+name)
+				}
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// checkNewNames checks that [newNamesFile] has exactly these names, and a reason for each.
+func checkNewNames(t *testing.T, added []string) {
+	t.Helper()
+	text, err := os.ReadFile(newNamesFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listed := map[string]bool{}
+	for line := range strings.Lines(string(text)) {
+		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		name, reason, _ := strings.Cut(strings.TrimSpace(line), ":")
+		listed[name] = true
+		if reason == "" {
+			t.Errorf("%s gives no reason for %s: write NAME: REASON", newNamesFile, name)
+		}
+		if !slices.Contains(added, name) {
+			t.Errorf("%s lists %s, which is not a new name: remove the line", newNamesFile, name)
+		}
+	}
+	for _, name := range added {
+		if !listed[name] {
+			t.Errorf("%s is new, and could never change again: unexport it, move it below internal, or list it in %s", name, newNamesFile)
+		}
+	}
 }
 
 // exportedPackages returns the packages of a source tree that match the patterns and that programs can import. The

@@ -11,10 +11,10 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// TestReleaseRefusesImportedSessions gives each release a snapshot and a restored data directory with sessions from
-// Apache ZooKeeper. A release would not know their passwords.
+// TestReleaseRefusesImportedSessions gives each release of an earlier storage format a snapshot and a restored data
+// directory with sessions from Apache ZooKeeper. Such a release would not know their passwords.
 func TestReleaseRefusesImportedSessions(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r *buildtest.Version) {
+	forReleases(t, earlierFormats, func(t *testing.T, r *buildtest.Version) {
 		old := clustertest.NewMember(t, "old")
 		c, file := clustertest.NewCluster(old), filepath.Join(t.TempDir(), "imported")
 		c.MustRun(t, "import", "zookeeper", "../../zkdata/testdata/3.9-gz", "--out", file)

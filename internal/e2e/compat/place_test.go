@@ -74,11 +74,13 @@ func queuedLocks() []queuedLock {
 }
 
 // TestWaiterKeepsItsPlace cuts the connection of the first of two waiters, and then kills the leader. That waiter still
-// gets each lock first, from members of this version and of the last release.
+// gets each lock first, from members of this version and of the last two releases.
 func TestWaiterKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	t.Run("this version", func(t *testing.T) { testWaiterKeepsItsPlace(t, clustertest.Binary(t)) })
-	t.Run("the release", func(t *testing.T) { testWaiterKeepsItsPlace(t, buildtest.ReleaseAt(t, buildtest.Second).Binary) })
+	for _, commit := range []string{buildtest.Second, buildtest.Third} {
+		t.Run(commit[:7], func(t *testing.T) { testWaiterKeepsItsPlace(t, buildtest.ReleaseAt(t, commit).Binary) })
+	}
 }
 
 func testWaiterKeepsItsPlace(t *testing.T, binary string) {

@@ -90,9 +90,20 @@ func storeData(t *testing.T, c *clustertest.Cluster, zookeeper *zk.Conn) *stored
 	for path := range stored.resources {
 		stored.resources[path] = readResource(t, client, path)
 	}
+	stored.ignoreSessionFields("keepalive_age_ms", "keepalive_unknown", "expires_in_ms") // only the leader's memory has these
 	createZnodes(t, zookeeper)
 	stored.znodes = readZnodes(t, zookeeper)
 	return stored
+}
+
+// ignoreSessionFields excludes fields of the sessions from later comparisons.
+func (s *storedData) ignoreSessionFields(names ...string) {
+	for _, id := range []string{s.holder, s.waiter} {
+		session, _ := s.resources["/v1/sessions/"+id].(fields)
+		for _, name := range names {
+			delete(session, name)
+		}
+	}
 }
 
 // readResource returns a REST resource from a linearizable read.

@@ -12,11 +12,12 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 )
 
-// TestStreamMessagesRemain compares the protocol buffers of the stream with those of the release. Each
+// TestStreamMessagesRemain compares the protocol buffers of the stream with those of the releases. Each
 // message, field and enum value must still exist with the same number and type.
-func TestStreamMessagesRemain(t *testing.T) {
-	t.Parallel()
-	old, now := parseStream(t, buildtest.Release(t).Tree), parseStream(t, sourceTree)
+func TestStreamMessagesRemain(t *testing.T) { forReleases(t, firstAndLast, testStreamMessagesRemain) }
+
+func testStreamMessagesRemain(t *testing.T, r *buildtest.Version) {
+	old, now := parseStream(t, r.Tree), parseStream(t, sourceTree)
 	for i := range old.Enums().Len() {
 		enum := old.Enums().Get(i)
 		current := now.Enums().ByName(enum.Name())

@@ -13,13 +13,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// TestRollingUpgrade upgrades the members of the release one by one while clients of every protocol work, and
-// kills each once after its upgrade. One of the clients is compiled with the SDK of the release. No request
-// may fail, and no stored data may change. Programs and commands of the release must work with the upgraded
+// TestRollingUpgrade upgrades the members of the first and of the last release one by one while clients of every
+// protocol work, and kills each once after its upgrade. One of the clients is compiled with the SDK of the release.
+// No request may fail, and no stored data may change. Programs and commands of the release must work with the upgraded
 // members, whose REST API and metrics must be complete.
-func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	r := buildtest.Release(t)
+func TestRollingUpgrade(t *testing.T) { forReleases(t, firstAndLast, testRollingUpgrade) }
+
+func testRollingUpgrade(t *testing.T, r *buildtest.Version) {
 	programs := buildExamples(t, r, r.Tree)
 	c := clustertest.Start(t, 3, clustertest.Options{Binary: r.Binary, Flags: longSessions})
 	zookeeper := dialZooKeeper(t, c)
@@ -50,10 +50,17 @@ func TestRollingUpgrade(t *testing.T) {
 	stored.checkUsable(t, c)
 }
 
-// forEachRelease runs a test with each released version, in parallel.
-func forEachRelease(t *testing.T, test func(*testing.T, *buildtest.Version)) {
+// The commits of the releases that a test runs with.
+var (
+	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third}
+	firstAndLast   = []string{buildtest.First, buildtest.Third}
+	earlierFormats = []string{buildtest.First, buildtest.Second} // these cannot read the newest storage format
+)
+
+// forReleases runs a test with each of the released versions, in parallel.
+func forReleases(t *testing.T, commits []string, test func(*testing.T, *buildtest.Version)) {
 	t.Parallel()
-	for _, commit := range []string{buildtest.First, buildtest.Second} {
+	for _, commit := range commits {
 		t.Run(commit[:7], func(t *testing.T) {
 			t.Parallel()
 			test(t, buildtest.ReleaseAt(t, commit))
@@ -66,8 +73,8 @@ var longSessions = []string{"--zookeeper-max-session-timeout", sessionTTL.String
 
 // TestReleasedDataOpens stores data in a member of each release, saves a snapshot and kills the member. This
 // version must find all data in the data directory, and also after a restore from the snapshot. Programs that
-// were written for the first release must work with this version's SDK, at members of both versions.
-func TestReleasedDataOpens(t *testing.T) { forEachRelease(t, testReleasedDataOpens) }
+// were written for that release must work with this version's SDK, at members of both versions.
+func TestReleasedDataOpens(t *testing.T) { forReleases(t, allReleases, testReleasedDataOpens) }
 
 func testReleasedDataOpens(t *testing.T, r *buildtest.Version) {
 	c := clustertest.Start(t, 1, clustertest.Options{Binary: r.Binary, Flags: longSessions})
@@ -79,7 +86,7 @@ func testReleasedDataOpens(t *testing.T, r *buildtest.Version) {
 	if result := c.RunBinary(t, r.Binary, "snapshot", "save", snapshot); result.Code != 0 {
 		t.Fatalf("save a snapshot with the release: %s%s", result.Out, result.Err)
 	}
-	programs := buildExamples(t, buildtest.Release(t), sourceTree)
+	programs := buildExamples(t, r, sourceTree)
 	runExamples(t, programs, m)
 
 	m.Kill(t)
@@ -97,14 +104,35 @@ func testReleasedDataOpens(t *testing.T, r *buildtest.Version) {
 	restored.Restart(t)
 	c = clustertest.NewCluster(restored)
 	c.WaitReady(t, restored)
+	stored.ignoreSessionFields("protocol", "address", "client") // a restore writes storage format 1, which lacks these
 	stored.checkUnchanged(t, c, dialZooKeeper(t, c))
 	stored.checkUsable(t, c)
 	runExamples(t, programs, restored)
 }
 
-// TestReturnToTheRelease starts each release with the data of this version. It must refuse a data directory in
-// a later storage format, and find all data after a restore from a snapshot.
-func TestReturnToTheRelease(t *testing.T) { forEachRelease(t, testReturnToTheRelease) }
+// TestReturnToTheLastRelease starts the last release with a data directory of this version. It must find all data.
+func TestReturnToTheLastRelease(t *testing.T) {
+	t.Parallel()
+	r := buildtest.ReleaseAt(t, buildtest.Third)
+	c := clustertest.Start(t, 1, clustertest.Options{Flags: longSessions})
+	m := c.Members[0]
+	zookeeper := dialZooKeeper(t, c)
+	stored := storeData(t, c, zookeeper)
+	checkHolds := holdForRepetition(t, c)
+
+	m.Kill(t)
+	m.SetBinary(r.Binary)
+	m.Restart(t)
+	c.WaitReady(t, m)
+	stored.resources = nil // this version may return additional fields
+	stored.checkUnchanged(t, c, zookeeper)
+	checkHolds()
+	stored.checkUsable(t, c)
+}
+
+// TestReturnToTheRelease starts each release of an earlier storage format with the data of this version. It must
+// refuse the data directory, and find all data after a restore from a snapshot.
+func TestReturnToTheRelease(t *testing.T) { forReleases(t, earlierFormats, testReturnToTheRelease) }
 
 func testReturnToTheRelease(t *testing.T, r *buildtest.Version) {
 	c := clustertest.Start(t, 1, clustertest.Options{Flags: longSessions})
