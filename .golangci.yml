@@ -16,6 +16,7 @@ linters:
     - gocheckcompilerdirectives
     - ineffassign
     - intrange
+    - lll             # see settings; messages and help texts may be longer
     - misspell
     - noctx           # requests and commands have a context
     - nolintlint      # nolint comments name the linter and the reason
@@ -40,6 +41,8 @@ linters:
           msg: write to an io.Writer parameter
         - pattern: ^time\.Sleep$
           msg: poll with a ticker and a context, or use testing/synctest
+    lll:
+      line-length: 140 # a tab counts as one column
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -55,6 +58,9 @@ linters:
       - path: _test\.go # inside synctest, time.Sleep is the way to let time pass
         text: time\.Sleep
         linters: [forbidigo]
+      # A message or help text stays on one line, so that a search finds it. It is a string of at least five words.
+      - source: '^([^"/]|/[^/"]|"([^"\\]|\\.)*")*["`](([^"` \\]|\\.)+ +){4}[^"` ]'
+        linters: [lll]
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0
