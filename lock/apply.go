@@ -202,7 +202,7 @@ func (l *Locker) Rebuilt(t *znode.Tree, revision int64) {
 	l.heldLocks.Clear()
 	clear(l.waitStates)
 	l.holdTimes.reset()
-	l.permits = permitHolds{holds: map[permitHoldKey]*permitHoldState{}}
+	l.permits = newPermitHolds()
 	l.recipes = recipeIndex{}
 	for n := range t.All() {
 		if !n.InQueue() {

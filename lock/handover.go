@@ -19,6 +19,9 @@ func (l *Locker) CurrentToken(name string, token Token) Token {
 func (l *Locker) currentToken(hold holdKey) Token {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if permits, ok := l.permits.byWaiter[hold]; ok {
+		return permits
+	}
 	return l.ended.current(hold).token
 }
 

@@ -9,8 +9,13 @@ import (
 
 // permitHolds has the holds of permits in this member's tree. The Locker's mutex guards it.
 type permitHolds struct {
-	holds map[permitHoldKey]*permitHoldState
-	inUse int // number of permits of all holds
+	holds    map[permitHoldKey]*permitHoldState
+	byWaiter map[holdKey]Token // the token of a hold, by the key that it had as a waiter
+	inUse    int               // number of permits of all holds
+}
+
+func newPermitHolds() permitHolds {
+	return permitHolds{holds: map[permitHoldKey]*permitHoldState{}, byWaiter: map[holdKey]Token{}}
 }
 
 // A permitHoldKey identifies a hold of permits. Each permit is a znode, and all permits of one hold have the
@@ -157,6 +162,7 @@ func (l *Locker) permitChanged(semaphore string, revision int64, c *znode.Change
 func (l *Locker) permitHoldEnded(semaphore string, revision int64, c *znode.Change, n *znode.Node, s *permitHoldState) {
 	kind, cause := howEnded(c, n.Owner())
 	if s.waiterToken != 0 {
+		delete(l.permits.byWaiter, holdKey{s.waiterToken, semaphoreKeyDir(semaphore)})
 		l.ended.addKey(holdKey{s.waiterToken, semaphoreKeyDir(semaphore)}, n.Owner(), kind, cause, c.Note)
 	}
 	// Record the hold's own token last: a repeated release without a token finds the session's latest record.
@@ -189,6 +195,7 @@ func (l *Locker) permitWaiterChanged(t *znode.Tree, semaphore string, revision i
 	} else {
 		l.Stats.observeWait(time.Duration(c.Time-n.Stat().Ctime) * time.Millisecond)
 		hold.waiterToken = Token(n.Czxid())
+		l.permits.byWaiter[holdKey{hold.waiterToken, semaphoreKeyDir(semaphore)}] = Token(c.Zxid)
 	}
 	l.wakeMutexHolders(t, semaphore)
 	l.wake(n.Path())
