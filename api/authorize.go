@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -98,32 +97,6 @@ func (s *Service) findSession(ctx context.Context, id lease.ID) (session lease.S
 		return session, false, nil
 	}
 	return session, err == nil, err
-}
-
-// markForeign returns the context for a request that ends or changes a hold of the session id. It is marked with
-// [acquire.AsForeign] if the request does not come from the holder, which would otherwise not learn of the change.
-func (s *Service) markForeign(ctx context.Context, r *Request, id lease.ID) (context.Context, error) {
-	client := access.ClientOf(ctx)
-	if id == 0 || client == nil && r.Generation != 0 {
-		return ctx, nil
-	}
-	session, open, err := s.findSession(ctx, id)
-	switch {
-	case !open:
-	case session.FromZooKeeper, client != nil && !client.MayUse(session.Account):
-		return acquire.AsForeign(ctx), nil
-	case session.Owner.Generation != 0 && r.Generation == 0 && s.acquiredOverStream(r, id):
-		// The request does not come over the session's stream. That alone proves nothing: a sidecar keeps its session
-		// alive over a stream, and its application acquires and releases over REST.
-		return acquire.AsForeign(ctx), nil
-	}
-	return ctx, err
-}
-
-// acquiredOverStream reports whether the session has asked over a stream for one of the request's locks or semaphores.
-func (s *Service) acquiredOverStream(r *Request, id lease.ID) bool {
-	locker, ok := s.Locks.(*lock.Locker)
-	return ok && slices.ContainsFunc(namesOf(r), func(name string) bool { return locker.ProtocolOf(name, id) == znode.Stream })
 }
 
 // namesOf returns all names of locks and other objects in a request.

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -32,8 +33,13 @@ func BeginRelease(ctx context.Context, s *Service, r *Request) (acquire.Begun[lo
 	if err != nil {
 		return nil, err
 	}
-	if ctx, err := s.markForeign(ctx, r, r.Session); err != nil || r.Force || acquire.IsForeign(ctx) {
+	if r.Force || r.Generation == 0 {
 		return nil, ErrNotServed
+	}
+	if client := access.ClientOf(ctx); client != nil {
+		if session, open, _ := s.findSession(ctx, r.Session); !open || !mayUse(client, &session) { // Do reports the error
+			return nil, ErrNotServed
+		}
 	}
 	release := releaseOf(r)
 	return locker.BeginRelease(ctx, &release, r.OnAnswer)

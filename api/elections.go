@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/lockkeeper/lockkeeper/election"
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -50,13 +49,9 @@ func (s *Service) Proclaim(ctx context.Context, r *Request) (lock.ReleaseResult,
 // HandOver makes a candidate the leader, and ends the caller's term. The result has the token of the candidate's term.
 func (s *Service) HandOver(ctx context.Context, r *Request) (lock.ReleaseResult, error) {
 	return ifServed(s.Elections != nil, func() (lock.ReleaseResult, error) {
-		ctx, err := s.markForeign(ctx, r, r.Session)
-		if err != nil {
-			return lock.ReleaseResult{}, err
-		}
 		d, err := s.Elections.HandOver(ctx, election.HandOver{Name: r.Name, Session: r.Session, Generation: r.Generation, Token: r.Token, Candidate: r.Candidate})
-		if err == nil && acquire.IsForeign(ctx) {
-			s.noteForcedRelease(r, &lock.ReleaseResult{Name: r.Name, Token: r.Token, Repeated: d.Repeated, From: lock.Contender{Session: r.Session}})
+		if err == nil {
+			s.noteForcedRelease(r, &lock.ReleaseResult{Name: r.Name, Token: d.From.Token, From: d.From})
 		}
 		return d, err
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -42,12 +41,8 @@ func (s *Service) Leave(ctx context.Context, r *Request) (lock.ReleaseResult, er
 	if err := requireTicket(r); err != nil {
 		return lock.ReleaseResult{}, err
 	}
-	ctx, err := s.markForeign(ctx, r, lock.TicketSession(r.Ticket))
-	if err != nil {
-		return lock.ReleaseResult{}, err
-	}
 	d, err := s.Locks.Leave(ctx, r.Ticket)
-	if err == nil && acquire.IsForeign(ctx) {
+	if err == nil {
 		s.noteForcedRelease(r, &d)
 	}
 	return d, err
@@ -70,12 +65,8 @@ func (s *Service) release(ctx context.Context, r *Request, method func(Locks, co
 	if r.Session == 0 && !r.Force {
 		return lock.ReleaseResult{}, BadInput("session", "is missing", fix)
 	}
-	ctx, err := s.markForeign(ctx, r, r.Session)
-	if err != nil {
-		return lock.ReleaseResult{}, err
-	}
 	d, err := method(s.Locks, ctx, releaseOf(r))
-	if err == nil && (r.Force || acquire.IsForeign(ctx)) {
+	if err == nil {
 		s.noteForcedRelease(r, &d)
 	}
 	return d, err
@@ -101,12 +92,6 @@ func (s *Service) Downgrade(ctx context.Context, r *Request) (lock.Hold, error) 
 	if err := requireSession(r); err != nil {
 		return lock.Hold{}, err
 	}
-	switch ctx, err := s.markForeign(ctx, r, r.Session); {
-	case err != nil:
-		return lock.Hold{}, err
-	case acquire.IsForeign(ctx): // the holder would continue to write beside the readers
-		return lock.Hold{}, BadInput("session", "belongs to another client, and only the holder can downgrade", "downgrade in the holder's program, or release the lock by force")
-	}
 	return s.Locks.Downgrade(ctx, r.Name, r.Session, r.Generation, r.Token)
 }
 
@@ -123,15 +108,9 @@ func (s *Service) ReleaseAll(ctx context.Context, r *Request) ([]lock.ReleaseRes
 	if err := requireSession(r); err != nil {
 		return nil, err
 	}
-	ctx, err := s.markForeign(ctx, r, r.Session)
-	if err != nil {
-		return nil, err
-	}
 	list, err := s.Locks.ReleaseAll(ctx, r.Names, lock.Release{Session: r.Session, Generation: r.Generation, Token: r.Token, RequestID: r.RequestID})
 	for i := range list {
-		if list[i].Name != "" && acquire.IsForeign(ctx) {
-			s.noteForcedRelease(r, &list[i])
-		}
+		s.noteForcedRelease(r, &list[i])
 	}
 	return list, err
 }

@@ -43,7 +43,7 @@ func Do[T any](ctx context.Context, s *Service, op Operation[T], r *Request) (re
 	if err := s.check(ctx, r); err != nil {
 		return result, err
 	}
-	result, err = op(s, ctx, r)
+	result, err = op(s, withRoute(ctx, r), r)
 	s.hideCycle(ctx, err)
 	return result, err
 }
@@ -80,10 +80,10 @@ func checkNewSession(r *Request, object string) error {
 	return nil
 }
 
-// noteForcedRelease sets r.Released after a forced release or one by another client, for the audit log. If that
-// is off, it writes to s.Log, so that operators can find out later who took a lock from its holder, and why.
+// noteForcedRelease sets r.Released if d is the result of a forced release or of one by another client, for the audit log.
+// If that is off, it writes to s.Log, so that operators can find out later who took a lock from its holder, and why.
 func (s *Service) noteForcedRelease(r *Request, d *lock.ReleaseResult) {
-	if d.Repeated {
+	if d.Repeated || !r.Force && d.From.Token == 0 {
 		return
 	}
 	r.Released = FormerHolder{d.From.Owner, lease.FormatID(d.From.Session)}

@@ -139,7 +139,7 @@ func (b *Barriers) checkCount(e *participation) error {
 			if c.Path() == e.path || !c.IsParticipant() {
 				continue
 			}
-			if others = barrierdata.Decode(c.Data()).Count; others != 0 {
+			if others = barrierdata.Count(attempt.OwnData(t, c)); others != 0 {
 				return
 			}
 			if checked++; checked == maxCountChecks {

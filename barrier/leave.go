@@ -267,12 +267,19 @@ func (b *Barriers) DoubleBarrier(ctx context.Context, name string, limit int, fr
 			if len(data) == limit {
 				break
 			}
-			state.Participants = append(state.Participants, Participant{ID: c.Name(), Session: c.Owner(), Since: time.UnixMilli(c.Stat().Ctime)})
+			p := Participant{ID: c.Name(), Session: c.Owner(), Since: time.UnixMilli(c.Stat().Ctime)}
+			if attempt.OwnData(t, c) == nil {
+				p.Protocol = znode.ZooKeeper.Name()
+			}
+			state.Participants = append(state.Participants, p)
 			data = append(data, c.Data())
 		}
 	})
 	for i := range data {
-		p, d := &state.Participants[i], barrierdata.Decode(data[i])
+		p, d := &state.Participants[i], barrierdata.Plain(data[i])
+		if p.Protocol == "" {
+			d = barrierdata.Decode(data[i])
+		}
 		p.Count, p.Owner, p.Protocol = d.Count, d.Owner, d.Protocol
 		state.Count = cmp.Or(state.Count, d.Count)
 	}

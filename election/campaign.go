@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -92,7 +93,7 @@ func (e *Elections) Proclaim(ctx context.Context, p Proclamation) (lock.ReleaseR
 	err = e.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
 		n, ok := findCandidate(t, dir, p.Session, p.Token)
 		if ok {
-			candidatePath, stat, data = n.Path(), n.Stat(), n.Data()
+			candidatePath, stat, data = n.Path(), n.Stat(), attempt.OwnData(t, n)
 		}
 		return ok
 	})
@@ -102,7 +103,9 @@ func (e *Elections) Proclaim(ctx context.Context, p Proclamation) (lock.ReleaseR
 	if candidatePath == "" {
 		return lock.ReleaseResult{}, e.notLeaderError(p.Name, p.Session, p.Token)
 	}
-	if data, err = lock.ReplaceCandidateValue(data, p.Value); err != nil {
+	if data == nil { // a ZooKeeper client's value is all of its data
+		data = []byte(p.Value)
+	} else if data, err = lock.ReplaceCandidateValue(data, p.Value); err != nil {
 		return lock.ReleaseResult{}, err
 	}
 	out, err := e.store.Do(ctx, &znode.Request{Session: p.Session, Owner: owner, Ops: []znode.Op{

@@ -51,7 +51,8 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 		return lock.ReleaseResult{}, err
 	}
 	candidateFound, zkClient, oneShot := false, false, false
-	termToken := h.Token
+	termToken, caller := h.Token, acquire.CallerOf(ctx)
+	var from lock.Contender // the leader, if the caller is another client
 	// If the function returns false, Find syncs the tree and calls it once more.
 	err = e.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
 		// The session's own candidate may be a waiter instead of the leader. That needs no check here, because
@@ -59,6 +60,9 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 		own, ownFound := findCandidate(t, dir, h.Session, h.Token)
 		if ownFound {
 			termToken = lock.Token(own.Czxid())
+		}
+		if ownFound && caller.IsForeign(t, h.Session, own) {
+			from = lock.Describe(t, own)
 		}
 		if s, open := t.Session(h.Session); open {
 			oneShot = s.OneShot
@@ -88,7 +92,7 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 	// Another hand-over may have given the candidate a new token.
 	candidateToken := e.locks.CurrentToken(h.Name, h.Candidate)
 	op := znode.Op{Kind: znode.OpHandOver, Path: dir, Czxid: int64(termToken), Successor: int64(candidateToken)}
-	if acquire.IsForeign(ctx) {
+	if from.Token != 0 {
 		op.Note = attempt.ForeignNote
 	}
 	out, err := e.store.Do(ctx, &znode.Request{Session: h.Session, Owner: owner, Ops: []znode.Op{op}})
@@ -100,7 +104,7 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 		if oneShot { // the session was opened for this term only
 			e.locks.CloseInBackground(h.Session)
 		}
-		return lock.ReleaseResult{Name: h.Name, Token: lock.Token(out.Results[0].Stat.Czxid), Revision: out.Revision}, nil
+		return lock.ReleaseResult{Name: h.Name, Token: lock.Token(out.Results[0].Stat.Czxid), Revision: out.Revision, From: from}, nil
 	case znode.ErrImmovable:
 		return lock.ReleaseResult{}, resignInsteadError("cannot be chosen while a ZooKeeper client waits, because ZooKeeper clients do not support hand-overs")
 	case znode.ErrBadArguments: // the candidate's token is that of the leader

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -66,7 +67,7 @@ func byPriority(a, b entry) bool {
 type requestKey struct{ leader, candidate int64 }
 
 // Changed updates the priorities with one change of the tree. It is part of the [store.Observer].
-func (e *Elections) Changed(_ *znode.Tree, _ int64, c *znode.Change, eff *znode.Effect) {
+func (e *Elections) Changed(t *znode.Tree, _ int64, c *znode.Change, eff *znode.Effect) {
 	if c.Kind != znode.Created && c.Kind != znode.Deleted && c.Kind != znode.DataSet || eff.Node == nil {
 		return
 	}
@@ -76,7 +77,7 @@ func (e *Elections) Changed(_ *znode.Tree, _ int64, c *znode.Change, eff *znode.
 	dir, name := znode.Split(c.Path)
 	priority := int64(0)
 	if c.Kind != znode.Deleted {
-		priority = priorityOf(eff.Node.Data())
+		priority = priorityOf(attempt.OwnData(t, eff.Node))
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -144,7 +145,7 @@ func (e *Elections) Rebuilt(t *znode.Tree, _ int64) {
 		if n.InQueue() {
 			dir, name := znode.Split(n.Path())
 			seq, _ := znode.QueueSequence(name)
-			e.setPriorityLocked(dir, entry{priorityOf(n.Data()), seq, n.Path()})
+			e.setPriorityLocked(dir, entry{priorityOf(attempt.OwnData(t, n)), seq, n.Path()})
 		}
 	}
 	for _, w := range e.observed {

@@ -65,9 +65,7 @@ func listOf[T any](minEntries int, op api.Operation[T], send func(*call, T) erro
 func respond[T any](ctx context.Context, c *call, op api.Operation[T], send func(*call, T) error) error {
 	r := &c.in.Request
 	r.Protocol, r.RemoteAddr, r.Needs, r.RenewsOrReleases = apiName, c.r.RemoteAddr, c.route.needs, c.route.class == priority || c.route.class == renewal
-	if r.Session == 0 { // the request may open a session
-		r.Origin = znode.Origin{Address: c.r.RemoteAddr, Client: c.r.UserAgent()}
-	}
+	r.Origin = znode.Origin{Address: c.r.RemoteAddr, Client: c.r.UserAgent()}
 	switch c.route.variable {
 	case "{name}":
 		if r.Name = c.param; r.Name == "" {

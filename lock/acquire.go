@@ -88,7 +88,7 @@ func (l *Locker) prepare(ctx context.Context, names []string, r *Request, try, t
 		return nil, err
 	}
 	c := attempt.Contender{Session: r.Session}
-	content := contenderData{Owner: r.Owner, Reason: r.Reason, Metadata: r.Metadata, Protocol: r.Protocol}
+	content := dataOf(ctx, r)
 	if c.UUID, c.Entry = uuidAndEntry(r); c.Entry != "" {
 		content.Entries = []string{c.Entry}
 	}
@@ -101,6 +101,7 @@ func (l *Locker) prepare(ctx context.Context, names []string, r *Request, try, t
 		return nil, err
 	}
 	a.Ticket, a.rejectDeadlock = ticket, !try && l.rejectsDeadlock(r.Deadlock)
+	a.Keyed = r.Candidacy != nil && znode.ParseProtocol(r.Protocol) == znode.REST
 	for _, name := range names {
 		if c.Dir, err = Path(name); err != nil {
 			return nil, err

@@ -55,6 +55,9 @@ func ReplaceCandidateValue(data []byte, value string) ([]byte, error) {
 		// decodeContenderData has copied a short value.
 		c = contenderData{}
 	}
+	if len(c.Entries) > 0 { // a new value could replace the count of its acquires
+		return nil, &lease.InputError{Field: "name", Problem: "is held as a reentrant lock, which has no value", Fix: "campaign for it instead"}
+	}
 	c.Value = value
 	return c.encodeCandidate()
 }

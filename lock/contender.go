@@ -3,6 +3,7 @@ package lock
 import (
 	"context"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -42,12 +43,15 @@ func positionOf(kind attempt.Kind, n *znode.Node) int {
 // notHeldError.
 func (l *Locker) findOwn(ctx context.Context, c *attempt.Contender, token Token) error {
 	err := l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
+		if c.Kind == attempt.Permits && token != 0 { // it may be the token that the hold had as a waiter
+			token = l.currentToken(holdKey{token, c.Dir})
+		}
 		n := c.Find(t, "", int64(token))
 		if n == nil {
 			return false
 		}
 		c.Use(n)
-		if entries := attempt.Entries(n.Data()); len(entries) > 0 {
+		if entries := attempt.Entries(attempt.OwnData(t, n)); len(entries) > 0 {
 			c.Entry = attempt.EntryBase(entries[len(entries)-1])
 		}
 		return true
@@ -56,6 +60,16 @@ func (l *Locker) findOwn(ctx context.Context, c *attempt.Contender, token Token)
 		return l.notHeldError(c, token)
 	}
 	return err
+}
+
+// isForeign reports whether the caller is another client than the contender's.
+func (l *Locker) isForeign(ctx context.Context, c *attempt.Contender) (foreign bool) {
+	caller := acquire.CallerOf(ctx)
+	l.store.View(func(t *znode.Tree, _ int64) {
+		n, _ := t.Get(c.Path)
+		foreign = caller.IsForeign(t, c.Session, n)
+	})
+	return foreign
 }
 
 // currentHold returns the state of a contender in this member's tree, without Revision, Repeated and Deadline.
@@ -83,6 +97,9 @@ func (l *Locker) currentHold(c *attempt.Contender) (Hold, error) {
 	}
 	h.Contender = p.contender()
 	if p.permits == 0 {
+		h.Count = 1
+	}
+	if p.permits == 0 && !p.isZooKeeper {
 		h.Count = max(1, len(attempt.Entries(p.data)))
 	}
 	h.Ticket = ticketOf(c)

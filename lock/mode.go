@@ -84,6 +84,12 @@ func (l *Locker) Downgrade(ctx context.Context, name string, session lease.ID, g
 	if err := l.findOwn(ctx, &c, token); err != nil {
 		return Hold{}, err
 	}
+	if l.isForeign(ctx, &c) { // the holder would continue to write beside the readers
+		return Hold{}, &lease.InputError{
+			Field: "session", Problem: "belongs to another client, and only the holder can downgrade",
+			Fix: "downgrade in the holder's program, or release the lock by force",
+		}
+	}
 	switch modeOf(c.Path) {
 	case ModeRead:
 		h, err := l.currentHold(&c)

@@ -67,27 +67,24 @@ func (l *Locker) ReleaseAll(ctx context.Context, names []string, r Release) ([]R
 
 // releaseTogether tries to release all locks in one commit. It returns false if that is not possible.
 func (l *Locker) releaseTogether(ctx context.Context, names []string, r *Release) ([]ReleaseResult, bool, error) {
-	if acquire.IsForeign(ctx) {
-		return nil, false, nil // only Release reports a loss
-	}
 	owner, err := l.sessions.Owner(ctx, r.Session, r.Generation)
 	if err != nil {
 		return nil, false, err
 	}
 	request := &znode.Request{Session: r.Session, Owner: owner}
 	var results []ReleaseResult
-	tracked := l.store.SupportsAttempts()
+	tracked, caller := l.store.SupportsAttempts(), acquire.CallerOf(ctx)
 	err = l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
 		request.Ops, results = request.Ops[:0], results[:0]
 		for _, name := range names {
 			one := newRelease(attempt.Lock, "/"+name, r)
-			one.Tracked = tracked
+			one.Tracked, one.Caller = tracked, &caller
 			ops := one.Next(t).Ops
 			if one.Path == "" {
 				return false // Find then syncs the tree and tries again
 			}
-			if len(ops) == 0 || ops[0].Kind != znode.OpDelete {
-				break // only Release closes a one-shot session, and counts the acquires of a reentrant hold
+			if len(ops) == 0 || ops[0].Kind != znode.OpDelete || one.Foreign {
+				break // only Release reports a loss, closes a one-shot session, and counts the acquires of a reentrant hold
 			}
 			request.Ops = append(request.Ops, ops...)
 			results = append(results, ReleaseResult{Name: name, Token: Token(one.Token)})

@@ -69,10 +69,13 @@ func (l *Locker) newReleasing(release attempt.Release, generation int64) *releas
 }
 
 func (r *releasing) look(t *znode.Tree) attempt.Step {
-	if r.WithToken != 0 && (!r.Force || r.Path != "") { // a hand-over may have given the contender a new token
+	if r.WithToken != 0 && (!r.Force || r.Path != "") { // a hand-over or a grant of permits may have given the contender a new token
 		r.WithToken = int64(r.locker.currentToken(holdKey{Token(r.WithToken), r.Dir}))
 	}
 	step := r.Next(t)
+	if len(step.Ops) > 0 {
+		r.from = nil
+	}
 	if (r.Force || r.Foreign) && len(step.Ops) > 0 {
 		if n, ok := t.Get(r.Path); ok {
 			r.from = new(Describe(t, n))

@@ -93,6 +93,9 @@ func (s *search) matchesSession(t *znode.Tree, n *znode.Node) bool {
 // matchesContender reports whether the search's owner matches the session of n, or the owner that lists show for n.
 func (s *search) matchesContender(t *znode.Tree, n *znode.Node) bool {
 	owner := string(ownerOf(n.Data()))
+	if attempt.OwnData(t, n) == nil {
+		owner = plainData(n.Data()).Owner
+	}
 	if owner == "" {
 		owner = snapshotContender(t, n, 0).address
 	}
@@ -203,7 +206,7 @@ func (s *search) describeDoubleBarrier(t *znode.Tree, path string, u *Use) bool 
 		if !n.IsParticipant() {
 			continue
 		}
-		u.Count = max(u.Count, barrierdata.Count(n.Data()))
+		u.Count = max(u.Count, barrierdata.Count(attempt.OwnData(t, n)))
 		// The tests of the raw data spare most participants the JSON parser, unless they have escaped characters.
 		matches = matches || s.matchesSession(t, n) ||
 			(containsFold(string(n.Data()), s.Owner) || bytes.ContainsRune(n.Data(), '\\')) && containsFold(barrierdata.Decode(n.Data()).Owner, s.Owner)

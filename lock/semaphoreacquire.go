@@ -42,7 +42,8 @@ func (l *Locker) preparePermits(ctx context.Context, r *PermitRequest, try, tick
 	if err := l.validatePermits(r); err != nil {
 		return nil, err
 	}
-	content := contenderData{Owner: r.Owner, Reason: r.Reason, Metadata: r.Metadata, Protocol: r.Protocol, Permits: max(1, r.Permits)}
+	content := dataOf(ctx, &r.Request)
+	content.Permits = max(1, r.Permits)
 	data, err := content.encode()
 	if err != nil {
 		return nil, err

@@ -42,11 +42,12 @@ type eventLog struct {
 // read.
 type loggedEvent struct {
 	Event
-	data []byte
+	data        []byte
+	isZooKeeper bool
 }
 
 func (e *loggedEvent) decode() Event {
-	data := decodeContenderData(e.data)
+	data := decodeDataOf(e.isZooKeeper, e.data)
 	decoded := e.Event
 	decoded.Owner = data.Owner
 	if e.Permits > 0 && data.Permits > 0 {
@@ -67,7 +68,7 @@ func (log *eventLog) add(revision int64, kind EventKind, n *znode.Node, session 
 		Session: session, Cause: cause, Reason: reason, Time: fromMillis(at),
 	}}
 	if record, ok := log.tree.Session(session); ok { // a session ends after its holds
-		e.Account = record.Account
+		e.Account, e.isZooKeeper = record.Account, record.FromZooKeeper()
 	}
 	log.index++
 	if len(log.ring) < log.kept {

@@ -145,7 +145,7 @@ type ReleaseResult struct {
 	Revision int64
 	Repeated bool // an earlier request had released it
 
-	From Contender // of a forced release: the former holder or waiter, without State, Position and Since
+	From Contender // of a forced release, or one by another client: the former holder or waiter, without State, Position and Since
 }
 
 // A Queue is a lock's holders and waiters, in order. Only readers hold a lock together.

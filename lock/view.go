@@ -51,7 +51,7 @@ func (l *Locker) snapshot(t *znode.Tree, n *znode.Node, position int) contenderS
 }
 
 func (p *contenderSnapshot) contender() Contender {
-	data := decodeContenderData(p.data)
+	data := decodeDataOf(p.isZooKeeper, p.data)
 	c := Contender{
 		Token: Token(p.stat.Czxid), Session: lease.ID(p.stat.EphemeralOwner), State: Waiting, Position: p.position,
 		Owner: data.Owner, Reason: data.Reason, Metadata: data.Metadata, Protocol: data.Protocol,

@@ -2,6 +2,7 @@ package lock
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -25,6 +27,13 @@ type contenderData struct {
 	Priority int64             `json:"priority,omitempty"` // of an election's candidate
 	Permits  int               `json:"permits,omitempty"`  // of a request for permits
 	Election bool              `json:"election,omitempty"` // marks a candidate that has neither a value nor a priority
+	Sidecar  bool              `json:"sidecar,omitempty"`  // the session's sidecar has forwarded the request
+}
+
+// dataOf returns the data that all kinds of contenders take from their request.
+func dataOf(ctx context.Context, r *Request) contenderData {
+	sidecar := acquire.CallerOf(ctx).Route == acquire.Sidecar
+	return contenderData{Owner: r.Owner, Reason: r.Reason, Metadata: r.Metadata, Protocol: r.Protocol, Sidecar: sidecar}
 }
 
 // The JSON around the protocol in data without other fields.
@@ -36,7 +45,8 @@ func (c *contenderData) encode() ([]byte, error) {
 			return nil, &lease.InputError{Field: f.field, Problem: "is not UTF-8", Fix: "send UTF-8 text"}
 		}
 	}
-	if c.Owner == "" && c.Reason == "" && len(c.Metadata) == 0 && len(c.Entries) == 0 && c.Value == "" && c.Priority == 0 && c.Permits == 0 && !c.Election {
+	hasText := c.Owner != "" || c.Reason != "" || len(c.Metadata) > 0 || c.Value != ""
+	if !hasText && len(c.Entries) == 0 && c.Priority == 0 && c.Permits == 0 && !c.Election && !c.Sidecar {
 		return []byte(protocolPrefix + c.Protocol + protocolSuffix), nil
 	}
 	return json.Marshal(c)
@@ -53,7 +63,19 @@ func decodeContenderData(data []byte) contenderData {
 	if bytes.HasPrefix(data, []byte("{")) && json.Unmarshal(data, &c) == nil && c.hasContent() {
 		return c
 	}
-	c = contenderData{}
+	return plainData(data)
+}
+
+// decodeDataOf is decodeContenderData for a contender whose kind of client is known. A ZooKeeper client's data is never
+// in Lockkeeper's format, even if it looks so.
+func decodeDataOf(isZooKeeper bool, data []byte) contenderData {
+	if isZooKeeper {
+		return plainData(data)
+	}
+	return decodeContenderData(data)
+}
+
+func plainData(data []byte) (c contenderData) {
 	if len(data) > 0 && len(data) <= 256 && utf8.Valid(data) {
 		c.Owner = string(data)
 	}

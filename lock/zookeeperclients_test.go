@@ -28,7 +28,7 @@ func TestZooKeeperContenderIsNamedByDataOrAddress(t *testing.T) {
 		{"silent", "", address},
 		{"identified", "worker-7", "worker-7"},
 		{"binary", "\xff\xfe", address},
-		{"unnamed", `{"door":"rest"}`, address},
+		{"lookalike", `{"owner":"a","door":"rest"}`, `{"owner":"a","door":"rest"}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			out, err := m.Store.Do(patient(t), &znode.Request{Session: open.Session.ID, Ops: []znode.Op{{

@@ -111,6 +111,10 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 		{"several", wire.Frame{Kind: wire.Acquire}, "POST", "/v1/multilocks/release"},
 		{"permits", wire.Frame{Kind: wire.AcquirePermits, Permits: 2, PermitLimit: 2}, "POST", "/v1/semaphores/NAME/release?session=SESSION"},
 		{"handover", wire.Frame{Kind: wire.Campaign}, "POST", "/v1/elections/NAME/handover?session=SESSION&candidate=NEXT"},
+		{"handover-with-value", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/handover?session=SESSION&candidate=NEXT"},
+		{"resign-with-value", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/resign?session=SESSION"},
+		{"generation", wire.Frame{Kind: wire.Acquire}, "POST", "/v1/locks/NAME/release?session=SESSION&generation=1"},
+		{"metadata", wire.Frame{Kind: wire.Acquire, Metadata: map[string]string{"door": "rest"}}, "POST", "/v1/locks/NAME/release?session=SESSION"},
 	} {
 		for who, secret := range map[string]string{"ops": ops, "ann": ann} {
 			t.Run(tt.name+" by "+who, func(t *testing.T) {
@@ -123,7 +127,7 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 					holder.must(tt.acquire)
 				case "several":
 					body = `{"names":["NAME"],"session":"SESSION"}`
-				case "handover":
+				case "handover", "handover-with-value":
 					next, _ = m.send(bob, "POST", "/v1/elections/"+name+"/enqueue?ttl=10m", "")["token"].(float64)
 				}
 				fill := strings.NewReplacer("NAME", name, "SESSION", holder.id(), "TICKET", hold.Ticket, "NEXT", fmt.Sprintf("%.0f", next)).Replace
@@ -167,6 +171,43 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 				t.Errorf("release: %v, and the sidecar has lost %v", r, sidecar.lost)
 			}
 		}
+	})
+
+	t.Run("a candidate with only a value resigns over REST in the session of its sidecar", func(t *testing.T) {
+		m := auditedMember{t, m.cfg}
+		sidecar := m.openStream(ann)
+		for _, request := range []string{"campaign?value=a&", "resign?", "campaign?value=a&", "proclaim?value=b&", "resign?"} {
+			if r := m.send(ann, "POST", "/v1/elections/orders/app/"+request+"session="+sidecar.id(), ""); r["code"] != nil || len(sidecar.losses()) > 0 {
+				t.Errorf("%s: %v, and the sidecar has lost %v", request, r, sidecar.lost)
+			}
+		}
+	})
+
+	t.Run("the selected hold decides, not another one of its session", func(t *testing.T) {
+		m := auditedMember{t, m.cfg}
+		holder := m.openStream(ann)
+		const path = "/v1/semaphores/orders/mixed/"
+		overREST := m.send(ann, "POST", path+"acquire?limit=2&session="+holder.id(), "")["token"]
+		overStream := holder.must(wire.Frame{Kind: wire.AcquirePermits, Name: "orders/mixed"}).Token
+		m.send(ann, "POST", fmt.Sprintf("%srelease?session=%s&token=%d", path, holder.id(), overStream), "")
+		holder.must(wire.Frame{Kind: wire.AcquirePermits, Name: "orders/mixed"})
+		if got := holder.losses(); len(got) != 1 {
+			t.Errorf("the holder has lost %v; want the permit that it has acquired itself", got)
+		}
+		if r := m.send(ann, "POST", fmt.Sprintf("%srelease?session=%s&token=%.0f", path, holder.id(), overREST), ""); r["code"] != nil || len(holder.losses()) != 1 {
+			t.Errorf("release of the other permit: %v, and the holder has lost %v", r, holder.lost)
+		}
+		audited = append(audited, "rest ann secret force_release [orders/mixed] ok")
+	})
+
+	t.Run("a ticket without a session", func(t *testing.T) {
+		m := auditedMember{t, m.cfg}
+		holder := m.openStream(ann)
+		ticket := holder.must(wire.Frame{Kind: wire.Enqueue, Name: "orders/old"}).Ticket
+		if r := m.send(ops, "DELETE", "/v1/tickets/"+strings.TrimSuffix(ticket, "."+holder.id()), ""); r["code"] != nil || len(holder.losses()) != 1 {
+			t.Errorf("leave: %v, and the holder has lost %v", r, holder.lost)
+		}
+		audited = append(audited, "rest ops secret force_release [orders/old] ok")
 	})
 
 	t.Run("only the holder downgrades", func(t *testing.T) {

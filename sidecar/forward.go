@@ -209,6 +209,9 @@ func (s *sidecar) send(ctx context.Context, endpoint string, p *proxyRequest) (*
 		return nil, err
 	}
 	copyHeaders(req.Header, p.header, requestHeaders)
+	if p.session != "" {
+		req.Header.Set("User-Agent", memberhttp.SidecarAgent+p.session)
+	}
 	resp, err := s.memberClient.Do(req)
 	if err != nil {
 		return nil, err

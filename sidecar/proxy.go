@@ -80,8 +80,9 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		s.refuseUnanswered(w, err)
 		return
 	}
+	p.session = session.ID().String()
 	if usesSession {
-		p.addDefaults(path, session.ID().String(), run.sidecar.client.Load().Owner(), run.holds.onlyToken)
+		p.addDefaults(path, p.session, run.sidecar.client.Load().Owner(), run.holds.onlyToken)
 		if p.has("reentrant") {
 			run.holds.reentrant.Store(true)
 		}

@@ -18,7 +18,8 @@ type proxyRequest struct {
 	query        string
 	header       http.Header
 	body         []byte
-	repeatable   bool // it is safe to send the request twice
+	session      string // the application's, if the request may concern one of its holds
+	repeatable   bool   // it is safe to send the request twice
 
 	// undo releases the hold that this request acquires. The sidecar sends it if the application disconnects or
 	// no member answers. It is nil if the request acquires nothing or is invalid, or if the application has chosen
@@ -236,7 +237,7 @@ func (p *proxyRequest) prepareUndo(session string, id, names any) {
 	if err != nil {
 		return // cannot happen: names came as JSON
 	}
-	p.undo = &proxyRequest{method: p.method, path: dir + action, body: body, repeatable: true}
+	p.undo = &proxyRequest{method: p.method, path: dir + action, body: body, session: session, repeatable: true}
 }
 
 // allowedOnClaims are the actions that requests may use on the sidecar's own locks and elections (claims).

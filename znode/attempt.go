@@ -11,8 +11,8 @@ import "slices"
 type Attempt struct {
 	ID uint64 // chosen at random by the member
 
-	// Key identifies the request within its session. It is set only for numbered and reentrant attempts. A mark
-	// without a Key stands for all requests.
+	// Key identifies the request within its session. It is set only for numbered and reentrant attempts, and for
+	// campaigns over REST. A mark without a Key stands for all requests.
 	Key uint64
 
 	Number    int32 // given by the client: 1 for its first attempt; 0: the client does not number them

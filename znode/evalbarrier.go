@@ -57,7 +57,7 @@ func (b *Batch) participantsFor(dir string, count int32) (total int32) {
 	}
 	slices.Sort(paths)
 	for _, path := range slices.Compact(paths) {
-		if n := b.find(path); n != nil && n.participant && !hasOtherCount(n.Data, count) {
+		if n := b.find(path); n != nil && n.participant && !b.hasOtherCount(n, count) {
 			total++
 		}
 	}
@@ -65,8 +65,11 @@ func (b *Batch) participantsFor(dir string, count int32) (total int32) {
 }
 
 // hasOtherCount reports whether a participant's data, such as {"count":3,"owner":"a"}, has a different count.
-// It returns false for data without a count, such as that of ZooKeeper clients.
-func hasOtherCount(data []byte, count int32) bool {
-	other := barrierdata.Count(data)
-	return other != 0 && other != int(count)
+// It returns false for data without a count, and for a ZooKeeper client.
+func (b *Batch) hasOtherCount(n *batchNode, count int32) bool {
+	if other := barrierdata.Count(n.Data); other == 0 || other == int(count) {
+		return false
+	}
+	s, ok := b.Session(n.Owner)
+	return !ok || !s.FromZooKeeper()
 }

@@ -14,6 +14,7 @@ type Release struct {
 	Generation int64                          // as in an [Acquisition]
 	Look       func(*znode.Tree) attempt.Step // is called in place of Next, which it must call; nil: Next
 
+	caller      Caller
 	first       firstRequest
 	initialized bool
 }
@@ -27,7 +28,9 @@ func (r *Release) look(t *znode.Tree) attempt.Step {
 
 func (c *Core) initRelease(ctx context.Context, r *Release) {
 	if !r.initialized {
-		r.initialized, r.Tracked, r.Foreign, r.Rules = true, c.store.SupportsAttempts(), IsForeign(ctx), rule.All
+		r.initialized, r.Tracked, r.Rules = true, c.store.SupportsAttempts(), rule.All
+		r.caller = CallerOf(ctx)
+		r.Caller = &r.caller
 	}
 }
 
@@ -60,14 +63,3 @@ func (c *Core) Release(ctx context.Context, r *Release) (attempt.State, error) {
 		r.Outcome(&out)
 	}
 }
-
-type foreignKey struct{}
-
-// AsForeign returns a context for a request that names the session of another client. A hold that such a request ends
-// is lost, not released.
-func AsForeign(ctx context.Context) context.Context {
-	return context.WithValue(ctx, foreignKey{}, true)
-}
-
-// IsForeign reports whether ctx comes from [AsForeign].
-func IsForeign(ctx context.Context) bool { return ctx.Value(foreignKey{}) != nil }

@@ -22,6 +22,7 @@ type Acquire struct {
 	OneShot    bool // the session is opened for this request
 	Ticket     bool // the client keeps its place after the answer Waiting
 	Tracked    bool // the member's tree shows storage format 3, in which the leader records attempts
+	Keyed      bool // the leader records a key even without a Number; it shows that a candidate has campaigned over REST
 	MaxEntries int  // of a reentrant hold
 	Rules      rule.Set
 
@@ -121,7 +122,7 @@ func (a *Acquire) attempt(p *Part) znode.Attempt {
 	switch {
 	case p.Entry != "":
 		record.Key = keyOf(p.Dir, p.Entry)
-	case a.Number != 0:
+	case a.Number != 0, a.Keyed:
 		record.Key = keyOf(p.Dir, EntryFor(a.RequestID))
 	}
 	return record

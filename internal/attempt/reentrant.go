@@ -7,6 +7,8 @@ import (
 	"hash/fnv"
 	"slices"
 	"strings"
+
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A reentrant hold is one znode for a session and an owner. Its data is a JSON object whose field "entries" has one
@@ -33,6 +35,19 @@ func EntryBase(entry string) string {
 	return base
 }
 
+// IsObject reports whether the data of a REST or stream client's znode is a JSON object that a member has written.
+// Other data is a candidate's value, which never begins with "{".
+func IsObject(data []byte) bool { return len(data) > 0 && data[0] == '{' }
+
+// OwnData returns the data of an ephemeral znode, or nil if a ZooKeeper client has created it. That client's data can
+// look like a member's, but means nothing to Lockkeeper.
+func OwnData(t *znode.Tree, n *znode.Node) []byte {
+	if s, ok := t.Session(n.Owner()); ok && s.FromZooKeeper() {
+		return nil
+	}
+	return n.Data()
+}
+
 // Entries returns the entries in a znode's data. A znode that is not reentrant has none.
 func Entries(data []byte) []string {
 	_, list, _ := cutEntries(data)
@@ -45,7 +60,7 @@ func Entries(data []byte) []string {
 // cutEntries returns the data before the first entry, the entries, and the data after the last one.
 func cutEntries(data []byte) (before, list, after []byte) {
 	start := bytes.Index(data, []byte(entriesField))
-	if start < 0 {
+	if start < 0 || !IsObject(data) {
 		return data, nil, nil
 	}
 	start += len(entriesField)

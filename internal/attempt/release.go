@@ -26,10 +26,11 @@ type Release struct {
 	RequestUUID string // derived from RequestID
 	Force       bool   // select among the znodes of all sessions
 	Note        string // the reason of a forced release
-	Foreign     bool   // the client is not the session's own; it ends the whole hold, with ForeignNote
+	Caller      Caller // nil: the holder itself
 	Tracked     bool   // see [Acquire]
 	Rules       rule.Set
 
+	Foreign  bool       // the caller is not the selected znode's client; it ends the whole hold, with ForeignNote
 	Count    int        // acquires of a reentrant hold that are left
 	Repeated bool       // for Done: the reentrant hold exists, but an earlier request has released this acquire
 	Revision int64      // of the release
@@ -41,6 +42,12 @@ type Release struct {
 	verdict State // 0: there is none yet
 }
 
+// A Caller is the sender of a release.
+type Caller interface {
+	// IsForeign reports whether the caller is another client than the one of the session's znode n, which may be nil.
+	IsForeign(t *znode.Tree, session znode.SessionID, n *znode.Node) bool
+}
+
 // Synced reports that the tree has caught up after the step Sync.
 func (r *Release) Synced() { r.current = true }
 
@@ -50,10 +57,13 @@ func (r *Release) Next(t *znode.Tree) Step {
 		return Step{State: r.verdict}
 	}
 	n := r.choose(t)
+	if n != nil {
+		r.Use(n)
+	}
+	r.Foreign = !r.Force && r.Caller != nil && r.Caller.IsForeign(t, r.Session, n)
 	if n == nil {
 		return r.notFound(Gone)
 	}
-	r.Use(n)
 	if r.Force {
 		return Step{State: Write, Ops: []znode.Op{{Kind: znode.OpDelete, Path: r.Path, Version: -1, Czxid: r.Token, Note: r.Note}}}
 	}
@@ -62,7 +72,7 @@ func (r *Release) Next(t *znode.Tree) Step {
 		op.Note = ForeignNote
 		return r.write(n, op)
 	}
-	if entries := Entries(n.Data()); len(entries) > 0 && r.Kind == Lock {
+	if entries := Entries(OwnData(t, n)); len(entries) > 0 && r.Kind == Lock {
 		return r.releaseEntry(n, entries, op)
 	}
 	switch s, ok := t.Session(r.Session); {
@@ -85,7 +95,7 @@ func (r *Release) choose(t *znode.Tree) *znode.Node {
 		}
 		return nil
 	}
-	hasEntry := func(n *znode.Node) bool { return indexOfEntry(Entries(n.Data()), EntryFor(r.RequestID)) >= 0 }
+	hasEntry := func(n *znode.Node) bool { return indexOfEntry(Entries(OwnData(t, n)), EntryFor(r.RequestID)) >= 0 }
 	if r.Force {
 		for n := range r.All(t) {
 			if (r.WithToken == 0 || n.Czxid() == r.WithToken) && (r.RequestID == "" || UUIDOf(n.Path()) == r.RequestUUID || hasEntry(n)) {

@@ -29,7 +29,12 @@ func Decode(data []byte) Data {
 	if bytes.HasPrefix(data, []byte("{")) && json.Unmarshal(data, &d) == nil {
 		return d
 	}
-	d = Data{Protocol: "zookeeper"}
+	return Plain(data)
+}
+
+// Plain is Decode for data that a ZooKeeper client has written, even if it looks like Lockkeeper's.
+func Plain(data []byte) Data {
+	d := Data{Protocol: "zookeeper"}
 	if len(data) > 0 && len(data) <= 256 && utf8.Valid(data) {
 		d.Owner = string(data)
 	}

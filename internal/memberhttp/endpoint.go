@@ -83,3 +83,7 @@ func mayGetSecret(u *url.URL) bool {
 func WantsHTTPS(status int, body []byte) bool {
 	return status == http.StatusBadRequest && bytes.Contains(body, []byte("HTTP request to an HTTPS server"))
 }
+
+// SidecarAgent, followed by a session's id, is the User-Agent with which a sidecar forwards its application's requests.
+// Members then know that the sidecar sees the response. It grants no rights.
+const SidecarAgent = "lockkeeper-sidecar/"

@@ -31,7 +31,7 @@ var allowedImports = map[string][]string{
 		"api", "httpapi", "zkapi", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
 		"internal/clock", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share",
 	},
-	"api": {"access", "internal/acquire", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
+	"api": {"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
 	// httpapi imports quorum for its errors, which the member routes return.
 	"httpapi":           {"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share", "internal/suggest"},
 	"httpapi/console":   {},

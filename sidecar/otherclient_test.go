@@ -1,0 +1,41 @@
+package sidecar
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// The sidecar must report a term as lost if, and only if, the request that ends it has not passed through the sidecar.
+func TestOnlyOtherClientsCauseALoss(t *testing.T) {
+	t.Parallel()
+	s := startSidecar(t)
+	events := openStream(t, s.appURL+"/events")
+	for i, tt := range []struct{ campaign, agent string }{
+		{`{"value":"v"}`, "curl/8.5.0"},
+		{`{"value":"v"}`, "lockkeeper-sidecar/0000000000000007"},
+		{`{"value":"v","owner":""}`, "Mozilla/5.0"},
+		{`{"value":"v","owner":"","request_id":"ID"}`, "Mozilla/5.0"},
+	} {
+		name := testName(t, fmt.Sprint(i))
+		path := "/v1/elections/" + name
+		requestOK(t, http.MethodPost, s.appURL+path+"/campaign", strings.Replace(tt.campaign, "ID", "first", 1))
+		requestOK(t, http.MethodPost, s.appURL+path+"/resign", "")
+
+		term := requestOK(t, http.MethodPost, s.appURL+path+"/campaign", strings.Replace(tt.campaign, "ID", "second", 1))
+		requestOK(t, http.MethodPost, member+path+"/resign?session="+term.string("session"), "", "User-Agent", tt.agent)
+		if e := events.next(t, Lost, name); e.Token != term.token() {
+			t.Errorf("%+v: lost the term %d; want only the second one, %d", tt, e.Token, term.token())
+		}
+		var causes []any
+		for _, e := range requestOK(t, http.MethodGet, member+"/v1/history/"+name+"?limit=4", "").fields["events"].([]any) {
+			if cause := e.(map[string]any)["cause"]; cause != nil {
+				causes = append(causes, cause)
+			}
+		}
+		if len(causes) != 1 {
+			t.Errorf("%+v: the history has the losses %v; want one", tt, causes)
+		}
+	}
+}
