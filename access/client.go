@@ -68,6 +68,9 @@ var cleanup = &Client{Proof: Nothing, Credentials: []znode.Credential{{Scheme: "
 // original request created, and restrict each operation to the client's session, for example with [znode.Op].Own.
 func ForCleanup(ctx context.Context) context.Context { return WithClient(ctx, cleanup) }
 
+// IsCleanup reports whether ctx comes from [ForCleanup].
+func IsCleanup(ctx context.Context) bool { return ClientOf(ctx) == cleanup }
+
 // AccountOf returns the first account of the client that sends a request, or "".
 func AccountOf(ctx context.Context) string { return ClientOf(ctx).account() }
 

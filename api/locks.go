@@ -115,8 +115,11 @@ func (s *Service) ReleaseAll(ctx context.Context, r *Request) ([]lock.ReleaseRes
 	return list, err
 }
 
-// Queue lists the holders and the waiters of a lock.
+// Queue lists the holders and the waiters of a lock, or only the one with r.Token.
 func (s *Service) Queue(ctx context.Context, r *Request) (lock.Queue, error) {
+	if locker, ok := s.Locks.(*lock.Locker); ok && r.Token != 0 {
+		return locker.QueueEntry(ctx, r.Name, r.Token, r.Read)
+	}
 	return s.Locks.Queue(ctx, r.Name, r.Limit, r.Read)
 }
 

@@ -62,6 +62,7 @@ func (s *Store) Begin(ctx context.Context, r *znode.Request, onAnswer func()) (*
 	}
 	c := &Call{store: s, onAnswer: onAnswer}
 	c.pending = replication.NewPending(r, c.answer)
+	c.pending.Cleanup = access.IsCleanup(ctx)
 	return c, s.submit(c.pending)
 }
 

@@ -110,7 +110,7 @@ func (b *inbox) close() {
 func (s *Store) drainInbox() bool {
 	list := s.inbox.take(s.forwarder.Outstanding(), s.spareRequests)
 	for _, p := range list {
-		if p.Request.Session != 0 {
+		if p.Request.Session != 0 && !p.Cleanup {
 			s.forwarder.KeepAlive(p.Request.Session)
 			s.sendKeepAlives = true
 		}

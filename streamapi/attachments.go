@@ -60,8 +60,8 @@ func (s *stream) detach(id lease.ID, generation int64) {
 }
 
 // detachAll removes the attachments of a stream that has ended. The sessions live until their TTL ends, or
-// until a client attaches them again.
-func (s *stream) detachAll() {
+// until a client attaches them again. It returns these sessions.
+func (s *stream) detachAll() map[lease.ID]streamSession {
 	srv := s.server
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
@@ -72,7 +72,9 @@ func (s *stream) detachAll() {
 			delete(srv.attachments, id)
 		}
 	}
-	clear(s.sessions)
+	sessions := s.sessions
+	s.sessions = nil
+	return sessions
 }
 
 // ownerOf returns the Owner that identifies this stream in the replicated record of a session that is attached to it

@@ -96,6 +96,7 @@ func (s *stream) finishLocked(j *job) {
 	}
 	j.releaseSlot()
 	s.recheckAnswerLocked(j)
+	s.trackTransientLocked(j)
 	s.audit(j)
 	s.sendLocked(j.encoded)
 	if j.hasLargeSlot {

@@ -190,8 +190,8 @@ func (s *stream) setClosing(id lease.ID, generation int64, closing bool) {
 }
 
 // keepAlive sends keepalives for the sessions that the request lists or, if it lists none, for all sessions of the
-// stream. It answers when the leader has confirmed them. The answer lists the sessions that have ended. If the
-// request asks for a longer TTL, the answer has the session's TTL.
+// stream. It answers when the leader has confirmed them. The answer lists the sessions that have ended, and those of
+// the request's holds that have. If the request asks for a longer TTL, the answer has the session's TTL.
 func (s *stream) keepAlive(j *job) error {
 	list, err := s.keepAliveList(j.request.Sessions)
 	if err != nil {
@@ -221,6 +221,7 @@ func (s *stream) keepAlive(j *job) error {
 	for i := range lost {
 		j.answer.Lost = append(j.answer.Lost, wire.Lost{Session: uint64(lost[i].ID), Cause: string(lost[i].Cause)})
 	}
+	j.answer.Holds = s.endedHolds(j.request.Holds)
 	if ttl != 0 {
 		// Report the TTL only if the session is still attached here: another connection may have set a shorter one.
 		now, _, ok := s.server.cfg.Service.Sessions.GetLocal(list[0].ID)

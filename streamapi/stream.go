@@ -17,6 +17,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/lock"
 )
 
 const (
@@ -56,6 +57,7 @@ type stream struct {
 	sessions         map[lease.ID]streamSession // those attached to this stream
 	reservedSessions int                        // how many sessions are about to be attached
 	lostTokens       map[int64]struct{}         // tokens of holds lost while requests were in progress; see maxLostTokens
+	transient        map[string]lock.Release    // by request id; see trackTransientLocked
 	gotHello         bool
 	draining         bool         // GOING has asked the client to reconnect: new requests are rejected
 	closing          *closeStatus // not nil: the connection is about to be closed
@@ -80,7 +82,7 @@ func newStream(srv *Server, client *access.Client) *stream {
 		wake: make(chan struct{}, 1), workDone: make(chan struct{}),
 		largeSlots: make(chan struct{}, largeAnswers),
 		inFlight:   map[uint64]*job{}, subs: map[uint64]*subscription{},
-		sessions: map[lease.ID]streamSession{}, lostTokens: map[int64]struct{}{},
+		sessions: map[lease.ID]streamSession{}, lostTokens: map[int64]struct{}{}, transient: map[string]lock.Release{},
 	}
 	s.jobReady.L = &s.mu
 	if s.client, s.clientContext = client, context.Background(); client != nil {
@@ -146,7 +148,9 @@ func (s *stream) run() {
 	writer.Go(s.writeLoop)
 	err := s.readLoop()
 	s.stopWork()
+	sessions := s.detachAll()
 	s.wg.Wait()
+	s.withdrawTransient(sessions)
 	close(s.workDone)
 	writer.Wait()
 	_ = s.conn.CloseNow()
@@ -307,5 +311,4 @@ func (s *stream) stopWork() {
 	}
 	s.jobReady.Broadcast()
 	s.mu.Unlock()
-	s.detachAll()
 }

@@ -6,6 +6,7 @@ import "github.com/lockkeeper/lockkeeper/znode"
 type Pending struct {
 	Request *znode.Request
 	Size    int  // estimated, in bytes
+	Cleanup bool // the member sends it for a client that has gone, so it is no keepalive
 	sent    bool // was sent to a leader at least once, and so may be applied
 	Done    func(znode.Outcome, error)
 }
