@@ -5,6 +5,9 @@ import { Holder, releaseRequest } from "./hold.js";
 import type { Call, Participant, Session } from "./session.js";
 import { type Frame, Kind, State } from "./wire.js";
 
+// After these errors, an attempt to acquire has changed nothing.
+const NOT_BEGUN_CODES = new Set(["not_permitted", "too_many_waiters"]);
+
 /** The parts of a client that a waiter needs. */
 export interface Client {
   readonly cluster: Cluster;
@@ -86,7 +89,7 @@ class Waiter implements Participant {
     this.#request = { ...request, requestId: randomUUID() };
     this.#outcome = outcome;
     session.join(this);
-    this.#call = session.call(this.#request, (answer) => this.#handle(answer));
+    this.#call = this.#send(this.#request);
   }
 
   /** Returns the error for a time-out, or undefined unless the session has a connection and a member has made the request wait. */
@@ -130,8 +133,15 @@ class Waiter implements Participant {
     return outcome;
   }
 
+  #send(request: Frame): Call {
+    return this.#session.call(request, (answer) => this.#handle(answer));
+  }
+
   #handle(answer: Frame): void {
-    if (answer.kind === Kind.ERROR) {
+    const { kind, requestId } = this.#request;
+    if ((answer.code === "no_ticket" || answer.code === "not_held") && kind !== Kind.ACQUIRE && kind !== Kind.ACQUIRE_PERMITS) {
+      this.#call = this.#send(this.#request); // the member has withdrawn the waiter
+    } else if (answer.kind === Kind.ERROR) {
       this.#fail(answer);
     } else if (answer.kind === Kind.WAITING) {
       this.#blocker = answer.contenders?.[0]?.owner;
@@ -140,9 +150,9 @@ class Waiter implements Participant {
       this.#session.leave(this);
       this.#takeOutcome()?.granted(holder);
     } else {
-      // With a ticket, the place in the queue outlives the connection.
+      // With a ticket, the place in the queue outlives the connection, if the next one follows soon.
       const ticket = answer.ticket ?? this.#call.request.ticket;
-      this.#call = this.#session.call({ kind: Kind.AWAIT, ticket, waitMs: -1 }, (grant) => this.#handle(grant));
+      this.#call = this.#send({ kind: Kind.AWAIT, ticket, waitMs: -1, transient: 1, requestId });
     }
   }
 
@@ -150,8 +160,9 @@ class Waiter implements Participant {
     const { name } = this.#request;
     const error = answer.code === "hold_lost" ? new LostError(name, answer.cause ?? "unknown", answer.reason) : memberError(JSON.stringify(name), answer);
     this.#takeOutcome()?.failed(error);
+    const onlyAttempt = this.#call.request === this.#request && this.#call.attempts === 1;
     // After other errors than a refusal, the request may have a place in the queue.
-    if (error instanceof HeldError) this.#session.leave(this);
+    if (error instanceof HeldError || (onlyAttempt && NOT_BEGUN_CODES.has(error.code))) this.#session.leave(this);
     else this.#release();
   }
 

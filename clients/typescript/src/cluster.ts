@@ -33,6 +33,8 @@ export class Cluster {
   readonly #failures = new Map<Endpoint, string>();
   #preferred = 0; // index of the endpoint that answered last
   #id?: string;
+  #connectedAt = -Infinity; // of the latest connection
+  #firstPauseMs = 0; // before the first attempt of connections
 
   /** A member has answered at least once. */
   reached = false;
@@ -49,6 +51,10 @@ export class Cluster {
   /** Yields a connection, and after it has closed one to the next member. It closes the connection that the caller leaves. */
   async *connections(dialer: Dialer): AsyncGenerator<Connection, void> {
     const wanted = () => !this.closed && dialer.wanted();
+    // Each session begins here. If sessions end right after their start, the next ones must pause, too.
+    const brief = now() - this.#connectedAt < STABLE_MS;
+    this.#firstPauseMs = brief ? Math.min(Math.max(2 * this.#firstPauseMs, MIN_PAUSE_MS), MAX_PAUSE_MS, dialer.timeoutMs()) : 0;
+    if (brief) await sleep(jitter(this.#firstPauseMs), undefined, { ref: false });
     let first = this.#preferred;
     let pauseMs = MIN_PAUSE_MS;
     let rejections = 0;
@@ -63,7 +69,7 @@ export class Cluster {
           continue;
         }
         const index = (this.#preferred = this.#endpoints.indexOf(endpoint));
-        const connectedAt = now();
+        const connectedAt = (this.#connectedAt = now());
         try {
           if (!wanted()) return;
           yield connection;

@@ -70,6 +70,11 @@ export class Connection {
     return this.#inFlight.size < Math.max(this.#maxInFlight - 1, 1);
   }
 
+  /** The size of the largest request that the member accepts, in bytes. */
+  get maxFrame(): number {
+    return this.#maxFrame;
+  }
+
   /** The send time of the oldest request that the member has not reacted to. */
   get oldestSentAt(): number {
     return this.#inFlight.values().next().value ?? Infinity;

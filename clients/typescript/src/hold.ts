@@ -1,5 +1,6 @@
 import { LockkeeperError, LostError, memberError } from "./errors.js";
-import { type End, holdKey, type Participant, type Session } from "./session.js";
+import type { Entry } from "./holds.js";
+import type { End, Participant, Session } from "./session.js";
 import type { Hold } from "./types.js";
 import { type Frame, Kind, State } from "./wire.js";
 
@@ -9,7 +10,7 @@ export function releaseRequest({ name, requestId, permits }: Frame, token?: numb
 }
 
 /** A Holder follows a hold from its grant until it is released or lost. Programs get only its field hold. */
-export class Holder implements Participant {
+export class Holder implements Entry, Participant {
   readonly hold: Hold;
 
   /** The time of the grant, by the leader's clock. */
@@ -20,7 +21,6 @@ export class Holder implements Participant {
 
   readonly #session: Session;
   readonly #acquire: Frame;
-  readonly #key: string;
   readonly #pending = new Set<(error: unknown) => void>(); // reject the unanswered requests of ask
   #controller?: AbortController; // created on demand, because it is slow and many programs only call check
   #stop?: { reason: unknown }; // why the work must stop, except for a release
@@ -28,7 +28,7 @@ export class Holder implements Participant {
   #releasing = false;
   #finishRelease?: (error?: Error) => void; // set while the release is unanswered
   #lossThrown = false;
-  #unverified = false; // the hold counts as lost, but the service may still have it
+  #verifying = false; // the request of attached is unanswered
 
   /** Registers the hold. It must be called before the next frame is read. */
   constructor(session: Session, acquire: Frame & { name: string }, grant: Frame) {
@@ -36,9 +36,12 @@ export class Holder implements Participant {
     this.sinceMs = grant.sinceMs ?? 0;
     this.#session = session;
     this.#acquire = acquire;
-    this.#key = holdKey(acquire.name, grant.token);
     session.join(this);
-    session.holds.set(this.#key, (push) => this.#loseAlone(push.cause, push.reason));
+    session.holds.add(this);
+  }
+
+  get active(): boolean {
+    return !this.loss && !this.#releasing;
   }
 
   /** Reports whether the work must stop. It reads the clock. */
@@ -97,14 +100,13 @@ export class Holder implements Participant {
     this.#releasing = true;
     this.#finishRelease = finish;
     if (this.loss) {
-      if (this.#unverified) this.#session.call(releaseRequest(this.#acquire, this.hold.token), () => undefined);
       this.#leave(this.loss);
       return this.#released;
     }
     const call = this.#session.call(releaseRequest(this.#acquire, this.hold.token), (answer) => {
       const repeated = answer.code === "not_held" && call.attempts > 1;
       if (answer.kind === Kind.OK || repeated) this.#leave();
-      else if (answer.code === "not_held" || answer.code === "hold_lost") this.#loseAlone(answer.cause, answer.reason);
+      else if (answer.code === "not_held" || answer.code === "hold_lost") this.loseAlone(answer.cause, answer.reason);
       else this.#leave(memberError(`release ${JSON.stringify(this.hold.name)}`, answer));
     });
     this.#controller?.abort(this.#reason()); // the request is written only after this turn of the event loop
@@ -128,17 +130,24 @@ export class Holder implements Participant {
 
   attached(answer: Frame, isListed: (name: string, token: number) => boolean): void {
     const { name, token } = this.hold;
-    if (this.#releasing || this.loss || isListed(name, token)) return;
+    if (!this.active || isListed(name, token)) return;
     if ((answer.total ?? 0) <= (answer.names?.length ?? 0)) {
-      this.#loseAlone();
+      this.loseAlone();
       return;
     }
     // The answer has room for only some of the session's holds.
-    this.#session.call(this.#acquire.permits ? { kind: Kind.SEMAPHORE, name, token } : { kind: Kind.QUEUE, name }, ({ contenders = [] }) => {
-      if (this.#releasing || contenders.some((holder) => holder.token === token && holder.state === State.HELD)) return;
-      this.#unverified = true; // this answer, too, can be incomplete
-      this.#loseAlone();
+    if (this.#verifying) return;
+    this.#verifying = true;
+    this.#session.call({ kind: this.#acquire.permits ? Kind.SEMAPHORE : Kind.QUEUE, name, token }, (list) => {
+      this.#verifying = false;
+      if (this.active && provesLoss(list, token)) this.loseAlone();
     });
+  }
+
+  loseAlone(cause = "unknown", reason?: string): void {
+    this.#session.holds.delete(this);
+    this.#session.leave(this);
+    this.#lose(cause, reason);
   }
 
   rejected(): void {
@@ -147,13 +156,6 @@ export class Holder implements Participant {
 
   #reason(): unknown {
     return (this.#stop ??= { reason: new LockkeeperError("released", `${JSON.stringify(this.hold.name)} is released`) }).reason;
-  }
-
-  // loseAlone ends the hold while its session continues.
-  #loseAlone(cause = "unknown", reason?: string): void {
-    this.#session.holds.delete(this.#key);
-    this.#session.leave(this);
-    this.#lose(cause, reason);
   }
 
   #lose(cause: string, reason?: string): void {
@@ -166,11 +168,18 @@ export class Holder implements Participant {
 
   // leave completes the release.
   #leave(error?: Error): void {
-    this.#session.holds.delete(this.#key);
+    this.#session.holds.delete(this);
     this.#session.leave(this);
     this.#finishRelease?.(error);
     this.#finishRelease = undefined;
   }
+}
+
+// provesLoss reads the answer to a QUEUE or SEMAPHORE with a token. An error proves nothing, and neither does a cut list.
+function provesLoss({ kind, contenders = [], total = 0 }: Frame, token: number): boolean {
+  if (kind === Kind.ERROR || contenders.some((contender) => contender.token === token)) return false;
+  // An old member ignores the token, and lists the queue from its start: the holders, then the waiters.
+  return contenders.length === 0 || total <= contenders.length || contenders.at(-1)?.state === State.WAITS;
 }
 
 class PublicHold implements Hold {

@@ -148,6 +148,7 @@ export class Lockkeeper implements AsyncDisposable {
 
   #acquire(request: Request, options: WaitOptions): Promise<Holder | null> {
     const { ifAvailable, timeoutMs, signal } = options;
+    if (waits(options)) request.transient = 1;
     const acquired = acquire(this.#client, this.#describe(request, options), ifAvailable ? 0 : timeoutMs, signal);
     if (!ifAvailable) return acquired;
     return acquired.catch((error: unknown) => {

@@ -4,6 +4,7 @@ import { jitter, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import type { Connection, Listener } from "./connection.js";
 import { type LockkeeperError, memberError } from "./errors.js";
+import { holdKey, Holds } from "./holds.js";
 import { type Frame, Kind } from "./wire.js";
 
 // Timers do not count suspended time, so the clock is read at least this often.
@@ -18,8 +19,11 @@ const SAFE_SHARE_OF_TTL = 0.999;
 // By default, a member answers each request that does not wait within 11 s.
 const OVERDUE_MS = 15_000;
 
-// The pause before a release is repeated after an internal error of the member.
+// The pause before a failed release is repeated.
 const RELEASE_RETRY_MS = 1000;
+
+// After these errors of a release, nothing is held. The last two mean that the name is invalid.
+const NOTHING_HELD_CODES = new Set(["not_held", "hold_lost", "bad_request", "body_too_large"]);
 
 // After these errors, another member may do better. The new ATTACH also ends any attempt that is still under way.
 const RECONNECT_CODES = new Set(["session_moved", "uncertain", "unavailable", "shutting_down"]);
@@ -72,8 +76,7 @@ export class Session {
   #renewAt = Infinity; // Infinity while a renewal is unanswered
   #end?: End;
 
-  /** The listeners for HOLD_LOST, by holdKey. */
-  readonly holds = new Map<string, Listener>();
+  readonly holds = new Holds();
 
   constructor(cluster: Cluster, ttlMs: number) {
     this.#cluster = cluster;
@@ -108,7 +111,10 @@ export class Session {
     if (this.#end?.cause === "expired" && !this.#end.reported) void this.#closeAtService();
   }
 
-  /** Sends a request for this session. The listener is not called after the session has ended. */
+  /**
+   * Sends a request for this session. The listener is not called after the session has ended. A release is repeated
+   * until nothing is held, so its listener can get several errors.
+   */
   call(request: Frame, listener: Listener): Call {
     const call = { request, listener, attempts: 0, id: 0 };
     this.#calls.add(call);
@@ -194,7 +200,7 @@ export class Session {
   // renew sends the request that extends the safe time: OPEN or ATTACH on a new connection, and then TOUCH.
   #renew(connection: Connection): void {
     let sentAt = now();
-    let request: Frame = { kind: Kind.TOUCH, sessions: this.#id };
+    let request: Frame;
     if (!this.#id) {
       // The TTL counts from the first attempt. If that was long ago, a new session has more time left.
       if (!this.#opening || sentAt - this.#opening.firstSentAt > this.#ttlMs / 2) this.#opening = { requestId: randomUUID(), firstSentAt: sentAt };
@@ -202,6 +208,8 @@ export class Session {
       sentAt = this.#opening.firstSentAt;
     } else if (!this.#attached) {
       request = { kind: Kind.ATTACH, session: this.#id };
+    } else {
+      request = { kind: Kind.TOUCH, sessions: this.#id, holds: this.holds.toConfirm(this.#id, sentAt, this.#ttlMs, connection.maxFrame) };
     }
     if (!this.#attached) this.#openAttempts++;
     this.#renewAt = Infinity;
@@ -225,10 +233,11 @@ export class Session {
     }
     this.#safeUntil = sentAt + SAFE_SHARE_OF_TTL * this.#ttlMs;
     this.#renewAt = sentAt + Math.min(this.#ttlMs / 3, MAX_KEEPALIVE_INTERVAL_MS);
+    if (answer.holds) this.holds.loseUnreported(answer.holds);
     if (!attaches || this.ended()) return;
     const { contenders = [], names = [] } = answer;
-    const listed = new Set(names.map((name, i) => holdKey(name, contenders[i]?.token)));
-    for (const participant of [...this.#participants]) participant.attached(answer, (name, token) => listed.has(holdKey(name, token)));
+    const listed = new Set(names.map((name, i) => holdKey({ name, token: contenders[i]?.token })));
+    for (const participant of [...this.#participants]) participant.attached(answer, (name, token) => listed.has(holdKey({ name, token })));
     this.#attached = true;
     this.#unsent = new Set(this.#calls);
     this.#sendCalls();
@@ -269,14 +278,15 @@ export class Session {
     call.id = 0;
     if (RECONNECT_CODES.has(code)) {
       connection.close(memberError("the member cannot serve", answer));
-    } else if (code === "session_lost") {
+    } else if (code === "session_lost" || (code === "hold_lost" && answer.cause === "expired")) {
       this.#handleLoss(answer.cause);
     } else if (call.onSettled) {
       this.#settle(call);
     } else if (code === "too_many_requests" || (code === "too_many_waits" && call.request.kind === Kind.AWAIT)) {
       this.#repeatAfter(call, this.#retryDelayMs(answer));
-    } else if (code === "internal" && (call.request.kind === Kind.RELEASE || call.request.kind === Kind.RELEASE_PERMITS)) {
+    } else if (answer.kind === Kind.ERROR && isRelease(call.request) && !NOTHING_HELD_CODES.has(code)) {
       this.#repeatAfter(call, RELEASE_RETRY_MS); // the keepalives would keep the lock for ever
+      if (code !== "internal") call.listener(answer); // it may need an operator, so the program gets the error now
     } else {
       this.#calls.delete(call);
       call.listener(answer);
@@ -297,7 +307,7 @@ export class Session {
 
   #handlePush(push: Frame): void {
     if (this.ended() || push.session !== this.#id) return;
-    if (push.kind === Kind.HOLD_LOST) this.holds.get(holdKey(push.name, push.token))?.(push);
+    if (push.kind === Kind.HOLD_LOST) this.holds.get(push)?.loseAlone(push.cause, push.reason);
     else if (push.kind === Kind.SESSION_LOST) this.#handleLoss(push.cause);
     else if (push.kind === Kind.DETACHED) this.#connection?.close(new Error("another stream has attached the session"));
   }
@@ -338,11 +348,10 @@ export class Session {
       answer = await ask(Kind.ATTACH);
       if (answer?.kind === Kind.OK) answer = await ask(Kind.CLOSE, answer.attachment);
     }
-    return answer !== undefined && answer.code !== "too_many_requests" && !RECONNECT_CODES.has(answer.code ?? "");
+    return answer !== undefined && answer.code !== "too_many_requests" && answer.code !== "internal" && !RECONNECT_CODES.has(answer.code ?? "");
   }
 }
 
-/** Identifies a hold in Session.holds. */
-export function holdKey(name = "", token = 0): string {
-  return `${token} ${name}`;
+function isRelease({ kind }: Frame): boolean {
+  return kind === Kind.RELEASE || kind === Kind.RELEASE_PERMITS;
 }

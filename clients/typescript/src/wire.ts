@@ -29,7 +29,7 @@ export const Kind = {
   PUT_VALUE: 91,
 } as const;
 
-export const State = { HELD: 1 } as const;
+export const State = { HELD: 1, WAITS: 2 } as const;
 
 // A table maps the fields of a message to their numbers and types. An "id" is a fixed64. It does not fit a number, so it
 // stays in its eight bytes, one character for each. "texts" and a nested table are repeated fields.
@@ -39,6 +39,7 @@ type Message<T extends Table> = { -readonly [Name in keyof T]?: Value<T[Name][1]
 type Value<T> = T extends "int" ? number : T extends "texts" ? string[] : T extends { repeated: infer U extends Table } ? Message<U>[] : string;
 
 const contenderFields = { token: [1, "int"], state: [3, "int"], owner: [5, "text"] } as const;
+const holdFields = { session: [1, "id"], name: [2, "text"], token: [3, "int"] } as const;
 const labelFields = { key: [1, "text"], value: [2, "text"] } as const; // protobuf encodes a map as repeated entries
 const lostFields = { session: [1, "id"], cause: [2, "text"] } as const;
 
@@ -82,6 +83,8 @@ export const frameFields = {
   data: [76, "text"],
   dataVersion: [77, "int"],
   lock: [78, "text"],
+  holds: [81, { repeated: holdFields }],
+  transient: [82, "int"], // a bool: 1 is true
 } as const;
 
 /** A request, an answer or a push. The member omits fields that are zero or empty. */

@@ -261,3 +261,12 @@ test("a release is repeated after an internal error of the member", async (t) =>
   assert.equal(releases, 2);
   await member.untilQueue("internal", []);
 });
+
+test("a rejected release reports its error, and is repeated in the background", async (t) => {
+  let permitted = false;
+  const relay = await startFrameRelay(member, ({ kind, id }) => kind === Kind.RELEASE && !permitted && { kind: Kind.ERROR, id, code: "not_permitted" });
+  const hold = await newClient(t, relay, { ttlMs: 600_000 }).lock("rejected");
+  await assert.rejects(hold.release(), { code: "not_permitted" });
+  permitted = true;
+  await member.untilQueue("rejected", []);
+});

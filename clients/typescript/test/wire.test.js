@@ -21,7 +21,7 @@ function declared(block) {
 }
 
 test("the tables agree with stream.proto", () => {
-  const types = { int: ["int64", "uint64", "Kind", "State"], id: ["fixed64"], text: ["string", "bytes"], texts: ["string"] };
+  const types = { int: ["bool", "int64", "uint64", "Kind", "State"], id: ["fixed64"], text: ["string", "bytes"], texts: ["string"] };
   const compare = (message, table) => {
     for (const [name, [number, type]] of Object.entries(table)) {
       const field = declared(message).get(name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));

@@ -49,7 +49,7 @@ func TestMissingRulesAreFound(t *testing.T) {
 		},
 		{
 			rule:     "a hold is registered before the next frame",
-			patches:  []patch{{"hold.js", "session.holds.set(", "((...args) => queueMicrotask(() => session.holds.set(...args)))("}},
+			patches:  []patch{{"hold.js", "session.holds.add(this);", "queueMicrotask(() => session.holds.add(this));"}},
 			scenario: "^07", failure: "has missed a loss that came with the grant",
 		},
 	} {

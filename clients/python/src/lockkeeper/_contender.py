@@ -9,16 +9,17 @@ from . import _clock
 from ._calls import Call
 from ._errors import Error, Held, Lost, frame_error
 from ._latch import Latch
-from ._session import Session
-from ._wire import HELD, Frame, Kind
+from ._session import RETRY_PAUSE, Session
+from ._wire import HELD, WAITS, Frame, Kind
 
 if TYPE_CHECKING:
     from ._core import Core
 
-RETRY_PAUSE = 1.0  # seconds until a release is repeated after an internal error of the member
-
 _ACQUIRES = (Kind.ACQUIRE, Kind.ENQUEUE, Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS, Kind.CAMPAIGN)
 _SEMAPHORE = (Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS)
+
+_NOT_BEGUN = ("not_permitted", "too_many_waiters")  # this attempt of an acquire has changed nothing
+_NOTHING_HELD = ("not_held", "hold_lost", "bad_request", "body_too_large")  # the last two: an invalid name
 
 
 class Contender:
@@ -32,7 +33,7 @@ class Contender:
         self.token = 0  # until the grant
         self.decided = Latch()  # the wait is over
         self.lost = Latch()
-        self.finished = Latch()  # the release is answered, or needs no answer
+        self.finished = Latch()  # the release has an outcome for the program, or needs none
         self.patience = timeout or core.request_timeout  # after this time, the caller calls `time_out`
         self.core = core  # keeps the client open
         self._thread = threading.get_ident()  # that asked for it; under gevent, the greenlet
@@ -44,6 +45,7 @@ class Contender:
         self._loss: tuple[str, str, str] | None = None  # cause, reason and code
         self._released = False  # by the program
         self._leaving = False  # the engine has begun the release
+        self._verifying = False  # the request of `not_listed` is unanswered
         self._holder = ""
 
     def __str__(self) -> str:
@@ -104,18 +106,22 @@ class Contender:
             self._leave()
             self.decided.set()
 
+    @property
+    def is_active(self) -> bool:
+        """Whether the hold is neither lost nor being released. The answer to a release has its outcome."""
+        return not self._loss and not self._leaving
+
     def not_listed(self, *, list_is_complete: bool) -> None:
         """Handle an answer to ATTACH that lacks the hold."""
-        if self._leaving:  # the answer to the release has the outcome
+        if not self.is_active:
             return
         if list_is_complete:
             self.lose("unknown")
-        elif self._request.kind in _SEMAPHORE:
-            self._engine.calls.submit(
-                Call(Frame(kind=Kind.SEMAPHORE, name=self.name, token=self.token), self._on_holders)
-            )
-        else:
-            self._engine.calls.submit(Call(Frame(kind=Kind.QUEUE, name=self.name), self._on_holders))
+        elif not self._verifying:
+            self._verifying = True
+            kind = Kind.SEMAPHORE if self._request.kind in _SEMAPHORE else Kind.QUEUE
+            request = Frame(kind=kind, name=self.name, token=self.token)
+            self._engine.calls.submit(Call(request, self._on_holders))
 
     def session_ended(self) -> None:
         assert self._session
@@ -148,14 +154,21 @@ class Contender:
 
     def _on_acquire(self, answer: Frame) -> None:
         assert self._session
+        assert self._call
+        only_attempt = self._call.request is self._request and not self._call.in_doubt
         self._call = None
         if answer.code in ("lock_held", "no_permits"):  # a refusal leaves nothing to release
             self._on_waiting(answer)
             self._finish()
             self.fail(self._held(answer.code, f": {answer.message}" if answer.code == "no_permits" else ""))
+        elif answer.code in _NOT_BEGUN and only_attempt:
+            self._finish()
+            self.fail(frame_error(str(self), answer))
         elif self._leaving:
             self._send_release()
-        elif answer.code in ("hold_lost", "not_held", "no_ticket"):
+        elif answer.code in ("not_held", "no_ticket") and self._timeout != 0:  # the member has withdrawn it
+            self._submit(self._request, self._on_acquire)
+        elif answer.code in ("hold_lost", "not_held"):
             self.lose(answer.cause, answer.reason, answer.code)
         elif answer.kind == Kind.ERROR:
             self.fail(frame_error(str(self), answer))
@@ -164,15 +177,24 @@ class Contender:
             self._session.holds[self.name, self.token] = self
             self._granted(answer)
         else:
-            self._submit(Frame(kind=Kind.AWAIT, ticket=answer.ticket, wait_ms=-1), self._on_acquire)
+            request_id = self._request.request_id
+            wait = Frame(
+                kind=Kind.AWAIT, ticket=answer.ticket, wait_ms=-1, transient=True, request_id=request_id
+            )
+            self._submit(wait, self._on_acquire)
 
     def _granted(self, grant: Frame) -> None:
         self.decided.set()
 
     def _on_holders(self, answer: Frame) -> None:
-        """Handle the answer to `not_listed`. A hold that it does not confirm counts as lost."""
-        held = any(each.token == self.token and each.state == HELD for each in answer.contenders)
-        if not held and not self._leaving:
+        """Handle the answer to `not_listed`. An error proves nothing, and neither does a cut list."""
+        self._verifying = False
+        listed = answer.contenders
+        found = any(each.token == self.token for each in listed)
+        if found or answer.kind == Kind.ERROR or not self.is_active:
+            return
+        # An old member ignores the token, and lists the queue from its start: the holders, then the waiters.
+        if not listed or answer.total <= len(listed) or listed[-1].state == WAITS:
             self.lose("unknown")
 
     def _held(self, code: str, details: str) -> Held:
@@ -212,23 +234,32 @@ class Contender:
 
     def _send_release(self) -> None:
         kind = Kind.RELEASE_PERMITS if self._request.kind in _SEMAPHORE else Kind.RELEASE
-        request = Frame(kind=kind, session=0, name=self.name, request_id=self._request.request_id)
+        request_id = self._request.request_id
+        request = Frame(kind=kind, session=0, name=self.name, token=self.token, request_id=request_id)
         self._submit(request, self._on_release)
 
     def _on_release(self, answer: Frame) -> None:
         call = self._call
         assert call
-        if answer.code == "internal":
+        if answer.kind == Kind.ERROR and answer.code not in _NOTHING_HELD:
+            # The keepalives would keep the lock for ever.
             call.in_doubt = True
             self._engine.calls.delay(call, _clock.now() + RETRY_PAUSE)
+            if answer.code != "internal":  # it may need an operator, so the program gets the error now
+                self._record_release_error(answer)
+                self.finished.set()
             return
-        if not self.token or answer.kind == Kind.OK or (answer.code == "not_held" and call.in_doubt):
-            pass
-        elif answer.code in ("hold_lost", "not_held"):
+        if answer.kind == Kind.ERROR and not (answer.code == "not_held" and call.in_doubt):
+            self._record_release_error(answer)
+        self._finish()
+
+    def _record_release_error(self, answer: Frame) -> None:
+        if not self.token or self.finished.is_set:
+            return
+        if answer.code in ("hold_lost", "not_held"):
             self.lose(answer.cause, answer.reason, answer.code)
         else:
             self._error = self._error or frame_error(f"release {self}", answer)
-        self._finish()
 
     def _leave_session(self) -> None:
         session, self._session, self._call = self._session, None, None

@@ -69,7 +69,10 @@ class Core:
         timeout = _timeout(timeout)
         kind = Kind.ACQUIRE if timeout == 0 else Kind.ENQUEUE
         # The threads of a process share their owner, so the member would see a deadlock where none is.
-        return Contender(self, Frame(kind=kind, mode=shared and "read", deadlock="report", **fields), timeout)
+        request = Frame(
+            kind=kind, mode=shared and "read", deadlock="report", transient=timeout != 0, **fields
+        )
+        return Contender(self, request, timeout)
 
     def semaphore(
         self, fields: dict[str, object], limit: int | None, permits: int, timeout: Duration | None
@@ -79,7 +82,8 @@ class Core:
         _arguments.count("permits", permits, limit or _arguments.MAX_PERMITS)
         timeout = _timeout(timeout)
         kind = Kind.ACQUIRE_PERMITS if timeout == 0 else Kind.ENQUEUE_PERMITS
-        return Contender(self, Frame(kind=kind, permits=permits, permit_limit=limit, **fields), timeout)
+        request = Frame(kind=kind, permits=permits, permit_limit=limit, transient=timeout != 0, **fields)
+        return Contender(self, request, timeout)
 
     def campaign(self, fields: dict[str, object], value: str) -> Contender:
         value = _arguments.text("value", value)

@@ -14,12 +14,12 @@ import socket
 import threading
 import weakref
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from . import _clock
 from ._calls import UNANSWERED, Call, Calls
-from ._connector import Connector
+from ._connector import Connector, log
 from ._errors import Error, frame_error
 from ._latch import Latch
 from ._session import Patience, Session
@@ -200,7 +200,7 @@ class Engine:
             raise TimeoutError("the member did not answer a request in time")
         if session:
             if not self._renewal and self._due(session.renew_at):
-                request, self._paused = session.renewal(now, self._paused), 0
+                request, self._paused = session.renewal(now, self._paused, stream.hello.max_frame), 0
                 self._renewal = Call(
                     request, functools.partial(self._renewed, session, request), repeat=False
                 )
@@ -272,6 +272,7 @@ class Engine:
                 for key, hold in list(session.holds.items()):
                     if key not in listed:
                         hold.not_listed(list_is_complete=answer.total <= len(listed))
+            _lose_unreported(session, answer.holds)
 
     def _connected(self, stream: Stream) -> None:
         if self._stream or self.stopped.is_set:
@@ -334,6 +335,19 @@ class Engine:
         _running.discard(self)
         self.stopped.set()
         self._run_inbox()
+
+
+def _lose_unreported(session: Session, ended: Sequence[Frame]) -> None:
+    """End the holds that a keepalive has found missing. A thread logs them, because a handler can block."""
+    holds = [hold for each in ended if (hold := session.active_hold(each.name, each.token))]
+    if not holds:
+        return
+    for hold in holds:
+        hold.lose("unknown")
+    subject = str(holds[0]) if len(holds) == 1 else f"{holds[0]} and {len(holds) - 1} more"
+    message = "%s: a keepalive has found a loss that the member did not report"
+    with contextlib.suppress(RuntimeError):  # too many threads, or the interpreter exits
+        threading.Thread(target=log.error, args=(message, subject), name="lockkeeper", daemon=True).start()
 
 
 @atexit.register

@@ -17,6 +17,11 @@ CLOCK_TOLERANCE = 0.999  # the members' clocks may run 0.1 % faster
 MAX_KEEPALIVE_INTERVAL = 10.0
 MIN_PATIENCE, MAX_PATIENCE = 0.5, 5.0
 LOADED_PATIENCE = 1.0  # replaces the minimum while answers are slow
+RETRY_PAUSE = 1.0  # seconds until a failed release or close is repeated
+
+# A keepalive asks the member to confirm at most this many holds, of at most this size together.
+MAX_CONFIRMED_HOLDS, MAX_CONFIRMED_BYTES = 4096, 256 << 10
+HOLD_OVERHEAD = 32  # bytes of an encoded hold besides its name
 
 
 class Patience:
@@ -53,6 +58,8 @@ class Session:
         self.holds: dict[tuple[str, int], Contender] = {}  # by name and token
         self._prefix, self._numbers = os.urandom(16).hex(), itertools.count()
         self._open_id, self._first_open = "", -math.inf
+        self._unconfirmed: list[tuple[str, int]] = []  # the holds that have not had their turn in this round
+        self._next_round = -math.inf
 
     def has_ended(self) -> bool:
         """Read the clock, and return whether the session has ended. Once true, it stays true."""
@@ -63,16 +70,34 @@ class Session:
     def new_request_id(self) -> str:
         return f"{self._prefix}-{next(self._numbers)}"
 
-    def renewal(self, now: float, paused: float) -> Frame:
+    def renewal(self, now: float, paused: float, max_frame: int) -> Frame:
         """Return the request that opens, attaches or renews the session."""
         if self.attached:
-            return Frame(kind=Kind.TOUCH, sessions=[self.id], paused_ms=round(paused * 1000))
+            holds = self._holds_to_confirm(now, min(MAX_CONFIRMED_BYTES, max_frame // 4))
+            return Frame(kind=Kind.TOUCH, sessions=[self.id], paused_ms=round(paused * 1000), holds=holds)
         if self.id:
             return Frame(kind=Kind.ATTACH, session=self.id)
         if now - self._first_open > self.ttl / 2:  # the session of the first attempt would have little time
             self._open_id, self._first_open = self.new_request_id(), now
         labels = {"host": socket.gethostname()}
         return Frame(kind=Kind.OPEN, ttl_ms=round(self.ttl * 1000), request_id=self._open_id, labels=labels)
+
+    def _holds_to_confirm(self, now: float, room: int) -> list[Frame]:
+        """Return the holds for the next keepalive. A round through all holds begins at most twice a TTL."""
+        if not self._unconfirmed and now >= self._next_round:
+            self._unconfirmed, self._next_round = list(self.holds), now + self.ttl / 2
+        holds: list[Frame] = []
+        while self._unconfirmed and room > 0 and len(holds) < MAX_CONFIRMED_HOLDS:
+            name, token = self._unconfirmed.pop()
+            if self.active_hold(name, token):
+                holds.append(Frame(session=self.id, name=name, token=token))
+                room -= len(name.encode()) + HOLD_OVERHEAD
+        return holds
+
+    def active_hold(self, name: str, token: int) -> "Contender | None":
+        """Return a hold, unless it is lost or its release has begun."""
+        hold = self.holds.get((name, token))
+        return hold if hold and hold.is_active else None
 
     def renewed(self, request: Frame, sent: float, answer: Frame) -> None:
         """Extend the safe time after the OK to a renewal."""
@@ -88,7 +113,9 @@ class Session:
         """Close an ended session at the members, so that others need not wait for its TTL."""
 
         def on_close(answer: Frame) -> None:
-            if answer.code == "session_moved" and self.late_attaches > 0:
+            if answer.code == "internal":
+                calls.delay(Call(request, on_close, cleanup=True), _clock.now() + RETRY_PAUSE)
+            elif answer.code == "session_moved" and self.late_attaches > 0:
                 self.late_attaches -= 1
                 calls.submit(Call(Frame(kind=Kind.ATTACH, session=self.id), on_attach, cleanup=True))
 

@@ -36,7 +36,7 @@ class Kind(IntEnum):
     PUT_VALUE = 91
 
 
-HELD = 1  # the State of a holder
+HELD, WAITS = 1, 2  # the State of a holder, and of a waiter
 
 # For each message, its fields in use: name, number and type, as in stream.proto.
 SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
@@ -82,8 +82,11 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
         "data": (76, "bytes"),
         "data_version": (77, "int64"),
         "lock": (78, "string"),
+        "holds": (81, "repeated HoldID"),
+        "transient": (82, "bool"),
     },
     "Contender": {"token": (1, "int64"), "state": (3, "State"), "owner": (5, "string")},
+    "HoldID": {"session": (1, "fixed64"), "name": (2, "string"), "token": (3, "int64")},
     "Lost": {"session": (1, "fixed64"), "cause": (2, "string")},
 }
 
@@ -99,13 +102,14 @@ class Frame:
     frames: Sequence["Frame"] = ()
     contenders: Sequence["Frame"] = ()
     lost: Sequence["Frame"] = ()
+    holds: Sequence["Frame"] = ()
 
     def __init__(self, **fields: object) -> None:
         self.__dict__ = fields
 
 
 _VARINT, _FIXED64, _BYTES, _FIXED32 = 0, 1, 2, 5  # protobuf's wire types
-_WIRE_TYPES = dict.fromkeys(("Kind", "State", "int64", "uint64"), _VARINT) | {"fixed64": _FIXED64}
+_WIRE_TYPES = dict.fromkeys(("Kind", "State", "bool", "int64", "uint64"), _VARINT) | {"fixed64": _FIXED64}
 
 
 def _tag(number: int, kind: str) -> int:
@@ -124,7 +128,10 @@ def _varint(value: int) -> bytes:
     return bytes(out)
 
 
-_ENCODERS = {name: (_varint(_tag(number, kind)), kind) for name, (number, kind) in SCHEMA["Frame"].items()}
+_ENCODERS = {
+    message: {name: (_varint(_tag(number, kind)), kind) for name, (number, kind) in fields.items()}
+    for message, fields in SCHEMA.items()
+}
 _DECODERS = {
     message: {
         _tag(number, kind): (name, kind.removeprefix("repeated "), kind.startswith("repeated "))
@@ -137,11 +144,20 @@ _DECODERS = {
 
 def encode(request: Frame) -> bytes:
     """Return a Batch with one request. Several of them, joined, are a Batch too."""
+    return b"\x0a" + _encode(request, "Frame")
+
+
+def _encode(frame: Frame, message: str) -> bytes:
+    """Return a message, after its length."""
+    encoders = _ENCODERS[message]
     out = bytearray()
-    for name, value in vars(request).items():
+    for name, value in vars(frame).items():
         if not value:
             continue
-        tag, kind = _ENCODERS[name]
+        tag, kind = encoders[name]
+        if kind == "repeated HoldID":
+            out += b"".join(tag + _encode(hold, "HoldID") for hold in value)
+            continue
         if isinstance(value, dict):
             out += b"".join(tag + _map_entry(*pair) for pair in value.items())
             continue
@@ -157,7 +173,7 @@ def encode(request: Frame) -> bytes:
                 value = b"".join(item.to_bytes(8, "little") for item in value)
             out += _varint(len(value))
             out += value
-    return b"\x0a" + _varint(len(out)) + out
+    return _varint(len(out)) + out
 
 
 def _map_entry(key: str, value: str) -> bytes:
