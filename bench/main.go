@@ -18,6 +18,7 @@
 //	                             clients with a TTL of 2 s; 1 minute for each of the six cases in -floods
 //	protected                    one member with TLS and accounts, and one without; 1 minute
 //	sessions                     sessions that stay alive, come and go, or expire; 9 minutes
+//	holders                      a member's CPU time for 10,000 idle sessions with a lock each; 2 minutes
 //	deadlock                     workers that hold two locks, with and without deadlock detection; 1 minute
 //	multi                        one worker that takes ten locks together, compared with one lock; 1 minute
 //	three                        the scenarios locks and hot, with three members each; 3 minutes
@@ -39,8 +40,8 @@
 //	sidecar                      memory and CPU of a sidecar with ten locks and an election; 4 minutes
 //	large                        a long queue, a long list, a session with 100,000 locks; 3 minutes
 //	search                       a search by owner among 100,000 locks, and acquires beside it; 30 seconds
-//	builds                       locks, hot and single, compared with the lockkeeper binaries in -others;
-//	                             1 minute for each binary
+//	builds                       locks, hot, single and zk-locks, compared with the lockkeeper binaries in
+//	                             -others; 1 minute for each binary
 //
 // Rates depend on the machine and its load. The CPU time of an operation, printed beside each rate, hardly
 // does.
@@ -102,6 +103,7 @@ var scenarios = []struct {
 	{"overload", (*bench).overload},
 	{"protected", (*bench).protected},
 	{"sessions", (*bench).sessions},
+	{"holders", (*bench).holders},
 	{"deadlock", (*bench).deadlock},
 	{"multi", (*bench).multi},
 	{"three", (*bench).three},

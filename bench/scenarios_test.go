@@ -112,6 +112,13 @@ func TestBuildsComparesBinaries(t *testing.T) {
 	}
 }
 
+func TestHoldersReportsTheMembersCPU(t *testing.T) {
+	report := runScaledScenario(t, "holders", "0.02")
+	if !strings.Contains(report, "holders: 200 idle sessions") || !strings.Contains(report, "% of a core on average") {
+		t.Errorf("the report has no CPU time for 200 holders:\n%s", report)
+	}
+}
+
 func TestLargeReportsItsGoal(t *testing.T) {
 	report := runScaledScenario(t, "large", "0.01")
 	checkGoal(t, report, "large: longest cycle of another client", "locks closes")

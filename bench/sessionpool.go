@@ -24,7 +24,9 @@ type sessionPool struct {
 
 // openSessionPool opens n sessions, distributed evenly over the streams. n must be a multiple of streams. The result
 // measures the calls that opened the sessions. The caller must close the pool.
-func openSessionPool(ctx context.Context, address string, streams, n int) (_ *sessionPool, _ result, err error) {
+func openSessionPool(
+	ctx context.Context, address string, streams, n int, opts ...sdk.SessionOption,
+) (_ *sessionPool, _ result, err error) {
 	p := &sessionPool{sessions: make([]*sdk.Session, n)}
 	defer func() {
 		if err != nil {
@@ -43,7 +45,7 @@ func openSessionPool(ctx context.Context, address string, streams, n int) (_ *se
 		callers = streams
 	}
 	r, err := runOps(ctx, callers, n, ownCPU, func(ctx context.Context, caller, i int) error {
-		s, err := p.clients[caller%streams].OpenSession(ctx)
+		s, err := p.clients[caller%streams].OpenSession(ctx, opts...)
 		p.sessions[caller*(n/callers)+i] = s
 		return err
 	})

@@ -103,7 +103,7 @@ func warmSessions(ctx context.Context, m *childProcess) error {
 
 // measureCPU returns the average CPU use of a process during the time span, in cores. Meanwhile it calls check
 // every lossCheckInterval, unless check is nil. An error of check ends the measurement.
-func (b *bench) measureCPU(ctx context.Context, p *childProcess, span time.Duration, check func() error) (share float64, err error) {
+func (b *bench) measureCPU(ctx context.Context, p runningServer, span time.Duration, check func() error) (share float64, err error) {
 	used, start := p.cpu(), time.Now()
 	for end := start.Add(span); time.Until(end) > 0; {
 		if err := sleep(ctx, min(lossCheckInterval, time.Until(end))); err != nil {
