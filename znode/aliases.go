@@ -16,14 +16,16 @@ import (
 //
 // If a client deletes the entry or an alias, the quorum's leader deletes all of them. So no client ever waits for an
 // alias of a lock that was released.
+//
+// Without compat=all, the leader adds the aliases once a ZooKeeper client needs them; see autoaliases.go.
 var nameGroups = [...][]nameFormat{
 	{{protectedPrefix, "-lock-"}, {kazooPrefix, "__lock__"}},
 	{{protectedPrefix, "-__WRIT__"}, {kazooPrefix, "__lock__"}, {protectedPrefix, "-wr-lock-"}},
 	{{protectedPrefix, "-__READ__"}, {kazooPrefix, "__rlock__"}, {protectedPrefix, "-rd-lock-"}},
 }
 
-// The indexes of write locks and read locks in nameGroups.
-const writerGroup, readerGroup = 1, 2
+// The indexes of mutexes, write locks and read locks in nameGroups.
+const mutexGroup, writerGroup, readerGroup = 0, 1, 2
 
 // A nameFormat is the text around the UUID in a name of nameGroups. For kazoo, the UUID has no hyphens.
 type nameFormat struct{ prefix, suffix string }
@@ -122,7 +124,7 @@ func aliasStems(stem, dir, id string) ([]string, bool) {
 }
 
 // aliasesOf returns the aliases of the queue entry n. If n is itself an alias, it returns the entry and the
-// other aliases. One request has created them all, for one session. While that session is expiring, some of them
+// other aliases. They all have one czxid and one session. While that session is expiring, some of them
 // may already be detached from it; see startLockDelay.
 func (b *Batch) aliasesOf(parent, n *batchNode) (list []*batchNode) {
 	if parent.children == parent.queueLen {

@@ -92,8 +92,9 @@ func (t *Tree) applyCreated(c *Change, e *Effect) bool {
 	if parent == nil || t.nodes[c.Path] != nil {
 		return false
 	}
+	var owner *Session
 	if c.Owner != 0 {
-		if _, open := t.Session(c.Owner); !open {
+		if owner, _ = t.Session(c.Owner); owner == nil {
 			return false
 		}
 	}
@@ -102,7 +103,7 @@ func (t *Tree) applyCreated(c *Change, e *Effect) bool {
 	n.kind, n.ttl, n.owner = c.Node, c.TTL, c.Owner
 	n.chargeTo(c.Account)
 	n.czxid, n.mzxid, n.pzxid = c.Zxid, c.Zxid, c.Zxid
-	if c.Token != 0 { // in an OpDowngrade, the new reader gets the writer's czxid
+	if c.Token != 0 { // in an OpDowngrade, the new reader gets the writer's czxid; an alias that is added later gets its entry's
 		n.czxid, n.pzxid = c.Token, c.Token
 	}
 	n.ctime, n.mtime = c.Time, c.Time
@@ -111,7 +112,7 @@ func (t *Tree) applyCreated(c *Change, e *Effect) bool {
 	t.countNode(n, 1)
 
 	t.untrackReapable(parent)
-	parent.addChild(n)
+	parent.addChild(n, owner)
 	t.countPermitWaiter(parent, n, 1)
 	parent.creates++
 	parent.pzxid = c.Zxid

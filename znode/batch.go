@@ -66,6 +66,8 @@ type Batch struct {
 	firstSize      int    // size before the request
 	firstGrowth    int64  // growth before the request
 
+	deletedAliases []*batchNode // by the current request; see passAliasesOn
+
 	undoNodes    []undoNode
 	undoSessions []undoSession
 	undoFences   []undoFence
@@ -223,6 +225,8 @@ func (b *Batch) beginRequest(r *Request, zxid, now int64) {
 
 // endRequest ends the current request, which must have added a change.
 func (b *Batch) endRequest() {
+	b.passAliasesOn()
+	b.deletedAliases = b.deletedAliases[:0]
 	b.lastChange().Last = true
 	if b.zxidUsed {
 		b.lastZxid = b.zxid
@@ -239,7 +243,7 @@ func (b *Batch) reject(code Code) {
 	if b.needsUndo {
 		b.undo()
 	}
-	b.zxidUsed = false
+	b.zxidUsed, b.deletedAliases = false, nil
 	c := b.addChange(Rejected)
 	c.Code, c.Path, c.Token = code, b.rejectPath, b.rejectValue
 	b.size += len(c.Path)

@@ -11,7 +11,7 @@ func (b *Batch) insertNode(parent *batchNode, path string, content Content) *bat
 	n.Content = content
 	n.queueKey = queueKeyOf(n.name())
 	n.applyKind(n.name(), n.Kind)
-	n.creates, n.pzxid, n.children, n.queueLen, n.numShared, n.numParticipants = 0, b.zxid, 0, 0, 0, 0
+	n.creates, n.pzxid, n.children, n.queueLen, n.numShared, n.numNative, n.numParticipants = 0, b.zxid, 0, 0, 0, 0, 0
 	n.exists, n.created, n.nodeDirty = true, true, true
 	n.countersDirty = n.hadCounters // to delete the key of an earlier znode at this path
 	b.addEphemeral(n)
@@ -29,6 +29,10 @@ func (b *Batch) insertNode(parent *batchNode, path string, content Content) *bat
 		parent.queueLen++
 		if n.shared {
 			parent.numShared++
+		}
+		owner, _ := b.Session(n.Owner)
+		if n.native = isNative(n.Kind, owner); n.native {
+			parent.numNative++
 		}
 		b.addNewEntry(parent, n)
 	}
@@ -78,7 +82,12 @@ func (b *Batch) removeNode(parent, n *batchNode, note string) *Change {
 		if n.shared {
 			parent.numShared--
 		}
+		if n.native {
+			parent.numNative--
+		}
 		b.removeNewEntry(parent, n)
+	} else if n.queueName {
+		b.deletedAliases = append(b.deletedAliases, n)
 	}
 
 	c := b.addNodeChange(Deleted, n)

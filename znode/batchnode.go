@@ -12,6 +12,7 @@ type batchNode struct {
 	children        int32
 	queueLen        int32  // queue entries among the children
 	numShared       int32  // shared entries in the queue
+	numNative       int32  // native entries in the queue; see isNative
 	numParticipants int32  // see [Node.NumParticipants]
 	savedBy         uint64 // requestCount of the last request that saved the znode for undo
 	relatedDeleteAt int64  // zxid of the request in which removeRelated deleted the znode
@@ -81,7 +82,7 @@ func (b *Batch) find(path string) *batchNode {
 	n.exists, n.existedBefore, n.hadCounters = true, true, found.creates > 0
 	n.creates, n.pzxid = found.creates, found.pzxid
 	n.children, n.queueLen, n.numShared, n.queueKey = int32(found.NumChildren()), found.queueLen, found.numShared, found.queueKey
-	n.numParticipants = found.numParticipants
+	n.numNative, n.numParticipants = found.numNative, found.numParticipants
 	return n
 }
 
@@ -96,6 +97,7 @@ func (b *Batch) copyFromPrevious(found *batchNode) *batchNode {
 	n.exists, n.existedBefore, n.hadCounters = true, true, found.creates > 0
 	n.creates, n.pzxid = found.creates, found.pzxid
 	n.children, n.queueLen, n.numShared, n.numParticipants = found.children, found.queueLen, found.numShared, found.numParticipants
+	n.numNative = found.numNative
 	return n
 }
 

@@ -3,6 +3,7 @@ package znode
 import (
 	"iter"
 	"slices"
+	"sort"
 )
 
 // The leader evaluates requests before the tree shows the latest batches. The queue of a lock is
@@ -36,6 +37,30 @@ func (b *Batch) queue(dir *batchNode) iter.Seq[*batchNode] {
 					return true
 				}
 				more = yield(b.find(child.path))
+				return more
+			})
+		}
+		yieldCreated(nil)
+	}
+}
+
+// queueBefore yields the paths and keys of the queue entries in dir whose numbers are below seq, from the last to the first,
+// with the batch's changes so far. The batch must not change during the iteration.
+func (b *Batch) queueBefore(dir *batchNode, seq int64) iter.Seq2[string, queueKey] {
+	return func(yield func(string, queueKey) bool) {
+		created := b.newEntriesIn(dir)
+		left, more := sort.Search(len(created), func(i int) bool { return created[i].seq >= seq }), true
+		yieldCreated := func(limit *Node) bool { // yields the created entries that are not before limit, or all if limit is nil
+			for ; more && left > 0 && (limit == nil || !created[left-1].isBefore(limit)); left-- {
+				more = yield(created[left-1].path, created[left-1].queueKey)
+			}
+			return more
+		}
+		if n := b.tree.nodes[dir.path]; n != nil && n.children != nil {
+			n.children.descendBefore(&Node{queueKey: queueKey{seq: seq}}, func(child *Node) bool {
+				if child.inQueue && yieldCreated(child) && !b.createdOrDeleted(child.path) {
+					more = yield(child.path, child.queueKey)
+				}
 				return more
 			})
 		}

@@ -69,16 +69,20 @@ func (n *Node) IsParticipant() bool { return n.participant }
 // ephemeral children, except the entries of a lock's queue, their aliases, and a child named "ready".
 func (n *Node) NumParticipants() int { return int(n.numParticipants) }
 
-// addChild adds a child and updates the counts and the lock's queue.
-func (n *Node) addChild(child *Node) {
+// addChild adds a child and updates the counts and the lock's queue. owner is the child's session, or nil.
+func (n *Node) addChild(child *Node, owner *Session) {
 	if n.children == nil {
 		n.children = &orderedSet[*Node]{less: bySequence}
 	}
 	child.applyKind(child.Name(), child.kind)
+	child.native = child.inQueue && isNative(child.kind, owner)
 	n.children.insert(child)
 	child.parent = n
 	if child.participant {
 		n.numParticipants++
+	}
+	if child.native {
+		n.numNative++
 	}
 	if child.inQueue {
 		n.queueLen++
@@ -90,6 +94,9 @@ func (n *Node) removeChild(child *Node) {
 	n.children.remove(child)
 	if child.participant {
 		n.numParticipants--
+	}
+	if child.native {
+		n.numNative--
 	}
 	if child.inQueue {
 		n.queueLen--

@@ -193,6 +193,12 @@ func (b *Batch) isOpen(s *Session) bool {
 	return s != nil && (s.TTL >= 0 || b.Rules.Off(rule.RejectEndedSessions))
 }
 
+// sessionIsClosing reports whether n is an ephemeral whose session is being closed in several batches.
+func (b *Batch) sessionIsClosing(n *batchNode) bool {
+	s, ok := b.Session(n.Owner)
+	return ok && s.TTL < 0
+}
+
 // endSession closes a session. If it has many ephemerals, endSession only starts or continues to close
 // it; see the field CloseLimit.
 func (b *Batch) endSession(s *batchSession) {

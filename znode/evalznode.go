@@ -152,6 +152,11 @@ func (b *Batch) create(op *Op) Code {
 	if code != OK {
 		return code
 	}
+	if behind := b.addAliasesAhead(parent, path, op); behind != path {
+		if path = behind; b.find(path) != nil {
+			return ErrNodeExists
+		}
+	}
 	n := b.insertNode(parent, path, content)
 	b.createAliases(parent, n, aliases)
 	b.keepDirectory(parent, n)

@@ -67,7 +67,8 @@ func (t *Tree) Finish() error {
 		if parent == nil || parent.kind == Ephemeral {
 			return &OrphanError{path, "parent"}
 		}
-		parent.addChild(n)
+		owner, _ := t.sessionRecord(n.owner)
+		parent.addChild(n, owner)
 		t.countPermitWaiter(parent, n, 1)
 		if n.owner != 0 {
 			t.addEphemeral(n)

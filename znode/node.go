@@ -71,6 +71,7 @@ type Node struct {
 	aversion        int32
 	queueLen        int32 // queue entries among the children
 	numShared       int32 // shared entries in the queue
+	numNative       int32 // native entries in the queue; see isNative
 	numParticipants int32 // see NumParticipants
 	// dataLength is for Stat. It can differ from len(data) while a batch in record.Format1 is applied. That format
 	// stores only the last data that a batch gives a znode, so data may already be that of a later change.

@@ -49,6 +49,7 @@ type queueKey struct {
 	shared      bool  // has the name of a reader; has no meaning unless inQueue is set
 	queueName   bool  // has the name of a queue entry or an alias
 	participant bool  // counts in [Node.NumParticipants]
+	native      bool  // is a queue entry of a Lockkeeper client; see isNative
 }
 
 // applyKind adapts the key to the znode's kind. Lock names are paths, so the parent of other locks may have the

@@ -66,7 +66,7 @@ func NewTree() *Tree {
 		n := t.newNode(path)
 		n.data, n.acl = []byte{}, OpenACL
 		if parent != nil {
-			parent.addChild(n)
+			parent.addChild(n, nil)
 		}
 		if path == rootPath || path == systemPath {
 			parent = n
