@@ -29,7 +29,7 @@ type HandOver struct {
 // HandOver returns [ErrNoCandidate] if no candidate with that token waits. It returns a [*lease.InputError] if
 // more than [znode.MaxMoved] candidates wait, or if one of them is a ZooKeeper client. A hand-over deletes and
 // recreates the znodes of all waiting candidates, and a ZooKeeper client would conclude that it has lost its
-// place in the queue.
+// place in the queue. It also returns one if the leader is a ZooKeeper client, which does not watch its own znode.
 //
 // If the session does not lead, HandOver returns [lock.ErrNotHeld]. If the session has ended, it returns a
 // [*lease.LostError]. If h has a Token and another client has ended that term, it returns a
@@ -50,7 +50,7 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 		}
 		return lock.ReleaseResult{}, err
 	}
-	candidateFound, zkClient, oneShot := false, false, false
+	candidateFound, zkClient, zkLeader, oneShot := false, false, false, false
 	termToken, caller := h.Token, acquire.CallerOf(ctx)
 	var from lock.Contender // the leader, if the caller is another client
 	// If the function returns false, Find syncs the tree and calls it once more.
@@ -65,7 +65,7 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 			from = lock.Describe(t, own)
 		}
 		if s, open := t.Session(h.Session); open {
-			oneShot = s.OneShot
+			oneShot, zkLeader = s.OneShot, ownFound && !own.IsWaiting() && s.FromZooKeeper()
 		}
 		candidate, found := findCandidate(t, dir, 0, h.Candidate) // 0: of any session
 		candidateFound, zkClient = found, false
@@ -84,6 +84,11 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 		}
 	}
 	switch {
+	case zkLeader:
+		return lock.ReleaseResult{}, &lease.InputError{
+			Field: "session", Problem: "belongs to a ZooKeeper client, which would not notice a hand-over and would continue to lead",
+			Fix: "stop that client, or close its session: the next candidate in the queue then leads",
+		}
 	case zkClient:
 		return lock.ReleaseResult{}, resignInsteadError("is a ZooKeeper client, and ZooKeeper clients do not support hand-overs")
 	case termToken == 0:

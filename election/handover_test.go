@@ -136,6 +136,18 @@ func checkLeft(t testing.TB, m *membertest.Member, s lease.ID) {
 	}
 }
 
+func TestZooKeeperLeaderCannotHandOver(t *testing.T) {
+	m := membertest.StartOne(t)
+	z, err := m.Sessions.Open(patient(t), lease.Options{Labels: map[string]string{"door": "zookeeper"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	leader := lead(t, m, candidate("n", z.Session.ID, "z", 0))
+	waiter := enqueue(t, m, candidate("n", session(t, m), "b", 0))
+	_, err = handOver(t, m, z.Session.ID, leader.Token, waiter.Token)
+	membertest.CheckInputError(t, err, "session")
+}
+
 func TestHandOverRejectsBadCalls(t *testing.T) {
 	m := membertest.StartOne(t)
 	a, b := session(t, m), session(t, m)

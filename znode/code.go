@@ -39,7 +39,7 @@ const (
 	ErrNotOwner      Code = 5 // OpDelete or OpSetData, if Op.Own is set: the znode belongs to another session
 	ErrTooLarge      Code = 6 // the request, or the znode with its change, is too large for a transaction; OpHandOver: too many waiters
 	ErrNotHolder     Code = 7 // OpCheckHolder, OpDowngrade, OpHandOver: the token's queue entry does not hold the lock
-	ErrImmovable     Code = 8 // OpHandOver: a waiter's znode cannot be recreated with a new token
+	ErrImmovable     Code = 8 // OpHandOver: a waiter's znode cannot be recreated with a new token, or the holder is a ZooKeeper client
 
 	ErrInUse        Code = 10 // OpWithdraw with TimeUp, or OpEndRequest: the client may still need the znode
 	ErrRequestEnded Code = 11 // the attempt belongs to a request that has ended, as a whole or in part

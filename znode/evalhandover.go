@@ -39,7 +39,8 @@ func parseMovable(name string) (id, infix string, ok bool) {
 //
 // The client of a recreated waiter must find its new znode. ZooKeeper clients look only for the old one,
 // and would conclude that they have lost their place. So handOver fails with [ErrImmovable] if a waiter
-// is a ZooKeeper client, has no session, or has a name that parseMovable rejects.
+// is a ZooKeeper client, has no session, or has a name that parseMovable rejects. It also fails so if the holder is a
+// ZooKeeper client, which does not watch its own znode and would continue to act as the holder.
 func (b *Batch) handOver(op *Op) Code {
 	if len(b.request.Ops) > 1 || !validPath(op.Path) || isSystemPath(op.Path) || op.Czxid <= 0 || op.Successor <= 0 || op.Successor == op.Czxid {
 		return ErrBadArguments
@@ -55,12 +56,14 @@ func (b *Batch) handOver(op *Op) Code {
 	head, waiting := entries[0], entries[1:]
 	at := slices.IndexFunc(waiting, func(n *batchNode) bool { return n.Czxid == op.Successor })
 	switch {
-	case at < 0:
+	case at < 0, b.sessionIsClosing(waiting[at]):
 		return ErrNoNode
 	case !Permits(dir.ACL, b.auth, PermDelete), !Permits(dir.ACL, b.auth, PermCreate):
 		return ErrNoAuth
 	case len(waiting) > MaxMoved:
 		return ErrTooLarge
+	case b.mustKeepZnode(head):
+		return ErrImmovable
 	}
 	for _, n := range waiting {
 		if _, _, ok := parseMovable(n.name()); !ok || b.mustKeepZnode(n) {
@@ -80,11 +83,16 @@ func (b *Batch) handOver(op *Op) Code {
 	b.createEntry(dir, paths, content, oldToken)
 	b.changes[len(b.changes)-len(paths)].SideEffect = false // the successor's new znode is the request's result
 	for i, n := range waiting {
-		if i != at {
+		switch {
+		case i == at:
+		case b.sessionIsClosing(n): // it must not keep its token, and the session accepts no new znodes
+			b.removeRelated(dir, append([]*batchNode{n}, b.aliasesOf(dir, n)...), "")
+		default:
 			b.zxid++
 			b.recreateEntry(dir, n)
 		}
 	}
+	b.deletedAliases = nil // no ZooKeeper client waits for them
 	return OK
 }
 

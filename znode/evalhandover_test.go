@@ -161,6 +161,19 @@ func TestHandOverMovesAliases(t *testing.T) {
 }
 
 // A hand-over uses several zxids, so it cannot share a request.
+// A session that is being closed accepts no new znodes, so no member could apply a batch that recreates its waiter.
+func TestHandOverRemovesAWaiterWhoseSessionIsClosing(t *testing.T) {
+	w := newTestTree(t)
+	w.batch.CloseLimit = 1
+	tokens := startCampaigns(w, campaign("-lock-", idOf(1)), campaign("-lock-", idOf(2)), campaign("-lock-", idOf(3)))
+	w.mustAs(2, Op{Kind: OpCloseSession}) // only begins to close it
+	w.mustReject(ErrNoNode, Request{Session: 1, Ops: []Op{handOver(tokens[0], tokens[1])}})
+	op := handOver(tokens[0], tokens[2])
+	if leader := w.mustAs(1, op); leader.Stat.EphemeralOwner != 3 || len(w.queue(op.Path)) != 1 {
+		t.Errorf("the queue is %q; want only the successor", w.queue(op.Path))
+	}
+}
+
 func TestHandOverMustBeTheOnlyOperation(t *testing.T) {
 	w := newTestTree(t)
 	tokens := startCampaigns(w, campaignWithAlias(someIDs[0]), campaignWithAlias(someIDs[1]))

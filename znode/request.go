@@ -70,7 +70,7 @@ const (
 	// session, to the waiter with the token Successor. The holder's deletion gets Note. It fails with
 	//   - [ErrNotHolder] if there is no such holder,
 	//   - [ErrNoNode] if the waiter is gone,
-	//   - [ErrImmovable] if any waiter cannot get a new znode, such as a ZooKeeper client's,
+	//   - [ErrImmovable] if any waiter cannot get a new znode, such as a ZooKeeper client's, or if the holder is such a client,
 	//   - [ErrTooLarge] if there are more than [MaxMoved] waiters,
 	//   - [ErrBadArguments] if Successor is the holder's own token.
 	OpHandOver
