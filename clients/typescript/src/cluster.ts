@@ -69,7 +69,8 @@ export class Cluster {
           continue;
         }
         const index = (this.#preferred = this.#endpoints.indexOf(endpoint));
-        const connectedAt = (this.#connectedAt = now());
+        const connectedAt = now();
+        this.#connectedAt = connectedAt;
         try {
           if (!wanted()) return;
           yield connection;

@@ -24,6 +24,8 @@ type client struct {
 	name     string
 	command  []string // starts the driver; runs in the repository
 	noCancel bool     // a wait can only time out
+
+	changesHolds bool // it can downgrade and hand over
 }
 
 // installClients installs the clients in LK_TEST_DRIVERS, or all.
@@ -40,7 +42,7 @@ func installClient(t *testing.T, name string) client {
 	const pythonDriver = "clients/python/tests/driver.py"
 	switch name {
 	case "go":
-		return client{name: name, command: []string{testBinary(t), goDriverArgument}}
+		return client{name: name, command: []string{testBinary(t), goDriverArgument}, changesHolds: true}
 	case "python":
 		return client{name: name, command: []string{childtest.Python(t), pythonDriver, "sync"}, noCancel: true}
 	case "asyncio":

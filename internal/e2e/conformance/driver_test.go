@@ -282,6 +282,13 @@ func (tr *trace) add(format string, args ...any) {
 	tr.lines = append(tr.lines, time.Now().Format("04:05.000 ")+fmt.Sprintf(format, args...))
 }
 
+// logged reports whether the driver's standard error has the text.
+func (tr *trace) logged(text string) bool {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	return slices.ContainsFunc(tr.lines, func(line string) bool { return strings.Contains(line, " stderr ") && strings.Contains(line, text) })
+}
+
 // Write records standard error.
 func (tr *trace) Write(text []byte) (int, error) {
 	tr.add("stderr   %s", strings.TrimSpace(string(text)))

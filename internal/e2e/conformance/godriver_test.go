@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"runtime"
 	"strings"
@@ -37,6 +38,7 @@ type goCall struct {
 	mu     sync.Mutex
 	hold   context.Context // of the latest hold
 	unlock func(context.Context) error
+	change func(command) error // downgrades the hold, or hands the term over
 }
 
 func runGoDriver() {
@@ -59,6 +61,8 @@ func runGoDriver() {
 			reply(c.ID, calls[c.Target].check(c.Stop))
 		case "release":
 			go func(k *goCall) { reply(c.ID, k.release()) }(calls[c.Target])
+		case "downgrade", "handover":
+			go func(k *goCall) { reply(c.ID, k.changeHold(c)) }(calls[c.Target])
 		case "close":
 			reply(c.ID, d.close())
 		default:
@@ -79,6 +83,7 @@ func (d *goDriver) dial(ctx context.Context) (client *sdk.Client, err error) {
 	defer d.mu.Unlock()
 	if d.client == nil {
 		d.client, err = sdk.Dial(ctx, strings.Split(os.Getenv("LOCKKEEPER_ENDPOINTS"), ","), sdk.WithTTL(d.ttl),
+			sdk.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))),
 			sdk.WithCA(os.Getenv("LOCKKEEPER_CA_FILE")), sdk.WithSecretFile(os.Getenv("LOCKKEEPER_SECRET_FILE")),
 			sdk.WithCertificate(os.Getenv("LOCKKEEPER_CERT_FILE"), os.Getenv("LOCKKEEPER_KEY_FILE")))
 	}
@@ -114,6 +119,7 @@ func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
 	switch c.Do {
 	case "lead":
 		err = client.Election(c.Name, options...).Run(ctx, c.Value, func(ctx context.Context, term *sdk.Term) error {
+			k.setChange(func(c command) error { return term.HandOver(context.WithoutCancel(ctx), sdk.Token(c.Candidate)) })
 			return k.work(term.Context(), term.Token())
 		})
 		reply(c.ID, err)
@@ -127,6 +133,7 @@ func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
 	}
 	hold, err := acquire(ctx, client, c, options)
 	if err == nil {
+		k.setChange(func(command) error { return client.RWMutex(c.Name).Downgrade(ctx, hold) })
 		k.report(hold.Context(), hold.Token(), hold.Unlock)
 	}
 	return err
@@ -139,6 +146,8 @@ func acquire(ctx context.Context, client *sdk.Client, c command, options []sdk.L
 		return client.Semaphore(c.Name, append(options, sdk.WithLimit(c.Limit))...).TryAcquire(ctx, c.Permits)
 	case c.Do == "semaphore":
 		return client.Semaphore(c.Name, append(options, sdk.WithLimit(c.Limit))...).Acquire(ctx, c.Permits)
+	case c.Writer:
+		return client.RWMutex(c.Name, options...).Lock(ctx)
 	case c.Shared && try:
 		return client.RWMutex(c.Name, options...).TryRLock(ctx)
 	case c.Shared:
@@ -193,6 +202,19 @@ func (k *goCall) release() error {
 	unlock := k.unlock
 	k.mu.Unlock()
 	return unlock(context.Background())
+}
+
+func (k *goCall) setChange(change func(command) error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.change = change
+}
+
+func (k *goCall) changeHold(c command) error {
+	k.mu.Lock()
+	change := k.change
+	k.mu.Unlock()
+	return change(c)
 }
 
 func emit(e event) { fmt.Fprintln(os.Stdout, e) }

@@ -7,6 +7,7 @@ package conformance
 import (
 	"os"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
@@ -21,12 +22,7 @@ func TestMain(m *testing.M) {
 
 // TestScenarios runs all scenarios. They share one cluster, except those that stop members or need other settings.
 func TestScenarios(t *testing.T) {
-	clients := installClients(t)
-	cluster := clustertest.Start(t, 3, clustertest.Options{})
-	for _, scenario := range []struct {
-		name string
-		run  func(*scene)
-	}{
+	runScenarios(t, []scenario{
 		{"01 all kinds of clients wait in one queue", oneQueue},
 		{"02 a try names the holder", eachClient(tryHeldLock)},
 		{"03 readers, writers and permits", eachClient(readersAndPermits)},
@@ -50,7 +46,38 @@ func TestScenarios(t *testing.T) {
 		{"21 another cluster is refused", otherCluster},
 		{"22 a newer member changes nothing", eachClient(newerMember)},
 		{"23 a counter stays exact under random faults", fencedCounter},
-	} {
+		{"24 a keepalive finds an unreported loss", eachClient(missingReports(patience()))},
+		{"25 keepalives confirm many holds in turn", eachClient(manyHolds)},
+		{"26 a hold survives among many readers", manyReaders},
+		{"27 holds survive at a lagging member", laggingMember},
+		{"28 a release, downgrade or hand-over is no loss", eachClient(changingHolds)},
+		{"29 a killed waiter leaves the queue", eachClient(killedWaiter(patience()))},
+		{"30 a withdrawn waiter queues again", eachClient(absentWaiter)},
+		{"31 a waiter outlasts the restart of its member", restartedMember},
+		{"32 a failed call leaves nothing", failedCalls},
+		{"33 a failed release is repeated", eachClient(failedReleases)},
+		{"34 a client pauses between brief streams", eachClient(briefStreams)},
+	})
+}
+
+func TestTimedScenarios(t *testing.T) {
+	runScenarios(t, []scenario{
+		{"an unreported loss is found within a TTL", eachClient(missingReports(confirmTTL))},
+		{"a killed waiter leaves within three seconds", eachClient(killedWaiter(3 * time.Second))},
+		{"a waiter keeps its place during a brief break", eachClient(briefBreak)},
+	})
+}
+
+type scenario struct {
+	name string
+	run  func(*scene)
+}
+
+func runScenarios(t *testing.T, scenarios []scenario) {
+	t.Helper()
+	clients := installClients(t)
+	cluster := clustertest.Start(t, 3, clustertest.Options{})
+	for _, scenario := range scenarios {
 		t.Run(scenario.name, func(t *testing.T) {
 			t.Parallel()
 			scenario.run(newScene(t, cluster, clients))

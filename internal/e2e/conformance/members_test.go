@@ -29,7 +29,8 @@ func memberFaults(s *scene) {
 	s = s.withOwnCluster(3, clustertest.Options{})
 	var holders []*holder
 	for _, c := range s.clients {
-		holders = append(holders, s.start(c, longTTL).holdAndWait())
+		d := s.start(c, longTTL)
+		holders = append(holders, &holder{driver: d, holds: []*call{d.hold(lock()), d.hold(semaphore())}})
 	}
 	type action = func(*clustertest.Member)
 	restart := func(m *clustertest.Member) { m.Restart(s.t) }
@@ -48,11 +49,13 @@ func memberFaults(s *scene) {
 	} {
 		leader := s.cluster.WaitLeader(s.t)
 		index := slices.Index(s.cluster.Members, leader)
+		var waiters []waiter
 		for _, h := range holders {
 			h.proxy.admit(func(member int) bool { return member == index })
 			h.proxy.cut()
 			h.roundTrip()
 			h.proxy.admit(nil)
+			waiters = append(waiters, h.wait(lock()))
 			h.trace.add("the leader, endpoint %d, is %s", index, fault.name)
 		}
 		fault.inject(leader)
@@ -65,13 +68,9 @@ func memberFaults(s *scene) {
 			for _, k := range h.holds {
 				k.stillHeld()
 			}
-			h.waiter.quiet()
 		}
-	}
-	for _, h := range holders {
-		h.rival.release()
-		if token := h.waiter.held(); token != h.place {
-			s.t.Errorf("the waiter of %s has token %d, but had joined the queue with %d", h.name, token, h.place)
+		for _, w := range waiters {
+			w.keepsPlace()
 		}
 	}
 }

@@ -14,6 +14,8 @@ type command struct {
 	TimeoutMS *int64 `json:"timeout_ms,omitempty"`
 	GapMS     int64  `json:"gap_ms,omitempty"`
 	Shared    bool   `json:"shared,omitempty"`
+	Writer    bool   `json:"writer,omitempty"`
+	Candidate int64  `json:"candidate,omitempty"`
 	Limit     int    `json:"limit,omitempty"`
 	Permits   int    `json:"permits,omitempty"`
 	Value     string `json:"value,omitempty"`

@@ -309,6 +309,7 @@ var kindNames = map[wire.Kind]string{
 	wire.AcquirePermits: "ACQUIRE_PERMITS", wire.EnqueuePermits: "ENQUEUE_PERMITS", wire.ReleasePermits: "RELEASE_PERMITS",
 	wire.Semaphore: "SEMAPHORE", wire.OK: "OK", wire.Error: "ERROR", wire.Waiting: "WAITING", wire.Going: "GOING",
 	wire.SessionLost: "SESSION_LOST", wire.HoldLost: "HOLD_LOST", wire.Detached: "DETACHED",
+	wire.Downgrade: "DOWNGRADE", wire.HandOver: "HANDOVER",
 }
 
 func (k *packet) String() string {
@@ -330,6 +331,7 @@ func (k *packet) String() string {
 		{"target", k.Target},
 		{"state", int(k.State)},
 		{"token", k.Token},
+		{"holds", len(k.Holds)},
 		{"code", k.Code},
 		{"cause", k.Cause},
 	} {

@@ -11,13 +11,8 @@ func forcedWhileDisconnected(s *scene, c client) {
 	d := s.start(c, longTTL)
 	kept := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election())}
 	for _, listed := range []bool{true, false} {
-		if !listed { // as if the session had more holds than fit one answer
-			d.proxy.filter(func(k *packet) bool {
-				if answerTo(frames(wire.Attach))(k) {
-					k.Contenders, k.Names = nil, nil
-				}
-				return false
-			})
+		if !listed {
+			d.proxy.filter(cutAttachLists)
 		}
 		forced := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election())}
 		reconnect := d.proxy.disconnect()
@@ -38,6 +33,10 @@ func forcedWhileDisconnected(s *scene, c client) {
 
 func waiterReconnects(s *scene, c client) {
 	d := s.start(c, longTTL)
+	d.proxy.filter(func(k *packet) bool { // on a loaded machine, the client may be away for longer than withdrawAfter
+		k.Transient = false
+		return false
+	})
 	for _, grantedMeanwhile := range []bool{false, true} {
 		shared := lock()
 		shared.Shared = true
@@ -91,11 +90,8 @@ func waiterReconnects(s *scene, c client) {
 
 // droppedFrames loses a request or its answer in several ways.
 func droppedFrames(s *scene, c client) {
-	// refuse answers the trapped request, or replaces the trapped answer.
 	refuse := func(code string) func(*proxy, *packet) {
-		return func(p *proxy, k *packet) {
-			p.deliver(&packet{link: k.link, Frame: wire.Frame{Kind: wire.Error, ID: k.ID, Code: code, Message: "injected", RetryMS: 50}})
-		}
+		return func(p *proxy, k *packet) { p.refuse(k, code) }
 	}
 	cut := func(p *proxy, _ *packet) { p.cut() }
 	request := func(f filter) filter { return f }
