@@ -2,8 +2,11 @@ package sdk
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 // Adopt watches a lock, or permits of a semaphore, that the session acquired without this client, for
@@ -14,7 +17,8 @@ import (
 // Adopt asks the service whether the session holds the lock, and blocks until the answer arrives or ctx
 // ends. If ctx ends first, it returns ctx's cause and watches nothing. The error matches [ErrLost] if the
 // session does not hold the lock or is lost, [ErrReleased] if the session is closed, and [ErrInput] if an
-// argument is invalid. Adopting the same name and token again returns the same hold.
+// argument is invalid. Adopting the same name and token again returns the same hold. Once this client has begun to
+// release that hold, the error matches ErrLost.
 func (s *Session) Adopt(ctx context.Context, name string, token Token, permits int, opts ...LockOption) (*Hold, error) {
 	cfg := newLockConfig(mutexRecipe, s.client.cfg.lockOptions, opts)
 	switch {
@@ -28,59 +32,68 @@ func (s *Session) Adopt(ctx context.Context, name string, token Token, permits i
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	h := &Hold{session: s, cfg: cfg, name: name, token: token, permits: permits, since: time.Now()}
-	if cfg.maxHold > 0 {
-		h.maxHoldEnd = s.client.cfg.clock() + cfg.maxHold
-	}
-	h.checkClock = h.endIfOverdue
-	known, done, err := s.client.registerAdopted(h)
-	if known != nil || err != nil {
-		return known, err
-	}
-	select {
-	case err = <-done:
-	case <-ctx.Done():
-		err = context.Cause(ctx)
-	}
+	h := &Hold{session: s, name: name, token: token, permits: permits, since: time.Now(), adopted: true}
+	k := newHoldersCall(h)
+	k.cfg, k.adopts = cfg, h
+	s.client.startAdoption(k)
+	err := s.client.await(ctx, k)
 	if err == nil {
-		err = h.Err()
+		err = k.err
 	}
 	if err != nil {
-		h.Orphan()
 		return nil, annotate("adopt", name, err)
 	}
-	s.client.mu.Lock()
-	defer s.client.mu.Unlock()
-	s.client.startWatchLocked(h) // only now: OnState must not be called for a hold that Adopt does not return
-	return h, nil
+	return k.hold, nil
 }
 
-// registerAdopted registers a hold, so that the client does not miss its loss, and asks the service who
-// holds the lock. done receives the result. If the hold was registered before, known is that hold.
-func (c *Client) registerAdopted(h *Hold) (known *Hold, done <-chan error, err error) {
+// startAdoption asks the service whether the session has the hold k.adopts, unless the client knows the answer.
+func (c *Client) startAdoption(k *call) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := h.session.Err(); err != nil {
-		return nil, nil, annotate("adopt", h.name, err)
+	s, key := k.session, k.adopts.key()
+	c.registerLocked(k)
+	s.adoptions[key] = append(s.adoptions[key], k)
+	if s.holds[key] != nil || s.Err() != nil {
+		c.finishAdoptionLocked(k)
+		return
 	}
-	if old := h.session.holds[h.key()]; old != nil && old.endCause() == nil {
-		return old, nil, nil
-	}
-	h.session.holds[h.key()] = h
-	answer := make(chan error, 1)
-	c.verifyHoldLocked(h, answer)
-	return nil, answer, nil
+	c.routeLocked(k)
 }
 
+// handleAdoptionLocked handles the service's answer to startAdoption.
+func (c *Client) handleAdoptionLocked(k *call, answer *wire.Frame) {
+	switch h := k.adopts; {
+	case k.abandoned:
+		c.finishLocked(k, ErrCancelled)
+	case !h.mayBeIn(answer):
+		c.finishLocked(k, h.missingError())
+	case k.session.withdrawals[h.name] > 0: // one of them may release this hold
+		c.retryLaterLocked(k, minRetryDelay)
+	default:
+		c.finishAdoptionLocked(k)
+	}
+}
+
+func (c *Client) finishAdoptionLocked(k *call) {
+	var err error
+	k.hold, err = c.newHoldLocked(k, k.adopts)
+	c.finishLocked(k, err)
+}
+
+// errOrphaned is the cause of the end of a hold that the client no longer watches, but has not released.
+var errOrphaned = fmt.Errorf("%w", ErrReleased)
+
+func (h *Hold) isOrphaned() bool { return errors.Is(h.endCause(), errOrphaned) }
+
 // Orphan stops watching the hold without releasing the lock. Use it after the lock was released without
-// this client, for example over REST. The hold's context ends with [ErrReleased]. Orphan does not block,
-// and has no effect on a hold that is over.
+// this client, for example over REST; otherwise the client soon finds the hold missing, and reports it as lost. The
+// hold's context ends with [ErrReleased]. Orphan does not block, and has no effect on a hold that is over.
 func (h *Hold) Orphan() {
 	h.markProgramDone()
 	c := h.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if h.end(annotate("lock", h.name, ErrReleased)) {
+	if h.end(annotate("lock", h.name, errOrphaned)) {
 		h.phase.Store(phaseReleased)
 		delete(h.session.holds, h.key())
 		h.notifyState()

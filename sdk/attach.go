@@ -16,7 +16,7 @@ func (c *Client) newSessionLocked(cfg sessionConfig) *Session {
 	s := &Session{
 		client: c, cfg: cfg, number: c.lastSession, opened: make(chan struct{}), requestID: c.requestID(c.lastSession),
 		holds: map[holdKey]*Hold{}, earlyLosses: map[holdKey]*LostError{},
-		earlyHandOvers: map[holdKey]Contender{},
+		earlyHandOvers: map[holdKey]Contender{}, adoptions: map[holdKey][]*call{}, withdrawals: map[string]int{},
 	}
 	s.checkClock = s.endIfExpired
 	if c.closed {
@@ -132,69 +132,6 @@ func (c *Client) renewLocked(s *Session, sent time.Duration) {
 	if late && s.endCause() == nil {
 		c.raiseTTLLocked(s)
 	}
-}
-
-// verifyHoldsLocked compares the client's holds with those in the answer to an attach. A lock may have been
-// taken away while there was no stream to report it.
-func (c *Client) verifyHoldsLocked(s *Session, answer *wire.Frame) {
-	reported := min(len(answer.Names), len(answer.Contenders)) // members of older versions send no names
-	held := make(map[holdKey]bool, reported)
-	for i, name := range answer.Names[:reported] {
-		held[holdKey{name, Token(answer.Contenders[i].Token)}] = true
-	}
-	for key, h := range s.holds {
-		if held[key] || h.endCause() != nil {
-			continue
-		}
-		if int(answer.Total) > reported { // the answer does not list all holds
-			c.verifyHoldLocked(h, nil)
-		} else {
-			c.endHoldLocked(h, h.missingError())
-		}
-	}
-}
-
-// verifyHoldLocked asks the service who holds the lock, and ends the hold if the answer shows that it is gone. If
-// done is not nil, it receives the error of the request, or nil after a successful one.
-func (c *Client) verifyHoldLocked(h *Hold, done chan<- error) {
-	k := newHoldersCall(h)
-	k.onFinish = func(answer *wire.Frame, err error) {
-		if done != nil {
-			defer func() { done <- err }()
-		}
-		if err != nil || h.endCause() != nil {
-			return
-		}
-		if !h.mayBeIn(answer) {
-			c.endHoldLocked(h, h.missingError())
-		}
-	}
-	c.startLocked(k)
-}
-
-// newHoldersCall returns a call that asks who holds the lock or the permits of h.
-func newHoldersCall(h *Hold) *call {
-	f := wire.Frame{Kind: wire.Queue, Name: h.name, Limit: QueueLimit}
-	if h.permits > 0 {
-		f.Kind, f.Token = wire.Semaphore, int64(h.token) // the answer has only the hold with this token
-	}
-	return newCall(h.session, f)
-}
-
-// mayBeIn reports whether the hold is in the answer to a newHoldersCall, or may be among the holders and waiters
-// that the answer leaves out.
-func (h *Hold) mayBeIn(answer *wire.Frame) bool {
-	for i := range answer.Contenders {
-		if x := &answer.Contenders[i]; Token(x.Token) == h.token && SessionID(x.Session) == h.session.ID() && x.State == wire.Held {
-			return true
-		}
-	}
-	return h.permits == 0 && int64(len(answer.Contenders)) < answer.Total
-}
-
-// missingError returns the loss of a hold that the service no longer has, for an unknown reason.
-func (h *Hold) missingError() *LostError {
-	return &LostError{Name: h.name, Token: h.token, Session: h.session.ID(), Cause: CauseUnknown}
 }
 
 // lateAttachWindow is how long an unanswered attach may still take effect. A member drops a request after its

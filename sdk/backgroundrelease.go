@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
@@ -38,11 +37,7 @@ func (c *Client) handleReleasedLocked(k *call, err error) {
 	defer close(k.done)
 	c.releaseCount--
 	for _, h := range k.released {
-		if others := slices.DeleteFunc(c.releasing[h.name], func(r *call) bool { return r == k }); len(others) > 0 {
-			c.releasing[h.name] = others
-		} else {
-			delete(c.releasing, h.name)
-		}
+		removeCall(c.releasing, h.name, k)
 	}
 	if err != nil && len(k.released) > 1 { // the error may be about one lock only
 		for _, h := range k.released {
@@ -55,11 +50,11 @@ func (c *Client) handleReleasedLocked(k *call, err error) {
 	case errors.Is(err, ErrLost):
 		outcome = phaseLost
 	case err != nil && !matchesAny(err, ErrNotHeld, ErrReleased, ErrClosed):
-		c.cfg.log.Warn("release failed, the lock stays held until its session ends", "lock", k.frame.Name, "err", err)
+		c.cfg.log.Warn("release failed, the lock may stay held until its session ends", "lock", k.frame.Name, "err", err)
 	}
 	for _, h := range k.released {
 		if !errors.Is(err, ErrClosed) { // else Close, which is running, checks that the lock becomes free
-			delete(h.session.holds, h.key())
+			c.forgetHoldLocked(h)
 		}
 		h.phase.CompareAndSwap(phaseReleasing, outcome)
 		h.notifyState()
@@ -102,11 +97,7 @@ func (c *Client) awaitReleases(ctx context.Context, k *call) error {
 // releaseBeforeLocked returns a background release with an id up to last that concerns one of k's locks or, with
 // byOwner, another lock of k's owner, which could be part of a deadlock. It returns nil if there is none.
 func (c *Client) releaseBeforeLocked(k *call, last uint64, byOwner bool) *call {
-	names := k.frame.Names
-	if len(names) == 0 {
-		names = []string{k.frame.Name}
-	}
-	for _, name := range names {
+	for _, name := range k.names() {
 		if pending := c.releasing[name]; len(pending) > 0 && pending[0].frame.ID <= last {
 			return pending[0]
 		}

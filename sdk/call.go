@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -21,6 +22,8 @@ type call struct {
 	cfg         *lockConfig     // options of the lock that the call requests; nil: it requests none
 	released    []*Hold         // the holds of a background release; nil: the call is none
 	ticket      *Ticket         // the ticket whose position the call updates; nil: the call is not from Ticket.Wait
+	adopts      *Hold           // the hold that Adopt asks for; nil: the call is not from Adopt
+	withdraws   bool            // a release without a Hold, such as one by a ticket or a request id
 	reentrant   *reentrantLock  // nil: not a reentrant lock
 	holdValues  context.Context // gives the hold's context its values
 	renewal     bool            // a keepalive, OPEN or ATTACH, all of which renew sessions. It is not sent again on a new stream, and the client drops the stream if the answer is overdue
@@ -43,6 +46,7 @@ type call struct {
 	answered  bool          // has had an answer since it was last sent
 	step      step          // of a call that keeps its place in the queue
 	place     string        // its ticket, in the step awaiting
+	ended     []holdKey     // holds that have ended since it began; see forgetHoldLocked
 	maybeDone bool          // an earlier attempt may have taken effect
 	sends     int           // how often it was sent, over all streams
 	size      int           // of its frame in bytes, when it was last sent
@@ -86,6 +90,14 @@ func (k *call) releases() bool {
 		return true
 	}
 	return false
+}
+
+// names returns the locks or other objects that the call is about.
+func (k *call) names() []string {
+	if len(k.frame.Names) > 0 {
+		return k.frame.Names
+	}
+	return []string{k.frame.Name}
 }
 
 // hadNoEffect reports whether a failed call is known to have had no effect.
@@ -148,6 +160,16 @@ func (c *Client) startLocked(k *call) {
 	c.routeLocked(k)
 }
 
+// startAfterLocked is startLocked after a delay.
+func (c *Client) startAfterLocked(k *call, delay time.Duration) {
+	c.registerLocked(k)
+	if delay > 0 {
+		c.retryLaterLocked(k, delay)
+	} else {
+		c.routeLocked(k)
+	}
+}
+
 // registerLocked gives a call its id. The caller sends it.
 func (c *Client) registerLocked(k *call) {
 	c.lastID++
@@ -157,6 +179,9 @@ func (c *Client) registerLocked(k *call) {
 	}
 	if k.acquires() {
 		k.frame.RequestID = c.requestID(k.frame.ID)
+	}
+	if k.withdraws {
+		k.session.countWithdrawals(k.names(), 1)
 	}
 	c.calls[k.frame.ID] = k
 }
@@ -187,7 +212,7 @@ func (c *Client) sendLocked(k *call) {
 	k.size = k.queueOn(c.stream)
 	c.stream.occupy(k)
 	if k.size == 0 {
-		c.finishLocked(k, fmt.Errorf("%w: the member accepts at most %d bytes", ErrTooLarge, c.stream.maxMessageBytes))
+		c.failLocked(k, fmt.Errorf("%w: the member accepts at most %d bytes", ErrTooLarge, c.stream.maxMessageBytes))
 	}
 }
 
@@ -200,6 +225,12 @@ func (c *Client) finishLocked(k *call, err error) {
 	if k.mayReturnHold() {
 		c.acquireDoneLocked(k.session)
 	}
+	if k.withdraws {
+		k.session.countWithdrawals(k.names(), -1)
+	}
+	if k.adopts != nil {
+		removeCall(k.session.adoptions, k.adopts.key(), k)
+	}
 	k.finished, k.err = true, err
 	// If k was abandoned, k.reentrant.wait may already belong to a later Lock call with the same owner.
 	if k.reentrant != nil && !k.abandoned {
@@ -210,6 +241,14 @@ func (c *Client) finishLocked(k *call, err error) {
 		return
 	}
 	k.done <- struct{}{}
+}
+
+// removeCall removes k from the list with this key, and the list if it is then empty.
+func removeCall[K comparable](lists map[K][]*call, key K, k *call) {
+	lists[key] = slices.DeleteFunc(lists[key], func(other *call) bool { return other == k })
+	if len(lists[key]) == 0 {
+		delete(lists, key)
+	}
 }
 
 // clearInFlightLocked removes a call from the stream's requests in flight, which makes room for the
@@ -363,28 +402,4 @@ func (c *Client) abandon(k *call) bool {
 		c.finishLocked(k, ErrCancelled) // the call waits to be sent, and the client does not send finished calls
 	}
 	return true
-}
-
-// releaseAbandonedLocked finishes an abandoned call and releases whatever it may have acquired.
-func (c *Client) releaseAbandonedLocked(k *call) {
-	c.finishLocked(k, ErrCancelled)
-	c.undoAcquireLocked(k)
-}
-
-// undoAcquireLocked releases, in the background, whatever a finished call may have acquired. The service finds
-// the hold or waiter by the call's request id or, for an ENTER, the participant by its id.
-func (c *Client) undoAcquireLocked(k *call) {
-	release := &call{session: k.session, abandoned: true, onFinish: func(*wire.Frame, error) {}}
-	release.frame = wire.Frame{Kind: wire.Release, Session: k.frame.Session, Name: k.frame.Name, RequestID: k.frame.RequestID}
-	switch k.frame.Kind {
-	case wire.AcquirePermits, wire.EnqueuePermits:
-		release.frame.Kind = wire.ReleasePermits
-	case wire.AcquireAll:
-		release.frame.Kind, release.frame.Names = wire.ReleaseAll, k.frame.Names
-	case wire.Enter:
-		release.frame = wire.Frame{Kind: wire.Exit, Session: k.frame.Session, Name: k.frame.Name, Participant: k.frame.Participant}
-	}
-	if release.session.phase != sessionEnded {
-		c.startLocked(release)
-	}
 }

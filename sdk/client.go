@@ -32,6 +32,7 @@ type Client struct {
 	delayed        []*call                      // calls that wait for their next retry
 	releasing      map[string][]*call           // background releases without a result, by the name of each lock
 	releaseCount   int                          // number of these calls
+	unconfirmed    []*Hold                      // wait for room in a keepalive; see holdsToConfirmLocked
 	sessions       map[uint64]*Session          // sessions that have not ended, by number
 	byID           map[SessionID]*Session       // open sessions
 	lastSession    uint64                       // counter for Session.number and for the request ids of OPENs

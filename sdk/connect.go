@@ -21,6 +21,7 @@ import (
 const (
 	dialTimeout = 3 * time.Second        // of one round of attempts; see dialRound
 	hedgeDelay  = 250 * time.Millisecond // after which the next endpoint is tried as well
+	briefStream = time.Second            // a stream that fails sooner counts as a failed attempt to connect
 	maxMessage  = 16 << 20               // bytes of one message from a member
 )
 
@@ -32,11 +33,14 @@ var (
 	// errSessionExpired ends the stream, so that its keepalives do not extend a session that the client
 	// already counts as lost.
 	errSessionExpired = errors.New("a session expired before the member renewed it")
+	// errCloseFailed ends the stream for the same reason, so that the session expires.
+	errCloseFailed = errors.New("the member did not close a session")
 )
 
 // connectLoop keeps the client connected until the client ends.
 func (c *Client) connectLoop() {
 	at := rand.IntN(len(c.endpoints))
+	brief := 0 // number of streams in a row that have failed within briefStream
 	for {
 		st, i := c.connect(at)
 		if st == nil {
@@ -44,6 +48,7 @@ func (c *Client) connectLoop() {
 		}
 		c.cfg.log.Info("connected", "endpoint", st.endpoint)
 		c.onConnect(st)
+		began := c.cfg.clock()
 		c.serveStream(st)
 		c.onDisconnect(st)
 		if c.ctx.Err() != nil {
@@ -54,8 +59,25 @@ func (c *Client) connectLoop() {
 		} else {
 			c.cfg.log.Warn("stream failed, connecting to another member", "endpoint", st.endpoint, "err", st.err)
 		}
+		brief++
+		if c.cfg.clock()-began >= briefStream {
+			brief = 0
+		}
+		// Each stream costs a commit for each session. So after one brief stream for each endpoint, the client pauses.
+		if extra := brief - len(c.endpoints); extra > 0 && !c.pauseBeforeDial(extra-1) {
+			return
+		}
 		at = i + 1
 	}
+}
+
+// pauseBeforeDial sleeps for a time that doubles with each earlier failure. It returns false if the client ends first.
+func (c *Client) pauseBeforeDial(failures int) bool {
+	pause := c.cfg.redialMin
+	for ; failures > 0 && pause < c.cfg.redialMax; failures-- {
+		pause = min(2*pause, c.cfg.redialMax)
+	}
+	return c.sleep(pause/2 + rand.N(pause/2+1))
 }
 
 // serveStream runs the stream's reader and writer until the stream fails.
@@ -75,8 +97,8 @@ func (c *Client) serveStream(st *stream) {
 // connect dials until a member answers, beginning with the endpoint whose index is at. It returns the stream
 // and the index of its endpoint, or nil if the client ends first.
 func (c *Client) connect(at int) (*stream, int) {
-	pause, rejections := c.cfg.redialMin, 0
-	for {
+	rejections := 0
+	for failures := 0; ; failures++ {
 		if st, i := c.dialRound(at); st != nil {
 			return st, i
 		}
@@ -85,10 +107,9 @@ func (c *Client) connect(at int) (*stream, int) {
 		} else if rejections++; rejections >= maxRejections {
 			c.reportRejection(err)
 		}
-		if !c.sleep(pause/2 + rand.N(pause/2+1)) {
+		if !c.pauseBeforeDial(failures) {
 			return nil, 0
 		}
-		pause = min(2*pause, c.cfg.redialMax)
 	}
 }
 

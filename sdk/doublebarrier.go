@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -27,6 +28,7 @@ type DoubleBarrier struct {
 type participation struct {
 	session *Session
 	id      string
+	leaving atomic.Bool // Leave was called
 }
 
 // DoubleBarrier returns the double barrier called name, which opens for n participants. The participant will
@@ -81,6 +83,10 @@ func (b *DoubleBarrier) enter(ctx context.Context) error {
 	}
 	b.client.mu.Lock()
 	defer b.client.mu.Unlock()
+	if p.leaving.Load() { // the EXIT may have overtaken the ENTER
+		b.client.undoAcquireLocked(k)
+		return fmt.Errorf("the participant has left meanwhile: %w", ErrNotHeld)
+	}
 	s.cleanup.inDoubleBarrier = true // see closeLostSessionLocked
 	return nil
 }
@@ -100,6 +106,7 @@ func (b *DoubleBarrier) leave(ctx context.Context) error {
 	if p == nil {
 		return fmt.Errorf("the participant has not entered: %w", ErrNotHeld)
 	}
+	p.leaving.Store(true)
 	k := newCall(p.session, wire.Frame{Kind: wire.Exit, Name: b.name, Participant: p.id, WaitMS: -1})
 	_, err := b.client.sendAndWait(ctx, k) // even if ctx has ended: the participant must leave
 	b.forget(p)

@@ -349,13 +349,19 @@ func (s *fakeStream) executeLocked(f *wire.Frame) *wire.Frame {
 		if f.TTLMS > 0 {
 			c.raised[f.Sessions[0]] = time.Duration(f.TTLMS) * time.Millisecond
 		}
-		return &wire.Frame{TTLMS: f.TTLMS}
+		ended := slices.DeleteFunc(slices.Clone(f.Holds), func(h wire.HoldID) bool {
+			return slices.ContainsFunc(c.queues[h.Name], func(p *fakeWaiter) bool { return p.token == h.Token })
+		})
+		return &wire.Frame{TTLMS: f.TTLMS, Holds: ended}
 	case wire.Acquire, wire.Enqueue:
 		return s.acquireLocked(f)
 	case wire.Await:
 		return s.awaitLocked(f)
 	case wire.Release:
 		return s.releaseLocked(f)
+	case wire.Leave:
+		token, _ := strconv.ParseInt(f.Ticket, 10, 64)
+		return s.releaseLocked(&wire.Frame{Session: f.Session, Name: f.Name, Token: token})
 	case wire.Cancel:
 		for name, q := range c.queues {
 			for i, p := range q {
@@ -400,7 +406,11 @@ func (s *fakeStream) acquireLocked(f *wire.Frame) *wire.Frame {
 	if p := c.queues[f.Name][i]; i > 0 && f.Kind == wire.Enqueue {
 		return &wire.Frame{State: wire.Waits, Token: p.token, Position: int64(i), Ticket: strconv.FormatInt(p.token, 10)}
 	}
-	return s.waitLocked(f, c.queues[f.Name], i)
+	answer := s.waitLocked(f, c.queues[f.Name], i)
+	if f.Kind == wire.Enqueue {
+		answer.Ticket = strconv.FormatInt(answer.Token, 10)
+	}
+	return answer
 }
 
 func (s *fakeStream) awaitLocked(f *wire.Frame) *wire.Frame {
@@ -430,7 +440,7 @@ func (s *fakeStream) releaseLocked(f *wire.Frame) *wire.Frame {
 	for i, p := range c.queues[f.Name] {
 		if f.Force && (f.Token == 0 || f.Token == p.token) || p.session == f.Session && (f.Token == p.token || f.RequestID != "" && f.RequestID == p.requestID) {
 			c.removeLocked(f.Name, i)
-			return &wire.Frame{Token: p.token}
+			return &wire.Frame{Name: f.Name, Token: p.token}
 		}
 	}
 	return &wire.Frame{Code: wire.CodeNotHeld}

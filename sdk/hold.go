@@ -24,6 +24,7 @@ type Hold struct {
 	programDone      atomic.Bool    // the program has finished with the hold, lost or not
 	stateChanged     chan struct{}  // wakes watch when the state may have changed; nil: watch does not run
 	permits          int            // of a semaphore; 0: the hold is a lock
+	adopted          bool           // Adopt has created it
 	reentrant        *reentrantLock // nil: not a reentrant lock
 	lockCount        int            // calls of Lock without their Unlock; guarded by reentrant.mu
 	handOverRequests chan Contender // delivers the candidates of Term.Asked; nil: the hold is not a term
@@ -135,7 +136,7 @@ func (h *Hold) Unlock(ctx context.Context) error {
 		return annotate("unlock", h.name, err)
 	}
 	h.end(annotate("lock", h.name, ErrReleased))
-	if p := h.phase.Load(); p == phaseReleased || p == phaseLost {
+	if p := h.phase.Load(); p == phaseReleased || p == phaseLost || h.isOrphaned() {
 		return annotate("unlock", h.name, ErrNotHeld)
 	}
 	return annotate("unlock", h.name, h.session.client.release(ctx, h))

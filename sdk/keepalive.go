@@ -167,7 +167,7 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 		return
 	}
 	st.keepAlivePending = true
-	k := newCall(nil, wire.Frame{Kind: wire.Touch, PausedMS: c.paused.Milliseconds()})
+	k := newCall(nil, wire.Frame{Kind: wire.Touch, PausedMS: c.paused.Milliseconds(), Holds: c.holdsToConfirmLocked(now)})
 	k.renewal = true
 	k.onFinish = func(answer *wire.Frame, err error) { c.handleKeepAliveLocked(st, k, answer, err) }
 	c.startRenewalLocked(k)
@@ -199,6 +199,7 @@ func (c *Client) handleKeepAliveLocked(st *stream, k *call, answer *wire.Frame, 
 			c.endSessionLocked(s, &LostError{Session: s.ID(), Whole: true, Cause: Cause(lost.Cause)})
 		}
 	}
+	c.handleEndedHoldsLocked(answer.Holds)
 	for _, s := range c.sessions {
 		if s.phase == sessionAttached && s.attached < k.lastSent && !s.checkingRelease {
 			c.renewLocked(s, k.lastSent)

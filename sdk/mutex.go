@@ -31,7 +31,8 @@ func (m *Mutex) Name() string { return m.name }
 // Lock blocks until the lock is held or ctx ends. If ctx ends first, Lock leaves the queue and returns ctx's
 // cause. If the service has granted the lock by then, the client releases it in the background.
 //
-// A waiter keeps its place in the queue through reconnects and leader changes, as long as its session lives. If the
+// A waiter keeps its place in the queue through reconnects and leader changes. If its member sees the connection close
+// and the client is not back within two seconds, the waiter counts as dead, and Lock queues again at the end. If the
 // client's default session (see [Client.Session]) is lost, Lock opens a new one and queues again at the
 // end. If the Mutex is from [Session.Mutex] and its session is lost, the error matches [ErrSessionLost]. If
 // the client or the session is closed during the wait, it matches [ErrReleased]. Other errors are [*InputError],

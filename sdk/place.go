@@ -12,7 +12,8 @@ import (
 // answer is the hold. Otherwise the call continues with AWAIT.
 //
 // All steps have the same id and request id, and at most one is in flight. The client must remove the waiter itself if
-// the call ends without a hold.
+// the call ends without a hold. All steps are marked as transient, so that the member removes the waiter if the client
+// does not come back soon after a break. If the client is later, it queues again.
 type step uint8
 
 const (
@@ -51,7 +52,8 @@ func (k *call) queueOn(st *stream) (size int) {
 		f.Kind, f.WaitMS = k.kind(), 0
 		return st.queueFrame(&f)
 	case awaiting:
-		return st.queueFrame(&wire.Frame{Kind: wire.Await, ID: k.frame.ID, Ticket: k.place, WaitMS: -1})
+		f := wire.Frame{Kind: wire.Await, ID: k.frame.ID, Ticket: k.place, WaitMS: -1, RequestID: k.frame.RequestID, Transient: true}
+		return st.queueFrame(&f)
 	}
 	return st.queueFrame(&k.frame)
 }

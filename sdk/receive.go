@@ -122,9 +122,6 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 		c.finishLocked(k, err)
 	case k.abandoned && k.acquires() && (isTemporary(err) || errors.Is(err, ErrCancelled) || errors.Is(err, ErrSessionMoved)):
 		c.releaseAbandonedLocked(k) // it may have acquired something before the error
-	case k.frame.Kind == wire.AcquireAll && errors.Is(err, ErrNotHeld): // one lock was lost; the request may have others
-		c.finishLocked(k, err)
-		c.undoAcquireLocked(k)
 	case isTemporary(err), k.releases() && errors.Is(err, ErrCancelled): // the participant of a cancelled EXIT may not have left
 		if k.renewal {
 			st.pendingRenewals++ // the call is sent again, and needs another answer
@@ -149,11 +146,8 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 		c.handleSessionLostLocked(k.session, cause)
 	case k.step == awaiting && errors.Is(err, ErrNoTicket): // the waiter was removed while the client was away
 		c.continueLocked(k, enqueuing)
-	case k.step != single && k.sends > 1: // an earlier ENQUEUE may have left a waiter, which no member removes
-		c.finishLocked(k, err)
-		c.undoAcquireLocked(k)
 	default:
-		c.finishLocked(k, err)
+		c.failLocked(k, err)
 	}
 }
 
@@ -196,13 +190,16 @@ func (c *Client) handleOKLocked(k *call, f *wire.Frame) {
 	case k.frame.Kind == wire.AcquireAll:
 		c.handleAllGrantedLocked(k, f)
 		return
+	case k.adopts != nil:
+		c.handleAdoptionLocked(k, f)
+		return
+	case k.withdraws:
+		c.handleWithdrawnLocked(k.session, f)
 	case k.step == enqueuing && f.State != wire.Held:
 		c.handleEnqueuedLocked(k, f.Ticket)
 		return
 	case !k.abandoned && k.cfg != nil && f.State == wire.Held && !k.enqueues():
-		var err error
-		k.hold, err = c.newHoldLocked(k, &Hold{name: k.frame.Name, token: Token(f.Token), since: timeFromMillis(f.SinceMS), permits: int(f.Permits)})
-		c.finishLocked(k, err)
+		c.finishLocked(k, c.handleGrantLocked(k, f))
 		return
 	}
 	if !k.releases() { // callers of releases need only the error
@@ -210,6 +207,20 @@ func (c *Client) handleOKLocked(k *call, f *wire.Frame) {
 		k.answer = &answer
 	}
 	c.finishLocked(k, nil)
+}
+
+// handleGrantLocked sets k.hold, or returns why the hold has ended.
+func (c *Client) handleGrantLocked(k *call, f *wire.Frame) (err error) {
+	if k.ticket != nil {
+		if k.hold, err = k.ticket.resultLocked(); k.hold != nil || err != nil {
+			return err
+		}
+	}
+	k.hold, err = c.newHoldLocked(k, &Hold{name: k.frame.Name, token: Token(f.Token), since: timeFromMillis(f.SinceMS), permits: int(f.Permits)})
+	if k.ticket != nil && err == nil {
+		k.ticket.hold = k.hold
+	}
+	return err
 }
 
 // handleWaitingLocked reports the progress of a wait. Only the latest report is kept.

@@ -62,7 +62,7 @@ func (c *Client) finishRelease(h *Hold, err error, repeated bool) error {
 	}
 	h.phase.CompareAndSwap(phaseReleasing, outcome) // no effect if the session has ended since: that state is final
 	c.mu.Lock()
-	delete(h.session.holds, h.key())
+	c.forgetHoldLocked(h)
 	c.mu.Unlock()
 	h.notifyState()
 	return err

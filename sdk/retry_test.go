@@ -137,7 +137,6 @@ func TestTemporaryErrorsAreRetried(t *testing.T) {
 
 func TestCancelledLockLeavesNothingBehind(t *testing.T) {
 	cause := errors.New("cancelled by the test")
-	breaks := 3 // not for ever: the client reconnects at once, so the test's clock would stand still
 	cases := []struct {
 		name  string
 		after func(s *fakeStream, r *wire.Frame) bool
@@ -145,12 +144,10 @@ func TestCancelledLockLeavesNothingBehind(t *testing.T) {
 		{"while it waits", nil},
 		{"before the answer", func(_ *fakeStream, r *wire.Frame) bool { return r.Kind != wire.Enqueue }},
 		{"when the stream breaks", func(s *fakeStream, r *wire.Frame) bool {
-			if r.Kind != wire.Release || breaks == 0 {
-				return true
+			if r.Kind == wire.Release {
+				s.breakLocked()
 			}
-			breaks--
-			s.breakLocked()
-			return false
+			return true
 		}},
 	}
 	for _, tc := range cases {

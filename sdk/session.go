@@ -35,6 +35,9 @@ type Session struct {
 	awaitingAttach  []*call            // calls that wait until the session is attached
 	pendingAcquires int                // running requests that may result in a hold
 	holds           map[holdKey]*Hold
+	adoptions       map[holdKey][]*call // running calls of Adopt
+	withdrawals     map[string]int      // by name, the number of running calls that withdraw
+	confirmed       time.Duration       // when its holds last had their turn to be confirmed, by the client's clock
 	reentrantLocks  map[reentrantKey]*reentrantLock
 	earlyLosses     map[holdKey]*LostError // losses that arrived before the grant of their hold
 	earlyHandOvers  map[holdKey]Contender  // requests to hand over that arrived before the grant of their term

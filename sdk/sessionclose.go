@@ -156,12 +156,7 @@ func (c *Client) checkReleaseLocked(h *Hold, delay time.Duration) {
 			}
 		}
 	}
-	c.registerLocked(k)
-	if delay > 0 {
-		c.retryLaterLocked(k, delay)
-	} else {
-		c.routeLocked(k)
-	}
+	c.startAfterLocked(k, delay)
 }
 
 // closeSessions closes several sessions at once. It waits until it has the results of all, or ctx ends.

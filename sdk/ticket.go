@@ -19,9 +19,11 @@ type Ticket struct {
 	text     string // the service's id for this place in the queue
 	token    Token
 	position atomic.Int64
-	expected atomic.Int64         // a time.Duration
-	hold     atomic.Pointer[Hold] // the last result of Wait; nil: none
-	left     atomic.Bool          // Leave was called
+	expected atomic.Int64 // a time.Duration
+
+	// Guarded by Client.mu.
+	hold *Hold // the last result of Wait; nil: none
+	left bool  // Leave was called
 }
 
 // Name returns the lock's name.
@@ -41,38 +43,75 @@ func (t *Ticket) ExpectedWait() time.Duration { return time.Duration(t.expected.
 
 // Wait blocks until the ticket has the lock or ctx ends. If ctx ends first, it returns ctx's cause, and the
 // ticket remains in the queue: Wait may be called again. The error matches [ErrNoTicket] or [ErrLost] if the
-// ticket is no longer in the queue.
+// ticket is no longer in the queue. A ticket has one hold: Wait returns it again until its release begins.
 func (t *Ticket) Wait(ctx context.Context) (*Hold, error) {
-	// The name is for the hold. The service needs only the ticket.
-	k := newCall(t.session, wire.Frame{Kind: wire.Await, Name: t.mutex.name, Ticket: t.text, WaitMS: -1})
-	k.cfg, k.ticket = t.mutex.cfg, t
-	err := t.mutex.client.requestHold(ctx, k)
-	if err == nil {
-		if t.hold.Store(k.hold); !t.left.Load() {
-			return t.mutex.remember(k.hold), nil
-		}
-		k.hold.endAndRelease(ErrReleased) // Leave was called meanwhile, and may not have seen the hold
-		err = ErrNoTicket
-	}
+	h, err := t.wait(ctx)
 	if errors.Is(err, ErrNotHeld) { // Leave was called during the wait
 		err = fmt.Errorf("%w: %w", ErrNoTicket, err)
 	}
-	return nil, annotate("wait for", t.mutex.name, err)
+	if err != nil {
+		return nil, annotate("wait for", t.mutex.name, err)
+	}
+	return t.mutex.remember(h), nil
+}
+
+func (t *Ticket) wait(ctx context.Context) (*Hold, error) {
+	c := t.mutex.client
+	c.mu.Lock()
+	h, err := t.resultLocked()
+	c.mu.Unlock()
+	if h != nil || err != nil {
+		return h, err
+	}
+	// The name is for the hold. The service needs only the ticket.
+	k := newCall(t.session, wire.Frame{Kind: wire.Await, Name: t.mutex.name, Ticket: t.text, WaitMS: -1})
+	k.cfg, k.ticket = t.mutex.cfg, t
+	if err := c.requestHold(ctx, k); err != nil {
+		return nil, err
+	}
+	return k.hold, nil
+}
+
+// resultLocked returns the result of a wait if the client knows it, and otherwise nil twice. The service's answer
+// would not do: an AWAIT can overtake the release.
+func (t *Ticket) resultLocked() (*Hold, error) {
+	if err := t.session.Err(); err != nil {
+		return nil, err
+	}
+	switch h := t.hold; {
+	case t.left:
+		return nil, ErrNoTicket
+	case h == nil || h.isOrphaned():
+		return nil, nil
+	case h.endCause() == nil:
+		return h, nil
+	case errors.Is(h.endCause(), ErrLost):
+		return nil, h.endCause()
+	}
+	return nil, ErrNoTicket
 }
 
 // Leave leaves the queue, or releases the lock if the ticket has it, like [Hold.Unlock]. It blocks until the service has
 // answered or ctx ends. If ctx ends first, the error matches [ErrUncertain]. Leave is safe to repeat. If an earlier call
 // succeeded, it returns nil, or an error that matches [ErrNoTicket] if the service no longer remembers the ticket.
 func (t *Ticket) Leave(ctx context.Context) error {
-	t.left.Store(true)
-	if h := t.hold.Load(); h != nil && h.Err() == nil {
+	c := t.mutex.client
+	c.mu.Lock()
+	t.left = true
+	h := t.hold
+	if h == nil || h.isOrphaned() {
+		h = t.session.holds[holdKey{t.mutex.name, t.token}] // the program may have adopted it
+	}
+	c.mu.Unlock()
+	if h != nil && h.Err() == nil {
 		return h.Unlock(ctx)
 	}
-	return annotate("leave the queue of", t.mutex.name, t.mutex.client.leaveQueue(ctx, t))
+	return annotate("leave the queue of", t.mutex.name, c.leaveQueue(ctx, t))
 }
 
 func (c *Client) leaveQueue(ctx context.Context, t *Ticket) error {
-	k := newCall(t.session, wire.Frame{Kind: wire.Leave, Ticket: t.text})
+	k := newCall(t.session, wire.Frame{Kind: wire.Leave, Name: t.mutex.name, Ticket: t.text})
+	k.withdraws = true
 	if err := c.submit(k); err != nil {
 		return err
 	}

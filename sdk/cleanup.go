@@ -1,0 +1,77 @@
+package sdk
+
+import (
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+// A call that fails must leave no hold and no waiter behind: the keepalives would keep them for ever. The error of one
+// attempt does not show what other attempts have done, so the client releases by the call's request id.
+
+// failLocked finishes a call with an error, and cleans up after it.
+func (c *Client) failLocked(k *call, err error) {
+	c.finishLocked(k, err)
+	switch {
+	case k.acquires() && (k.sends > 1 || !isRefusal(err)):
+		c.undoAcquireLocked(k)
+	case k.frame.Kind == wire.Close:
+		if k.session != nil && c.stream != nil {
+			c.stream.fail(errCloseFailed)
+		}
+	case k.releases() && isPostponed(err):
+		again := k.frame
+		again.WaitMS = 0
+		c.cleanUpLocked(k.session, again, maxRetryDelay)
+	}
+}
+
+// isRefusal reports whether the error of an attempt to acquire means that this attempt is in no queue.
+func isRefusal(err error) bool {
+	return matchesAny(err, ErrHeld, ErrNoPermits, ErrBarrierClosed, ErrDeadlock,
+		ErrInput, ErrTooLarge, ErrNotPermitted, ErrUnsupported, ErrTooManyWaiters, ErrTooManyParticipants)
+}
+
+// isPostponed reports whether a release that has failed with err can succeed later, when the account has its rights
+// again or the member has room.
+func isPostponed(err error) bool { return matchesAny(err, ErrNotPermitted, ErrTooManyWaits) }
+
+// releaseAbandonedLocked finishes an abandoned call and releases whatever it may have acquired.
+func (c *Client) releaseAbandonedLocked(k *call) {
+	c.finishLocked(k, ErrCancelled)
+	c.undoAcquireLocked(k)
+}
+
+// undoAcquireLocked releases, in the background, whatever a finished call may have acquired. The service finds
+// the hold or waiter by the call's request id or, for an ENTER, the participant by its id.
+func (c *Client) undoAcquireLocked(k *call) {
+	f := wire.Frame{Kind: wire.Release, Name: k.frame.Name, RequestID: k.frame.RequestID}
+	switch k.frame.Kind {
+	case wire.AcquirePermits, wire.EnqueuePermits:
+		f.Kind = wire.ReleasePermits
+	case wire.AcquireAll:
+		f.Kind, f.Names = wire.ReleaseAll, k.frame.Names
+	case wire.Enter:
+		f = wire.Frame{Kind: wire.Exit, Name: k.frame.Name, Participant: k.frame.Participant}
+	}
+	c.cleanUpLocked(k.session, f, 0)
+}
+
+// cleanUpLocked sends a release for which no caller waits, after a delay.
+func (c *Client) cleanUpLocked(s *Session, f wire.Frame, delay time.Duration) {
+	if s.phase == sessionEnded {
+		return
+	}
+	k := newCall(s, f)
+	k.abandoned, k.withdraws, k.onFinish = true, true, func(*wire.Frame, error) {}
+	c.startAfterLocked(k, delay)
+}
+
+func (s *Session) countWithdrawals(names []string, delta int) {
+	for _, name := range names {
+		s.withdrawals[name] += delta
+		if s.withdrawals[name] == 0 {
+			delete(s.withdrawals, name)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package sdk
+
+import (
+	"errors"
+	"log/slog"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+func TestUnreportedLossEndsTheHoldWithinOneTTL(t *testing.T) {
+	for after := time.Duration(0); after <= 2*fakeTTL; after += fakeTTL / 7 {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(fakeTTL)
+			var log strings.Builder
+			c := f.client(t, WithLogger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))))
+			kept, lost := lock(t, c.Mutex("kept")), lock(t, c.Mutex("lost"))
+			time.Sleep(after)
+			f.forceRelease("lost", false)
+			time.Sleep(fakeTTL * 5 / 6)
+			synctest.Wait()
+			if e, ok := errors.AsType[*LostError](lost.Err()); !ok || e.Cause != CauseUnknown {
+				t.Errorf("a loss after %v: Err() = %v; want the cause unknown", after, lost.Err())
+			}
+			wantState(t, kept, Held)
+			if n := strings.Count(log.String(), "lock=lost"); n != 1 {
+				t.Errorf("%d errors name the lock; want 1:\n%s", n, &log)
+			}
+		})
+	}
+}
+
+func TestKeepAlivesConfirmManyHoldsInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		f.maxFrame = 8 << 10
+		confirmed := map[string]bool{}
+		f.afterRequest = func(_ *fakeStream, r *wire.Frame) bool {
+			if size := len(wire.AppendFrame(nil, r)); size > int(f.maxFrame)/2 {
+				t.Errorf("a request has %d bytes", size)
+			}
+			for _, h := range r.Holds {
+				confirmed[h.Name] = true
+			}
+			return true
+		}
+		c := f.client(t)
+		const holds = 500
+		for i := range holds {
+			lock(t, c.Mutex(strconv.Itoa(i)))
+		}
+		time.Sleep(5 * fakeTTL)
+		f.locked(func() {
+			if len(confirmed) != holds {
+				t.Errorf("the client has asked about %d holds; want %d", len(confirmed), holds)
+			}
+		})
+	})
+}
+
+func TestCutQueueProvesALossOnlyIfItReachesAWaiter(t *testing.T) {
+	h := &Hold{session: &Session{}, token: 7}
+	reader, waiter := wire.Contender{Token: 1, State: wire.Held}, wire.Contender{Token: 2, State: wire.Waits}
+	if !h.mayBeIn(&wire.Frame{Total: 5000, Contenders: []wire.Contender{reader}}) {
+		t.Error("a list that ends among the readers counts as a loss")
+	}
+	if h.mayBeIn(&wire.Frame{Total: 5000, Contenders: []wire.Contender{reader, waiter}}) {
+		t.Error("a list with all holders does not count as a loss")
+	}
+}
