@@ -4,23 +4,22 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// endedHolds returns those of a keepalive's holds that have ended for certain. It ignores the holds of sessions that
-// are not attached to this stream. If the member has reported the end of such a hold, the report is already queued.
+// endedHolds returns those of a keepalive's holds that have ended for certain. If the member has reported such an
+// end, the report is already queued. A session that has ended is no longer attached, so its holds need the right to read.
 func (s *stream) endedHolds(holds []wire.HoldID) (ended []wire.HoldID) {
 	locker, ok := s.server.cfg.Service.Locks.(*lock.Locker)
 	if !ok || len(holds) == 0 {
 		return nil
 	}
 	own := make([]lock.HoldID, 0, len(holds))
-	s.mu.Lock()
 	for _, h := range holds {
-		if _, attached := s.sessions[lease.ID(h.Session)]; attached {
+		if _, err := s.generation(h.Session); err == nil || s.server.cfg.Service.Accounts.Allows(s.client, znode.Viewer, h.Name) {
 			own = append(own, lock.HoldID{Session: lease.ID(h.Session), Name: h.Name, Token: lock.Token(h.Token)})
 		}
 	}
-	s.mu.Unlock()
 	for _, h := range locker.EndedAmong(own) {
 		ended = append(ended, wire.HoldID{Session: uint64(h.Session), Name: h.Name, Token: int64(h.Token)})
 	}

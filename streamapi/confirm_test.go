@@ -29,7 +29,6 @@ func TestKeepAliveReportsTheHoldsThatHaveEnded(t *testing.T) {
 		take(permit),
 		downgraded,
 		{Session: session, Name: "later", Token: 1 << 52},
-		{Session: otherSession, Name: "of another stream", Token: 1},
 		{Session: session, Name: "//", Token: 1},
 	}
 	ended := []wire.HoldID{take(wire.Frame{Kind: wire.Acquire, Name: "b"}), take(permit)}
@@ -37,6 +36,9 @@ func TestKeepAliveReportsTheHoldsThatHaveEnded(t *testing.T) {
 	other.mustOK(wire.Frame{Kind: wire.ReleasePermits, Name: "pool", Token: ended[1].Token, Force: true})
 	next := other.mustOK(wire.Frame{Kind: wire.Acquire, Session: otherSession, Name: "b"})
 	ended = append(ended, wire.HoldID{Session: session, Name: "b", Token: next.Token})
+	closed := p.mustOK(wire.Frame{Kind: wire.Open}).Session
+	ended = append(ended, wire.HoldID{Session: closed, Name: "c", Token: p.mustOK(wire.Frame{Kind: wire.Acquire, Session: closed, Name: "c"}).Token})
+	p.mustOK(wire.Frame{Kind: wire.Close, Session: closed})
 	if got := p.mustOK(wire.Frame{Kind: wire.Touch, Holds: slices.Concat(unproven, ended)}).Holds; !slices.Equal(got, ended) {
 		t.Errorf("ended: %+v; want %+v", got, ended)
 	}
