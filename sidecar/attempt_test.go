@@ -12,7 +12,9 @@ import (
 
 // startSidecarBehind starts a sidecar whose requests that end with action pass through handle. Its other requests reach
 // the member directly.
-func startSidecarBehind(t *testing.T, action string, handle func(w http.ResponseWriter, r *http.Request, member http.Handler)) string {
+func startSidecarBehind(t *testing.T, action string, handle func(w http.ResponseWriter, r *http.Request, member http.Handler),
+	tweaks ...func(*Config),
+) string {
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
 	m := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -23,7 +25,7 @@ func startSidecarBehind(t *testing.T, action string, handle func(w http.Response
 		}
 	}))
 	t.Cleanup(m.Close)
-	return startSidecar(t, func(c *Config) { c.Endpoints = []string{m.URL} }).appURL
+	return startSidecar(t, append(tweaks, func(c *Config) { c.Endpoints = []string{m.URL} })...).appURL
 }
 
 func TestLateAttemptOfTheSidecarAcquiresNothing(t *testing.T) {

@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -19,8 +20,9 @@ type holdKey struct {
 
 // A trackedHold is a hold that a request has acquired, with the SDK's hold that watches it.
 type trackedHold struct {
-	kind Kind
-	hold *sdk.Hold
+	kind     Kind
+	hold     *sdk.Hold
+	released *atomic.Bool // a response has shown that the application has released it
 }
 
 // requestHolds tracks the holds (locks, leadership, permits) that requests of the application have acquired. It
@@ -31,11 +33,12 @@ type requestHolds struct {
 
 	mu         sync.Mutex
 	tracked    map[holdKey]trackedHold
-	candidates map[string]holdKey // the session's candidates and leaders, by ticket; see kindOfHold
+	candidates map[string]holdKey     // the session's candidates and leaders, by ticket; see kindOfHold
+	releases   map[chan struct{}]bool // for each running request that may end a hold, a channel that is closed afterwards
 }
 
 func newRequestHolds(s *sidecar) *requestHolds {
-	return &requestHolds{sidecar: s, tracked: map[holdKey]trackedHold{}, candidates: map[string]holdKey{}}
+	return &requestHolds{sidecar: s, tracked: map[holdKey]trackedHold{}, candidates: map[string]holdKey{}, releases: map[chan struct{}]bool{}}
 }
 
 // A holdReport is the part of a member's response that describes holds.
@@ -123,7 +126,16 @@ func (h *requestHolds) track(ctx context.Context, kind Kind, key holdKey, permit
 		h.sidecar.log.Error("too many holds: the application will not be notified if it loses this lock", "name", key.name, "max-holds", h.sidecar.cfg.Limits.MaxHolds)
 		return
 	}
-	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), permits, sdk.OnState(skipFirstHeld(func(hold *sdk.Hold, st sdk.State) { h.onState(kind, key, hold, st) })))
+	released := new(atomic.Bool)
+	onState := func(hold *sdk.Hold, state sdk.State) {
+		if state == sdk.Lost && isMissing(hold) {
+			h.awaitReleases() // the SDK client can find a hold missing before the response to its release arrives
+		}
+		if !released.Load() {
+			h.onState(kind, key, hold, state)
+		}
+	}
+	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), permits, sdk.OnState(skipFirstHeld(onState)))
 	if ctx.Err() != nil {
 		return // the application's run is over, and its session with it
 	}
@@ -134,7 +146,7 @@ func (h *requestHolds) track(ctx context.Context, kind Kind, key holdKey, permit
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if hold.Err() == nil { // else there is nothing left to track
-		h.tracked[key] = trackedHold{kind, hold}
+		h.tracked[key] = trackedHold{kind, hold, released}
 	}
 }
 
@@ -184,6 +196,36 @@ func (h *requestHolds) onState(kind Kind, key holdKey, hold *sdk.Hold, state sdk
 	h.sidecar.notifier.publish(e)
 }
 
+// beginRelease records a request that may end a hold. Call done after update has seen the response.
+func (h *requestHolds) beginRelease() (done func()) {
+	finished := make(chan struct{})
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.releases[finished] = true
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.releases, finished)
+		close(finished)
+	}
+}
+
+// awaitReleases waits for the requests that beginRelease has recorded so far.
+func (h *requestHolds) awaitReleases() {
+	h.mu.Lock()
+	running := slices.Collect(maps.Keys(h.releases))
+	h.mu.Unlock()
+	for _, finished := range running {
+		<-finished
+	}
+}
+
+// isMissing reports whether a hold has ended because the cluster no longer has it, without a report of a loss.
+func isMissing(hold *sdk.Hold) bool {
+	lost, ok := errors.AsType[*sdk.LostError](hold.Err())
+	return ok && lost.Cause == sdk.CauseUnknown
+}
+
 func (h *requestHolds) remove(key holdKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -197,6 +239,7 @@ func (h *requestHolds) untrack(key holdKey) {
 	h.removeLocked(key)
 	h.mu.Unlock()
 	if known {
+		t.released.Store(true)
 		t.hold.Orphan() // ends the watch without another release
 	}
 }

@@ -93,6 +93,9 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		ticket = ""
 	}
 	onSuccess := func(body []byte) { run.holds.update(run.ctx, kind, ticket, body, session) }
+	if mayRelease(r.Method, path) {
+		defer run.holds.beginRelease()()
+	}
 	if p.undo == nil {
 		s.forward(ctx, w, p, onSuccess)
 		return
@@ -131,8 +134,19 @@ type forwardResult struct {
 	err  error
 }
 
-// forwardAcquire forwards a request that acquires something. If the application disconnects or no member has
-// answered, forwardAcquire undoes the request: it withdraws a waiter, or releases the hold that was granted.
+// mayHaveAcquired reports whether a request that has failed may have left a hold or a waiter behind. The error of one
+// attempt does not show what other attempts have done.
+func (p *proxyRequest) mayHaveAcquired(result forwardResult) bool {
+	return result.err != nil || isUnsettled(result.resp) || result.resp.status >= http.StatusBadRequest && p.attempts > 1
+}
+
+// isUnsettled reports whether a response says that the member could not complete the request.
+func isUnsettled(resp *memberResponse) bool {
+	return resp.status == http.StatusTooManyRequests || resp.status >= http.StatusInternalServerError
+}
+
+// forwardAcquire forwards a request that acquires something. If the application disconnects or the request
+// fails, forwardAcquire undoes the request: it withdraws a waiter, or releases the hold that was granted.
 func (s *sidecar) forwardAcquire(ctx context.Context, run *appRun, w http.ResponseWriter, p *proxyRequest, onSuccess func([]byte)) {
 	// Not the request's context, which may end in the middle of an acquisition: the sidecar needs the outcome
 	// to undo the acquisition.
@@ -152,7 +166,7 @@ func (s *sidecar) forwardAcquire(ctx context.Context, run *appRun, w http.Respon
 	// Checked before the response: an application that has received the grant may disconnect and keep the hold.
 	disconnected := ctx.Err() != nil
 	failed := s.writeResponse(w, result.resp, result.err, onSuccess) != nil
-	if failed || disconnected || result.err != nil { // after an error, too, a member may have granted the lock
+	if failed || disconnected || p.mayHaveAcquired(result) {
 		run.wg.Go(func() {
 			for run.currentSession() != nil && !s.undo(run, p, onSuccess) && clock.Sleep(run.ctx, time.Second) {
 			}
@@ -177,16 +191,17 @@ func (s *sidecar) undoUntilAnswered(run *appRun, p *proxyRequest, done <-chan fo
 
 const firstUndoDelay = 10 * time.Millisecond
 
-// undo releases what p has acquired. It returns false if no member has answered.
+// undo releases what p has acquired. It returns false if it must be repeated.
 func (s *sidecar) undo(run *appRun, p *proxyRequest, onSuccess func([]byte)) bool {
 	// Nothing is left to undo after the run: its end closes the session.
 	ctx, cancel := context.WithTimeout(run.ctx, releaseTimeout)
 	defer cancel()
+	defer run.holds.beginRelease()()
 	resp, err := s.sendToMembers(ctx, p.undo)
 	if err == nil && resp.status == http.StatusOK {
 		onSuccess(resp.body)
 	}
-	return err == nil
+	return err == nil && !isUnsettled(resp)
 }
 
 // writeResponse writes a member's response, or an error response if err is not nil. It returns an error only

@@ -22,7 +22,7 @@ type proxyRequest struct {
 	repeatable   bool   // it is safe to send the request twice
 
 	// undo releases the hold that this request acquires. The sidecar sends it if the application disconnects or
-	// no member answers. It is nil if the request acquires nothing or is invalid, or if the application has chosen
+	// the request fails. It is nil if the request acquires nothing or is invalid, or if the application has chosen
 	// the request_id and can therefore repeat the request.
 	undo *proxyRequest
 
@@ -70,6 +70,12 @@ var (
 	repeatableActions = []string{"keepalive", "proclaim", "enter", "leave", "wait", "check"}
 )
 
+// mayRelease reports whether a request may end a hold.
+func mayRelease(method, path string) bool {
+	action := path[strings.LastIndexByte(path, '/')+1:]
+	return method == http.MethodDelete || method == http.MethodPost && (action == "handover" || slices.Contains(releaseActions, action))
+}
+
 // addDefaults adds the parameters that the application has left out: the session; for an acquisition the
 // owner and a request_id, so that it can be repeated; for a release the token, if there is only one hold with
 // that name. A body that is not a JSON object stays unchanged, for the member to reject.
@@ -90,6 +96,9 @@ func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(nam
 		}
 	case action == "enter":
 		add["owner"] = owner
+		if !p.has("request_id") {
+			add["id"] = rand.Text()
+		}
 	case slices.Contains(releaseActions, action):
 		if _, name, ok := strings.Cut(strings.TrimPrefix(dir, "/v1/"), "/"); ok {
 			if token := tokenOf(name); token != 0 {
@@ -106,8 +115,11 @@ func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(nam
 		return // a member rejects requests with both a body and a query
 	}
 	if id, generated := add["request_id"]; generated {
-		p.prepareUndo(session, id, add["names"])
+		p.prepareUndo("request_id", id, add["names"])
 		p.attemptFields = map[string]any{}
+	}
+	if id, generated := add["id"]; generated {
+		p.prepareUndo("id", id, nil)
 	}
 	if action == "enter" && !p.has("request_id") {
 		p.attemptFields = map[string]any{"request_id": rand.Text()}
@@ -128,6 +140,17 @@ func (p *proxyRequest) has(field string) bool {
 	_ = json.Unmarshal(p.body, &given) // the member reports invalid JSON
 	q, _ := url.ParseQuery(p.query)
 	return given[field] != nil || q.Has(field)
+}
+
+// text returns a field of the request's query or body, or "" if it is missing or no string.
+func (p *proxyRequest) text(field string) string {
+	if q, err := url.ParseQuery(p.query); err == nil && q.Has(field) {
+		return q.Get(field)
+	}
+	var given map[string]any
+	_ = json.Unmarshal(p.body, &given) // the member reports invalid JSON
+	text, _ := given[field].(string)
+	return text
 }
 
 // addToQuery adds the missing parameters to the query. It deletes from add those that were already there.
@@ -181,15 +204,11 @@ func (p *proxyRequest) addToBody(add map[string]any) {
 
 // wait returns how long the request asks to wait, for example for a lock.
 func (p *proxyRequest) wait() time.Duration {
-	var given struct{ Wait string }
-	_ = json.Unmarshal(p.body, &given) // the member reports invalid input
-	if q, err := url.ParseQuery(p.query); err == nil && q.Has("wait") {
-		given.Wait = q.Get("wait")
-	}
-	if given.Wait == "forever" {
+	wait := p.text("wait")
+	if wait == "forever" {
 		return time.Hour // the members' default limit
 	}
-	d, _ := time.ParseDuration(given.Wait)
+	d, _ := time.ParseDuration(wait)
 	return d
 }
 
@@ -218,15 +237,18 @@ func dropConflicting(add map[string]any, forced bool, has func(field string) boo
 	}
 }
 
-// prepareUndo sets the request that undoes this one. That request selects the hold by the generated
-// request_id, which is unique. names are the lock names of a request to /v1/multilocks.
-func (p *proxyRequest) prepareUndo(session string, id, names any) {
+// prepareUndo sets the request that undoes this one. That request selects the hold or the participant by the
+// generated id, which is unique, in the field idField. names are the lock names of a request to /v1/multilocks.
+func (p *proxyRequest) prepareUndo(idField string, id, names any) {
 	dir := p.path[:strings.LastIndexByte(p.path, '/')]
 	action := "/release"
-	if strings.HasPrefix(dir, "/v1/elections/") {
+	switch {
+	case strings.HasPrefix(dir, "/v1/elections/"):
 		action = "/resign"
+	case strings.HasPrefix(dir, "/v1/double-barriers/"):
+		action = "/leave"
 	}
-	fields := map[string]any{"session": session, "request_id": id}
+	fields := map[string]any{"session": p.text("session"), idField: id} // the application may name its own session
 	if dir == "/v1/multilocks" {
 		if names == nil {
 			return // invalid: a member accepts names only in the body
@@ -237,7 +259,7 @@ func (p *proxyRequest) prepareUndo(session string, id, names any) {
 	if err != nil {
 		return // cannot happen: names came as JSON
 	}
-	p.undo = &proxyRequest{method: p.method, path: dir + action, body: body, session: session, repeatable: true}
+	p.undo = &proxyRequest{method: p.method, path: dir + action, body: body, session: p.session, repeatable: true}
 }
 
 // allowedOnClaims are the actions that requests may use on the sidecar's own locks and elections (claims).

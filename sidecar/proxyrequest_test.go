@@ -47,7 +47,7 @@ func FuzzAddDefaults(f *testing.F) {
 			}
 			delete(after, key)
 		}
-		allowed := map[string]bool{"session": true, "request_id": true, "owner": true, "token": true, "deadlock": true}
+		allowed := map[string]bool{"session": true, "request_id": true, "id": true, "owner": true, "token": true, "deadlock": true}
 		for key := range after {
 			if !allowed[key] {
 				t.Errorf("%q became %q: unexpected field %s", body, p.body, key)
@@ -65,6 +65,9 @@ func TestUndoRequestNeedsAGeneratedRequestID(t *testing.T) {
 		{"/v1/semaphores/a/enqueue", "", `{"permits":2}`, "/v1/semaphores/a/release"},
 		{"/v1/elections/a/campaign", "", `{}`, "/v1/elections/a/resign"},
 		{"/v1/multilocks/acquire", "", `{"names":["a","b"]}`, "/v1/multilocks/release"},
+		{"/v1/locks/a/acquire", "", `{"session":"mine"}`, "/v1/locks/a/release"},
+		{"/v1/double-barriers/a/enter", "", `{"count":2}`, "/v1/double-barriers/a/leave"},
+		{"/v1/double-barriers/a/enter", "", `{"count":2,"id":"mine"}`, ""},
 		{"/v1/multilocks/acquire", "", ``, ""},
 		{"/v1/locks/a/acquire", "", `{"request_id":"mine"}`, ""},
 		{"/v1/locks/a/acquire", "request_id=mine", ``, ""},
@@ -82,7 +85,7 @@ func TestUndoRequestNeedsAGeneratedRequestID(t *testing.T) {
 			must(0, json.Unmarshal(p.undo.body, &fields))
 			if x.body != "" {
 				must(0, json.Unmarshal(p.body, &asked))
-				for _, key := range []string{"session", "request_id", "names"} {
+				for _, key := range []string{"session", "request_id", "id", "names"} {
 					if !reflect.DeepEqual(fields[key], asked[key]) {
 						t.Errorf("%s %s has the undo request %s", x.path, p.body, p.undo.body)
 					}

@@ -1,0 +1,89 @@
+package sidecar
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// The first attempt takes effect, but its response is lost. The second attempt and the first undo fail.
+func TestFailedRequestIsUndone(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ route, take string }{
+		{"locks", "acquire"},
+		{"elections", "campaign"},
+		{"semaphores", "acquire?limit=1"},
+		{"double-barriers", "enter?count=1"},
+	} {
+		for _, status := range []int{http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusForbidden} {
+			name := testName(t, tt.route+"/"+strings.ReplaceAll(http.StatusText(status), " ", ""))
+			var posts atomic.Int32
+			undone := make(chan int, 1)
+			app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+				if r.Method != http.MethodPost {
+					member.ServeHTTP(w, r)
+					return
+				}
+				response := httptest.NewRecorder()
+				switch posts.Add(1) {
+				case 1:
+					member.ServeHTTP(response, r)
+					w.WriteHeader(http.StatusBadGateway)
+				case 2:
+					w.WriteHeader(status)
+				case 3:
+					w.WriteHeader(http.StatusInternalServerError)
+				default:
+					member.ServeHTTP(response, r)
+					w.WriteHeader(response.Code)
+					undone <- response.Code
+				}
+			})
+			path := "/v1/" + tt.route + "/" + name
+			if resp, _ := send(t.Context(), http.MethodPost, app+path+"/"+tt.take, ""); resp.status != status {
+				t.Errorf("%s: the application gets %d; want %d", path, resp.status, status)
+			}
+			eventually(t, path+" is undone", func() bool { return len(undone) == 1 })
+			if code := <-undone; code != http.StatusOK {
+				t.Errorf("%s: the member answers the undo with %d; want 200", path, code)
+			}
+		}
+	}
+}
+
+// The sidecar's keepalives confirm its holds, and find this one missing while the response to its release is delayed.
+func TestSlowReleaseIsNoLoss(t *testing.T) {
+	t.Parallel()
+	delay, deliver := context.WithCancel(t.Context())
+	defer deliver()
+	app := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		response := httptest.NewRecorder()
+		member.ServeHTTP(response, r)
+		<-delay.Done()
+		w.Write(response.Body.Bytes())
+	}, func(c *Config) { c.TTL = 6 * time.Second })
+	name := testName(t, "lock")
+	events := openStream(t, app+"/events")
+	requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/acquire", "")
+	released := make(chan error, 1)
+	go func() {
+		_, err := send(t.Context(), http.MethodPost, app+"/v1/locks/"+name+"/release", "")
+		released <- err
+	}()
+	eventually(t, "the hold is found missing", func() bool {
+		return !strings.Contains(requestOK(t, http.MethodGet, app+"/state", "").text, `"held"`)
+	})
+	deliver()
+	if err := <-released; err != nil {
+		t.Fatal(err)
+	}
+	next := requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/acquire", "").token()
+	forceRelease(t, name)
+	if e := events.next(t, Lost, name); e.Token != next {
+		t.Errorf("the first loss is %+v; want that of token %d", e, next)
+	}
+}
