@@ -393,11 +393,11 @@ func (c *Client) abandon(k *call) bool {
 		k.frame.WaitMS = 0 // if an EXIT is sent again, it does not wait for the other participants
 	}
 	switch {
-	case k.step == awaiting: // the release also ends the AWAIT
+	case k.step == awaiting, k.acquires() && k.sends > 0 && !k.inFlight: // the release also ends an AWAIT
 		c.releaseAbandonedLocked(k)
 	case k.inFlight && k.mayBlock():
 		c.stream.queueFrame(&wire.Frame{Kind: wire.Cancel, Target: k.frame.ID})
-	case k.inFlight, k.releases(), k.acquires() && k.sends > 0: // continues until it has its result
+	case k.inFlight, k.releases(): // continues until it has its result
 	default:
 		c.finishLocked(k, ErrCancelled) // the call waits to be sent, and the client does not send finished calls
 	}

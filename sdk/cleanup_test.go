@@ -3,6 +3,7 @@ package sdk
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,6 +72,31 @@ func TestFailedCallReleasesWhatItsAttemptsMayHaveAcquired(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestCallThatIsCancelledBetweenItsAttemptsIsNotRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		var kinds []wire.Kind
+		f.reject = func(r *wire.Frame) *wire.Frame {
+			if r.Kind == wire.Campaign || r.Kind == wire.Release {
+				kinds = append(kinds, r.Kind)
+			}
+			if r.Kind == wire.Campaign {
+				return &wire.Frame{Code: wire.CodeUncertain, RetryMS: 4000}
+			}
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		wantError(t, "Campaign", errorOf(f.client(t).Election("x").Campaign(ctx, "v")), context.DeadlineExceeded)
+		time.Sleep(time.Minute)
+		f.locked(func() {
+			if want := []wire.Kind{wire.Campaign, wire.Release}; !slices.Equal(kinds, want) {
+				t.Errorf("the client sends the kinds %v; want %v", kinds, want)
+			}
+		})
+	})
 }
 
 func errorOf[T any](_ T, err error) error { return err }
