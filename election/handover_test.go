@@ -209,3 +209,18 @@ func TestOneShotSessionEndsAfterItsHandOver(t *testing.T) {
 		t.Errorf("the repeated HandOver without a token = %+v, %v", done, err)
 	}
 }
+
+func TestLateAttemptDoesNotCampaignAfterAHandOver(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	r := candidate("e", membertest.OpenSession(t, m), "a", 0)
+	r.RequestID, r.Attempt = "q", 2
+	lead(t, m, r)
+	next := enqueue(t, m, candidate("e", membertest.OpenSession(t, m), "b", 0))
+	if _, err := m.Elections.HandOver(patient(t), election.HandOver{Name: "e", Session: r.Session, Candidate: next.Token}); err != nil {
+		t.Fatal(err)
+	}
+	r.Attempt = 1
+	_, err := m.Elections.Enqueue(patient(t), r)
+	membertest.CheckError(t, "the late attempt", err, znode.ErrRequestEnded)
+}

@@ -90,7 +90,8 @@ type Locker struct {
 	store    *store.Store
 	Stats    Stats
 
-	core *acquire.Core // submits requests, and removes abandoned contenders in the background
+	core   *acquire.Core // submits requests, and removes abandoned contenders in the background
+	pinned pinnedTickets
 
 	mu        sync.Mutex                   // guards the fields below; the apply loop locks the store's tree first, then mu
 	signals   map[string]*grantSignal      // for callers that wait, by the path of their contender

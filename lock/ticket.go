@@ -5,8 +5,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
@@ -111,6 +113,24 @@ func parseTicket(text string) (*attempt.Contender, error) {
 	return a, nil
 }
 
+// pinnedTickets remembers tickets that an enqueue or a wait has recently returned at this member. No withdrawal removes
+// their znodes, so a wait with one of them needs no commit. It has a ticket's hash, at the index of its token.
+type pinnedTickets [1 << 14]atomic.Uint64
+
+func (p *pinnedTickets) add(token Token, ticket string) { p.slot(token).Store(hashOfTicket(ticket)) }
+
+func (p *pinnedTickets) has(token Token, ticket string) bool {
+	return p.slot(token).Load() == hashOfTicket(ticket)
+}
+
+func (p *pinnedTickets) slot(token Token) *atomic.Uint64 { return &p[uint64(token)%uint64(len(p))] }
+
+func hashOfTicket(ticket string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(ticket)) // never fails
+	return h.Sum64()
+}
+
 // Await waits until a ticket's contender holds the lock or its permits, but not longer than wait; a negative
 // wait has no limit. If the time runs out, Await returns a Hold in the state Waiting. The contender stays in the
 // queue then, and also if ctx ends. If the contender is already gone, the error is ErrNoTicket or a
@@ -135,7 +155,7 @@ func (l *Locker) awaitTicket(ctx context.Context, text string, wait time.Duratio
 		return Hold{}, err
 	}
 	a.Parts = append(a.Parts, attempt.Part{Contender: *c})
-	a.Resume()
+	a.Resume(l.pinned.has(Token(c.Token), text))
 	found := false
 	err = l.store.Find(ctx, func(t *znode.Tree, revision int64) bool {
 		a.Revision, found = revision, a.current().Exists(t)

@@ -109,6 +109,9 @@ func (l *Locker) readHolds(a *acquisition, state attempt.State, holds []Hold) (o
 			return false, err
 		}
 		h.Revision, h.Repeated = a.Revision, a.Repeated
+		if a.Ticket {
+			l.pinned.add(h.Token, h.Ticket)
+		}
 		if a.KeepAliveSent != 0 {
 			h.Deadline = lease.Deadline(a.KeepAliveSent, h.TTL)
 		}

@@ -3,6 +3,8 @@ package znode
 import (
 	"slices"
 	"strings"
+
+	"github.com/lockkeeper/lockkeeper/internal/rule"
 )
 
 // MaxMoved is the maximum number of waiters that a lock may have in a hand-over, in which its holder passes it to
@@ -93,6 +95,9 @@ func (b *Batch) handOver(op *Op) Code {
 		}
 	}
 	b.deletedAliases = nil // no ZooKeeper client waits for them
+	if b.Rules.On(rule.RememberHandOvers) {
+		b.rememberRepeated(head.Owner, head.Attempts)
+	}
 	return OK
 }
 

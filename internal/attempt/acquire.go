@@ -103,10 +103,14 @@ func (a *Acquire) Start(ops []znode.Op) {
 	}
 }
 
-// Resume begins an attempt to wait with a ticket. Its one part has the ticket's path and token.
-func (a *Acquire) Resume() {
+// Resume begins an attempt to wait with a ticket. Its one part has the ticket's path and token. pinned says that an
+// enqueue or an earlier wait is known to have returned the ticket, so that no withdrawal removes its znode. A ticket
+// from a keepalive, for example, has no such protection: the wait then writes the znode first.
+func (a *Acquire) Resume(pinned bool) {
 	a.phase, a.Repeatable, a.Ticket = queued, true, true
-	a.Parts[0].joined, a.Parts[0].found = a.Parts[0].Token, true
+	if p := &a.Parts[0]; pinned || a.Rules.Off(rule.JoinWithOtherTickets) {
+		p.joined, p.found = p.Token, true
+	}
 }
 
 func joinsQueue(op *znode.Op) bool {
@@ -144,6 +148,8 @@ func (a *Acquire) Next(t *znode.Tree) Step {
 	switch {
 	case a.cleanup.callerGone:
 		return a.cleanUp(t)
+	case a.verdict == Refused && a.cleanup.removed && a.mustCloseSession(t):
+		return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession})
 	case a.verdict != 0:
 		return Step{State: a.verdict}
 	case a.phase == submitting:
@@ -198,6 +204,9 @@ func (a *Acquire) add(t *znode.Tree) Step {
 // joinOp returns the operation after which the log shows that this attempt uses n.
 func (a *Acquire) joinOp(p *Part, n *znode.Node) znode.Op {
 	op := znode.Op{Kind: znode.OpSetData, Path: n.Path(), Data: n.Data(), Version: n.Stat().Version, Czxid: n.Czxid(), Own: true, Attempt: a.attempt(p)}
+	if a.Tracked && a.Ops == nil && a.Rules.On(rule.WaitStandsForRequest) {
+		inheritRequest(&op.Attempt, n)
+	}
 	p.found = true
 	if p.Entry != "" {
 		entries := Entries(n.Data())
@@ -209,6 +218,19 @@ func (a *Acquire) joinOp(p *Part, n *znode.Node) znode.Op {
 		op.Data = withEntries(n.Data(), entries)
 	}
 	return op
+}
+
+// inheritRequest makes a ticket's wait a further attempt of n's request. The client may have got the ticket while a
+// numbered attempt was on its way, so the session must remember the request when it ends.
+func inheritRequest(wait *znode.Attempt, n *znode.Node) {
+	for _, o := range n.Attempts() {
+		if o.Key == 0 || o.Reentrant != wait.Reentrant || o.Reentrant && o.Key != wait.Key {
+			continue
+		}
+		if wait.Key = o.Key; o.Number > 0 {
+			wait.Number = max(wait.Number, o.Number, 2)
+		}
+	}
 }
 
 // look decides what a request does that has joined its queues.
@@ -231,7 +253,7 @@ func (a *Acquire) look(t *znode.Tree) Step {
 	if waiter != nil && a.timeUp {
 		return a.giveUp(t, waiter)
 	}
-	// A ticket names a znode, and Resume relies on that znode as on one that it has joined itself.
+	// A ticket names a znode, and a pinned Resume relies on that znode as on one that it has joined itself.
 	if waiter == nil || a.Ticket && a.Parts[0].Entry == "" {
 		for i := range a.Parts {
 			if n, _ := t.Get(a.Parts[i].Path); !a.hasJoined(&a.Parts[i], n) {

@@ -30,6 +30,8 @@ var (
 	participant = recipe{kind: attempt.Participant, dirs: []string{"/d"}}
 )
 
+func (r *recipe) hasTickets() bool { return len(r.dirs) == 1 && r.kind != attempt.Participant }
+
 const maxQueue = 3
 
 // A client makes one request after the other. It repeats each until it has an answer, and ignores the answers to
@@ -50,9 +52,11 @@ type request struct {
 	id, uuid, entry string
 	session         znode.SessionID
 	enqueues, tries bool
+	unnamed         bool // it has no request id, so the client cannot repeat it
 	attempts        int32
 
 	ticket   *attempt.Contender  // of a waiter
+	pinned   bool                // an enqueue or a wait has returned the ticket
 	holds    []attempt.Contender // that the client believes to have
 	releases []attempt.Release   // the selectors that remain to be released
 	over     bool                // the client was refused, or its release was answered
@@ -68,10 +72,19 @@ func (c *client) act() {
 		c.begin()
 	case len(r.releases) > 0 && (len(r.holds) == 0 || w.chance(5)):
 		r.release()
+	case len(r.holds) > 0 && len(r.releases) > 0:
+	case len(r.holds) == 1 && w.forced[grant{r.holds[0].Dir, r.holds[0].Token}] && w.chance(20): // the client is notified
+		r.holds = nil
+		r.finish()
+	case len(r.holds) > 0 && w.chance(6):
+		r.beginRelease()
 	case len(r.holds) > 0:
-		if len(r.releases) == 0 && w.chance(6) {
-			r.beginRelease()
+		if w.chance(3) {
+			r.changeHold()
 		}
+	case r.ticket == nil && w.chance(w.odds.findTicket) && r.findTicket():
+	case r.ticket == nil && r.unnamed:
+		r.giveUp()
 	case c.kind != attempt.Participant && !w.wholeRequests && w.chance(w.odds.giveUp):
 		r.giveUp()
 	default:
@@ -84,9 +97,10 @@ func (c *client) begin() {
 	r := &request{client: c, id: c.nextID, session: c.session}
 	if c.nextID = ""; r.id == "" {
 		r.id = fmt.Sprint(len(w.requests) + 1)
+		r.unnamed = !w.numbered && c.hasTickets() && w.chance(w.odds.findTicket)
 	}
 	r.uuid = uuidFor(r.id)
-	r.enqueues = len(c.dirs) == 1 && c.kind != attempt.Participant && w.chance(20)
+	r.enqueues = c.hasTickets() && w.chance(20)
 	r.tries = !r.enqueues && w.chance(15)
 	switch {
 	case c.reentrant:
@@ -143,20 +157,33 @@ func (r *request) ops() (ops []znode.Op) {
 	return ops
 }
 
+// findTicket takes a ticket from a member's tree, as the answer to a keepalive and the notification WAITING do. It returns
+// false if there is none.
+func (r *request) findTicket() bool {
+	c := r.contenders()[0]
+	t := r.w.members[r.w.rand.IntN(len(r.w.members))].tree
+	if !r.hasTickets() || !c.Exists(t) {
+		return false
+	}
+	r.w.logf("request %s finds the ticket %d", r.id, c.Token)
+	r.ticket = &c
+	return true
+}
+
 // acquire sends the next attempt. A proxy may deliver it twice.
 func (r *request) acquire() {
 	w := r.w
 	r.attempts++
 	r.pending = r.newAttempt()
 	// The cluster remembers nothing of a request that needed one attempt; see docs/guarantees.md.
-	if (r.attempts > 1 || !w.numbered) && w.chance(10) {
+	if (r.attempts > 1 || !w.numbered) && !r.unnamed && w.chance(10) {
 		r.newAttempt().closes = w.delay()
 	}
 }
 
 func (r *request) newAttempt() *call {
 	w := r.w
-	a := &attempt.Acquire{ID: w.rand.Uint64() | 1, RequestID: r.id, Repeatable: true, OneShot: r.oneShot, Ticket: r.enqueues, MaxEntries: 100, Rules: w.rules}
+	a := &attempt.Acquire{ID: w.rand.Uint64() | 1, RequestID: r.id, Repeatable: !r.unnamed, OneShot: r.oneShot && r.ticket == nil, Ticket: r.enqueues, MaxEntries: 100, Rules: w.rules}
 	if w.numbered && r.ticket == nil {
 		a.Number = r.attempts
 	}
@@ -172,9 +199,10 @@ func (r *request) newAttempt() *call {
 		c.name = fmt.Sprintf("attempt %d (%x) of request %s", r.attempts, a.ID>>52, r.id)
 	}
 	c.resumes = r.ticket != nil
+	pinned := r.pinned && w.chance(70) // another member does not know it
 	c.start = func(tracked bool) {
 		if a.Tracked = tracked; c.resumes {
-			a.Resume()
+			a.Resume(pinned)
 		} else {
 			a.Start(r.ops())
 		}
@@ -194,11 +222,11 @@ func (r *request) answered(a *attempt.Acquire, state attempt.State) {
 		}
 		r.w.check()
 	case state == attempt.Waiting:
-		r.ticket = &a.Parts[0].Contender
+		r.ticket, r.pinned = &a.Parts[0].Contender, true
 	case state == attempt.Uncertain, code == znode.ErrAtLimit: // the client repeats the request
 	case state == attempt.Refused, code == znode.ErrHeld, code == znode.ErrNoPermits, r.kind == attempt.Participant, r.w.wholeRequests:
 		r.finish()
-	case code == znode.ErrRequestEnded && len(r.dirs) == 1:
+	case len(r.dirs) == 1 && (code == znode.ErrRequestEnded || state == attempt.Gone && r.ticket == nil):
 		r.finish()
 	default:
 		r.giveUp()
@@ -219,6 +247,21 @@ func (r *request) giveUp() {
 	}
 }
 
+// changeHold downgrades a writer, or gives a leader a new value.
+func (r *request) changeHold() {
+	hold := &r.holds[0]
+	switch {
+	case r.handsOver:
+		r.w.commit(r.session, []znode.Op{{Kind: znode.OpSetData, Path: hold.Path, Czxid: hold.Token, Version: -1, Data: []byte("v")}}, nil)
+	case r.infix == writer.infix:
+		r.holds = nil // the check in the commit does not know the new path
+		if out := r.w.commit(r.session, []znode.Op{{Kind: znode.OpDowngrade, Path: hold.Path, Czxid: hold.Token}}, nil); out.Code == znode.OK {
+			hold.Path = out.Results[0].Path
+		}
+		r.holds = append(r.holds, *hold)
+	}
+}
+
 // beginRelease chooses how the client releases its holds.
 func (r *request) beginRelease() {
 	w, hold := r.w, r.holds[0]
@@ -235,7 +278,11 @@ func (r *request) beginRelease() {
 	case r.handsOver && w.chance(50):
 		if n, ok := w.tree.Get(hold.Dir); ok && n.QueueLen() > 1 {
 			r.holds = nil
-			w.commit(r.session, []znode.Op{{Kind: znode.OpHandOver, Path: hold.Dir, Czxid: hold.Token, Successor: n.FirstWaiter().Czxid()}}, nil)
+			op := znode.Op{Kind: znode.OpHandOver, Path: hold.Dir, Czxid: hold.Token, Successor: n.FirstWaiter().Czxid()}
+			if w.commit(r.session, []znode.Op{op}, nil).Code == znode.OK {
+				r.finish()
+				return
+			}
 		}
 		r.giveUp()
 	case r.kind != attempt.Participant && (r.reentrant || w.chance(30)):
@@ -252,7 +299,7 @@ func (r *request) beginRelease() {
 		if w.leavesWithoutToken {
 			r.releases[0].WithToken = 0
 		}
-		if !w.numbered && w.chance(50) {
+		if !w.numbered && !r.unnamed && w.chance(50) {
 			r.nextID = r.id
 		}
 	}

@@ -28,7 +28,7 @@ type world struct {
 	clients  []*client
 	network  []*call // requests on their way to a member
 	requests []*request
-	forced   map[grant]bool // that a forced release has ended
+	forced   map[grant]bool // that another client has ended
 	quiet    bool           // no new requests and no faults
 	granted  int            // holds that clients have got
 
@@ -38,11 +38,11 @@ type world struct {
 
 // odds are the chances of a run's faults, in percent. Each run has its own, because rare accidents need some faults
 // often and others never.
-type odds struct{ lateMessage, clientTimeout, timeUp, giveUp, disturbance int }
+type odds struct{ lateMessage, clientTimeout, timeUp, giveUp, findTicket, disturbance int }
 
 func randomOdds(r *rand.Rand) odds {
 	oneOf := func(list ...int) int { return list[r.IntN(len(list))] }
-	return odds{oneOf(10, 25, 60), oneOf(3, 8, 15), oneOf(2, 10, 30), oneOf(0, 5, 20), oneOf(2, 5, 15)}
+	return odds{oneOf(10, 25, 60), oneOf(3, 8, 15), oneOf(2, 10, 30), oneOf(0, 5, 20), oneOf(0, 0, 40), oneOf(2, 5, 15)}
 }
 
 type grant struct {
@@ -109,7 +109,7 @@ func (w *world) delay() int {
 }
 
 // commit evaluates a request at the leader, and grants the permits that it has freed.
-func (w *world) commit(session znode.SessionID, ops []znode.Op, from *call) {
+func (w *world) commit(session znode.SessionID, ops []znode.Op, from *call) znode.Outcome {
 	b := znode.NewBatch(w.tree)
 	b.Rules = w.rules
 	b.Evaluate(&znode.Request{ID: znode.RequestID{Member: 1}, Session: session, Ops: ops}, w.tree.Zxid()+1, 1)
@@ -130,7 +130,7 @@ func (w *world) commit(session znode.SessionID, ops []znode.Op, from *call) {
 		if e.Err != nil {
 			w.fail("%v", e.Err)
 		}
-		if c.Kind == znode.Deleted && c.Note == "forced" {
+		if c.Kind == znode.Deleted && (c.Note == "forced" || c.Note == znode.DisplacedNote) {
 			w.forced[grant{e.Parent.Path(), e.Node.Czxid()}] = true
 		}
 		if c.Request.Member != 0 && !c.SideEffect {
@@ -145,6 +145,7 @@ func (w *world) commit(session znode.SessionID, ops []znode.Op, from *call) {
 	}
 	w.log = append(w.log, logEntry{batch.Changes, from, out})
 	w.check()
+	return out
 }
 
 // step lets one part of the world act. It reports whether anything is left to do.
@@ -258,10 +259,10 @@ func (w *world) abandon(c *call) {
 	c.acquire.CallerGone()
 }
 
-// disturb causes a fault of a member, or a forced release.
+// disturb causes a fault of a member, or lets another client end a hold or a wait.
 func (w *world) disturb() {
 	i := w.rand.IntN(len(w.members))
-	switch m := &w.members[i]; w.rand.IntN(13) {
+	switch m := &w.members[i]; w.rand.IntN(14) {
 	case 0, 1, 2, 3:
 		m.cutUntil = w.now + w.rand.IntN(100)
 		w.logf("member %d is cut off", i)
@@ -274,6 +275,10 @@ func (w *world) disturb() {
 	case 9:
 		w.logf("member %d has a gap in its log", i)
 		w.loseOutcomes(m)
+	case 10:
+		if !w.wholeRequests {
+			w.actAsZooKeeperClient()
+		}
 	default:
 		if !w.wholeRequests {
 			w.forceRelease()
@@ -310,4 +315,27 @@ func (w *world) forceRelease() {
 	target := attempt.Contender{Kind: c.kind, Dir: c.dirs[w.rand.IntN(len(c.dirs))]}
 	r := &attempt.Release{Contender: target, Force: true, Note: "forced", Rules: w.rules}
 	w.network = append(w.network, &call{name: "a forced release", release: r, start: func(bool) {}, answer: func(attempt.State) {}})
+}
+
+// zooKeeperSession has no holds between two steps.
+const zooKeeperSession = 99
+
+// actAsZooKeeperClient deletes any holder, waiter, permit or participant, or displaces a holder.
+func (w *world) actAsZooKeeperClient() {
+	c := w.clients[w.rand.IntN(len(w.clients))]
+	dir, ok := w.tree.Get(c.dirs[w.rand.IntN(len(c.dirs))])
+	if !ok || dir.NumChildren() == 0 {
+		return
+	}
+	n := slices.Collect(dir.Children())[w.rand.IntN(dir.NumChildren())]
+	ops := []znode.Op{{Kind: znode.OpDelete, Path: n.Path(), Version: -1, Note: "forced"}}
+	switch {
+	case n.Owner() == 0: // a barrier's child "ready"
+		return
+	case c.kind == attempt.Lock && w.chance(30):
+		ops[0].Path = dir.Path() + "/A-lock-0000000000"
+		ops = slices.Insert(ops, 0, znode.Op{Kind: znode.OpCreate, Path: ops[0].Path, ACL: znode.OpenACL, Node: znode.Ephemeral})
+	}
+	w.logf("a ZooKeeper client deletes %s", ops[0].Path)
+	w.commit(zooKeeperSession, ops, nil)
 }

@@ -63,6 +63,7 @@ func run(s scenario, rules rule.Set, seed uint64, trace bool) *world {
 	for i := range w.members {
 		w.members[i] = member{tree: znode.NewTree(), speed: []int{80, 50, 5}[i]}
 	}
+	w.commit(0, []znode.Op{{Kind: znode.OpOpenSession, Session: znode.Session{ID: zooKeeperSession, TTL: time.Hour}}}, nil)
 	for i, r := range s.recipes {
 		c := &client{recipe: r, w: w, number: i, session: znode.SessionID(i + 1)}
 		w.commit(0, []znode.Op{{Kind: znode.OpOpenSession, Session: znode.Session{ID: c.session, TTL: time.Hour}}}, nil)
@@ -161,7 +162,7 @@ func (w *world) checkAnswer(c *call, state attempt.State) {
 			w.fail("%s: %s", falseRelease, x.Path)
 		}
 	case state == attempt.Refused && c.acquire.Parts[0].Entry == "" && exists(c.acquire.Parts[0].Contender):
-		if c.acquire.Rejection.Code != znode.ErrInUse { // else the client has enqueued with the same id, and keeps that place
+		if c.acquire.Rejection.Code != znode.ErrInUse { // else the client has a ticket for the same request, and keeps that place
 			w.fail("%s: %s", falseRefusal, c.acquire.Parts[0].Path)
 		}
 	}
@@ -229,6 +230,12 @@ func TestNoRaceRulesTakenOut(t *testing.T) {
 		{"a time-out removes a grant in format 2", without(rule.GrantBeatsTimeout), scenario{recipes: mutexes, format: 2}, lostHold},
 		{"an attempt returns the hold of another one, which then withdraws it", without(rule.JoinBeforeAnswer), scenario{recipes: reentrants, format: 3}, lostHold},
 		{"a withdrawal removes a hold from before the change of format", without(rule.MarkUnknownAttempts), scenario{recipes: readersAnd, format: changing}, lostHold},
+		{"a late clean-up removes the hold of a ticket from a keepalive", without(rule.JoinWithOtherTickets), scenario{recipes: mutexes, format: 3, numbered: true}, lostHold},
+		{"the same for permits in format 2", without(rule.JoinWithOtherTickets), scenario{recipes: semaphores, format: 2}, lostHold},
+		{"an acquire without a request id removes the hold of a ticket", without(rule.RespectWaits), scenario{recipes: mutexes, format: 2}, lostHold},
+		{"the same by closing its one-shot session", without(rule.RespectWaits), scenario{recipes: oneShots, format: 3}, lostHold},
+		{"an attempt leads again after a hand-over", without(rule.RememberHandOvers), scenario{recipes: candidates, format: 3, numbered: true}, backAgain},
+		{"an attempt takes the lock after the release of a ticket's hold", without(rule.WaitStandsForRequest), scenario{recipes: mutexes, format: 3, numbered: true}, backAgain},
 		{"a late release closes the one-shot session of the next hold", without(rule.CloseOnlyWithHold), scenario{recipes: oneShots, format: 3}, lostHold},
 	} {
 		t.Run(tt.accident, func(t *testing.T) {

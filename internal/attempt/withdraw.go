@@ -15,7 +15,7 @@ type cleanup struct {
 	removed       bool // the attempt is withdrawn
 	barrierClosed bool
 	sessionClosed bool
-	besideTicket  bool // an enqueue of the same request uses the waiter
+	besideTicket  bool // an enqueue of the same request, or a ticket's wait, uses the waiter
 }
 
 // CallerGone reports that the client gets no hold and no ticket from this attempt. Next then withdraws the attempt.
@@ -35,14 +35,17 @@ func (a *Acquire) MayHaveJoined() bool { return a.cleanup.applied }
 // sessions are left to expire.
 func (a *Acquire) ownsSession() bool { return a.OneShot && !a.Repeatable }
 
-// endsWithSession reports whether closing the session is the whole withdrawal.
-func (a *Acquire) endsWithSession() bool { return a.ownsSession() && a.Parts[0].Kind != Participant }
+// mustCloseSession reports whether the attempt's own session is open, and no ticket's wait has kept a znode in it.
+func (a *Acquire) mustCloseSession(t *znode.Tree) bool {
+	isKept := func(p Part) bool { return p.Kind != Participant && p.Find(t, p.UUID, 0) != nil }
+	return a.ownsSession() && !a.cleanup.sessionClosed && (a.ignoresTickets() || !slices.ContainsFunc(a.Parts, isKept))
+}
+
+// ignoresTickets reports whether the attempt assumes that no other one uses its znodes. Only the simulation does that.
+func (a *Acquire) ignoresTickets() bool { return !a.Repeatable && a.Rules.Off(rule.RespectWaits) }
 
 // giveUp withdraws a request whose time is up. waiter is its oldest znode that waits in t.
 func (a *Acquire) giveUp(t *znode.Tree, waiter *znode.Node) Step {
-	if a.endsWithSession() {
-		return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession})
-	}
 	a.cleanup.besideTicket = !a.Ticket && slices.ContainsFunc(waiter.Attempts(), func(o znode.Attempt) bool {
 		return o.ID != 0 && o.Ticket && (o.Key == a.attempt(&a.Parts[a.Current]).Key || !o.Reentrant)
 	})
@@ -86,7 +89,7 @@ func (a *Acquire) removal(p *Part, n *znode.Node) znode.Op {
 	if p.Entry != "" {
 		op.Data = withoutEntry(n.Data(), p.Entry)
 	}
-	if p.Entry != "" || a.Repeatable && !a.Tracked {
+	if p.Entry != "" || !a.Tracked && !a.ignoresTickets() {
 		op.Version = n.Stat().Version
 	}
 	switch {
@@ -103,7 +106,7 @@ func (a *Acquire) isUsedLater(p *Part, n *znode.Node) bool {
 	if p.Entry != "" {
 		return !slices.Contains(Entries(n.Data()), a.ownEntry(p))
 	}
-	return a.Repeatable && n.Stat().Version != p.version
+	return n.Stat().Version != p.version && !a.ignoresTickets()
 }
 
 // cleanUp returns the next step after the caller has gone.
@@ -116,7 +119,7 @@ func (a *Acquire) cleanUp(t *znode.Tree) Step {
 		// The leader evaluates a member's requests in order. So after this one, the earlier one cannot take effect.
 		a.sent = toSync
 		return Step{State: CleanUp, Ops: []znode.Op{{Kind: znode.OpCheck, Path: "/", Version: -1}}}
-	case !c.removed && !a.endsWithSession():
+	case !c.removed:
 		withdrawal := a.withdrawUntracked
 		if a.Tracked {
 			withdrawal = a.withdrawTracked
@@ -132,7 +135,7 @@ func (a *Acquire) cleanUp(t *znode.Tree) Step {
 			return Step{State: Write, Ops: []znode.Op{first.readyOp(closeIfEmpty)}}
 		}
 	}
-	if a.ownsSession() && !c.sessionClosed {
+	if a.mustCloseSession(t) {
 		return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession})
 	}
 	return Step{State: Done}
@@ -142,16 +145,27 @@ func (a *Acquire) cleanUp(t *znode.Tree) Step {
 func (a *Acquire) withdrawTracked(t *znode.Tree) (ops []znode.Op) {
 	for i := range a.Parts {
 		p := &a.Parts[i]
-		if n := p.Find(t, p.UUID, 0); n != nil && (a.isRecordedIn(n) || !a.Repeatable && p.Entry == "") {
+		switch n := p.Find(t, p.UUID, 0); {
+		case n == nil:
+		case a.isRecordedIn(n):
+			ops = append(ops, a.removal(p, n))
+		case a.Repeatable, p.Entry != "":
+		case a.ignoresTickets():
+			ops = append(ops, znode.Op{Kind: znode.OpDelete, Path: n.Path(), Czxid: n.Czxid(), Version: -1})
+		case !slices.ContainsFunc(n.Attempts(), isTicket) && (p.Kind == Participant || p.Kind.Waits(n)):
+			// A write has replaced the attempt by a mark. That may have been a wait, which would return a hold.
 			op := a.removal(p, n)
-			if !a.isRecordedIn(n) { // a write has replaced the attempt by a mark, but the request has no other one
-				op.Kind, op.Attempt = znode.OpDelete, znode.Attempt{}
+			op.Kind, op.Attempt, op.Version = znode.OpDelete, znode.Attempt{}, n.Stat().Version
+			if p.Kind == Lock {
+				ops = append(ops, a.checkWaiting(n)...)
 			}
 			ops = append(ops, op)
 		}
 	}
 	return ops
 }
+
+func isTicket(a znode.Attempt) bool { return a.Ticket }
 
 // withdrawUntracked returns the operations that withdraw the attempt in storage formats 1 and 2. The version of a
 // znode shows only whether another attempt has found it later. So an attempt that has not created its znode cannot
@@ -199,7 +213,7 @@ func (a *Acquire) withdrew(out *znode.Outcome) {
 	case a.sent == toCloseBarrier:
 		c.barrierClosed = true
 	case a.sent == toCloseSession:
-		c.sessionClosed, a.verdict = true, Refused
+		c.sessionClosed = true
 	case out.Code == znode.ErrNoNode, out.Code == znode.ErrBadVersion: // Next looks again
 	case out.Code == znode.ErrNodeExists: // failIfOpen
 		a.Open = true

@@ -83,10 +83,12 @@ const (
 	ReadClockAfterArrival // the leader reads its clock after a keepalive has arrived
 
 	// Attempts of requests, in all storage formats. Package attempt has the simulation of these and the next rules.
-	RefuseAfterRemoval // a member refuses a request only after the removal of its waiter is committed
-	JoinBeforeAnswer   // an attempt returns a hold only if the log shows that it uses the hold's znode
-	ChooseAgain        // a release whose znode has changed or is gone selects again
-	CloseOnlyWithHold  // a release closes a one-shot session only while the session has the selected hold
+	RefuseAfterRemoval   // a member refuses a request only after the removal of its waiter is committed
+	JoinBeforeAnswer     // an attempt returns a hold only if the log shows that it uses the hold's znode
+	ChooseAgain          // a release whose znode has changed or is gone selects again
+	CloseOnlyWithHold    // a release closes a one-shot session only while the session has the selected hold
+	JoinWithOtherTickets // a wait relies on its ticket only if an enqueue or a wait has returned that
+	RespectWaits         // an attempt without a request id does not remove a znode that a ticket's wait uses
 
 	// Attempts of requests, before storage format 3.
 	RemoveFoundOnlyWhileWaiting // an attempt removes a znode that it has not created only while that waits
@@ -97,6 +99,8 @@ const (
 	GrantBeatsTimeout     // a request whose time is up is removed only while it waits
 	MarkUnknownAttempts   // a znode that attempts without ids have used stays when a known attempt is withdrawn
 	RejectEndedRequests   // a numbered attempt does not begin a request again that has ended
+	RememberHandOvers     // a hand-over ends the leader's request, as a release does
+	WaitStandsForRequest  // a wait that writes a znode counts as a repetition of its numbered request
 	EndOnlyWithoutZnode   // a refusal ends a request only if no other attempt has begun it meanwhile
 	RejectPartialRequests // a request for several locks does not wait for a lock that it has lost or released
 )
