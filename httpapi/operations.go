@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // apiName is the protocol that is recorded for holders and waiters that use the REST API.
@@ -65,7 +64,10 @@ func listOf[T any](minEntries int, op api.Operation[T], send func(*call, T) erro
 func respond[T any](ctx context.Context, c *call, op api.Operation[T], send func(*call, T) error) error {
 	r := &c.in.Request
 	r.Protocol, r.RemoteAddr, r.Needs, r.RenewsOrReleases = apiName, c.r.RemoteAddr, c.route.needs, c.route.class == priority || c.route.class == renewal
-	r.Origin = znode.Origin{Address: c.r.RemoteAddr, Client: c.r.UserAgent()}
+	r.Origin.Client = c.r.UserAgent()
+	if r.Session == 0 { // the request may open a session
+		r.Origin.Address = c.r.RemoteAddr
+	}
 	switch c.route.variable {
 	case "{name}":
 		if r.Name = c.param; r.Name == "" {
