@@ -17,7 +17,7 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 		return nil, err
 	}
 	m.addOptions(&f)
-	for {
+	for failures := 0; ; failures++ {
 		s := m.session
 		if s == nil {
 			s = m.client.Session()
@@ -32,6 +32,9 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 		err := send(ctx, k)
 		if err == nil || m.session != nil || !errors.Is(err, ErrSessionLost) || ctx.Err() != nil {
 			return k, err
+		}
+		if failures > 0 && !m.client.backOff(ctx, failures-1) { // each new session costs a commit
+			return nil, context.Cause(ctx)
 		}
 	}
 }

@@ -168,12 +168,12 @@ func (c *Client) wallClockTime(at time.Duration) time.Time {
 	return time.Now().Add(at - c.cfg.clock())
 }
 
-// sleep waits for d. It returns false if the client ends first.
-func (c *Client) sleep(d time.Duration) bool {
+// sleep waits for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true
-	case <-c.ctx.Done():
+	case <-ctx.Done():
 		return false
 	}
 }

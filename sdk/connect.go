@@ -64,20 +64,20 @@ func (c *Client) connectLoop() {
 			brief = 0
 		}
 		// Each stream costs a commit for each session. So after one brief stream for each endpoint, the client pauses.
-		if extra := brief - len(c.endpoints); extra > 0 && !c.pauseBeforeDial(extra-1) {
+		if extra := brief - len(c.endpoints); extra > 0 && !c.backOff(c.ctx, extra-1) {
 			return
 		}
 		at = i + 1
 	}
 }
 
-// pauseBeforeDial sleeps for a time that doubles with each earlier failure. It returns false if the client ends first.
-func (c *Client) pauseBeforeDial(failures int) bool {
+// backOff sleeps for a time that doubles with each earlier failure. It returns false if ctx ends first.
+func (c *Client) backOff(ctx context.Context, failures int) bool {
 	pause := c.cfg.redialMin
 	for ; failures > 0 && pause < c.cfg.redialMax; failures-- {
 		pause = min(2*pause, c.cfg.redialMax)
 	}
-	return c.sleep(pause/2 + rand.N(pause/2+1))
+	return sleep(ctx, pause/2+rand.N(pause/2+1))
 }
 
 // serveStream runs the stream's reader and writer until the stream fails.
@@ -107,7 +107,7 @@ func (c *Client) connect(at int) (*stream, int) {
 		} else if rejections++; rejections >= maxRejections {
 			c.reportRejection(err)
 		}
-		if !c.pauseBeforeDial(failures) {
+		if !c.backOff(c.ctx, failures) {
 			return nil, 0
 		}
 	}

@@ -24,7 +24,7 @@ func (l *locker) Lock() {
 		switch {
 		case err == nil:
 			return
-		case isFinal(err) || !l.mutex.client.sleep(lockerRetryDelay):
+		case isFinal(err) || !sleep(l.mutex.client.ctx, lockerRetryDelay):
 			panic(err) //nolint:forbidigo // see Locker
 		}
 	}
