@@ -53,7 +53,8 @@ func (c *Client) handleReleasedLocked(k *call, err error) {
 		c.cfg.log.Warn("release failed, the lock may stay held until its session ends", "lock", k.frame.Name, "err", err)
 	}
 	for _, h := range k.released {
-		if !errors.Is(err, ErrClosed) { // else Close, which is running, checks that the lock becomes free
+		// After ErrClosed, Close is running, and checks that the lock becomes free. A postponed release continues.
+		if !errors.Is(err, ErrClosed) && !isPostponed(err) {
 			c.forgetHoldLocked(h)
 		}
 		h.phase.CompareAndSwap(phaseReleasing, outcome)

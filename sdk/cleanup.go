@@ -13,10 +13,11 @@ import (
 func (c *Client) failLocked(k *call, err error) {
 	c.finishLocked(k, err)
 	switch {
+	case k.session == nil: // for example a forced release
 	case k.acquires() && (k.sends > 1 || !isRefusal(err)):
 		c.undoAcquireLocked(k)
 	case k.frame.Kind == wire.Close:
-		if k.session != nil && c.stream != nil {
+		if c.stream != nil {
 			c.stream.fail(errCloseFailed)
 		}
 	case k.releases() && isPostponed(err):

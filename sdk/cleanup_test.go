@@ -120,6 +120,54 @@ func TestReleaseIsRepeatedUntilTheAccountHasItsRightsAgain(t *testing.T) {
 	})
 }
 
+func TestRejectedForcedReleaseIsNotRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		h := lock(t, c.Mutex("x"))
+		rejectOneRelease(f)
+		wantError(t, "ForceRelease", c.ForceRelease(t.Context(), "x", h.Token(), ""), ErrNotPermitted)
+		time.Sleep(time.Minute)
+		wantContenders(t, f, "x", 1)
+	})
+}
+
+func TestHoldDoesNotComeBackWhileItsReleaseIsPostponed(t *testing.T) {
+	for releaseName, release := range waysToRelease {
+		for againName, again := range waysToHold {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFakeCluster(fakeTTL)
+				ticket := enqueue(t, f.client(t).Mutex("x"))
+				h, err := waysToHold["Adopt"](t.Context(), ticket)
+				if err != nil {
+					t.Fatal(err)
+				}
+				rejectOneRelease(f)
+				release(t.Context(), ticket, h)
+				synctest.Wait()
+				if _, err := again(t.Context(), ticket); !matchesAny(err, ErrLost, ErrNoTicket) {
+					t.Errorf("%s after %s = %v", againName, releaseName, err)
+				}
+				time.Sleep(2 * maxRetryDelay)
+				wantContenders(t, f, "x", 0)
+			})
+		}
+	}
+}
+
+// rejectOneRelease makes the members answer the next RELEASE with not_permitted.
+func rejectOneRelease(f *fakeCluster) {
+	f.locked(func() {
+		f.reject = func(r *wire.Frame) *wire.Frame {
+			if r.Kind != wire.Release {
+				return nil
+			}
+			f.reject = nil
+			return &wire.Frame{Code: wire.CodeNotPermitted}
+		}
+	})
+}
+
 func TestSessionWhoseCloseFailsIsNotKeptAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)

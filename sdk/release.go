@@ -61,9 +61,11 @@ func (c *Client) finishRelease(h *Hold, err error, repeated bool) error {
 		outcome = phaseLost
 	}
 	h.phase.CompareAndSwap(phaseReleasing, outcome) // no effect if the session has ended since: that state is final
-	c.mu.Lock()
-	c.forgetHoldLocked(h)
-	c.mu.Unlock()
+	if !isPostponed(err) { // else the release continues in the background
+		c.mu.Lock()
+		c.forgetHoldLocked(h)
+		c.mu.Unlock()
+	}
 	h.notifyState()
 	return err
 }
