@@ -18,6 +18,7 @@ type Measurements struct {
 	Paused              time.Duration            // how late a timer fired
 	ClockMoved          time.Duration            // how far the wall clock has jumped since the last measurements; see [Moved]
 	Certificates        []CertificateFile
+	Mismatches          []Mismatch // of the ZooKeeper clients at this member
 
 	// Only the leader knows the values below.
 
@@ -31,6 +32,7 @@ type Measurements struct {
 func Find(m *Measurements) (found []Notice) {
 	for _, rule := range []func(*Measurements) []Notice{
 		leaderChanges, diskSlow, electionTimeout, memberPaused, certificates, keepAlivesLate, longHolds, longWaits, clockJump,
+		recipeMismatches,
 	} {
 		found = append(found, rule(m)...)
 	}

@@ -47,6 +47,14 @@ func TestEachRuleAtItsLimit(t *testing.T) {
 		{"a certificate with 14 days left", func(m *Measurements) { m.Certificates[0].Left-- }, []string{"certificate a: The certificate a.crt of a expires in 14 days."}},
 		{"an expired certificate", func(m *Measurements) { m.Certificates[0].Left = 0 }, []string{"certificate a: The certificate a.crt of a has expired."}},
 		{"a certificate that cannot be read", func(m *Measurements) { m.Certificates[0].Problem = "permission denied" }, []string{"certificate a: a cannot use its certificate file: permission denied."}},
+		{"recipes that ignore each other", func(m *Measurements) {
+			m.Mismatches = []Mismatch{{
+				Name: "jobs", Client: RecipeUser{"a latch", "01", "", "192.0.2.1:5"}, Ignored: RecipeUser{"a mutex", "02", "ann", ""}, Remedy: "Use one.",
+			}}
+		}, []string{
+			"recipe_mismatch a: Two clients can hold jobs at once: a client (session 01, at 192.0.2.1:5) with a latch does not wait for " +
+				"ann (session 02) with a mutex.",
+		}},
 		{"a tenth of a member's sessions", func(m *Measurements) { m.Sessions[0].Late, m.Late = 10, lateSessions(10, "b") }, []string{
 			"keepalive_late b: 10 of the 91 sessions at b have sent no keepalive for two thirds of their TTL.",
 		}},

@@ -1,6 +1,7 @@
 package notice
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -126,6 +127,40 @@ func longWaits(m *Measurements) (found []Notice) {
 		}
 		n.Text = chain.String()
 		found = append(found, n)
+	}
+	return found
+}
+
+// A Mismatch is a ZooKeeper client whose recipe does not wait for another client of the same lock.
+type Mismatch struct {
+	Name            string // of the lock
+	Client, Ignored RecipeUser
+	Remedy          string
+}
+
+// A RecipeUser is a holder or waiter in a [Mismatch].
+type RecipeUser struct {
+	Recipe, Session, Owner string
+	Address                string // of the client; empty: not known
+}
+
+func (u *RecipeUser) text() string {
+	details := "session " + u.Session
+	if u.Address != "" && u.Address != u.Owner {
+		details += ", at " + shorten(u.Address)
+	}
+	return fmt.Sprintf("%s (%s) with %s", shorten(cmp.Or(u.Owner, "a client")), details, u.Recipe)
+}
+
+func recipeMismatches(m *Measurements) (found []Notice) {
+	for i := range m.Mismatches {
+		x := &m.Mismatches[i]
+		text := "Two clients can hold %s at once: %s does not wait for %s."
+		found = append(found, Notice{
+			Kind: RecipeMismatch, Session: x.Client.Session, Owner: shorten(x.Client.Owner), Names: []string{x.Name},
+			Text: fmt.Sprintf(text, shorten(x.Name), x.Client.text(), x.Ignored.text()), Fix: x.Remedy,
+			subject: x.Name + "\x00" + x.Client.Recipe + "\x00" + x.Ignored.Recipe,
+		})
 	}
 	return found
 }

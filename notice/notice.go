@@ -26,11 +26,12 @@ const (
 	ClockJump       Kind = "clock_jump"       // the wall clock of a member has jumped
 	ElectionTimeout Kind = "election_timeout" // --election is too short for the network
 	Certificate     Kind = "certificate"      // a certificate expires soon, or its file cannot be used
+	RecipeMismatch  Kind = "recipe_mismatch"  // a ZooKeeper client's recipe does not wait for another client of the same lock
 )
 
 // kinds has all kinds, the most serious first.
 var kinds = [...]Kind{
-	LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate, KeepAliveLate, HoldLong, WaitLong, ClockJump,
+	RecipeMismatch, LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate, KeepAliveLate, HoldLong, WaitLong, ClockJump,
 }
 
 // Kinds returns all kinds, the most serious first.

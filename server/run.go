@@ -22,6 +22,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
+	"github.com/lockkeeper/lockkeeper/internal/mismatch"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -142,7 +143,8 @@ type member struct {
 	noticeWatch *noticeWatch   // finds this member's notices, which are reports of trouble
 	api         *httpapi.API
 	http        *httpapi.Server // nil: not started
-	zk          *zkapi.Server   // nil: not started or disabled
+	mismatches  *mismatch.Detector
+	zk          *zkapi.Server // nil: not started or disabled
 
 	audit         *access.AuditLog // nil: off
 	certificates  *certificates
@@ -176,6 +178,7 @@ func newMember(cfg Config) *member {
 	})
 	m.barriers = barrier.New(barrier.Config{Store: m.store, Sessions: m.sessions, MaxParticipants: limits.MaxParticipants, Logger: m.log})
 	m.values = data.New(data.Config{Store: m.store, Locks: m.locks, MaxBytes: limits.MaxValueBytes})
+	m.mismatches = mismatch.New(m.store.Member)
 	m.elections = election.New(election.Config{Store: m.store, Sessions: m.sessions, Locks: m.locks, MaxObservers: limits.MaxEventStreams})
 	return m
 }
@@ -277,6 +280,7 @@ func (m *member) listenZooKeeper() (net.Listener, error) {
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
+	cfg.OnRecipeRead = m.mismatches.Read
 	m.zk = zkapi.New(cfg)
 	return l, nil
 }
@@ -366,7 +370,7 @@ func (m *member) storeParts() store.OpenConfig {
 		Observers: []store.Observer{store.ChangeFunc(m.sessions.Changed), m.locks, m.barriers, m.elections},
 	}
 	if m.zk != nil {
-		c.Observers = append(c.Observers, m.zk)
+		c.Observers = append(c.Observers, m.zk, m.mismatches)
 		c.OnConfirmed = func(id znode.SessionID, sent time.Duration) {
 			m.sessions.Confirmed(id, sent)
 			m.zk.KeepAliveConfirmed(id, sent)

@@ -10,6 +10,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // The defaults of [Config]; see there for the units. They are ZooKeeper's, where ZooKeeper has the setting.
@@ -55,6 +56,10 @@ type Config struct {
 	Accounts *access.Accounts // required if Policy.RequireAccount is set
 	Policy   access.Policy    // which clients are served
 	Audit    *access.AuditLog // nil: off
+
+	// OnRecipeRead is called for the reads by which kazoo waits for a lock: getChildren, and getData with a watch. The tree
+	// is locked meanwhile. It must not keep path, and may be nil.
+	OnRecipeRead func(t *znode.Tree, session lease.ID, path string)
 
 	// Reported by the four-letter words and the AdminServer commands.
 	Version  string

@@ -98,6 +98,9 @@ func (c *conn) readNode(q *jute.Operation, auth []znode.Credential, t *znode.Tre
 		r.Code = znode.ErrBadArguments
 		return
 	}
+	if notify := c.server.cfg.OnRecipeRead; notify != nil && (q.Op == jute.OpGetChildren || q.Op == jute.OpGetData && q.Watch) {
+		notify(t, c.session, q.Path)
+	}
 	n, ok := find(t, q.Path)
 	switch {
 	case !ok:

@@ -28,7 +28,7 @@ var allowedImports = map[string][]string{
 	cli + "terminal":   {},
 
 	"server": {
-		"api", "httpapi", "zkapi", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
+		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
 		"internal/clock", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share",
 	},
 	"api": {"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
@@ -74,6 +74,7 @@ var allowedImports = map[string][]string{
 	"internal/version":    {},
 	"internal/lifetime":   {},
 	"internal/memberhttp": {"internal/redact", "internal/pemfile"},
+	"internal/mismatch":   {"lease", "lock", "notice", "znode"},
 	"internal/pemcopy":    {},
 	"internal/pemfile":    {},
 	"internal/operation":  {"access", "znode"},

@@ -1,0 +1,162 @@
+package mismatch
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// A client is a recipe's protocol and the name of its znodes.
+type client struct {
+	protocol znode.Protocol
+	name     string
+}
+
+const uuid, hex = "_c_00000000-0000-0000-0000-%012d", "%032d"
+
+var (
+	nativeMutex   = client{znode.UnknownProtocol, uuid + "-lock-"}
+	nativeReader  = client{znode.UnknownProtocol, uuid + "-__READ__"}
+	nativeWriter  = client{znode.UnknownProtocol, uuid + "-__WRIT__"}
+	nativeLatch   = client{znode.UnknownProtocol, uuid + "-latch-"}
+	curatorMutex  = client{znode.ZooKeeper, uuid + "-lock-"}
+	curatorReader = client{znode.ZooKeeper, uuid + "-__READ__"}
+	curatorWriter = client{znode.ZooKeeper, uuid + "-__WRIT__"}
+	curatorLatch  = client{znode.ZooKeeper, uuid + "-latch-"}
+	kazooLock     = client{znode.ZooKeeper, hex + "__lock__"}
+	kazooReader   = client{znode.ZooKeeper, hex + "__rlock__"}
+	goLock        = client{znode.ZooKeeper, "_c_" + hex + "-lock-"}
+)
+
+// A member has a tree and its Detector. Its id is 1.
+type member struct {
+	*Detector
+	tree      *znode.Tree
+	sessions  znode.SessionID
+	listsLate bool // clients do not list the queue when they join
+}
+
+func newMember() *member {
+	return &member{Detector: New(func() uint64 { return 1 }), tree: znode.NewTree()}
+}
+
+// join lets clients join a lock's queue, each with a new session at the member with the id at.
+func (m *member) join(t *testing.T, at uint64, lock string, clients ...client) {
+	t.Helper()
+	for _, c := range clients {
+		m.sessions++
+		path := "/" + lock + "/" + fmt.Sprintf(c.name, m.sessions)
+		batch := znode.NewBatch(m.tree)
+		code, _ := batch.Evaluate(&znode.Request{Ops: []znode.Op{
+			{Kind: znode.OpOpenSession, Session: znode.Session{ID: m.sessions, Protocol: c.protocol, Owner: znode.Owner{Member: at}}},
+			{Kind: znode.OpCreate, Path: path, Node: znode.Ephemeral, Sequential: true, Parents: true, ACL: znode.OpenACL},
+		}}, int64(m.sessions), 1)
+		if code != znode.OK {
+			t.Fatal(code)
+		}
+		for _, change := range batch.Changes() {
+			effect := m.tree.Apply(&change)
+			m.Changed(m.tree, 0, &change, &effect)
+		}
+		if !m.listsLate {
+			m.Read(m.tree, m.sessions, "/"+lock)
+		}
+	}
+}
+
+func (m *member) foundAfterAWhile() int {
+	m.Found(time.Second)
+	return len(m.Found(time.Minute))
+}
+
+func TestPairsOfRecipes(t *testing.T) {
+	for _, test := range []struct {
+		name   string
+		queue  []client
+		remedy string // a part of it; empty: no mismatch
+	}{
+		{"Lockkeeper's clients wait for each other", []client{nativeMutex, nativeReader, nativeLatch, nativeWriter}, ""},
+		{"aliases block kazoo", []client{nativeMutex, nativeWriter, kazooLock, kazooReader, nativeMutex}, ""},
+		{"aliases block Curator's mutex", []client{nativeReader, nativeWriter, curatorMutex, goLock, curatorMutex}, ""},
+		{"read-write locks fit", []client{curatorWriter, nativeReader, curatorReader, nativeWriter, curatorWriter}, ""},
+		{"latches fit", []client{curatorLatch, nativeLatch, curatorLatch}, ""},
+		{"readers share", []client{curatorReader, kazooReader}, ""},
+		{"Curator's writer behind a mutex", []client{nativeMutex, curatorWriter}, "mode=write"},
+		{"a mutex behind Curator's reader", []client{curatorReader, nativeMutex}, "mode=write"},
+		{"Curator's mutex behind its writer", []client{curatorWriter, curatorMutex}, "writeLock()"},
+		{"LeaderLatch behind a candidate", []client{nativeMutex, curatorLatch}, "compat=latch"},
+		{"kazoo behind compat=latch", []client{nativeLatch, kazooLock}, "compat=latch"},
+		{"kazoo's Lock behind a reader", []client{nativeReader, kazooLock}, "WriteLock"},
+		{"kazoo's Lock behind its reader", []client{kazooReader, kazooLock}, "WriteLock"},
+		{"kazoo behind go-zookeeper", []client{goLock, kazooLock}, "extra_lock_patterns"},
+		{"kazoo behind Curator", []client{nativeMutex, curatorMutex, nativeMutex, kazooLock}, "kazoo and Curator"},
+		{"Curator behind kazoo", []client{kazooLock, curatorMutex}, "kazoo and Curator"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			m := newMember()
+			m.join(t, 1, "orders/42", test.queue...)
+			m.Found(time.Second)
+			switch found := m.Found(time.Minute); {
+			case test.remedy == "" && len(found) == 0:
+			case test.remedy == "", len(found) != 1, found[0].Name != "orders/42", !strings.Contains(found[0].Remedy, test.remedy):
+				t.Errorf("found %+v; want the remedy %q", found, test.remedy)
+			}
+		})
+	}
+}
+
+func TestKazooClientThatWatchesAReaderIsNoMismatch(t *testing.T) {
+	m := newMember()
+	m.join(t, 1, "prices", kazooReader, kazooLock)
+	if found := m.Found(time.Second); len(found) != 0 {
+		t.Errorf("found %+v before the client could set its watch", found)
+	}
+	m.Read(m.tree, 2, "/other/"+fmt.Sprintf(kazooLock.name, 9)+"0000000000")
+	if m.foundAfterAWhile() != 1 {
+		t.Error("the watch of an exclusive entry has ended the mismatch")
+	}
+	m.Read(m.tree, 2, "/prices/"+fmt.Sprintf(kazooReader.name, 1)+"0000000000")
+	if m.foundAfterAWhile() != 0 {
+		t.Error("the mismatch remains after the watch of the reader")
+	}
+}
+
+func TestReaderThatLeavesBeforeKazooListsItIsNoMismatch(t *testing.T) {
+	m := newMember()
+	m.listsLate = true
+	m.join(t, 1, "prices", kazooReader, kazooLock)
+	if m.foundAfterAWhile() != 0 {
+		t.Error("there is a mismatch before the client has listed the queue")
+	}
+	m.tree.Apply(&znode.Change{Kind: znode.Deleted, Path: "/prices/" + fmt.Sprintf(kazooReader.name, 1) + "0000000000"})
+	m.Read(m.tree, 2, "/prices")
+	if m.foundAfterAWhile() != 0 || len(m.found) != 0 {
+		t.Error("there is a mismatch with a reader that the client has not seen")
+	}
+}
+
+func TestMismatchesAreLocalLimitedAndEnd(t *testing.T) {
+	m := newMember()
+	m.join(t, 2, "elsewhere", curatorMutex, kazooLock)
+	if m.foundAfterAWhile() != 0 {
+		t.Error("the member reports another member's clients")
+	}
+	for i := range 2 * maxFound {
+		m.join(t, 1, fmt.Sprint(i), curatorMutex, kazooLock)
+	}
+	if got := m.foundAfterAWhile(); got != maxFound {
+		t.Errorf("%d mismatches; want %d", got, maxFound)
+	}
+	m.join(t, 1, "0", curatorMutex, kazooLock)
+	for _, mismatch := range m.Found(time.Minute + keepFor) {
+		if mismatch.Name != "0" {
+			t.Errorf("%+v remains, although its recipes have not met again", mismatch)
+		}
+	}
+	if len(m.found) != 1 {
+		t.Errorf("%d mismatches remain; want the one whose recipes have met again", len(m.found))
+	}
+}

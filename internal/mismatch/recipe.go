@@ -1,0 +1,89 @@
+package mismatch
+
+import (
+	"strings"
+
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// A family is a set of recipes whose queue entries have the same kind of name.
+type family uint8
+
+const (
+	mutex     family = iota // "lock-"
+	readWrite               // "__READ__" and "__WRIT__"
+	latch                   // "latch-"
+	kazoo                   // "__lock__" and "__rlock__"
+)
+
+func familyOf(n *znode.Node) family {
+	switch stem := strings.TrimRight(n.Path(), "-0123456789"); {
+	case strings.HasSuffix(stem, "lock"):
+		return mutex
+	case strings.HasSuffix(stem, "latch"):
+		return latch
+	case strings.HasSuffix(stem, "lock__"):
+		return kazoo
+	}
+	return readWrite
+}
+
+// A recipe is the way in which a client uses a lock's queue.
+type recipe struct {
+	family family
+	native bool // a Lockkeeper client, which waits for all entries
+	goZK   bool // go-zookeeper's Lock, which also waits for all entries
+	shared bool
+}
+
+func recipeOf(t *znode.Tree, n *znode.Node) recipe {
+	const goZKIDEnd = len("_c_") + 32 // Curator's ids have hyphens
+	name := n.Name()
+	s, open := t.Session(n.Owner())
+	r := recipe{family: familyOf(n), shared: n.Shared()}
+	r.native = r.family != kazoo && (!open || !s.FromZooKeeper())
+	r.goZK = !r.native && strings.HasPrefix(name, "_c_") && strings.Index(name, "-") == goZKIDEnd
+	return r
+}
+
+func (r recipe) String() string {
+	switch {
+	case r.native && r.shared:
+		return "Lockkeeper's read lock"
+	case r.native:
+		return [...]string{mutex: "Lockkeeper's mutex or election", readWrite: "Lockkeeper's write lock", latch: "compat=latch"}[r.family]
+	case r.goZK:
+		return "go-zookeeper's Lock"
+	case r.family == kazoo && r.shared:
+		return "kazoo's ReadLock"
+	}
+	return [...]string{
+		mutex: "Curator's InterProcessMutex or LeaderSelector", readWrite: "Curator's InterProcessReadWriteLock",
+		latch: "Curator's LeaderLatch", kazoo: "kazoo's Lock",
+	}[r.family]
+}
+
+// ignores returns the remedy if a client with the recipe r does not wait for one with the recipe other, and "" if it does.
+//
+// kazoo's Lock ignores more entries than its WriteLock or a Lock with extra_lock_patterns, but all create the same znodes.
+// The result is not certain if it depends on this difference.
+func (r recipe) ignores(other recipe) (remedy string, certain bool) {
+	switch {
+	case r.native, r.goZK, r.shared && other.shared:
+		return "", false
+	case (r.family == latch) != (other.family == latch):
+		return "Use one recipe for this name. Beside LeaderLatch, Lockkeeper's candidates need compat=latch, and beside other recipes " +
+			"they must not have it.", true
+	case r.family == kazoo && other.shared && (other.native || other.family == kazoo):
+		return "Use kazoo's WriteLock instead of its Lock. If the client already does, nothing is wrong.", false
+	case r.family == other.family:
+		return "", false
+	case r.family == kazoo && other.goZK:
+		return `Use kazoo's Lock with extra_lock_patterns=["-lock-"]. If the client already does, nothing is wrong.`, false
+	case other.native && r.family != readWrite:
+		return "", false // the leader adds aliases
+	case r.family == kazoo, other.family == kazoo:
+		return "Do not use kazoo and Curator for one name: move one of the programs to a Lockkeeper client.", true
+	}
+	return "Use the write lock instead of the mutex: writeLock() in Curator, or mode=write in Lockkeeper.", true
+}
