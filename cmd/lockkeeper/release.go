@@ -28,11 +28,14 @@ type releaseResult struct {
 	Token    int64       `json:"token"`
 	Revision int64       `json:"revision"`
 	From     *queueEntry `json:"from,omitempty"` // the old holder or waiter, if known; not in the response, but added by this command
+
+	SessionClosed bool `json:"session_closed,omitempty"` // by --close-session; not in the response either
 }
 
 // releaseOptions are the flags of release.
 type releaseOptions struct {
 	force, semaphore bool
+	closeSession     bool
 	token            int64 // 0: the current hold
 	reason           string
 }
@@ -45,6 +48,8 @@ func newRelease(a *app) *cobra.Command {
 		Long: "Release takes a lock from its holder and gives it to the next waiter. The holder is notified, but its\n" +
 			"process may continue to work: make sure that it is dead, or that its writes are fenced. 'lockkeeper inspect NAME'\n" +
 			"shows its last keepalive. If that is recent, release prints a warning, and still takes the lock.\n\n" +
+			"A ZooKeeper client does not notice the release, and continues as the holder. It does notice the end of its\n" +
+			"session: --close-session also closes the holder's session, with all its other locks and ephemeral znodes.\n\n" +
 			"Release affects only the hold that it has read. If the lock changes hands meanwhile, the new holder\n" +
 			"keeps it.\n\n" +
 			"If several readers hold the lock, release takes only the first one's hold, and the others keep theirs.\n" +
@@ -57,6 +62,7 @@ func newRelease(a *app) *cobra.Command {
 		ValidArgsFunction: completeLocks(a),
 	}
 	cmd.Flags().BoolVar(&r.force, "force", false, "take the lock although its holder may still be working (required)")
+	cmd.Flags().BoolVar(&r.closeSession, "close-session", false, "also close the holder's session, so that a ZooKeeper client notices")
 	cmd.Flags().StringVar(&r.reason, "reason", "", "`text` that the old holder gets")
 	cmd.Flags().BoolVar(&r.semaphore, "semaphore", false, "take permits of the semaphore NAME, not the lock")
 	cmd.Flags().Int64Var(&r.token, "token", 0, "take only the hold or the place in the queue with this `token` (default: the holder's; of several readers, the first one's)")
@@ -76,6 +82,9 @@ func newRelease(a *app) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if from == nil && r.closeSession {
+			return exit.With(exit.NotFound, fmt.Errorf("--close-session: the member lists no client with token %d; nothing was released", r.token))
+		}
 		// The token limits the request to this hold, which makes it safe to repeat.
 		request := releaseRequest{Force: true, Token: r.token, Reason: r.reason}
 		if from != nil {
@@ -91,12 +100,40 @@ func newRelease(a *app) *cobra.Command {
 		if done.From = from; from == nil { // only now, because the token may have been wrong
 			fmt.Fprintf(a.stderr, "lockkeeper: warning: the client with token %d may still be working; the member's list was too long to include it, so its last keepalive is not known\n", done.Token)
 		}
+		if done.SessionClosed, err = r.closeOrWarn(ctx, a, c, from); err != nil {
+			return err
+		}
 		if cfg.json {
 			return terminal.WriteJSON(a.stdout, done)
 		}
-		_, err = fmt.Fprintln(a.stdout, done.text(r.semaphore, time.Now()))
+		text := done.text(r.semaphore, time.Now())
+		if done.SessionClosed {
+			text += "\nsession " + terminal.Printable(from.Session) + " closed"
+		}
+		_, err = fmt.Fprintln(a.stdout, text)
 		return err
 	})
+}
+
+// closeOrWarn closes the session of the released client, with --close-session. Without it, it warns about a ZooKeeper holder.
+// It follows the release, whose token has shown that the client still had the hold.
+func (r *releaseOptions) closeOrWarn(ctx context.Context, a *app, c *restclient.Client, from *queueEntry) (closed bool, err error) {
+	if from == nil || from.Session == "" {
+		return false, nil
+	}
+	command := "lockkeeper sessions close " + terminal.Printable(from.Session) + " --force"
+	if !r.closeSession {
+		if from.Protocol == "zookeeper" && from.Position == 0 {
+			fmt.Fprintf(a.stderr, "lockkeeper: warning: %s is a ZooKeeper client: it does not notice the release, and continues as the "+
+				"holder until its session ends. To close the session, run '%s', or next time add --close-session\n", from.who(), command)
+		}
+		return false, nil
+	}
+	err = c.Do(ctx, http.MethodDelete, restclient.RoutePath("sessions", from.Session, ""), nil, nil, &struct{}{})
+	if err != nil && exit.Code(err) != exit.NotFound { // not found: the session has ended already
+		return false, fmt.Errorf("the hold is released, but its session may be open; run '%s': %w", command, err)
+	}
+	return true, nil
 }
 
 // findHold returns the hold to release: the current one or, with --token, the one with that token. It returns

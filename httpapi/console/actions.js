@@ -75,6 +75,18 @@ async function changeOfWaiter(kind, name, token) {
   return isIn([holder, leader, ...holders]) ? `holds ${name} by now` : `no longer waits for ${name}`
 }
 
+/** Closes the session of a client whose hold was released. */
+async function closeSessionOf(client, reload) {
+  try {
+    await request('DELETE', pathOf('sessions', client.session))
+  } catch (error) {
+    if (error.code === 'session_lost') return
+    reload()
+    const detail = `The hold was released, but the session ${client.session} may still be open: ${error.message}`
+    throw Object.assign(new ApiError(409, { detail }), { final: true })
+  }
+}
+
 /**
  * The dialog that ends a hold or a wait by force. It sends the token that the page showed when the dialog was opened, so a
  * later holder keeps the lock.
@@ -84,7 +96,8 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
   const holds = seen.state !== 'waiting'
   const who = nameOf(seen)
   const isShared = kind === 'semaphores' || seen.mode === 'read' // other holders may still block the first waiter
-  const submit = async ({ reason }) => {
+  const unaware = holds && seen.door === 'zookeeper' // ZooKeeper's recipes do not watch their own znode
+  const submit = async ({ reason, closeSession }) => {
     const changed = text => {
       reload()
       return Object.assign(new ApiError(409, { detail: `${who} ${text}. Nothing was released.` }), { final: true })
@@ -96,14 +109,19 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
     } catch (error) {
       throw error.code === 'not_held' ? changed(`no longer ${holds ? 'holds' : 'waits for'} ${name}`) : error
     }
+    if (closeSession) await closeSessionOf(seen, reload) // after the release, whose token shows that the client still had the hold
     await reload()
-    return holds && !isShared ? `${name} was released. ${who} has lost it.` : `${who} no longer ${holds ? 'holds' : 'waits for'} ${name}.`
+    const result = holds && !isShared ? `${name} was released. ${who} has lost it.` : `${who} no longer ${holds ? 'holds' : 'waits for'} ${name}.`
+    if (!unaware) return result
+    return `${result} ${closeSession ? 'Its session was closed.' : 'Its session is open, so it does not know that.'}`
   }
   return html`<${Dialog} danger title=${holds ? 'Release by force' : 'Remove from the queue'} button=${holds ? 'Release by force' : 'Remove'} submit=${submit} close=${close}>
     <p><bdi class="name">${name}</bdi> ${holds ? 'is held by:' : 'is awaited by:'}</p>
     <${Client} brief warns=${holds} client=${seen} />
     ${holds && html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> ${isShared ? 'is first in the queue' : 'gets it next'}.` : 'Nobody waits for it.'}${' '}
       Make sure that the holder has stopped. If it still works, only a check of tokens stops its writes.</p>`}
+    ${unaware && html`<p><strong>A ZooKeeper client does not notice this.</strong> It continues as the ${kind === 'elections' ? 'leader' : 'holder'} until its session ends.</p>
+      <label class="choice"><input type="checkbox" name="closeSession" /> <span>Also close its session <span class="quiet">with all its other locks and ephemeral znodes</span></span></label>`}
     <label>Reason <span class="quiet">for the log and for the holder</span>
       <input name="reason" required maxlength="250" autocomplete="off" autofocus placeholder="host a1 is gone, OPS-7" /></label>
   <//>`

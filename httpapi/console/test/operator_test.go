@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"golang.org/x/sync/errgroup"
 
@@ -72,6 +73,47 @@ func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
 		p.click(tt.owner)
 		p.wait("Locks and permits")
 		checkFacts()
+	}
+}
+
+// TestForceReleaseOffersToCloseAZooKeeperSession releases two locks of Curator, and closes the session of the second one.
+func TestForceReleaseOffersToCloseAZooKeeperSession(t *testing.T) {
+	t.Parallel()
+	c := clustertest.StartWithNewestFormat(t, 1)
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"), "status of 410")
+	for _, closes := range []bool{false, true} {
+		name, outcome := "open", "Its session is open, so it does not know that."
+		if closes {
+			name, outcome = "closed", "Its session was closed."
+		}
+		defer holdWithCurator(t, c.Members[0], "/"+name, "eve")()
+		p.goTo("#/election/" + name)
+		p.wait("eve has led")
+		q, err := client.Queue(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		enqueue(t, client, name, "ann")
+		p.wait("A hand-over is impossible while a ZooKeeper client leads")
+		p.click("End the term")
+		p.waitMatch("dialog", "A ZooKeeper client does not notice this. It continues as the leader until its session ends")
+		if closes {
+			p.run(chromedp.Click(`[name="closeSession"]`, chromedp.ByQuery))
+		}
+		p.fill("reason", "host is gone")
+		p.click("Release by force")
+		p.wait(outcome, "ann has led")
+		if _, err := client.Session(t.Context(), q.Holder.Session); (clustertest.ErrorCode(err) == "session_lost") != closes {
+			t.Errorf("the session of the lock %q: %v", name, err)
+		}
+		p.click("End the term")
+		p.waitMatch("dialog", "is held by")
+		if evaluate[bool](p, `!!document.querySelector("[name=closeSession]")`) {
+			t.Error("the dialog offers to close the session of a REST client")
+		}
+		p.click("Cancel")
 	}
 }
 

@@ -24,8 +24,9 @@ export function Election({ name }) {
   const leader = election?.leader
   useAnnounced(election && (leader?.token || 0), () => leader ? `${nameOf(leader)} leads ${name} now.` : `${name} has no leader.`)
   const waiting = election ? election.total - (leader ? 1 : 0) : 0
-  // ZooKeeper clients would take the move of their znode for a loss, so the service refuses a hand-over.
-  const refused = election?.candidates.some(c => c.door === 'zookeeper') && 'A hand-over is impossible while a ZooKeeper client waits'
+  // The service refuses a hand-over that a ZooKeeper leader would not notice, or that a waiting one would take for a loss.
+  const refused = leader?.door === 'zookeeper' && 'A hand-over is impossible while a ZooKeeper client leads' ||
+    election?.candidates.some(c => c.door === 'zookeeper') && 'A hand-over is impossible while a ZooKeeper client waits'
   const handOver = async () => {
     await request('POST', pathOf('elections', name, 'handover'), { session: next.leader.session, token: next.leader.token, candidate: next.token })
     await loaded.reload()
