@@ -50,15 +50,9 @@ const (
 var recipes = []recipe{
 	{
 		"mutex", allProtocols,
-		tested("`InterProcessMutex`", exclusive, "zkclients TestMutexQueue", "faults TestClientsOfAllProtocolsShareOneLock"),
-		tested("`Lock` with `extra_lock_patterns`", exclusive, "zkclients TestMutexQueue", "faults TestClientsOfAllProtocolsShareOneLock"),
+		tested("`InterProcessMutex`", exclusive, "zkclients TestFourClientsCountExactly", "zkclients TestMutexQueue", "faults TestClientsOfAllProtocolsShareOneLock"),
+		tested("`Lock`, `ReadLock`, `WriteLock`", exclusive, "zkclients TestAliases", "zkclients TestFourClientsCountExactly"),
 		tested("`Lock`", exclusive, "zkclients TestMutexWithGoZooKeeper", "zkclients TestMutexQueue", "faults TestClientsOfAllProtocolsShareOneLock"),
-	},
-	{
-		"mutex, `compat=all`", allProtocols,
-		tested("`InterProcessMutex`", exclusive, "zkclients TestCompatAll"),
-		tested("`Lock`, `ReadLock`, `WriteLock`", exclusive, "zkclients TestCompatAll"),
-		tested("`Lock`", exclusive, "zkclients TestCompatAll"),
 	},
 	{
 		"forced release", allProtocols,
@@ -68,32 +62,22 @@ var recipes = []recipe{
 	},
 	{
 		"read-write lock", allProtocols,
-		tested("`InterProcessReadWriteLock`", "readers share, writers exclude, one queue", "zkclients TestReadWriteLocks"),
-		incompatible("use `compat=all`"),
-		tested("`Lock`", exclusive, "zkclients TestReadWriteCompatAll"),
-	},
-	{
-		"read-write lock, `compat=all`", allProtocols,
-		tested("`InterProcessReadWriteLock`, `InterProcessMutex`", "readers share; writers and the mutex are exclusive", "zkclients TestReadWriteCompatAll"),
-		tested("`ReadLock`, `WriteLock`, `Lock`", "readers share; the others are exclusive, but `Lock` ignores readers", "zkclients TestReadWriteCompatAll"),
-		tested("`Lock`", exclusive, "zkclients TestReadWriteCompatAll"),
+		tested("`InterProcessReadWriteLock`, `InterProcessMutex`", "readers share; writers and the mutex are exclusive",
+			"zkclients TestReadWriteLocks", "zkclients TestReadWriteAliases"),
+		tested("`ReadLock`, `WriteLock`, `Lock`", "readers share; the others are exclusive, but `Lock` ignores readers",
+			"zkclients TestReadWriteAliases"),
+		tested("`Lock`", exclusive, "zkclients TestReadWriteAliases"),
 	},
 	{
 		"several locks", allProtocols,
 		tested("`InterProcessMultiLock`", exclusive, "zkclients TestMultiLocks"),
-		noRecipe("use `Lock` for each"),
-		noRecipe("use `Lock` for each"),
-	},
-	{
-		"several locks, `compat=all`", allProtocols,
-		tested("`InterProcessMutex`", exclusive, "zkclients TestMultiLocks"),
-		tested("`Lock`", exclusive, "zkclients TestMultiLocks"),
-		tested("`Lock`", exclusive, "zkclients TestMultiLocks"),
+		tested("`Lock` for each", exclusive, "zkclients TestMultiLocks"),
+		tested("`Lock` for each", exclusive, "zkclients TestMultiLocks"),
 	},
 	{
 		"lock-delay", allProtocols,
 		tested("`InterProcessMutex`, `InterProcessReadWriteLock`", lockDelay, "zkclients TestLockDelay"),
-		tested("`Lock` with `extra_lock_patterns` or `compat=all`", lockDelay, "zkclients TestLockDelay"),
+		tested("`Lock`", lockDelay, "zkclients TestLockDelay"),
 		tested("`Lock`", lockDelay, "zkclients TestLockDelay"),
 	},
 	{
@@ -105,19 +89,13 @@ var recipes = []recipe{
 	{
 		"election", allProtocols,
 		tested("`LeaderSelector`", election, "zkclients TestElections"),
-		incompatible("use `compat=all`"),
+		tested("`Election`", election, "zkclients TestElections"),
 		noRecipe("no elections"),
 	},
 	{
 		"election, `compat=latch`", allProtocols,
 		tested("`LeaderLatch`", election, "zkclients TestElections"),
 		noRecipe("no latches"),
-		noRecipe("no elections"),
-	},
-	{
-		"election, `compat=all`", allProtocols,
-		tested("`LeaderSelector`", election, "zkclients TestElections"),
-		tested("`Election`", election, "zkclients TestElections"),
 		noRecipe("no elections"),
 	},
 	{
@@ -141,7 +119,7 @@ var recipes = []recipe{
 	{
 		"deadlocks", withoutCLI,
 		tested("`InterProcessMutex`", deadlock, "zkclients TestDeadlocks"),
-		tested("`Lock` with `extra_lock_patterns`", deadlock, "zkclients TestDeadlocks"),
+		tested("`Lock`", deadlock, "zkclients TestDeadlocks"),
 		tested("`Lock`", deadlock, "zkclients TestDeadlocks"),
 	},
 }

@@ -138,7 +138,7 @@ var statements = []string{
 	"rejects reconfig with -123",
 	"answers four-letter words in the format that clients parse",
 	"rejects disabled four-letter words, and accepts a newline after a word",
-	"makes locks with `compat=all` exclude those of Curator, kazoo and go-zookeeper",
+	"makes locks, with and without `compat=all`, exclude those of Curator, kazoo and go-zookeeper",
 	"works with Curator's semaphore",
 	"supports Kafka 3.9, where a broker that lost its session registers again with a larger epoch",
 }

@@ -110,7 +110,7 @@ func TestDeadlocks(t *testing.T) {
 		}
 	})
 
-	for name, recipe := range map[string]zkRecipe{"kazoo": kazoo("PatternLock"), "Curator": curator("mutex")} {
+	for name, recipe := range map[string]zkRecipe{"kazoo": kazoo("Lock"), "Curator": curator("mutex")} {
 		t.Run("REST and "+name, func(t *testing.T) {
 			name, other := "dead/"+name, "dead/native-"+name
 			client := startClient(t, cluster, recipe, "/"+name)

@@ -5,6 +5,7 @@ package zkclients
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -31,7 +32,8 @@ func TestElections(t *testing.T) {
 		{"selector", curator("selector"), "selector", ""},
 		{"selector-all", curator("selector"), "selector", "all"},
 		{"latch", curator("latch"), "latch", "latch"},
-		{"kazoo", kazoo("election"), "kazoo", "all"},
+		{"kazoo", kazoo("election"), "kazoo", ""},
+		{"kazoo-all", kazoo("election"), "kazoo", "all"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			name := "elections/" + test.name
@@ -81,7 +83,12 @@ func TestElections(t *testing.T) {
 				t.Errorf("the ZooKeeper client leads with token %d; want one above %d", got, first.token)
 			}
 			next := startRequest(ctx, t, native.nextAPI(), name, candidate("second"))
-			waitCandidates(2)
+			q = waitCandidates(2)
+			handOver := map[string]any{"session": q.Contenders[0].Session.String(), "candidate": q.Contenders[1].Token}
+			err := native.rest.Do(ctx, http.MethodPost, "/v1/elections/"+name+"/handover", handOver, 0, &struct{}{})
+			if err == nil || !strings.Contains(err.Error(), "belongs to a ZooKeeper client") {
+				t.Errorf("a hand-over from the ZooKeeper client: %v; want it rejected", err)
+			}
 			next.checkWaiting(t)
 			client.send(t, "resign")
 			client.expect(t, "gone")

@@ -196,7 +196,8 @@ func TestLockDelay(t *testing.T) {
 	}{
 		{"curator", request{}, curator("mutex")},
 		{"curator-reader", request{mode: "write"}, curator("read")},
-		{"kazoo", request{}, kazoo("PatternLock")},
+		{"kazoo", request{}, kazoo("Lock")},
+		{"kazoo-pattern", request{}, kazoo("PatternLock")},
 		{"kazoo-all", request{compat: "all"}, kazoo("Lock")},
 	} {
 		name := "delayed/" + w.name

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestMultiLocks acquires several locks at once, in turn with Curator's InterProcessMultiLock. With
-// compat=all it does so in turn with single locks of Curator, kazoo and go-zookeeper.
+// TestMultiLocks acquires several locks at once, in turn with Curator's InterProcessMultiLock, and
+// with single locks of Curator, kazoo and go-zookeeper.
 func TestMultiLocks(t *testing.T) {
 	cluster := oneMember.Use(t)
 	t.Parallel()
@@ -34,10 +34,10 @@ func TestMultiLocks(t *testing.T) {
 		release(ctx, t, pending.wait(t))
 	})
 
-	t.Run("compat=all", func(t *testing.T) {
+	withAndWithoutCompat(t, func(t *testing.T, compat string) {
 		conn := dial(t, cluster.Members[0])
 		const a, b, c = "several/a", "several/b", "several/c"
-		all := request{also: []string{b, c}, compat: "all"}
+		all := request{also: []string{b, c}, compat: compat}
 		for range native.clients {
 			hold := native.acquire(ctx, t, a, all)
 			kazooClient, curatorClient, goClient := startClient(t, cluster, kazoo("Lock"), "/"+a), startClient(t, cluster, curator("mutex"), "/"+b), startGoLock(conn, "/"+c)
@@ -52,7 +52,7 @@ func TestMultiLocks(t *testing.T) {
 			curatorClient.expect(t, "held")
 			goClient.wait(t)
 			native.checkTry(ctx, t, "acquire three locks beside their holders", a, all, false)
-			native.checkTry(ctx, t, "acquire one lock beside its holder", b, request{compat: "all"}, false)
+			native.checkTry(ctx, t, "acquire one lock beside its holder", b, request{compat: compat}, false)
 			pending := native.startAcquire(ctx, t, a, all)
 			for _, name := range []string{a, b, c} {
 				native.waitQueue(ctx, t, name, 2)

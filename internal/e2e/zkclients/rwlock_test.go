@@ -5,6 +5,8 @@ package zkclients
 import (
 	"context"
 	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
 // TestReadWriteLocks uses read-write locks together with Curator's InterProcessReadWriteLock: readers share,
@@ -75,16 +77,19 @@ func TestReadWriteLocks(t *testing.T) {
 	})
 }
 
-// TestReadWriteCompatAll uses read-write locks with compat=all together with clients that have other
-// read-write locks or none.
-func TestReadWriteCompatAll(t *testing.T) {
+// TestReadWriteAliases uses read-write locks together with clients that have other read-write locks or none.
+func TestReadWriteAliases(t *testing.T) {
 	cluster := oneMember.Use(t)
 	t.Parallel()
+	withAndWithoutCompat(t, func(t *testing.T, compat string) { testReadWriteAliases(t, cluster, compat) })
+}
+
+func testReadWriteAliases(t *testing.T, cluster *clustertest.Cluster, compat string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 6*waitTimeout)
 	defer cancel()
 	native := allNativeClients(t, cluster)
 	conn := dial(t, cluster.Members[0])
-	read, write := request{mode: "read", compat: "all"}, request{mode: "write", compat: "all"}
+	read, write := request{mode: "read", compat: compat}, request{mode: "write", compat: compat}
 	for _, test := range []struct {
 		name        string
 		request     request
@@ -107,8 +112,8 @@ func TestReadWriteCompatAll(t *testing.T) {
 			const name = "rw/compat"
 			hold := native.acquire(ctx, t, name, test.request)
 			names, _, err := conn.Children("/" + name)
-			if err != nil || len(names) != 3 {
-				t.Errorf("the lock has the znodes %q, %v; want three", names, err)
+			if want := map[string]int{"": 1, "all": 3}[compat]; err != nil || len(names) != want {
+				t.Errorf("the lock has the znodes %q, %v; want %d", names, err, want)
 			}
 			client := startClient(t, cluster, test.recipe, "/"+name)
 			native.waitQueue(ctx, t, name, 2)
@@ -136,7 +141,7 @@ func TestReadWriteCompatAll(t *testing.T) {
 
 	t.Run("go-zookeeper", func(t *testing.T) {
 		const name = "rw/go"
-		for _, r := range []request{{mode: "read"}, {mode: "write"}, read, write} {
+		for _, r := range []request{read, write} {
 			hold := native.acquire(ctx, t, name, r)
 			goClient := startGoLock(conn, "/"+name)
 			native.waitQueue(ctx, t, name, 2)

@@ -39,6 +39,35 @@ class Locks {
         }
     }
 
+    /**
+     * Acquires and releases an InterProcessMutex, a step for each line from the test. The arguments are the path, and "plain"
+     * or "kazoo-names".
+     */
+    static void turns(Peers.Talk t, CuratorFramework c, String... args) throws Exception {
+        InterProcessMutex m = args[1].equals("plain") ? new InterProcessMutex(c, args[0]) : new InterProcessMutex(c, args[0], new KazooNames());
+        while (true) {
+            t.nextLine();
+            m.acquire();
+            t.say("held");
+            t.nextLine();
+            m.release();
+            t.say("released");
+        }
+    }
+
+    /** Creates znodes that kazoo waits for, and waits for all znodes with a smaller number. */
+    static class KazooNames extends StandardLockInternalsDriver {
+        @Override
+        public String createsTheLock(CuratorFramework c, String path, byte[] data) throws Exception {
+            return super.createsTheLock(c, path + "__lock__", data);
+        }
+
+        @Override
+        public String fixForSorting(String name, String lockName) {
+            return name.substring(name.length() - 10);
+        }
+    }
+
     /** Returns the Stat of the session's own znode in a lock's queue, or null. */
     static Stat own(CuratorFramework c, InterProcessMutex m) throws Exception {
         long session = c.getZookeeperClient().getZooKeeper().getSessionId();

@@ -18,17 +18,20 @@ import org.apache.curator.retry.*;
 public class Peers {
     interface Recipe { void run(Talk t, CuratorFramework c, String... args) throws Exception; }
 
-    static final Map<String, Recipe> RECIPES = Map.of(
-        "mutex", Locks::mutex,
-        "multi", Locks::multi,
-        "read", (t, c, args) -> Locks.readWrite(t, c, false, args[0]),
-        "write", (t, c, args) -> Locks.readWrite(t, c, true, args[0]),
-        "semaphore", Semaphores::permit,
-        "barrier", Barriers::barrier,
-        "double", Barriers::doubleBarrier,
-        "selector", Leaders::selector,
-        "latch", Leaders::latch,
-        "suite", (t, c, args) -> new Suite(t, c.getZookeeperClient().getCurrentConnectionString()).run());
+    static final Map<String, Recipe> RECIPES = Map.ofEntries(
+        recipe("mutex", Locks::mutex),
+        recipe("turns", Locks::turns),
+        recipe("multi", Locks::multi),
+        recipe("read", (t, c, args) -> Locks.readWrite(t, c, false, args[0])),
+        recipe("write", (t, c, args) -> Locks.readWrite(t, c, true, args[0])),
+        recipe("semaphore", Semaphores::permit),
+        recipe("barrier", Barriers::barrier),
+        recipe("double", Barriers::doubleBarrier),
+        recipe("selector", Leaders::selector),
+        recipe("latch", Leaders::latch),
+        recipe("suite", (t, c, args) -> new Suite(t, c.getZookeeperClient().getCurrentConnectionString()).run()));
+
+    static Map.Entry<String, Recipe> recipe(String name, Recipe r) { return Map.entry(name, r); }
 
     /** The connection between a recipe and its test. */
     static class Talk {
@@ -45,7 +48,7 @@ public class Peers {
 
         void run(String servers, String recipe, String... args) {
             String error = "";
-            CuratorFramework c = CuratorFrameworkFactory.newClient(servers, new RetryNTimes(3, 1000));
+            CuratorFramework c = CuratorFrameworkFactory.newClient(servers, new RetryNTimes(300, 100));
             try {
                 c.start();
                 RECIPES.get(recipe).run(this, c, args);

@@ -66,6 +66,7 @@ RECIPES = {
     "ReadLock": recipes.lock("ReadLock"),
     "WriteLock": recipes.lock("WriteLock"),
     "PatternLock": recipes.lock("Lock", extra_lock_patterns=["-lock-"]),
+    "turns": recipes.turns,
     "lock-again": recipes.lock_again,
     "lock-after-contenders": recipes.lock_after_contenders,
     "election": recipes.election,

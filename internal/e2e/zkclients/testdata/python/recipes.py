@@ -3,6 +3,7 @@
 import threading
 
 from kazoo.exceptions import NoNodeError
+from kazoo.retry import KazooRetry
 
 
 def lock(kind, **options):
@@ -43,6 +44,24 @@ def lock_again(talk, z, path):
         one.release()
         talk.say("released")
         talk.next_line()
+
+
+def turns(talk, _, path):
+    """Acquires and releases a plain Lock, a step for each line from the test. Its client retries when a member fails."""
+    for_ever = {"max_tries": -1, "delay": 0.1, "max_delay": 0.5}
+    z = talk.new_client(connection_retry=KazooRetry(**for_ever), command_retry=KazooRetry(**for_ever))
+    z.start(60)
+    try:
+        one = z.Lock(path)
+        while True:
+            talk.next_line()
+            one.acquire()
+            talk.say("held")
+            talk.next_line()
+            one.release()
+            talk.say("released")
+    finally:
+        z.stop()
 
 
 def lock_after_contenders(talk, z, path):

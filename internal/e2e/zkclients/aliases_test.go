@@ -9,53 +9,63 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// TestCompatAll lets native clients take turns with ZooKeeper clients that look for different names of znodes.
-// With compat=all, a lock therefore has several znodes. It shows statement 120.
-func TestCompatAll(t *testing.T) {
+// withAndWithoutCompat runs a test with compat=all, and with the aliases that the leader adds.
+func withAndWithoutCompat(t *testing.T, test func(t *testing.T, compat string)) {
+	t.Helper()
+	for _, compat := range []string{"", "all"} {
+		t.Run("compat="+compat, func(t *testing.T) { test(t, compat) })
+	}
+}
+
+// TestAliases lets native clients take turns with ZooKeeper clients that look for different names of znodes. A lock
+// therefore has several znodes. It shows statement 120.
+func TestAliases(t *testing.T) {
 	cluster := oneMember.Use(t)
 	t.Parallel()
 	native := allNativeClients(t, cluster)
 	conn := dial(t, cluster.Members[0])
 
-	// Each ZooKeeper client waits for one Lockkeeper client and is followed by another.
-	for _, test := range []struct {
-		name   string
-		recipe zkRecipe
-		reads  bool
-	}{
-		{"kazoo Lock", kazoo("Lock"), false},
-		{"kazoo WriteLock", kazoo("WriteLock"), false},
-		{"kazoo ReadLock", kazoo("ReadLock"), true},
-		{"Curator", curator("mutex"), false},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
-			defer cancel()
-			const name, dir = "compat/taking-turns", "/compat/taking-turns"
-			first := native.acquire(ctx, t, name, request{compat: "all", owner: "first"})
-			client := startClient(t, cluster, test.recipe, dir)
-			native.waitQueue(ctx, t, name, 2)
-			var second *pendingRequest
-			if !test.reads { // kazoo's ReadLock also waits for later writers if they are there when it lists the queue
-				second = native.startAcquire(ctx, t, name, request{compat: "all", owner: "second"})
-				if q := native.waitQueue(ctx, t, name, 3); q.Holder.Owner != "first" || q.Waiters[1].Owner != "second" || q.Waiters[1].Position != 2 {
-					t.Errorf("the queue is %+v", q)
-				}
-			}
-			client.checkWaiting(t)
-			release(ctx, t, first)
-			client.expect(t, "held")
-			if test.reads {
-				second = native.startAcquire(ctx, t, name, request{compat: "all"})
+	withAndWithoutCompat(t, func(t *testing.T, compat string) {
+		// Each ZooKeeper client waits for one Lockkeeper client and is followed by another.
+		for _, test := range []struct {
+			name   string
+			recipe zkRecipe
+			reads  bool
+		}{
+			{"kazoo Lock", kazoo("Lock"), false},
+			{"kazoo WriteLock", kazoo("WriteLock"), false},
+			{"kazoo ReadLock", kazoo("ReadLock"), true},
+			{"Curator", curator("mutex"), false},
+		} {
+			t.Run(test.name, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
+				defer cancel()
+				const name, dir = "compat/taking-turns", "/compat/taking-turns"
+				first := native.acquire(ctx, t, name, request{compat: compat, owner: "first"})
+				client := startClient(t, cluster, test.recipe, dir)
 				native.waitQueue(ctx, t, name, 2)
-			}
-			native.checkTry(ctx, t, "acquire beside "+test.name, name, request{compat: "all"}, false)
-			second.checkWaiting(t)
-			client.release(t)
-			release(ctx, t, second.wait(t))
-			checkNoChildren(t, conn, dir)
-		})
-	}
+				var second *pendingRequest
+				if !test.reads { // kazoo's ReadLock also waits for later writers if they are there when it lists the queue
+					second = native.startAcquire(ctx, t, name, request{compat: compat, owner: "second"})
+					if q := native.waitQueue(ctx, t, name, 3); q.Holder.Owner != "first" || q.Waiters[1].Owner != "second" || q.Waiters[1].Position != 2 {
+						t.Errorf("the queue is %+v", q)
+					}
+				}
+				client.checkWaiting(t)
+				release(ctx, t, first)
+				client.expect(t, "held")
+				if test.reads {
+					second = native.startAcquire(ctx, t, name, request{compat: compat})
+					native.waitQueue(ctx, t, name, 2)
+				}
+				native.checkTry(ctx, t, "acquire beside "+test.name, name, request{compat: compat}, false)
+				second.checkWaiting(t)
+				client.release(t)
+				release(ctx, t, second.wait(t))
+				checkNoChildren(t, conn, dir)
+			})
+		}
+	})
 
 	t.Run("go-zookeeper", func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
