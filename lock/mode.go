@@ -14,9 +14,8 @@ import (
 // order of arrival, so neither readers nor writers starve.
 type Mode string
 
-// The values of a Mode. ModeExclusive and ModeWrite both exclude all others. They differ in the Curator
-// recipe that waits for the hold: without compat=all, InterProcessMutex waits only for ModeExclusive, and
-// InterProcessReadWriteLock only for ModeRead and ModeWrite. go-zookeeper's Lock waits for all modes.
+// The values of a Mode. ModeExclusive and ModeWrite both exclude all others. They differ for Curator's
+// InterProcessReadWriteLock, which waits only for ModeRead and ModeWrite.
 const (
 	ModeExclusive Mode = ""
 	ModeRead      Mode = "read" // shared with other readers

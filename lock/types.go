@@ -74,11 +74,9 @@ type Compat string
 
 // The values of a Compat.
 const (
-	// CompatCurator, the default, is for Curator, go-zookeeper, and kazoo with
-	// extra_lock_patterns=["-lock-"].
+	// CompatCurator, the default, is for Curator, go-zookeeper and kazoo. The leader adds znodes for kazoo when needed.
 	CompatCurator Compat = ""
-	// CompatAll is also for kazoo without that option. Each contender then has additional znodes, which
-	// make kazoo wait.
+	// CompatAll always creates these znodes, so kazoo also waits while a member of version 0.3.0 or earlier leads.
 	CompatAll Compat = "all"
 	// CompatLatch is for Curator's LeaderLatch, and for no other client. It is valid only with a Candidacy.
 	CompatLatch Compat = "latch"

@@ -44,8 +44,8 @@ func WithPriority(priority int) LockOption {
 }
 
 // WithCompatLatch makes an [Election] compatible with Curator's LeaderLatch. Without this option it is
-// compatible with Curator's LeaderSelector and, if [WithCompatAll] is set, with kazoo's Election. The
-// candidates of an election must all use WithCompatLatch, all use WithCompatAll, or all use neither.
+// compatible with Curator's LeaderSelector and with kazoo's Election. Either all candidates of an election use
+// WithCompatLatch, or none.
 func WithCompatLatch() LockOption {
 	return func(c *lockConfig) { c.compat, c.restricted = compatLatch, c.restricted|compatLatchOption }
 }

@@ -84,10 +84,9 @@ func WithMetadata(metadata map[string]string) LockOption {
 	return func(c *lockConfig) { c.metadata = metadata }
 }
 
-// WithCompatAll makes clients of kazoo, ZooKeeper's Python library, wait for the lock even if they do not set
-// extra_lock_patterns. All Lockkeeper clients of the lock must use the option. In the other direction it is not
-// needed: Lockkeeper clients always wait for kazoo clients. The option costs a second znode for each holder and
-// waiter, in an [RWMutex] also a third.
+// WithCompatAll makes clients of kazoo, ZooKeeper's Python library, wait for the lock even while a member of version
+// 0.3.0 or earlier leads. Later versions do not need it. All Lockkeeper clients of the lock must use the option. It costs
+// a second znode for each holder and waiter, in an [RWMutex] also a third.
 func WithCompatAll() LockOption {
 	return func(c *lockConfig) { c.compat, c.restricted = compatAll, c.restricted|compatAllOption }
 }

@@ -32,7 +32,7 @@ type Claim struct {
 	Value       string // of an election: published by the leader; empty: the sidecar's owner, see Config.Owner
 	Priority    int    // of an election
 	CompatLatch bool   // of an election: compatible with Curator's LeaderLatch, and therefore not with kazoo
-	CompatAll   bool   // kazoo clients without extra_lock_patterns wait, too, while the claim is held
+	CompatAll   bool   // kazoo clients wait even while a member of version 0.3.0 or earlier leads
 	OnGain      Hook   // runs before the event Gained; if it fails, the claim is released and retried
 	OnLoss      Hook   // runs after a loss or the session's close; on shutdown, hand-over or failed OnGain, it runs before the release
 

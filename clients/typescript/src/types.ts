@@ -52,7 +52,7 @@ export interface HoldOptions {
   /** Tells people why the lock is held. */
   reason?: string | undefined;
 
-  /** With "all", unmodified kazoo clients wait for the lock, too. An election also accepts "latch", for Curator's LeaderLatch. */
+  /** With "all", kazoo clients wait even with members of 0.3.0 or earlier. An election also accepts "latch", for Curator's LeaderLatch. */
   compat?: "all" | "latch" | undefined;
 }
 

@@ -59,7 +59,7 @@ type Acquire struct {
 	RequestID string // empty: a new one
 	Owner     string
 	Reason    string
-	Compat    string        // "all": unmodified kazoo clients wait for this lock, too
+	Compat    string        // "all": the request creates the aliases for kazoo itself
 	LockDelay time.Duration // how long nobody gets the lock after the session has expired
 }
 

@@ -87,8 +87,8 @@ OnLost = Callable[[Hold], object]
 class Client(BaseClient):
     """A connection to a Lockkeeper cluster. A program needs one; its threads and forked children share it.
 
-    All calls accept `owner` and `reason`, which operators see, and `compat="all"` for names that kazoo
-    uses too. If the hold is lost, `on_lost` is called with it, in a thread of its own.
+    All calls accept `owner` and `reason`, which operators see, and `compat="all"` for kazoo with members
+    of 0.3.0 or earlier. If the hold is lost, `on_lost` is called with it, in a thread of its own.
     Durations are seconds or a `timedelta`.
     """
 
