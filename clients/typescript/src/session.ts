@@ -348,7 +348,9 @@ export class Session {
       answer = await ask(Kind.ATTACH);
       if (answer?.kind === Kind.OK) answer = await ask(Kind.CLOSE, answer.attachment);
     }
-    return answer !== undefined && answer.code !== "too_many_requests" && answer.code !== "internal" && !RECONNECT_CODES.has(answer.code ?? "");
+    // A CLOSE counts as a keepalive. So it is repeated only within the timeout of the client's close.
+    if (answer?.code === "internal" && this.#end?.cause === "closed") return false;
+    return answer !== undefined && answer.code !== "too_many_requests" && !RECONNECT_CODES.has(answer.code ?? "");
   }
 }
 

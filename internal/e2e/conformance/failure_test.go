@@ -127,6 +127,15 @@ func failedReleases(s *scene, c client) {
 		s.t.Errorf("%s has sent %d releases for an invalid name and %d for a forbidden one, want at most 1 and 0", c.name, n, m)
 	}
 	verify()
+
+	// The client's close either frees the locks, or reports that it has failed.
+	k = d.hold(lock())
+	trapped = d.proxy.trap(frames(wire.Close))
+	closing := d.send(command{Do: "close"})
+	d.proxy.refuse(trapped(), wire.CodeInternal)
+	if closing.next("done", "error").Event == "done" {
+		s.awaitFree(k.command)
+	}
 }
 
 // briefStreams ends each stream or session right after its start. A slow machine only lowers the client's rate.

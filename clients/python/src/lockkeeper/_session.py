@@ -113,7 +113,8 @@ class Session:
         """Close an ended session at the members, so that others need not wait for its TTL."""
 
         def on_close(answer: Frame) -> None:
-            if answer.code == "internal":
+            # A CLOSE counts as a keepalive. So it is repeated only within the timeout of the client's close.
+            if answer.code == "internal" and self.cause == "closed":
                 calls.delay(Call(request, on_close, cleanup=True), _clock.now() + RETRY_PAUSE)
             elif answer.code == "session_moved" and self.late_attaches > 0:
                 self.late_attaches -= 1
