@@ -43,7 +43,7 @@ SOAK ?= 1
 # The main module's packages. Suites run real processes, and need Java, root or the repository's history. The others
 # need only Go, except for their tests named TestSystem….
 ALL    = $(patsubst github.com/lockkeeper/lockkeeper/%,./%,$(shell $(GO) list ./...))
-SUITES = $(filter-out ./internal/e2e/arch,$(filter ./internal/e2e/% ./zkapi/differential,$(ALL)))
+SUITES = $(filter-out ./internal/e2e/arch ./internal/e2e/holds,$(filter ./internal/e2e/% ./zkapi/differential,$(ALL)))
 UNITS  = $(filter-out $(SUITES),$(ALL))
 
 # $(call having,PREFIX,PACKAGES) returns the packages that have a test with this prefix. Linking the others takes time.
@@ -140,7 +140,7 @@ fuzz: ## run each fuzz target for a second or two, or for FUZZTIME
 soak: ## fuzz, test properties and inject faults for about an hour, or SOAK times that
 	scripts/soak.sh $(SOAK)
 
-# How long "make robustness" injects faults, and the seed that chooses them. Empty: a random one.
+# How long "make robustness" and "make holds" run, and the seed of their random choices. Empty: a random one.
 DURATION ?= 30m
 SEED     ?=
 
@@ -149,6 +149,13 @@ robustness: ## run clients and random faults for DURATION (30m), or repeat them 
 	scripts/robustness.sh TestRobustness $(DURATION) $(SEED)
 robustness-rules: # show that "robustness" finds errors: take out safety rules, one at a time, each for at most DURATION
 	scripts/robustness.sh TestMissingRulesAreFound $(DURATION) $(SEED)
+
+.PHONY: holds holds-rules
+holds: build ## compare a program's holds with the cluster's, in random sequences for DURATION (30m), or with SEED
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' HOLDS_DURATION=$(DURATION) HOLDS_SEED=$(or $(SEED),$$RANDOM$$RANDOM) \
+		CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestProgramAndClusterAgree$$' -v -count=1 -timeout 0
+holds-rules: # show that "holds" finds errors: take out the rules that keep both sides in agreement, one at a time
+	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestMissingRulesAreFound$$' -v -count=1 -timeout 0
 
 .PHONY: readme
 readme: ## run the commands in README.md
