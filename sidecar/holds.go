@@ -77,6 +77,22 @@ func (h *requestHolds) update(ctx context.Context, kind Kind, ticket string, bod
 	}
 }
 
+// handedOver is update for a hand-over. Its response has the token of the new term, so all earlier terms have ended.
+func (h *requestHolds) handedOver(body []byte) {
+	var next holdReport
+	if json.Unmarshal(body, &next) != nil {
+		return
+	}
+	h.mu.Lock()
+	tracked := maps.Clone(h.tracked)
+	h.mu.Unlock()
+	for key, t := range tracked {
+		if key.name == next.Name && key.token < next.Token && t.kind != Semaphore {
+			h.untrack(key)
+		}
+	}
+}
+
 // kindOfHold returns the kind of a reported hold or waiter. kind is what kindOf derived from the path. A ticket
 // identifies a place in a queue. Neither the path /v1/tickets/… nor the response shows whether that queue is an
 // election's or a lock's, so kindOfHold remembers the tickets of elections until their candidates have left.

@@ -39,3 +39,17 @@ func TestOnlyOtherClientsCauseALoss(t *testing.T) {
 		}
 	}
 }
+
+// The response to a hand-over has the token of the new term, and not of the one that has ended.
+func TestOwnHandOverIsNoLoss(t *testing.T) {
+	t.Parallel()
+	s := startSidecar(t)
+	path := "/v1/elections/" + testName(t, "e")
+	requestOK(t, http.MethodPost, s.appURL+path+"/campaign", `{"value":"first"}`)
+	next := request(t, http.MethodPost, member+strings.Replace(path, "elections", "locks", 1)+"/enqueue", "")
+	defer requestOK(t, http.MethodDelete, member+"/v1/sessions/"+next.string("session"), "")
+	requestOK(t, http.MethodPost, s.appURL+path+"/handover", fmt.Sprintf(`{"candidate":%d}`, next.token()))
+	if holds, _ := requestOK(t, http.MethodGet, s.appURL+"/state", "").fields["holds"].([]any); len(holds) != 0 {
+		t.Errorf("the sidecar still watches %v, and would report a loss", holds)
+	}
+}

@@ -93,6 +93,9 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		ticket = ""
 	}
 	onSuccess := func(body []byte) { run.holds.update(run.ctx, kind, ticket, body, session) }
+	if usesSession && strings.HasSuffix(path, "/handover") {
+		onSuccess = run.holds.handedOver
+	}
 	if mayRelease(r.Method, path) {
 		defer run.holds.beginRelease()()
 	}
