@@ -33,9 +33,9 @@ const (
 )
 
 // MayUse reports whether the client may use the sessions of an account without being an operator. It may if the account
-// is its own, or is "", which means sessions without an account.
+// is its own, or is "", which means sessions without an account. The client of [ForCleanup] acts for every account.
 func (c *Client) MayUse(account string) bool {
-	return account == "" || slices.Contains(c.Accounts, account)
+	return account == "" || c == cleanup || slices.Contains(c.Accounts, account)
 }
 
 type clientKey struct{}

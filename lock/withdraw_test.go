@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -17,6 +18,30 @@ import (
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
+
+// A client that comes back after the withdrawal queues again only if its ticket is gone, and not lost.
+func TestWithdrawalForAnAccountIsNoLoss(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	quorumtest.Eventually(t, "sessions to have an account", func() bool { // a new cluster begins with storage format 1
+		session(t, m)
+		return m.Store.SupportsAccounts()
+	})
+	credentials := []znode.Credential{{Scheme: znode.AccountScheme, ID: "billing"}, {Scheme: znode.RoleScheme, ID: znode.User.String()}}
+	ctx := access.WithClient(patient(t), &access.Client{Accounts: []string{"billing"}, Credentials: credentials})
+	s, err := m.Sessions.Open(ctx, lease.Options{TTL: longTTL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, err := m.Locks.Enqueue(ctx, lock.Request{Name: "a", Session: s.Session.ID, RequestID: "request"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Locks.WithdrawInBackground(lock.Release{Name: "a", Session: s.Session.ID, RequestID: "request"})
+	quorumtest.Eventually(t, "the withdrawal", func() bool { return queue(t, m, "a").Total == 0 })
+	_, err = m.Locks.Await(ctx, h.Ticket, 0)
+	is(t, "Await", err, lock.ErrNoTicket)
+}
 
 // TestCancelledAcquireLeavesTheQueue cancels callers at every moment of an acquire. No contender may stay
 // behind.
