@@ -61,7 +61,8 @@ func (c *Client) finishRelease(h *Hold, err error, repeated bool) error {
 		outcome = phaseLost
 	}
 	h.phase.CompareAndSwap(phaseReleasing, outcome) // no effect if the session has ended since: that state is final
-	if !isPostponed(err) { // else the release continues in the background
+	// A postponed release continues in the background.
+	if !isPostponed(err) {
 		c.mu.Lock()
 		c.forgetHoldLocked(h)
 		c.mu.Unlock()
