@@ -199,7 +199,7 @@ func (e *Elections) HandOverRequests(session lease.ID, limit int) (requests []Ha
 			}
 			if r, ok := e.handOverRequestLocked(t, dir); ok && r.Session == session {
 				// The session may have several candidates in the election; p must be the one that leads.
-				if n, exists := t.Get(p); exists && n.Czxid() == int64(r.Token) {
+				if n, exists := t.Get(p); exists && n.InQueue() && n.Czxid() == int64(r.Token) {
 					requests = append(requests, r)
 				}
 			}

@@ -49,7 +49,8 @@ func TestEachRuleAtItsLimit(t *testing.T) {
 		{"a certificate that cannot be read", func(m *Measurements) { m.Certificates[0].Problem = "permission denied" }, []string{"certificate a: a cannot use its certificate file: permission denied."}},
 		{"recipes that ignore each other", func(m *Measurements) {
 			m.Mismatches = []Mismatch{{
-				Name: "jobs", Client: RecipeUser{"a latch", "01", "", "192.0.2.1:5"}, Ignored: RecipeUser{"a mutex", "02", "ann", ""}, Remedy: "Use one.",
+				Name: "jobs", Remedy: "Use one.",
+				Client: RecipeUser{"a latch", "01", "", "192.0.2.1:5"}, Ignored: RecipeUser{"a mutex", "02", "ann", ""},
 			}}
 		}, []string{
 			"recipe_mismatch a: Two clients can hold jobs at once: a client (session 01, at 192.0.2.1:5) with a latch does not wait for " +

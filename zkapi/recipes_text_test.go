@@ -50,7 +50,8 @@ const (
 var recipes = []recipe{
 	{
 		"mutex", allProtocols,
-		tested("`InterProcessMutex`", exclusive, "zkclients TestFourClientsCountExactly", "zkclients TestMutexQueue", "faults TestClientsOfAllProtocolsShareOneLock"),
+		tested("`InterProcessMutex`", exclusive, "zkclients TestFourClientsCountExactly", "zkclients TestMutexQueue",
+			"faults TestClientsOfAllProtocolsShareOneLock"),
 		tested("`Lock`, `ReadLock`, `WriteLock`", exclusive, "zkclients TestAliases", "zkclients TestFourClientsCountExactly"),
 		tested("`Lock`", exclusive, "zkclients TestMutexWithGoZooKeeper", "zkclients TestMutexQueue", "faults TestClientsOfAllProtocolsShareOneLock"),
 	},
