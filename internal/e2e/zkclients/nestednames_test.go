@@ -265,13 +265,12 @@ func TestKazooFindsItsDirectoryAgain(t *testing.T) {
 			return err == nil && !exists
 		})
 	}
-	release := acquire("again") // creates the directory; kazoo ignores the holder
+	release := acquire("again") // creates the directory
 	client := startClient(t, cluster, kazoo("lock-again"), "/again")
-	for i := range 3 {
+	waitWaiters(ctx, t, rest, "again", 1)
+	release()
+	for range 3 {
 		client.expect(t, "held")
-		if i == 0 {
-			release()
-		}
 		client.send(t, "release")
 		client.expect(t, "released")
 		// The lock named "marker" is released after the client's lock. Once the empty znode /marker is deleted,
