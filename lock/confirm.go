@@ -26,10 +26,9 @@ const holdsPerView = 256
 func (l *Locker) EndedAmong(holds []HoldID) (ended []HoldID) {
 	for part := range slices.Chunk(holds, holdsPerView) {
 		l.store.View(func(t *znode.Tree, _ int64) {
-			permits := permitTokens{}
+			own := ownTokens{tree: t, read: map[HoldID]bool{}, found: map[HoldID]bool{}}
 			for _, h := range part {
-				dir, err := Path(h.Name)
-				if err == nil && int64(h.Token) <= t.Zxid() && !isQueued(t, dir, h) && !permits.has(t, dir, h) {
+				if int64(h.Token) <= t.Zxid() && own.lacks(h) {
 					ended = append(ended, h)
 				}
 			}
@@ -38,33 +37,32 @@ func (l *Locker) EndedAmong(holds []HoldID) (ended []HoldID) {
 	return ended
 }
 
-// isQueued reports whether the queue of the lock at dir has the znode of h.
-func isQueued(t *znode.Tree, dir string, h HoldID) bool {
-	n, ok := queueEntry(t, dir, h.Token)
-	return ok && n.Owner() == h.Session
+// ownTokens has the tokens of sessions' holders and waiters. It reads a session's znodes of one name only once, and no
+// other znodes, so a check costs the same in a queue of any length.
+type ownTokens struct {
+	tree  *znode.Tree
+	read  map[HoldID]bool // without tokens
+	found map[HoldID]bool
 }
 
-func queueEntry(t *znode.Tree, dir string, token Token) (*znode.Node, bool) {
-	queue, ok := t.Get(dir)
-	if !ok {
-		return nil, false
+// lacks reports whether h has a valid name, and is neither in the queue of that lock nor a permit of that semaphore.
+func (o *ownTokens) lacks(h HoldID) bool {
+	dir, err := Path(h.Name)
+	if err != nil {
+		return false
 	}
-	return queue.QueueEntryByCzxid(int64(token))
-}
-
-// permitTokens has the tokens of a session's permits of a semaphore, so that its permits are read only once.
-type permitTokens map[sessionLock]map[Token]bool
-
-// has reports whether the semaphore at dir has a permit of h.
-func (p permitTokens) has(t *znode.Tree, dir string, h HoldID) bool {
-	key := sessionLock{h.Session, dir}
-	if p[key] == nil {
-		p[key] = map[Token]bool{}
-		for n := range t.OwnChildren(h.Session, znode.SemaphoreLeases(dir), "") {
-			p[key][Token(n.Czxid())] = true
+	if key := (HoldID{Session: h.Session, Name: h.Name}); !o.read[key] {
+		o.read[key] = true
+		for n := range o.tree.OwnChildren(h.Session, dir, "") {
+			if n.InQueue() {
+				o.found[HoldID{h.Session, h.Name, Token(n.Czxid())}] = true
+			}
+		}
+		for n := range o.tree.OwnChildren(h.Session, znode.SemaphoreLeases(dir), "") {
+			o.found[HoldID{h.Session, h.Name, Token(n.Czxid())}] = true
 		}
 	}
-	return p[key][h.Token]
+	return !o.found[h]
 }
 
 // QueueEntry is [Locker.Queue] for the one holder or waiter that has the token. The result's Total is 1, or 0 if there
@@ -81,7 +79,11 @@ func (l *Locker) QueueEntry(ctx context.Context, name string, token Token, fresh
 	var found []contenderSnapshot
 	l.store.View(func(t *znode.Tree, revision int64) {
 		q.Revision = revision
-		if n, ok := queueEntry(t, dir, token); ok {
+		queue, ok := t.Get(dir)
+		if !ok {
+			return
+		}
+		if n, ok := queue.QueueEntryByCzxid(int64(token)); ok {
 			found = append(found, l.snapshot(t, n, positionOf(attempt.Lock, n)))
 		}
 	})

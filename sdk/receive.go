@@ -216,7 +216,8 @@ func (c *Client) handleGrantLocked(k *call, f *wire.Frame) (err error) {
 			return err
 		}
 	}
-	k.hold, err = c.newHoldLocked(k, &Hold{name: k.frame.Name, token: Token(f.Token), since: timeFromMillis(f.SinceMS), permits: int(f.Permits)})
+	h := &Hold{name: k.frame.Name, token: Token(f.Token), since: timeFromMillis(f.SinceMS), permits: int(f.Permits)}
+	k.hold, err = c.newHoldLocked(k, h)
 	if k.ticket != nil && err == nil {
 		k.ticket.hold = k.hold
 	}

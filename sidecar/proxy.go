@@ -171,7 +171,9 @@ func (s *sidecar) forwardAcquire(ctx context.Context, run *appRun, w http.Respon
 	failed := s.writeResponse(w, result.resp, result.err, onSuccess) != nil
 	if failed || disconnected || p.mayHaveAcquired(result) {
 		run.wg.Go(func() {
-			for run.currentSession() != nil && !s.undo(run, p, onSuccess) && clock.Sleep(run.ctx, time.Second) {
+			delay := time.Second
+			for run.currentSession() != nil && !s.undo(run, p, onSuccess) && clock.Sleep(run.ctx, delay) {
+				delay = min(2*delay, maxUndoDelay)
 			}
 		})
 	}
@@ -192,7 +194,10 @@ func (s *sidecar) undoUntilAnswered(run *appRun, p *proxyRequest, done <-chan fo
 	}
 }
 
-const firstUndoDelay = 10 * time.Millisecond
+const (
+	firstUndoDelay = 10 * time.Millisecond
+	maxUndoDelay   = 5 * time.Second
+)
 
 // undo releases what p has acquired. It returns false if it must be repeated.
 func (s *sidecar) undo(run *appRun, p *proxyRequest, onSuccess func([]byte)) bool {
@@ -204,7 +209,7 @@ func (s *sidecar) undo(run *appRun, p *proxyRequest, onSuccess func([]byte)) boo
 	if err == nil && resp.status == http.StatusOK {
 		onSuccess(resp.body)
 	}
-	return err == nil && !isUnsettled(resp)
+	return err == nil && !isUnsettled(resp) && resp.status != http.StatusForbidden // the account may get its rights back
 }
 
 // writeResponse writes a member's response, or an error response if err is not nil. It returns an error only

@@ -33,10 +33,8 @@ func TestFailedRequestIsUndone(t *testing.T) {
 				case 1:
 					member.ServeHTTP(response, r)
 					w.WriteHeader(http.StatusBadGateway)
-				case 2:
+				case 2, 3:
 					w.WriteHeader(status)
-				case 3:
-					w.WriteHeader(http.StatusInternalServerError)
 				default:
 					member.ServeHTTP(response, r)
 					w.WriteHeader(response.Code)

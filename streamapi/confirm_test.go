@@ -37,7 +37,8 @@ func TestKeepAliveReportsTheHoldsThatHaveEnded(t *testing.T) {
 	next := other.mustOK(wire.Frame{Kind: wire.Acquire, Session: otherSession, Name: "b"})
 	ended = append(ended, wire.HoldID{Session: session, Name: "b", Token: next.Token})
 	closed := p.mustOK(wire.Frame{Kind: wire.Open}).Session
-	ended = append(ended, wire.HoldID{Session: closed, Name: "c", Token: p.mustOK(wire.Frame{Kind: wire.Acquire, Session: closed, Name: "c"}).Token})
+	token := p.mustOK(wire.Frame{Kind: wire.Acquire, Session: closed, Name: "c"}).Token
+	ended = append(ended, wire.HoldID{Session: closed, Name: "c", Token: token})
 	p.mustOK(wire.Frame{Kind: wire.Close, Session: closed})
 	if got := p.mustOK(wire.Frame{Kind: wire.Touch, Holds: slices.Concat(unproven, ended)}).Holds; !slices.Equal(got, ended) {
 		t.Errorf("ended: %+v; want %+v", got, ended)

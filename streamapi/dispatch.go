@@ -61,6 +61,7 @@ func (s *stream) startRequest(j *job) bool {
 	}
 	j.started, j.reportedPosition = s.elapsed(), -1
 	s.inFlight[f.ID] = j
+	s.resumeTransientLocked(f)
 	if !s.beginLocked(j) {
 		s.enqueueJobLocked(j)
 	}
@@ -96,7 +97,7 @@ func (s *stream) finishLocked(j *job) {
 	}
 	j.releaseSlot()
 	s.recheckAnswerLocked(j)
-	s.trackTransientLocked(j)
+	s.pauseTransientLocked(j)
 	s.audit(j)
 	s.sendLocked(j.encoded)
 	if j.hasLargeSlot {

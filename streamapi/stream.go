@@ -17,7 +17,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/lock"
 )
 
 const (
@@ -57,7 +56,7 @@ type stream struct {
 	sessions         map[lease.ID]streamSession // those attached to this stream
 	reservedSessions int                        // how many sessions are about to be attached
 	lostTokens       map[int64]struct{}         // tokens of holds lost while requests were in progress; see maxLostTokens
-	transient        map[string]lock.Release    // by request id; see trackTransientLocked
+	paused           map[string]pausedWait      // by request id
 	gotHello         bool
 	draining         bool         // GOING has asked the client to reconnect: new requests are rejected
 	closing          *closeStatus // not nil: the connection is about to be closed
@@ -82,7 +81,7 @@ func newStream(srv *Server, client *access.Client) *stream {
 		wake: make(chan struct{}, 1), workDone: make(chan struct{}),
 		largeSlots: make(chan struct{}, largeAnswers),
 		inFlight:   map[uint64]*job{}, subs: map[uint64]*subscription{},
-		sessions: map[lease.ID]streamSession{}, lostTokens: map[int64]struct{}{}, transient: map[string]lock.Release{},
+		sessions: map[lease.ID]streamSession{}, lostTokens: map[int64]struct{}{}, paused: map[string]pausedWait{},
 	}
 	s.jobReady.L = &s.mu
 	if s.client, s.clientContext = client, context.Background(); client != nil {

@@ -1,6 +1,7 @@
 package streamapi
 
 import (
+	"maps"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -15,34 +16,49 @@ import (
 // transientGrace is the time that a client has to attach its session again, after its stream has closed.
 const transientGrace = 2 * time.Second
 
-// trackTransientLocked runs just before j is answered. It records a transient wait that goes on without a request:
-// until the AWAIT after its ENQUEUE is answered, or because the stream has ended. Any other answer that the client may
-// get ends the record, so a grant that was sent is never withdrawn.
-func (s *stream) trackTransientLocked(j *job) {
-	f := &j.request
-	waits := j.answer.Kind == wire.OK && j.answer.State == wire.Waits && len(s.transient) < s.server.limits.MaxWaiting
-	goesOn := f.Transient && f.RequestID != "" && (waits || s.ended)
+// A pausedWait is a transient wait that has no request in progress.
+type pausedWait struct {
+	session      lease.ID
+	name, ticket string
+}
+
+func isTransient(f *wire.Frame) bool { return f.Transient && f.RequestID != "" }
+
+// pauseTransientLocked runs just before j is answered. It records a transient wait that goes on without a request: after
+// its ENQUEUE, after an error that the client may retry, or because the stream has ended.
+func (s *stream) pauseTransientLocked(j *job) {
+	f, answer := &j.request, &j.answer
+	goesOn := answer.Kind == wire.OK && answer.State == wire.Waits || answer.Kind == wire.Error && answer.RetryMS > 0
 	switch {
-	case goesOn && f.Kind == wire.Await:
-		s.transient[f.RequestID] = lock.Release{Name: lock.TicketName(f.Ticket), Session: lock.TicketSession(f.Ticket)}
-	case goesOn:
-		s.transient[f.RequestID] = lock.Release{Name: f.Name, Session: lease.ID(f.Session)}
-	case !s.ended:
-		delete(s.transient, f.RequestID)
+	case !isTransient(f):
+	case !s.ended && (!goesOn || len(s.paused) >= s.server.limits.MaxWaiting):
+	case f.Kind == wire.Await:
+		s.paused[f.RequestID] = pausedWait{lock.TicketSession(f.Ticket), lock.TicketName(f.Ticket), f.Ticket}
+	default:
+		s.paused[f.RequestID] = pausedWait{lease.ID(f.Session), f.Name, answer.Ticket}
+	}
+}
+
+// resumeTransientLocked forgets the paused wait that a new request continues or ends. The answer may be the grant, which
+// must then never be withdrawn.
+func (s *stream) resumeTransientLocked(f *wire.Frame) {
+	delete(s.paused, f.RequestID)
+	if f.Kind == wire.Await && !isTransient(f) {
+		maps.DeleteFunc(s.paused, func(_ string, w pausedWait) bool { return w.ticket == f.Ticket })
 	}
 }
 
 // withdrawTransient withdraws the transient waits of a stream that has ended, after transientGrace. sessions are those
 // that were attached to it. The waiters of a member that is stopping keep their places.
 func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
-	srv, waits := s.server, s.transient
+	srv, waits := s.server, s.paused
 	locker, ok := srv.cfg.Service.Locks.(*lock.Locker)
 	if !ok || len(waits) == 0 {
 		return
 	}
 	time.AfterFunc(transientGrace, func() {
-		for requestID, r := range waits {
-			r.RequestID, r.Generation = requestID, sessions[r.Session].generation
+		for requestID, w := range waits {
+			r := lock.Release{Name: w.name, Session: w.session, RequestID: requestID, Generation: sessions[w.session].generation}
 			srv.mu.Lock() // after Drain, the locker may be closing
 			if r.Generation != 0 && !srv.draining {
 				locker.WithdrawInBackground(r)

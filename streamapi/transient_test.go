@@ -85,6 +85,7 @@ func TestTransientWaitEndsAfterItsStream(t *testing.T) {
 		{"a waiter for permits leaves", permits, func(q *queued) { q.wait(); q.waiter.close() }, 1},
 		{"an unmarked waiter stays", wire.Frame{Kind: wire.Enqueue}, func(q *queued) { q.wait(); q.waiter.close() }, 2},
 		{"a grant that was sent stays", lock, grantAndClose, 1},
+		{"a grant that an unmarked AWAIT has got stays", lock, func(q *queued) { q.await.RequestID = ""; grantAndClose(q) }, 1},
 		{"permits that were sent stay", permits, grantAndClose, 1},
 		{"a grant that was not sent ends without a lock-delay", lock, closeAndRelease, 0},
 		{"permits that were not sent end", permits, closeAndRelease, 0},
@@ -111,6 +112,17 @@ func TestTransientWaitEndsAfterItsStream(t *testing.T) {
 	if again := back.mustOK(q.enqueue); again.State != wire.Waits || again.RepeatedRequest {
 		t.Errorf("the second ENQUEUE = %+v; want a new place", again)
 	}
+}
+
+func TestTransientWaitEndsIfItsClientDiesBeforeItRepeatsTheWait(t *testing.T) {
+	t.Parallel()
+	_, url := serve(t, membertest.StartOne(t), streamapi.Limits{MaxWaiting: 1})
+	q := queueBehind(t, url, url, wire.Frame{Kind: wire.Enqueue, Name: "a", Transient: true})
+	q.waiter.send(wire.Frame{Kind: wire.Acquire, Session: q.enqueue.Session, Name: "a", WaitMS: -1})
+	q.waiter.waitPush(wire.Waiting)
+	q.waiter.mustFail(q.await, wire.CodeTooManyWaits)
+	q.waiter.close()
+	eventually(t, func() bool { return q.total() == 1 })
 }
 
 // The waiter's first member has not seen the attach when the stream closes.
