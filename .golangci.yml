@@ -59,7 +59,7 @@ linters:
         text: time\.Sleep
         linters: [forbidigo]
       # A message or help text stays on one line, so that a search finds it. It is a string of at least five words.
-      - source: '^([^"/]|/[^/"]|"([^"\\]|\\.)*")*["`](([^"` \\]|\\.)+ +){4}[^"` ]'
+      - source: '^([^"/]|/[^/"]|"([^"\\]|\\.)*")*["`](([^" \\]|\\.)+ +){4}[^" ]'
         linters: [lll]
 issues:
   max-issues-per-linter: 0

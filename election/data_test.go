@@ -69,7 +69,8 @@ func TestZooKeeperDataIsNotReadAsState(t *testing.T) {
 		t.Errorf("keepalive = %+v, %v; want the count 1", h, err)
 	}
 	const value = `{"value":"w"}`
-	if _, err := m.Elections.Proclaim(patient(t), election.Proclamation{Name: "e", Session: zk, Value: value}); err != nil || candidates(t, m, "e")[0].Value != value {
+	_, err = m.Elections.Proclaim(patient(t), election.Proclamation{Name: "e", Session: zk, Value: value})
+	if err != nil || candidates(t, m, "e")[0].Value != value {
 		t.Errorf("proclaim: %v, and the leader is %+v", err, candidates(t, m, "e")[0])
 	}
 }

@@ -111,10 +111,13 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 		{"several", wire.Frame{Kind: wire.Acquire}, "POST", "/v1/multilocks/release"},
 		{"permits", wire.Frame{Kind: wire.AcquirePermits, Permits: 2, PermitLimit: 2}, "POST", "/v1/semaphores/NAME/release?session=SESSION"},
 		{"handover", wire.Frame{Kind: wire.Campaign}, "POST", "/v1/elections/NAME/handover?session=SESSION&candidate=NEXT"},
-		{"handover-with-value", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/handover?session=SESSION&candidate=NEXT"},
+		{"value-handover", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/handover?session=SESSION&candidate=NEXT"},
 		{"resign-with-value", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/resign?session=SESSION"},
 		{"generation", wire.Frame{Kind: wire.Acquire}, "POST", "/v1/locks/NAME/release?session=SESSION&generation=1"},
-		{"metadata", wire.Frame{Kind: wire.Acquire, Metadata: map[string]string{"door": "rest"}}, "POST", "/v1/locks/NAME/release?session=SESSION"},
+		{
+			"metadata", wire.Frame{Kind: wire.Acquire, Metadata: map[string]string{"door": "rest"}},
+			"POST", "/v1/locks/NAME/release?session=SESSION",
+		},
 	} {
 		for who, secret := range map[string]string{"ops": ops, "ann": ann} {
 			t.Run(tt.name+" by "+who, func(t *testing.T) {
@@ -177,7 +180,8 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 		m := auditedMember{t, m.cfg}
 		sidecar := m.openStream(ann)
 		for _, request := range []string{"campaign?value=a&", "resign?", "campaign?value=a&", "proclaim?value=b&", "resign?"} {
-			if r := m.send(ann, "POST", "/v1/elections/orders/app/"+request+"session="+sidecar.id(), ""); r["code"] != nil || len(sidecar.losses()) > 0 {
+			r := m.send(ann, "POST", "/v1/elections/orders/app/"+request+"session="+sidecar.id(), "")
+			if r["code"] != nil || len(sidecar.losses()) > 0 {
 				t.Errorf("%s: %v, and the sidecar has lost %v", request, r, sidecar.lost)
 			}
 		}
@@ -194,7 +198,8 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 		if got := holder.losses(); len(got) != 1 {
 			t.Errorf("the holder has lost %v; want the permit that it has acquired itself", got)
 		}
-		if r := m.send(ann, "POST", fmt.Sprintf("%srelease?session=%s&token=%.0f", path, holder.id(), overREST), ""); r["code"] != nil || len(holder.losses()) != 1 {
+		r := m.send(ann, "POST", fmt.Sprintf("%srelease?session=%s&token=%.0f", path, holder.id(), overREST), "")
+		if r["code"] != nil || len(holder.losses()) != 1 {
 			t.Errorf("release of the other permit: %v, and the holder has lost %v", r, holder.lost)
 		}
 		audited = append(audited, "rest ann secret force_release [orders/mixed] ok")
@@ -204,7 +209,8 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 		m := auditedMember{t, m.cfg}
 		holder := m.openStream(ann)
 		ticket := holder.must(wire.Frame{Kind: wire.Enqueue, Name: "orders/old"}).Ticket
-		if r := m.send(ops, "DELETE", "/v1/tickets/"+strings.TrimSuffix(ticket, "."+holder.id()), ""); r["code"] != nil || len(holder.losses()) != 1 {
+		r := m.send(ops, "DELETE", "/v1/tickets/"+strings.TrimSuffix(ticket, "."+holder.id()), "")
+		if r["code"] != nil || len(holder.losses()) != 1 {
 			t.Errorf("leave: %v, and the holder has lost %v", r, holder.lost)
 		}
 		audited = append(audited, "rest ops secret force_release [orders/old] ok")

@@ -183,7 +183,10 @@ func (r *request) acquire() {
 
 func (r *request) newAttempt() *call {
 	w := r.w
-	a := &attempt.Acquire{ID: w.rand.Uint64() | 1, RequestID: r.id, Repeatable: !r.unnamed, OneShot: r.oneShot && r.ticket == nil, Ticket: r.enqueues, MaxEntries: 100, Rules: w.rules}
+	a := &attempt.Acquire{
+		ID: w.rand.Uint64() | 1, RequestID: r.id, Repeatable: !r.unnamed, OneShot: r.oneShot && r.ticket == nil, Ticket: r.enqueues,
+		MaxEntries: 100, Rules: w.rules,
+	}
 	if w.numbered && r.ticket == nil {
 		a.Number = r.attempts
 	}
