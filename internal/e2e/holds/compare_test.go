@@ -158,10 +158,10 @@ func differences(must, may []belief, entries []entry) (missing []belief, unknown
 	return missing, unknown
 }
 
-// A comparison fails after this many reads, which take at least 30 s. That is enough for a lost session to expire. It
+// A comparison fails after this many reads, which take about 50 s. That is enough for a lost session to expire. It
 // counts reads, and not time, because the machine may be slow.
 const (
-	maxReads     = 130
+	maxReads     = 200
 	maxReadPause = 250 * time.Millisecond
 	readTimeout  = 3 * time.Minute // without one successful read
 )
@@ -197,21 +197,31 @@ func (s *sequence) compare(prepare func()) error {
 		if reads == maxReads {
 			return describe(missing, unknown, entries)
 		}
-		for _, b := range where(missing, func(b belief) bool { return b.state == held && s.mode.dropsPushes }) {
-			if since := missingSince[b.why]; !since.After(stream.opened) {
-				missingSince[b.why] = lastRead
-			} else if stream.keptAlive.Sub(since) > s.mode.ttl {
-				return fmt.Errorf("%s, although it has had the answer to a keepalive from more than a TTL after the loss", b.why)
-			}
+		lost, took := where(missing, func(b belief) bool { return b.state == held }), time.Since(began)
+		if err := s.checkConfirmed(lost, missingSince, stream); err != nil {
+			return err
 		}
-		if time.Since(began) > time.Second {
+		if took > time.Second {
 			s.yield()
 		}
-		if !disputed && time.Since(began) > s.mode.grace {
+		if !disputed && (len(lost) > 0 && took > s.mode.grace || took > s.mode.ttl+3*time.Second) {
 			disputed = true
 			s.disputes.Add(1)
 		}
 	}
+}
+
+// checkConfirmed checks that keepalives end a lost hold within one TTL. It compares the times at which they were sent, so
+// the speed of the machine does not matter. since has the time at which a read has first lacked each hold.
+func (s *sequence) checkConfirmed(lost []belief, since map[string]time.Time, stream progress) error {
+	for _, b := range lost {
+		if !since[b.why].After(stream.opened) {
+			since[b.why] = time.Now()
+		} else if s.mode.dropsPushes && stream.keptAlive.Sub(since[b.why]) > s.mode.ttl {
+			return fmt.Errorf("%s, although it has had the answer to a keepalive from more than a TTL after the loss", b.why)
+		}
+	}
+	return nil
 }
 
 // takeIn makes the entries of a read targets of later steps. It returns the answers that were not true.

@@ -47,38 +47,34 @@ func randomErrorRates(s *sequence) errorRates {
 	return errorRates{any: oneOf(s, 0, 0, 3, 10), repeated: oneOf(s, 0, 50)}
 }
 
-// The proxy injects only errors that a member can return. For example, no role or limit forbids a release.
-var (
-	acquires = []wire.Kind{
-		wire.Acquire, wire.Enqueue, wire.AcquireAll, wire.AcquirePermits, wire.EnqueuePermits, wire.Campaign, wire.Enter, wire.Await,
-	}
-	changes  = []wire.Kind{wire.Downgrade, wire.Proclaim, wire.Queue, wire.Semaphore, wire.GetValue, wire.PutValue}
-	releases = []wire.Kind{wire.Release, wire.ReleaseAll, wire.ReleasePermits, wire.Leave, wire.Exit, wire.HandOver, wire.Close}
-)
+// canFail reports whether the proxy injects errors for a request. A failed HELLO or keepalive only breaks the stream.
+func canFail(f *wire.Frame) bool {
+	return !slices.Contains([]wire.Kind{wire.Hello, wire.Touch, wire.Cancel}, f.Kind)
+}
 
 // refusal returns the code of the error that a request gets without reaching the member, or "".
 func (p *proxy) refusal(f *wire.Frame) string {
-	rate, codes := p.errors.any, []string{wire.CodeInternal, wire.CodeUnavailable}
-	switch {
-	case slices.Contains(acquires, f.Kind):
-		codes = append(codes, wire.CodeNotPermitted)
-		if f.WaitMS != 0 {
-			codes = append(codes, wire.CodeTooManyWaits, wire.CodeTooManyWaits)
-		}
-		if p.sent[f.RequestID] {
-			rate = max(rate, p.errors.repeated)
-		}
-	case slices.Contains(changes, f.Kind):
-		codes = append(codes, wire.CodeNotPermitted)
-	case !slices.Contains(releases, f.Kind):
+	if !canFail(f) {
 		return ""
+	}
+	rate, codes := p.errors.any, []string{wire.CodeInternal, wire.CodeUnavailable, wire.CodeNotPermitted}
+	if f.WaitMS != 0 {
+		codes = append(codes, wire.CodeTooManyWaits, wire.CodeTooManyWaits)
+	}
+	if slices.Contains(acquires, f.Kind) && p.sent[f.RequestID] {
+		rate = max(rate, p.errors.repeated)
 	}
 	return p.sometimes(rate, codes...)
 }
 
+var acquires = []wire.Kind{
+	wire.Acquire, wire.Enqueue, wire.AcquireAll, wire.AcquirePermits, wire.EnqueuePermits, wire.Campaign, wire.Enter, wire.Await,
+}
+
 // failure returns the code of the error that a request gets although it has taken effect, or "".
 func (p *proxy) failure(request *wire.Frame) string {
-	if !slices.Contains(slices.Concat(acquires, changes, releases), request.Kind) {
+	// A stream renews the sessions that are attached to it. After a member's own error, the session is not among them.
+	if !canFail(request) || request.Kind == wire.Open || request.Kind == wire.Attach {
 		return ""
 	}
 	return p.sometimes(p.errors.any, wire.CodeInternal, wire.CodeUncertain)

@@ -195,14 +195,17 @@ func release(s *sequence, e entry) {
 	s.disturbed[e.Name] = true
 	s.released[e.Name] = s.released[e.Name] || body["force"] == nil
 	target := s.identify(e)
-	if body["force"] != nil && body["token"] != nil {
-		target.Metadata = nil // a forced release that names a waiter must not end the hold that has another token
-	}
 	s.overREST(e, body, func(ctx context.Context, send sender) error {
 		var answer entry
 		err := send(ctx, e, body, &answer)
-		if body["token"] == nil && body["request_id"] == nil { // the member has chosen the entry
+		switch {
+		case body["request_id"] != nil:
+		case body["token"] == nil: // the member has chosen the entry
 			target = entry{Name: e.Name, Token: answer.Token}
+		case body["force"] != nil, err != nil && s.restarts.Load() != s.calm:
+			// A grant of permits or a hand-over replaces a waiter's token. The old one selects nothing in a forced release,
+			// or at a member that has restarted since.
+			target.Metadata = nil
 		}
 		return s.checkEnded(ctx, target, err)
 	})

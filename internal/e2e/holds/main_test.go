@@ -47,6 +47,7 @@ type run struct {
 	zooKeeper *zk.Conn
 
 	disputes atomic.Int32 // comparisons that have found a difference for some time
+	restarts atomic.Int32 // grows before a kill, and again when the member is ready
 	failures atomic.Int32
 	compared atomic.Int64
 
@@ -148,8 +149,8 @@ func (r *run) untaken() (names []string) {
 	return names
 }
 
-// killMembers kills and restarts one member after another, until ctx ends. It waits while there is a dispute: a client
-// checks its holds when it connects again, which would hide the difference.
+// killMembers kills and restarts one member after another, until ctx ends. It waits while there is a dispute. A client
+// checks its holds when it connects again, which would hide a difference, and a new leader starts each TTL again.
 func (r *run) killMembers(ctx context.Context) {
 	random := rand.New(rand.NewPCG(r.seed, 0))
 	for kills := 0; ; kills++ {
@@ -159,8 +160,10 @@ func (r *run) killMembers(ctx context.Context) {
 			return
 		}
 		m := r.cluster.Members[random.IntN(len(r.cluster.Members))]
+		r.restarts.Add(1)
 		m.Kill(r.t)
 		m.Restart(r.t)
 		r.cluster.WaitReady(r.t, m)
+		r.restarts.Add(1)
 	}
 }

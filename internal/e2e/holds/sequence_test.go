@@ -21,7 +21,7 @@ type mode struct {
 	name        string
 	dropsPushes bool // else the member never sees the holds that a keepalive asks it to confirm
 	ttl         time.Duration
-	grace       time.Duration // after which a difference is a dispute
+	grace       time.Duration // after which a hold that the cluster lacks is a dispute
 }
 
 var (
@@ -63,6 +63,7 @@ type sequence struct {
 	mode    mode
 	recipes recipe
 	prefix  string
+	calm    int32  // the value of run.restarts for as long as no member restarts during the sequence
 	yield   func() // lets another sequence start
 	trace   *trace
 	proxy   *proxy
@@ -85,6 +86,7 @@ func newSequence(r *run, id, only int, yield func()) *sequence {
 		run: r, number: number, start: time.Since(r.began), mode: onlyPushes, prefix: fmt.Sprintf("s%d/", id), yield: yield,
 		trace: &trace{began: time.Now()}, random: rand.New(rand.NewPCG(r.seed, uint64(number))), program: newProgram(),
 	}
+	s.calm = r.restarts.Load() &^ 1
 	if number%4 == 0 {
 		s.mode = onlyConfirmations
 	}
