@@ -229,11 +229,12 @@ func (s *sequence) checkEnded(ctx context.Context, e entry, answer error) error 
 		return answer
 	}
 	entries, _ := s.read(ctx, s.rest) // it fails only when the sequence stops
-	var counted bool
+	var counted bool // the request may be about one of several acquires of a reentrant hold
 	s.locked(func() { counted = s.reentrant[e.Name] })
 	for _, x := range entries {
 		same := x.Name == e.Name && (x.Token == e.Token || e.tag() != "" && x.tag() == e.tag())
-		if same && (answer != nil && x.Session == e.Session || answer == nil && !counted) {
+		newTicket := clustertest.ErrorCode(answer) == "no_ticket" && x.Mode == readMode && e.Mode != readMode // after a downgrade
+		if same && !counted && !newTicket {
 			s.contradict("the request to end %s had the result %v, but the cluster has %s", e, answer, x)
 		}
 	}
