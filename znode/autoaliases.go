@@ -15,6 +15,10 @@ import (
 // aliasBytes is how much a request may add to the batch's size with aliases that no client needs yet.
 const aliasBytes = 128 << 10
 
+// maxRechecked is how many entries a search reads ahead of a client with the same need. They got their aliases when that
+// client joined, unless a member of an earlier version was the leader then.
+const maxRechecked = 256
+
 // An aliasNeed says which native entries a ZooKeeper client sees only by their aliases.
 type aliasNeed uint8
 
@@ -82,10 +86,14 @@ func (b *Batch) passAliasesOn() {
 // entries as long as their aliases fit into spare bytes.
 func (b *Batch) entriesToAlias(dir *batchNode, seq int64, need aliasNeed, toExclusive bool, spare int) (list []*batchNode) {
 	needsExclusive := toExclusive && dir.queueLen > dir.numShared
+	toRead := dir.queueLen
 	for path, key := range b.queueBefore(dir, seq) {
+		if toRead--; toRead < 0 {
+			break
+		}
 		if !key.native {
 			if aliasNeedOf(path) >= need {
-				break // the entries ahead got their aliases when this client joined
+				spare, toRead = 0, min(toRead, maxRechecked)
 			}
 			continue
 		}

@@ -74,6 +74,29 @@ func TestLeaderAddsAliasesForClientsThatNeedThem(t *testing.T) {
 	}
 }
 
+// A leader of an earlier version has let a client join without aliases. The next client must not rely on that one.
+func TestAliasesAheadOfAClientThatJoinedWithoutThem(t *testing.T) {
+	for name, joinAs := range map[string]func(int) Op{
+		"kazoo":   func(i int) Op { return joinAsKazoo(i, "__lock__") },
+		"Curator": func(i int) Op { return joinAsCurator(i, "-lock-") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newMixedTree(t)
+			w.mustAs(1, joinAsCurator(1, "-__WRIT__"))
+			early := joinAs(2)
+			early.Path, early.Sequential = appendSequence(early.Path, 1), false // this leader then adds no aliases either
+			w.mustAs(2, early)
+			if got := w.stat("/l").NumChildren; got != 2 {
+				t.Fatalf("%d znodes; want no aliases yet", got)
+			}
+			w.mustAs(2, joinAs(3))
+			if got := w.stat("/l").NumChildren; got != 5 {
+				t.Errorf("%d znodes; want three entries, and the writer's two aliases", got)
+			}
+		})
+	}
+}
+
 func TestNoLimitRefusesAliases(t *testing.T) {
 	w := newTestTree(t)
 	w.batch.EnforceQuota, w.batch.MaxBytes = true, 100_000
