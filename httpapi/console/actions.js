@@ -75,18 +75,6 @@ async function changeOfWaiter(kind, name, token) {
   return isIn([holder, leader, ...holders]) ? `holds ${name} by now` : `no longer waits for ${name}`
 }
 
-/** Closes the session of a client whose hold was released. */
-async function closeSessionOf(client, reload) {
-  try {
-    await request('DELETE', pathOf('sessions', client.session))
-  } catch (error) {
-    if (error.code === 'session_lost') return
-    reload()
-    const detail = `The hold was released, but the session ${client.session} may still be open: ${error.message}`
-    throw Object.assign(new ApiError(409, { detail }), { final: true })
-  }
-}
-
 /**
  * The dialog that ends a hold or a wait by force. It sends the token that the page showed when the dialog was opened, so a
  * later holder keeps the lock.
@@ -98,10 +86,11 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
   const isShared = kind === 'semaphores' || seen.mode === 'read' // other holders may still block the first waiter
   const unaware = holds && seen.door === 'zookeeper' // ZooKeeper's recipes do not watch their own znode
   const submit = async ({ reason, closeSession }) => {
-    const changed = text => {
+    const final = detail => {
       reload()
-      return Object.assign(new ApiError(409, { detail: `${who} ${text}. Nothing was released.` }), { final: true })
+      return Object.assign(new ApiError(409, { detail }), { final: true })
     }
+    const changed = text => final(`${who} ${text}. Nothing was released.`)
     const change = !holds && await changeOfWaiter(kind, name, seen.token)
     if (change) throw changed(change)
     try {
@@ -109,7 +98,11 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
     } catch (error) {
       throw error.code === 'not_held' ? changed(`no longer ${holds ? 'holds' : 'waits for'} ${name}`) : error
     }
-    if (closeSession) await closeSessionOf(seen, reload) // after the release, whose token shows that the client still had the hold
+    try { // after the release, which proves the hold
+      if (closeSession) await request('DELETE', pathOf('sessions', seen.session))
+    } catch (error) {
+      if (error.code !== 'session_lost') throw final(`The hold was released, but the session ${seen.session} may still be open: ${error.message}`)
+    }
     await reload()
     const result = holds && !isShared ? `${name} was released. ${who} has lost it.` : `${who} no longer ${holds ? 'holds' : 'waits for'} ${name}.`
     if (!unaware) return result
