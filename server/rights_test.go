@@ -111,7 +111,7 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 		{"several", wire.Frame{Kind: wire.Acquire}, "POST", "/v1/multilocks/release"},
 		{"permits", wire.Frame{Kind: wire.AcquirePermits, Permits: 2, PermitLimit: 2}, "POST", "/v1/semaphores/NAME/release?session=SESSION"},
 		{"handover", wire.Frame{Kind: wire.Campaign}, "POST", "/v1/elections/NAME/handover?session=SESSION&candidate=NEXT"},
-		{"value-handover", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/handover?session=SESSION&candidate=NEXT"},
+		{"handover-value", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/handover?session=SESSION&candidate=NEXT"},
 		{"resign-with-value", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/resign?session=SESSION"},
 		{"generation", wire.Frame{Kind: wire.Acquire}, "POST", "/v1/locks/NAME/release?session=SESSION&generation=1"},
 		{
@@ -130,7 +130,7 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 					holder.must(tt.acquire)
 				case "several":
 					body = `{"names":["NAME"],"session":"SESSION"}`
-				case "handover", "handover-with-value":
+				case "handover", "handover-value":
 					next, _ = m.send(bob, "POST", "/v1/elections/"+name+"/enqueue?ttl=10m", "")["token"].(float64)
 				}
 				fill := strings.NewReplacer("NAME", name, "SESSION", holder.id(), "TICKET", hold.Ticket, "NEXT", fmt.Sprintf("%.0f", next)).Replace
