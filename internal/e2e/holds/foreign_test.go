@@ -54,9 +54,18 @@ var foreignActions = []action{
 
 type fields = map[string]any
 
-// seen lists the entries of recipes. Locks include elections.
+// seen lists the entries of recipes, and sometimes only the holds that the program believes in. Locks include elections.
 func seen(r recipe) func(*sequence) []entry {
-	return func(s *sequence) []entry { return where(s.seen, func(e entry) bool { return e.recipe()&r != 0 }) }
+	return func(s *sequence) []entry {
+		all := where(s.seen, func(e entry) bool { return e.recipe()&r != 0 })
+		believed := where(all, func(e entry) bool {
+			return slices.ContainsFunc(s.holds, func(h *hold) bool { return h.Token == e.Token && h.err() == nil })
+		})
+		if len(believed) > 0 && s.chance(40) {
+			return believed
+		}
+		return all
+	}
 }
 
 func (e entry) recipe() recipe {
@@ -229,7 +238,7 @@ func (s *sequence) checkEnded(ctx context.Context, e entry, answer error) error 
 		return answer
 	}
 	entries, _ := s.read(ctx, s.rest) // it fails only when the sequence stops
-	var counted bool // the request may be about one of several acquires of a reentrant hold
+	var counted bool                  // the request may be about one of several acquires of a reentrant hold
 	s.locked(func() { counted = s.reentrant[e.Name] })
 	for _, x := range entries {
 		same := x.Name == e.Name && (x.Token == e.Token || e.tag() != "" && x.tag() == e.tag())

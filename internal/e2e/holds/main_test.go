@@ -31,9 +31,10 @@ const (
 )
 
 const (
-	activeSequences = 8  // run at once, without those that wait in a long comparison
-	maxSequences    = 64 // run at once, with them
-	maxFailures     = 20 // no sequence starts after these
+	activeSequences = 8   // run at once, without those that wait in a long comparison
+	maxSequences    = 64  // run at once, with them
+	minSequences    = 400 // a run with fewer misses known kinds of faults
+	maxFailures     = 20  // no sequence starts after these
 	killInterval    = 8 * time.Second
 )
 
@@ -102,15 +103,16 @@ func startRun(t *testing.T, seed uint64) *run {
 	return r
 }
 
-// runSequences starts sequences for the duration, and waits for their end. On a slow machine it continues until each
-// action has been taken.
+// runSequences starts sequences for the duration, and waits for their end. On a slow machine it continues for up to
+// two minutes to reach minSequences, and until each action has been taken.
 func (r *run) runSequences(duration time.Duration, only int) {
 	active, running := make(chan struct{}, activeSequences), make(chan struct{}, maxSequences)
 	var wg sync.WaitGroup
 	started := 0
 	for r.failures.Load() < maxFailures {
 		over := time.Since(r.began) - duration
-		if over > 0 && (only != 0 || r.t.Failed() || len(r.untaken()) == 0) {
+		enough := over > 0 && started >= minSequences || over > 2*time.Minute
+		if enough && (only != 0 || r.t.Failed() || len(r.untaken()) == 0) {
 			break
 		}
 		if over > 5*time.Minute {

@@ -91,7 +91,7 @@ func newSequence(r *run, id, only int, yield func()) *sequence {
 		s.mode = onlyConfirmations
 	}
 	// Each sequence has few recipes, and prefers some actions. Rare combinations are then frequent in some sequences.
-	s.recipes = oneOf(s, locks, locks, semaphores, semaphores, elections, elections, locks|elections, barriers, allRecipes)
+	s.recipes = oneOf(s, locks, locks, semaphores, semaphores, elections, elections, elections, locks|elections, barriers, allRecipes)
 	for _, a := range actions {
 		weight := a.weight * oneOf(s, 0, 1, 1, 4)
 		if a.recipes&s.recipes == 0 {
