@@ -22,14 +22,14 @@ var foreignActions = []action{
 	{"POST /v1/locks/{name}/enqueue", locks, 3, acquireOverREST(locks)},
 	{"POST /v1/multilocks/acquire", locks, 1, acquireOverREST(locks)},
 	{"POST /v1/semaphores/{name}/acquire", semaphores, 2, acquireOverREST(semaphores)},
-	{"POST /v1/semaphores/{name}/enqueue", semaphores, 6, acquireOverREST(semaphores)},
+	{"POST /v1/semaphores/{name}/enqueue", semaphores, 12, acquireOverREST(semaphores)},
 	{"POST /v1/elections/{name}/campaign", elections, 2, acquireOverREST(elections)},
 	{"POST /v1/elections/{name}/enqueue", elections, 3, acquireOverREST(elections)},
 	{"POST /v1/double-barriers/{name}/enter", barriers, 3, acquireOverREST(barriers)},
 
 	{"POST /v1/locks/{name}/release", locks | elections, 6, about(seen(locks), release)},
 	{"POST /v1/multilocks/release", locks, 2, about(seen(locks), release)},
-	{"POST /v1/semaphores/{name}/release", semaphores, 10, about(seen(semaphores), release)},
+	{"POST /v1/semaphores/{name}/release", semaphores, 20, about(seen(semaphores), release)},
 	{"POST /v1/elections/{name}/resign", elections, 6, about(seen(locks), release)},
 	{"POST /v1/elections/{name}/handover", elections, 4, about(seen(locks), handOverOverREST)},
 	{"POST /v1/double-barriers/{name}/leave", barriers, 3, about(seen(barriers), leaveOverREST)},
@@ -54,15 +54,20 @@ var foreignActions = []action{
 
 type fields = map[string]any
 
-// seen lists the entries of recipes, and sometimes only the holds that the program believes in. Locks include elections.
+// seen lists the entries of recipes, in which locks include elections. Sometimes it lists only the holds that the program
+// believes in, or only the entries that were waiters, which may hold by now.
 func seen(r recipe) func(*sequence) []entry {
 	return func(s *sequence) []entry {
 		all := where(s.seen, func(e entry) bool { return e.recipe()&r != 0 })
 		believed := where(all, func(e entry) bool {
 			return slices.ContainsFunc(s.holds, func(h *hold) bool { return h.Token == e.Token && h.err() == nil })
 		})
-		if len(believed) > 0 && s.chance(40) {
+		waiters := where(all, func(e entry) bool { return e.State == waiting })
+		switch {
+		case len(believed) > 0 && s.chance(35):
 			return believed
+		case len(waiters) > 0 && s.chance(50):
+			return waiters
 		}
 		return all
 	}
@@ -243,7 +248,8 @@ func (s *sequence) checkEnded(ctx context.Context, e entry, answer error) error 
 	for _, x := range entries {
 		same := x.Name == e.Name && (x.Token == e.Token || e.tag() != "" && x.tag() == e.tag())
 		newTicket := clustertest.ErrorCode(answer) == "no_ticket" && x.Mode == readMode && e.Mode != readMode // after a downgrade
-		if same && !counted && !newTicket {
+		otherSession := answer != nil && x.Session != e.Session                                               // a default session was replaced during Enqueue
+		if same && !counted && !newTicket && !otherSession {
 			s.contradict("the request to end %s had the result %v, but the cluster has %s", e, answer, x)
 		}
 	}

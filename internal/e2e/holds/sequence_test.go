@@ -267,7 +267,7 @@ func (s *sequence) name(r recipe) string {
 
 // text returns a value, an owner or a reason. Most look like the data that members store in a znode.
 func (s *sequence) text() string {
-	return oneOf(s, "", "plain", "192.0.2.7:8080", `[{"entries":["a","b"]}]`, `"entries":["0123456789abcdef"]`,
+	return oneOf(s, "", "plain", "192.0.2.7:8080", `[{"entries":["a","b"]}]`, `"entries":["0123456789abcdef","b"]`,
 		`{"entries":["0123456789abcdef+1","b"]}`, `{"door":"rest"}`, `{"door":"stream"}`, `{"owner":"x","door":"zookeeper"}`,
 		`{"permits":2}`, `[{"permits":2,"priority":9}]`, `{"election":true}`, `{}`, `{`, `","door":"rest`, "_c_0-__READ__0000000000")
 }
