@@ -247,8 +247,9 @@ func (s *sequence) checkEnded(ctx context.Context, e entry, answer error) error 
 	s.locked(func() { counted = s.reentrant[e.Name] })
 	for _, x := range entries {
 		same := x.Name == e.Name && (x.Token == e.Token || e.tag() != "" && x.tag() == e.tag())
-		newTicket := clustertest.ErrorCode(answer) == "no_ticket" && x.Mode == readMode && e.Mode != readMode // after a downgrade
-		otherSession := answer != nil && x.Session != e.Session                                               // a default session was replaced during Enqueue
+		// A downgrade replaces the ticket.
+		newTicket := clustertest.ErrorCode(answer) == "no_ticket" && x.Mode == readMode && e.Mode != readMode
+		otherSession := answer != nil && x.Session != e.Session // a default session was replaced during Enqueue
 		if same && !counted && !newTicket && !otherSession {
 			s.contradict("the request to end %s had the result %v, but the cluster has %s", e, answer, x)
 		}
