@@ -389,7 +389,8 @@ paths:
       tags: [locks]
       summary: Change a hold from write to read
       description: |
-        The lock stays held during the change, and the hold keeps its token.
+        The lock stays held during the change, and the hold keeps its token. The response's
+        ticket replaces the earlier ones.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
