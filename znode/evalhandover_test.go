@@ -160,7 +160,6 @@ func TestHandOverMovesAliases(t *testing.T) {
 	}
 }
 
-// A hand-over uses several zxids, so it cannot share a request.
 // A session that is being closed accepts no new znodes, so no member could apply a batch that recreates its waiter.
 func TestHandOverRemovesAWaiterWhoseSessionIsClosing(t *testing.T) {
 	w := newTestTree(t)
@@ -174,6 +173,7 @@ func TestHandOverRemovesAWaiterWhoseSessionIsClosing(t *testing.T) {
 	}
 }
 
+// A hand-over uses several zxids, so it cannot share a request.
 func TestHandOverMustBeTheOnlyOperation(t *testing.T) {
 	w := newTestTree(t)
 	tokens := startCampaigns(w, campaignWithAlias(someIDs[0]), campaignWithAlias(someIDs[1]))
