@@ -69,14 +69,16 @@ const (
 // An AuditLog records who has changed what. It never blocks its callers: it drops entries that it cannot write in time,
 // and counts them. A nil AuditLog covers nothing. Its methods are safe for concurrent use.
 type AuditLog struct {
-	all     bool
-	file    *auditFile   // nil: entries go to the member's log
-	out     slog.Handler // writes to file, or the member's log
-	queue   chan *Entry
-	reopen  chan struct{}
-	closing chan struct{}
-	closed  chan struct{} // closed when serve has returned
-	dropped atomic.Uint64
+	all      bool
+	file     *auditFile   // nil: entries go to the member's log
+	out      slog.Handler // writes to file, or the member's log
+	queue    chan *Entry
+	reopen   chan struct{}
+	closing  chan struct{}
+	closed   chan struct{} // closed when serve has returned
+	dropped  atomic.Uint64
+	overflow atomic.Uint64 // entries that found the queue full, and that the log has not reported yet
+	log      *slog.Logger
 
 	mu       sync.Mutex
 	refusals map[string]*refusals // of the current second, by account
@@ -95,7 +97,7 @@ func StartAudit(covers, file string, log *slog.Logger) *AuditLog {
 		return nil
 	}
 	a := &AuditLog{
-		all: covers == AuditAll, out: log.Handler(), refusals: map[string]*refusals{},
+		all: covers == AuditAll, out: log.Handler(), log: log, refusals: map[string]*refusals{},
 		queue: make(chan *Entry, maxWaitingEntries), reopen: make(chan struct{}, 1), closing: make(chan struct{}), closed: make(chan struct{}),
 	}
 	switch {
@@ -149,6 +151,7 @@ func (a *AuditLog) Report(client *Client, e Entry) {
 	case a.queue <- &e:
 	default:
 		a.dropped.Add(1)
+		a.overflow.Add(1)
 	}
 }
 
@@ -261,8 +264,12 @@ func (a *AuditLog) serve() {
 	}
 }
 
-// endSecond writes an entry for the further refusals of each account, and starts to count again.
+// endSecond writes an entry for the further refusals of each account, reports an overflow of the queue, and starts to
+// count again.
 func (a *AuditLog) endSecond() {
+	if n := a.overflow.Swap(0); n > 0 {
+		a.log.Warn("audit entries were dropped, because they could not be written in time", "entries", n)
+	}
 	a.mu.Lock()
 	ended := a.refusals
 	a.refusals = map[string]*refusals{}
@@ -279,7 +286,7 @@ func (a *AuditLog) write(e *Entry) {
 	if !a.out.Enabled(ctx, slog.LevelInfo) {
 		return
 	}
-	if err := a.out.Handle(ctx, e.record()); err != nil { // auditFile has reported it
+	if err := a.out.Handle(ctx, e.record()); err != nil { // auditFile or the log's queue reports it
 		a.dropped.Add(1)
 	}
 }

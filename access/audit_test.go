@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -148,7 +149,8 @@ func (w *blockedWriter) Write(p []byte) (int, error) {
 
 func TestAuditDropsEntriesIfItIsTooSlow(t *testing.T) {
 	w := &blockedWriter{make(chan struct{}, 1), make(chan struct{})}
-	a := StartAudit(AuditChanges, "", slog.New(slog.NewTextHandler(w, nil)))
+	var log strings.Builder
+	a := StartAudit(AuditChanges, "", slog.New(slog.NewTextHandler(io.MultiWriter(w, &log), nil)))
 	a.Report(nil, Entry{})
 	<-w.called
 	for range maxWaitingEntries + 3 {
@@ -159,6 +161,10 @@ func TestAuditDropsEntriesIfItIsTooSlow(t *testing.T) {
 	}
 	close(w.closed)
 	a.Close()
+	<-a.closed
+	if !strings.Contains(log.String(), `could not be written in time" entries=3`) {
+		t.Error("the log does not say how many entries were dropped")
+	}
 }
 
 func TestAuditFileCannotBeWritten(t *testing.T) {

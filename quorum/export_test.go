@@ -89,6 +89,9 @@ func LogFatal(log *slog.Logger, msg string) error {
 	return f.cause()
 }
 
+// LogPanic logs msg and panics, as etcd does when it finds a contradiction.
+func LogPanic(log *slog.Logger, msg string) { newZap(log, newExitState()).Panic(msg) }
+
 // AskToJoin sends one join request for the data directory with that id, and returns the members'
 // ids.
 func AskToJoin(ctx context.Context, cfg Config, directory string) (map[uint64]bool, error) {

@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"runtime"
 	"strings"
@@ -11,6 +12,8 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 )
 
 // newZap returns a zap logger that writes to log. Etcd logs a fatal entry when it cannot continue, for
@@ -18,7 +21,8 @@ import (
 // logger records the error in exit and ends the goroutine.
 func newZap(log *slog.Logger, exit *exitState) *zap.Logger {
 	core := &zapCore{handler: log.Handler(), exit: exit, lastMismatch: new(atomic.Int64)}
-	return zap.New(core, zap.WithFatalHook(fatalHook{exit}))
+	// Without ErrorOutput, zap would report each dropped line on standard error, and block there.
+	return zap.New(core, zap.WithFatalHook(fatalHook{exit}), zap.ErrorOutput(zapcore.AddSync(io.Discard)))
 }
 
 // A fatalHook handles a fatal entry after zap has written it.
@@ -129,6 +133,9 @@ func (c *zapCore) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.Chec
 }
 
 func (c *zapCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
+	if e.Level == zapcore.PanicLevel { // the panic may end the process
+		defer logqueue.Of(c.handler).Flush(logqueue.ExitTimeout)
+	}
 	if clusterMismatchMessages[e.Message] {
 		return c.writeMismatch(e, fields)
 	}

@@ -5,7 +5,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
@@ -72,4 +75,25 @@ func TestFatalLogEntryIsReportedAsError(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "disk is full") || !strings.Contains(buf.String(), "level=ERROR") {
 		t.Errorf("Err = %v; log %q", err, buf.String())
 	}
+}
+
+// A slowLog needs a second for each line.
+type slowLog struct{ quorumtest.LogBuffer }
+
+func (l *slowLog) Write(p []byte) (int, error) {
+	time.Sleep(time.Second)
+	return l.LogBuffer.Write(p)
+}
+
+func TestQueuedLinesAreWrittenBeforeEtcdPanics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out slowLog
+		queue := logqueue.New(&out, func(uint64) {})
+		defer func() {
+			if recover() == nil || !strings.Contains(out.String(), "last words") {
+				t.Errorf("at the panic, the log has %q", out.String())
+			}
+		}()
+		quorum.LogPanic(queue.Logger(slog.NewTextHandler(queue, nil)), "last words")
+	})
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 )
 
 // registerMetrics adds the metrics of this package to r.
@@ -24,6 +26,10 @@ func (m *member) registerMetrics(r prometheus.Registerer) {
 		}
 		return online
 	}))
+	r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "lockkeeper_server_log_dropped_total",
+		Help: "Lines missing in the log, because standard error was not read in time.",
+	}, func() float64 { return float64(logqueue.Of(m.log.Handler()).Dropped()) }))
 	unprotected := m.cfg.UnprotectedListeners()
 	for _, listener := range []string{"http", "zookeeper"} {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

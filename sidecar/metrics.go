@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 )
 
 type metrics struct {
@@ -47,6 +49,9 @@ func newMetrics(s *sidecar) *metrics {
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "lockkeeper_sidecar_events_dropped_total", Help: "Events that did not reach the webhook, the file or the application's process.",
 		}, func() float64 { return float64(s.notifier.dropped.Load()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "lockkeeper_sidecar_log_dropped_total", Help: "Lines missing in the log, because standard error was not read in time.",
+		}, func() float64 { return float64(logqueue.Of(s.log.Handler()).Dropped()) }),
 	)
 	return m
 }

@@ -61,7 +61,7 @@ type notifier struct {
 	signal func(syscall.Signal) error // signals the application's process
 	count  func(Event)                // counts an event in the metrics
 
-	ctx     context.Context // for webhook requests; cancelled when close returns or its context ends
+	ctx     context.Context // for webhook requests and writes to the file; cancelled when close returns or its context ends
 	cancel  context.CancelFunc
 	sinks   []chan Event // queues of the file, the webhook and the signal
 	dropped atomic.Int64
@@ -82,6 +82,8 @@ func newNotifier(cfg Notify, maxStreams int, signal func(syscall.Signal) error, 
 		if err != nil {
 			return nil, fmt.Errorf("notify-file: %w", err)
 		}
+		// A named pipe that is not read must not block close.
+		context.AfterFunc(n.ctx, func() { _ = f.SetWriteDeadline(time.Now()) })
 		n.addSink(func(e Event) { n.writeToFile(f, e) }, func() { _ = f.Close() })
 	}
 	if cfg.Webhook != "" {

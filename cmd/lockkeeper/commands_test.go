@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -238,4 +239,9 @@ func newTestClient(t *testing.T, endpoints ...string) *restclient.Client {
 		t.Fatal(err)
 	}
 	return c
+}
+
+// run runs one command line in this process.
+func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) error {
+	return newApp(args, environ, stdout, stderr).run(ctx)
 }

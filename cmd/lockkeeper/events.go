@@ -68,7 +68,7 @@ func newEvents(a *app) *cobra.Command {
 // showEvents prints events until ctx ends. It logs to standard error when the connection breaks: otherwise a
 // silent service would look like one without events.
 func showEvents(ctx context.Context, a *app, cfg *clientConfig, prefix, since string) error {
-	logger, _ := a.newLogger(defaultLogConfig())
+	logger := a.newLogger(defaultLogConfig())
 	c, err := cfg.dial(ctx, sdk.WithLogger(logger))
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
 	"time"
 
@@ -33,16 +34,43 @@ func (c *logConfig) validate() error {
 	return nil
 }
 
-// newLogger returns a logger that writes to standard error. Its level can change later. c must be valid.
-func (a *app) newLogger(c logConfig) (*slog.Logger, *slog.LevelVar) {
+// newLogger returns a logger that waits for standard error, for commands that neither grant nor hold locks. c must be valid.
+func (a *app) newLogger(c logConfig) *slog.Logger {
+	return slog.New(a.logHandler(c, a.stderr, c.levelVar()))
+}
+
+// newQueuedLogger returns a logger that never waits for standard error. Its level can change later. c must be valid.
+func (a *app) newQueuedLogger(c logConfig) (*slog.Logger, *slog.LevelVar) {
+	a.unattended = true
+	a.directLog.Store(slog.New(a.logHandler(c, a.stderr, slog.LevelWarn)))
+	lowest := c.levelVar()
+	return a.messages.Logger(a.logHandler(c, a.messages, lowest)), lowest
+}
+
+func (c *logConfig) levelVar() *slog.LevelVar {
 	lowest := &slog.LevelVar{}
 	_ = lowest.UnmarshalText([]byte(c.level))
-	out := redact.Writer{W: a.stderr}
+	return lowest
+}
+
+// logHandler returns a handler that writes to w, which is standard error or its queue.
+func (a *app) logHandler(c logConfig, w io.Writer, lowest slog.Leveler) slog.Handler {
+	out := redact.Writer{W: w}
 	switch {
 	case c.format == "json":
-		return slog.New(slog.NewJSONHandler(out, &slog.HandlerOptions{Level: lowest})), lowest
+		return slog.NewJSONHandler(out, &slog.HandlerOptions{Level: lowest})
 	case terminal.IsTerminal(a.stderr) && !a.hasEnv("NO_COLOR"):
-		return slog.New(tint.NewTextHandler(out, &tint.Options{Level: lowest, TimeFormat: time.TimeOnly})), lowest
+		return tint.NewTextHandler(out, &tint.Options{Level: lowest, TimeFormat: time.TimeOnly})
 	}
-	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: lowest})), lowest
+	return slog.NewTextHandler(out, &slog.HandlerOptions{Level: lowest})
+}
+
+// reportDropped says on standard error how many lines its queue has dropped.
+func (a *app) reportDropped(lines uint64) {
+	const text = "lines were dropped, because standard error was not read in time"
+	if log := a.directLog.Load(); log != nil {
+		log.Warn(text, "lines", lines)
+		return
+	}
+	fmt.Fprintln(a.stderr, "lockkeeper:", lines, text)
 }

@@ -8,11 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
@@ -25,22 +28,43 @@ func main() {
 	// The first signal cancels ctx. After that, signals have their default effect, so that a second one
 	// ends the process at once, unless a command handles it.
 	context.AfterFunc(ctx, stop)
-	err := run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
+	a := newApp(os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
+	log.SetOutput(a.messages) // for the default logger, to which the SDK and libraries write
+	err := a.run(ctx)
 	stop()
-	if err != nil && !errors.Is(err, exit.ErrSilent) {
-		fmt.Fprintln(os.Stderr, "lockkeeper:", redact.Text(err.Error()))
-	}
+	a.finish(err)
 	os.Exit(exit.Code(err))
 }
 
-// run runs one command line until it is done or ctx ends. environ is the whole environment, so that unknown
-// variables can be detected.
-func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) error {
+// newApp returns the state for one command line. environ is the whole environment, so that unknown variables can be
+// detected.
+func newApp(args, environ []string, stdout, stderr io.Writer) *app {
 	a := &app{args: args, environ: environ, stdout: stdout, stderr: stderr}
+	a.messages = logqueue.New(stderr, a.reportDropped)
+	a.readyOut = logqueue.New(stdout, func(uint64) {}) // its only line always fits
+	return a
+}
+
+// finish prints the command's error, and gives queued lines a limited time to be written.
+func (a *app) finish(err error) {
+	if err != nil && !errors.Is(err, exit.ErrSilent) {
+		out := a.stderr
+		if a.unattended {
+			out = a.messages
+		}
+		fmt.Fprintln(out, "lockkeeper:", redact.Text(err.Error()))
+	}
+	deadline := time.Now().Add(logqueue.ExitTimeout)
+	a.messages.Flush(time.Until(deadline))
+	a.readyOut.Flush(time.Until(deadline))
+}
+
+// run runs the command line until it is done or ctx ends.
+func (a *app) run(ctx context.Context) error {
 	root := newRoot(a)
-	root.SetArgs(args)
-	root.SetOut(stdout)
-	root.SetErr(redact.Writer{W: stderr})
+	root.SetArgs(a.args)
+	root.SetOut(a.stdout)
+	root.SetErr(redact.Writer{W: a.stderr})
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return nil

@@ -3,13 +3,17 @@ package main
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
 // An app is the state that all commands of one process share.
@@ -17,6 +21,11 @@ type app struct {
 	args, environ  []string
 	stdout, stderr io.Writer
 	accepted       bool // cobra accepted the flags and arguments
+
+	messages   *logqueue.Queue             // writes to stderr without blocking
+	readyOut   *logqueue.Queue             // writes the ready line to stdout, which is often the same pipe as stderr
+	unattended bool                        // the command grants or holds locks, so all its lines go through messages
+	directLog  atomic.Pointer[slog.Logger] // reports dropped lines in the log's format, past the queue; nil: the command has no log
 }
 
 // The groups of commands in 'lockkeeper --help'.
@@ -57,7 +66,7 @@ func newRoot(a *app) *cobra.Command {
 	addGroup(root, groupElections, "Elections:", newElect(a), newLeader(a), newElections(a))
 	addGroup(root, groupCluster, "Cluster:", newServe(a), newTop(a), newStatus(a), newHealth(a), newDoctor(a), newMember(a), newCert(a), newAccount(a), newWhoAmI(a))
 	addGroup(root, groupData, "Data:", newFence(a), newSnapshot(a), newImport(a), newDefrag(a))
-	root.AddCommand(newVersion(a), newMan(), newGuard())
+	root.AddCommand(newVersion(a), newMan(), newGuard(a))
 	acceptSpellings(root)
 	return root
 }
@@ -79,9 +88,10 @@ func (a *app) accept(cmd *cobra.Command, _ []string) {
 	}
 	for _, unknown := range settings.UnknownVariables(cmd.Flags(), serveFlags(), a.environ) {
 		if unknown.Meant != "" {
-			_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "lockkeeper: warning:", unknown) // the command also runs without standard error
+			_, _ = fmt.Fprintln(redact.Writer{W: a.messages}, "lockkeeper: warning:", unknown) // the command also runs without standard error
 		}
 	}
+	a.messages.Flush(logqueue.OrderTimeout)
 }
 
 // parentCommand adds subcommands to cmd. Without a subcommand, cmd prints its help.

@@ -43,7 +43,8 @@ type runConfig struct {
 // forRunner completes the runner's configuration after the flags are loaded.
 func (c *runConfig) forRunner(a *app) *runner.Config {
 	c.Endpoints, c.DialOptions, c.Timeout = c.members.endpoints, c.members.dialOptions(), c.members.timeout
-	c.Environ, c.Stderr = settings.WithoutHoldVariables(a.environ), a.stderr
+	c.Environ, c.Stderr, c.Messages = settings.WithoutHoldVariables(a.environ), a.stderr, a.messages
+	a.unattended = true
 	return &c.Config
 }
 
@@ -196,7 +197,7 @@ func (c *runConfig) complete(fs *pflag.FlagSet, environ []string) error {
 }
 
 // newGuard returns the command of the guard process, which is the parent of the user's command.
-func newGuard() *cobra.Command {
+func newGuard(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:    runner.GuardCommand + " FD",
 		Short:  "Run and supervise the command of 'lockkeeper lock' or a similar command, which starts this process",
@@ -207,6 +208,7 @@ func newGuard() *cobra.Command {
 			if err != nil || fd <= 2 {
 				return errors.New("this command is internal: 'lockkeeper lock' and similar commands start it")
 			}
+			a.unattended = true
 			return runner.ServeGuard(fd)
 		},
 	}

@@ -63,7 +63,7 @@ func newServe(a *app) *cobra.Command {
 
 // serve runs a member until ctx ends.
 func serve(ctx context.Context, a *app, cfg *serveConfig, flags *pflag.FlagSet) error {
-	logger, level := a.newLogger(cfg.log)
+	logger, level := a.newQueuedLogger(cfg.log)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	reload := newReloader(a, flags, level, logger)
@@ -84,7 +84,7 @@ func serve(ctx context.Context, a *app, cfg *serveConfig, flags *pflag.FlagSet) 
 	var wg sync.WaitGroup
 	wg.Go(func() { forceStopOnSignal(ctx, done, force, logger) })
 	wg.Go(func() { reload.run(done, stop) })
-	err := server.Run(ctx, cfg.Config, func(at server.Addresses) { printReady(a.stdout, &cfg.Config, at) })
+	err := server.Run(ctx, cfg.Config, func(at server.Addresses) { printReady(a.readyOut, &cfg.Config, at) })
 	close(done)
 	wg.Wait()
 	if err != nil {

@@ -68,7 +68,7 @@ func runSidecar(ctx context.Context, a *app, cfg *sidecarConfig, flags *pflag.Fl
 		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
 		defer stop()
 	}
-	cfg.Logger, _ = a.newLogger(cfg.log)
+	cfg.Logger, _ = a.newQueuedLogger(cfg.log)
 	for _, key := range cfg.ignoredKeys {
 		cfg.Logger.Warn("setting ignored: only gate mode has it, and gate mode reads no file", "file", cfg.file, "key", key)
 	}
@@ -82,7 +82,7 @@ func runSidecar(ctx context.Context, a *app, cfg *sidecarConfig, flags *pflag.Fl
 			line = append(line, "status="+at.StatusListen)
 		}
 		// Ignore errors: the sidecar also runs if its standard output is closed.
-		_, _ = fmt.Fprintln(a.stdout, strings.Join(line, " "))
+		_, _ = fmt.Fprintln(a.readyOut, strings.Join(line, " "))
 	})
 	if input, ok := errors.AsType[*sidecar.InputError](err); ok {
 		return &exit.UsageError{Err: settingError(flags, input)}

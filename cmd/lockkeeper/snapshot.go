@@ -121,7 +121,7 @@ func newSnapshotRestore(a *app) *cobra.Command {
 			case cfg.Join != "":
 				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; restore one member, then let the others join it with empty data directories")}
 			}
-			cfg.Logger, _ = a.newLogger(cfg.log)
+			cfg.Logger = a.newLogger(cfg.log)
 			info, err := readSnapshot(cmd, args[0], func(file string) (server.SnapshotInfo, error) {
 				return server.RestoreSnapshot(cmd.Context(), cfg.Config, file, before)
 			})

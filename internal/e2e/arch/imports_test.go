@@ -14,7 +14,7 @@ const cli = "cmd/lockkeeper/internal/"
 var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
-		"internal/zkimport", "internal/zkverify", cli + "atomicfile",
+		"internal/logqueue", "internal/zkimport", "internal/zkverify", cli + "atomicfile",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -23,13 +23,13 @@ var allowedImports = map[string][]string{
 	cli + "exit":       {},
 	cli + "heap":       {},
 	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
-	cli + "runner":     {"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime"},
+	cli + "runner":     {"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime", "internal/logqueue"},
 	cli + "settings":   {"server", "internal/suggest"},
 	cli + "terminal":   {},
 
 	"server": {
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
-		"internal/clock", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share",
+		"internal/clock", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share",
 	},
 	"api": {"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
 	// httpapi imports quorum for its errors, which the member routes return.
@@ -39,7 +39,7 @@ var allowedImports = map[string][]string{
 	"streamapi":         {"internal/redact", "access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/acquire", "internal/defaults", "internal/operation", "internal/share"},
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
-	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp", "internal/lifetime"},
+	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue"},
 	"sdk":               {"httpapi/wire", "internal/memberhttp", "internal/version"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
@@ -55,7 +55,7 @@ var allowedImports = map[string][]string{
 	"store/record":      {"notice", "znode"},
 	"notice":            {},
 	"internal/redact":   {},
-	"quorum":            {"quorum/founding", "internal/clock", "internal/pemfile"},
+	"quorum":            {"quorum/founding", "internal/clock", "internal/logqueue", "internal/pemfile"},
 	"znode":             {"internal/barrierdata", "internal/rule"}, // the rules that the simulation can disable
 	"access":            {"internal/redact", "znode"},
 	"access/issuer":     {"access"},
@@ -73,6 +73,7 @@ var allowedImports = map[string][]string{
 	"internal/defaults":   {},
 	"internal/version":    {},
 	"internal/lifetime":   {},
+	"internal/logqueue":   {},
 	"internal/memberhttp": {"internal/redact", "internal/pemfile"},
 	"internal/mismatch":   {"lease", "lock", "notice", "znode"},
 	"internal/pemcopy":    {},

@@ -54,9 +54,12 @@ func TestImportedSessionKeepsItsLock(t *testing.T) {
 	c.MustRun(t, "import", "zookeeper", zooKeeperFiles, "--out", imported)
 	c.Restore(t, imported)
 
-	if _, err := zktest.Dial(m.ZooKeeper, time.Minute, session, importedZxid+1); !errors.Is(err, zktest.ErrClosed) || !strings.Contains(m.Log(t), "changes that the import lacks") {
-		t.Errorf("a client that has seen a later zxid gets %v; want a closed connection, and an error in the log", err)
+	if _, err := zktest.Dial(m.ZooKeeper, time.Minute, session, importedZxid+1); !errors.Is(err, zktest.ErrClosed) {
+		t.Errorf("a client that has seen a later zxid gets %v; want a closed connection", err)
 	}
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the log has an error about that client", func() bool {
+		return strings.Contains(m.Log(t), "changes that the import lacks")
+	})
 	if _, err := zktest.Dial(m.ZooKeeper, time.Minute, jute.ConnectResponse{SessionID: importedSession}, 0); err == nil {
 		t.Error("the session accepts a wrong password")
 	}

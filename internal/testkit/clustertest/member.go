@@ -34,6 +34,7 @@ type Member struct {
 	binaryIndex int      // index of the binary's path in command
 	env         []string // additional environment variables
 	https       bool
+	output      *os.File // replaces the log file; nil: none
 
 	mu     sync.Mutex
 	cmd    *exec.Cmd
@@ -102,6 +103,9 @@ func (m *Member) start(tb testing.TB) {
 	// Do not use the test's context: it ends before the cleanup, which must wait for the process.
 	cmd := exec.CommandContext(context.Background(), m.command[0], m.command[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
+	if m.output != nil {
+		cmd.Stdout, cmd.Stderr = m.output, m.output
+	}
 	cmd.Dir = m.dir
 	cmd.Env = append(cleanEnvironment(), m.env...)
 	// The kernel kills the member if the test process dies and cannot clean up.
@@ -220,6 +224,9 @@ func (m *Member) Restart(tb testing.TB) {
 func (m *Member) SetBinary(binary string) {
 	m.command[m.binaryIndex] = binary
 }
+
+// SetOutput makes the next Restart use f as standard output and standard error, instead of the log file.
+func (m *Member) SetOutput(f *os.File) { m.output = f }
 
 func (m *Member) logPath() string { return filepath.Join(m.dir, m.Name+".log") }
 

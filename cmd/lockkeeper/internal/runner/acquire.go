@@ -46,7 +46,7 @@ func (r *runner) acquire(ctx context.Context) (grant, error) {
 	if err := r.dial(ctx, options); err != nil {
 		return nil, r.acquireError(ctx, err)
 	}
-	line := newWaitLine(r.cfg.Stderr, terminal.IsTerminal(r.cfg.Stderr), r.noAnswerText())
+	line := newWaitLine(r.cfg.Messages, terminal.IsTerminal(r.cfg.Stderr), r.noAnswerText())
 	defer line.stop()
 	var waited sdk.Wait // the latest report; OnWait runs in this goroutine
 	r.states = make(chan sdk.State, 8)

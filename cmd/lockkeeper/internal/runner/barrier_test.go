@@ -3,8 +3,8 @@
 package runner
 
 import (
-	"bytes"
 	"context"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
 )
 
@@ -23,20 +24,20 @@ func TestCommandDoesNotRunIfTheBarrierSessionIsLost(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	service := sdktest.Start(t)
-	var output bytes.Buffer
+	output := logqueue.New(io.Discard, func(uint64) {})
 	file := filepath.Join(t.TempDir(), "events")
-	events, err := openEventLog(file, "meet", &output)
+	events, err := openEventLog(file, "meet", output)
 	if err != nil {
 		t.Fatal(err)
 	}
 	run := &runner{
 		client: service.Client(t), events: events,
-		cfg: &Config{Stderr: &output, Name: "meet", Barrier: &Barrier{Count: 2, LeaveWait: -1}},
+		cfg: &Config{Messages: output, Name: "meet", Barrier: &Barrier{Count: 2, LeaveWait: -1}},
 	}
 	other := service.Client(t).DoubleBarrier("meet", 2)
 	entered := make(chan error, 1)
 	go func() { entered <- other.Enter(ctx) }()
-	line := newWaitLine(&output, false, run.noAnswerText())
+	line := newWaitLine(output, false, run.noAnswerText())
 	hold, err := run.enterBarrier(ctx, line)
 	line.stop()
 	if err != nil {

@@ -56,6 +56,7 @@ func (r *runner) runCommand(ctx context.Context, hold grant) error {
 	w.requests = r.handOverRequests()
 	until := hold.Deadline()
 	r.events.write(runEvent{Event: r.cfg.kind().startEvent, Token: w.token, Deadline: until})
+	r.flush() // the command's output follows ours
 	err := w.startCommand()
 	if err == nil {
 		err = w.watch()
@@ -204,6 +205,7 @@ func (w *watcher) onStopped(by syscall.Signal) {
 		return // the command was not stopped from a terminal
 	}
 	w.printf("stopped: the lock is not renewed, and the command is ended at %s unless you continue it", w.killTime())
+	w.flush()                 // a stopped process writes nothing
 	if !supervise.Suspend() { // no shell could continue this process
 		_ = w.guard.Continue(supervise.Foreground(int(os.Stdin.Fd())))
 	}

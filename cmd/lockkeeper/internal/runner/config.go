@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -17,10 +18,11 @@ const maxDefaultGrace = 5 * time.Second
 // A Config describes a command and the lock under which it runs. Most fields are flags of 'lockkeeper lock'.
 type Config struct {
 	Endpoints   []string
-	DialOptions []sdk.Option  // for TLS and credentials
-	Timeout     time.Duration // to reach a member
-	Environ     []string      // of the command, without the variables of an outer lock
-	Stderr      io.Writer     // for messages
+	DialOptions []sdk.Option    // for TLS and credentials
+	Timeout     time.Duration   // to reach a member
+	Environ     []string        // of the command, without the variables of an outer lock
+	Stderr      io.Writer       // for the command of --on-lost; it may block
+	Messages    *logqueue.Queue // writes to Stderr
 
 	Name    string
 	Command []string

@@ -5,18 +5,14 @@ package runner
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"sync"
 	"syscall"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
-
-// eventWriteTimeout limits the write of an event to a pipe that is not read. The event is then dropped: a
-// slow reader must not delay renewals of the lock.
-const eventWriteTimeout = 500 * time.Millisecond
 
 // A runEvent is one line of --events, described in docs/run-under-a-lock.md.
 type runEvent struct {
@@ -35,29 +31,33 @@ type runEvent struct {
 	NotBefore time.Time `json:"not_before,omitzero"` // when a skipped job may start again
 }
 
-// An eventLog writes events as JSON lines. The zero eventLog writes nothing. It is safe for concurrent use.
+// An eventLog writes events as JSON lines, without blocking. The zero eventLog writes nothing. It is safe for concurrent use.
 type eventLog struct {
 	lock string // name in each event
 
-	mu   sync.Mutex
-	out  io.Writer
-	file *os.File // closed by close; nil: none
+	mu       sync.Mutex // keeps the events in the order of their times
+	out      *logqueue.Queue
+	file     *os.File        // closed by close; nil: none
+	messages *logqueue.Queue // standard error, to report events that miss the file
 }
 
 // openEventLog opens the file of --events. If file is "", the eventLog writes nothing; "-" is standard error.
-func openEventLog(file, lock string, stderr io.Writer) (*eventLog, error) {
+func openEventLog(file, lock string, messages *logqueue.Queue) (*eventLog, error) {
 	switch file {
 	case "":
 		return &eventLog{}, nil
 	case "-":
-		return &eventLog{lock: lock, out: stderr}, nil
+		return &eventLog{lock: lock, out: messages}, nil
 	}
 	// O_NONBLOCK: a FIFO without a reader is an error, not an endless wait.
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("--events: %w", err)
 	}
-	return &eventLog{lock: lock, out: f, file: f}, nil
+	out := logqueue.New(f, func(dropped uint64) {
+		fmt.Fprintln(messages, "lockkeeper:", dropped, "events were dropped, because --events was not read in time")
+	})
+	return &eventLog{lock: lock, out: out, file: f, messages: messages}, nil
 }
 
 func (e *eventLog) write(event runEvent) {
@@ -70,9 +70,6 @@ func (e *eventLog) write(event runEvent) {
 	line, err := json.Marshal(event)
 	if err != nil {
 		return
-	}
-	if e.file != nil {
-		_ = e.file.SetWriteDeadline(time.Now().Add(eventWriteTimeout)) // regular files do not support it
 	}
 	_, _ = e.out.Write(append(line, '\n')) // a lost event must not end the command
 }
@@ -90,8 +87,13 @@ func holderEvent(holder sdk.Contender, event runEvent) runEvent {
 	return event
 }
 
+// close gives the queued events a limited time to be written, and closes the file.
 func (e *eventLog) close() {
-	if e.file != nil {
-		_ = e.file.Close()
+	if e.file == nil {
+		return
 	}
+	if !e.out.Flush(logqueue.ExitTimeout) {
+		fmt.Fprintln(e.messages, "lockkeeper: the last events were dropped, because --events was not read in time")
+	}
+	_ = e.file.Close()
 }

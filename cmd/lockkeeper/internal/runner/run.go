@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -81,7 +82,7 @@ func Run(ctx context.Context, cfg *Config) (err error) {
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // do not end if standard error is a closed pipe
 
-	if r.events, err = openEventLog(cfg.Events, cfg.Name, cfg.Stderr); err != nil {
+	if r.events, err = openEventLog(cfg.Events, cfg.Name, cfg.Messages); err != nil {
 		return exit.With(exit.RunFailure, err)
 	}
 	defer r.events.close()
@@ -173,9 +174,16 @@ func (r *runner) closeGuard() error {
 	return r.guard.Close(ctx)
 }
 
-// printf prints a line for people on standard error.
+// printf prints a line for people on standard error. It does not block.
 func (r *runner) printf(format string, args ...any) {
-	fmt.Fprintf(redact.Writer{W: r.cfg.Stderr}, "lockkeeper: "+format+"\n", args...)
+	fmt.Fprintf(redact.Writer{W: r.cfg.Messages}, "lockkeeper: "+format+"\n", args...)
+}
+
+// flush gives the queued messages and events a limited time to be written. It must not be called while the command runs.
+func (r *runner) flush() {
+	deadline := time.Now().Add(logqueue.OrderTimeout)
+	r.cfg.Messages.Flush(time.Until(deadline))
+	r.events.out.Flush(time.Until(deadline))
 }
 
 // RunGate is [Run] for 'lockkeeper sidecar -- COMMAND', the entry point of a container. If this
