@@ -79,9 +79,9 @@ func (l *defragLock) isDefragRunning() bool {
 
 // Defrag rewrites this member's database without its free space, and returns the file size before
 // and after, in bytes. It needs as much free disk space as the database has in use. Meanwhile this
-// member applies and reads nothing; if it leads, the clients of all members wait. The end of ctx does
-// not stop the rewriting once it has begun. Defrag returns ErrDefragRunning or ErrSnapshotRunning if a defragmentation or a
-// snapshot is in progress.
+// member applies and reads nothing, so a leader first transfers leadership, unless no other voter can lead. The end of
+// ctx does not stop the rewriting once it has begun. Defrag returns ErrDefragRunning or ErrSnapshotRunning if a
+// defragmentation or a snapshot is in progress, and an error that wraps ErrCannotLead if the transfer fails.
 func (m *Member) Defrag(ctx context.Context) (before, after int64, err error) {
 	if ctx.Err() != nil {
 		return 0, 0, context.Cause(ctx)
@@ -98,6 +98,9 @@ func (m *Member) Defrag(ctx context.Context) (before, after int64, err error) {
 	if err := m.waitForReaders(ctx); err != nil {
 		return 0, 0, err
 	}
+	if err := m.stepDownForDefrag(ctx); err != nil {
+		return 0, 0, err
+	}
 	before = m.measure()
 	// If the leader sends a snapshot meanwhile, etcd replaces the database only after this call.
 	if err := m.server.Defragment(); err != nil {
@@ -106,6 +109,23 @@ func (m *Member) Defrag(ctx context.Context) (before, after int64, err error) {
 	after = m.measure()
 	m.log.Info("database was defragmented", "before", before, "after", after, "took", time.Since(start))
 	return before, after, nil
+}
+
+// stepDownForDefrag transfers leadership if this member leads, because the clients of all members would wait for it.
+func (m *Member) stepDownForDefrag(ctx context.Context) error {
+	if !m.IsLeader() {
+		return nil
+	}
+	switch err := m.TransferLeadership(ctx); {
+	case errors.Is(err, ErrNoOtherVoter):
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		return fmt.Errorf("the leader is not defragmented, because no other member took over: %w", err)
+	}
+	m.log.Info("leadership transferred before a defragmentation")
+	return m.waitForReaders(ctx) // as the leader, this member may have begun to send a snapshot since the last check
 }
 
 // Defrag checks every readerCheckInterval, at most readerChecks times, whether a snapshot is being read.
@@ -131,11 +151,20 @@ func (m *Member) waitForReaders(ctx context.Context) error {
 		if !clock.Sleep(ctx, readerCheckInterval) {
 			return context.Cause(ctx)
 		}
-		if bolt.Stats().OpenTxN <= 1 {
+		if countReaders(db, bolt) <= 1 {
 			return nil // only the shared transaction is open
 		}
 	}
 	return ErrSnapshotRunning
+}
+
+// countReaders returns the number of open read transactions, including the shared one. It waits for the end of a
+// commit: during a commit there is no shared transaction, and a snapshot's transaction would be taken for it.
+func countReaders(db backend.Backend, bolt *bbolt.DB) int {
+	tx := db.BatchTx()
+	tx.LockOutsideApply()
+	defer tx.Unlock()
+	return bolt.Stats().OpenTxN
 }
 
 // boltDB returns the database of b. The method OpenReadTxN of b is not enough for waitForReaders: it counts the read

@@ -6,6 +6,8 @@ import (
 	"io"
 	"log/slog"
 	"runtime"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -93,6 +95,59 @@ func TestDefragReportsTheEndOfItsContext(t *testing.T) {
 	if _, _, err := m.Defrag(t.Context()); !errors.Is(err, quorum.ErrSnapshotRunning) {
 		t.Errorf("Defrag while the database is read = %v; want ErrSnapshotRunning", err)
 	}
+}
+
+// TestDefragIsRejectedDuringATransferUnderWrites keeps the database in commits for most of the time, while it is read
+// as for a member that catches up.
+func TestDefragIsRejectedDuringATransferUnderWrites(t *testing.T) {
+	m := quorumtest.StartOne(t)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	reader := quorum.OpenSnapshotReader(m)
+	defer reader.Close() // also ends a Defrag that waits for it
+	wg.Go(func() {
+		for ctx.Err() == nil {
+			_, _ = m.Txn(ctx, quorum.Txn{Ops: []quorum.Op{{Key: "a", Value: []byte("1")}}}) // put checks below that writes work
+			quorum.Commit(m)
+		}
+	})
+	for range 3 {
+		result := make(chan error, 1)
+		wg.Go(func() {
+			_, _, err := m.Defrag(ctx)
+			result <- err
+		})
+		select {
+		case err := <-result:
+			if !errors.Is(err, quorum.ErrSnapshotRunning) {
+				t.Fatalf("Defrag = %v; want ErrSnapshotRunning", err)
+			}
+		case <-time.After(quorumtest.WaitTimeout):
+			t.Fatal("Defrag waits for the end of the transfer")
+		}
+	}
+	put(t, m, "a", "the member still applies")
+}
+
+// TestLeaderHandsOverBeforeADefrag commits at the other members while the former leader's database is locked.
+func TestLeaderHandsOverBeforeADefrag(t *testing.T) {
+	defrag, configs := quorumtest.NewDefragPause(), quorumtest.Configs(t, 3)
+	for i := range configs {
+		configs[i].Logger = slog.New(defrag)
+		configs[i].Heartbeat, configs[i].Election = 200*time.Millisecond, 3*time.Second // the transfer must end within an election timeout
+	}
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	leader := quorumtest.WaitLeader(t, members...)
+	finishDefrag := defrag.Start(t, leader)
+	if leader.IsLeader() {
+		t.Fatal("the member leads during its defragmentation")
+	}
+	others := slices.DeleteFunc(members, func(m *quorum.Member) bool { return m == leader })
+	put(t, quorumtest.WaitLeader(t, others...), "a", "1")
+	finishDefrag()
 }
 
 // TestDefragOnOneProcessor lets etcd end replaced read transactions late. Defrag must not take them for a snapshot.

@@ -55,6 +55,9 @@ func CorruptValue(m *Member, key string) error {
 // OpenSnapshotReader starts to read m's database, as etcd does for a member that is far behind.
 func OpenSnapshotReader(m *Member) io.Closer { return m.server.Backend().Snapshot() }
 
+// Commit writes the pending changes of m's database to disk now.
+func Commit(m *Member) { m.server.Backend().ForceCommit() }
+
 // StopEtcd stops m's etcd without closing m.
 func StopEtcd(m *Member) { m.server.HardStop() }
 

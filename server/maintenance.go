@@ -13,12 +13,13 @@ type maintenance struct{ *member }
 
 // Defrag defragments this member's database.
 func (m maintenance) Defrag(ctx context.Context) (httpapi.DefragResult, error) {
-	d := httpapi.DefragResult{Member: m.cfg.Name, Leader: m.quorum.IsLeader()}
+	d := httpapi.DefragResult{Member: m.cfg.Name}
 	start := time.Now()
 	var err error
 	if d.Before, d.After, err = m.quorum.Defrag(ctx); err != nil {
 		return d, err
 	}
+	d.Leader = m.quorum.IsLeader()
 	d.Took, d.Revision = httpapi.Duration(time.Since(start)), m.store.Revision()
 	return d, nil
 }

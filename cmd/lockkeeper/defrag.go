@@ -32,25 +32,24 @@ func newDefrag(a *app) *cobra.Command {
 		Long: "Defrag rewrites the databases of the members of --endpoints in turn, the leader's last, and returns\n" +
 			"unused space to the disk. Members reuse free space by themselves, so this is needed only if a database\n" +
 			"was much larger before.\n\n" +
-			"Meanwhile the member answers no requests. While the leader is defragmented, locks cannot be acquired or\n" +
-			"released. To avoid that, leave the leader out of --endpoints, move leadership ('lockkeeper member\n" +
-			"move-leader'), and defragment the old leader last.",
+			"Meanwhile the member answers no requests. The leader first hands leadership to another member, so the\n" +
+			"others keep granting locks. If the cluster has only one voter, locks cannot be acquired or released.",
 		Example: "  lockkeeper defrag --endpoints m1.example.com:7070,m2.example.com:7070,m3.example.com:7070",
 		Args:    noArgs,
 	}
 	return clientCommandWithTimeout(a, cmd, defragTimeout, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
-		order, leader, err := leaderLast(ctx, c)
+		order, err := leaderLast(ctx, c)
 		if err != nil {
 			return err
 		}
 		var all []defragResult
 		for _, endpoint := range order {
-			if endpoint == leader && len(order) > 1 { // no warning if the user named only the leader
-				fmt.Fprintf(a.stderr, "warning: %s is the leader; locks cannot be acquired or released until it is done\n", endpoint)
-			}
 			var d defragResult
 			if err := c.Only(endpoint).Do(ctx, http.MethodPost, "/v1/defrag", nil, nil, &d); err != nil {
 				return err
+			}
+			if d.Leader && len(order) > 1 { // no warning for a cluster of one
+				fmt.Fprintf(a.stderr, "warning: %s remained the leader; locks could not be acquired or released meanwhile\n", endpoint)
 			}
 			all = append(all, d)
 			if cfg.json {
@@ -67,21 +66,22 @@ func newDefrag(a *app) *cobra.Command {
 	})
 }
 
-// leaderLast returns the endpoints with the quorum's leader last, and the leader's endpoint, or "" if it is
-// not among them. It fails if a member does not answer.
-func leaderLast(ctx context.Context, c *restclient.Client) (order []string, leader string, err error) {
+// leaderLast returns the endpoints with the quorum's leader last, so that leadership moves only once. It fails if a
+// member does not answer.
+func leaderLast(ctx context.Context, c *restclient.Client) ([]string, error) {
+	leader := ""
 	for _, endpoint := range c.Endpoints {
 		var s status
 		if _, err := c.Only(endpoint).Get(ctx, "/v1/status", nil, &s); err != nil {
-			return nil, "", err
+			return nil, err
 		}
 		if s.Leader == s.Member {
 			leader = endpoint
 		}
 	}
-	order = slices.DeleteFunc(slices.Clone(c.Endpoints), func(e string) bool { return e == leader })
+	order := slices.DeleteFunc(slices.Clone(c.Endpoints), func(e string) bool { return e == leader })
 	if leader != "" {
 		order = append(order, leader)
 	}
-	return order, leader, nil
+	return order, nil
 }

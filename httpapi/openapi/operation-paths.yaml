@@ -157,15 +157,16 @@
       tags: [operation]
       summary: Defragment this member's database
       description: |
-        Rewrites the database without its unused space. Meanwhile this member applies no changes. If
-        it is the leader, the whole cluster is blocked. Run it on one member at a time.
+        Rewrites the database without its unused space. Meanwhile this member applies no changes. A
+        leader first hands leadership to another voter; without one, the whole cluster is blocked. Run
+        it on one member at a time.
       responses:
         "200": {$ref: "#/components/responses/Defragmented"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NoMember"}
         "408": {$ref: "#/components/responses/BodyTimeout"}
-        "409": {$ref: "#/components/responses/DefragRuns"}
+        "409": {$ref: "#/components/responses/DefragRefused"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/UnsupportedMediaType"}
         "500": {$ref: "#/components/responses/Internal"}

@@ -23,6 +23,11 @@
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Defragmented"}}}
+    DefragRefused:
+      description: The database is being rewritten, a snapshot of it is being read, or no other member has taken over from this leader.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [defrag_running, snapshot_running, cannot_lead]}}}}}
     DefragRuns:
       description: The database is being rewritten, or a snapshot of it is being read.
       headers:

@@ -47,9 +47,10 @@ func TestDefragAndDoctor(t *testing.T) {
 	load.waitRounds(t, 50)
 	result := c.Run(t, "defrag")
 	lines := strings.Split(strings.TrimSpace(result.Out), "\n")
-	if result.Code != 0 || len(lines) != 3 || !strings.HasPrefix(lines[2], leader.Name+": from ") || !strings.Contains(result.Err, "warning: "+leader.URL()+" is the leader") {
-		t.Errorf("defrag ends with code %d and prints %s%s; want the leader last, with a warning", result.Code, result.Out, result.Err)
+	if result.Code != 0 || len(lines) != 3 || !strings.HasPrefix(lines[2], leader.Name+": from ") || result.Err != "" {
+		t.Errorf("defrag ends with code %d and prints %s%s; want the leader last, and no warning", result.Code, result.Out, result.Err)
 	}
+	leader = c.WaitLeader(t, leader) // the old leader has handed over
 	load.waitRounds(t, 50)
 	if problems := doctorProblems(t, c, 0); len(problems) != 0 {
 		t.Errorf("doctor reports problems of a healthy cluster: %v", problems)
