@@ -27,7 +27,7 @@ var ErrOtherCluster = errors.New("the data directory belongs to another cluster"
 func (r *resolvedConfig) checkCluster(ctx context.Context, rec *foundingRecord) error {
 	members, removed, err := r.storedMembers()
 	if err != nil {
-		return fmt.Errorf("read the members from %s: %w", r.DataDir, err)
+		return r.unreadable(fmt.Errorf("list of members: %w", err))
 	}
 	if len(members) == 0 { // nothing to compare with: see storedMembers
 		return nil

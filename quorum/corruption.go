@@ -23,8 +23,8 @@ import (
 // that of a majority. From then on, [Start] returns it for the data directory.
 var ErrDataDiffers = errors.New("this member's data differ from those of the other members")
 
-// Etcd hashes the keys at every compaction, and all members compact at the same revisions. Members
-// compare these hashes. Etcd's own corruption check raises an alarm that stops the whole cluster,
+// A member compares its data at its start: see CompareData. Later it compares the hashes that etcd computes at
+// every compaction; all members compact at the same revisions. Etcd's own corruption checks stop the whole cluster,
 // although the majority is sound. Here, only a member that differs from the majority stops.
 
 // differFile marks the data directory of a member that has stopped with ErrDataDiffers. Start rejects

@@ -16,8 +16,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
-// Ready returns a channel that is closed once the member is a voter, has reached a quorum, and has
-// applied everything that was committed by then. It stays closed.
+// Ready returns a channel that is closed once the member is a voter, has reached a quorum, has applied everything
+// that was committed by then, and has passed [Member.CompareData]. It stays closed.
 func (m *Member) Ready() <-chan struct{} { return m.ready }
 
 // becomeReady closes m.ready once the member is a voter and has caught up. A learner promotes itself.
@@ -34,6 +34,9 @@ func (m *Member) becomeReady() {
 			// Write the list of members to the disk now; etcd would wait up to 100 ms. If the process were killed
 			// meanwhile, checkCluster could not compare the data directory with the flags at the next start.
 			m.server.Backend().ForceCommit()
+			if m.compareAtStart() != nil {
+				return // the member has stopped
+			}
 			close(m.ready)
 			m.log.Info("member is ready", "revision", m.Revision())
 			return

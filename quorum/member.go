@@ -111,6 +111,9 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	if err := r.checkDifferFile(); err != nil {
 		return nil, err
 	}
+	if err := r.checkDatabase(); err != nil {
+		return nil, r.unreadable(err)
+	}
 	rec, err := r.openRecord()
 	if err != nil {
 		return nil, err
@@ -127,6 +130,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 		return nil, fmt.Errorf("start member %q: %w", r.Name, err)
 	}
 	m.tasks.Go(m.becomeReady)
+	m.tasks.Go(m.giveWayLoop)
 	m.tasks.Go(m.watchExit)
 	m.tasks.Go(m.compactLoop)
 	m.tasks.Go(m.padLoop)
@@ -161,17 +165,27 @@ func (m *Member) tryStartEtcd(ctx context.Context, mode startMode) error {
 		etcd *embed.Etcd
 		err  error
 	}
+	restart := m.cfg.initialized()
 	result := make(chan started, 1)
 	go func() { // StartEtcd takes no context
 		res := started{err: ErrStopped} // remains if a fatal log entry ends this goroutine
-		defer func() { result <- res }()
+		defer func() {
+			if p := recover(); p != nil {
+				res.err = fmt.Errorf("%w: %v", ErrStopped, p)
+			}
+			result <- res
+		}()
 		res.etcd, res.err = embed.StartEtcd(conf)
 	}()
 	select {
 	case res := <-result:
 		if res.err != nil {
 			cleanup()
-			return errors.Join(res.err, m.exit.cause())
+			err := errors.Join(res.err, m.exit.cause())
+			if restart && suggestsDamage(res.err) {
+				return m.cfg.unreadable(err)
+			}
+			return err
 		}
 		m.etcd, m.server, m.cleanup = res.etcd, res.etcd.Server, cleanup
 		return nil

@@ -9,6 +9,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,15 +18,18 @@ import (
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
-// TestDrainDelayOfEveryReadyMember stops a member that is ready according to /readyz, but has no vote yet. The
-// first member's peer address leads to a proxy that rejects its promotion, so that it stays a learner.
+// TestDrainDelayOfEveryReadyMember stops a member that has just joined, as soon as /readyz reports it as ready. The first
+// member's peer address leads to a proxy that rejects its promotion at first: a learner has not compared its data, and is not ready.
 func TestDrainDelayOfEveryReadyMember(t *testing.T) {
 	t.Parallel()
 	first, second := memberConfig(t, "a"), memberConfig(t, "b")
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: first.PeerListen})
 	proxy.FlushInterval = -1 // raft's streams send single messages
+	var rejections atomic.Int64
+	var promote atomic.Bool
 	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/members/promote/") {
+		if strings.HasPrefix(r.URL.Path, "/members/promote/") && !promote.Load() {
+			rejections.Add(1)
 			http.Error(w, "rejected by the test", http.StatusPreconditionFailed)
 			return
 		}
@@ -43,6 +47,11 @@ func TestDrainDelayOfEveryReadyMember(t *testing.T) {
 	defer close(force)
 	second.Join, second.DrainDelay, second.ForceStop = first.ClientListen, time.Hour, force
 	stop, stopped := runMember(t, second)
+	quorumtest.Eventually(t, "b asks for its promotion again", func() bool { return rejections.Load() > 2 })
+	if readiness(second) == "ready" {
+		t.Error("b is ready as a learner")
+	}
+	promote.Store(true)
 	quorumtest.Eventually(t, "b is ready", func() bool { return readiness(second) == "ready" })
 	stop()
 	quorumtest.Eventually(t, "b reports the shutdown", func() bool {

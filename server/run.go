@@ -22,11 +22,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
+	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/internal/mismatch"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/zkapi"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -107,7 +109,7 @@ func (m *member) run(ctx context.Context, ready func(Addresses)) (err error) {
 	case <-m.quorum.Stopped():
 		return fmt.Errorf("quorum: %w", m.quorum.Err())
 	case <-ctx.Done():
-		// The member may already have clients: /readyz can report a member as ready before Ready is closed.
+		// The member may already have clients, if Ready was closed at about the same time.
 		if h := m.currentHealth(); h.Quorum && h.CaughtUp {
 			m.prepareShutdown()
 		}
@@ -301,6 +303,12 @@ func (m *member) openCore(ctx context.Context) (err error) {
 	go m.watchCrash() // returns when run returns
 	m.addresses.Client, m.addresses.Peer = m.cfg.ClientListen, m.cfg.PeerListen
 	if err := m.store.Open(ctx, m.storeParts()); err != nil {
+		if cause := m.quorum.Err(); cause != nil {
+			return fmt.Errorf("quorum: %w", cause)
+		}
+		if _, later := errors.AsType[*record.FormatError](err); !later && ctx.Err() == nil && !errors.Is(err, quorum.ErrStopped) {
+			err = damage.Explain(err, m.cfg.DataDir, m.cfg.Name)
+		}
 		return fmt.Errorf("store: %w", err)
 	}
 

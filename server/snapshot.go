@@ -61,12 +61,18 @@ func summarize(ctx context.Context, file string) (info SnapshotInfo, s *store.Sn
 	return info, s, nil
 }
 
-// writeSnapshot writes the database to w. It first waits until the data are as fresh as requested.
+// writeSnapshot writes the database to w. It first waits until the data are as fresh as requested. For a
+// linearizable snapshot, other members must also confirm the data; any other must work without a quorum.
 func (m *member) writeSnapshot(ctx context.Context, fresh lock.Read, w io.Writer) error {
 	wait, cancel := context.WithTimeout(ctx, m.cfg.Limits.RequestTimeout)
 	defer cancel()
 	if err := m.store.WaitFresh(wait, fresh); err != nil {
 		return err
+	}
+	if fresh.Linearizable {
+		if err := m.quorum.CompareData(wait); err != nil {
+			return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
+		}
 	}
 	start := time.Now()
 	// The database writes 32 KiB at a time, and w sets a deadline for each write. The buffer makes fewer

@@ -73,9 +73,9 @@ func (s *Store) canTakeRequests() bool {
 	return s.localStream == 0 || s.forwarder.Stream() != s.localStream || s.writer.CanEvaluate()
 }
 
-// updateLeadership reports to the writer whether this member leads.
+// updateLeadership reports to the writer whether this member leads. With a tree that it does not trust, it never does.
 func (s *Store) updateLeadership(now time.Duration) {
-	s.writer.SetLeading(now, s.ctx.Err() == nil && s.q.IsLeader())
+	s.writer.SetLeading(now, s.ctx.Err() == nil && s.q.IsLeader() && isClosed(s.trusted))
 }
 
 // sendLocal passes one message from the forwarder to this member's own writer. It returns false if there is

@@ -12,8 +12,15 @@ import (
 )
 
 // applyLoop applies the log to this member's tree until the store closes. The log is the sequence of
-// etcd's revisions.
-func (s *Store) applyLoop(watch *quorum.Watch) {
+// etcd's revisions. For unconfirmed, see awaitTrust.
+func (s *Store) applyLoop(watch *quorum.Watch, unconfirmed bool) {
+	watch, err := s.awaitTrust(watch, unconfirmed)
+	if later := laterFormat(err); later != nil {
+		s.failed <- later
+	}
+	if err != nil {
+		return
+	}
 	defer func() { watch.Close() }()
 	var spare []quorum.Revision
 	for {
@@ -98,14 +105,7 @@ func (s *Store) reload(cause error) (*quorum.Watch, error) {
 			s.log.Debug("leadership transfer failed", "err", err)
 		}
 	}
-	watch, err := s.loadTree(s.ctx)
-	for err != nil && s.ctx.Err() == nil && laterFormat(err) == nil {
-		s.log.Error("cannot load the tree", "err", err)
-		if !clock.Sleep(s.ctx, pollInterval) {
-			break
-		}
-		watch, err = s.loadTree(s.ctx)
-	}
+	watch, err := s.retryLoadTree()
 	if err != nil {
 		return nil, err
 	}
@@ -120,6 +120,19 @@ func (s *Store) reload(cause error) (*quorum.Watch, error) {
 	return watch, nil
 }
 
+// retryLoadTree calls loadTree until it succeeds, the store closes, or it finds a later storage format.
+func (s *Store) retryLoadTree() (*quorum.Watch, error) {
+	watch, err := s.loadTree(s.ctx)
+	for err != nil && s.ctx.Err() == nil && laterFormat(err) == nil {
+		s.log.Error("cannot load the tree", "err", err)
+		if !clock.Sleep(s.ctx, pollInterval) {
+			break
+		}
+		watch, err = s.loadTree(s.ctx)
+	}
+	return watch, err
+}
+
 // loadTree replaces the tree with one that it loads from etcd. It returns a watch that continues after the
 // loaded revision, until the store closes. ctx limits only the loading.
 func (s *Store) loadTree(ctx context.Context) (*quorum.Watch, error) {
@@ -128,10 +141,14 @@ func (s *Store) loadTree(ctx context.Context) (*quorum.Watch, error) {
 		return nil, fmt.Errorf("watch the log: %w", err)
 	}
 	loader := replication.Loader{Compacted: s.q.CompactedRevision()}
+	skipped := s.skipMisfits(&loader)
 	var loaded *replication.Replica
 	revision, err := s.q.History(ctx, watch, loader.Add)
 	if err == nil {
 		loaded, err = loader.Finish(revision)
+	}
+	if err == nil && skipped.err != nil {
+		err = s.confirmMisfit(ctx, skipped, loaded.Position())
 	}
 	if err != nil {
 		watch.Close()

@@ -23,6 +23,10 @@ const pollInterval = 25 * time.Millisecond
 // this member's requests and keepalives. Connections to earlier leaders stay open, because those members may
 // lead again.
 func (s *Store) connectLoop() {
+	select {
+	case <-s.trusted:
+	case <-s.ctx.Done():
+	}
 	conns := map[uint64]*grpc.ClientConn{}
 	defer func() {
 		for _, c := range conns {
@@ -61,7 +65,7 @@ func (s *Store) connectLoop() {
 // then.
 func (s *Store) LeaderSilent() bool {
 	leader := s.q.Leader()
-	return leader != 0 && leader != s.self && clock.Boot()-time.Duration(s.leaderAnswered.Load()) > quorum.SilentAfter
+	return leader != 0 && leader != s.self && isClosed(s.trusted) && clock.Boot()-time.Duration(s.leaderAnswered.Load()) > quorum.SilentAfter
 }
 
 // connectLocal opens the stream to this member's own writer and waits until it ends.

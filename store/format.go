@@ -82,8 +82,8 @@ func (s *Store) replaceOldLeaders() {
 			return
 		}
 		leader := s.q.Leader()
-		if leader == s.self {
-			continue // its registration may still be that of its last run
+		if leader == s.self || !isClosed(s.trusted) {
+			continue // the registration may still be that of the leader's last run
 		}
 		if reason := s.CheckMember(leader); reason != nil {
 			s.log.Warn("taking leadership from a member that cannot read the data", "leader", fmt.Sprintf("%016x", leader), "err", reason)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -43,6 +44,7 @@ func TestFollowerStartsDuringCompactionAndReplacesADamagedTree(t *testing.T) {
 	follower.Restart(func(c *membertest.Config) {
 		c.Quorum.Election = 50 * time.Second // so that the other members win all elections
 		c.Store.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		c.BeforeStore = func(*quorum.Member) {} // a tree that is loaded after the comparison of the data is final
 		c.Observers = []store.Observer{onRebuilt(overtake)}
 	})
 	awaitServing(t, follower)

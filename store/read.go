@@ -24,6 +24,9 @@ func (s *Store) Sync(ctx context.Context) error {
 	if err == nil {
 		err = s.q.ReadIndex(ctx)
 	}
+	if err == nil {
+		err = s.waitTrusted(ctx)
+	}
 	if err != nil {
 		if s.ctx.Err() != nil {
 			return ErrClosed

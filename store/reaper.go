@@ -33,7 +33,7 @@ func (s *Store) reapLoop() {
 		case <-s.ctx.Done():
 			return
 		}
-		for s.q.IsLeader() && s.ctx.Err() == nil {
+		for s.q.IsLeader() && isClosed(s.trusted) && s.ctx.Err() == nil {
 			if n := s.reap(find); n < maxReaped {
 				break
 			}

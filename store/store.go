@@ -84,8 +84,9 @@ type Store struct {
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup // counts the store's goroutines
 
-	opened         atomic.Bool // Open has loaded the tree
-	failed         chan error  // see Failed
+	opened         atomic.Bool   // Open has loaded the tree
+	failed         chan error    // see Failed
+	trusted        chan struct{} // closed by awaitTrust
 	inbox          inbox
 	revisions      revisionWaiters
 	catchUp        catchUp
@@ -124,6 +125,7 @@ func New(cfg Config) *Store {
 		proposals:     make(chan proposal),
 		wake:          make(chan struct{}, 1),
 		failed:        make(chan error, 1),
+		trusted:       make(chan struct{}),
 	}
 	s.inbox.limit = cfg.MaxInFlight
 	s.inbox.adaptWindow(cfg.Window)
@@ -141,6 +143,7 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	s.registration = quorum.NewKeptValue(s.encodeRegistration(notice.Report{}))
 	s.forwarder = replication.NewForwarder(s.self, newRandomID(), rule.All)
 	setCaughtUp := s.catchUp.begin()
+	unconfirmed := !isClosed(s.q.Ready())
 	watch, err := s.loadTree(ctx)
 	if err != nil {
 		return err
@@ -153,7 +156,7 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	})
 	s.mu.Unlock()
 	s.opened.Store(true)
-	s.wg.Go(func() { s.applyLoop(watch) })
+	s.wg.Go(func() { s.applyLoop(watch, unconfirmed) })
 	s.wg.Go(func() { s.awaitQuorumRevision(setCaughtUp) })
 	s.wg.Go(s.tickLoop)
 	s.wg.Go(s.connectLoop)

@@ -79,6 +79,9 @@ func (t *Tree) Apply(c *Change) Effect {
 		fits = false
 	}
 	if !fits {
+		if t.diff != nil {
+			t.diff.recordMisfit(c)
+		}
 		e.Err = &MismatchError{c.Kind, c.Path, c.Zxid}
 		return e
 	}

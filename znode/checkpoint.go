@@ -166,6 +166,19 @@ func (d *tableDiff) recordChange(c *Change) {
 	}
 }
 
+// recordMisfit corrects recordChange for a change that was not applied: its keys may be in the table, and may still exist.
+func (d *tableDiff) recordMisfit(c *Change) {
+	switch c.Kind {
+	case Created, Deleted:
+		d.nodes.changed[c.Path] = false
+	case SessionOpened:
+		d.sessions.changed[c.Record.ID] = false
+	case SessionClosed:
+		d.sessions.changed[c.Session] = false
+	default:
+	}
+}
+
 // A TableWriter receives the values of the table's keys. Nil, or the token 0, means: delete the key, if it exists.
 type TableWriter interface {
 	WriteNode(path string, content *Content)

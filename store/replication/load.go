@@ -19,6 +19,10 @@ type Loader struct {
 	// Compacted is the revision up to which compaction has removed all but the last change of each key; 0: none.
 	Compacted int64
 
+	// OnMisfit, unless nil, makes Finish skip each change that does not fit the tree, instead of failing. It receives
+	// the epoch of the change's batch, and the error.
+	OnMisfit func(epoch uint64, err error)
+
 	oldest   int64                      // revision of the oldest batch; 0: none
 	table    map[string][]byte          // values of the table's keys
 	later    map[string][]byte          // values that an unfinished checkpoint has written; nil: deleted
@@ -99,6 +103,7 @@ var errGap = errors.New("compaction has removed batches that no checkpoint conta
 // Finish returns a [*record.FormatError] if the history has a later storage format.
 func (l *Loader) Finish(revision int64) (*Replica, error) {
 	r := NewReplica()
+	r.onMisfit = l.OnMisfit
 	if err := l.applySingleKeys(r); err != nil {
 		return nil, err
 	}
@@ -122,7 +127,7 @@ func (l *Loader) Finish(revision int64) (*Replica, error) {
 			return nil, err
 		}
 	}
-	r.pos.TableRev = l.tableRev
+	r.pos.TableRev, r.onMisfit = l.tableRev, nil
 	r.tree.LoadZxid(r.pos.Guard.Zxid)
 	r.pos.Revision = revision
 	return r, nil

@@ -50,7 +50,8 @@ func (p *Position) Compactable() int64 {
 // A Replica is a member's copy of the tree. Apply changes it, and Replace replaces its contents. Only one goroutine
 // may call these two. The other methods are safe for concurrent use, except CompleteTable.
 type Replica struct {
-	spareChanges []znode.Change // zeroed memory for the next batch; only Apply uses it
+	spareChanges []znode.Change                // zeroed memory for the next batch; only Apply uses it
+	onMisfit     func(epoch uint64, err error) // Loader.OnMisfit, while the replica is being loaded
 
 	mu            sync.RWMutex // guards the fields below
 	tree          *znode.Tree
@@ -257,6 +258,10 @@ func (r *Replica) applyBatch(a *AppliedRevision, b *record.Batch, self, incarnat
 	for i := range b.Changes {
 		c := &b.Changes[i]
 		effect = r.tree.Apply(c)
+		if effect.Err != nil && r.onMisfit != nil {
+			r.onMisfit(b.Epoch, effect.Err)
+			continue
+		}
 		if effect.Err != nil {
 			return effect.Err
 		}

@@ -29,7 +29,8 @@ var allowedImports = map[string][]string{
 
 	"server": {
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
-		"internal/clock", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "barrier", "data", "access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share",
+		"internal/clock", "internal/damage", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "barrier", "data",
+		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share",
 	},
 	"api": {"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
 	// httpapi imports quorum for its errors, which the member routes return.
@@ -55,7 +56,7 @@ var allowedImports = map[string][]string{
 	"store/record":      {"notice", "znode"},
 	"notice":            {},
 	"internal/redact":   {},
-	"quorum":            {"quorum/founding", "internal/clock", "internal/logqueue", "internal/pemfile"},
+	"quorum":            {"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/pemfile"},
 	"znode":             {"internal/barrierdata", "internal/rule"}, // the rules that the simulation can disable
 	"access":            {"internal/redact", "znode"},
 	"access/issuer":     {"access"},
@@ -70,6 +71,7 @@ var allowedImports = map[string][]string{
 	"internal/zkverify": {"internal/zkdata", "internal/zkimport", "quorum", "store", "store/replication", "zkapi/jute", "znode"},
 
 	"internal/clock":      {},
+	"internal/damage":     {},
 	"internal/defaults":   {},
 	"internal/version":    {},
 	"internal/lifetime":   {},

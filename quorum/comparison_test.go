@@ -1,0 +1,101 @@
+package quorum_test
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/quorum"
+)
+
+// startDamaged starts a cluster of n members, and damages a value in the database of the last one.
+func startDamaged(t *testing.T, n int) ([]quorum.Config, []*quorum.Member) {
+	t.Helper()
+	configs := quorumtest.Configs(t, n)
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	put(t, members[0], "a", "sound")
+	for _, m := range members {
+		quorumtest.Eventually(t, "the member has the write", func() bool { return m.Revision() >= members[0].Revision() })
+	}
+	if err := quorum.CorruptValue(members[n-1], "a"); err != nil {
+		t.Fatal(err)
+	}
+	return configs, members
+}
+
+func closeMembers(t *testing.T, members ...*quorum.Member) {
+	t.Helper()
+	for _, m := range members {
+		quorumtest.Close(t, m)
+	}
+}
+
+func awaitDiffers(t *testing.T, m *quorum.Member) {
+	t.Helper()
+	quorumtest.Eventually(t, "the damaged member stops", func() bool { return errors.Is(m.Err(), quorum.ErrDataDiffers) })
+	if m.Status().Ready {
+		t.Error("the damaged member was ready")
+	}
+}
+
+func TestDamagedMemberWaitsForAThirdOpinionAndStops(t *testing.T) {
+	t.Parallel()
+	configs, members := startDamaged(t, 3)
+	closeMembers(t, members[2], members[1])
+	var log quorumtest.LogBuffer
+	configs[2].Logger = slog.New(slog.NewTextHandler(&log, nil))
+	sound, bad := members[0], quorumtest.Start(t, configs[2])
+	quorumtest.Eventually(t, "the damaged member leads", func() bool { return sound.TransferLeadershipTo(t.Context(), bad.ID()) == nil })
+	quorumtest.Eventually(t, "the damaged member gives way", sound.IsLeader)
+	quorumtest.Eventually(t, "the damaged member logs the remedy", func() bool { return strings.Contains(log.String(), "member remove") })
+	if bad.Status().Ready || bad.Err() != nil || sound.Err() != nil {
+		t.Fatalf("one against one: ready = %v, errors %v and %v; want that both run", bad.Status().Ready, bad.Err(), sound.Err())
+	}
+	third := quorumtest.Start(t, configs[1])
+	quorumtest.WaitReady(t, third)
+	awaitDiffers(t, bad)
+}
+
+func TestTwoSoundMembersOfFiveStartBesideADamagedOne(t *testing.T) {
+	t.Parallel()
+	configs, members := startDamaged(t, 5)
+	closeMembers(t, members...)
+	members = quorumtest.StartAll(t, configs[2:]...)
+	quorumtest.WaitReady(t, members[:2]...)
+	bad := members[2]
+	quorumtest.Eventually(t, "the damaged member finds a difference", func() bool { return bad.Differences() > 0 })
+	if bad.Status().Ready {
+		t.Error("the damaged member is ready")
+	}
+}
+
+func TestOperatorChoosesBetweenTwoMembersThatDiffer(t *testing.T) {
+	t.Parallel()
+	configs, members := startDamaged(t, 2)
+	closeMembers(t, members...)
+	file := filepath.Join(configs[0].DataDir, "TRUST")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	members = quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members[0])
+	if _, err := os.Stat(file); err == nil {
+		t.Error("the file would also apply to the next start")
+	}
+}
+
+func TestCompareDataFindsDamageInARunningMember(t *testing.T) {
+	t.Parallel()
+	_, members := startDamaged(t, 3)
+	if err := members[0].CompareData(t.Context()); err != nil {
+		t.Errorf("CompareData at a sound member = %v", err)
+	}
+	if err := members[2].CompareData(t.Context()); !errors.Is(err, quorum.ErrDataDiffers) {
+		t.Errorf("CompareData at the damaged member = %v; want ErrDataDiffers", err)
+	}
+}
