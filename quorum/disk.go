@@ -18,12 +18,15 @@ const (
 	probeWrites = 15
 )
 
+// probePattern is the name of the file that MeasureDisk writes.
+const probePattern = "fsync-*.probe"
+
 // MeasureDisk repeatedly writes and syncs a small file in the data directory, and returns the
 // median and the longest time of one write. Every transaction waits for at least one such write. The
 // measurement takes at most about a second, unless a single write takes longer. If ctx ends,
 // MeasureDisk returns after the current write.
 func (m *Member) MeasureDisk(ctx context.Context) (typical, worst time.Duration, err error) {
-	f, err := os.CreateTemp(m.cfg.DataDir, "fsync-*.probe")
+	f, err := os.CreateTemp(m.cfg.DataDir, probePattern)
 	if err != nil {
 		return 0, 0, fmt.Errorf("measure the disk: %w", err)
 	}

@@ -114,6 +114,9 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	if err := r.checkDatabase(); err != nil {
 		return nil, r.unreadable(err)
 	}
+	if err := errors.Join(r.removeTemporaryFiles(), r.discardUnusedLog()); err != nil {
+		return nil, err
+	}
 	rec, err := r.openRecord()
 	if err != nil {
 		return nil, err
@@ -128,6 +131,9 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	if err := m.startEtcd(ctx, mode); err != nil {
 		m.cancel(err)
 		return nil, fmt.Errorf("start member %q: %w", r.Name, err)
+	}
+	if err := r.syncMemberDir(r.DataDir); err != nil {
+		return nil, errors.Join(fmt.Errorf("sync the data directory: %w", err), m.Close(ctx))
 	}
 	m.tasks.Go(m.becomeReady)
 	m.tasks.Go(m.giveWayLoop)

@@ -85,6 +85,9 @@ func Restore(ctx context.Context, cfg Config, from RestoreOptions) (revision int
 	if err := ChownLike(dir, workDir); err != nil {
 		return 0, fmt.Errorf("change the owner of the data to that of %s: %w", dir, err)
 	}
+	if err := r.syncMemberDir(workDir); err != nil {
+		return 0, fmt.Errorf("sync the restored data: %w", err)
+	}
 	if err := os.Rename(filepath.Join(workDir, memberDir), filepath.Join(dir, memberDir)); err != nil {
 		return 0, fmt.Errorf("fill the data directory: %w", err)
 	}
