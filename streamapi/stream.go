@@ -146,8 +146,7 @@ func (s *stream) run() {
 	var writer sync.WaitGroup
 	writer.Go(s.writeLoop)
 	err := s.readLoop()
-	s.stopWork()
-	sessions := s.detachAll()
+	sessions := s.stopWork()
 	s.wg.Wait()
 	s.withdrawTransient(sessions)
 	close(s.workDone)
@@ -294,8 +293,9 @@ func (s *stream) closeIfDrainedLocked() {
 	}
 }
 
-// stopWork cancels all requests and subscriptions, because the connection is closed.
-func (s *stream) stopWork() {
+// stopWork cancels all requests and subscriptions, because the connection is closed. It detaches the stream's sessions,
+// and returns them.
+func (s *stream) stopWork() map[lease.ID]streamSession {
 	s.mu.Lock()
 	s.ended, s.workers.idle = true, 0 // the idle workers exit, so each further job gets a new one
 	for _, j := range s.committed {   // the writer may have returned
@@ -310,4 +310,5 @@ func (s *stream) stopWork() {
 	}
 	s.jobReady.Broadcast()
 	s.mu.Unlock()
+	return s.detachAll()
 }
