@@ -18,7 +18,7 @@ import (
 var errBehind = errors.New("this member has not caught up with the quorum yet")
 
 // CaughtUp reports whether the tree has reached the revision that the quorum had when the tree was
-// loaded.
+// loaded, and has the cluster's id.
 func (s *Store) CaughtUp() bool {
 	select {
 	case <-s.catchUp.reached():
@@ -53,10 +53,11 @@ func (s *Store) AwaitCaughtUp(ctx context.Context) error {
 	}
 }
 
-// awaitQuorumRevision waits until the tree has caught up and then calls setCaughtUp.
+// awaitQuorumRevision waits until the tree has caught up and then calls setCaughtUp. In a new cluster, it also waits for
+// the cluster's id: a client that has connected without one could later move to another cluster.
 func (s *Store) awaitQuorumRevision(setCaughtUp func()) {
 	for s.ctx.Err() == nil {
-		if s.Sync(s.ctx) == nil {
+		if s.Sync(s.ctx) == nil && s.Identity().ID != 0 {
 			setCaughtUp()
 			return
 		}
