@@ -115,7 +115,8 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 		{"resign-with-value", wire.Frame{Kind: wire.Campaign, Value: "v"}, "POST", "/v1/elections/NAME/resign?session=SESSION"},
 		{"generation", wire.Frame{Kind: wire.Acquire}, "POST", "/v1/locks/NAME/release?session=SESSION&generation=1"},
 		{
-			"metadata", wire.Frame{Kind: wire.Acquire, Metadata: map[string]string{"door": "rest"}},
+			"metadata",
+			wire.Frame{Kind: wire.Acquire, Metadata: map[string]string{"door": "rest"}},
 			"POST", "/v1/locks/NAME/release?session=SESSION",
 		},
 	} {

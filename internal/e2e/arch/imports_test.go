@@ -23,9 +23,12 @@ var allowedImports = map[string][]string{
 	cli + "exit":       {},
 	cli + "heap":       {},
 	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
-	cli + "runner":     {"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime", "internal/logqueue"},
-	cli + "settings":   {"server", "internal/suggest"},
-	cli + "terminal":   {},
+	cli + "runner": {
+		"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime",
+		"internal/logqueue",
+	},
+	cli + "settings": {"server", "internal/suggest"},
+	cli + "terminal": {},
 
 	"server": {
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
