@@ -182,7 +182,7 @@ func (s *sequence) releaseUnwatched(ctx context.Context, e entry) error {
 	switch {
 	case e.recipe() == barriers:
 		verb, body["id"] = "/leave", e.ID
-	case e.overREST:
+	case e.requestID != "":
 		body["request_id"] = e.requestID
 	default:
 		body["token"] = e.Token
@@ -198,7 +198,7 @@ func release(s *sequence, e entry) {
 		body = fields{"force": true, "reason": s.text()}
 	}
 	switch {
-	case e.overREST && s.chance(30):
+	case e.requestID != "" && s.chance(30):
 		body["request_id"] = e.requestID
 	case s.chance(70):
 		body["token"] = e.Token
