@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 )
 
 // listed returns the entries of a list as "name:kind", with "@owner/state" of a match, and then "…next".
@@ -90,8 +89,7 @@ func TestListsFindEveryKindOfName(t *testing.T) {
 }
 
 func TestListsHaveOnlyTheNamesOfTheAccount(t *testing.T) {
-	s, m := newAccountServer(t)
-	quorumtest.Eventually(t, "sessions to have an address", m.Store.SupportsAttempts)
+	s, _ := newAccountServer(t)
 	user := s.newAccount("user", `{"role":"user","names":["*"]}`)
 	viewer := s.newAccount("viewer", `{"role":"viewer","names":["b","d"]}`)
 	for _, name := range []string{"a", "b", "c", "d", "e"} {

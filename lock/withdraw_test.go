@@ -23,10 +23,6 @@ import (
 func TestWithdrawalForAnAccountIsNoLoss(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
-	quorumtest.Eventually(t, "sessions to have an account", func() bool { // a new cluster begins with storage format 1
-		session(t, m)
-		return m.Store.SupportsAccounts()
-	})
 	credentials := []znode.Credential{{Scheme: znode.AccountScheme, ID: "billing"}, {Scheme: znode.RoleScheme, ID: znode.User.String()}}
 	ctx := access.WithClient(patient(t), &access.Client{Accounts: []string{"billing"}, Credentials: credentials})
 	s, err := m.Sessions.Open(ctx, lease.Options{TTL: longTTL})

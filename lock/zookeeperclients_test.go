@@ -56,10 +56,6 @@ func TestZooKeeperContenderIsNamedByDataOrAddress(t *testing.T) {
 func TestLabelsDoNotChangeTheProtocol(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
-	quorumtest.Eventually(t, "sessions to have a protocol", func() bool { // a new cluster begins with storage format 1
-		_, err := m.Sessions.Open(patient(t), lease.Options{TTL: lease.DefaultTTL})
-		return err == nil && m.Store.SupportsAccounts()
-	})
 	acquire(t, m, lock.Request{Name: "labelled", Protocol: "rest", Labels: map[string]string{"door": "zookeeper", "address": "x"}})
 	if c := queue(t, m, "labelled").Contenders[0]; c.Protocol != "rest" || c.Owner != "" {
 		t.Errorf("contender %+v; want the protocol rest and no owner", c)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -25,6 +26,26 @@ func (s *Store) commonFormat() record.Format {
 		}
 	}
 	return common
+}
+
+// foundersTimeout is how long the first leader of a new cluster waits for the registrations of the other members.
+const foundersTimeout = 5 * time.Second
+
+// awaitsFounders reports whether this leader must still delay the first takeover of a new cluster. Without the
+// registrations of all members, that takeover would choose an old storage format, and a second one would follow.
+// Store.mu must be held.
+func (s *Store) awaitsFounders(now time.Duration) bool {
+	if s.writer.Leading() || s.Identity().ID != 0 {
+		return false
+	}
+	if s.foundersDeadline == 0 {
+		s.foundersDeadline = now + foundersTimeout
+	}
+	registrations := s.replica.Registrations()
+	return now < s.foundersDeadline && slices.ContainsFunc(s.q.Members(), func(m quorum.MemberInfo) bool {
+		_, registered := registrations[m.ID]
+		return !registered && !m.Self
+	})
 }
 
 // SupportsAccounts reports whether the cluster uses storage format 2 or later, in which all members support accounts

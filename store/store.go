@@ -112,6 +112,8 @@ type Store struct {
 	spareActions   []replication.Action                    // reused by the writer
 	spareRequests  []*replication.Pending                  // reused by the inbox
 	answers        []*Call                                 // whose callers do not know of the answer yet
+
+	foundersDeadline time.Duration // see awaitsFounders; by clock.Boot; 0: this member has not led a new cluster
 }
 
 // New returns a store that is not open. Until it is, only RegisterForwarding, Close and the methods of

@@ -30,7 +30,7 @@ func dial(t *testing.T, c *clustertest.Cluster, owner string) *sdk.Client {
 // TestDoubleBarrierIsListedAndShown follows a double barrier from the list to its page, where it opens.
 func TestDoubleBarrierIsListedAndShown(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	ann, bob := dial(t, c, "ann@a1"), dial(t, c, "bob@b2")
 	if err := bob.DoubleBarrier("warmup", 1).Enter(t.Context()); err != nil {
 		t.Fatal(err)
@@ -63,7 +63,7 @@ func TestDoubleBarrierIsListedAndShown(t *testing.T) {
 // TestElectionNamesCandidatesByTheirValues shows a leader without an owner, and more candidates than the page lists.
 func TestElectionNamesCandidatesByTheirValues(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	if _, err := dial(t, c, "ann").Election("scheduler").Campaign(t.Context(), "192.0.2.7:8080"); err != nil {
@@ -103,7 +103,7 @@ func TestDialogPromisesNoGrantWhileOthersHold(t *testing.T) {
 // TestLabelsDoNotLookLikeTheMembersRows opens a session whose labels have the names of rows.
 func TestLabelsDoNotLookLikeTheMembersRows(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	var hold clustertest.Hold

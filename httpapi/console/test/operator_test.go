@@ -43,7 +43,7 @@ func (p *tab) waitMatch(selector, pattern string) {
 // session's page.
 func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	rest := enqueue(t, client, "rest", "ann")
@@ -79,7 +79,7 @@ func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
 // TestForceReleaseOffersToCloseAZooKeeperSession releases two locks of Curator, and closes the session of the second one.
 func TestForceReleaseOffersToCloseAZooKeeperSession(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"), "status of 410")
@@ -120,7 +120,7 @@ func TestForceReleaseOffersToCloseAZooKeeperSession(t *testing.T) {
 // TestDialogFollowsTheKeepalives keeps the dialog open while the holder is late, sends a keepalive, and closes its session.
 func TestDialogFollowsTheKeepalives(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/lock/orders/42"))
@@ -147,7 +147,7 @@ func TestDialogFollowsTheKeepalives(t *testing.T) {
 // TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown stops the two other members while a follower shows a holder.
 func TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 3)
+	c := clustertest.Start(t, 3, clustertest.Options{})
 	member := c.Others(c.WaitLeader(t))[0]
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
@@ -165,7 +165,7 @@ func TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown(t *testing.T) {
 // TestChartsShowHoldsWaitsAndLosses compares the overview's totals and the lock's time line with a known sequence.
 func TestChartsShowHoldsWaitsAndLosses(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	enqueue(t, client, "earlier", "zoe") // the charts must not count it
@@ -200,7 +200,7 @@ func TestChartsShowHoldsWaitsAndLosses(t *testing.T) {
 // TestListsFindEveryKind pages through a list, and searches by a part of the name and by owner.
 func TestListsFindEveryKind(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	var group errgroup.Group
@@ -256,7 +256,7 @@ func TestClustersUnderOneHostHaveTheirOwnStreams(t *testing.T) {
 	t.Cleanup(proxy.Close) // after the browser has closed its streams
 	browser := startBrowser(t)
 	for _, path := range []string{"/a", "/b"} {
-		c := clustertest.StartWithNewestFormat(t, 1)
+		c := clustertest.Start(t, 1, clustertest.Options{})
 		target, err := url.Parse(c.Members[0].URL())
 		if err != nil {
 			t.Fatal(err)

@@ -35,7 +35,7 @@ var update = flag.Bool("update", false, "take the pictures of the documentation 
 // pictures of them in docs/images. Then it needs two minutes, so that the waits in the pictures are not too short.
 func TestScreenshots(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 3)
+	c := clustertest.Start(t, 3, clustertest.Options{})
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	m := c.Members[0]

@@ -86,7 +86,7 @@ func setting[T any](t *testing.T, variable string, value T, parse func(string) (
 
 func startRun(t *testing.T, seed uint64) *run {
 	t.Helper()
-	r := &run{t: t, seed: seed, cluster: clustertest.StartWithNewestFormat(t, 3), taken: map[string]int{}}
+	r := &run{t: t, seed: seed, cluster: clustertest.Start(t, 3, clustertest.Options{}), taken: map[string]int{}}
 	var addresses []string
 	for _, m := range r.cluster.Members {
 		reader := r.cluster.Client(clustertest.ClientOptions{Endpoints: []string{m.URL()}, NoRetry: true})

@@ -26,7 +26,7 @@ func TestFlippedBitsHarmOnlyTheirMember(t *testing.T) {
 	t.Parallel()
 	flips, seed := numberFromEnvironment(t, "LK_TEST_FLIPS", "4"), numberFromEnvironment(t, "LK_TEST_FLIP_SEED", "1")
 	random := rand.New(rand.NewPCG(seed, 0))
-	c := clustertest.StartWithNewestFormat(t, 3)
+	c := clustertest.Start(t, 3, clustertest.Options{})
 	victim, sound := c.Members[2], c.Members[:2]
 	client := c.Client(clustertest.ClientOptions{Endpoints: []string{sound[0].URL(), sound[1].URL()}})
 	defer client.Close()

@@ -54,7 +54,7 @@ func (d *breakableDialer) isIn(text string) bool {
 
 func TestSessionShowsTheAddressOfItsLatestConnection(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	m := c.Members[0]
 	for name, lock := range map[string]func(*testing.T, *breakableDialer){
 		"sdk": func(t *testing.T, d *breakableDialer) {
@@ -98,7 +98,7 @@ func TestSessionShowsTheAddressOfItsLatestConnection(t *testing.T) {
 
 func TestNoticesNameTheHostOfTheClient(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 1)
+	c := clustertest.Start(t, 1, clustertest.Options{})
 	m := c.Members[0]
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()

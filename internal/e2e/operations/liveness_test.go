@@ -49,7 +49,7 @@ func postAs(t *testing.T, userAgent, url string) (session string) {
 
 func TestOperatorSeesWhetherAHolderIsAlive(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartWithNewestFormat(t, 3)
+	c := clustertest.Start(t, 3, clustertest.Options{})
 	leader := c.WaitLeader(t)
 	follower := c.Others(leader)[0]
 	run := func(args ...string) clustertest.Result {

@@ -199,19 +199,6 @@ func (c *Cluster) Others(m *Member) []*Member {
 	return others
 }
 
-// StartWithNewestFormat is [Start] with default options, and waits for the cluster's change of the storage format. A session
-// that is opened earlier has no address, and the change is a takeover, after which the leader knows no keepalive.
-func StartWithNewestFormat(tb testing.TB, members int) *Cluster {
-	tb.Helper()
-	c := Start(tb, members, Options{})
-	for _, m := range c.Members {
-		EventuallyEvery(tb, statusInterval, WaitTimeout, "storage format 3", func() bool {
-			return strings.Contains(m.Get(tb, "/metrics"), "\nlockkeeper_store_format 3\n")
-		})
-	}
-	return c
-}
-
 // WaitReady waits until each of the members reports that it is ready.
 func (c *Cluster) WaitReady(tb testing.TB, members ...*Member) {
 	tb.Helper()

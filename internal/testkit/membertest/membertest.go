@@ -87,8 +87,8 @@ func Start(tb testing.TB, n int, tweaks ...func(*Config)) []*Member {
 	if tb.Failed() {
 		tb.FailNow()
 	}
-	for _, m := range members { // so that the takeover that changes the format does not fall into the test
-		quorumtest.Eventually(tb, "the newest storage format", m.Store.SupportsAttempts)
+	for _, m := range members { // the APIs serve no client earlier
+		quorumtest.Eventually(tb, m.Name()+" to catch up", m.Store.CaughtUp)
 	}
 	return members
 }
