@@ -10,6 +10,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -87,6 +88,7 @@ var problems = []problem{
 	// Subscriptions to events end when the member shuts down.
 	{lock.ErrSubscriptionEnded, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member is shutting down", true},
 	{store.ErrUncertain, http.StatusServiceUnavailable, wire.CodeUncertain, "The outcome is unknown", true},
+	{stall.ErrStalled, http.StatusServiceUnavailable, wire.CodeUnavailable, "This member makes no progress; nothing was done", true},
 	{store.ErrUnavailable, http.StatusServiceUnavailable, wire.CodeUnavailable, "There is no quorum; nothing was done", true},
 	{store.ErrClosed, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member is shutting down", true},
 	{znode.ErrFull, http.StatusInsufficientStorage, wire.CodeStorageFull, "The storage is full", false},

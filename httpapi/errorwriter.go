@@ -8,6 +8,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -45,7 +46,7 @@ func (c *call) writeError(err error) {
 	o.str("code", p.code)
 	o.str("detail", redact.Text(err.Error()))
 	revision := o.errorFields(err)
-	if revision == 0 {
+	if revision == 0 && !errors.Is(err, stall.ErrStalled) { // the tree of a stalled member may be locked
 		// A member responds only when its own copy of the data includes the request's result. So this revision is at
 		// least that of the data on which the error is based.
 		revision = c.api.cfg.Revision()

@@ -8,6 +8,7 @@ type Health struct {
 	CaughtUp          bool   // this member's copy of the data is recent enough to serve reads
 	StorageFull       bool   // the disk is nearly full, or the database too large: while this member leads, creates are rejected
 	LeaderUnreachable bool   // the quorum's leader does not respond, so this member can only serve reads
+	Stalled           bool   // this member makes no progress; of the other fields, only Member is set
 	Member            string // name of this member
 	Leader            string // name of the quorum's leader; empty: unknown
 	Revision          int64  // last revision of the quorum's log that this member has applied
@@ -17,6 +18,8 @@ type Health struct {
 // reason returns the member's worst problem, or "", and whether clients can use the member in spite of it.
 func (h *Health) reason() (reason string, ready bool) {
 	switch {
+	case h.Stalled:
+		return "stalled", false
 	case !h.Quorum:
 		return "no_quorum", false
 	case h.LeaderUnreachable:
@@ -59,7 +62,9 @@ func (c *call) readyz() error {
 	o.flag("storage_full", h.StorageFull)
 	o.optStr("member", h.Member)
 	o.optStr("leader", h.Leader)
-	o.optStr("cluster", c.api.cfg.Cluster())
+	if !h.Stalled { // the tree has the id, and may be locked
+		o.optStr("cluster", c.api.cfg.Cluster())
+	}
 	o.num("lag", h.Lag)
 	return c.reply(status, h.Revision)
 }

@@ -34,6 +34,7 @@ func TestReadiness(t *testing.T) {
 		want   string
 	}{
 		{"just started", Health{}, 503, `"status":"unavailable","reason":"no_quorum"`},
+		{"stalled", Health{Stalled: true, Member: "m1"}, 503, `"status":"unavailable","reason":"stalled"`},
 		{"no quorum", Health{CaughtUp: true, Revision: 5}, 503, `"reason":"no_quorum"`},
 		{"silent leader", Health{Quorum: true, CaughtUp: true, LeaderUnreachable: true}, 503, `"status":"unavailable","reason":"leader_unreachable"`},
 		{"not caught up", Health{Quorum: true, Lag: 900, Revision: 5}, 503, `"reason":"not_caught_up"`},

@@ -118,7 +118,16 @@ func (m *routeMetrics) observe(status int, took time.Duration) {
 	(*counter).Inc()
 }
 
-func (c *call) metrics() error { return c.serveWith(c.api.metrics.handler) }
+// stalledMetrics is all that a stalled member reports: the other metrics read parts that may be blocked.
+const stalledMetrics = "# TYPE lockkeeper_server_stalled gauge\nlockkeeper_server_stalled 1\n"
+
+func (c *call) metrics() error {
+	if c.api.cfg.Health().Stalled {
+		c.sendBytes(http.StatusOK, []string{"text/plain; version=0.0.4"}, 0, []byte(stalledMetrics))
+		return nil
+	}
+	return c.serveWith(c.api.metrics.handler)
+}
 
 func (c *call) commands() error {
 	if c.api.cfg.Commands == nil {

@@ -83,6 +83,17 @@ func memberPaused(m *Measurements) []Notice {
 	}}
 }
 
+func leaderStalled(m *Measurements) []Notice {
+	if m.StalledLeader == "" {
+		return nil
+	}
+	return []Notice{{
+		Kind: LeaderStalled, Member: m.StalledLeader, subject: m.StalledLeader, lasts: eventNoticeTTL,
+		Text: fmt.Sprintf("%s led without committing anything, so %s asked for leadership.", m.StalledLeader, m.Member),
+		Fix:  fmt.Sprintf("Check the disk and the log of %s, and restart it if it is still not ready.", m.StalledLeader),
+	}}
+}
+
 // Moved returns how far the wall clock has jumped between its readings before and after. boot is the time between
 // these readings by a clock that is never set.
 func Moved(before, after time.Time, boot time.Duration) time.Duration {

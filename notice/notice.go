@@ -21,6 +21,7 @@ const (
 	HoldLong        Kind = "hold_long"        // a lock is held much longer than usual
 	WaitLong        Kind = "wait_long"        // a client waits much longer for a lock than usual
 	LeaderChanges   Kind = "leader_changes"   // the members change their leader again and again
+	LeaderStalled   Kind = "leader_stalled"   // a leader committed nothing, so another member took over
 	DiskSlow        Kind = "disk_slow"        // the disk of one member is slower than those of the others
 	MemberPaused    Kind = "member_paused"    // a member did not run for a while
 	ClockJump       Kind = "clock_jump"       // the wall clock of a member has jumped
@@ -31,7 +32,8 @@ const (
 
 // kinds has all kinds, the most serious first.
 var kinds = [...]Kind{
-	RecipeMismatch, LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate, KeepAliveLate, HoldLong, WaitLong, ClockJump,
+	RecipeMismatch, LeaderStalled, LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate,
+	KeepAliveLate, HoldLong, WaitLong, ClockJump,
 }
 
 // Kinds returns all kinds, the most serious first.

@@ -55,6 +55,13 @@ func CorruptValue(m *Member, key string) error {
 // OpenSnapshotReader starts to read m's database, as etcd does for a member that is far behind.
 func OpenSnapshotReader(m *Member) io.Closer { return m.server.Backend().Snapshot() }
 
+// LockDatabase blocks all writes to m's database until unlock is called.
+func LockDatabase(m *Member) (unlock func()) {
+	tx := m.server.Backend().BatchTx()
+	tx.LockOutsideApply()
+	return tx.Unlock
+}
+
 // Commit writes the pending changes of m's database to disk now.
 func Commit(m *Member) { m.server.Backend().ForceCommit() }
 

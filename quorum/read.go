@@ -107,6 +107,17 @@ func (m *Member) onlyVoter() bool {
 	return len(voters) == 1 && voters[0] == m.server.MemberID()
 }
 
+// WaitProgress returns when the database can be read, and this member has applied an entry of the log or has none to
+// apply. The end of ctx does not end the wait for the database.
+func (m *Member) WaitProgress(ctx context.Context) {
+	committed, applied := m.server.CommittedIndex(), m.server.AppliedIndex()
+	if m.Revision() == 0 {
+		return // the member has stopped
+	}
+	for applied < committed && m.server.AppliedIndex() == applied && clock.Sleep(ctx, retryInterval) {
+	}
+}
+
 // Revision returns the revision of the newest transaction that this member has applied: 1 in an
 // empty cluster, 0 after Close.
 func (m *Member) Revision() int64 {

@@ -33,6 +33,9 @@ func (m *member) watchQuorum(ctx context.Context) {
 
 // currentHealth returns the state that probes report.
 func (m *member) currentHealth() httpapi.Health {
+	if m.progress.Stalled() { // the calls below could block
+		return httpapi.Health{Stalled: true, Member: m.cfg.Name}
+	}
 	h := httpapi.Health{
 		Quorum: m.quorumAnswers.Load(), LeaderUnreachable: m.store.LeaderSilent(), StorageFull: m.store.DiskFull(),
 		Member: m.cfg.Name, Revision: m.store.Revision(), Lag: m.store.Lag(),

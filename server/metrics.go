@@ -30,6 +30,10 @@ func (m *member) registerMetrics(r prometheus.Registerer) {
 		Name: "lockkeeper_server_log_dropped_total",
 		Help: "Lines missing in the log, because standard error was not read in time.",
 	}, func() float64 { return float64(logqueue.Of(m.log.Handler()).Dropped()) }))
+	r.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{ // while the member is stalled, httpapi serves this metric itself
+		Name: "lockkeeper_server_stalled",
+		Help: "1 while this member makes no progress, for example because its disk is blocked; it then has no other metric.",
+	}))
 	unprotected := m.cfg.UnprotectedListeners()
 	for _, listener := range []string{"http", "zookeeper"} {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

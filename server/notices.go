@@ -98,6 +98,9 @@ func (w *noticeWatch) update(now time.Time, boot time.Duration) {
 	w.leaders.Record(boot, names[m.quorum.Leader()])
 	values := w.measurer.values()
 	values.Leads, values.Leaders = leads, w.leaders.Recent(boot)
+	if name := m.stalledLeader.Swap(nil); name != nil {
+		values.StalledLeader = *name
+	}
 	values.Mismatches = m.mismatches.Found(boot)
 	for id, r := range others {
 		if names[id] != "" && r.Fsync > 0 {

@@ -24,6 +24,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
 	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/internal/mismatch"
+	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -134,6 +135,8 @@ type member struct {
 	log           *slog.Logger
 	addresses     Addresses
 	quorumAnswers atomic.Bool // result of the last check of watchQuorum
+	progress      stall.Watch
+	stalledLeader atomic.Pointer[string] // name of a leader that this member has found stalled, until noticeWatch takes it
 
 	store       *store.Store
 	sessions    *lease.Sessions
@@ -168,7 +171,7 @@ func newMember(cfg Config) *member {
 	m.store = store.New(store.Config{
 		Logger:      m.log.With("component", "store"),
 		MinFreeDisk: uint64(limits.MinFreeDisk), MaxDatabase: limits.MaxDatabaseBytes,
-		TokensAbove: cfg.FirstTokenAbove, Window: limits.CommitWindow,
+		TokensAbove: cfg.FirstTokenAbove, Window: limits.CommitWindow, StallLimit: cfg.stallLimit(),
 		ContainerCheck: cfg.ZooKeeper.ContainerCheck, EnforceQuota: cfg.ZooKeeper.EnforceQuota, AccountShare: limits.AccountShare,
 	})
 	m.sessions = lease.New(lease.Config{Store: m.store, MinTTL: limits.MinTTL, MaxTTL: limits.MaxTTL, MaxSessions: limits.MaxSessions})
@@ -226,6 +229,7 @@ func (m *member) open(ctx context.Context) error {
 		return errors.Join(err, m.closeHTTPListeners(), closeListener(zkListener))
 	}
 	m.wg.Go(func() { m.watchQuorum(backgroundCtx) })
+	m.wg.Go(func() { m.watchProgress(backgroundCtx) })
 	m.wg.Go(func() { m.reloadFiles(backgroundCtx) })
 	m.wg.Go(func() { m.noticeWatch.run(backgroundCtx) })
 	m.wg.Go(func() { m.noticeWatch.measurer.watchClocks(backgroundCtx) })
@@ -330,7 +334,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 		},
 		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit,
 		Members: members{m}, Snapshot: m.writeSnapshot, Maintenance: maintenance{m}, Notices: m.noticeWatch.notices, OnPause: m.noticeWatch.pauses.add,
-		Health: m.currentHealth, Status: m.status, Revision: m.store.Revision, WaitCaughtUp: m.store.AwaitCaughtUp,
+		Health: m.currentHealth, Status: m.status, Revision: m.store.Revision, WaitCaughtUp: m.waitCaughtUp,
 		BrowserHosts: m.cfg.browserHosts(),
 		Metrics:      metrics, Logger: m.log.With("component", "http"), Limits: m.httpLimits(), Version: m.cfg.Version,
 		Member: m.quorum.ID(), Cluster: m.clusterID, Endpoints: m.endpoints, Commands: m.adminCommands(), Console: m.console,
@@ -375,7 +379,8 @@ func (m *member) storeParts() store.OpenConfig {
 	c := store.OpenConfig{
 		Quorum: m.quorum, Registration: m.registration(),
 		Tracker: m.sessions.Deadlines, OnConfirmed: m.sessions.Confirmed,
-		Observers: []store.Observer{store.ChangeFunc(m.sessions.Changed), m.locks, m.barriers, m.elections},
+		Observers:     []store.Observer{store.ChangeFunc(m.sessions.Changed), m.locks, m.barriers, m.elections},
+		OnLeaderStall: func(leader string) { m.stalledLeader.Store(&leader) },
 	}
 	if m.zk != nil {
 		c.Observers = append(c.Observers, m.zk, m.mismatches)

@@ -19,6 +19,7 @@ const (
 	DefaultKeepAliveInterval = 50 * time.Millisecond
 	DefaultCheckpointEvery   = 5 * time.Minute
 	DefaultContainerCheck    = 60 * time.Second
+	DefaultStallLimit        = 3 * time.Second
 	DefaultMinFreeDisk       = 512 << 20              // bytes
 	tickInterval             = 100 * time.Millisecond // longest time between two ticks of the writer
 	maxForwarded             = 1024                   // requests in one forwarded message
@@ -53,6 +54,7 @@ type Config struct {
 	EnforceQuota      bool          // as leader, reject requests that exceed a hard quota
 	ContainerCheck    time.Duration // interval between removals of empty containers and expired TTL znodes
 	CheckpointEvery   time.Duration // longest time between two checkpoints while the tree changes; a checkpoint saves the tree to etcd's keys
+	StallLimit        time.Duration // as follower, take leadership from a leader that neither commits nor serves for this long
 	MinFreeDisk       uint64        // free disk space in bytes; a leader with less rejects new znodes, new sessions and writes that add data
 	MaxDatabase       int64         // limit of [Store.StoredBytes]; a leader with more rejects requests as for MinFreeDisk; 0: no limit
 	AccountShare      int           // as leader, limit each account to this percentage of the sessions and of MaxDatabase; 0: 100
@@ -81,6 +83,8 @@ type OpenConfig struct {
 	// OnReload, if not nil, is called after this member has loaded its tree again, for example because of a
 	// gap in the log. All watches are lost then, so the ZooKeeper API closes its connections.
 	OnReload func()
+	// OnLeaderStall, if not nil, gets the name of a leader from which this member takes leadership; see Config.StallLimit.
+	OnLeaderStall func(leader string)
 }
 
 func (c *Config) fill() {
@@ -90,6 +94,7 @@ func (c *Config) fill() {
 	c.KeepAliveInterval = cmp.Or(c.KeepAliveInterval, DefaultKeepAliveInterval)
 	c.CheckpointEvery = cmp.Or(c.CheckpointEvery, DefaultCheckpointEvery)
 	c.ContainerCheck = cmp.Or(c.ContainerCheck, DefaultContainerCheck)
+	c.StallLimit = cmp.Or(c.StallLimit, DefaultStallLimit)
 	c.MinFreeDisk = cmp.Or(c.MinFreeDisk, DefaultMinFreeDisk)
 }
 

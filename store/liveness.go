@@ -39,6 +39,11 @@ func (s *Store) Liveness(ctx context.Context, ids []znode.SessionID) (map[znode.
 	case s.self:
 		return s.localLiveness(ctx, ids)
 	}
+	return s.remoteLiveness(ctx, ids)
+}
+
+// remoteLiveness is Liveness on a follower.
+func (s *Store) remoteLiveness(ctx context.Context, ids []znode.SessionID) (map[znode.SessionID]deadline.Liveness, error) {
 	conn := s.leaderConn.Load()
 	if conn == nil {
 		return nil, errLeaderSilent

@@ -165,6 +165,7 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	s.wg.Go(s.reapLoop)
 	s.wg.Go(s.registerLoop)
 	s.wg.Go(s.replaceOldLeaders)
+	s.wg.Go(s.replaceStalledLeaders)
 	return nil
 }
 

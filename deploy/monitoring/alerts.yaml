@@ -37,6 +37,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader and rejects writes. Check its network to the other members."
           runbook: docs/runbook.md#lockkeepermemberwithoutleader
+      - alert: LockkeeperMemberStalled
+        expr: lockkeeper_server_stalled{job="lockkeeper"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} runs, but makes no progress and serves no client. Check its disk, and restart it."
+          runbook: docs/runbook.md#lockkeepermemberstalled
       - alert: LockkeeperLeaderChanges
         expr: sum by (job) (increase(lockkeeper_store_takeovers_total{job="lockkeeper"}[1h])) > 5
         labels:

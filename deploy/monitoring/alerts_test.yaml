@@ -135,6 +135,23 @@ tests:
               runbook: docs/runbook.md#lockkeeperstoragefull
   - interval: 1m
     input_series:
+      - series: 'lockkeeper_server_stalled{job="lockkeeper",instance="a"}'
+        values: '0 1 0 0 1x20'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: LockkeeperMemberStalled
+      - eval_time: 6m
+        alertname: LockkeeperMemberStalled
+        exp_alerts:
+          - exp_labels:
+              job: lockkeeper
+              instance: a
+              severity: critical
+            exp_annotations:
+              summary: "a runs, but makes no progress and serves no client. Check its disk, and restart it."
+              runbook: docs/runbook.md#lockkeepermemberstalled
+  - interval: 1m
+    input_series:
       - series: 'lockkeeper_store_lag_revisions{job="lockkeeper",instance="a"}'
         values: '10x2 6000x20'
     alert_rule_test:

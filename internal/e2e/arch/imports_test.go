@@ -33,11 +33,11 @@ var allowedImports = map[string][]string{
 	"server": {
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
 		"internal/clock", "internal/damage", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "barrier", "data",
-		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share",
+		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share", "internal/stall",
 	},
 	"api": {"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
 	// httpapi imports quorum for its errors, which the member routes return.
-	"httpapi":           {"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share", "internal/suggest"},
+	"httpapi":           {"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share", "internal/suggest", "internal/stall"},
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
 	"streamapi":         {"internal/redact", "access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/acquire", "internal/defaults", "internal/operation", "internal/share"},
@@ -74,6 +74,7 @@ var allowedImports = map[string][]string{
 	"internal/zkverify": {"internal/zkdata", "internal/zkimport", "quorum", "store", "store/replication", "zkapi/jute", "znode"},
 
 	"internal/clock":      {},
+	"internal/stall":      {},
 	"internal/damage":     {},
 	"internal/defaults":   {},
 	"internal/version":    {},

@@ -3,6 +3,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -79,10 +80,15 @@ func checkMembers(ctx context.Context, c *restclient.Client) []Finding {
 	wg.Wait()
 	var found []Finding
 	var all []*diagnosis
+	var stalled []string
 	clusters := make([]string, len(endpoints))
 	for i, d := range diagnoses {
 		if errs[i] == nil {
 			all, clusters[i] = append(all, d), d.cluster
+			continue
+		}
+		if e, ok := errors.AsType[*stalledError](errs[i]); ok {
+			stalled = append(stalled, e.member)
 			continue
 		}
 		found = append(found, Finding{
@@ -93,13 +99,23 @@ func checkMembers(ctx context.Context, c *restclient.Client) []Finding {
 	if differ := restclient.CompareClusterIDs(endpoints, clusters); differ != nil { // skip the other checks, which assume one cluster
 		return append(found, Finding{"cluster", "", LevelProblem, differ.Error(), restclient.OneClusterHint})
 	}
-	return append(append(found, evaluate(all)...), findNotices(ctx, c)...)
+	found = append(found, evaluate(all)...)
+	for _, member := range stalled {
+		found = addStalled(found, member)
+	}
+	if i := slices.Index(errs, nil); i >= 0 {
+		found = append(found, findNotices(ctx, c.Only(endpoints[i]))...)
+	}
+	return found
 }
 
 // diagnose asks a member to measure itself, and compares its clock with this machine's. As the measurement takes
 // seconds, a separate request measures the round trip. The response to that request also names the member's cluster, and
 // says whether the member is a learner.
 func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
+	if p := c.Probe(ctx, c.Endpoints[0], "/readyz"); p.Reason == "stalled" {
+		return nil, &stalledError{p.Member}
+	}
 	d := &diagnosis{Diagnosis: httpapi.Diagnosis{DataBytes: math.MinInt64}}
 	if _, err := c.Get(ctx, "/v1/diagnosis", nil, d); err != nil {
 		return nil, err

@@ -187,6 +187,32 @@ func TestDoctorShowsNoticesAsNotes(t *testing.T) {
 	}
 }
 
+func TestDoctorNamesAStalledMemberAndAsksItNothingElse(t *testing.T) {
+	stalled, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/readyz" {
+			t.Errorf("the stalled member was asked for %s", r.URL.Path)
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+		fmt.Fprint(w, `{"status":"unavailable","reason":"stalled","member":"b"}`)
+	})
+	sound, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/diagnosis" {
+			fmt.Fprint(w, `{}`)
+			return
+		}
+		fmt.Fprintf(w, fakeDiagnosis, time.Now().Format(time.RFC3339Nano), true)
+	})
+	var got []string
+	for _, f := range checkMembers(t.Context(), newTestClient(t, stalled, sound)) {
+		if f.Level == LevelProblem || f.Check == "reach" {
+			got = append(got, f.Check+" "+f.Member+" "+f.Level)
+		}
+	}
+	if diff := cmp.Diff([]string{"progress b problem"}, got); diff != "" {
+		t.Errorf("findings (-want +got):\n%s", diff)
+	}
+}
+
 // newTestClient returns a client that uses no proxy.
 func newTestClient(t *testing.T, endpoints ...string) *restclient.Client {
 	t.Helper()

@@ -15,6 +15,7 @@ type Probe struct {
 	Status   string `json:"status"` // as the member reports it, or "unreachable"
 	Reason   string `json:"reason,omitempty"`
 	OK       bool   `json:"-"`
+	Member   string `json:"-"` // its name, only in /readyz
 	cluster  string // id of the member's cluster, only in /readyz; empty: not reported
 }
 
@@ -37,11 +38,12 @@ func (c *Client) Probe(ctx context.Context, endpoint, path string) Probe {
 		p.Reason = plainError(err).Error()
 		return p
 	}
-	var answer struct{ Status, Reason, Cluster string }
+	var answer struct{ Status, Reason, Member, Cluster string }
 	if json.Unmarshal(response, &answer) != nil || answer.Status == "" {
 		p.Reason = c.readProblem(endpoint, resp, response).Error()
 		return p
 	}
 	p.Status, p.Reason, p.cluster, p.OK = answer.Status, answer.Reason, answer.Cluster, resp.StatusCode == http.StatusOK
+	p.Member = answer.Member
 	return p
 }

@@ -1,0 +1,126 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+)
+
+// Raft replaces a leader that sends no heartbeats. A leader whose database, apply loop or mutex is blocked still sends
+// them, so its followers must take leadership from it. Any change of leader is safe: this file decides only when one helps.
+
+const (
+	leaderCheckInterval = 500 * time.Millisecond
+	calmChecks          = 120 // after this many checks without a stall, followers wait only for Config.StallLimit again
+)
+
+// WaitProgress returns when the store's mutexes are free, and the tree has applied a revision or has none to apply. It
+// does not wait for a tree that is being loaded. The end of ctx does not end the wait for a mutex.
+func (s *Store) WaitProgress(ctx context.Context) {
+	s.tick()
+	if at := s.Revision(); s.CaughtUp() && at < s.q.Revision() {
+		_ = s.WaitRevision(ctx, at+1) // it fails only when ctx or the store ends
+	}
+}
+
+// replaceStalledLeaders takes leadership from a leader that commits nothing, until the store closes.
+//
+// After each stall it waits twice as long. Otherwise a request that keeps every leader busy for longer than the limit
+// would pass from one leader to the next for ever.
+func (s *Store) replaceStalledLeaders() {
+	limit, calm := s.cfg.StallLimit, 0
+	for {
+		before := s.replica.Position().GuardRev
+		if !clock.Sleep(s.ctx, leaderCheckInterval) {
+			return
+		}
+		leader := s.q.Leader()
+		if s.committedSince(before) || !s.leaderStalls(leader, limit) {
+			calm++
+			if calm == calmChecks {
+				limit = s.cfg.StallLimit
+			}
+			continue
+		}
+		s.takeLeadership(leader, limit)
+		if s.q.Leader() != leader {
+			limit, calm = 2*limit, 0
+		}
+	}
+}
+
+// takeLeadership asks raft to make this member the leader, and reports the stalled one unless a third member has won.
+func (s *Store) takeLeadership(leader uint64, waited time.Duration) {
+	name := s.memberName(leader)
+	s.log.Warn("taking leadership from a leader that commits nothing", "leader", name, "waited", waited)
+	if err := s.q.TransferLeadershipTo(s.ctx, s.self); err != nil {
+		s.log.Debug("leadership transfer failed", "err", err)
+	}
+	if now := s.q.Leader(); s.parts.OnLeaderStall != nil && (now == s.self || now == leader) {
+		s.parts.OnLeaderStall(name)
+	}
+}
+
+// leaderStalls reports whether another member has led for limit without committing a batch or serving, while this member
+// could have done so. It watches in two halves, because a pause of this process can spoil one.
+func (s *Store) leaderStalls(leader uint64, limit time.Duration) bool {
+	if leader == 0 || leader == s.self || !s.CaughtUp() {
+		return false
+	}
+	before := s.replica.Position().GuardRev
+	for range 2 {
+		began := clock.Boot()
+		if s.leaderServes(leader, limit/2) {
+			return false
+		}
+		// Without answers to pings, the fault may be in this member's network.
+		reached := time.Duration(s.leaderAnswered.Load()) > began
+		if !reached || !s.couldLead() || s.committedSince(before) {
+			return false
+		}
+	}
+	return s.q.Leader() == leader
+}
+
+// leaderServes asks the leader a question that it can answer only with a current tree and a writer that serves. It
+// returns false if there is no answer within wait, and that member still leads.
+func (s *Store) leaderServes(leader uint64, wait time.Duration) bool {
+	ctx, cancel := context.WithTimeout(s.ctx, wait)
+	defer cancel()
+	for {
+		_, err := s.remoteLiveness(ctx, nil)
+		if err == nil || errors.Is(err, errLeaderTooOld) || s.q.Leader() != leader {
+			return true
+		}
+		if !clock.Sleep(ctx, tickInterval) {
+			return false
+		}
+	}
+}
+
+// couldLead reports whether this member has a quorum and a current tree, and its own store is not blocked.
+func (s *Store) couldLead() bool {
+	ctx, cancel := context.WithTimeout(s.ctx, livenessTimeout)
+	defer cancel()
+	s.tick()
+	return s.Sync(ctx) == nil && ctx.Err() == nil
+}
+
+// committedSince reports whether the tree shows a batch after the guard's revision guardRev. A takeover does not count: a
+// leader whose database is blocked can still propose one.
+func (s *Store) committedSince(guardRev int64) bool {
+	at := s.replica.Position()
+	return at.GuardRev != guardRev && at.Guard.Batch != 0
+}
+
+func (s *Store) memberName(id uint64) string {
+	for _, info := range s.q.Members() {
+		if info.ID == id && info.Name != "" {
+			return info.Name
+		}
+	}
+	return fmt.Sprintf("%016x", id)
+}
