@@ -54,8 +54,7 @@ export const knowsMembers = s => s.ready?.quorum !== false
 export const canChange = s => s.answers && s.ready?.status !== 'unavailable'
 
 const reasons = {
-  stalled: ['This member makes no progress', 'Check its disk. Use another member.'],
-  no_quorum: ['No quorum: no lock can be taken or released', 'Most members do not answer this one. No session expires meanwhile. Start the members that are down, or look at the network between them.'],
+  no_quorum: ['No quorum: no lock can be taken or released', 'Most members do not answer this one. Start the members that are down, or look at the network between them.'],
   leader_unreachable: ['This member cannot reach the leader', 'Its clients can only read. Look at the network between the members. Another member may work.'],
   not_caught_up: ['This member is not up to date yet', 'It has just started, or was disconnected. Another member may work.'],
   shutting_down: ['This member is shutting down', 'Use another member.'],
