@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -48,7 +47,7 @@ func TestFlippedBitsHarmOnlyTheirMember(t *testing.T) {
 	refusals := 0
 	for range flips {
 		victim.Stop(t)
-		flip := flipBit(t, random, victim.DataDir)
+		flip := clustertest.FlipBit(t, random, victim.DataDir)
 		logged := len(victim.Log(t))
 		victim.Restart(t)
 		refuses := func() bool { return strings.Contains(victim.Log(t)[logged:], "run 'lockkeeper member remove") }
@@ -90,31 +89,6 @@ func numberFromEnvironment(t *testing.T, name, fallback string) uint64 {
 		t.Fatalf("%s: %v", name, err)
 	}
 	return n
-}
-
-// flipBit flips one bit in the database or, less often, in the log, and describes it. Most of these files is
-// unused, so it chooses a byte that is not zero, or is near one.
-func flipBit(t *testing.T, random *rand.Rand, dir string) string {
-	t.Helper()
-	path := filepath.Join(dir, "member", "snap", "db")
-	if logs, _ := filepath.Glob(filepath.Join(dir, "member", "wal", "*.wal")); random.IntN(5) == 0 {
-		path = logs[random.IntN(len(logs))]
-	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := random.IntN(len(data))
-	for data[at] == 0 {
-		at = random.IntN(len(data))
-	}
-	at = min(at+random.IntN(4), len(data)-1)
-	bit := random.IntN(8)
-	data[at] ^= 1 << bit
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprintf("a flip of bit %d of byte %d in %s", bit, at, filepath.Base(path))
 }
 
 // checkHoldsAt checks that m shows the holds.

@@ -66,9 +66,7 @@ func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()
 		s.setClock(t, f.Jump)
 		return func() { s.setClock(t, 0) }
 	case replaceMember:
-		m.Kill(t)
-		clearDirectory(t, m.DataDir)
-		s.cluster.MustRun(t, "member", "remove", m.Name)
+		s.remove(t, m)
 		return func() { m.Restart(t) }
 	case saveSnapshot:
 		s.save(t, t.TempDir())
@@ -76,14 +74,44 @@ func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()
 		if len(s.outdated) == 0 { // no earlier round has saved a snapshot
 			return nothing
 		}
+		s.report.count("upgrade from " + s.from.version)
 		i := f.Target % len(s.outdated)
 		m = s.outdated[i]
 		s.outdated = slices.Delete(s.outdated, i, i+1)
 		m.Stop(t)
 		m.SetBinary(s.binary(m))
 		return func() { m.Restart(t) }
+	case powerCut:
+		return s.cutPower(t, m)
+	case powerCutAll:
+		restart := s.cutPower(t, s.cluster.Members...)
+		return func() {
+			s.witnesses.begun = time.Now()
+			restart()
+		}
+	case flippedBit:
+		s.flipBit(t, m, f.Seed)
+	case fullLogPipe:
+		unblock := m.BlockLog(t)
+		s.moveLeader(t, m) // so that it has lines to log
+		return unblock
+	case frozenDisk:
+		return clustertest.FreezeDisk(t, m.DataDir)
+	case pauseTransfer:
+		s.pauseTransfer(t, m, namespace)
+		return func() { m.Resume(t) }
+	case defragment:
+		s.defragment(t)
 	}
 	return nothing
+}
+
+// remove kills a member, deletes its data, and removes it from the cluster. Its next start joins again.
+func (s *suite) remove(t *testing.T, m *clustertest.Member) {
+	t.Helper()
+	m.Kill(t)
+	clearDirectory(t, m.DataDir)
+	s.cluster.MustRun(t, "member", "remove", m.Name)
 }
 
 // moveLeader asks for a transfer of the leadership. That may fail right after another fault.

@@ -27,17 +27,18 @@ type report struct {
 	took        time.Duration
 	events      []string // faults and violations with their times
 	violations  []string
-	faults      map[string]int   // by kind
-	cycles      map[string]int64 // completed tasks, by client
-	longest     time.Duration    // the longest time between two counts under a lock
-	slowest     time.Duration    // the longest time until each client had completed its task after a fault
-	lateness    time.Duration    // the longest time from the end of a silent session's TTL to the next holder
-	disturbed   bool             // a step is running
-	disturbance time.Time        // when the latest step ended
+	faults      map[string]int           // by kind
+	cycles      map[string]int64         // completed tasks, by client
+	outages     map[string]time.Duration // the longest time without a grant, by kind of fault; only of sickKinds
+	longest     time.Duration            // the longest time between two counts under a lock
+	slowest     time.Duration            // the longest time until each client had completed its task after a fault
+	lateness    time.Duration            // the longest time from the end of a silent session's TTL to the next holder
+	disturbed   bool                     // a step is running
+	disturbance time.Time                // when the latest step ended
 }
 
 func newReport(seed uint64) *report {
-	return &report{seed: seed, faults: map[string]int{}, cycles: map[string]int64{}}
+	return &report{seed: seed, faults: map[string]int{}, cycles: map[string]int64{}, outages: map[string]time.Duration{}}
 }
 
 // logf records an event.
@@ -93,6 +94,12 @@ func (r *report) progress(d time.Duration) {
 	r.slowest = max(r.slowest, d)
 }
 
+func (r *report) outage(k kind, d time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.outages[string(k)] = max(r.outages[string(k)], d.Round(10*time.Millisecond))
+}
+
 func (r *report) late(d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -138,17 +145,17 @@ func (r *report) finish(t *testing.T, s *suite) {
 			writeFile(t, filepath.Join(dir, filepath.Base(l.name)+".counter"), string(text))
 		}
 	}
-	table := r.table(s.workload)
+	table := r.table(s.plan)
 	writeFile(t, filepath.Join(dir, "report.md"), table+"\n```\n"+strings.Join(r.events, "\n")+"\n```\n")
 	repeat := fmt.Sprintf("%s=%d go test ./internal/e2e/robustness -run %s", seedVariable, r.seed, t.Name())
 	if s.full {
-		repeat = fmt.Sprintf("make robustness DURATION=%v SEED=%d", 2*r.took.Round(time.Second), r.seed) // each workload gets half
+		repeat = fmt.Sprintf("make robustness DURATION=%v SEED=%d", os.Getenv(durationVariable), r.seed)
 	}
 	t.Logf("%s\nThe report is in %s. Repeat this run with: %s", table, dir, repeat)
 }
 
 // table returns the results as a Markdown table.
-func (r *report) table(w workload) string {
+func (r *report) table(p plan) string {
 	var text strings.Builder
 	row := func(name, format string, args ...any) {
 		fmt.Fprintf(&text, "| %s | %s |\n", name, fmt.Sprintf(format, args...))
@@ -163,7 +170,8 @@ func (r *report) table(w workload) string {
 	}
 	row("commit", "%s", commit())
 	row("---", "---")
-	row("workload", "%s", w)
+	row("workload", "%s", p.workload)
+	row("members", "%d", p.members)
 	row("seed", "%d", r.seed)
 	row("duration", "%v", r.took.Round(time.Second))
 	row("machine", "%s", machine())
@@ -171,7 +179,10 @@ func (r *report) table(w workload) string {
 	row("operations", "%d: %s", operations, list(r.cycles))
 	row("**violations**", "**%d**", len(r.violations))
 	row("slowest return of all clients to work after a fault", "%v", r.slowest.Round(time.Millisecond))
-	if w == allProtocols {
+	if len(r.outages) > 0 {
+		row("longest wait for a grant with default settings", "%s", list(r.outages))
+	}
+	if p.workload == allProtocols {
 		row("longest gap between a counter's increments", "%v", r.longest.Round(time.Millisecond))
 		row("slowest expiry after the TTL, without a fault", "%v", r.lateness.Round(time.Millisecond))
 	}
@@ -179,10 +190,10 @@ func (r *report) table(w workload) string {
 }
 
 // list returns numbers with their names.
-func list[N int | int64](numbers map[string]N) string {
+func list[N int | ~int64](numbers map[string]N) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(numbers)) {
-		parts = append(parts, fmt.Sprintf("%s %d", name, numbers[name]))
+		parts = append(parts, fmt.Sprintf("%s %v", name, numbers[name]))
 	}
 	return strings.Join(parts, ", ")
 }

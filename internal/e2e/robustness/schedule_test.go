@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
+	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 // A kind is the kind of a fault.
@@ -31,33 +34,50 @@ const (
 	clockJump     kind = "clock jump"    // the wall clock of the leader jumps, and back at the end
 	replaceMember kind = "replace"       // the member loses its data, is removed and joins again
 	saveSnapshot  kind = "snapshot"      // "lockkeeper snapshot save"; the next round begins with its restore
-	upgradeMember kind = "upgrade"       // from the release to this version
+	upgradeMember kind = "upgrade"       // from a release to this version
 	pauseClient   kind = "pause client"  // SIGSTOP to a process of workers until the end
 	killClient    kind = "kill client"   // SIGKILL, and a new process at once
+
+	powerCut      kind = "power cut"      // the member is killed, and its disk loses what was not synced
+	powerCutAll   kind = "power cut all"  // of all members
+	flippedBit    kind = "flipped bit"    // in the database or the log, while the member is stopped
+	fullLogPipe   kind = "full log pipe"  // the member's output is not read, and it becomes the leader
+	frozenDisk    kind = "frozen disk"    // every write to the disk blocks
+	pauseTransfer kind = "pause transfer" // SIGSTOP to a follower while it receives the database
+	defragment    kind = "defrag"         // "lockkeeper defrag" while a client writes
 )
 
-// basicKinds need nothing but network namespaces, and work with members of the release.
+// basicKinds need nothing but network namespaces, and work with members of a release.
 var basicKinds = []kind{killMember, pauseMember, cutOff, cutSending, cutReceiving, restartMember, moveLeader, killAll}
 
 // longKinds are the kinds that only long runs have.
 var longKinds = []kind{slowNetwork, slowDisk, fullDisk, noFreeByte, replaceMember}
 
-// otherKinds are the kinds that only long runs of the workload "protocols" have. Certificates need a correct clock.
-var otherKinds = append([]kind{clockJump, saveSnapshot}, longKinds...)
+// sickKinds are further kinds of long runs. Clients with default settings must hardly notice them: see [witnesses].
+var sickKinds = []kind{powerCut, powerCutAll, flippedBit, fullLogPipe, frozenDisk, pauseTransfer, defragment}
 
 // combinableKinds can affect one member while another one has a fault, too.
 var combinableKinds = []kind{killMember, pauseMember, cutOff, cutSending, cutReceiving, slowNetwork, slowDisk, fullDisk}
 
+// combinableSickKinds can affect two of five members at once.
+var combinableSickKinds = []kind{powerCut, fullLogPipe, frozenDisk}
+
+// A release is a released version.
+type release struct{ version, commit string }
+
+var releases = []release{{"0.1.0", buildtest.First}, {"0.2.0", buildtest.Second}, {"0.3.0", buildtest.Third}}
+
 // A fault is one fault of one member.
 type fault struct {
 	Kind   kind
-	Target int           // 0: the leader at the beginning of the fault; 1, 2: the other members
+	Target int           // 0: the leader at the beginning of the fault; from 1: the other members
 	Jump   time.Duration // of the clock
+	Seed   uint64        // chooses the flipped bit
 }
 
 func (f fault) String() string {
 	switch f.Kind {
-	case killAll, saveSnapshot, upgradeMember, pauseClient, killClient:
+	case killAll, powerCutAll, defragment, saveSnapshot, upgradeMember, pauseClient, killClient:
 		return string(f.Kind)
 	case clockJump:
 		return fmt.Sprintf("%s by %v", f.Kind, f.Jump)
@@ -68,7 +88,7 @@ func (f fault) String() string {
 }
 
 // targetNames are the members by [fault.Target].
-var targetNames = [...]string{"the leader", "a follower", "the other follower"}
+var targetNames = [...]string{"the leader", "follower 1", "follower 2", "follower 3", "follower 4"}
 
 // A step has one or two faults that begin together and last for the same time. Then the cluster gets Rest.
 type step struct {
@@ -86,84 +106,128 @@ func (s step) String() string {
 
 // A round is a part of a run. It begins with new clients, and ends with the checks.
 type round struct {
-	Upgrade bool // begins with members of the release
-	Steps   []step
+	From  release // that the members run at first; zero: this version
+	Steps []step
 }
 
-// planRound derives a round from the seed of the run. A round has each kind of fault at least once. Every third
-// round of a full run of the workload "protocols" begins with members of the release.
-func planRound(w workload, seed uint64, number int, full bool) round {
-	random := rand.New(rand.NewPCG(seed, uint64(number)))
-	kinds := slices.Clone(basicKinds)
-	var later []kind
-	r := round{Upgrade: w == allProtocols && full && number%3 == 1}
-	switch {
-	case w == allRecipes:
+// A plan determines the rounds of a suite.
+type plan struct {
+	workload workload
+	seed     uint64
+	members  int
+	full     bool // with all clients and faults
+}
+
+// round derives a round from the seed. It has each kind of fault at least once. In a full run of the workload
+// "protocols", shorter rounds follow it, one for the upgrade from each release.
+func (p plan) round(number int) round {
+	random := rand.New(rand.NewPCG(p.seed, uint64(number*p.members)))
+	shuffled := func(lists ...[]kind) []kind {
+		kinds := slices.Concat(lists...)
+		random.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
+		return kinds
+	}
+	var r round
+	var kinds, long []kind
+	if p.full {
+		long = slices.Concat(longKinds, sickKinds)
+	}
+	switch upgrade := number % (len(releases) + 1); {
+	case p.workload == allRecipes:
 		// A follower that lags decides about late attempts from an old tree. Even the shortest run has that.
 		for _, k := range []kind{cutOff, pauseMember} {
-			r.Steps = append(r.Steps, step{Faults: []fault{{Kind: k, Target: 1 + random.IntN(2)}}, For: 3 * time.Second, Rest: time.Second})
+			r.Steps = append(r.Steps, step{Faults: []fault{{Kind: k, Target: p.follower(random)}}, For: 3 * time.Second, Rest: time.Second})
 		}
-		if kinds = append(kinds, pauseClient, killClient); full {
-			kinds = append(kinds, longKinds...)
-		}
-	case r.Upgrade:
-		kinds = append(kinds, upgradeMember, upgradeMember, upgradeMember)
-		later = slices.Clone(otherKinds)
-	case full:
-		kinds = append(kinds, otherKinds...)
+		kinds = shuffled(basicKinds, long, []kind{pauseClient, killClient})
+	case !p.full:
+		kinds = shuffled(basicKinds)
+	case upgrade == 0:
+		kinds = shuffled(basicKinds, long, []kind{clockJump, saveSnapshot}) // the certificates of "recipes" need a correct clock
+	default:
+		r.From = releases[upgrade-1]
+		mixed := shuffled(shuffled(basicKinds)[:4], slices.Repeat([]kind{upgradeMember}, p.members))
+		kinds = slices.Concat(mixed, shuffled(shuffled(long)[:2], []kind{saveSnapshot}))
 	}
-	for _, part := range [][]kind{kinds, later} {
-		random.Shuffle(len(part), func(i, j int) { part[i], part[j] = part[j], part[i] })
-		for _, k := range part {
-			r.Steps = append(r.Steps, planStep(random, k, full))
-		}
+	for _, k := range kinds {
+		r.Steps = append(r.Steps, p.step(random, k))
 	}
 	return r
 }
 
-func planStep(random *rand.Rand, k kind, full bool) step {
+// follower returns a random [fault.Target] other than the leader.
+func (p plan) follower(random *rand.Rand) int { return 1 + random.IntN(p.members-1) }
+
+func (p plan) step(random *rand.Rand, k kind) step {
 	length := random.Float64()
+	f := fault{Kind: k, Target: random.IntN(p.members)}
 	s := step{
-		Faults: []fault{{Kind: k, Target: random.IntN(3)}},
-		For:    300*time.Millisecond + time.Duration(length*length*9000)*time.Millisecond, // mostly short
-		Rest:   time.Duration(random.IntN(2000)) * time.Millisecond,
+		For:  300*time.Millisecond + time.Duration(length*length*9000)*time.Millisecond, // mostly short
+		Rest: time.Duration(random.IntN(2000)) * time.Millisecond,
 	}
+	beyondTTL := sdk.DefaultTTL + time.Second + time.Duration(length*4000)*time.Millisecond
 	switch k {
 	case clockJump:
-		s.Faults[0].Jump = time.Duration(random.IntN(48*3600)-24*3600) * time.Second
+		f.Jump = time.Duration(random.IntN(48*3600)-24*3600) * time.Second
 	case moveLeader:
-		s.Faults[0].Target, s.For = 1+random.IntN(2), 0
-	case saveSnapshot, killClient:
+		f.Target, s.For = p.follower(random), 0
+	case saveSnapshot, killClient, defragment, powerCutAll: // without any member, clients lose their locks after the TTL
 		s.For = 0
 	case pauseClient:
 		s.For = time.Duration(length*9000) * time.Millisecond // often longer than the TTL
-	}
-	if second := combinableKinds[random.IntN(len(combinableKinds))]; slices.Contains(combinableKinds, k) && random.IntN(4) == 0 {
-		if full || slices.Contains(basicKinds, second) {
-			s.Faults = append(s.Faults, fault{Kind: second, Target: (s.Faults[0].Target + 1 + random.IntN(2)) % 3})
+	case flippedBit:
+		f.Seed, s.For = random.Uint64(), 0
+	case fullLogPipe:
+		s.For = beyondTTL
+	case frozenDisk:
+		if s.For = beyondTTL; random.IntN(4) > 0 {
+			f.Target = 0
 		}
+	case pauseTransfer:
+		f.Target, s.For = p.follower(random), beyondTTL
+	}
+	s.Faults = []fault{f}
+	if second, ok := p.secondKind(random, k); ok {
+		s.Faults = append(s.Faults, fault{Kind: second, Target: (f.Target + p.follower(random)) % p.members})
 	}
 	return s
 }
 
+// secondKind chooses a fault that another member has at the same time, if any. Three members then lose their quorum.
+func (p plan) secondKind(random *rand.Rand, first kind) (second kind, ok bool) {
+	if slices.Contains(combinableSickKinds, first) {
+		return combinableSickKinds[random.IntN(len(combinableSickKinds))], p.members == 5
+	}
+	second = combinableKinds[random.IntN(len(combinableKinds))]
+	ok = slices.Contains(combinableKinds, first) && (p.full || slices.Contains(basicKinds, second))
+	return second, ok && (p.members == 5 || random.IntN(4) == 0)
+}
+
 func TestPlanRound(t *testing.T) {
-	for seed := range uint64(50) {
-		for number := range 4 {
-			r := planRound(allProtocols, seed, number, true)
-			if again := planRound(allProtocols, seed, number, true); !reflect.DeepEqual(r, again) {
-				t.Fatalf("seed %d gives the rounds %v and %v", seed, r, again)
+	for seed := range uint64(100) {
+		p := plan{workload: allProtocols, seed: seed, members: 3 + 2*int(seed%2), full: true}
+		for number, from := range slices.Concat([]release{{}}, releases) {
+			r := p.round(number)
+			if again := p.round(number); !reflect.DeepEqual(r, again) || r.From != from {
+				t.Fatalf("seed %d gives the rounds %v and %v; want equal ones from %v", seed, r, again, from)
+			}
+			want := []kind{upgradeMember, saveSnapshot}
+			if number == 0 {
+				want = slices.Concat(basicKinds, longKinds, sickKinds, []kind{clockJump, saveSnapshot})
 			}
 			seen := map[kind]int{}
 			for _, s := range r.Steps {
-				seen[s.Faults[0].Kind]++
-				if r.Upgrade && slices.Contains(otherKinds, s.Faults[0].Kind) && seen[upgradeMember] != 3 {
+				k := s.Faults[0].Kind
+				if seen[k]++; number > 0 && k != upgradeMember && !slices.Contains(basicKinds, k) && seen[upgradeMember] != p.members {
 					t.Errorf("seed %d, round %d: %v before all members are upgraded", seed, number, s)
 				}
 				if len(s.Faults) == 2 && s.Faults[0].Target == s.Faults[1].Target {
 					t.Errorf("seed %d, round %d: one member has two faults: %v", seed, number, s)
 				}
+				if len(s.Faults) == 2 && p.members == 3 && slices.Contains(sickKinds, k) {
+					t.Errorf("seed %d, round %d: %v leaves no quorum", seed, number, s)
+				}
 			}
-			for _, k := range append(slices.Clone(basicKinds), otherKinds...) {
+			for _, k := range want {
 				if seen[k] == 0 {
 					t.Errorf("seed %d, round %d has no fault of the kind %q", seed, number, k)
 				}

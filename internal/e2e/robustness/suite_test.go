@@ -28,36 +28,39 @@ const (
 
 // A suite is a cluster with its clients and checks.
 type suite struct {
-	workload workload
-	seed     uint64
-	full     bool // with all clients and faults
-	report   *report
-	network  *clustertest.Network
-	cluster  *clustertest.Cluster
-	locks    []*sharedLock  // only for allProtocols
-	workers  workerSettings // only for allRecipes
-	proxies  *proxies       // only for allRecipes
-	clients  *clients       // of the current round
+	plan
+	report     *report
+	network    *clustertest.Network
+	cluster    *clustertest.Cluster
+	disks      map[*clustertest.Member]*clustertest.Disk // only with full
+	locks      []*sharedLock                             // only for allProtocols
+	workers    workerSettings                            // only for allRecipes
+	proxies    *proxies                                  // only for allRecipes
+	clients    *clients                                  // of the current round
+	witnesses  *witnesses                                // of the current step, if its fault is one of sickKinds
+	logChecked map[*clustertest.Member]int               // bytes of each log that checkEqualData skips
 
 	command      string   // path of this version's binary
-	release      string   // path of the release's binary
 	clockBinary  string   // path of a binary whose wall clock the file clockFile changes; m3 runs it
 	clockFile    *os.File // see clockOverlay
 	curator      []string // command lines of the clients in other languages
 	kazoo        []string
-	outdated     []*clustertest.Member // members that run the release
+	from         release               // of the current round
+	outdated     []*clustertest.Member // members that still run it
 	snapshot     string                // path of the latest snapshot
 	snapshots    int
 	ruleBinary   string   // path of a binary without one rule; empty: all rules are in force
 	ruleSettings []string // environment variables for it
 }
 
-// newSuite builds all programs and starts three members. With full, members have disks of their own.
-func newSuite(t *testing.T, w workload, seed uint64, full bool) *suite {
+// newSuite builds all programs and starts the members. With full, members have disks of their own.
+func newSuite(t *testing.T, p plan) *suite {
 	t.Helper()
-	s := &suite{workload: w, seed: seed, full: full, report: newReport(seed)}
-	if full && w == allProtocols {
-		s.release = buildtest.Release(t).Binary
+	s := &suite{plan: p, report: newReport(p.seed)}
+	if p.full && p.workload == allProtocols {
+		for _, r := range releases {
+			buildtest.ReleaseAt(t, r.commit) // before the run's time begins
+		}
 		s.clockBinary, s.clockFile = buildClockBinary(t)
 		s.curator, s.kazoo = childtest.Java(t, "testdata/CuratorCounter.java"), kazooCommand(t)
 	}
@@ -69,19 +72,24 @@ func newSuite(t *testing.T, w workload, seed uint64, full bool) *suite {
 func (s *suite) start(t *testing.T) {
 	t.Helper()
 	s.command = clustertest.Binary(t)
-	s.network = clustertest.NewNetwork(t, 3)
+	s.network = clustertest.NewNetwork(t, s.members)
 	o := clustertest.Options{Network: s.network, Binary: s.ruleBinary, Env: s.ruleSettings, Protected: s.workload == allRecipes}
+	var disks []*clustertest.Disk
 	if s.full {
-		o.DataDir = t.TempDir()
-		for _, name := range []string{"m1", "m2", "m3"} {
-			clustertest.MountImage(t, filepath.Join(o.DataDir, name), "700M")
+		o.DataDir, o.LogPipes = t.TempDir(), true
+		for i := range s.members {
+			disks = append(disks, clustertest.MountImage(t, filepath.Join(o.DataDir, fmt.Sprint("m", i+1)), "700M"))
 		}
 		o.Flags = append(o.Flags, "--min-free-disk", "100MiB")
 	}
 	if s.clockFile != nil {
 		o.Env = append(o.Env, clockVariable+"="+s.clockFile.Name())
 	}
-	s.cluster = clustertest.Start(t, 3, o)
+	s.cluster = clustertest.Start(t, s.members, o)
+	s.disks, s.logChecked = map[*clustertest.Member]*clustertest.Disk{}, map[*clustertest.Member]int{}
+	for i, d := range disks {
+		s.disks[s.cluster.Members[i]] = d
+	}
 	if s.workload == allRecipes {
 		s.prepareWorkers(t)
 		return
@@ -98,21 +106,25 @@ func (s *suite) start(t *testing.T) {
 	}
 }
 
-// run runs rounds until the duration has passed or a check has found a violation.
-func (s *suite) run(t *testing.T, duration time.Duration) {
+// run runs rounds until the duration has passed and leastRounds are complete, or until a check has found a violation.
+func (s *suite) run(t *testing.T, duration time.Duration, leastRounds int) {
 	t.Helper()
 	t.Cleanup(func() { s.report.finish(t, s) }) // also if a fault cannot be injected or healed
 	s.report.begun = time.Now()
 	end := s.report.begun.Add(duration)
-	for number := 0; time.Now().Before(end) && !s.report.failed(); number++ {
-		r := planRound(s.workload, s.seed, number, s.full)
+	continues := func(round int) bool { return (round < leastRounds || time.Now().Before(end)) && !s.report.failed() }
+	for number := 0; continues(number); number++ {
+		r := s.round(number)
+		if only := os.Getenv(faultsVariable); only != "" {
+			r.Steps = slices.DeleteFunc(r.Steps, func(x step) bool { return !slices.Contains(strings.Split(only, ","), string(x.Faults[0].Kind)) })
+		}
 		s.report.logf(t, "round %d", number)
 		if s.snapshot != "" {
-			s.restore(t, r.Upgrade)
+			s.restore(t, r.From)
 		}
 		s.clients = s.startClients(t, number)
 		for _, step := range r.Steps {
-			if !time.Now().Before(end) || s.report.failed() {
+			if !continues(number) {
 				break
 			}
 			s.runStep(t, step)
@@ -132,12 +144,12 @@ func (s *suite) run(t *testing.T, duration time.Duration) {
 	}
 }
 
-// restore replaces the cluster by a new one from the latest snapshot. With release, its members run the release.
-func (s *suite) restore(t *testing.T, release bool) {
+// restore replaces the cluster by a new one from the latest snapshot. Its members run the release, unless that is zero.
+func (s *suite) restore(t *testing.T, from release) {
 	t.Helper()
 	s.report.logf(t, "restore the snapshot")
 	s.cluster.KillAll(t)
-	s.outdated = nil
+	s.from, s.outdated = from, nil
 	var founders []string
 	for _, m := range s.cluster.Members {
 		clearDirectory(t, m.DataDir)
@@ -146,8 +158,8 @@ func (s *suite) restore(t *testing.T, release bool) {
 	for _, m := range s.cluster.Members {
 		s.cluster.MustRun(t, "snapshot", "restore", s.snapshot, "--name", m.Name, "--data-dir", m.DataDir,
 			"--client-listen", m.Client, "--peer-listen", m.Peer, "--initial-cluster", strings.Join(founders, ","), "--insecure-client-listen")
-		if m.SetBinary(s.binary(m)); release {
-			m.SetBinary(s.release)
+		if m.SetBinary(s.binary(m)); from != (release{}) {
+			m.SetBinary(buildtest.ReleaseAt(t, from.commit).Binary)
 			s.outdated = append(s.outdated, m)
 		}
 		m.Restart(t)
@@ -195,7 +207,7 @@ func (s *suite) checkCounters(t *testing.T) {
 func (s *suite) checkEqualData(t *testing.T) {
 	t.Helper()
 	for _, m := range s.cluster.Members {
-		if log := m.Log(t); strings.Contains(log, "members have different data") || strings.Contains(log, "data differ") {
+		if log := m.Log(t)[s.logChecked[m]:]; strings.Contains(log, "members have different data") || strings.Contains(log, "data differ") {
 			s.report.violation(t, "%s has found that the members' data differ", m.Name)
 		}
 	}
@@ -225,6 +237,9 @@ func (s *suite) runStep(t *testing.T, x step) {
 	t.Helper()
 	leader := s.cluster.WaitLeader(t)
 	targets := append([]*clustertest.Member{leader}, s.cluster.Others(leader)...)
+	if s.witnesses = nil; slices.Contains(sickKinds, x.Faults[0].Kind) {
+		s.witnesses = s.startWitnesses(t)
+	}
 	if s.proxies != nil {
 		s.proxies.aim(t, slices.Index(s.cluster.Members, targets[x.Faults[0].Target]))
 	}
@@ -233,7 +248,9 @@ func (s *suite) runStep(t *testing.T, x step) {
 	s.report.logf(t, "%v (the leader is %s)", x, leader.Name)
 	var heal []func()
 	for _, f := range x.Faults {
-		s.report.count(string(f.Kind))
+		if f.Kind != upgradeMember { // counted by its release
+			s.report.count(string(f.Kind))
+		}
 		heal = append(heal, s.inject(t, f, targets[f.Target]))
 	}
 	clustertest.Sleep(t, x.For)
@@ -242,6 +259,9 @@ func (s *suite) runStep(t *testing.T, x step) {
 	}
 	s.cluster.WaitReady(t, s.cluster.Members...)
 	s.cluster.WaitLeader(t)
+	if s.witnesses != nil {
+		s.witnesses.finish(t, x)
+	}
 }
 
 // save saves a snapshot, from which the next round begins.

@@ -154,10 +154,10 @@ func TestMissingRulesAreFound(t *testing.T) {
 	binary := buildRuleBinary(t)
 	for _, missing := range missingRules {
 		t.Run(missing.name, func(t *testing.T) {
-			s := &suite{workload: missing.workload, seed: seed, report: newReport(seed), ruleBinary: binary, ruleSettings: []string{fmt.Sprintf("%s=%d", ruleVariable, missing.rule)}}
+			s := &suite{plan: plan{workload: missing.workload, seed: seed, members: 3}, report: newReport(seed), ruleBinary: binary, ruleSettings: []string{fmt.Sprintf("%s=%d", ruleVariable, missing.rule)}}
 			s.report.expected = true
 			s.start(t)
-			s.run(t, duration)
+			s.run(t, duration, 0)
 			if !s.report.failed() {
 				t.Errorf("no violation in %v without the rule %s", duration, missing.name)
 				return

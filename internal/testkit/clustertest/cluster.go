@@ -30,6 +30,9 @@ type Options struct {
 	Env     []string // additional environment variables, as NAME=VALUE
 	Certs   string   // output directory of 'cert create' for m1, m2 and so on; empty: no TLS between the members
 
+	// LogPipes passes the members' output through pipes, for [Member.BlockLog]. [Member.Log] then lags a little.
+	LogPipes bool
+
 	// Protected creates certificates instead of Certs, and makes the members require TLS and an account from clients.
 	Protected bool
 }
@@ -86,6 +89,9 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		} else {
 			ports := freeport.Ports(tb, 4)
 			m.HTTP, m.Client, m.Peer, m.ZooKeeper = loopbackAddress(ports[0]), loopbackAddress(ports[1]), loopbackAddress(ports[2]), loopbackAddress(ports[3])
+		}
+		if o.LogPipes {
+			m.pipeLog(tb)
 		}
 		m.binaryIndex = len(m.command)
 		m.command = append(m.command, binary)

@@ -4,15 +4,12 @@ package clustertest
 
 import (
 	"errors"
+	"fmt"
+	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"sync"
 	"syscall"
 	"testing"
-	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
@@ -25,37 +22,12 @@ func MountSmallDisk(tb testing.TB, size string) string {
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=700,size="+size); err != nil {
 		skiptest.Skip(tb, "cannot mount a small file system: %v", err)
 	}
-	unmountAtEnd(tb, dir)
-	return dir
-}
-
-// MountImage creates a file with an ext4 file system, mounts it at the directory dir, which it creates, and
-// unmounts it when the test ends. Unlike a file system in memory, it can be frozen: see [SlowDisk]. The size is
-// as for [MountSmallDisk].
-func MountImage(tb testing.TB, dir, size string) {
-	tb.Helper()
-	skiptest.RequirePrograms(tb, "mkfs.ext4", "mount")
-	image := filepath.Join(tb.TempDir(), "disk.img")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		tb.Fatal(err)
-	}
-	for _, command := range [][]string{{"mkfs.ext4", "-q", "-F", image, size}, {"mount", "-o", "loop", image, dir}} {
-		if out, err := exec.CommandContext(tb.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
-			skiptest.Skip(tb, "cannot mount a file system from a file: %v: %v: %s", command, err, out)
-		}
-	}
-	unmountAtEnd(tb, dir)
-	if err := os.Remove(filepath.Join(dir, "lost+found")); err != nil { // a new member needs an empty directory
-		tb.Fatal(err)
-	}
-}
-
-func unmountAtEnd(tb testing.TB, dir string) {
 	tb.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
 			tb.Errorf("unmount %s: %v", dir, err)
 		}
 	})
+	return dir
 }
 
 // FillDisk writes a file that leaves at most the given number of free bytes on its disk.
@@ -87,45 +59,27 @@ func FillDisk(tb testing.TB, path string, free uint64) {
 	}
 }
 
-// The requests of ioctl(2) that freeze and thaw a file system.
-const (
-	fiFreeze = 0xC0045877
-	fiThaw   = 0xC0045878
-)
-
-// SlowDisk freezes a file system from [MountImage] again and again, so that each fsync takes up to the time
-// stall, until the returned function is called.
-func SlowDisk(tb testing.TB, dir string, stall time.Duration) (stop func()) {
+// FlipBit flips one bit in a stopped member's database or, less often, in its log, and describes it. Most of these
+// files is unused, so it chooses a byte that is not zero, or is near one.
+func FlipBit(tb testing.TB, random *rand.Rand, dir string) string {
 	tb.Helper()
-	f, err := os.Open(dir)
+	path := filepath.Join(dir, "member", "snap", "db")
+	if logs, _ := filepath.Glob(filepath.Join(dir, "member", "wal", "*.wal")); random.IntN(5) == 0 {
+		path = logs[random.IntN(len(logs))]
+	}
+	data, err := os.ReadFile(path)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	done := make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		defer f.Close()
-		for {
-			if err := unix.IoctlSetInt(int(f.Fd()), fiFreeze, 0); err != nil {
-				tb.Errorf("freeze %s: %v", dir, err)
-				return
-			}
-			time.Sleep(stall)
-			if err := unix.IoctlSetInt(int(f.Fd()), fiThaw, 0); err != nil {
-				tb.Errorf("thaw %s: %v", dir, err)
-				return
-			}
-			select {
-			case <-done:
-				return
-			case <-time.After(stall / 10):
-			}
-		}
-	})
-	stop = sync.OnceFunc(func() {
-		close(done)
-		wg.Wait()
-	})
-	tb.Cleanup(stop) // a frozen disk could not be unmounted
-	return stop
+	at := random.IntN(len(data))
+	for data[at] == 0 {
+		at = random.IntN(len(data))
+	}
+	at = min(at+random.IntN(4), len(data)-1)
+	bit := random.IntN(8)
+	data[at] ^= 1 << bit
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		tb.Fatal(err)
+	}
+	return fmt.Sprintf("a flip of bit %d of byte %d in %s", bit, at, filepath.Base(path))
 }

@@ -6,9 +6,11 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -34,7 +36,8 @@ type Member struct {
 	binaryIndex int      // index of the binary's path in command
 	env         []string // additional environment variables
 	https       bool
-	output      *os.File // replaces the log file; nil: none
+	output      *os.File   // replaces the log file; nil: none
+	logReader   sync.Mutex // locked while the log's pipe is not read
 
 	mu     sync.Mutex
 	cmd    *exec.Cmd
@@ -196,6 +199,18 @@ func (m *Member) Stop(tb testing.TB) {
 func (m *Member) Pause(tb testing.TB) {
 	tb.Helper()
 	m.signal(tb, syscall.SIGSTOP, true)
+}
+
+// WaitPaused waits until all threads of a paused process have stopped. A thread first completes a write to disk.
+func (m *Member) WaitPaused(tb testing.TB) {
+	tb.Helper()
+	Eventually(tb, WaitTimeout, m.Name+" is paused", func() bool {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", m.PID())) // the pattern is valid
+		return !slices.ContainsFunc(threads, func(path string) bool {
+			status, err := os.ReadFile(path)
+			return err == nil && !bytes.Contains(status, []byte("\nState:\tT"))
+		})
+	})
 }
 
 // Resume continues a paused process with SIGCONT.

@@ -1,0 +1,120 @@
+//go:build linux
+
+package robustness
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+// cutPower stops the members at the same moment. Each loses the writes that it has not synced.
+func (s *suite) cutPower(t *testing.T, members ...*clustertest.Member) (restart func()) {
+	t.Helper()
+	for _, m := range members {
+		m.Pause(t)
+	}
+	for _, m := range members {
+		s.disks[m].CutPower(t, m)
+	}
+	return func() {
+		for _, m := range members {
+			m.Restart(t)
+		}
+	}
+}
+
+// flipBit restarts a member with one flipped bit. The member must show the right holders, or refuse with the remedy,
+// which flipBit then applies.
+func (s *suite) flipBit(t *testing.T, m *clustertest.Member, seed uint64) {
+	t.Helper()
+	m.Stop(t)
+	s.checkEqualData(t)
+	flip := clustertest.FlipBit(t, rand.New(rand.NewPCG(seed, 0)), m.DataDir)
+	logged := len(m.Log(t))
+	m.Restart(t)
+	ready := false
+	ctx, cancel := context.WithTimeout(t.Context(), clustertest.WaitTimeout)
+	defer cancel()
+	decided := clustertest.PollEvery(ctx, pauseAfterError, func() bool {
+		r, err := s.cluster.Readiness(ctx, m)
+		ready = err == nil && r.StatusCode == http.StatusOK
+		return ready || strings.Contains(m.Log(t)[logged:], "run 'lockkeeper member remove")
+	})
+	if ready {
+		s.report.logf(t, "%s serves after %s", m.Name, flip)
+		s.witnesses.checkHolders(t, m)
+		return
+	}
+	if !decided {
+		s.report.violation(t, "after %s, %s neither serves nor names the remedy:\n%.1500s", flip, m.Name, m.Log(t)[logged:])
+	}
+	s.report.logf(t, "%s is replaced after %s", m.Name, flip)
+	s.remove(t, m)
+	s.logChecked[m] = len(m.Log(t))
+	m.Restart(t)
+}
+
+// transferLag is a number of raft entries after which a follower needs the leader's database. The leader keeps 2,000
+// entries, and drops older ones after every 1,000.
+const transferLag = 3100
+
+// pauseTransfer makes a follower miss so many changes that it needs the leader's database, and pauses it while that arrives.
+func (s *suite) pauseTransfer(t *testing.T, m *clustertest.Member, namespace *clustertest.Namespace) {
+	t.Helper()
+	m.Kill(t)
+	if err := s.write(t.Context(), transferLag); err != nil {
+		t.Fatal(err)
+	}
+	receives := func() bool { // etcd renames the file when it is complete
+		files, _ := filepath.Glob(filepath.Join(m.DataDir, "member", "snap", "tmp*")) // the pattern is valid
+		return len(files) > 0
+	}
+	defer s.network.SlowDown(t, namespace, "10mbit", 100*time.Millisecond)()
+	m.Restart(t)
+	clustertest.Eventually(t, clustertest.WaitTimeout, m.Name+" receives the database", receives)
+	m.Pause(t)
+	m.WaitPaused(t)
+	if !receives() {
+		t.Fatalf("%s has received the whole database before its pause", m.Name)
+	}
+	s.report.logf(t, "%s is paused while it receives the database", m.Name)
+}
+
+// defragment rewrites the databases of all members while a client writes.
+func (s *suite) defragment(t *testing.T) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer cancel()
+	writer.Go(func() {
+		if err := s.write(ctx, transferLag); err != nil && ctx.Err() == nil {
+			s.report.violation(nil, "a write during defrag: %v", err)
+		}
+	})
+	s.cluster.MustRun(t, "defrag")
+}
+
+// write overwrites a value of 4 KiB, one request after the other. So each is an entry in raft's log.
+func (s *suite) write(ctx context.Context, times int) error {
+	client := s.clients.restClient()
+	defer client.Close()
+	value := fields{"filling": strings.Repeat("x", 4<<10)}
+	for range times {
+		ctx, cancel := context.WithTimeout(ctx, clustertest.WaitTimeout)
+		err := client.Do(ctx, http.MethodPut, "/v1/data/filling", value, 0, &struct{}{})
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
