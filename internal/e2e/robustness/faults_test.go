@@ -101,7 +101,8 @@ func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()
 		s.pauseTransfer(t, m, namespace)
 		return func() { m.Resume(t) }
 	case defragment:
-		s.defragment(t)
+		defer s.startWriter(t)()
+		s.cluster.MustRun(t, "defrag")
 	}
 	return nothing
 }

@@ -63,16 +63,18 @@ func (s *suite) flipBit(t *testing.T, m *clustertest.Member, seed uint64) {
 }
 
 // transferLag is a number of raft entries after which a follower needs the leader's database. The leader keeps 2,000
-// entries, and drops older ones after every 1,000.
-const transferLag = 3100
+// entries, and drops older ones after every 100.
+const transferLag = 2200
 
 // pauseTransfer makes a follower miss so many changes that it needs the leader's database, and pauses it while that arrives.
 func (s *suite) pauseTransfer(t *testing.T, m *clustertest.Member, namespace *clustertest.Namespace) {
 	t.Helper()
 	m.Kill(t)
-	if err := s.write(t.Context(), transferLag); err != nil {
-		t.Fatal(err)
-	}
+	leader := s.cluster.WaitLeader(t)
+	committed := func() float64 { return s.cluster.Metric(t, leader, "etcd_server_proposals_committed_total") }
+	stop, target := s.startWriter(t), committed()+transferLag
+	clustertest.EventuallyEvery(t, time.Second, 5*clustertest.WaitTimeout, m.Name+" lags", func() bool { return committed() > target })
+	stop()
 	receives := func() bool { // etcd renames the file when it is complete
 		files, _ := filepath.Glob(filepath.Join(m.DataDir, "member", "snap", "tmp*")) // the pattern is valid
 		return len(files) > 0
@@ -88,33 +90,27 @@ func (s *suite) pauseTransfer(t *testing.T, m *clustertest.Member, namespace *cl
 	s.report.logf(t, "%s is paused while it receives the database", m.Name)
 }
 
-// defragment rewrites the databases of all members while a client writes.
-func (s *suite) defragment(t *testing.T) {
-	t.Helper()
+// startWriter overwrites a value again and again until stop is called. That fills raft's log and the database.
+func (s *suite) startWriter(t *testing.T) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var writer sync.WaitGroup
-	defer writer.Wait()
-	defer cancel()
 	writer.Go(func() {
-		if err := s.write(ctx, transferLag); err != nil && ctx.Err() == nil {
-			s.report.violation(nil, "a write during defrag: %v", err)
+		client := s.clients.restClient()
+		defer client.Close()
+		value := fields{"filling": strings.Repeat("x", 4<<10)}
+		for {
+			err := client.Do(ctx, http.MethodPut, "/v1/data/filling", value, 0, &struct{}{})
+			if ctx.Err() != nil {
+				return
+			}
+			if err != nil {
+				s.report.violation(nil, "a member rejects a write: %v", err)
+				return
+			}
 		}
 	})
-	s.cluster.MustRun(t, "defrag")
-}
-
-// write overwrites a value of 4 KiB, one request after the other. So each is an entry in raft's log.
-func (s *suite) write(ctx context.Context, times int) error {
-	client := s.clients.restClient()
-	defer client.Close()
-	value := fields{"filling": strings.Repeat("x", 4<<10)}
-	for range times {
-		ctx, cancel := context.WithTimeout(ctx, clustertest.WaitTimeout)
-		err := client.Do(ctx, http.MethodPut, "/v1/data/filling", value, 0, &struct{}{})
+	return func() {
 		cancel()
-		if err != nil {
-			return err
-		}
+		writer.Wait()
 	}
-	return nil
 }

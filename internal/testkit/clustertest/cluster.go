@@ -296,6 +296,27 @@ func (m *Member) Get(tb testing.TB, path string) string {
 	return string(body)
 }
 
+// Metric returns the value of a member's metric that has no labels.
+func (c *Cluster) Metric(tb testing.TB, m *Member, name string) (value float64) {
+	tb.Helper()
+	EventuallyEvery(tb, statusInterval, WaitTimeout, m.Name+" reports "+name, func() bool {
+		req, err := http.NewRequestWithContext(tb.Context(), http.MethodGet, m.URL()+"/metrics", nil)
+		if err != nil {
+			tb.Fatal(err)
+		}
+		resp, err := c.http.Do(req)
+		if err != nil {
+			return false
+		}
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body) // after an error, the metric is missing
+		_, rest, _ := strings.Cut(string(body), "\n"+name+" ")
+		_, err = fmt.Sscanf(rest, "%g\n", &value)
+		return err == nil
+	})
+	return value
+}
+
 // Leader returns the member that reports itself as the leader, if a majority of the cluster agrees, and
 // otherwise nil. It does not ask the members in except.
 func (c *Cluster) Leader(ctx context.Context, except ...*Member) *Member {
