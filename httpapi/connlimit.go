@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/idleconn"
 )
 
 // maxRejections limits how many connections are rejected with a response at the same time. Further ones are
@@ -33,13 +34,14 @@ type Listener struct {
 	Policy access.Policy // which clients the listener serves
 }
 
-// A limitedListener rejects connections above [Limits.MaxConns]. If it stopped accepting instead, clients would
-// wait in the kernel's accept queue without an error. Each listener has a count of its own, so that its clients cannot
-// lock out another listener's clients, such as a local administrator.
+// A limitedListener closes an idle connection for each one above [Limits.MaxConns], or else rejects the new one. If it
+// stopped accepting instead, clients would wait in the kernel's accept queue without an error. Each listener has a count
+// of its own, so that its clients cannot lock out another listener's clients, such as a local administrator.
 type limitedListener struct {
 	Listener
 	server *Server
 	open   atomic.Int64 // number of open connections
+	idle   idleconn.Set
 }
 
 // An openConn is the state of an open connection.
@@ -57,11 +59,12 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if l.open.Add(1) > int64(s.api.limits.MaxConns) {
+		if l.open.Add(1) > int64(s.api.limits.MaxConns) && !l.closeIdle() {
 			l.open.Add(-1)
 			s.rejectConn(conn, l.TLS != nil)
 			continue
 		}
+		conn = l.idle.Track(conn)
 		if l.TLS != nil {
 			conn = tls.Server(conn, l.TLS) // the handshake runs with the first read
 		}
@@ -69,6 +72,15 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		s.conns.Store(conn, &openConn{listener: l})
 		return conn, nil
 	}
+}
+
+// closeIdle closes the connection that has been idle longest, and reports whether there was one.
+func (l *limitedListener) closeIdle() bool {
+	closed := l.idle.CloseOldest()
+	if closed {
+		l.server.api.metrics.evictedConns.Inc()
+	}
+	return closed
 }
 
 // rejectConn sends the rejection and closes conn. It does not block. If the client expects TLS, it closes conn without
@@ -89,10 +101,14 @@ func (s *Server) rejectConn(conn net.Conn, usesTLS bool) {
 		defer func() { <-s.rejectionSlots }()
 		defer conn.Close()
 		_ = conn.SetDeadline(time.Now().Add(rejectionTimeout))
+		// Wait for the request's first byte. A client takes earlier data for the greeting of another protocol.
+		if _, err := conn.Read(make([]byte, 1)); err != nil {
+			return
+		}
 		if _, err := io.WriteString(conn, rejection); err != nil {
 			return
 		}
-		// The client's request is still unread. If the connection were closed now, the kernel would send a
+		// The rest of the request is still unread. If the connection were closed now, the kernel would send a
 		// reset, and the client could lose the response.
 		if c, ok := conn.(interface{ CloseWrite() error }); ok {
 			_ = c.CloseWrite()

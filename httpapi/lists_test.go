@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
 )
 
 // listed returns the entries of a list as "name:kind", with "@owner/state" of a match, and then "…next".

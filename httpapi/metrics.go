@@ -21,6 +21,7 @@ type apiMetrics struct {
 	requests      *prometheus.CounterVec
 	seconds       *prometheus.HistogramVec
 	rejectedConns prometheus.Counter
+	evictedConns  prometheus.Counter
 	noRoute       *routeMetrics // for requests without a route; see unmatched
 	handler       http.Handler  // serves /metrics
 }
@@ -40,12 +41,16 @@ func newMetrics(a *API) (*apiMetrics, error) {
 			Name: "lockkeeper_http_connections_refused_total",
 			Help: "Connections rejected because too many were open.",
 		}),
+		evictedConns: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "lockkeeper_http_connections_evicted_total",
+			Help: "Idle connections closed to make room for a new one.",
+		}),
 	}
 	gauge := func(name, help string, read func() int64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(read()) })
 	}
 	for _, c := range []prometheus.Collector{
-		m.requests, m.seconds, m.rejectedConns,
+		m.requests, m.seconds, m.rejectedConns, m.evictedConns,
 		gauge("lockkeeper_http_in_flight", "Requests in progress, including those on WebSocket streams, without waits.", func() int64 {
 			return a.inFlight.Load() + a.streamInFlight.Load()
 		}),

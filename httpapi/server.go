@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/idleconn"
 )
 
 // maxHeaderBytes limits a request's header. It is enough for a name of the default maximum length with
@@ -61,6 +62,7 @@ func NewServer(a *API) *Server {
 func (s *Server) connState(conn net.Conn, state http.ConnState) {
 	value, _ := s.conns.Load(conn)
 	c := value.(*openConn) // stored by limitedListener.Accept
+	idleconn.SetState(conn, state)
 	switch state {
 	case http.StateNew:
 		s.connWG.Add(1)

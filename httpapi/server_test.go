@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -176,13 +178,15 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 func TestConnectionsAboveTheLimitAreRejected(t *testing.T) {
 	b := newFixture()
 	b.Limits.MaxConns = 2
+	b.locks.acquire = waitForContext
 	s, addr := serve(t, b)
 	first, second := dial(t, addr), dial(t, addr)
 	for _, conn := range []net.Conn{first, second} {
-		fmt.Fprint(conn, "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n")
-		if code, _ := readStatus(t, conn); code != http.StatusOK {
-			t.Fatalf("status = %d; want 200", code)
-		}
+		fmt.Fprint(conn, "POST /v1/locks/a/acquire?wait=1h HTTP/1.1\r\nHost: a\r\n\r\n")
+	}
+	eventually(t, "both requests wait", func() bool { return s.api.waiting.Load() == 2 })
+	if text, _ := io.ReadAll(dial(t, addr)); len(text) > 0 {
+		t.Errorf("a client gets %q before its request; want nothing", text)
 	}
 	third := dial(t, addr)
 	fmt.Fprint(third, "POST /v1/locks/a/acquire HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}")
@@ -205,6 +209,31 @@ func TestConnectionsAboveTheLimitAreRejected(t *testing.T) {
 	fmt.Fprint(fourth, "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n")
 	if code, _ := readStatus(t, fourth); code != http.StatusOK {
 		t.Errorf("request after one connection closed = %d; want 200", code)
+	}
+}
+
+func TestIdleConnectionIsClosedForANewOne(t *testing.T) {
+	b := newFixture()
+	b.Limits.MaxConns = 2
+	b.locks.acquire = waitForContext
+	s, addr := serve(t, b)
+	fmt.Fprint(dial(t, addr), "POST /v1/locks/a/acquire?wait=1h HTTP/1.1\r\nHost: a\r\n\r\n")
+	eventually(t, "the request waits", func() bool { return s.api.waiting.Load() == 1 })
+	idle := dial(t, addr)
+	fmt.Fprint(idle, "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n")
+	if code, _ := readStatus(t, idle); code != http.StatusOK {
+		t.Fatalf("status = %d; want 200", code)
+	}
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	eventually(t, "a third client is served", func() bool {
+		resp, err := client.Get("http://" + addr + "/healthz")
+		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
+	})
+	if text, err := io.ReadAll(idle); len(text) > 0 || err != nil {
+		t.Errorf("the idle client reads %q, %v; want the end of the connection", text, err)
+	}
+	if waiting, evicted := s.api.waiting.Load(), testutil.ToFloat64(s.api.metrics.evictedConns); waiting != 1 || evicted != 1 {
+		t.Errorf("%d requests wait, and %v connections were closed; want 1 and 1", waiting, evicted)
 	}
 }
 

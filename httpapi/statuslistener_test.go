@@ -68,7 +68,7 @@ func TestSurplusTLSConnectionIsClosedWithoutAResponse(t *testing.T) {
 	b.Limits.MaxConns = 1
 	s, _ := serve(t, b)
 	address := serveAlso(t, s, Listener{TLS: &tls.Config{}})
-	_ = dial(t, address)
+	fmt.Fprint(dial(t, address), "\x16") // begins a handshake, and so is not idle
 	eventually(t, "the first client is connected", func() bool { return s.openConns.Load() == 1 })
 	if text, _ := io.ReadAll(dial(t, address)); len(text) > 0 {
 		t.Errorf("the second client gets %q; want only a closed connection", text)

@@ -97,6 +97,10 @@ func (e *dialError) Unwrap() error { return e.err }
 
 const wrongPort = "this is not Lockkeeper's HTTP port; it is " + defaultPort + " unless --http-listen says otherwise"
 
+// noAnswer lists the reasons to close a connection without a response. With TLS, a full member sends none.
+const noAnswer = "it closed the connection without an answer; Lockkeeper's HTTP port is " + defaultPort +
+	" unless --http-listen says otherwise; if the port is right, the member is stopping or has reached --max-conns"
+
 // explainDialError replaces the error of an HTTP request if it recognises the cause. The result is a [*RemoteError] if
 // the member sent an error, or if the client's own credentials are unusable, and else a [*dialError]. response is nil if
 // there was none.
@@ -111,11 +115,11 @@ func explainDialError(endpoint string, response *http.Response, err error) error
 		return &dialError{problem.Error(), err}
 	case response == nil && errors.Is(err, http.ErrSchemeMismatch):
 		return &dialError{"the member speaks HTTP and not HTTPS; write http" + strings.TrimPrefix(endpoint, "https"), err}
+	case response == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
+		return &dialError{noAnswer, err}
 	case response == nil && (strings.Contains(err.Error(), "malformed HTTP response") || strings.Contains(err.Error(), "readLoopPeekFail")):
 		// net/http returns the second text for a server that sends data before the request.
 		return &dialError{wrongPort, err}
-	case response == nil && errors.Is(err, io.EOF): // another protocol, or a member that has just stopped
-		return &dialError{"it closed the connection without an answer; Lockkeeper's HTTP port is " + defaultPort + " unless --http-listen says otherwise", err}
 	case response == nil:
 		return err
 	}

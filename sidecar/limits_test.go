@@ -77,6 +77,20 @@ func TestConnectionsAboveTheLimitWait(t *testing.T) {
 	requestOK(t, http.MethodGet, r.appURL+"/healthz", "")
 }
 
+func TestIdleConnectionsMakeRoom(t *testing.T) {
+	t.Parallel()
+	r := startSidecar(t, func(c *Config) { c.Limits.MaxConns = 2 })
+	for range 4 {
+		client := &http.Client{Transport: &http.Transport{}, Timeout: 30 * time.Second} // keeps its connection
+		defer client.CloseIdleConnections()
+		resp, err := client.Head(r.appURL + "/healthz")
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+	}
+}
+
 // A slow subscriber must never block the publisher.
 func TestSlowSubscriberIsDisconnected(t *testing.T) {
 	t.Parallel()

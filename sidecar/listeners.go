@@ -11,8 +11,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"golang.org/x/net/netutil"
 )
 
 // Addresses are the addresses of a running sidecar, with the actual ports. An address is empty if its
@@ -85,14 +83,15 @@ func (s *sidecar) listenForApp() (l net.Listener, socket string, err error) {
 }
 
 func (s *sidecar) startServer(ctx context.Context, l net.Listener, h http.Handler, fail context.CancelCauseFunc) *listenerServer {
+	limited := limitListener(l, s.cfg.Limits.MaxConns)
 	srv := &listenerServer{server: &http.Server{
 		Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		BaseContext: func(net.Listener) context.Context { return ctx },
+		ConnState:   limited.connState,
 		ErrorLog:    slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}}
-	l = netutil.LimitListener(l, s.cfg.Limits.MaxConns)
 	srv.wg.Go(func() {
-		if err := srv.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		if err := srv.server.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
 			fail(fmt.Errorf("%w: %w", errListenerFailed, err))
 		}
 	})

@@ -37,13 +37,13 @@ var allowedImports = map[string][]string{
 	},
 	"api": {"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
 	// httpapi imports quorum for its errors, which the member routes return.
-	"httpapi":           {"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/operation", "internal/share", "internal/suggest", "internal/stall"},
+	"httpapi":           {"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share", "internal/suggest", "internal/stall"},
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
 	"streamapi":         {"internal/redact", "access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/acquire", "internal/defaults", "internal/operation", "internal/share"},
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
-	"sidecar":           {"sdk", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue"},
+	"sidecar":           {"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue"},
 	"sdk":               {"httpapi/wire", "internal/memberhttp", "internal/version"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
@@ -78,6 +78,7 @@ var allowedImports = map[string][]string{
 	"internal/damage":     {},
 	"internal/defaults":   {},
 	"internal/version":    {},
+	"internal/idleconn":   {},
 	"internal/lifetime":   {},
 	"internal/logqueue":   {},
 	"internal/memberhttp": {"internal/redact", "internal/pemfile"},

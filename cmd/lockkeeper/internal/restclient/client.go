@@ -240,11 +240,11 @@ func plainError(err error) error {
 		return errRefused
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return errors.New("the member uses HTTP, not HTTPS; write http://")
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return errors.New("the connection was closed without an answer; " + portHint + "; if the port is right, the member is stopping or has reached --max-conns")
 	case strings.Contains(err.Error(), "malformed HTTP"), strings.Contains(err.Error(), "readLoopPeekFail"):
 		// net/http has no types for these errors. It returns the second if the server sends data before the request.
 		return errors.New("this is not Lockkeeper's HTTP port; " + portHint)
-	case errors.Is(err, io.EOF):
-		return errors.New("the connection was closed without an answer; " + portHint)
 	}
 	if outer, ok := errors.AsType[*url.Error](err); ok {
 		return outer.Err
