@@ -46,7 +46,10 @@ func (c *call) writeError(err error) {
 	o.str("code", p.code)
 	o.str("detail", redact.Text(err.Error()))
 	revision := o.errorFields(err)
-	if revision == 0 && !errors.Is(err, stall.ErrStalled) { // the tree of a stalled member may be locked
+	if errors.Is(err, stall.ErrStalled) { // Config.Revision could block
+		revision = c.api.cfg.Health().Revision
+	}
+	if revision == 0 {
 		// A member responds only when its own copy of the data includes the request's result. So this revision is at
 		// least that of the data on which the error is based.
 		revision = c.api.cfg.Revision()

@@ -8,7 +8,7 @@ type Health struct {
 	CaughtUp          bool   // this member's copy of the data is recent enough to serve reads
 	StorageFull       bool   // the disk is nearly full, or the database too large: while this member leads, creates are rejected
 	LeaderUnreachable bool   // the quorum's leader does not respond, so this member can only serve reads
-	Stalled           bool   // this member makes no progress; of the other fields, only Member is set
+	Stalled           bool   // this member makes no progress; of the other fields, only Member and Revision are set
 	Member            string // name of this member
 	Leader            string // name of the quorum's leader; empty: unknown
 	Revision          int64  // last revision of the quorum's log that this member has applied

@@ -34,7 +34,7 @@ func (m *member) watchQuorum(ctx context.Context) {
 // currentHealth returns the state that probes report.
 func (m *member) currentHealth() httpapi.Health {
 	if m.progress.Stalled() { // the calls below could block
-		return httpapi.Health{Stalled: true, Member: m.cfg.Name}
+		return httpapi.Health{Stalled: true, Member: m.cfg.Name, Revision: m.lastRevision.Load()}
 	}
 	h := httpapi.Health{
 		Quorum: m.quorumAnswers.Load(), LeaderUnreachable: m.store.LeaderSilent(), StorageFull: m.store.DiskFull(),

@@ -136,6 +136,7 @@ type member struct {
 	addresses     Addresses
 	quorumAnswers atomic.Bool // result of the last check of watchQuorum
 	progress      stall.Watch
+	lastRevision  atomic.Int64           // of the tree at the last check of its progress
 	stalledLeader atomic.Pointer[string] // name of a leader that this member has found stalled, until noticeWatch takes it
 
 	store       *store.Store

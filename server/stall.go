@@ -21,7 +21,13 @@ func (m *member) watchProgress(ctx context.Context) {
 	m.progress.Run(ctx, m.log, m.cfg.stallLimit(),
 		stall.Check{Part: "disk", Wait: m.waitForDisk},
 		stall.Check{Part: "database", Wait: m.quorum.WaitProgress},
-		stall.Check{Part: "tree", Wait: m.store.WaitProgress})
+		stall.Check{Part: "tree", Wait: m.waitForTree})
+}
+
+// waitForTree also records the tree's revision, which may not be readable during a stall.
+func (m *member) waitForTree(ctx context.Context) {
+	m.store.WaitProgress(ctx)
+	m.lastRevision.Store(m.store.Revision())
 }
 
 // waitForDisk syncs one small file if the quorum does not answer. Raft handles no message while it waits for the disk, so

@@ -35,6 +35,7 @@ func TestBlockedLeaderIsReplacedAndNamed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			sick, others := startThree(t)
+			quorumtest.Eventually(t, "the leader has checked its tree", func() bool { return sick.lastRevision.Load() > 0 })
 			blocked, release := make(chan struct{}), make(chan struct{})
 			resume := sync.OnceFunc(func() { close(release) })
 			defer resume()
@@ -49,7 +50,7 @@ func TestBlockedLeaderIsReplacedAndNamed(t *testing.T) {
 			}
 			waitForAnswer(t, sick, "GET /readyz", "503 ", `"reason":"stalled"`, `"member":"`+sick.cfg.Name)
 			waitForAnswer(t, sick, "GET /metrics", "200 ", "\nlockkeeper_server_stalled 1\n")
-			waitForAnswer(t, sick, "POST /v1/locks/b/acquire?ttl=1m", "503 ", "makes no progress")
+			waitForAnswer(t, sick, "POST /v1/locks/b/acquire?ttl=1m", "503 ", "makes no progress", `"revision":`)
 			for _, m := range others {
 				waitForAnswer(t, m, "GET /readyz", "200 ")
 				quorumtest.Eventually(t, "a notice names the former leader", func() bool {
