@@ -5,15 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
+	"runtime"
 	"slices"
 	"strings"
-	"time"
 
-	"go.etcd.io/bbolt"
-	bbolterrors "go.etcd.io/bbolt/errors"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"go.etcd.io/etcd/server/v3/storage/schema"
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.uber.org/zap/zapcore"
 
 	"github.com/lockkeeper/lockkeeper/internal/damage"
 )
@@ -28,51 +25,96 @@ func suggestsDamage(err error) bool {
 	return errors.Is(err, ErrStopped) || slices.ContainsFunc(signs, func(s string) bool { return strings.Contains(err.Error(), s) })
 }
 
-// checkDatabase returns an error if the structure of the database is damaged. Etcd would panic in a goroutine of its own.
-func (r *resolvedConfig) checkDatabase() (err error) {
-	path := filepath.Join(r.DataDir, memberDir, "snap", "db")
-	if info, err := os.Stat(path); err != nil || info.Size() == 0 || !r.initialized() {
-		return nil //nolint:nilerr // etcd creates the database, or reports the error
-	}
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // a damaged offset can point outside the mapped file
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("database: %v", p)
-		}
-	}()
-	db, err := bbolt.Open(path, 0o400, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
-	if errors.Is(err, bbolterrors.ErrTimeout) {
+// checkFiles returns an error if the database or the log is damaged, or if they do not belong together. Etcd would panic,
+// or start with a log that has lost entries and votes.
+func (r *resolvedConfig) checkFiles() error {
+	db, err := checkDatabase(r.databasePath())
+	checksum, sealed := r.readSeal(db)
+	switch {
+	case errors.Is(err, errDatabaseInUse):
 		return nil // etcd waits until the other process has closed it
-	}
-	if err != nil {
+	case err != nil:
 		return fmt.Errorf("database: %w", err)
+	case sealed && checksum != db.checksum:
+		return errors.New("database: its list of members or its settings have changed since the member stopped")
+	case !r.initialized() && db.index > 0:
+		return errors.New("the log in member/wal is missing")
+	case !r.initialized():
+		return nil
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	return db.View(func(tx *bbolt.Tx) error {
-		if err := tx.ForEach(readBucket); err != nil { // first, because only this goroutine survives a fault
-			return err
+	log, err := readLog(filepath.Join(r.DataDir, memberDir, "wal"))
+	if err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	if db.index < log.snapshot { // legal after a crash, if the leader has sent a database that etcd has not renamed yet
+		received, err := checkDatabase(filepath.Join(r.DataDir, memberDir, "snap", fmt.Sprintf("%016x.snap.db", log.snapshot)))
+		if err != nil {
+			return fmt.Errorf("received database: %w", err)
 		}
-		var broken error
-		for err := range tx.Check() { // Check's goroutine ends when the channel is drained
-			broken = fmt.Errorf("database: %w", err)
+		if received.index < log.snapshot {
+			return fmt.Errorf("the database is missing or older than the log: it ends at entry %d, and the log continues from %d", db.index, log.snapshot)
 		}
-		return broken
-	})
+	}
+	// A crash can leave the database ahead: etcd applies the founding entries, which have term 1, and entries that other
+	// members have committed while it still writes them to the log.
+	mayBeAhead := !sealed && (db.members > 1 || db.term <= 1)
+	if db.index > log.last && !mayBeAhead {
+		return fmt.Errorf("the log is incomplete or older than the database: it ends at entry %d, and the database at %d", log.last, db.index)
+	}
+	return nil
 }
 
-// readBucket reads both ends of each key and value, and decodes the revisions. It panics if that is not possible.
-func readBucket(name []byte, b *bbolt.Bucket) error {
-	revisions := string(name) == string(schema.Key.Name())
-	var sum byte
-	return b.ForEach(func(key, value []byte) error {
-		if revisions {
-			mvcc.BytesToBucketKey(key)
-		}
-		for _, field := range [][]byte{key, value} {
-			if len(field) > 0 {
-				sum += field[0] + field[len(field)-1]
-			}
-		}
-		return nil
-	})
+// A logSummary describes the write-ahead log. Etcd applies the entries after snapshot again at its start.
+type logSummary struct{ snapshot, last uint64 }
+
+// readLog reads the log as etcd does at its start, but changes nothing. A torn last record is no error.
+func readLog(dir string) (log logSummary, err error) {
+	defer recoverAsError(&err)
+	snapshots, err := wal.ValidSnapshotEntries(nil, dir)
+	if err != nil {
+		return log, err
+	}
+	if len(snapshots) == 0 { // even a new log has one
+		return log, errors.New("its beginning is missing")
+	}
+	snapshot := snapshots[len(snapshots)-1]
+	w, err := wal.OpenForRead(nil, dir, snapshot)
+	if err != nil {
+		return log, err
+	}
+	defer w.Close()
+	_, _, entries, err := w.ReadAll()
+	return logSummary{snapshot.GetIndex(), snapshot.GetIndex() + uint64(len(entries))}, err
+}
+
+// recoverAsError turns a panic into *err. It must be deferred directly.
+func recoverAsError(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("%v", p)
+	}
+}
+
+// A raftPanicHook stops the member instead of the process when raft finds that its log contradicts the leader's.
+type raftPanicHook struct {
+	cfg  *resolvedConfig
+	exit *exitState
+}
+
+// lostEntriesPrefix starts raft's message if the leader knows that this member has acknowledged more entries than it has.
+const lostEntriesPrefix = "tocommit("
+
+func (h raftPanicHook) OnWrite(entry *zapcore.CheckedEntry, fields []zapcore.Field) {
+	if entry.LoggerName != "raft" { // etcd must not commit a half-applied entry
+		zapcore.WriteThenPanic.OnWrite(entry, fields)
+	}
+	err := fmt.Errorf("raft: %s", entry.Message)
+	if strings.HasPrefix(entry.Message, lostEntriesPrefix) {
+		// The next leader would not know, and this member's vote could elect a member that lacks the entries, too.
+		err = fmt.Errorf("%w: its log has lost entries, or is an older copy", ErrDataDiffers)
+		err = errors.Join(err, os.WriteFile(filepath.Join(h.cfg.DataDir, differFile), []byte(err.Error()+"\n"), 0o600))
+	} else {
+		err = h.cfg.unreadable(err)
+	}
+	h.exit.setCause(err)
+	runtime.Goexit()
 }

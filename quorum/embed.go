@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.uber.org/zap"
 	"google.golang.org/grpc"
 )
 
@@ -60,7 +61,7 @@ func (r *resolvedConfig) embedConfig(mode startMode, socket string, exit *exitSt
 	c.WarningApplyDuration, c.WarningUnaryRequestDuration = slowApplyWarning, slowApplyWarning
 	c.UnsafeNoFsync = r.NoFsync
 
-	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZap(r.etcdLog, exit))
+	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZap(r.etcdLog, exit).WithOptions(zap.WithPanicHook(raftPanicHook{r, exit})))
 	return c
 }
 

@@ -111,7 +111,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	if err := r.checkDifferFile(); err != nil {
 		return nil, err
 	}
-	if err := r.checkDatabase(); err != nil {
+	if err := r.checkFiles(); err != nil {
 		return nil, r.unreadable(err)
 	}
 	if err := errors.Join(r.removeTemporaryFiles(), r.discardUnusedLog()); err != nil {

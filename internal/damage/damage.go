@@ -1,4 +1,4 @@
-// Package damage words the error of a member that cannot read its data directory.
+// Package damage finds damage in a database file, and words the error of a member that cannot read its data directory.
 package damage
 
 import (

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"syscall"
 	"testing"
 
@@ -59,6 +60,9 @@ func FillDisk(tb testing.TB, path string, free uint64) {
 	}
 }
 
+// memberAddress matches the addresses of members. They get no flips, so that no member connects to a stranger.
+var memberAddress = regexp.MustCompile(`(\d+\.){3}\d+:\d+`)
+
 // FlipBit flips one bit in a stopped member's database or, less often, in its log, and describes it. Most of these
 // files is unused, so it chooses a byte that is not zero, or is near one.
 func FlipBit(tb testing.TB, random *rand.Rand, dir string) string {
@@ -71,11 +75,14 @@ func FlipBit(tb testing.TB, random *rand.Rand, dir string) string {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	used := memberAddress.ReplaceAllFunc(data, func(a []byte) []byte { return make([]byte, len(a)) })
 	at := random.IntN(len(data))
-	for data[at] == 0 {
+	for used[at] == 0 {
 		at = random.IntN(len(data))
 	}
-	at = min(at+random.IntN(4), len(data)-1)
+	if near := min(at+random.IntN(4), len(data)-1); used[near] == data[near] {
+		at = near
+	}
 	bit := random.IntN(8)
 	data[at] ^= 1 << bit
 	if err := os.WriteFile(path, data, 0o600); err != nil {
