@@ -231,7 +231,7 @@ func (f *founder) joinRunning(ctx context.Context, running []*membership.RaftClu
 	}
 	switch {
 	case len(join) == 0 && existing != nil:
-		return mode, "", fmt.Errorf("%w: correct --data-dir, or, if the data is lost for good, run \"lockkeeper member remove %s\", then start it again, and it will join", ErrDataLost, cmp.Or(existing.Name, hexID(existing.ID)))
+		return mode, "", fmt.Errorf("%w: correct --data-dir %s, or, if the data is lost for good, run \"lockkeeper member remove %s\", then start it again, and it will join", ErrDataLost, f.DataDir, cmp.Or(existing.Name, hexID(existing.ID)))
 	case len(join) == 0:
 		return mode, problem, nil
 	}

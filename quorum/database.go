@@ -19,6 +19,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -89,6 +90,8 @@ func checkBucket(name []byte, b *bbolt.Bucket) error {
 		return b.ForEach(checkRevision)
 	case bytes.Equal(name, schema.Members.Name()):
 		return b.ForEach(checkMember)
+	case bytes.Equal(name, schema.Lease.Name()):
+		return b.ForEach(checkLease)
 	case !slices.ContainsFunc(schema.AllBuckets, func(known backend.Bucket) bool { return bytes.Equal(name, known.Name()) }):
 		return fmt.Errorf("unknown bucket %.40q", name)
 	}
@@ -114,6 +117,15 @@ func checkMember(key, value []byte) error {
 	}
 	if err != nil || m.ID.String() != string(key) {
 		return fmt.Errorf("malformed member %.200q", value)
+	}
+	return nil
+}
+
+// checkLease returns an error unless the record of a lease has its id. Etcd would not delete the lease's keys at this member.
+func checkLease(key, value []byte) error {
+	var l leasepb.Lease
+	if proto.Unmarshal(value, &l) != nil || uint64(l.GetID()) != binary.BigEndian.Uint64(key) {
+		return fmt.Errorf("malformed lease %.40x", value)
 	}
 	return nil
 }

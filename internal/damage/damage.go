@@ -4,15 +4,30 @@ package damage
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 )
 
 // Explain adds the data directory and the remedy to err, with which the named member has failed to read its data. It
-// returns nil and errors of the operating system, such as a missing permission, unchanged.
+// returns nil, its own results and errors of the operating system, such as a missing permission, unchanged.
 func Explain(err error, dir, member string) error {
-	if _, system := errors.AsType[syscall.Errno](err); system || err == nil {
+	_, system := errors.AsType[syscall.Errno](err)
+	if _, explained := errors.AsType[*explainedError](err); explained || system || err == nil {
 		return err
 	}
-	return fmt.Errorf("cannot read the data in %s, which may be damaged: %w; keep the directory; if most other members are ready, "+
-		"run 'lockkeeper member remove %s' and serve with an empty --data-dir; otherwise restore a snapshot", dir, err, member)
+	return &explainedError{err, dir, member}
+}
+
+type explainedError struct {
+	cause       error
+	dir, member string
+}
+
+func (e *explainedError) Unwrap() error { return e.cause }
+
+// Error returns one line, so that a log shows the directory and the remedy together.
+func (e *explainedError) Error() string {
+	return fmt.Sprintf("cannot read the data in %s, which may be damaged: %s; keep the directory; if most other members are ready, "+
+		"run 'lockkeeper member remove %s' and serve with an empty --data-dir; otherwise restore a snapshot",
+		e.dir, strings.ReplaceAll(e.cause.Error(), "\n", ": "), e.member)
 }
