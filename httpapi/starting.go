@@ -18,7 +18,7 @@ type AwaitedMember struct {
 }
 
 // waitingFix is the advice if a member waits for others.
-const waitingFix = "start the other members (with --join, enough for that cluster's quorum); if their data is permanently lost, see --found-anyway in 'lockkeeper serve --help'"
+const waitingFix = "solve the reported problems, or start the other members (with --join, enough for that cluster's quorum); if their data is permanently lost, see --found-anyway in 'lockkeeper serve --help'"
 
 // StartingHandler returns the handler of a member that waits for other members before it founds or joins a
 // cluster. The member has no quorum yet. Its /healthz succeeds. /readyz fails and lists the missing

@@ -9,9 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
-	"net/http/httptrace"
 	"strings"
 	"sync"
 
@@ -42,6 +40,7 @@ type founderReply struct {
 	answer  founding.Answer         // the founder has no data
 	cluster *membership.RaftCluster // the founder runs this cluster
 	problem string                  // why there is no answer, or why the founders cannot agree
+	source  string                  // see hangUpError; askAll replaces it by a problem
 }
 
 // serve answers other founders on the peer listener until stop is called. It verifies certificates
@@ -136,6 +135,17 @@ func (f *founder) askAll(ctx context.Context, transport *http.Transport, q found
 		})
 	}
 	wg.Wait()
+	var sources []string
+	for _, reply := range replies {
+		if reply.source != "" {
+			sources = append(sources, reply.source)
+		}
+	}
+	for name, reply := range replies {
+		if reply.source != "" {
+			replies[name] = founderReply{problem: f.sourceProblem(sources)} // one command for all addresses
+		}
+	}
 	return replies
 }
 
@@ -147,17 +157,15 @@ func (f *founder) askFounder(ctx context.Context, transport *http.Transport, m *
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, foundingTimeout, errors.New("no answer in time"))
 	defer cancel()
-	var source net.Addr // of a connection whose handshake this member has completed
-	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) { source = info.Conn.LocalAddr() }}
-	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), http.MethodPost, m.PeerURLs[0]+foundingPath, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.PeerURLs[0]+foundingPath, bytes.NewReader(body))
 	if err != nil {
 		return founderReply{problem: err.Error()}
 	}
-	resp, err := transport.RoundTrip(req)
+	resp, err := sendToPeer(transport, req)
+	if hangUp, ok := errors.AsType[*hangUpError](err); ok {
+		return founderReply{source: hangUp.source}
+	}
 	if err != nil {
-		if problem := f.sourceProblem(source, err); problem != "" && ctx.Err() == nil {
-			return founderReply{problem: problem}
-		}
 		return founderReply{problem: "it cannot be reached: " + err.Error()}
 	}
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxFoundingBytes))
@@ -176,22 +184,6 @@ func (f *founder) askFounder(ctx context.Context, transport *http.Transport, m *
 		return founderReply{problem: "it has data, but does not report its cluster: " + err.Error()}
 	}
 	return founderReply{cluster: c}
-}
-
-// sourceProblem explains why another member may have closed a connection from source, or returns "". After the TLS
-// handshake, etcd's listener closes a connection without a message unless the client's certificate names its source address.
-func (r *resolvedConfig) sourceProblem(source net.Addr, err error) string {
-	from, ok := source.(*net.TCPAddr)
-	if alert, is := errors.AsType[*net.OpError](err); !ok || r.PeerTLS.Empty() || is && alert.Op == "remote error" {
-		return "" // a TLS alert has its own reason
-	}
-	pair, err := r.PeerTLS.readPair(nil)
-	if err != nil || pair.Leaf == nil || pair.Leaf.VerifyHostname(from.IP.String()) == nil {
-		return ""
-	}
-	return fmt.Sprintf("it closes the connection, probably because this member connects from %s, which its certificate does not list: "+
-		"add that address, for example by deleting DIR/%s and running 'lockkeeper cert create DIR --member %[2]s=%[3]s,%[1]s'",
-		from.IP, r.Name, r.peerAdvertise.Hostname())
 }
 
 // A contextTransport sends every request with ctx, because GetClusterFromRemotePeers takes no context.

@@ -42,12 +42,14 @@ type joinRequest struct {
 // A joinReply lists the cluster's members, including one that was just added.
 type joinReply struct {
 	Members []joinMember `json:"members"`
+	Source  string       `json:"source,omitempty"` // the IP address from which the request came; only from membersMethod
 }
 
 type joinMember struct {
-	ID       types.ID `json:"id"`
-	Name     string   `json:"name"`
-	PeerURLs []string `json:"peer_urls"`
+	ID         types.ID `json:"id"`
+	Name       string   `json:"name"`
+	PeerURLs   []string `json:"peer_urls"`
+	ClientURLs []string `json:"client_urls,omitempty"`
 }
 
 var joinDesc = grpc.ServiceDesc{
@@ -97,8 +99,10 @@ func (m *Member) handleJoin(ctx context.Context, body []byte) (*joinReply, error
 	return m.addOrReadmit(ctx, req, urls)
 }
 
-func (m *Member) handleMembers(context.Context, []byte) (*joinReply, error) {
-	return newJoinReply(m.server.Cluster().Members()), nil
+func (m *Member) handleMembers(ctx context.Context, _ []byte) (*joinReply, error) {
+	reply := newJoinReply(m.server.Cluster().Members())
+	reply.Source = callerIP(ctx)
+	return reply, nil
 }
 
 // addOrReadmit adds the sender as a learner, a member without a vote. It does not add the sender a
@@ -192,7 +196,7 @@ const learnerPrefix = "lockkeeper/learner/"
 func newJoinReply(all []*membership.Member) *joinReply {
 	reply := &joinReply{}
 	for _, e := range all {
-		reply.Members = append(reply.Members, joinMember{ID: e.ID, Name: e.Name, PeerURLs: e.PeerURLs})
+		reply.Members = append(reply.Members, joinMember{ID: e.ID, Name: e.Name, PeerURLs: e.PeerURLs, ClientURLs: e.ClientURLs})
 	}
 	return reply
 }
@@ -200,7 +204,7 @@ func newJoinReply(all []*membership.Member) *joinReply {
 // requestJoin asks the members at r.join until one adds this member or rejects it for good, or ctx ends.
 // It returns the cluster's members in the notation of memberList.
 func (r *resolvedConfig) requestJoin(ctx context.Context, rec *foundingRecord) (string, error) {
-	reporter := r.newWaitReporter("the cluster of --join needs a quorum to add this member: check the addresses, and the cluster with 'lockkeeper doctor'")
+	reporter := r.newWaitReporter("solve the problem; if it names no remedy, check the addresses of --join, and with 'lockkeeper doctor' that their cluster has a quorum")
 	defer reporter.done()
 	for {
 		reply, err := r.requestJoinFrom(ctx, r.join, joinRequest{Name: r.Name, PeerURL: r.peerAdvertise.String(), DirectoryID: rec.DirectoryID})
@@ -223,6 +227,10 @@ func (r *resolvedConfig) requestJoinFrom(ctx context.Context, members []*url.URL
 	req.Format = r.Formats.NewestFormat()
 	var errs []error
 	for _, address := range members {
+		if err := r.checkPeers(ctx, address); err != nil {
+			errs = append(errs, fmt.Errorf("ask %v: %w", address, err))
+			continue
+		}
 		reply, err := r.callMember(ctx, address, joinMethod, req)
 		if err == nil {
 			return reply, nil

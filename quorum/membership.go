@@ -215,16 +215,15 @@ func (m *Member) checkQuorum(ctx context.Context, change string, voters []Member
 }
 
 // changeError maps etcd's rejections of membership changes to our errors, and all other errors except
-// ErrDropped to ErrUnknown.
+// ErrDropped and ErrLearnerExists to ErrUnknown.
 func changeError(ctx context.Context, err error) error {
-	if errors.Is(err, ErrDropped) {
+	if errors.Is(err, ErrDropped) || errors.Is(err, ErrLearnerExists) {
 		return err
 	}
 	for theirs, ours := range map[error]error{
 		membership.ErrIDNotFound:       ErrNoMember,
 		membership.ErrIDRemoved:        ErrNoMember,
 		membership.ErrPeerURLexists:    ErrMemberExists,
-		membership.ErrTooManyLearners:  ErrLearnerExists,
 		membership.ErrMemberNotLearner: ErrNotLearner,
 		etcderrors.ErrLearnerNotReady:  ErrLearnerBehind,
 	} {
@@ -293,8 +292,27 @@ func (m *Member) addLearner(ctx context.Context, add *membership.Member) (types.
 		return 0, nil, err
 	}
 	all, err := m.server.AddMember(ctx, *add)
+	if errors.Is(err, membership.ErrTooManyLearners) {
+		return 0, nil, m.learnerExists()
+	}
 	if err != nil {
 		return 0, nil, fmt.Errorf("add learner: %w", err)
 	}
 	return add.ID, all, nil
+}
+
+// learnerExists returns ErrLearnerExists with the learner's address and the remedy.
+func (m *Member) learnerExists() error {
+	for _, info := range m.Members() {
+		if !info.Learner {
+			continue
+		}
+		state := "has no vote yet"
+		if !info.Started {
+			state = "has never started"
+		}
+		return fmt.Errorf("%w: %s at %s %s: wait for it, or run 'lockkeeper member remove %s'",
+			ErrLearnerExists, info.label(), strings.Join(info.PeerURLs, ","), state, hexID(info.ID))
+	}
+	return ErrLearnerExists
 }

@@ -90,9 +90,9 @@ func (s *status) onlyKnown() string {
 func (s *status) printWaiting(w io.Writer) error {
 	var text strings.Builder
 	for _, a := range s.WaitingFor {
-		fmt.Fprintf(&text, "\nwaits for: %s at %s: %s", terminal.Printable(cmp.Or(a.Name, "a member")), terminal.Printable(a.Address), terminal.Printable(a.Problem))
+		fmt.Fprintf(&text, "\nwaits for: %s at %s: %s", terminal.Printable(cmp.Or(a.Name, "a member")), terminal.Escaped(a.Address), terminal.Escaped(a.Problem))
 	}
-	_, err := fmt.Fprintf(w, "%s\nThis member has no data yet. Start the other members. If members of --initial-cluster have lost their data\n"+
-		"for good, see --found-anyway in 'lockkeeper serve --help'.\n", text.String())
+	_, err := fmt.Fprintf(w, "%s\nThis member has no data yet. Solve these problems, or start the other members. If members of --initial-cluster\n"+
+		"have lost their data for good, see --found-anyway in 'lockkeeper serve --help'.\n", text.String())
 	return err
 }

@@ -3,6 +3,7 @@ package doctor
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"math"
 	"slices"
@@ -91,6 +92,10 @@ func checkMembers(ctx context.Context, c *restclient.Client) []Finding {
 			stalled = append(stalled, e.member)
 			continue
 		}
+		if e, ok := errors.AsType[*waitingError](errs[i]); ok {
+			found = append(found, e.findings()...)
+			continue
+		}
 		found = append(found, Finding{
 			Check: "reach", Member: endpoints[i], Level: LevelProblem, Text: failureText(endpoints[i], errs[i]),
 			Do: "start the member, or repair the network; check --endpoints",
@@ -113,8 +118,13 @@ func checkMembers(ctx context.Context, c *restclient.Client) []Finding {
 // seconds, a separate request measures the round trip. The response to that request also names the member's cluster, and
 // says whether the member is a learner.
 func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
-	if p := c.Probe(ctx, c.Endpoints[0], "/readyz"); p.Reason == "stalled" {
+	p := c.Probe(ctx, c.Endpoints[0], "/readyz")
+	if p.Reason == "stalled" {
 		return nil, &stalledError{p.Member}
+	}
+	var awaited []httpapi.AwaitedMember
+	if json.Unmarshal(p.WaitingFor, &awaited) == nil && len(awaited) > 0 {
+		return nil, &waitingError{p.Member, awaited}
 	}
 	d := &diagnosis{Diagnosis: httpapi.Diagnosis{DataBytes: math.MinInt64}}
 	if _, err := c.Get(ctx, "/v1/diagnosis", nil, d); err != nil {

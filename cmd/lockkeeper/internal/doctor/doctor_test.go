@@ -118,6 +118,16 @@ const fakeDiagnosis = `{"member":"a","member_id":"1","version":"v1","leader":"a"
 	"fsync_median":"1ms","fsync_worst":"2ms","free_disk":-1,"max_database_bytes":1000,"time":%q,
 	"peers":[{"name":"b","id":"2","answers":%t,"round_trip":"1ms"}]}`
 
+func TestDoctorReportsWhyAMemberWaits(t *testing.T) {
+	endpoint, _ := fakemember.Start(t, httpapi.StartingHandler("b", "v1", nil, func() []httpapi.AwaitedMember {
+		return []httpapi.AwaitedMember{{Address: "192.0.2.1:2379", Problem: "it closes the connection"}}
+	}).ServeHTTP)
+	const want = "has no data yet, and waits for a member at 192.0.2.1:2379: it closes the connection"
+	if found := checkMembers(t.Context(), newTestClient(t, endpoint)); len(found) != 1 || found[0].Text != want || found[0].Level != LevelProblem {
+		t.Errorf("findings %+v; want the problem %q", found, want)
+	}
+}
+
 func TestDoctorDoesNotCountALearnerAsAVoter(t *testing.T) {
 	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v1/diagnosis" {

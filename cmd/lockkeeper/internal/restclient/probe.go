@@ -17,6 +17,8 @@ type Probe struct {
 	OK       bool   `json:"-"`
 	Member   string `json:"-"` // its name, only in /readyz
 	cluster  string // id of the member's cluster, only in /readyz; empty: not reported
+
+	WaitingFor json.RawMessage `json:"-"` // the members that it waits for before it can start, only in /readyz
 }
 
 // Probe asks one member for its health. Status 503 is a valid answer: the member is not ready.
@@ -38,12 +40,15 @@ func (c *Client) Probe(ctx context.Context, endpoint, path string) Probe {
 		p.Reason = plainError(err).Error()
 		return p
 	}
-	var answer struct{ Status, Reason, Member, Cluster string }
+	var answer struct {
+		Status, Reason, Member, Cluster string
+		WaitingFor                      json.RawMessage `json:"waiting_for"`
+	}
 	if json.Unmarshal(response, &answer) != nil || answer.Status == "" {
 		p.Reason = c.readProblem(endpoint, resp, response).Error()
 		return p
 	}
 	p.Status, p.Reason, p.cluster, p.OK = answer.Status, answer.Reason, answer.Cluster, resp.StatusCode == http.StatusOK
-	p.Member = answer.Member
+	p.Member, p.WaitingFor = answer.Member, answer.WaitingFor
 	return p
 }

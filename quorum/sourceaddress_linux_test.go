@@ -1,0 +1,102 @@
+package quorum_test
+
+import (
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/quorum"
+)
+
+// Each of two members sees the joining member at another translated address.
+func TestJoiningMemberReportsAllAddressesThatItsCertificateLacks(t *testing.T) {
+	t.Parallel()
+	ca, sources := certtest.NewCA(t, "members"), []string{"127.0.0.3", "127.0.0.4"}
+	var members []*quorum.Member
+	var join string
+	for i, source := range sources {
+		cfg := withCertificate(t, ca, quorumtest.Config(t, fmt.Sprint("m", i+1)), sources...)
+		cfg.AdvertisePeerURL, cfg.AdvertiseClientURL = translate(t, cfg.PeerURL, source), translate(t, cfg.ClientURL, source)
+		cfg.Join, join = join, cfg.AdvertiseClientURL
+		members = append(members, quorumtest.Start(t, cfg))
+		quorumtest.WaitReady(t, members...)
+	}
+
+	cfg := withCertificate(t, ca, quorumtest.Config(t, "new"))
+	cfg.Join = join
+	joining, awaited := startWaiting(t, cfg)
+	const command = "'lockkeeper cert create DIR --member new=127.0.0.1,127.0.0.3,127.0.0.4'"
+	for !strings.Contains(awaited[0].Problem, command) {
+		last := awaited
+		if awaited = <-joining.awaited; awaited == nil {
+			t.Fatalf("the member reported %+v; want the command %s", last, command)
+		}
+	}
+	joining.stop(t)
+	if list := members[1].Members(); len(list) != 2 {
+		t.Errorf("the cluster has the members %+v; want no learner", list)
+	}
+
+	quorumtest.WaitReady(t, quorumtest.Start(t, withCertificate(t, ca, cfg, sources...)))
+}
+
+// withCertificate returns cfg with TLS, and a certificate for 127.0.0.1 and the given addresses.
+func withCertificate(t *testing.T, ca *certtest.CA, cfg quorum.Config, addresses ...string) quorum.Config {
+	t.Helper()
+	dir := t.TempDir()
+	files := quorum.TLS{CertFile: filepath.Join(dir, "cert"), KeyFile: filepath.Join(dir, "key"), CAFile: filepath.Join(dir, "ca")}
+	cert, key := ca.Issue(t, cfg.Name, func(c *x509.Certificate) {
+		c.DNSNames, c.IPAddresses = nil, []net.IP{net.IPv4(127, 0, 0, 1)}
+		for _, address := range addresses {
+			c.IPAddresses = append(c.IPAddresses, net.ParseIP(address))
+		}
+	})
+	certtest.Write(t, files.CertFile, cert)
+	certtest.Write(t, files.KeyFile, key)
+	certtest.Write(t, files.CAFile, ca.PEM())
+	cfg.PeerTLS, cfg.ClientTLS = files, files
+	cfg.PeerURL, cfg.ClientURL = strings.Replace(cfg.PeerURL, "http:", "https:", 1), strings.Replace(cfg.ClientURL, "http:", "https:", 1)
+	return cfg
+}
+
+// translate returns a URL whose connections arrive at the URL target from the address source, as through NAT.
+func translate(t *testing.T, target, source string) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var wg sync.WaitGroup
+	t.Cleanup(func() {
+		l.Close()
+		wg.Wait()
+	})
+	pass := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from)
+		to.Close()
+	}
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(source)}}
+	wg.Go(func() {
+		for {
+			in, err := l.Accept()
+			if err != nil {
+				return
+			}
+			out, err := dialer.Dial("tcp", strings.TrimPrefix(target, "https://"))
+			if err != nil {
+				in.Close()
+				continue
+			}
+			wg.Go(func() { pass(in, out) })
+			wg.Go(func() { pass(out, in) })
+		}
+	})
+	return "https://" + l.Addr().String()
+}
