@@ -58,6 +58,7 @@ type overloadResult struct {
 	errors        failures  // of the flood
 	bystanders    []outcome // of each bystander in each round
 	lostInCluster []int     // by round
+	leaderChanges float64   // in all rounds
 }
 
 // overload floods a cluster with far more requests than it can serve at once. It measures what that costs the
@@ -84,6 +85,10 @@ func (b *bench) overloadRound(ctx context.Context, c overloadCase, r *overloadRe
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.close()) }()
+	leaders, err := readMetrics(ctx, at[0].HTTP, leadersMetric)
+	if err != nil {
+		return err
+	}
 	peak, err := b.measurePeak(ctx, c.protocol, cluster, at)
 	if err != nil {
 		return err
@@ -105,8 +110,19 @@ func (b *bench) overloadRound(ctx context.Context, c overloadCase, r *overloadRe
 	outcomes, lost, err := others.finish(ctx)
 	r.peak.rounds, r.flood.rounds = append(r.peak.rounds, peak), append(r.flood.rounds, flood)
 	r.connections, r.bystanders, r.lostInCluster = f.connections, append(r.bystanders, outcomes...), append(r.lostInCluster, lost)
-	return errors.Join(err, stopProfiles())
+	if err := errors.Join(err, stopProfiles()); err != nil {
+		return err
+	}
+	leadersAfter, err := readMetrics(ctx, at[0].HTTP, leadersMetric)
+	if err != nil {
+		return err
+	}
+	r.leaderChanges += leadersAfter[0] - leaders[0]
+	return nil
 }
+
+// leadersMetric counts the leaders that a member has known.
+const leadersMetric = "etcd_server_leader_changes_seen_total"
 
 // startOverloadCluster starts members with the default limits. Only ZooKeeper's minimum session timeout is lower, so
 // that all bystanders have the same TTL.
@@ -158,6 +174,7 @@ func (b *bench) reportOverload(c overloadCase, r *overloadResult) {
 		name, floodClients, formatNumber(float64(b.scaleOps(floodWorkers, 1))), formatNumber(float64(r.connections))))
 	b.out.addResults(&r.peak, &r.flood)
 	b.out.note("errors of the flood: %v", &r.errors)
+	b.out.note("changes of leader: %.0f", r.leaderChanges)
 	var rows []string
 	var lost, lostInCluster int
 	var p99 time.Duration
