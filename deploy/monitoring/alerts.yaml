@@ -99,6 +99,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects new connections because --max-conns is reached. Find the clients that open too many."
           runbook: docs/runbook.md#lockkeeperconnectionsrefused
+      - alert: LockkeeperLogDropped
+        expr: increase(lockkeeper_server_log_dropped_total{job="lockkeeper"}[10m]) > 0 or increase(lockkeeper_access_audit_dropped_total{job="lockkeeper"}[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} drops lines of its log or audit log. Repair the program or the disk that takes them."
+          runbook: docs/runbook.md#lockkeeperlogdropped
       - alert: LockkeeperCertificateExpires
         expr: lockkeeper_server_certificate_file_expires_seconds{job="lockkeeper"} < lockkeeper_server_certificate_file_warning_seconds{job="lockkeeper"}
         labels:

@@ -152,6 +152,25 @@ tests:
               runbook: docs/runbook.md#lockkeepermemberstalled
   - interval: 1m
     input_series:
+      - series: 'lockkeeper_server_log_dropped_total{job="lockkeeper",instance="a"}'
+        values: '0x20'
+      - series: 'lockkeeper_access_audit_dropped_total{job="lockkeeper",instance="a"}'
+        values: '0x5 7x15'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: LockkeeperLogDropped
+      - eval_time: 8m
+        alertname: LockkeeperLogDropped
+        exp_alerts:
+          - exp_labels:
+              job: lockkeeper
+              instance: a
+              severity: warning
+            exp_annotations:
+              summary: "a drops lines of its log or audit log. Repair the program or the disk that takes them."
+              runbook: docs/runbook.md#lockkeeperlogdropped
+  - interval: 1m
+    input_series:
       - series: 'lockkeeper_store_lag_revisions{job="lockkeeper",instance="a"}'
         values: '10x2 6000x20'
     alert_rule_test:
