@@ -23,7 +23,7 @@ import (
 const (
 	followerTimeout  = time.Second           // the first round waits this much longer for the followers' hashes than for its own
 	minComparePause  = 20 * time.Millisecond // between two rounds; it doubles up to compareTimeout
-	unconfirmedAfter = 5 * time.Second       // CompareData logs its failed rounds after this time
+	unconfirmedAfter = 5 * time.Second       // CompareData logs its failed rounds after this time; see also mayShareData
 	giveWayInterval  = 2 * time.Second       // see giveWayLoop
 )
 
@@ -57,14 +57,18 @@ func (m *Member) CompareData(ctx context.Context) error {
 			return cause
 		}
 		if time.Since(start) > unconfirmedAfter && ctx.Err() == nil {
-			m.log.Error("no other member confirms this member's data; start all members, and if this message continues, "+
-				"run 'lockkeeper member remove' for this one and serve with an empty --data-dir", "err", err)
+			m.logUnconfirmed(err)
 		}
 		if !clock.Sleep(ctx, pause) {
 			return fmt.Errorf("compare the data: %w: %w", err, context.Cause(ctx))
 		}
 	}
 	return nil
+}
+
+func (m *Member) logUnconfirmed(err error) {
+	m.log.Error("no other member confirms this member's data; start all members, and if this message continues, "+
+		"run 'lockkeeper member remove' for this one and serve with an empty --data-dir", "err", err)
 }
 
 // compareOnce is one round of CompareData. Without askLeader, it does not delay the cluster's writes.
@@ -164,6 +168,25 @@ func (m *Member) checkComplete(ctx context.Context, revision int64) error {
 	return nil
 }
 
+// awaitFirstEntry waits until etcd has applied the entry that it proposes at its start, and returns false if Close begins
+// first. A member that skips entries can wait for ever, so it logs the remedy.
+func (m *Member) awaitFirstEntry() bool {
+	for {
+		select {
+		case <-m.server.ReadyNotify():
+			return true
+		case <-m.ctx.Done():
+			return false
+		case <-time.After(unconfirmedAfter):
+		}
+		ctx, cancel := context.WithTimeout(m.ctx, m.cfg.Election)
+		if err := m.checkComplete(ctx, 0); errors.Is(err, errSkippedWrite) {
+			m.logUnconfirmed(err)
+		}
+		cancel()
+	}
+}
+
 // compareAtStart is CompareData, unless the data directory contains trustFile, which it removes.
 func (m *Member) compareAtStart() error {
 	if os.Remove(filepath.Join(m.cfg.DataDir, trustFile)) == nil {
@@ -171,6 +194,53 @@ func (m *Member) compareAtStart() error {
 		return nil
 	}
 	return m.CompareData(m.ctx)
+}
+
+// mayShareData returns nil if this member may send its database to a member that is far behind. A copy of damaged data
+// would confirm the original, so the member must be ready.
+//
+// But it cannot become ready if the cluster has no quorum without the receiver. If that is so after unconfirmedAfter,
+// it is enough that no other hash is as frequent as its own among the members that answer.
+func (m *Member) mayShareData() error {
+	select {
+	case <-m.ready:
+		return m.Err()
+	case <-m.ctx.Done():
+	case <-time.After(unconfirmedAfter):
+	}
+	if err := m.beginCall(); err != nil {
+		return err
+	}
+	defer m.endCall()
+	if !m.IsLeader() || m.hasQuorum() {
+		return errUnconfirmed
+	}
+	if _, err := os.Stat(filepath.Join(m.cfg.DataDir, trustFile)); err == nil {
+		return nil
+	}
+	own, _, err := m.server.KV().HashStorage().HashByRev(m.Revision())
+	if err != nil {
+		return err
+	}
+	others, err := m.fetchHashes(own)
+	if err != nil {
+		return err
+	}
+	count := map[uint32]int{own.Hash: 1}
+	for _, hash := range others {
+		count[hash]++
+	}
+	if m.evaluateHashes(own, others) || !mostFrequent(own.Hash, count) {
+		return errUnconfirmed
+	}
+	return context.Cause(m.ctx) // Close makes fetchHashes omit members
+}
+
+// hasQuorum reports whether a read index succeeds within an election timeout. It needs a commit in the leader's term.
+func (m *Member) hasQuorum() bool {
+	ctx, cancel := context.WithTimeout(m.ctx, m.cfg.Election)
+	defer cancel()
+	return m.ReadIndex(ctx) == nil
 }
 
 // giveWayLoop transfers leadership whenever this member has led for a while without being ready. Raft elects a member

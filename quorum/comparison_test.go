@@ -1,12 +1,17 @@
 package quorum_test
 
 import (
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -97,5 +102,52 @@ func TestCompareDataFindsDamageInARunningMember(t *testing.T) {
 	}
 	if err := members[2].CompareData(t.Context()); !errors.Is(err, quorum.ErrDataDiffers) {
 		t.Errorf("CompareData at the damaged member = %v; want ErrDataDiffers", err)
+	}
+}
+
+func TestClusterStartsWithOnlyAMajority(t *testing.T) {
+	t.Parallel()
+	for _, n := range []int{1, 3, 5} {
+		t.Run(fmt.Sprint(n, " members"), func(t *testing.T) {
+			t.Parallel()
+			configs := quorumtest.Configs(t, n)
+			members := quorumtest.StartAll(t, configs...)
+			quorumtest.WaitReady(t, members...)
+			revision := put(t, members[0], "a", "1")
+			closeMembers(t, members...)
+			members = quorumtest.StartAll(t, configs[:n/2+1]...)
+			quorumtest.WaitReady(t, members...)
+			for _, m := range members {
+				if m.Revision() != revision {
+					t.Errorf("%s has revision %d; want %d", m.Name(), m.Revision(), revision)
+				}
+			}
+		})
+	}
+}
+
+// The index of the last applied entry is damaged. The member's hash is right, but etcd skips all new entries.
+func TestMemberThatSkipsEntriesDoesNotBecomeReady(t *testing.T) {
+	t.Parallel()
+	configs := quorumtest.Configs(t, 3)
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	closeMembers(t, members[2])
+	db, err := bbolt.Open(filepath.Join(configs[2].DataDir, "member", "snap", "db"), 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = db.Update(func(tx *bbolt.Tx) error {
+		return tx.Bucket(schema.Meta.Name()).Put(schema.MetaConsistentIndexKeyName, binary.BigEndian.AppendUint64(nil, 1<<20))
+	})
+	if err := errors.Join(err, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	var log quorumtest.LogBuffer
+	configs[2].Logger = slog.New(slog.NewTextHandler(&log, nil))
+	bad := quorumtest.Start(t, configs[2])
+	quorumtest.Eventually(t, "the member logs the reason", func() bool { return strings.Contains(log.String(), "skipped entries of the log") })
+	if bad.Status().Ready {
+		t.Error("the damaged member is ready")
 	}
 }

@@ -23,9 +23,7 @@ func (m *Member) Ready() <-chan struct{} { return m.ready }
 // becomeReady closes m.ready once the member is a voter and has caught up. A learner promotes itself.
 func (m *Member) becomeReady() {
 	m.campaignIfOnlyVoter()
-	select {
-	case <-m.server.ReadyNotify():
-	case <-m.ctx.Done():
+	if !m.awaitFirstEntry() {
 		return
 	}
 	for {

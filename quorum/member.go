@@ -132,6 +132,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 		m.cancel(err)
 		return nil, fmt.Errorf("start member %q: %w", r.Name, err)
 	}
+	m.superviseTransfers() // at once: an election takes longer
 	if err := r.syncMemberDir(r.DataDir); err != nil {
 		return nil, errors.Join(fmt.Errorf("sync the data directory: %w", err), m.Close(ctx))
 	}

@@ -1,0 +1,156 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/etcdserver"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
+)
+
+// The leader sends its database to a member that is too far behind for raft's log. During such a transfer it keeps all new
+// entries in memory, and its database reuses no pages. Etcd sets no time limit, and sends whatever data it has.
+
+const (
+	stallElections = 10       // election timeouts without progress after which a transfer ends
+	pauseElections = 2        // election timeouts before the next transfer; etcd shortens its log only while none runs
+	slowDiskRate   = 10 << 20 // bytes per second that the receiver may need to sync the database before it answers
+)
+
+var (
+	errTransferStalled = errors.New("the transfer made no progress")
+	errTransferPaused  = errors.New("the last transfer to this member has just failed")
+)
+
+// A databaseSender makes the HTTP requests with which etcd sends the database. After an error, raft tries again when the
+// receiver next answers a heartbeat.
+type databaseSender struct {
+	member    *Member
+	transport http.RoundTripper
+
+	mu     sync.Mutex
+	failed map[string]time.Time // the end of the last failed transfer, by the receiver's address
+}
+
+// superviseTransfers passes etcd's transfers of the database through a databaseSender.
+func (m *Member) superviseTransfers() {
+	transport := pipelineTransport(m.server)
+	if transport == nil {
+		m.log.Error("cannot supervise transfers of the database; build with the version of etcd in Lockkeeper's go.mod")
+		return
+	}
+	direct := transport.Clone()
+	direct.DisableKeepAlives = true
+	sender := &databaseSender{member: m, transport: direct, failed: map[string]time.Time{}}
+	transport.RegisterProtocol("http", sender)
+	transport.RegisterProtocol("https", sender)
+}
+
+// pipelineTransport returns the transport with which server sends its database, or nil if etcd's fields have changed. Etcd
+// has no accessor for it. The fields are set before the server starts, and never again.
+func pipelineTransport(server *etcdserver.EtcdServer) *http.Transport {
+	v := reflect.ValueOf(server)
+	for _, field := range []string{"r", "transport", "pipelineRt"} {
+		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+			return nil
+		}
+		if v = v.FieldByName(field); v.Kind() == reflect.Interface {
+			v = v.Elem()
+		}
+	}
+	if !v.IsValid() || v.Type() != reflect.TypeFor[*http.Transport]() {
+		return nil
+	}
+	return (*http.Transport)(v.UnsafePointer())
+}
+
+// RoundTrip implements http.RoundTripper. It leaves all other requests to etcd's transport.
+func (s *databaseSender) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Path != rafthttp.RaftSnapshotPrefix {
+		return nil, http.ErrSkipAltProtocol
+	}
+	if s.paused(req.URL.Host) {
+		return nil, errors.Join(errTransferPaused, req.Body.Close())
+	}
+	if err := s.member.mayShareData(); err != nil {
+		s.fail(req, "not sending the database before other members have confirmed it", err)
+		return nil, errors.Join(err, req.Body.Close())
+	}
+	// The receiver's etcd counts the database as applied only with the next entry. Until then it may reject its own
+	// proposals, and never start. An idle cluster writes no entry.
+	s.member.padding.add(entryBytes)
+	resp, err := s.send(req)
+	const failed = "cannot send the database to a member; if this repeats, check that member's process, disk and network, or stop it"
+	switch {
+	case err != nil:
+		s.fail(req, failed, err)
+	case resp.StatusCode != http.StatusNoContent:
+		s.fail(req, failed, fmt.Errorf("the member answered %s", resp.Status))
+	}
+	return resp, err
+}
+
+// send makes the request, and ends it if it stalls.
+func (s *databaseSender) send(req *http.Request) (*http.Response, error) {
+	limit := max(stallElections*s.member.cfg.Election, rafthttp.DefaultConnWriteTimeout)
+	ctx, cancel := context.WithCancelCause(req.Context()) // etcd cancels the parent after it has read the response
+	timer := time.AfterFunc(limit, func() { cancel(fmt.Errorf("%w for %v", errTransferStalled, limit)) })
+	defer timer.Stop()
+	req = req.WithContext(ctx)
+	req.Body = &progressReader{ReadCloser: req.Body, timer: timer, limit: limit}
+	return s.transport.RoundTrip(req)
+}
+
+func (s *databaseSender) paused(address string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.failed[address]) < pauseElections*s.member.cfg.Election
+}
+
+// fail logs a failed transfer and begins the pause, unless etcd or the member has ended the transfer.
+func (s *databaseSender) fail(req *http.Request, message string, err error) {
+	if req.Context().Err() != nil || s.member.ctx.Err() != nil {
+		return
+	}
+	s.member.log.Warn(message, "receiver", s.member.labelAt(req.URL), "err", err)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failed[req.URL.Host] = time.Now()
+}
+
+// labelAt returns the label of the member whose peer listener serves u, or else u's address.
+func (m *Member) labelAt(u *url.URL) string {
+	for _, info := range m.Members() {
+		if slices.Contains(info.PeerURLs, u.Scheme+"://"+u.Host) {
+			return info.label()
+		}
+	}
+	return u.Host
+}
+
+// A progressReader restarts a timer after each read. The transport reads only when the connection has taken the earlier bytes.
+type progressReader struct {
+	io.ReadCloser
+	timer *time.Timer
+	limit time.Duration
+	bytes int64 // read so far
+}
+
+func (r *progressReader) Read(p []byte) (int, error) {
+	n, err := r.ReadCloser.Read(p)
+	r.bytes += int64(n)
+	limit := r.limit
+	if errors.Is(err, io.EOF) {
+		limit += time.Duration(r.bytes/slowDiskRate) * time.Second
+	}
+	r.timer.Reset(limit)
+	return n, err
+}
