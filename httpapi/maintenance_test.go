@@ -2,9 +2,12 @@ package httpapi
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
 // A fakeMaintenance returns fixed results.
@@ -37,6 +40,10 @@ func TestMaintenanceRoutes(t *testing.T) {
 	wantProblem(t, do(t, a, http.MethodGet, "/v1/diagnosis", ""), http.StatusTooManyRequests, "too_many_requests")
 
 	b := newFixture()
+	b.maintenance.fail = fmt.Errorf("no other member took over: %w", quorum.ErrCannotLead)
+	wantProblem(t, do(t, b.start(t), http.MethodPost, "/v1/defrag", ""), http.StatusConflict, "cannot_lead")
+
+	b = newFixture()
 	b.Maintenance = nil
 	a = b.start(t)
 	wantProblem(t, do(t, a, http.MethodPost, "/v1/defrag", ""), http.StatusNotFound, "unknown_route")

@@ -3,14 +3,17 @@ package quorum_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
@@ -148,6 +151,31 @@ func TestLeaderHandsOverBeforeADefrag(t *testing.T) {
 	others := slices.DeleteFunc(members, func(m *quorum.Member) bool { return m == leader })
 	put(t, quorumtest.WaitLeader(t, others...), "a", "1")
 	finishDefrag()
+}
+
+// The followers vote, but advertise a client address at which nothing listens. So no successor answers the leader.
+func TestLeaderThatCannotHandOverIsNotDefragmented(t *testing.T) {
+	t.Parallel()
+	var log quorumtest.LogBuffer
+	configs := quorumtest.Configs(t, 3)
+	for i, port := range freeport.Ports(t, len(configs)) {
+		configs[i].AdvertiseClientURL = fmt.Sprintf("http://127.0.0.1:%d", port)
+		configs[i].Logger = slog.New(slog.NewTextHandler(&log, nil))
+		configs[i].Heartbeat, configs[i].Election = 200*time.Millisecond, 3*time.Second // the leader must stay
+	}
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	leader := quorumtest.WaitLeader(t, members...)
+	if _, _, err := leader.Defrag(t.Context()); !errors.Is(err, quorum.ErrCannotLead) {
+		t.Errorf("Defrag = %v; want ErrCannotLead", err)
+	}
+	if strings.Contains(log.String(), "database was defragmented") {
+		t.Error("the leader has defragmented its database")
+	}
+	put(t, leader, "a", "the cluster still commits")
+	if _, err := leader.Snapshot(t.Context(), io.Discard); err != nil {
+		t.Errorf("Snapshot after the rejected Defrag = %v", err)
+	}
 }
 
 // TestDefragOnOneProcessor lets etcd end replaced read transactions late. Defrag must not take them for a snapshot.

@@ -1,18 +1,25 @@
 package store_test
 
 import (
+	"log/slog"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // The leader's tree loses a znode, so the leader creates it again. That change does not fit the trees of the others.
 func TestChangeThatDoesNotFitLeavesTheMajorityServing(t *testing.T) {
 	t.Parallel()
-	members := membertest.Start(t, 3, func(c *membertest.Config) { c.Store.CheckpointEvery = time.Hour })
+	var log quorumtest.LogBuffer
+	members := membertest.Start(t, 3, func(c *membertest.Config) {
+		c.Store.CheckpointEvery, c.Store.Logger = time.Hour, slog.New(slog.NewTextHandler(&log, nil))
+	})
 	mustDo(t, members[0], create("/a"))
 	mustDo(t, members[0], set("/a", "first"))
 	membertest.CheckSameTrees(t, members...)
@@ -35,6 +42,9 @@ func TestChangeThatDoesNotFitLeavesTheMajorityServing(t *testing.T) {
 		quorumtest.Eventually(t, "the follower loads its tree again", func() bool { return m.Reloads() > 0 })
 	}
 	quorumtest.Eventually(t, "another member leads", func() bool { return !leader.IsLeader() })
+	if !strings.Contains(log.String(), "skipped a change that does not fit the tree") {
+		t.Errorf("no member has logged the skipped change:\n%s", log.String())
+	}
 	sound[0].Restart()
 	for _, m := range sound {
 		awaitServing(t, m)
@@ -45,4 +55,72 @@ func TestChangeThatDoesNotFitLeavesTheMajorityServing(t *testing.T) {
 	bad.Restart()
 	awaitServing(t, bad)
 	membertest.CheckSameTrees(t, members...)
+}
+
+// No other member can confirm the log of the only voter, so the change may as well be damage.
+func TestOnlyVoterDoesNotSkipAChangeThatDoesNotFit(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t, func(c *membertest.Config) { c.Store.CheckpointEvery = time.Hour })
+	mustDo(t, m, create("/a"))
+	m.Store.Watches(func(tree *znode.Tree, _ *znode.Watches, _ int64) {
+		tree.Apply(&znode.Change{Kind: znode.Deleted, Path: "/a"})
+	})
+	mustDo(t, m, create("/a"))
+	next := store.New(store.Config{})
+	err := next.Open(t.Context(), store.OpenConfig{Quorum: m.Quorum})
+	if err == nil {
+		next.Close()
+	}
+	if err == nil || !strings.Contains(err.Error(), "/a") {
+		t.Errorf("Open = %v; want an error that names the znode", err)
+	}
+}
+
+// A member loads its tree without a quorum. Then the others return and write, and the member compares its data.
+func TestTreeIsLoadedAgainIfTheComparisonMissesItsKeys(t *testing.T) {
+	t.Parallel()
+	for name, compacts := range map[string]bool{"after a checkpoint and a compaction": true, "not after mere writes": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			members := membertest.Start(t, 3, func(c *membertest.Config) {
+				if compacts {
+					c.Quorum.CompactEvery, c.Quorum.KeepRevisions = 20*time.Millisecond, 1
+				}
+			})
+			late, others := members[0], members[1:]
+			mustDo(t, late, create("/a"))
+			late.Close()
+			membertest.WaitLeader(t, others...)
+			awaitServing(t, others[0])
+			mustDo(t, others[0], set("/a", "a longer log")) // so that late cannot win the election
+			membertest.CheckSameTrees(t, others...)
+			for _, m := range others {
+				m.Close()
+			}
+			var loads atomic.Int64
+			afterLoad := func() {
+				if loads.Add(1) > 1 {
+					return
+				}
+				membertest.RestartAll(t, others)
+				out := mustDo(t, others[0], set("/a", "new"))
+				mustDo(t, others[0], create("/b"))
+				quorumtest.Eventually(t, "the member has the writes", func() bool {
+					return late.Quorum.Revision() > out.Revision && (!compacts || late.Quorum.CompactedRevision() >= out.Revision)
+				})
+			}
+			late.Restart(func(c *membertest.Config) {
+				c.Quorum.Election = 50 * time.Second // so that the other members win all elections
+				c.Observers = []store.Observer{onRebuilt(afterLoad)}
+			})
+			awaitServing(t, late)
+			membertest.CheckSameTrees(t, members...)
+			if n := loads.Load(); (n > 1) != compacts {
+				t.Errorf("the member has loaded its tree %d times", n)
+			}
+			if n := late.Reloads(); n != 0 {
+				t.Errorf("the member has replaced a tree that it trusted %d times", n)
+			}
+		})
+	}
 }
