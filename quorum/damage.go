@@ -82,7 +82,7 @@ func readLog(dir string) (log logSummary, err error) {
 	if err != nil {
 		return log, err
 	}
-	defer w.Close()
+	defer func() { _ = w.Close() }() // it was only read
 	_, _, entries, err := w.ReadAll()
 	return logSummary{snapshot.GetIndex(), snapshot.GetIndex() + uint64(len(entries))}, err
 }

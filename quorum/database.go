@@ -67,7 +67,7 @@ func checkDatabase(path string) (summary databaseSummary, err error) {
 		if err != nil {
 			return err
 		}
-		defer file.Close()
+		defer func() { _ = file.Close() }() // it was only read
 		if err := damage.CheckPages(file, tx.Size(), tx.DB().Info().PageSize, uint64(tx.Cursor().Bucket().Root())); err != nil {
 			return err
 		}
@@ -161,15 +161,24 @@ const (
 	sealFormat = "commit %d index %d checksum %x %x\n"
 )
 
-// writeSeal must be called after etcd has closed the database.
-func (r *resolvedConfig) writeSeal() {
-	err := viewDatabase(r.databasePath(), func(tx *bbolt.Tx) error {
+// writeSeal must be called after etcd has closed the database. A seal also says that the log has all entries of the
+// database. That is certain only if the member has been ready and has not failed.
+func (m *Member) writeSeal() {
+	select {
+	case <-m.ready:
+	default:
+		return
+	}
+	if m.Err() != nil {
+		return
+	}
+	err := viewDatabase(m.cfg.databasePath(), func(tx *bbolt.Tx) error {
 		db := summarize(tx)
 		text := fmt.Appendf(nil, sealFormat, db.commit, db.index, db.checksum, db.checksum)
-		return os.WriteFile(filepath.Join(r.DataDir, memberDir, sealFile), text, 0o600)
+		return os.WriteFile(filepath.Join(m.cfg.DataDir, memberDir, sealFile), text, 0o600)
 	})
 	if err != nil {
-		r.Logger.Debug("cannot save the checksum of the database", "err", err)
+		m.log.Debug("cannot save the checksum of the database", "err", err)
 	}
 }
 

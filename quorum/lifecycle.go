@@ -204,9 +204,7 @@ func (m *Member) close(ctx context.Context) error {
 		}
 		m.server.HardStop() // before etcd's Close, which never returns if a listener has not served yet
 		m.etcd.Close()
-		if m.exit.cause() == nil {
-			m.cfg.writeSeal()
-		}
+		m.writeSeal()
 		m.cleanup()
 	}()
 	defer m.exit.setCause(nil)

@@ -149,7 +149,8 @@ func (s *damageScene) checkHolds(t *testing.T, m *clustertest.Member, after stri
 	defer cancel()
 	for name, hold := range s.holds {
 		q, err := client.Queue(ctx, name)
-		if err != nil || q.Holder == nil || q.Holder.Token != hold.Token || q.Holder.Owner != name || q.Holder.Session != hold.Session || q.Contenders != 1 {
+		h := q.Holder
+		if err != nil || h == nil || h.Token != hold.Token || h.Owner != name || h.Session != hold.Session || q.Contenders != 1 {
 			t.Fatalf("after %s, %s shows the holder %+v of %s, %v; want only %v", after, m.Name, q.Holder, name, err, hold)
 		}
 	}
@@ -160,8 +161,9 @@ func (s *damageScene) write(t *testing.T, count, size int) {
 	t.Helper()
 	client := s.Client(clustertest.ClientOptions{})
 	defer client.Close()
+	body := map[string]any{"x": strings.Repeat("x", size)}
 	for range count {
-		if err := client.Do(t.Context(), http.MethodPut, "/v1/data/filler", map[string]any{"x": strings.Repeat("x", size)}, 0, &struct{}{}); err != nil {
+		if err := client.Do(t.Context(), http.MethodPut, "/v1/data/filler", body, 0, &struct{}{}); err != nil {
 			t.Fatal(err)
 		}
 	}
