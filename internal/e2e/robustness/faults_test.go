@@ -96,7 +96,11 @@ func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()
 		s.moveLeader(t, m) // so that it has lines to log
 		return unblock
 	case frozenDisk:
-		return clustertest.FreezeDisk(t, m.DataDir)
+		thaw := clustertest.FreezeDisk(t, m.DataDir)
+		return func() {
+			s.checkStallIsReported(t, m)
+			thaw()
+		}
 	case pauseTransfer:
 		s.pauseTransfer(t, m, namespace)
 		return func() { m.Resume(t) }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -60,6 +61,21 @@ func (s *suite) flipBit(t *testing.T, m *clustertest.Member, seed uint64) {
 	s.remove(t, m)
 	s.logChecked[m] = len(m.Log(t))
 	m.Restart(t)
+}
+
+// checkStallIsReported checks that the probes and "lockkeeper doctor" name a member whose disk has long been frozen.
+func (s *suite) checkStallIsReported(t *testing.T, m *clustertest.Member) {
+	t.Helper()
+	if r, err := s.cluster.Readiness(t.Context(), m); err != nil || r.Reason != "stalled" {
+		s.report.violation(t, "/readyz of the frozen %s = %+v, %v; want the reason stalled", m.Name, r, err)
+	}
+	if stalled := s.cluster.Metric(t, m, "lockkeeper_server_stalled"); stalled != 1 {
+		s.report.violation(t, "lockkeeper_server_stalled of the frozen %s = %v; want 1", m.Name, stalled)
+	}
+	finding := regexp.MustCompile(`"check":\s*"progress",\s*"member":\s*"` + m.Name + `"`)
+	if doctor := s.cluster.Run(t, "doctor", "--json"); !finding.MatchString(doctor.Out) {
+		s.report.violation(t, "doctor does not name the frozen %s: %s%s", m.Name, doctor.Out, doctor.Err)
+	}
 }
 
 // transferLag is a number of raft entries after which a follower needs the leader's database. The leader keeps 2,000
