@@ -7,7 +7,7 @@ import "sync"
 // all members. The same holds for the entries since the last snapshot, which a member reads at its start.
 
 // entryBytes is the size of a transaction for which a member proposes one empty transaction. It limits raft's log in
-// memory to about 130 MiB. Batches of locks are usually smaller.
+// memory to about 130 MiB, except during a transfer of the database. Batches of locks are usually smaller.
 const entryBytes = 64 << 10
 
 // emptyTxn passes through raft, but creates no revision, because its key does not exist.
