@@ -252,3 +252,18 @@ func TestMemberFarBehindAnIdleClusterBecomesReady(t *testing.T) {
 	c.configs[2].Logger = nil // a failure would log without a pause
 	quorumtest.WaitReady(t, c.startLast(t))
 }
+
+func TestNewMemberReceivesTheDatabaseOverTLS(t *testing.T) {
+	t.Parallel()
+	files := certificate(t)
+	configs := []quorum.Config{quorumtest.Config(t, "m1"), quorumtest.Config(t, "m2")}
+	for i := range configs {
+		configs[i].PeerTLS = files
+		configs[i].PeerURL = strings.Replace(configs[i].PeerURL, "http:", "https:", 1)
+	}
+	c := &laggingCluster{configs: configs, members: []*quorum.Member{quorumtest.Start(t, configs[0])}}
+	quorumtest.WaitReady(t, c.members...)
+	c.replaceRaftLog(t)
+	configs[1].Join = configs[0].ClientURL
+	quorumtest.WaitReady(t, c.startLast(t))
+}
