@@ -27,6 +27,7 @@ const (
 	joinService   = "lockkeeper.Join"
 	joinMethod    = "Add"
 	membersMethod = "Members" // returns a joinReply and adds no member; its request is empty
+	goodbyeMethod = "Goodbye" // announces that the member with the request's name stops
 )
 
 // A joinRequest asks a member to add the sender to its cluster. Members of older versions send and read
@@ -58,6 +59,7 @@ var joinDesc = grpc.ServiceDesc{
 	Methods: []grpc.MethodDesc{
 		joinHandler(joinMethod, (*Member).handleJoin),
 		joinHandler(membersMethod, (*Member).handleMembers),
+		joinHandler(goodbyeMethod, (*Member).handleGoodbye),
 	},
 }
 

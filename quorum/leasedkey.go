@@ -64,7 +64,9 @@ func (m *Member) KeepKey(ctx context.Context, key string, value *KeptValue, ttl 
 	for {
 		next := interval
 		if err := k.renew(ctx); err != nil && ctx.Err() == nil {
-			m.log.Warn("cannot keep a leased key alive", "key", key, "err", err)
+			if !m.exit.settling() {
+				m.log.Warn("cannot keep a leased key alive", "key", key, "err", err)
+			}
 			next = retryInterval
 		}
 		select {

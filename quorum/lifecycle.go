@@ -94,6 +94,8 @@ type exitState struct {
 
 	removed atomic.Bool // etcd has logged that the cluster removed the member
 	closing atomic.Bool // etcd is being closed, so its warnings are expected
+
+	changed atomic.Pointer[time.Time] // the last call of expectChanges
 }
 
 func newExitState() *exitState { return &exitState{done: make(chan struct{})} }
@@ -131,6 +133,10 @@ func (m *Member) watchExit() {
 		return
 	}
 	m.exit.setCause(err)
+	if errors.Is(m.exit.cause(), ErrRemoved) {
+		m.log.Info("the cluster has removed this member")
+		return
+	}
 	m.log.Error("member stopped", "err", m.exit.cause())
 }
 
@@ -198,6 +204,7 @@ func (m *Member) close(ctx context.Context) error {
 		m.tasks.Wait()
 		m.calls.Wait()
 		m.transferBeforeClose(ctx)
+		m.sayGoodbye(ctx)
 		m.exit.closing.Store(true)
 		for _, s := range servers {
 			s.Stop() // etcd would wait for open streams until its request timeout
@@ -222,7 +229,7 @@ func (m *Member) transferBeforeClose(ctx context.Context) {
 		return
 	}
 	if err := m.TransferLeadership(ctx); err != nil && !errors.Is(err, ErrNoOtherVoter) {
-		m.log.Warn("cannot transfer leadership before closing", "err", err)
+		m.log.Info("cannot transfer leadership before closing", "err", err) // the others may be stopping, too
 	}
 }
 

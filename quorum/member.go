@@ -72,6 +72,7 @@ type Member struct {
 	grpcServers []*grpc.Server
 
 	written    writtenBytes // by this member, for compact
+	roster     roster       // see presenceLoop
 	padding    padding      // that this member still has to propose
 	defragLock defragLock   // prevents defragmentation and snapshots at the same time
 
@@ -128,6 +129,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 
 	m := &Member{cfg: r, log: r.Logger, exit: newExitState(), record: rec, ready: make(chan struct{}), padding: make(padding, catchUpEntries)}
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
+	m.exit.expectChanges()
 	if err := m.startEtcd(ctx, mode); err != nil {
 		m.cancel(err)
 		return nil, fmt.Errorf("start member %q: %w", r.Name, err)
@@ -139,6 +141,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	m.tasks.Go(m.becomeReady)
 	m.tasks.Go(m.giveWayLoop)
 	m.tasks.Go(m.watchExit)
+	m.tasks.Go(m.presenceLoop)
 	m.tasks.Go(m.compactLoop)
 	m.tasks.Go(m.padLoop)
 	m.tasks.Go(m.purgeLoop)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -46,6 +47,23 @@ func sendToPeer(transport *http.Transport, req *http.Request) (*http.Response, e
 		return nil, err // a TLS alert has its own reason
 	}
 	return nil, &hangUpError{source: ipOf(source), err: err}
+}
+
+// pingPeer returns nil if the peer listener at address answers a request. Its error may be a [*hangUpError].
+func pingPeer(ctx context.Context, transport *http.Transport, address string) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, foundingTimeout, errors.New("no answer in time"))
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address+"/version", nil)
+	if err != nil {
+		return err
+	}
+	resp, err := sendToPeer(transport, req)
+	if err != nil {
+		return err
+	}
+	_, _ = io.CopyN(io.Discard, resp.Body, maxFoundingBytes) // so that the connection is used again
+	_ = resp.Body.Close()
+	return nil
 }
 
 func ipOf(address net.Addr) string {
@@ -127,15 +145,8 @@ func (r *resolvedConfig) checkPeers(ctx context.Context, address *url.URL) error
 // checkPeer sends a request to the peer listener of m. A [*hangUpError] has the source address as m sees it, which differs
 // behind NAT, unless m's version does not report it.
 func (r *resolvedConfig) checkPeer(ctx context.Context, transport *http.Transport, m joinMember) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, foundingTimeout, errors.New("no answer in time"))
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.PeerURLs[0]+"/version", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := sendToPeer(transport, req)
+	err := pingPeer(ctx, transport, m.PeerURLs[0])
 	if err == nil {
-		_ = resp.Body.Close()
 		return nil
 	}
 	if hangUp, ok := errors.AsType[*hangUpError](err); ok {

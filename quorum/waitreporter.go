@@ -1,6 +1,8 @@
 package quorum
 
 import (
+	"context"
+	"log/slog"
 	"slices"
 	"time"
 )
@@ -40,8 +42,12 @@ func (w *waitReporter) report(list []AwaitedMember) {
 	if w.OnWaiting != nil && changed {
 		w.OnWaiting(list)
 	}
+	level := slog.LevelWarn
+	if time.Since(w.started) < reminderInterval { // members are often started one after the other
+		level = slog.LevelInfo
+	}
 	for _, a := range list {
-		w.Logger.Warn("waiting for another member", "for", a.Name, "at", a.Address, "problem", a.Problem, "advice", w.advice)
+		w.Logger.Log(context.Background(), level, "waiting for another member", "for", a.Name, "at", a.Address, "problem", a.Problem, "advice", w.advice)
 	}
 	w.reported, w.lastLogged = list, time.Now()
 }

@@ -20,7 +20,8 @@ import (
 // example because the disk is full. Zap would then end the process, which only main may do. Instead, the
 // logger records the error in exit and ends the goroutine.
 func newZap(log *slog.Logger, exit *exitState) *zap.Logger {
-	core := &zapCore{handler: log.Handler(), exit: exit, lastMismatch: new(atomic.Int64)}
+	noise := &noiseFilter{exit: exit, logged: map[string]time.Time{}}
+	core := &zapCore{handler: log.Handler(), exit: exit, noise: noise, lastMismatch: new(atomic.Int64)}
 	// Without ErrorOutput, zap would report each dropped line on standard error, and block there.
 	return zap.New(core, zap.WithFatalHook(fatalHook{exit}), zap.ErrorOutput(zapcore.AddSync(io.Discard)))
 }
@@ -80,6 +81,7 @@ const mismatchLogInterval = time.Minute
 type zapCore struct {
 	handler      slog.Handler
 	exit         *exitState
+	noise        *noiseFilter
 	lastMismatch *atomic.Int64 // time of the last log entry about a mismatch of clusters, in Unix nanoseconds; 0: none
 }
 
@@ -116,7 +118,7 @@ func (c *zapCore) enabled(l zapcore.Level) bool {
 }
 
 func (c *zapCore) With(fields []zapcore.Field) zapcore.Core {
-	return &zapCore{handler: c.handler.WithAttrs(slogAttrs(fields)), exit: c.exit, lastMismatch: c.lastMismatch}
+	return &zapCore{handler: c.handler.WithAttrs(slogAttrs(fields)), exit: c.exit, noise: c.noise, lastMismatch: c.lastMismatch}
 }
 
 func (c *zapCore) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.CheckedEntry {
@@ -140,6 +142,11 @@ func (c *zapCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	}
 	if clusterMismatchMessages[e.Message] {
 		return c.writeMismatch(e, fields)
+	}
+	if e.Level == zapcore.WarnLevel && c.noise.isNoise(&e, fields) {
+		if e.Level = zapcore.InfoLevel; !c.enabled(e.Level) {
+			return nil
+		}
 	}
 	r := slog.NewRecord(e.Time, slogLevel(e.Level), e.Message, e.Caller.PC)
 	r.AddAttrs(slogAttrs(fields)...)

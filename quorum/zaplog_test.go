@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -66,6 +68,35 @@ func TestMembersOfAnotherClusterAreLoggedOnce(t *testing.T) {
 	got := buf.String()
 	if strings.Count(got, "a member of another cluster") != 1 || !strings.Contains(got, "other-cluster=cdf818194e3a8c32") || strings.Contains(got, "mismatch") {
 		t.Errorf("want one log entry about the other cluster:\n%s", got)
+	}
+}
+
+func TestRepeatedWarningsOfEtcd(t *testing.T) {
+	const dropped, noQuorum = "dropped internal Raft message since sending buffer is full", "waiting for ReadIndex response took too long, retrying"
+	for _, tt := range []struct {
+		name, message   string
+		active, started bool
+		want            int // lines for a warning every second, for 90 seconds
+	}{
+		{"messages for a member that is down are dropped silently", dropped, false, false, 0},
+		{"messages for a running member are reported every minute", dropped, true, false, 2},
+		{"a missing quorum is reported every minute", noQuorum, true, false, 2},
+		{"a missing quorum is not reported right after a start", noQuorum, true, true, 1},
+		{"an unknown warning is always logged", "slow fdatasync", true, true, 90},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var buf quorumtest.LogBuffer
+				log := quorum.EtcdLogger(slog.New(slog.NewTextHandler(&buf, nil)), tt.started)
+				for range 90 {
+					log.Warn(tt.message, zap.Bool("remote-peer-active", tt.active))
+					time.Sleep(time.Second)
+				}
+				if got := strings.Count(buf.String(), "level=WARN"); got != tt.want {
+					t.Errorf("%d warnings; want %d", got, tt.want)
+				}
+			})
+		})
 	}
 }
 

@@ -62,7 +62,7 @@ func (m *member) transferLeadership() {
 	case err == nil:
 		m.log.Info("leadership transferred", "took", time.Since(started))
 	case !errors.Is(err, quorum.ErrNoOtherVoter):
-		m.log.Warn("leadership not transferred", "err", err)
+		m.log.Info("leadership not transferred", "err", err) // the others may be stopping, too
 	}
 }
 

@@ -83,7 +83,7 @@ var errTreeDiffers = errors.New("the tree does not match the log")
 // member can lead, it stays the leader and serves again after the reload.
 func (s *Store) reload(cause error) (*quorum.Watch, error) {
 	switch {
-	case laterFormat(cause) != nil:
+	case laterFormat(cause) != nil, s.q.Err() != nil: // the quorum logs why it has stopped
 		return nil, cause
 	case errors.Is(cause, errTreeDiffers):
 		s.Stats.differences.Add(1)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lmittmann/tint"
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc/grpclog"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
@@ -45,6 +46,11 @@ func (a *app) newQueuedLogger(c logConfig) (*slog.Logger, *slog.LevelVar) {
 	a.directLog.Store(slog.New(a.logHandler(c, a.stderr, slog.LevelWarn)))
 	lowest := c.levelVar()
 	return a.messages.Logger(a.logHandler(c, a.messages, lowest)), lowest
+}
+
+// grpcLogger returns a logger for gRPC's errors that never waits for standard error, unlike gRPC's own.
+func (a *app) grpcLogger() grpclog.LoggerV2 {
+	return grpclog.NewLoggerV2(io.Discard, io.Discard, a.messages)
 }
 
 func (c *logConfig) levelVar() *slog.LevelVar {

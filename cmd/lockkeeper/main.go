@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"google.golang.org/grpc/grpclog"
+
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
@@ -30,6 +32,7 @@ func main() {
 	context.AfterFunc(ctx, stop)
 	a := newApp(os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
 	log.SetOutput(a.messages) // for the default logger, to which the SDK and libraries write
+	grpclog.SetLoggerV2(a.grpcLogger())
 	err := a.run(ctx)
 	stop()
 	a.finish(err)

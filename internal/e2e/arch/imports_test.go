@@ -110,7 +110,7 @@ var restrictedImports = []struct {
 	{"go.etcd.io/raft/v3", []string{"quorum"}},
 	{"go.uber.org/zap", []string{"quorum"}},
 	{"go.etcd.io/etcd/client/v3", []string{"quorum"}},
-	{"google.golang.org/grpc", []string{"quorum", "store"}},
+	{"google.golang.org/grpc", []string{"quorum", "store", "cmd/lockkeeper"}}, // the command only sets gRPC's log
 	{"github.com/gin-gonic/gin", []string{"httpapi"}},
 	{"github.com/spf13/cobra", []string{"cmd/lockkeeper"}},
 	{"github.com/spf13/pflag", []string{"cmd/lockkeeper", cli + "settings"}},
