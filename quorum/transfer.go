@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -81,7 +82,7 @@ func (s *databaseSender) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, errors.Join(errTransferPaused, req.Body.Close())
 	}
 	if err := s.member.mayShareData(); err != nil {
-		s.fail(req, "not sending the database before other members have confirmed it", err)
+		s.fail(req).Warn("not sending the database before other members have confirmed it", "err", err)
 		return nil, errors.Join(err, req.Body.Close())
 	}
 	// The receiver's etcd counts the database as applied only with the next entry. Until then it may reject its own
@@ -91,9 +92,9 @@ func (s *databaseSender) RoundTrip(req *http.Request) (*http.Response, error) {
 	const failed = "cannot send the database to a member; if this repeats, check that member's process, disk and network, or stop it"
 	switch {
 	case err != nil:
-		s.fail(req, failed, err)
+		s.fail(req).Warn(failed, "err", err)
 	case resp.StatusCode != http.StatusNoContent:
-		s.fail(req, failed, fmt.Errorf("the member answered %s", resp.Status))
+		s.fail(req).Warn(failed, "status", resp.Status)
 	}
 	return resp, err
 }
@@ -115,15 +116,16 @@ func (s *databaseSender) paused(address string) bool {
 	return time.Since(s.failed[address]) < pauseElections*s.member.cfg.Election
 }
 
-// fail logs a failed transfer and begins the pause, unless etcd or the member has ended the transfer.
-func (s *databaseSender) fail(req *http.Request, message string, err error) {
+// fail begins the pause, and returns a logger that names the receiver. The logger discards its lines if etcd or the
+// member has ended the transfer.
+func (s *databaseSender) fail(req *http.Request) *slog.Logger {
 	if req.Context().Err() != nil || s.member.ctx.Err() != nil {
-		return
+		return slog.New(slog.DiscardHandler)
 	}
-	s.member.log.Warn(message, "receiver", s.member.labelAt(req.URL), "err", err)
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.failed[req.URL.Host] = time.Now()
+	s.mu.Unlock()
+	return s.member.log.With("receiver", s.member.labelAt(req.URL))
 }
 
 // labelAt returns the label of the member whose peer listener serves u, or else u's address.

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
@@ -68,7 +69,11 @@ func startPeerProxy(t *testing.T, target string, onTransfer func(*http.Request))
 	proxy := httputil.NewSingleHostReverseProxy(u)
 	proxy.FlushInterval, proxy.ErrorLog = -1, slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
-	proxy.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) } // like a closed port
+	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { // no answer, like a closed port
+		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+			_ = conn.Close()
+		}
+	}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/raft/snapshot" {
 			onTransfer(r)
@@ -242,9 +247,9 @@ func TestMajorityStartsIfOneOfItsMembersNeedsTheDatabase(t *testing.T) {
 func TestMemberFarBehindAnIdleClusterBecomesReady(t *testing.T) {
 	t.Parallel()
 	var failed atomic.Bool
-	c := startLagging(t, 3, 0, func(*http.Request) {
+	c := startLagging(t, 3, 0, func(r *http.Request) {
 		if !failed.Swap(true) { // the second transfer includes the entry that the member has proposed at its start
-			panic(http.ErrAbortHandler)
+			r.Body = io.NopCloser(iotest.ErrReader(io.ErrUnexpectedEOF))
 		}
 	})
 	c.replaceRaftLog(t)
