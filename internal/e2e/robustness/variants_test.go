@@ -154,7 +154,8 @@ func TestMissingRulesAreFound(t *testing.T) {
 	binary := buildRuleBinary(t)
 	for _, missing := range missingRules {
 		t.Run(missing.name, func(t *testing.T) {
-			s := &suite{plan: plan{workload: missing.workload, seed: seed, members: 3}, report: newReport(seed), ruleBinary: binary, ruleSettings: []string{fmt.Sprintf("%s=%d", ruleVariable, missing.rule)}}
+			s := &suite{plan: plan{workload: missing.workload, seed: seed, members: 3}, report: newReport(seed)}
+			s.ruleBinary, s.ruleSettings = binary, []string{fmt.Sprintf("%s=%d", ruleVariable, missing.rule)}
 			s.report.expected = true
 			s.start(t)
 			s.run(t, duration, 0)

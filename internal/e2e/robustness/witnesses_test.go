@@ -64,7 +64,9 @@ func (s *suite) startWitnesses(t *testing.T) *witnesses {
 	defer cancelStart()
 	reader := s.clients.restClient()
 	defer reader.Close()
-	holders := map[string]func(context.Context, *clustertest.Member, string) error{"sdk": w.holdSDK, "rest": w.holdREST, "zookeeper": w.holdZooKeeper}
+	holders := map[string]func(context.Context, *clustertest.Member, string) error{
+		"sdk": w.holdSDK, "rest": w.holdREST, "zookeeper": w.holdZooKeeper,
+	}
 	for _, m := range s.cluster.Members {
 		for protocol, hold := range holders {
 			name := w.prefix + protocol + "-at-" + m.Name
@@ -146,7 +148,8 @@ func (w *witnesses) probe(member string, free *sdk.Mutex) {
 func (w *witnesses) holdREST(ctx context.Context, m *clustertest.Member, name string) error {
 	endpoints := w.suite.cluster.Endpoints()
 	first := slices.Index(endpoints, m.URL())
-	client := w.suite.cluster.Client(clustertest.ClientOptions{Endpoints: slices.Concat(endpoints[first:], endpoints[:first]), AttemptTimeout: 2 * time.Second})
+	endpoints = slices.Concat(endpoints[first:], endpoints[:first])
+	client := w.suite.cluster.Client(clustertest.ClientOptions{Endpoints: endpoints, AttemptTimeout: 2 * time.Second})
 	hold, err := client.Acquire(ctx, name, clustertest.Acquire{})
 	if err != nil {
 		return err

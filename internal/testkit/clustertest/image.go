@@ -4,6 +4,7 @@ package clustertest
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -119,7 +120,7 @@ func freeze(tb testing.TB, dir string) (thaw func()) {
 	}
 	var own, parent unix.Stat_t
 	if unix.Fstat(int(f.Fd()), &own) != nil || unix.Stat(filepath.Dir(dir), &parent) != nil || own.Dev == parent.Dev {
-		f.Close()
+		_ = f.Close()
 		tb.Errorf("no disk is mounted at %s", dir) // the request would freeze the machine's own file system
 		return func() {}
 	}
@@ -127,8 +128,7 @@ func freeze(tb testing.TB, dir string) (thaw func()) {
 		tb.Errorf("freeze %s: %v", dir, err)
 	}
 	return sync.OnceFunc(func() {
-		defer f.Close()
-		if err := unix.IoctlSetInt(int(f.Fd()), fiThaw, 0); err != nil {
+		if err := errors.Join(unix.IoctlSetInt(int(f.Fd()), fiThaw, 0), f.Close()); err != nil {
 			tb.Errorf("thaw %s: %v", dir, err)
 		}
 	})
@@ -143,7 +143,7 @@ func SlowDisk(tb testing.TB, dir string, stall time.Duration) (stop func()) {
 	wg.Go(func() {
 		for !tb.Failed() {
 			thaw := freeze(tb, dir)
-			time.Sleep(stall)
+			Sleep(tb, stall)
 			thaw()
 			select {
 			case <-done:

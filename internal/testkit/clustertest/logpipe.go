@@ -4,6 +4,7 @@ package clustertest
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"sync"
 	"testing"
@@ -25,7 +26,6 @@ func (m *Member) pipeLog(tb testing.TB) {
 	m.output = w
 	var copier sync.WaitGroup
 	copier.Go(func() {
-		defer log.Close()
 		for buffer := make([]byte, 4096); ; {
 			n, err := r.Read(buffer)
 			if err != nil {
@@ -40,9 +40,11 @@ func (m *Member) pipeLog(tb testing.TB) {
 		}
 	})
 	tb.Cleanup(func() {
-		w.Close()
-		r.Close()
+		err := errors.Join(w.Close(), r.Close())
 		copier.Wait()
+		if err := errors.Join(err, log.Close()); err != nil {
+			tb.Error(err)
+		}
 	})
 }
 
