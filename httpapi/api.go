@@ -132,6 +132,7 @@ type API struct {
 	shutdownAnnounced atomic.Bool     // AnnounceShutdown has been called
 	shutdown          context.Context // done when waits and streams must end
 	startShutdown     context.CancelFunc
+	waits             atomic.Pointer[waitScope] // of the waits and event streams since the last Disconnect
 }
 
 // New returns an API with the settings in cfg. It fails if cfg is invalid or if a metric is already
@@ -152,6 +153,7 @@ func New(cfg Config) (*API, error) {
 	a.service = &api.Service{Services: cfg.Services, Accounts: cfg.Accounts, Limits: a.limits.text(), Shares: a.limits.shares(), Audit: cfg.Audit, Log: a.log}
 	a.turns = newTurns(a.limits.MaxInFlight)
 	a.shutdown, a.startShutdown = context.WithCancel(context.Background())
+	a.waits.Store(newWaitScope(a.shutdown))
 	var err error
 	if a.metrics, err = newMetrics(a); err != nil {
 		return nil, err

@@ -188,11 +188,11 @@ func (c *call) takeWaitOrStreamSlot(counter *atomic.Int64, limit int, shares *sh
 	return c.takeSharedSlot(counter, int64(limit), shares, errFull)
 }
 
-// contextUntilShutdown returns a copy of ctx that also ends when the server closes. endContext ends the copy, and then
-// calls cancel.
+// contextUntilShutdown returns a copy of ctx that also ends when the server closes, or with [API.Disconnect]. endContext
+// ends the copy, and then calls cancel.
 func (c *call) contextUntilShutdown(ctx context.Context, cancel func()) context.Context {
 	ctx, fail := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(c.api.shutdown, func() { fail(store.ErrClosed) })
+	stop := context.AfterFunc(c.api.waits.Load().ctx, func() { fail(store.ErrClosed) })
 	c.ctx, c.cancel = ctx, func() { stop(); fail(nil); cancel() }
 	return ctx
 }

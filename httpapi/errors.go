@@ -88,6 +88,7 @@ var problems = []problem{
 	// Subscriptions to events end when the member shuts down.
 	{lock.ErrSubscriptionEnded, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member is shutting down", true},
 	{store.ErrUncertain, http.StatusServiceUnavailable, wire.CodeUncertain, "The outcome is unknown", true},
+	{errWaitEnded, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member makes no progress", true},
 	{stall.ErrStalled, http.StatusServiceUnavailable, wire.CodeUnavailable, "This member makes no progress; nothing was done", true},
 	{store.ErrUnavailable, http.StatusServiceUnavailable, wire.CodeUnavailable, "There is no quorum; nothing was done", true},
 	{store.ErrClosed, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member is shutting down", true},

@@ -26,6 +26,9 @@ var retryAfter = []string{"1"}
 func (c *call) writeError(err error) {
 	if c.ctx != nil {
 		err = shutdownError(c.ctx, err)
+		if errors.Is(err, store.ErrClosed) && c.api.cfg.Health().Stalled {
+			err = errWaitEnded
+		}
 	}
 	p := problemOf(err)
 	if errors.Is(err, context.Canceled) {

@@ -168,6 +168,7 @@ type member struct {
 // newMember returns a member that is not open.
 func newMember(cfg Config) *member {
 	m := &member{cfg: cfg, log: cfg.Logger, failed: make(chan error, 4), stuck: make(chan error, 1), closed: make(chan struct{})}
+	m.progress = stall.Watch{Log: m.log, Limit: cfg.stallLimit(), WhileStalled: m.disconnectClients}
 	limits := &m.cfg.Limits
 	m.store = store.New(store.Config{
 		Logger:      m.log.With("component", "store"),

@@ -18,7 +18,7 @@ func (c *Config) stallLimit() time.Duration {
 
 // watchProgress finds out whether this member is stalled, until ctx ends.
 func (m *member) watchProgress(ctx context.Context) {
-	m.progress.Run(ctx, m.log, m.cfg.stallLimit(),
+	m.progress.Run(ctx,
 		stall.Check{Part: "disk", Wait: m.waitForDisk},
 		stall.Check{Part: "database", Wait: m.quorum.WaitProgress},
 		stall.Check{Part: "tree", Wait: m.waitForTree})
@@ -41,10 +41,24 @@ func (m *member) waitForDisk(ctx context.Context) {
 	_, _, _ = m.quorum.MeasureDisk(once) // a disk that returns an error is not blocked
 }
 
-// waitCaughtUp waits briefly until this member can serve a request. A stalled member rejects the request at once, so that
-// its client continues at another member. The only member lets it wait.
+// turnsClientsAway reports whether this member is stalled, and its clients have another one. The only member lets them wait.
+func (m *member) turnsClientsAway() bool { return m.progress.Stalled() && len(m.quorum.Members()) > 1 }
+
+// disconnectClients makes the clients of a stalled member move. They might not notice the stall themselves: a follower can
+// forward their keepalives while its tree shows neither their grants nor their losses.
+func (m *member) disconnectClients() {
+	if !m.turnsClientsAway() {
+		return
+	}
+	m.api.Disconnect()
+	if m.zk != nil {
+		m.zk.CloseConnections(stall.ErrStalled)
+	}
+}
+
+// waitCaughtUp waits briefly until this member can serve a request, unless it turns its clients away.
 func (m *member) waitCaughtUp(ctx context.Context) error {
-	if m.progress.Stalled() && len(m.quorum.Members()) > 1 {
+	if m.turnsClientsAway() {
 		return stall.ErrStalled
 	}
 	return m.store.AwaitCaughtUp(ctx)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -12,7 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coder/websocket"
+	"github.com/go-zookeeper/zk"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/notice"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -25,12 +31,7 @@ func TestBlockedLeaderIsReplacedAndNamed(t *testing.T) {
 		"the mutex of the tree": func(m *member, wait func()) {
 			m.store.Watches(func(*znode.Tree, *znode.Watches, int64) { wait() })
 		},
-		"the mutex of the store": func(m *member, wait func()) {
-			check := &znode.Request{Ops: []znode.Op{{Kind: znode.OpCheck, Path: "/", Version: -1}}}
-			if err := m.store.Start(check, func(znode.Outcome, error) { wait() }); err != nil {
-				t.Error(err)
-			}
-		},
+		"the mutex of the store": func(m *member, wait func()) { blockStore(t, m, wait) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -67,17 +68,74 @@ func TestBlockedLeaderIsReplacedAndNamed(t *testing.T) {
 	}
 }
 
+// The timeouts of these clients are so long that they would not leave by themselves.
+func TestStalledFollowerDisconnectsItsClients(t *testing.T) {
+	t.Parallel()
+	leader, followers := startThree(t)
+	sick := followers[0]
+	waitForAnswer(t, leader, "POST /v1/locks/a/acquire?ttl=10m&request_id=0123456789abcdef", "200 ")
+	ended := make(chan string, 3)
+	go func() {
+		answer := send(t, sick, "POST /v1/locks/a/acquire?ttl=10m&wait=5m", 0)
+		ended <- fmt.Sprint("the wait has ended: ", strings.Contains(answer, `"code":"shutting_down"`) && strings.Contains(answer, "no progress"))
+	}()
+	waitForAnswer(t, sick, "GET /metrics", "\nlockkeeper_http_waiting 1\n")
+	stream, _, err := websocket.Dial(t.Context(), "http://"+sick.cfg.HTTPListen+"/v1/stream", //nolint:bodyclose // Dial owns the body
+		&websocket.DialOptions{Subprotocols: []string{wire.Subprotocol}})
+	if err == nil {
+		err = stream.Write(t.Context(), websocket.MessageBinary, wire.AppendFrame(nil, &wire.Frame{Kind: wire.Hello, ID: 1}))
+	}
+	if err == nil {
+		_, _, err = stream.Read(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		_, _, err := stream.Read(t.Context())
+		ended <- fmt.Sprint("the stream is broken: ", websocket.CloseStatus(err) == -1)
+	}()
+	conn, events, err := zk.Connect([]string{sick.addresses.ZooKeeper}, 10*time.Minute, zk.WithLogger(log.New(io.Discard, "", 0)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for (<-events).State != zk.StateHasSession {
+	}
+	go func() {
+		ended <- fmt.Sprint("ZooKeeper's client is disconnected: ", (<-events).State == zk.StateDisconnected)
+	}()
+
+	release := make(chan struct{})
+	defer close(release)
+	go blockStore(t, sick, func() { <-release })
+	for range cap(ended) {
+		if result := membertest.Receive(t, "the end of a client", ended); !strings.HasSuffix(result, "true") {
+			t.Error(result)
+		}
+	}
+}
+
+// blockStore makes the apply loop call wait with the store's mutex held.
+func blockStore(t *testing.T, m *member, wait func()) {
+	check := &znode.Request{Ops: []znode.Op{{Kind: znode.OpCheck, Path: "/", Version: -1}}}
+	if err := m.store.Start(check, func(znode.Outcome, error) { wait() }); err != nil {
+		t.Error(err)
+	}
+}
+
 // startThree runs a cluster of three members until the test ends.
 func startThree(t *testing.T) (leader *member, followers []*member) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	ports, founders := freeport.Ports(t, 9), map[string]string{}
+	ports, founders := freeport.Ports(t, 12), map[string]string{}
 	var members []*member
 	for i := range 3 {
-		address := func(k int) string { return fmt.Sprintf("127.0.0.1:%d", ports[3*i+k]) }
+		address := func(k int) string { return fmt.Sprintf("127.0.0.1:%d", ports[4*i+k]) }
 		cfg := DefaultConfig()
 		cfg.Name, cfg.DataDir, cfg.Logger = fmt.Sprint("m", i), t.TempDir(), slog.New(slog.DiscardHandler)
-		cfg.HTTPListen, cfg.ClientListen, cfg.PeerListen, cfg.ZooKeeperListen = address(0), address(1), address(2), Off
+		cfg.HTTPListen, cfg.ClientListen, cfg.PeerListen, cfg.ZooKeeperListen = address(0), address(1), address(2), address(3)
+		cfg.ZooKeeper.MaxSessionTimeout = 10 * time.Minute
 		cfg.InitialCluster, founders[cfg.Name] = founders, cfg.AdvertisePeerURL()
 		members = append(members, newMember(cfg))
 	}
@@ -109,23 +167,31 @@ func startThree(t *testing.T) (leader *member, followers []*member) {
 	return leader, slices.Delete(members, at, at+1)
 }
 
-// waitForAnswer repeats a request until the answer, as its status, a space and its body, contains all parts.
+// waitForAnswer repeats a request until its answer contains all parts.
 func waitForAnswer(t *testing.T, m *member, request string, parts ...string) {
 	t.Helper()
-	method, path, _ := strings.Cut(request, " ")
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 2 * time.Second}
 	quorumtest.Eventually(t, fmt.Sprintf("%s answers %s with %q", m.cfg.Name, request, parts), func() bool {
-		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+m.cfg.HTTPListen+path, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp, err := client.Do(req)
-		if err != nil {
-			return false
-		}
-		defer resp.Body.Close()
-		body, err := io.ReadAll(resp.Body)
-		answer := fmt.Sprintf("%d %s", resp.StatusCode, body)
-		return err == nil && !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(answer, part) })
+		answer := send(t, m, request, 2*time.Second)
+		return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(answer, part) })
 	})
+}
+
+// send returns the status of the answer to a request such as "GET /readyz", a space and the body; or "" without an answer.
+func send(t *testing.T, m *member, request string, timeout time.Duration) string {
+	method, path, _ := strings.Cut(request, " ")
+	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+m.cfg.HTTPListen+path, nil)
+	if err != nil {
+		return ""
+	}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout}
+	resp, err := client.Do(req)
+	if err != nil {
+		return ""
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%d %s", resp.StatusCode, body)
 }

@@ -204,13 +204,18 @@ func (srv *Server) Close(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 	}
+	srv.Abort()
+	<-done
+	return context.Cause(ctx)
+}
+
+// Abort breaks the connections of all open streams, without waiting for their requests.
+func (srv *Server) Abort() {
 	srv.mu.Lock()
+	defer srv.mu.Unlock()
 	for s := range srv.streams {
 		s.abort()
 	}
-	srv.mu.Unlock()
-	<-done
-	return context.Cause(ctx)
 }
 
 // Len returns the number of open streams.

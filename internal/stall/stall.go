@@ -21,8 +21,12 @@ type Check struct {
 	Wait func(ctx context.Context) // returns when the part has made progress or has no work; it may ignore ctx
 }
 
-// A Watch runs checks. It takes no mutex, so it works whatever blocks the member. The zero value is ready for use.
+// A Watch runs checks. It takes no mutex, so it works whatever blocks the member. Run needs its exported fields.
 type Watch struct {
+	Log          *slog.Logger
+	Limit        time.Duration // a check that waits for this long makes the member stalled
+	WhileStalled func()        // is called twice a second during a stall
+
 	stalled atomic.Bool
 }
 
@@ -30,7 +34,7 @@ type Watch struct {
 func (w *Watch) Stalled() bool { return w.stalled.Load() }
 
 // Run runs the checks again and again, until ctx has ended and the current check has returned.
-func (w *Watch) Run(ctx context.Context, log *slog.Logger, limit time.Duration, checks ...Check) {
+func (w *Watch) Run(ctx context.Context, checks ...Check) {
 	tick := time.Tick(interval)
 	for {
 		select {
@@ -39,13 +43,13 @@ func (w *Watch) Run(ctx context.Context, log *slog.Logger, limit time.Duration, 
 			return
 		}
 		for _, check := range checks {
-			w.run(ctx, log.With("part", check.Part), limit, check)
+			w.run(ctx, check)
 		}
 	}
 }
 
 // run runs one check. It counts ticks and reads no clock, so that a pause of the whole process is not taken for a stall.
-func (w *Watch) run(ctx context.Context, log *slog.Logger, limit time.Duration, check Check) {
+func (w *Watch) run(ctx context.Context, check Check) {
 	done := make(chan struct{})
 	go func() { // the loop below waits for it
 		defer close(done)
@@ -53,15 +57,17 @@ func (w *Watch) run(ctx context.Context, log *slog.Logger, limit time.Duration, 
 	}()
 	tick := time.Tick(interval)
 	for waited := time.Duration(0); ; waited += interval {
-		if waited >= limit && !w.Stalled() {
-			w.stalled.Store(true)
-			log.Warn("this member makes no progress; check its disk, and restart it if this lasts", "waited", waited)
+		if waited >= w.Limit {
+			if !w.stalled.Swap(true) {
+				w.Log.Warn("this member makes no progress; check its disk, and restart it if this lasts", "part", check.Part, "waited", waited)
+			}
+			w.WhileStalled()
 		}
 		select {
 		case <-tick:
 		case <-done:
 			if w.stalled.Swap(false) {
-				log.Info("this member makes progress again", "waited", waited)
+				w.Log.Info("this member makes progress again", "part", check.Part, "waited", waited)
 			}
 			return
 		}

@@ -15,11 +15,12 @@ func TestOnlyACheckThatWaitsBeyondTheLimitIsAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var log strings.Builder
-		var w stall.Watch
+		calls := 0
+		w := stall.Watch{Log: slog.New(slog.NewTextHandler(&log, nil)), Limit: 3 * time.Second, WhileStalled: func() { calls++ }}
 		delays, stopped := make(chan time.Duration), make(chan struct{})
 		go func() {
 			defer close(stopped)
-			w.Run(ctx, slog.New(slog.NewTextHandler(&log, nil)), 3*time.Second,
+			w.Run(ctx,
 				stall.Check{Part: "tree", Wait: func(context.Context) {}},
 				stall.Check{Part: "disk", Wait: func(context.Context) { time.Sleep(<-delays) }})
 		}()
@@ -44,6 +45,9 @@ func TestOnlyACheckThatWaitsBeyondTheLimitIsAStall(t *testing.T) {
 		cancel()
 		close(delays)
 		<-stopped
+		if calls < 2*56 || calls > 2*58 {
+			t.Errorf("WhileStalled was called %d times in 57 s; want two calls a second", calls)
+		}
 		if text := log.String(); strings.Count(text, "\n") != 2 || strings.Count(text, "part=disk") != 2 {
 			t.Errorf("the log has\n%s\nwant one line about the disk at the start of the stall, and one at its end", text)
 		}
