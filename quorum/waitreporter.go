@@ -47,7 +47,8 @@ func (w *waitReporter) report(list []AwaitedMember) {
 		level = slog.LevelInfo
 	}
 	for _, a := range list {
-		w.Logger.Log(context.Background(), level, "waiting for another member", "for", a.Name, "at", a.Address, "problem", a.Problem, "advice", w.advice)
+		w.Logger.Log(context.Background(), level, "waiting for another member",
+			"for", a.Name, "at", a.Address, "problem", a.Problem, "advice", w.advice)
 	}
 	w.reported, w.lastLogged = list, time.Now()
 }

@@ -123,7 +123,8 @@ func TestDoctorReportsWhyAMemberWaits(t *testing.T) {
 		return []httpapi.AwaitedMember{{Address: "192.0.2.1:2379", Problem: "it closes the connection"}}
 	}).ServeHTTP)
 	const want = "has no data yet, and waits for a member at 192.0.2.1:2379: it closes the connection"
-	if found := checkMembers(t.Context(), newTestClient(t, endpoint)); len(found) != 1 || found[0].Text != want || found[0].Level != LevelProblem {
+	found := checkMembers(t.Context(), newTestClient(t, endpoint))
+	if len(found) != 1 || found[0].Text != want || found[0].Level != LevelProblem {
 		t.Errorf("findings %+v; want the problem %q", found, want)
 	}
 }
