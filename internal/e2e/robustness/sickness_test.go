@@ -82,14 +82,19 @@ func (s *suite) checkStallIsReported(t *testing.T, m *clustertest.Member) {
 // entries, and drops older ones after every 100.
 const transferLag = 2200
 
+// logKeptAfterTransfer exceeds the 30 s for which a leader drops no entries after it has sent its database.
+const logKeptAfterTransfer = 33 * time.Second
+
 // pauseTransfer makes a follower miss so many changes that it needs the leader's database, and pauses it while that arrives.
 func (s *suite) pauseTransfer(t *testing.T, m *clustertest.Member, namespace *clustertest.Namespace) {
 	t.Helper()
 	m.Kill(t)
 	leader := s.cluster.WaitLeader(t)
 	committed := func() float64 { return s.cluster.Metric(t, leader, "etcd_server_proposals_committed_total") }
-	stop, target := s.startWriter(t), committed()+transferLag
-	clustertest.EventuallyEvery(t, time.Second, 5*clustertest.WaitTimeout, m.Name+" lags", func() bool { return committed() > target })
+	stop, target, begun := s.startWriter(t), committed()+transferLag, time.Now()
+	clustertest.EventuallyEvery(t, time.Second, 5*clustertest.WaitTimeout, m.Name+" lags", func() bool {
+		return committed() > target && time.Since(begun) > logKeptAfterTransfer // the previous fault may have had a transfer
+	})
 	stop()
 	receives := func() bool { // etcd renames the file when it is complete
 		files, _ := filepath.Glob(filepath.Join(m.DataDir, "member", "snap", "tmp*")) // the pattern is valid
