@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -197,14 +198,16 @@ func (m *Member) compareAtStart() error {
 }
 
 // mayShareData returns nil if this member may send its database to a member that is far behind. A copy of damaged data
-// would confirm the original, so the member must be ready.
+// would confirm the original, so the member must be ready, and no member may dispute its hash of a recent compaction. To
+// hash the whole database again would pause the cluster's writes.
 //
-// But it cannot become ready if the cluster has no quorum without the receiver. If that is so after unconfirmedAfter,
-// it is enough that no other hash is as frequent as its own among the members that answer.
+// But the member cannot become ready if the cluster has no quorum without the receiver. If that is so after
+// unconfirmedAfter, it is enough that no member disputes its current hash.
 func (m *Member) mayShareData() error {
+	ready := false
 	select {
 	case <-m.ready:
-		return m.Err()
+		ready = true
 	case <-m.ctx.Done():
 	case <-time.After(unconfirmedAfter):
 	}
@@ -212,6 +215,12 @@ func (m *Member) mayShareData() error {
 		return err
 	}
 	defer m.endCall()
+	if ready {
+		if own, ok := m.hashToCompare(); ok {
+			return m.checkUndisputed(own)
+		}
+		return m.Err()
+	}
 	if !m.IsLeader() || m.hasQuorum() {
 		return errUnconfirmed
 	}
@@ -222,6 +231,11 @@ func (m *Member) mayShareData() error {
 	if err != nil {
 		return err
 	}
+	return m.checkUndisputed(own)
+}
+
+// checkUndisputed returns nil unless another hash is at least as frequent as own among the members that answer.
+func (m *Member) checkUndisputed(own mvcc.KeyValueHash) error {
 	others, err := m.fetchHashes(own)
 	if err != nil {
 		return err
@@ -233,7 +247,7 @@ func (m *Member) mayShareData() error {
 	if m.evaluateHashes(own, others) || !mostFrequent(own.Hash, count) {
 		return errUnconfirmed
 	}
-	return context.Cause(m.ctx) // Close makes fetchHashes omit members
+	return cmp.Or(m.Err(), context.Cause(m.ctx)) // Close makes fetchHashes omit members
 }
 
 // hasQuorum reports whether a read index succeeds within an election timeout. It needs a commit in the leader's term.

@@ -32,7 +32,7 @@ type laggingCluster struct {
 
 // startLagging starts n members, and writes the key "a" and that many MiB. The proxy calls onTransfer, unless it is nil,
 // before it forwards a transfer of the database.
-func startLagging(t *testing.T, n, mib int, onTransfer func(*http.Request)) *laggingCluster {
+func startLagging(t *testing.T, n, mib int, onTransfer func(*http.Request), tweaks ...func(*quorum.Config)) *laggingCluster {
 	t.Helper()
 	c := &laggingCluster{configs: quorumtest.Configs(t, n)}
 	last := &c.configs[n-1]
@@ -45,6 +45,9 @@ func startLagging(t *testing.T, n, mib int, onTransfer func(*http.Request)) *lag
 	last.InitialCluster[last.Name] = last.AdvertisePeerURL // all members share the map
 	for i := range c.configs {
 		c.configs[i].Logger = slog.New(slog.NewTextHandler(&c.log, nil))
+		for _, tweak := range tweaks {
+			tweak(&c.configs[i])
+		}
 	}
 	members := quorumtest.StartAll(t, c.configs...)
 	quorumtest.WaitReady(t, members...)
@@ -230,6 +233,30 @@ func TestUnconfirmedLeaderDoesNotSendItsDatabase(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLeaderThatIsDamagedWhileItRunsDoesNotSendItsDatabase(t *testing.T) {
+	t.Parallel()
+	c := startLagging(t, 3, 0, nil, func(cfg *quorum.Config) {
+		cfg.CompactEvery, cfg.KeepRevisions, cfg.CompareEvery = 20*time.Millisecond, 1, 50*time.Millisecond
+	})
+	bad, sound := c.members[0], c.members[1]
+	lead(t, bad)
+	if err := quorum.CorruptValue(bad, "a"); err != nil {
+		t.Fatal(err)
+	}
+	quorumtest.Eventually(t, "compactions have covered the damage", func() bool {
+		c.write(t, "filler", 0)
+		return bad.Differences() > 0
+	})
+	last := c.startLast(t)
+	c.awaitLog(t, "not sending the database", last.Name())
+	if n := c.transfers.Load(); n > 0 {
+		t.Fatalf("%d transfers; want none", n)
+	}
+
+	closeMembers(t, bad)
+	quorumtest.WaitReady(t, sound, last)
 }
 
 func TestMajorityStartsIfOneOfItsMembersNeedsTheDatabase(t *testing.T) {
