@@ -188,6 +188,9 @@ func (p plan) step(random *rand.Rand, k kind) step {
 	s.Faults = []fault{f}
 	if second, ok := p.secondKind(random, k); ok {
 		s.Faults = append(s.Faults, fault{Kind: second, Target: (f.Target + p.follower(random)) % p.members})
+		if second == fullLogPipe || second == frozenDisk {
+			s.For = beyondTTL
+		}
 	}
 	return s
 }
@@ -222,6 +225,9 @@ func TestPlanRound(t *testing.T) {
 				}
 				if len(s.Faults) == 2 && s.Faults[0].Target == s.Faults[1].Target {
 					t.Errorf("seed %d, round %d: one member has two faults: %v", seed, number, s)
+				}
+				if s.Faults[len(s.Faults)-1].Kind == frozenDisk && s.For <= sdk.DefaultTTL {
+					t.Errorf("seed %d, round %d: %v ends before a session could expire", seed, number, s)
 				}
 				if len(s.Faults) == 2 && p.members == 3 && slices.Contains(sickKinds, k) {
 					t.Errorf("seed %d, round %d: %v leaves no quorum", seed, number, s)
