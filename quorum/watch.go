@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 )
 
@@ -40,6 +41,9 @@ type Watch struct {
 	cancel context.CancelCauseFunc
 	closed chan struct{} // closed after the stream is closed
 
+	member   *Member
+	database backend.Backend // of the member, when the watch began
+
 	// Used only by the reader:
 	last     int64      // newest revision read
 	skip     int64      // revisions up to this one are not returned
@@ -54,6 +58,7 @@ func (m *Member) Watch(ctx context.Context, from int64) (*Watch, error) {
 		return nil, err
 	}
 	w := &Watch{stream: m.server.Watchable().NewWatchStream(), closed: make(chan struct{}), last: from - 1}
+	w.member, w.database = m, m.server.Backend()
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	stop := context.AfterFunc(m.ctx, func() { w.cancel(ErrClosed) })
 	if _, err := w.stream.Watch(w.ctx, 0, []byte{0}, []byte{}, from); err != nil { // all keys
@@ -115,6 +120,10 @@ func (w *Watch) NextBatch(ctx context.Context, spare []Revision) ([]Revision, er
 	}
 	return list, nil
 }
+
+// DatabaseReplaced reports whether the member has replaced its database with the leader's since the watch began. The
+// watch continues in the new database, unless that has compacted the next revision.
+func (w *Watch) DatabaseReplaced() bool { return w.member.server.Backend() != w.database }
 
 // Close ends the watch and waits until its resources are free.
 func (w *Watch) Close() {

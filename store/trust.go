@@ -36,6 +36,9 @@ func (s *Store) awaitTrust(watch *quorum.Watch, unconfirmed bool) (*quorum.Watch
 // keys from which the tree was loaded. It omits compacted values that were overwritten since. In storage format 1
 // every batch overwrites some, in later formats only a checkpoint.
 func (s *Store) comparisonCoversTree(watch *quorum.Watch) bool {
+	if watch.DatabaseReplaced() {
+		return false // the member has compared the leader's copy, not the database from which it loaded the tree
+	}
 	table, current := s.replica.Position().TableRev, s.q.Revision()
 	covered := func() bool {
 		return s.q.CompactedRevision() == 0 || table != 0 && s.replica.Position().TableRev == table

@@ -1,14 +1,19 @@
 package store_test
 
 import (
+	"bytes"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -122,5 +127,46 @@ func TestTreeIsLoadedAgainIfTheComparisonMissesItsKeys(t *testing.T) {
 				t.Errorf("the member has replaced a tree that it trusted %d times", n)
 			}
 		})
+	}
+}
+
+// A member loads its tree from a damaged database. Then it receives the leader's database, which passes the comparison.
+func TestTreeIsLoadedAgainFromAReceivedDatabase(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3, func(c *membertest.Config) { c.Store.CheckpointEvery = time.Hour })
+	late, others := members[0], members[1:]
+	mustDo(t, late, create("/a"))
+	mustDo(t, late, set("/a", "sound value"))
+	late.Close()
+	membertest.WaitLeader(t, others...)
+	var wg sync.WaitGroup
+	for range 50 { // after a restart, raft has only the entries since its last snapshot, which it takes every 1,000
+		wg.Go(func() {
+			empty := quorum.Txn{Ops: []quorum.Op{{Key: "missing", Delete: true}}}
+			for committed := 0; committed < 25 && t.Context().Err() == nil; {
+				if _, err := others[0].Quorum.Txn(t.Context(), empty); err == nil {
+					committed++
+				}
+			}
+		})
+	}
+	wg.Wait()
+	for _, m := range others {
+		m.Close()
+	}
+	late.Restart(func(c *membertest.Config) {
+		c.Observers = []store.Observer{onRebuilt(sync.OnceFunc(func() { membertest.RestartAll(t, others) }))}
+		path := filepath.Join(c.Quorum.DataDir, "member", "snap", "db")
+		data, err := os.ReadFile(path)
+		if err == nil {
+			err = os.WriteFile(path, bytes.ReplaceAll(data, []byte("sound value"), []byte("wrong value")), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+	awaitServing(t, late)
+	if text, _ := dataAt(late, "/a"); text != "sound value" {
+		t.Errorf("the member serves %q; want the value of the other members", text)
 	}
 }
