@@ -67,3 +67,24 @@ func TestLeaderStaysWhileAllDatabasesAreBlocked(t *testing.T) {
 		t.Errorf("a member has taken leadership:\n%s", text)
 	}
 }
+
+func TestMemberTakesNoHeartbeatsWhileItsDiskBlocks(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3)
+	sick := membertest.WaitFollower(t, members...)
+	membertest.OpenSession(t, sick)
+	thawed, ended := make(chan struct{}), make(chan struct{})
+	thaw := sync.OnceFunc(func() { close(thawed) })
+	defer thaw()
+	go func() {
+		defer close(ended)
+		quorum.MuteWhileBlocked(t.Context(), sick.Quorum, func() { <-thawed })
+	}()
+	quorumtest.Eventually(t, "the blocked member misses its leader", func() bool { return sick.Quorum.Leader() == 0 })
+	membertest.OpenSession(t, members[(slices.Index(members, sick)+1)%len(members)])
+
+	thaw()
+	membertest.Receive(t, "the end of the muting", ended)
+	membertest.OpenSession(t, sick)
+	membertest.CheckSameTrees(t, members...)
+}

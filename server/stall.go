@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/store"
 )
@@ -18,10 +19,21 @@ func (c *Config) stallLimit() time.Duration {
 
 // watchProgress finds out whether this member is stalled, until ctx ends.
 func (m *member) watchProgress(ctx context.Context) {
+	m.wg.Go(func() { m.muteBlockedRaft(ctx) })
 	m.progress.Run(ctx,
 		stall.Check{Part: "disk", Wait: m.waitForDisk},
 		stall.Check{Part: "database", Wait: m.quorum.WaitProgress},
 		stall.Check{Part: "tree", Wait: m.waitForTree})
+}
+
+// muteBlockedRaft lets a member whose disk was blocked catch up quickly, until ctx ends. It is no check of watchProgress,
+// because the first check that blocks stops the others.
+func (m *member) muteBlockedRaft(ctx context.Context) {
+	for clock.Sleep(ctx, healthInterval) {
+		if m.progress.Stalled() {
+			m.quorum.MuteWhileDiskBlocks(ctx)
+		}
+	}
 }
 
 // waitForTree also records the tree's revision, which may not be readable during a stall.
