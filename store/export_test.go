@@ -38,3 +38,6 @@ func (s *Store) Outstanding() int {
 
 // LogBytes returns the approximate size of the batches since the last complete checkpoint.
 func (s *Store) LogBytes() int64 { return s.replica.Position().LogBytes }
+
+// BeginLoad marks the tree as being loaded.
+func (s *Store) BeginLoad() { s.catchUp.begin() }

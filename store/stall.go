@@ -21,8 +21,14 @@ const (
 // does not wait for a tree that is being loaded. The end of ctx does not end the wait for a mutex.
 func (s *Store) WaitProgress(ctx context.Context) {
 	s.tick()
-	if at := s.Revision(); s.CaughtUp() && at < s.q.Revision() {
-		_ = s.WaitRevision(ctx, at+1) // it fails only when ctx or the store ends
+	at := s.Revision()
+	for s.CaughtUp() && at < s.q.Revision() && ctx.Err() == nil { // in steps, because a reload may begin meanwhile
+		step, cancel := context.WithTimeout(ctx, tickInterval)
+		err := s.WaitRevision(step, at+1)
+		cancel()
+		if !errors.Is(err, ErrUnavailable) {
+			return
+		}
 	}
 }
 
@@ -59,7 +65,7 @@ func (s *Store) takeLeadership(leader uint64, waited time.Duration) {
 	if err := s.q.TransferLeadershipTo(s.ctx, s.self); err != nil {
 		s.log.Debug("leadership transfer failed", "err", err)
 	}
-	if now := s.q.Leader(); s.parts.OnLeaderStall != nil && (now == s.self || now == leader) {
+	if now := s.q.Leader(); s.parts.OnLeaderStall != nil && (now == s.self || now == leader || now == 0) { // 0: the election still runs
 		s.parts.OnLeaderStall(name)
 	}
 }
