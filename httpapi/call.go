@@ -16,6 +16,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/lockkeeper/lockkeeper/internal/share"
+	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
 )
@@ -83,6 +84,9 @@ func (c *call) run() error {
 		if err := wait(c.r.Context()); err != nil {
 			return err
 		}
+	}
+	if c.route.skipsCatchUp && c.route.class != exempt && c.api.cfg.Health().Stalled { // it would block, or show an old leader
+		return stall.ErrStalled
 	}
 	if err := c.identifyClient(); err != nil {
 		return err

@@ -52,6 +52,8 @@ func TestBlockedLeaderIsReplacedAndNamed(t *testing.T) {
 			waitForAnswer(t, sick, "GET /readyz", "503 ", `"reason":"stalled"`, `"member":"`+sick.cfg.Name)
 			waitForAnswer(t, sick, "GET /metrics", "200 ", "\nlockkeeper_server_stalled 1\n")
 			waitForAnswer(t, sick, "POST /v1/locks/b/acquire?ttl=1m", "503 ", "makes no progress", `"revision":`)
+			waitForAnswer(t, sick, "GET /v1/status", "503 ", "makes no progress") // so that "lockkeeper status" asks the next member
+			waitForAnswer(t, sick, "DELETE /v1/members/"+sick.cfg.Name, "503 ", "makes no progress")
 			for _, m := range others {
 				waitForAnswer(t, m, "GET /readyz", "200 ")
 				quorumtest.Eventually(t, "a notice names the former leader", func() bool {
