@@ -221,11 +221,11 @@ func TestUnconfirmedLeaderDoesNotSendItsDatabase(t *testing.T) {
 				t.Fatalf("%d transfers, the damaged member is ready: %v; want neither", n, bad.Status().Ready)
 			}
 
-			closeMembers(t, sound)
+			closeMembers(t, last, sound) // without sound, no member would dispute the database that bad sends to last
 			if err := os.WriteFile(filepath.Join(c.configs[1].DataDir, "TRUST"), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			sound = quorumtest.Start(t, c.configs[1])
+			sound, last = quorumtest.Start(t, c.configs[1]), c.startLast(t)
 			lead(t, sound)
 			quorumtest.WaitReady(t, sound, last)
 			if n == 3 {
