@@ -1,12 +1,12 @@
 package store_test
 
 import (
-	"io"
 	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/store"
 )
 
@@ -23,7 +23,7 @@ func TestWaitForProgressEndsWhenAReloadBegins(t *testing.T) {
 	}
 	members := membertest.Start(t, 3, func(c *membertest.Config) {
 		c.Quorum.CompactEvery, c.Quorum.KeepRevisions = store.DefaultStallLimit/10, 10
-		c.Store.Logger = slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: blockAtGap}))
+		c.Store.Logger = slog.New(slog.NewTextHandler(new(quorumtest.LogBuffer), &slog.HandlerOptions{ReplaceAttr: blockAtGap}))
 	})
 	for _, m := range members {
 		awaitServing(t, m)
