@@ -163,12 +163,21 @@ func describeHolder(holder *Contender) string {
 	if holder.Token == 0 {
 		return ""
 	}
-	text := " by " + holder.Who()
+	text := " by " + quoteControls(holder.Who())
 	if !holder.Since.IsZero() {
 		text += " since " + holder.Since.Format(time.RFC3339)
 	}
 	if holder.Reason != "" {
-		text += fmt.Sprintf(" (%s)", holder.Reason)
+		text += fmt.Sprintf(" (%s)", quoteControls(holder.Reason))
+	}
+	return text
+}
+
+// quoteControls returns another client's text for a message. It quotes text that could move a terminal's cursor, or begin a
+// new line in a log.
+func quoteControls(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsGraphic(r) }) {
+		return strconv.QuoteToGraphic(text)
 	}
 	return text
 }
@@ -207,7 +216,7 @@ func (e *LostError) Error() string {
 		text = fmt.Sprintf("%s is lost with its session: %s", subject, e.Cause)
 	}
 	if e.Reason != "" {
-		text += fmt.Sprintf(" (%s)", e.Reason)
+		text += fmt.Sprintf(" (%s)", quoteControls(e.Reason))
 	}
 	return text
 }

@@ -118,7 +118,7 @@ func Pair(cert, key *File) (pair tls.Certificate, chain []*x509.Certificate, err
 	case strings.Contains(keyText, "BEGIN ENCRYPTED") || strings.Contains(keyText, ",ENCRYPTED"):
 		return pair, nil, key.Errorf("remove it with 'openssl pkey -in OLD -out NEW'", "needs a passphrase")
 	case !strings.Contains(keyText, "PRIVATE KEY-----"):
-		return pair, nil, key.Errorf("it must be a PEM file, with a line such as -----BEGIN PRIVATE KEY-----", "has no key")
+		return pair, nil, key.Errorf("it must be a PEM file, with BEGIN PRIVATE KEY or the like between dashes", "has no key")
 	}
 	for _, leaf := range list {
 		chain = Path(leaf, list)
