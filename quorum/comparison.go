@@ -28,6 +28,9 @@ const (
 	giveWayInterval  = 2 * time.Second       // see giveWayLoop
 )
 
+// storedHashTimeout limits the request for a hash that members have stored, so that a silent one delays no transfer for long.
+const storedHashTimeout = 3 * time.Second
+
 // trustFile makes the next start skip the comparison. An operator creates it if only members with different data are left.
 const trustFile = "TRUST"
 
@@ -217,7 +220,7 @@ func (m *Member) mayShareData() error {
 	defer m.endCall()
 	if ready {
 		if own, ok := m.hashToCompare(); ok {
-			return m.checkUndisputed(own)
+			return m.checkUndisputed(own, storedHashTimeout)
 		}
 		return m.Err()
 	}
@@ -231,12 +234,12 @@ func (m *Member) mayShareData() error {
 	if err != nil {
 		return err
 	}
-	return m.checkUndisputed(own)
+	return m.checkUndisputed(own, compareTimeout)
 }
 
 // checkUndisputed returns nil unless another hash is at least as frequent as own among the members that answer.
-func (m *Member) checkUndisputed(own mvcc.KeyValueHash) error {
-	others, err := m.fetchHashes(own)
+func (m *Member) checkUndisputed(own mvcc.KeyValueHash, timeout time.Duration) error {
+	others, err := m.fetchHashes(own, timeout)
 	if err != nil {
 		return err
 	}

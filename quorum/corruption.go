@@ -50,7 +50,7 @@ func (m *Member) compareLoop() {
 		if !ok || h.Revision <= checked {
 			continue
 		}
-		others, err := m.fetchHashes(h)
+		others, err := m.fetchHashes(h, compareTimeout)
 		if err != nil {
 			m.log.Warn("cannot compare data with the other members", "err", err)
 			continue
@@ -78,9 +78,9 @@ func (m *Member) hashToCompare() (h mvcc.KeyValueHash, ok bool) {
 }
 
 // fetchHashes returns the other members' hashes for h's compaction, by member ID. It omits members that
-// do not answer or no longer have the hash. It reads the certificates each time, because they may
+// do not answer in time or no longer have the hash. It reads the certificates each time, because they may
 // have been replaced, and returns an error only if it cannot read them.
-func (m *Member) fetchHashes(h mvcc.KeyValueHash) (map[uint64]uint32, error) {
+func (m *Member) fetchHashes(h mvcc.KeyValueHash, timeout time.Duration) (map[uint64]uint32, error) {
 	transport, err := m.cfg.peerTransport()
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (m *Member) fetchHashes(h mvcc.KeyValueHash) (map[uint64]uint32, error) {
 			continue
 		}
 		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(m.ctx, compareTimeout)
+			ctx, cancel := context.WithTimeout(m.ctx, timeout)
 			defer cancel()
 			r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), &http.Client{Transport: transport}, info.PeerURLs[0], h.Revision)
 			if err != nil || r.CompactRevision != h.CompactRevision || r.HashRevision != h.Revision {
