@@ -123,6 +123,8 @@ type Config struct {
 
 	// NoFsync skips every fsync, so a crash of the machine loses data. For tests only.
 	NoFsync bool
+
+	catchUpEntries uint64 // replaces the constant, so that a test needs fewer writes; 0: it does not
 }
 
 // TLS names the PEM files of one listener. The zero value means no TLS; otherwise all three are

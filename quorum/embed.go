@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"os"
@@ -50,7 +51,7 @@ func (r *resolvedConfig) embedConfig(mode startMode, socket string, exit *exitSt
 	c.EnableGRPCGateway = false
 	c.MaxRequestBytes = MaxTxnBytes
 
-	c.SnapshotCount, c.SnapshotCatchUpEntries = snapshotCount, catchUpEntries
+	c.SnapshotCount, c.SnapshotCatchUpEntries = snapshotCount, cmp.Or(r.catchUpEntries, catchUpEntries)
 	c.AutoCompactionRetention = "0" // off: see compactLoop
 	c.MaxWalFiles = 0               // off: see purgeLoop
 	c.CompactionBatchLimit, c.CompactionSleepInterval = compactionBatch, compactionPause

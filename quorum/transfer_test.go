@@ -45,6 +45,7 @@ func startLagging(t *testing.T, n, mib int, onTransfer func(*http.Request), twea
 	last.InitialCluster[last.Name] = last.AdvertisePeerURL // all members share the map
 	for i := range c.configs {
 		c.configs[i].Logger = slog.New(slog.NewTextHandler(&c.log, nil))
+		quorum.KeepEntries(&c.configs[i], 200)
 		for _, tweak := range tweaks {
 			tweak(&c.configs[i])
 		}
@@ -278,7 +279,7 @@ func TestMemberFarBehindAnIdleClusterBecomesReady(t *testing.T) {
 		if !failed.Swap(true) { // the second transfer includes the entry that the member has proposed at its start
 			r.Body = io.NopCloser(iotest.ErrReader(io.ErrUnexpectedEOF))
 		}
-	})
+	}, func(cfg *quorum.Config) { quorum.KeepEntries(cfg, 0) })
 	c.replaceRaftLog(t)
 	c.replaceRaftLog(t)
 	c.configs[2].Logger = nil // a failure would log without a pause
@@ -290,6 +291,7 @@ func TestNewMemberReceivesTheDatabaseOverTLS(t *testing.T) {
 	files := certificate(t)
 	configs := []quorum.Config{quorumtest.Config(t, "m1"), quorumtest.Config(t, "m2")}
 	for i := range configs {
+		quorum.KeepEntries(&configs[i], 200)
 		configs[i].PeerTLS = files
 		configs[i].PeerURL = strings.Replace(configs[i].PeerURL, "http:", "https:", 1)
 	}

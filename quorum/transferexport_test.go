@@ -6,6 +6,9 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
+// KeepEntries sets how many entries raft keeps in memory for a slow follower; 0: the default.
+func KeepEntries(c *Config, n uint64) { c.catchUpEntries = n }
+
 // RaftLog returns the indexes of the first and the last entry that m keeps in memory.
 func RaftLog(m *Member) (first, last uint64) {
 	storage := (*raft.MemoryStorage)(reflect.ValueOf(m.server).Elem().FieldByName("r").FieldByName("raftStorage").UnsafePointer())

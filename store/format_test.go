@@ -14,7 +14,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/store/record"
 )
 
-func TestNewClusterBeginsInTheNewestFormat(t *testing.T) {
+// The late founder has five seconds to register.
+func TestTimedNewClusterBeginsInTheNewestFormat(t *testing.T) {
 	t.Parallel()
 	formats := startWithLateFollower(t, func(q *quorum.Member, _ *quorumtest.LogBuffer) bool {
 		return q.Revision() >= 3 // the other two have registered
