@@ -15,7 +15,7 @@ type Measurements struct {
 	RoundTrips          map[string]time.Duration // to the other members, by name
 	Fsync               map[string]time.Duration // median time of an fsync at each member, by name
 	Leaders             []string                 // result of [Leaders.Recent]
-	StalledLeader       string                   // name of a leader from which this member has just taken leadership, because it committed nothing
+	StalledLeader       string                   // name of a leader that this member has just found to commit nothing
 	Paused              time.Duration            // how late a timer fired
 	ClockMoved          time.Duration            // how far the wall clock has jumped since the last measurements; see [Moved]
 	Certificates        []CertificateFile

@@ -82,7 +82,7 @@ func TestStalledFollowerDisconnectsItsClients(t *testing.T) {
 		ended <- fmt.Sprint("the wait has ended: ", strings.Contains(answer, `"code":"shutting_down"`) && strings.Contains(answer, "no progress"))
 	}()
 	waitForAnswer(t, sick, "GET /metrics", "\nlockkeeper_http_waiting 1\n")
-	stream, _, err := websocket.Dial(t.Context(), "http://"+sick.cfg.HTTPListen+"/v1/stream", //nolint:bodyclose // Dial owns the body
+	stream, _, err := websocket.Dial(t.Context(), "http://"+sick.cfg.HTTPListen+"/v1/stream",
 		&websocket.DialOptions{Subprotocols: []string{wire.Subprotocol}})
 	if err == nil {
 		err = stream.Write(t.Context(), websocket.MessageBinary, wire.AppendFrame(nil, &wire.Frame{Kind: wire.Hello, ID: 1}))
