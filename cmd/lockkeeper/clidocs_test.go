@@ -271,15 +271,18 @@ func TestExitCodesInDocs(t *testing.T) {
 		return list
 	}
 	ofLock := codes(section(t, text, "## lock: a command under a lock"))
+	ofLockWithout := func(code string) []string {
+		return slices.DeleteFunc(slices.Clone(ofLock), func(c string) bool { return c == code })
+	}
 	for _, tt := range []struct {
 		help string
 		docs []string
 	}{
 		{exit.Help, codes(section(t, text, "## Exit codes"))},
 		{lockExitHelp, ofLock},
-		{onceExitHelp, slices.DeleteFunc(slices.Clone(ofLock), func(code string) bool { return code == "112" })},
-		{electExitHelp, ofLock},
-		{enterExitHelp, append(codes(section(t, text, "## barrier enter: a command together with others")), ofLock...)},
+		{onceExitHelp, ofLockWithout("112")},
+		{electExitHelp, ofLockWithout("117")},
+		{enterExitHelp, append(codes(section(t, text, "## barrier enter: a command together with others")), ofLockWithout("117")...)},
 	} {
 		slices.Sort(tt.docs)
 		want := slices.Compact(tt.docs)

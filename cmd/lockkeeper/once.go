@@ -33,6 +33,7 @@ const onceExitHelp = `Exit codes: that of the command, 128 + n if signal n ended
   114  the outcome is unknown: the run may count, but the command was not run; or the command
        returned 0, but the lock may have been lost before that
   115  no member was reachable, or there was no quorum; the command was not run
+  117  the command ran for longer than --max-hold, and was ended
   125  wrong flag or argument, or an internal error
   126  the command cannot be run
   127  the command does not exist`

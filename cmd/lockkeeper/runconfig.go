@@ -107,6 +107,9 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 		fs.IntVar(&c.Permits, "permits", 0, "take this `number` of permits of the semaphore NAME instead of the lock")
 		fs.IntVar(&c.Limit, "limit", 0, "with --permits: total `number` of permits; required until a command has set it (default: the current limit)")
 	}
+	if c.Barrier == nil && c.Elect == nil {
+		fs.DurationVar(&c.MaxHold, "max-hold", 0, "end the command and its descendants after this time, and exit with 117 (default: no limit)")
+	}
 	fs.StringVar(&c.onLost, "on-lost", "", onLostUsage)
 	fs.StringVar(&c.Events, "events", "", eventsUsage)
 	c.members.bindConnect(fs)
@@ -138,6 +141,10 @@ func (c *runConfig) complete(fs *pflag.FlagSet, environ []string) error {
 		return errors.New("--conflict-exit-code: must be from 0 to 255")
 	case c.KeepFor < 0:
 		return errors.New("--keep: must not be negative")
+	case fs.Changed("max-hold") && c.MaxHold <= 0:
+		return errors.New("--max-hold: must be greater than 0; for no limit, leave it out")
+	case c.MaxHold > 0 && c.KeepFor > c.MaxHold:
+		return fmt.Errorf("--keep: %v is longer than --max-hold, %v; give a shorter time, or raise --max-hold", c.KeepFor, c.MaxHold)
 	case c.Try && fs.Changed("wait"):
 		return errors.New("--try and --wait: use only one of them")
 	case fs.Changed("wait") && c.Wait <= 0 && c.Barrier != nil:

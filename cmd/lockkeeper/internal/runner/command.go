@@ -45,6 +45,7 @@ type watcher struct {
 	groupGone bool                 // all processes of the command have ended
 
 	terminated  bool // SIGTERM was forwarded to the command
+	overtime    bool // the guard was told to end the command because of --max-hold
 	exited      bool // the command itself has ended
 	interrupted bool // the guard began to end the command while it ran, and so ends all its descendants
 }
@@ -123,6 +124,7 @@ func (w *watcher) commandEnvironment() []string {
 func (w *watcher) watch() error {
 	ttl := w.hold.Session().TTL()
 	extend := time.Tick(min(maxExtendInterval, ttl/40))
+	maxHold := w.maxHoldTimer()
 	for {
 		select {
 		case r, ok := <-w.guard.Reports():
@@ -146,6 +148,8 @@ func (w *watcher) watch() error {
 			w.onLost(w.hold.Err())
 		case by := <-w.requests:
 			w.onHandOverRequest(by)
+		case <-maxHold:
+			w.onMaxHold()
 		case <-w.giveUp:
 			return nil // closeGuard returns the error
 		}

@@ -42,6 +42,7 @@ type Config struct {
 	Permits       int           // permits of a semaphore; 0: take a lock
 	Limit         int           // limit of the semaphore; 0: not given
 	KeepFor       time.Duration // minimum hold time from the start of the command
+	MaxHold       time.Duration // maximum run time of the command; 0: no limit
 	Quiet         bool
 	ConflictCode  int      // exit code if others hold the lock
 	Events        string   // file for events; empty: none

@@ -101,7 +101,7 @@ func (w *watcher) release(ctx context.Context, runErr error) error {
 		return w.unconfirmedResult()
 	case errors.Is(err, sdk.ErrLost):
 		w.reportLoss(err)
-		return exit.With(exit.Lost, fmt.Errorf("%s was lost while the command ran: %s; the command ended by itself (exit code %d), but others may have held the lock meanwhile", w.cfg.subject(), lossCause(err), w.code))
+		return exit.With(exit.Lost, fmt.Errorf("%s was lost while the command ran: %s; the command has ended (exit code %d), but others may have held the lock meanwhile", w.cfg.subject(), lossCause(err), w.code))
 	case err != nil:
 		w.printf("the release of %s is not confirmed: %v; it is free after at most %v", w.cfg.subject(), err, w.hold.Session().TTL())
 		return w.unconfirmedResult()
@@ -126,7 +126,7 @@ func hasExpired(err error) bool {
 
 // unconfirmedResult is like commandResult, but also returns an error if the command's exit code is 0.
 func (w *watcher) unconfirmedResult() error {
-	if w.code == 0 {
+	if w.code == 0 && !w.exceededMaxHold() {
 		return exit.With(exit.RunUncertain, errors.New("the command returned 0, but no member can confirm that it held the lock until its end; see 'lockkeeper status'"))
 	}
 	return w.commandResult()
@@ -134,6 +134,9 @@ func (w *watcher) unconfirmedResult() error {
 
 // commandResult returns the command's exit code as an error, or nil for 0.
 func (w *watcher) commandResult() error {
+	if w.exceededMaxHold() {
+		return w.maxHoldError()
+	}
 	if w.code != 0 {
 		return exit.With(w.code, exit.ErrSilent)
 	}
