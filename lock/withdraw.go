@@ -3,12 +3,28 @@ package lock
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
+
+// AwaitTimeToAttach returns when clients have had the time d to attach their sessions. They need a leader for that, so
+// the time begins again with each new one. It returns false if the store closes first.
+func (l *Locker) AwaitTimeToAttach(d time.Duration) bool {
+	for {
+		epoch := l.store.Epoch()
+		time.Sleep(d)
+		switch err := l.store.Barrier(context.Background()); {
+		case errors.Is(err, store.ErrClosed):
+			return false
+		case err == nil && l.store.Epoch() == epoch:
+			return true
+		}
+	}
+}
 
 // WithdrawInBackground removes the waiter or hold of the request r.RequestID from the lock or semaphore r.Name, for a
 // client that has gone without learning of a grant. The leader refuses that unless r.Generation is still that of the

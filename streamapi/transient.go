@@ -56,7 +56,10 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 	if !ok || len(waits) == 0 {
 		return
 	}
-	time.AfterFunc(transientGrace, func() {
+	go func() {
+		if !locker.AwaitTimeToAttach(transientGrace) {
+			return
+		}
 		for requestID, w := range waits {
 			r := lock.Release{Name: w.name, Session: w.session, RequestID: requestID, Generation: sessions[w.session].generation}
 			srv.mu.Lock() // after Drain, the locker may be closing
@@ -65,5 +68,5 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 			}
 			srv.mu.Unlock()
 		}
-	})
+	}()
 }

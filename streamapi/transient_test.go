@@ -2,6 +2,7 @@ package streamapi_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
@@ -146,6 +147,35 @@ func TestTransientWaitStaysIfItsSessionIsAttachedAgain(t *testing.T) {
 	outlastGrace(t, firstURL)
 	if total := q.total(); total != 1 {
 		t.Errorf("the lock has %d contenders; want the holder that has moved", total)
+	}
+}
+
+// A client cannot attach its session without a leader, so that time does not count.
+func TestTimedTransientWaitStaysWhileThereIsNoLeader(t *testing.T) {
+	members := membertest.Start(t, 3)
+	follower := membertest.WaitFollower(t, members...)
+	_, url := serve(t, follower, streamapi.Limits{})
+	q := queueBehind(t, url, url, wire.Frame{Kind: wire.Enqueue, Name: "a", Transient: true})
+	dead := queueBehind(t, url, url, wire.Frame{Kind: wire.Enqueue, Name: "b", Transient: true})
+	back := dial(t, url)
+	back.mustOK(wire.Frame{Kind: wire.Hello})
+	for _, m := range members {
+		membertest.Isolate(m)
+	}
+	q.waiter.close()
+	dead.waiter.close()
+	time.Sleep(3 * time.Second) // more than the grace
+	for _, m := range members {
+		membertest.Heal(m)
+	}
+	for range 5 { // commits enough for a withdrawal that has waited for the leader
+		eventually(t, func() bool { return follower.Store.Barrier(membertest.StepContext(t)) == nil })
+	}
+	back.mustOK(wire.Frame{Kind: wire.Attach, Session: q.enqueue.Session})
+	eventually(t, func() bool { return dead.total() == 1 })
+	outlastGrace(t, url)
+	if total := q.total(); total != 2 {
+		t.Errorf("the lock has %d contenders; want the holder and the waiter", total)
 	}
 }
 

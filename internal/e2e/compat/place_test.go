@@ -73,16 +73,18 @@ func queuedLocks() []queuedLock {
 	}
 }
 
-// TestWaiterKeepsItsPlace cuts the connection of the first of two waiters, and then kills the leader. That waiter still
-// gets each lock first, from members of this version and of the last two releases.
-func TestWaiterKeepsItsPlace(t *testing.T) {
+// Members of this version give the waiter only two seconds to come back.
+func TestTimedWaiterKeepsItsPlace(t *testing.T) { testWaiterKeepsItsPlace(t, clustertest.Binary(t)) }
+
+func TestWaiterKeepsItsPlaceAtOlderMembers(t *testing.T) {
 	t.Parallel()
-	t.Run("this version", func(t *testing.T) { testWaiterKeepsItsPlace(t, clustertest.Binary(t)) })
 	for _, commit := range []string{buildtest.Second, buildtest.Third} {
 		t.Run(commit[:7], func(t *testing.T) { testWaiterKeepsItsPlace(t, buildtest.ReleaseAt(t, commit).Binary) })
 	}
 }
 
+// testWaiterKeepsItsPlace cuts the connection of the first of two waiters, and then kills the leader. That waiter still
+// gets each lock first.
 func testWaiterKeepsItsPlace(t *testing.T, binary string) {
 	cluster := clustertest.Start(t, 3, clustertest.Options{Binary: binary})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*clustertest.WaitTimeout)
@@ -125,10 +127,11 @@ func testWaiterKeepsItsPlace(t *testing.T, binary string) {
 		queue(second, l.rest)
 	}
 
+	leader := cluster.WaitLeader(t)
 	cable.setDown(true)
 	clustertest.Sleep(t, 500*time.Millisecond) // time for the member to remove the waiters, which it must not do
+	leader.Kill(t)
 	cable.setDown(false)
-	cluster.WaitLeader(t).Kill(t)
 
 	for _, h := range holds {
 		for _, want := range []*sdk.Client{first, second} {
