@@ -44,6 +44,7 @@ type Guard struct {
 	wg        sync.WaitGroup
 	pgid      atomic.Int64 // the command's process group; 0: not known
 	running   atomic.Bool  // Run was called, and the command's processes are not known to be gone
+	subreaper bool         // Run has made this process a subreaper; false for a hook
 	unrelated []int        // the children of this process when Run was called
 
 	mu  sync.Mutex // guards enc: one call at a time
@@ -54,7 +55,15 @@ type Guard struct {
 // argument. The program must pass that number to [Serve]. Start does not wait until the guard is ready. The
 // guard, and so the command, shares this process's standard streams, working directory and open files. The
 // caller must call Close.
-func Start(args ...string) (*Guard, error) {
+func Start(args ...string) (*Guard, error) { return startGuard(os.Stdin, os.Stdout, args...) }
+
+// starting is held while a guard's end of its socket can be inherited, so that no other guard inherits it. It is a package
+// variable, because all goroutines share the file descriptors.
+var starting sync.Mutex
+
+func startGuard(stdin, stdout *os.File, args ...string) (*Guard, error) {
+	starting.Lock()
+	defer starting.Unlock()
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
 		return nil, socketError(err)
@@ -69,7 +78,7 @@ func Start(args ...string) (*Guard, error) {
 	// No context: the guard decides when the command ends.
 	cmd := exec.CommandContext(context.Background(), selfPath, append(args, strconv.Itoa(theirs))...)
 	cmd.Args[0] = os.Args[0]
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // signals to the caller's group must not reach the guard
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(fmt.Errorf("start the guard: %w", err), socket.Close())
@@ -117,15 +126,19 @@ func (g *Guard) Reports() <-chan Report { return g.reports }
 // subreaper, so that the command's processes become its children if the guard dies.
 func (g *Guard) Run(c Command) error {
 	setSubreaper(true)
-	g.unrelated = findChildren()(os.Getpid())
+	g.subreaper, g.unrelated = true, findChildren()(os.Getpid())
+	return g.run(&c)
+}
+
+func (g *Guard) run(c *Command) error {
 	g.running.Store(true)
-	return g.call(call{Run: &c})
+	return g.call(call{Run: c})
 }
 
 // Extend replaces [Command.Deadline] by a later time. An earlier time has no effect.
 func (g *Guard) Extend(deadline time.Duration) error { return g.call(call{Deadline: deadline}) }
 
-// Signal sends a signal to the command's process group.
+// Signal sends a signal to the command's process group, or as [Command.SignalMainOnly] says.
 func (g *Guard) Signal(sig syscall.Signal) error { return g.call(call{Signal: sig}) }
 
 // Continue continues a [Stopped] command. If foreground is set, the command also gets the terminal.
@@ -162,7 +175,9 @@ func (g *Guard) Close(ctx context.Context) error {
 	stop()
 	g.wg.Wait()
 	_ = g.socket.Close()
-	defer setSubreaper(false)
+	if g.subreaper {
+		defer setSubreaper(false)
+	}
 	if g.running.Load() && !g.killOrphans() {
 		return fmt.Errorf("processes of the command still run %v after SIGKILL", killTimeout)
 	}
@@ -190,7 +205,7 @@ func (g *Guard) killOrphans() bool {
 		if pgid := int(g.pgid.Load()); pgid != 0 && errors.Is(unix.Kill(-pgid, unix.SIGKILL), unix.ESRCH) {
 			g.pgid.Store(0) // the kernel may reuse the number
 		}
-		orphans := slices.DeleteFunc(findChildren()(os.Getpid()), func(pid int) bool { return slices.Contains(g.unrelated, pid) })
+		orphans := slices.DeleteFunc(findChildren()(os.Getpid()), func(pid int) bool { return !g.subreaper || slices.Contains(g.unrelated, pid) })
 		if len(orphans) == 0 && g.pgid.Load() == 0 {
 			return true
 		}

@@ -33,6 +33,8 @@ type guard struct {
 // A signalTarget receives the guard's signals: a process group, or a fake one in tests.
 type signalTarget interface {
 	signal(sig syscall.Signal)
+	// forward sends a signal of the caller, which may be meant only for the command itself.
+	forward(sig syscall.Signal)
 	// includeStrays makes the descendants outside the group end with it. It is called unless the end is normal.
 	includeStrays()
 	// moveTerminal moves the terminal from callerGroup to the target, or back.
@@ -118,9 +120,9 @@ func (g *guard) handleCall(t signalTarget, c call) {
 		t.signal(syscall.SIGCONT)
 	case c.Signal == syscall.SIGINT, c.Signal == syscall.SIGQUIT, c.Signal == syscall.SIGTERM:
 		t.includeStrays()
-		t.signal(c.Signal)
+		t.forward(c.Signal)
 	case c.Signal != 0:
-		t.signal(c.Signal)
+		t.forward(c.Signal)
 	}
 }
 

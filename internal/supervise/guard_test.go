@@ -115,6 +115,8 @@ func (s *guardFixture) signal(sig syscall.Signal) {
 	}
 }
 
+func (s *guardFixture) forward(sig syscall.Signal) { s.signal(sig) }
+
 func (s *guardFixture) includeStrays() {}
 
 func (s *guardFixture) moveTerminal(int, bool) {}

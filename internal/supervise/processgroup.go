@@ -27,6 +27,8 @@ type processGroup struct {
 	events  chan Report // Stopped, Exited, Left, Gone; closed after Gone
 	strays  *strays
 
+	keep, mainOnly bool // see [Command.KeepProcesses] and [Command.SignalMainOnly]
+
 	mu   sync.Mutex
 	gone bool // the group is empty; the kernel may reuse its number
 }
@@ -52,7 +54,10 @@ func startGroup(c *Command) (*processGroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &processGroup{command: p, pgid: p.Pid, events: make(chan Report), strays: newStrays(p.Pid, c.EndDescendants)}, nil
+	return &processGroup{
+		command: p, pgid: p.Pid, events: make(chan Report), strays: newStrays(p.Pid, c.EndDescendants),
+		keep: c.KeepProcesses, mainOnly: c.SignalMainOnly,
+	}, nil
 }
 
 // signal sends a signal to the whole group. SIGTERM and SIGKILL also reach the strays, if they are included.
@@ -66,6 +71,15 @@ func (g *processGroup) signal(sig syscall.Signal) {
 		_ = g.command.Kill() // the command may have moved to another group; the handle never refers to a later process
 	}
 	g.strays.signal(sig)
+}
+
+// forward sends a signal of the caller. Job control always applies to the whole group.
+func (g *processGroup) forward(sig syscall.Signal) {
+	if !g.mainOnly || sig == syscall.SIGTSTP || sig == syscall.SIGCONT {
+		g.signal(sig)
+		return
+	}
+	_ = g.command.Signal(sig) // the command may have ended
 }
 
 func (g *processGroup) includeStrays() { g.strays.include() }
@@ -111,7 +125,9 @@ func (g *processGroup) waitAll() {
 		}
 		break
 	}
-	g.waitOthers()
+	if !g.keep || g.strays.isIncluded() {
+		g.waitOthers()
+	}
 	g.events <- Report{Kind: Gone}
 }
 

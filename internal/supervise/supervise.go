@@ -1,6 +1,6 @@
 // Package supervise runs a command under a lock. The command must end before the lock expires: it has a
 // deadline, which each renewal of the lock extends. The package needs Linux; other systems have only
-// the declarations in this file.
+// its types.
 //
 // Two processes supervise the command. The caller, which talks to the lock service, starts the guard: the
 // same program, with arguments that make it call [Serve]. The guard is the command's parent. It forwards the
@@ -62,6 +62,11 @@ type Command struct {
 
 	// EndDescendants makes the guard end the descendants in other groups and sessions after a normal end, too.
 	EndDescendants bool
+	// KeepProcesses lets all processes survive a normal end, also those in the command's group.
+	KeepProcesses bool
+	// SignalMainOnly makes [Guard.Signal] reach only the command itself, except with SIGTSTP and SIGCONT. The
+	// guard's own signals still reach all processes.
+	SignalMainOnly bool
 
 	// Foreground gives the terminal on standard input to the command's group. The caller's group gets it
 	// back when the command is suspended, or when its group is gone.
