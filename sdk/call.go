@@ -150,6 +150,9 @@ func (c *Client) submitLocked(k *call) error {
 	if s := k.session; s != nil && (s.phase == sessionEnded || s.endCause() != nil && !k.releases()) {
 		return s.endCause()
 	}
+	if err := checkLengths(&k.frame); err != nil {
+		return err
+	}
 	c.startLocked(k)
 	return nil
 }

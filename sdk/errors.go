@@ -134,10 +134,15 @@ func annotate(action, name string, err error) error {
 	return fmt.Errorf("%s %s: %w", action, quoteName(name), err)
 }
 
+// quoteNames is quoteName for a list. It shortens long lists, too.
 func quoteNames(names []string) string {
-	list := make([]string, len(names))
-	for i, name := range names {
-		list[i] = quoteName(name)
+	const most = 10
+	var list []string
+	for _, name := range names[:min(len(names), most)] {
+		list = append(list, quoteName(name))
+	}
+	if len(names) > most {
+		list = append(list, fmt.Sprintf("and %d more", len(names)-most))
 	}
 	return "[" + strings.Join(list, " ") + "]"
 }

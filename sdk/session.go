@@ -70,7 +70,7 @@ func (c *sessionConfig) validate() error {
 	if c.ttl <= 0 {
 		return &InputError{Field: "TTL", Problem: fmt.Sprintf("%v is not above 0", c.ttl), Fix: "leave the option out for the default"}
 	}
-	return nil
+	return checkPairs("labels", c.labels)
 }
 
 // WithSessionTTL sets the TTL of one session; see [WithTTL].
