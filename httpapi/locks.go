@@ -105,12 +105,6 @@ func (c *call) listReadable(ctx context.Context, prefix, after string, limit int
 	}
 }
 
-func (c *call) sendQueue(q lock.Queue) error {
-	o := c.beginObject()
-	o.contenders("waiters", o.lockFields(&q))
-	return c.ok(q.Revision)
-}
-
 // sendHold sends the state of a holder (status 200) or a waiter (status 202).
 func (c *call) sendHold(h lock.Hold) error {
 	c.sentToken = h.Token

@@ -65,7 +65,7 @@ func routes() []route {
 
 		{method: get, pattern: "/v1/names", needs: znode.Viewer, handle: (*call).listNames},
 		{method: get, pattern: "/v1/locks", needs: znode.Viewer, handle: (*call).listLocks},
-		shared(get, "/v1/locks/{name}", operation.Read, list((*api.Service).Queue, (*call).sendQueue)),
+		shared(get, "/v1/locks/{name}", operation.Read, list(readLock, (*call).sendLock)),
 		shared(post, "/v1/locks/{name}/acquire", operation.Acquire, change(acquireFields|fields("wait"), (*api.Service).Acquire, (*call).sendHold)),
 		shared(post, "/v1/locks/{name}/enqueue", operation.Acquire, change(acquireFields, (*api.Service).Enqueue, (*call).sendHold)),
 		shared(post, "/v1/locks/{name}/release", operation.Release, change(releaseFields, (*api.Service).Release, (*call).sendReleased)),

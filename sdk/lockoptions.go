@@ -32,6 +32,7 @@ type lockConfig struct {
 	onState          func(*Hold, State)
 	priority         int
 	keepTerm         bool        // set by WithoutHandOver
+	retryFailed      bool        // set by WithRetryFailed
 	limit            int         // of a semaphore; 0: not given
 	invalid          *InputError // about an option with an invalid value; nil: none
 }

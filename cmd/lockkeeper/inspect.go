@@ -15,6 +15,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/job"
 )
 
 // A queueEntry is a holder or a waiter of a lock.
@@ -59,6 +60,8 @@ type lockView struct {
 	Total   int          `json:"contenders"` // number of all holders and waiters; Waiters may be truncated
 	Waiting *int         `json:"waiting"`    // number of all waiters; nil: the member has an earlier version
 
+	Job *job.Status `json:"job"` // nil: the name is no scheduled job, or the member has an earlier version
+
 	FirstWaiter *queueEntry `json:"first_waiter"` // only in the response of GET /v1/locks?order=…; nil: no one waits
 }
 
@@ -89,6 +92,7 @@ func newInspect(a *app) *cobra.Command {
 		Use:   "inspect NAME",
 		Short: "Show a lock, semaphore, election or barrier, with its holders and waiters",
 		Long: "Inspect shows who holds a lock, since when and why, and who waits for it, with the expected wait.\n" +
+			"For a job of 'lockkeeper once', it also shows the last run.\n" +
 			"If the lock is free, it shows the semaphore, barrier or double barrier NAME, if there is one. Further\n" +
 			"uses of the name follow, such as its fence. Exit code 3: there is no holder, closed barrier or participant.",
 		Example: "  lockkeeper inspect orders/42\n" +
@@ -121,6 +125,7 @@ func newInspect(a *app) *cobra.Command {
 			}
 		}
 		raw = l.addSessions(ctx, c, raw)
+		raw = l.addJob(ctx, c, raw)
 		var chain *blockerChain
 		var rawChain json.RawMessage
 		if blockers {
@@ -201,6 +206,9 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 		}
 		terminal.PrintOmitted(table, l.Total-l.numWaiting()-len(l.Holders))
 		printWhyUnknown(table, others)
+	}
+	if l.Job != nil {
+		printJob(table, l.Job)
 	}
 	if err := table.Flush(); err != nil {
 		return err

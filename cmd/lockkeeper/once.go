@@ -19,13 +19,23 @@ func newOnce(a *app) *cobra.Command {
 		Short: "Run a scheduled command on only one of several machines",
 		Long: "Once is for a job that is in the crontab of several machines. It runs COMMAND under the lock NAME, like\n" +
 			"'lockkeeper lock --try'. It skips COMMAND, says why and exits with 0 if the lock is held, or if a run of NAME\n" +
-			"began less than its --gap ago. A run counts even if COMMAND fails or this process is killed.\n\n" +
-			"Choose --gap above the differences between the machines' clocks, and below the job's interval.\n\n" + onceExitHelp,
-		Example: "  lockkeeper once nightly-report --gap 5m -- ./report.sh --all\n" +
-			"  lockkeeper once every-minute --gap 30s --quiet -- ./poll.sh",
+			"began less than its --gap ago. A run counts even if this process is killed and, without --retry-failed, if\n" +
+			"COMMAND fails. 'lockkeeper inspect NAME' shows the host and the result of the last run.\n\n" +
+			"Choose half of the job's interval as --gap.\n\n" + onceExitHelp,
+		Example: "  lockkeeper once nightly-report --gap 12h --timeout 30s --max-hold 2h -- ./report.sh --all\n" +
+			"  lockkeeper once every-minute --gap 30s --quiet -- ./poll.sh\n" +
+			"  lockkeeper once nightly-report --reset",
 		ValidArgsFunction: completeLockCommand(a),
 	}
-	return setUpRun(a, cmd, newOnceConfig())
+	cfg := newOnceConfig()
+	runJob := setUpRun(a, cmd, cfg).RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cfg.Once.Reset {
+			return runReset(a, cmd, &cfg.members, args)
+		}
+		return runJob(cmd, args)
+	}
+	return cmd
 }
 
 const onceExitHelp = `Exit codes: that of the command, 128 + n if signal n ended it, 0 or --skip-exit-code if it was skipped, or
@@ -40,6 +50,8 @@ const onceExitHelp = `Exit codes: that of the command, 128 + n if signal n ended
 
 func bindOnce(fs *pflag.FlagSet, c *runner.Config) {
 	fs.DurationVar(&c.Once.Gap, "gap", 0, "time after the start of a run in which other runs are skipped (required)")
+	fs.BoolVar(&c.Once.RetryFailed, "retry-failed", false, "if COMMAND fails or hangs, end the gap, so that any machine may run it again")
+	fs.BoolVar(&c.Once.Reset, "reset", false, "end the gap of the last run now; give no COMMAND")
 	fs.BoolVar(&c.Quiet, "quiet", false, "print nothing if the run is skipped")
 	fs.IntVar(&c.Once.SkipCode, "skip-exit-code", 0, "exit `code` if the run is skipped")
 	fs.StringVar(&c.Reason, "reason", "", reasonUsage)
@@ -48,7 +60,7 @@ func bindOnce(fs *pflag.FlagSet, c *runner.Config) {
 func validateOnce(fs *pflag.FlagSet, c *runner.Once) error {
 	switch {
 	case !fs.Changed("gap"):
-		return errors.New("--gap: is required; give a time above the machines' clock differences and below the job's interval, such as --gap 5m")
+		return errors.New("--gap: is required; give half of the job's interval, such as --gap 5m for a job that runs every 10 minutes")
 	case c.Gap <= 0:
 		return errors.New("--gap: must be greater than 0")
 	case c.SkipCode < 0 || c.SkipCode > 255:

@@ -213,7 +213,22 @@ components:
         contenders: {type: integer, minimum: 0}
         waiting: {type: integer, minimum: 0}
         waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In order. With the holders, at most limit entries."}
+        job: {$ref: "#/components/schemas/Job"}
         revision: {$ref: "#/components/schemas/Revision"}
+    Job:
+      description: The last run of the scheduled job that has the lock's name.
+      type: object
+      required: [summary, result]
+      additionalProperties: false
+      properties:
+        summary: {type: string, description: "All other fields as one line of text. For people."}
+        result: {enum: [succeeded, failed, hung, lost, not_started, running, died, unknown]}
+        host: {type: string}
+        started: {$ref: "#/components/schemas/Time"}
+        ended: {$ref: "#/components/schemas/Time"}
+        exit_code: {type: integer, description: Absent if it is 0 or the job is no command.}
+        last_success: {$ref: "#/components/schemas/Time"}
+        not_before: {$ref: "#/components/schemas/Time", description: The end of the gap.}
     Locks:
       type: object
       required: [locks, revision]

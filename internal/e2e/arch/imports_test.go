@@ -14,7 +14,7 @@ const cli = "cmd/lockkeeper/internal/"
 var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
-		"internal/logqueue", "internal/zkimport", "internal/zkverify", cli + "atomicfile",
+		"internal/logqueue", "internal/job", "internal/zkimport", "internal/zkverify", cli + "atomicfile",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -40,7 +40,7 @@ var allowedImports = map[string][]string{
 	"httpapi": {
 		"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode",
 		"barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share",
-		"internal/suggest", "internal/stall",
+		"internal/suggest", "internal/stall", "internal/job",
 	},
 	"httpapi/console":   {},
 	"httpapi/wire":      {},
@@ -48,7 +48,7 @@ var allowedImports = map[string][]string{
 	"zkapi":             {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
 	"zkapi/jute":        {"znode"},
 	"sidecar":           {"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue"},
-	"sdk":               {"httpapi/wire", "internal/memberhttp", "internal/version"},
+	"sdk":               {"httpapi/wire", "internal/job", "internal/memberhttp", "internal/version"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
 	"lock":              {"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock", "internal/lifetime"},
@@ -83,6 +83,7 @@ var allowedImports = map[string][]string{
 	"internal/defaults":   {},
 	"internal/version":    {},
 	"internal/idleconn":   {},
+	"internal/job":        {},
 	"internal/lifetime":   {},
 	"internal/logqueue":   {},
 	"internal/memberhttp": {"internal/redact", "internal/pemfile"},
@@ -203,9 +204,9 @@ func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"):
-		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/version", "internal/pemfile", "internal/redact"}, p.name()):
+		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/job", "internal/memberhttp", "internal/version", "internal/pemfile", "internal/redact"}, p.name()):
 		default:
-			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
+			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/job, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
 		}
 	}
 }

@@ -103,7 +103,7 @@ func (r *runner) requestGrant(ctx context.Context, options []sdk.LockOption, lin
 		return r.campaign(ctx, options)
 	}
 	if r.cfg.Once != nil {
-		return r.client.Mutex(r.cfg.Name, options...).TryLockOnce(ctx, r.cfg.Once.Gap)
+		return r.startJob(ctx, options)
 	}
 	if r.cfg.Permits > 0 {
 		if r.cfg.Limit > 0 {

@@ -65,6 +65,7 @@ func (r *runner) runCommand(ctx context.Context, hold grant) error {
 	if survivors := r.closeGuard(); survivors != nil {
 		// Keep the lock for as long as possible: until the session expires.
 		r.stopping, r.keepSession = true, true
+		w.finishJob(ctx, survivors)
 		return exit.With(exit.Lost, fmt.Errorf("%w; %s is not released, and expires within %v", survivors, r.cfg.subject(), hold.Session().TTL()))
 	}
 	return w.release(ctx, err)

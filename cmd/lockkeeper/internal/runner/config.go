@@ -59,8 +59,10 @@ type Config struct {
 
 // A Once has the flags that only 'lockkeeper once' has.
 type Once struct {
-	Gap      time.Duration // minimum time between the starts of two runs
-	SkipCode int           // exit code of a skipped run
+	Gap         time.Duration // minimum time between the starts of two runs
+	SkipCode    int           // exit code of a skipped run
+	RetryFailed bool          // a run that fails or hangs ends its gap
+	Reset       bool          // end the gap, and run no command
 }
 
 // An Election has the flags of an election that locks do not have.

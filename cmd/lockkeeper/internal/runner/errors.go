@@ -50,16 +50,6 @@ func (c *Config) conflictError(err error) error {
 	return exit.With(c.ConflictCode, err)
 }
 
-// skip reports why 'lockkeeper once' does not run the command, and returns the result of the run.
-func (r *runner) skip(event runEvent, why string) error {
-	event.Event = "skipped"
-	r.events.write(event)
-	if !r.cfg.Quiet {
-		r.printf("job %q is skipped: %s", terminal.Printable(r.cfg.Name), why)
-	}
-	return exit.With(r.cfg.Once.SkipCode, exit.ErrSilent)
-}
-
 // acquireError adds the exit code and a remedy to an error of [runner.acquire].
 func (r *runner) acquireError(ctx context.Context, err error) error {
 	if by, ok := errors.AsType[*signalError](context.Cause(ctx)); ok {
@@ -69,10 +59,10 @@ func (r *runner) acquireError(ctx context.Context, err error) error {
 	early, isEarly := errors.AsType[*sdk.TooSoonError](err)
 	switch {
 	case isEarly:
-		return r.skip(runEvent{Cause: "gap", NotBefore: early.NotBefore},
+		return r.skip(ctx, runEvent{Cause: "gap", NotBefore: early.NotBefore},
 			"it has run recently, and may not start again before "+early.NotBefore.Format(time.DateTime+" MST")+" (--gap)")
 	case isHeld && r.cfg.Once != nil:
-		return r.skip(holderEvent(held.Holder, runEvent{Cause: "held"}), "its lock is "+cmp.Or(heldByText(held.Holder, time.Now()), "not free"))
+		return r.skip(ctx, holderEvent(held.Holder, runEvent{Cause: "held"}), "its lock is "+cmp.Or(heldByText(held.Holder, time.Now()), "not free"))
 	case isHeld:
 		who := heldByText(held.Holder, time.Now())
 		if who == "" {

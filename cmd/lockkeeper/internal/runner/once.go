@@ -1,0 +1,77 @@
+//go:build linux
+
+package runner
+
+import (
+	"context"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// lastRunTimeout limits the read of the last run for the message of a skip.
+const lastRunTimeout = 5 * time.Second
+
+// A jobGrant is the lock of a scheduled job, with the run that it allows.
+type jobGrant struct {
+	*sdk.Hold
+	run *sdk.Run
+}
+
+// startJob takes the lock of a scheduled job and records the start of its run, unless the run is to be skipped.
+func (r *runner) startJob(ctx context.Context, options []sdk.LockOption) (grant, error) {
+	if r.cfg.Once.RetryFailed {
+		options = append(options, sdk.WithRetryFailed())
+	}
+	run, err := r.client.Mutex(r.cfg.Name, options...).StartRun(ctx, r.cfg.Once.Gap)
+	if err != nil {
+		return nil, err
+	}
+	return jobGrant{run.Hold(), run}, nil
+}
+
+// skip reports why 'lockkeeper once' does not run the command, and returns the result of the run.
+func (r *runner) skip(ctx context.Context, event runEvent, why string) error {
+	event.Event = "skipped"
+	r.events.write(event)
+	if !r.cfg.Quiet {
+		r.printf("job %q is skipped: %s", terminal.Printable(r.cfg.Name), why)
+		ctx, cancel := context.WithTimeout(ctx, lastRunTimeout)
+		defer cancel()
+		if last, err := r.client.LastRun(ctx, r.cfg.Name); err == nil {
+			r.printf("%s", last.Summary)
+		}
+	}
+	return exit.With(r.cfg.Once.SkipCode, exit.ErrSilent)
+}
+
+// finishJob records the end of a scheduled job's run. It does nothing for other grants. runErr is the reason why the
+// command did not start, or did not end in order; otherwise nil.
+func (w *watcher) finishJob(ctx context.Context, runErr error) {
+	job, ok := w.hold.(jobGrant)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, releaseTimeout, sdk.ErrUnavailable)
+	defer cancel()
+	result := w.jobResult(runErr)
+	if err := job.run.Finish(ctx, result, w.code); err != nil && result != sdk.RunLost { // a loss has its own message
+		w.printf("the end of the run may not be recorded, and its gap may remain: %v", err)
+	}
+}
+
+func (w *watcher) jobResult(runErr error) sdk.RunResult {
+	switch code := exit.Code(runErr); {
+	case w.started.IsZero(), code == exit.CannotRun, code == exit.NoProgram:
+		return sdk.RunNotStarted
+	case w.lost, w.keepSession: // with keepSession, processes may still run, so the run must not be repeated
+		return sdk.RunLost
+	case w.exceededMaxHold():
+		return sdk.RunHung
+	case runErr != nil, w.code != 0:
+		return sdk.RunFailed
+	}
+	return sdk.RunSucceeded
+}

@@ -1,0 +1,76 @@
+// Package job defines the data of a scheduled job: the end of its gap, and the record of its last run. The clients in
+// other languages share the formats, which docs/run-under-a-lock.md describes.
+package job
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// The names of a job's values follow the job's own name.
+const (
+	NotBefore = "/not-before" // the end of the gap; it alone decides whether a run may start
+	LastCheck = "/last-check" // empty; a client writes it to learn the leader's time
+	LastRun   = "/last-run"   // a Record
+)
+
+// The results that a Record can have.
+const (
+	Succeeded  = "succeeded"
+	Failed     = "failed"
+	Hung       = "hung"
+	Lost       = "lost"
+	NotStarted = "not_started"
+)
+
+// The results that only a Status can have.
+const (
+	Running = "running"
+	Died    = "died"
+	Unknown = "unknown"
+)
+
+// clockTolerance is the least difference between the clocks of two leaders that Blocks takes for a wrong clock.
+const clockTolerance = 5 * time.Minute
+
+// ParseNotBefore reads the value NotBefore: a Unix time in milliseconds, as decimal text.
+func ParseNotBefore(data []byte) (ms int64, ok bool) {
+	ms, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
+	return ms, err == nil
+}
+
+// Blocks reports whether a gap that ends at notBefore, and was stored at written, forbids a run now. All three are
+// times of the leader. A gap that was stored far in the future comes from a wrong clock, and does not count.
+func Blocks(notBefore, written, now time.Time) bool {
+	return notBefore.After(now) && written.Sub(now) <= max(notBefore.Sub(written), clockTolerance)
+}
+
+// A Record describes a run. Its client writes it at the start, and again at the end. Times are Unix milliseconds by the
+// leader's clock.
+type Record struct {
+	Token         int64  `json:"token"`
+	Host          string `json:"host,omitempty"`
+	StartMS       int64  `json:"start_ms"`
+	NotBeforeMS   int64  `json:"not_before_ms"` // the value NotBefore that this run has stored
+	LastSuccessMS int64  `json:"last_success_ms,omitempty"`
+	Result        string `json:"result,omitempty"` // empty until the end
+	EndMS         int64  `json:"end_ms,omitempty"`
+	ExitCode      int    `json:"exit_code,omitempty"`
+}
+
+// ParseRecord reads the value LastRun. It returns the zero Record if data is not a record.
+func ParseRecord(data []byte) Record {
+	var r Record
+	if json.Unmarshal(data, &r) != nil || r.Token <= 0 {
+		return Record{}
+	}
+	return r
+}
+
+// Encode returns the record as the value LastRun.
+func (r *Record) Encode() []byte {
+	data, _ := json.Marshal(r) // cannot fail for strings and integers
+	return data
+}

@@ -1,0 +1,160 @@
+package sdk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/job"
+)
+
+// A RunResult says what became of a run of a scheduled job.
+type RunResult string
+
+// The results. Only [Client.LastRun] reports the last three.
+const (
+	RunSucceeded  RunResult = job.Succeeded
+	RunFailed     RunResult = job.Failed
+	RunHung       RunResult = job.Hung       // a time limit or a progress check has ended it
+	RunLost       RunResult = job.Lost       // it has lost its lock
+	RunNotStarted RunResult = job.NotStarted // its work never began, so it does not count
+
+	RunRunning RunResult = job.Running // it still holds its lock
+	RunDied    RunResult = job.Died    // it has recorded no end: its process or machine died, or it was cut off
+	RunUnknown RunResult = job.Unknown // it has no record, as with [Mutex.TryLockOnce] and clients of version 0.3.0
+)
+
+// A Run is a run of a scheduled job that [Mutex.StartRun] has allowed.
+type Run struct {
+	hold    *Hold
+	record  job.Record
+	granted time.Duration // when the hold was granted, by the client's clock
+}
+
+// StartRun is [Mutex.TryLockOnce], and also records the run for [Client.LastRun]. After the work, call [Run.Finish] and
+// then unlock [Run.Hold]. [Client.Once] does all of that for a function.
+func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
+	hold, err := m.TryLockOnce(ctx, gap)
+	if err != nil {
+		return nil, err
+	}
+	r := &Run{hold: hold, granted: m.client.cfg.clock()}
+	// The record decides nothing, so the job also runs without it.
+	host, _ := os.Hostname()
+	last, _ := r.data(job.LastRun).Get(ctx)
+	r.record = job.Record{
+		Token: int64(hold.token), Host: host, StartMS: hold.since.UnixMilli(), NotBeforeMS: hold.endOfGap(gap),
+		LastSuccessMS: job.ParseRecord(last.Data).LastSuccessMS,
+	}
+	_, _ = r.data(job.LastRun).Put(ctx, r.record.Encode(), IfHeld(hold))
+	if err := cmp.Or(context.Cause(ctx), hold.Err()); err != nil {
+		if r.finishWithTimeout(ctx, RunNotStarted) != nil {
+			err = fmt.Errorf("%w: %w", ErrUncertain, err)
+		}
+		_ = hold.unlockWithTimeout(ctx) // without an answer, the release continues in the background
+		return nil, annotate("start job", m.name, err)
+	}
+	return r, nil
+}
+
+// Hold returns the run's hold of the job's lock.
+func (r *Run) Hold() *Hold { return r.hold }
+
+// Finish records the end of the run. Call it once, after all work has ended and before Unlock, also if the hold is
+// lost. exitCode is that of the job's program, or 0.
+//
+// Finish also ends the gap if result is [RunNotStarted], or if it is [RunFailed] or [RunHung] with [WithRetryFailed]. That
+// needs the hold. After an error, the gap may remain, and the run may count as [RunDied].
+func (r *Run) Finish(ctx context.Context, result RunResult, exitCode int) error {
+	var gapErr error
+	switch result {
+	case RunSucceeded, RunLost:
+	case RunNotStarted:
+		gapErr = r.endGap(ctx)
+	case RunFailed, RunHung:
+		if r.hold.cfg.retryFailed {
+			gapErr = r.endGap(ctx)
+		}
+	default:
+		return &InputError{Field: "result", Problem: fmt.Sprintf("%q is not the end of a run", result), Fix: "pass a result such as RunSucceeded or RunFailed"}
+	}
+	return errors.Join(gapErr, r.recordEnd(ctx, result, exitCode))
+}
+
+// finishWithTimeout is Finish for at most unlockTimeout, even if ctx has ended.
+func (r *Run) finishWithTimeout(ctx context.Context, result RunResult) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
+	defer cancel()
+	return r.Finish(ctx, result, 0)
+}
+
+// endGap lets the job start again. The guard keeps a late request from ending the gap of a later run.
+func (r *Run) endGap(ctx context.Context) error {
+	err := r.data(job.NotBefore).Delete(ctx, IfHeld(r.hold))
+	if errors.Is(err, ErrNoValue) { // the job was reset during the run
+		return nil
+	}
+	return err
+}
+
+// recordEnd completes the run's record, unless a later run has replaced it. The write depends on the record's version
+// and not on the hold, so that it can report a loss.
+func (r *Run) recordEnd(ctx context.Context, result RunResult, exitCode int) error {
+	record, data := r.record, r.data(job.LastRun)
+	record.Result, record.ExitCode = string(result), exitCode
+	record.EndMS = record.StartMS + (r.hold.session.client.cfg.clock() - r.granted).Milliseconds()
+	if result == RunSucceeded {
+		record.LastSuccessMS = record.EndMS
+	}
+	stored, err := data.Get(ctx)
+	if err == nil && job.ParseRecord(stored.Data).Token == record.Token {
+		_, err = data.Put(ctx, record.Encode(), IfVersion(stored.Version))
+	}
+	if matchesAny(err, ErrNoValue, ErrVersion) { // deleted, replaced, or written by an attempt whose answer was lost
+		return nil
+	}
+	return err
+}
+
+func (r *Run) data(suffix string) *Data { return r.hold.session.client.Data(r.hold.name + suffix) }
+
+// A LastRun describes the last run of a scheduled job. Times are by the service's clock, and zero if there are none.
+type LastRun struct {
+	Summary     string // all other fields, as one line for people
+	Result      RunResult
+	Host        string
+	Started     time.Time
+	Ended       time.Time
+	ExitCode    int       // of the job's program; 0: it has succeeded, or there is none
+	LastSuccess time.Time // the end of the last run that has recorded a success
+	NotBefore   time.Time // the end of the gap
+}
+
+// LastRun returns the last run of the job called name, by any client; see [Client.Once]. The error matches
+// [ErrNoValue] if the job has never run.
+func (c *Client) LastRun(ctx context.Context, name string) (LastRun, error) {
+	s, err := job.Reader{
+		Value: func(suffix string) ([]byte, error) {
+			v, err := c.Data(name + suffix).Get(ctx)
+			if errors.Is(err, ErrNoValue) {
+				return nil, nil
+			}
+			return v.Data, err
+		},
+		Holder: func() (int64, error) {
+			queue, err := c.Queue(ctx, name)
+			holder, _ := queue.Holder()
+			return int64(holder.Token), err
+		},
+	}.Status()
+	if s == nil {
+		return LastRun{}, annotate("read the last run of", name, cmp.Or(err, ErrNoValue))
+	}
+	return LastRun{
+		Summary: s.Summary, Result: RunResult(s.Result), Host: s.Host, Started: s.Started, Ended: s.Ended,
+		ExitCode: s.ExitCode, LastSuccess: s.LastSuccess, NotBefore: s.NotBefore,
+	}, nil
+}
