@@ -22,6 +22,7 @@ KINDS = {
 }
 holds = {}  # the latest hold of each command
 may_return = {}  # for each lead and once, the event that ends its work
+failing = set()  # the commands whose work ends with an error
 
 
 def emit(command, event, **fields):
@@ -52,6 +53,17 @@ def report_loss(command, hold):
         hold.check()
     except lockkeeper.Lost as loss:
         emit(command, "lost", cause=loss.cause, reason=loss.reason)
+
+
+def end_work(command):
+    if command.get("fail"):
+        failing.add(command["target"])
+    may_return[command["target"]].set()
+
+
+def raise_if_failing(command):
+    if command["id"] in failing:
+        raise RuntimeError("the work has failed")
 
 
 def check(command):
@@ -87,7 +99,7 @@ class SyncDriver:
                 case "check":
                     check(command)
                 case "release" if command["target"] in may_return:
-                    may_return[command["target"]].set()
+                    end_work(command)
                 case "release":
                     holds[command["target"]].release()
                 case "close":
@@ -106,6 +118,7 @@ class SyncDriver:
         may_return[command["id"]] = released = threading.Event()
         self.hold(command, hold)
         released.wait()
+        raise_if_failing(command)
 
 
 class AsyncDriver:
@@ -143,7 +156,7 @@ class AsyncDriver:
                 case "check":
                     check(command)
                 case "release" if command["target"] in may_return:
-                    may_return[command["target"]].set()
+                    end_work(command)
                 case "release":
                     await holds[command["target"]].release()
                 case "close":
@@ -166,6 +179,7 @@ class AsyncDriver:
             with contextlib.suppress(asyncio.CancelledError):
                 await released.wait()
         self.waits[command["id"]] = asyncio.current_task()
+        raise_if_failing(command)
 
 
 if sys.argv[1] == "sync":

@@ -170,6 +170,16 @@ def test_once_counts_a_failed_run(client, rival, name):
     assert rival.once(name, pytest.fail, gap=3600) is False
 
 
+@pytest.mark.parametrize("error", [SystemExit, KeyboardInterrupt])
+def test_once_ends_the_gap_of_a_failed_run_before_the_program_exits(rival, name, error):
+    def work(hold):
+        raise error
+
+    with pytest.raises(error), lockkeeper.Client(ttl=300) as client:
+        client.once(name, work, gap=3600, retry_failed=True)
+    eventually(lambda: rival.once(name, lambda hold: None, gap=3600))
+
+
 def test_once_runs_again_after_the_gap(client, name):
     runs = []
     assert client.once(name, runs.append, gap=0.05) is True

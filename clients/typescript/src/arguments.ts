@@ -33,7 +33,7 @@ const rules = {
   lock: { ...wait, mode: oneOf("exclusive", "shared") },
   semaphore: { ...wait, limit: count(2 ** 31 - 1), permits: count(2 ** 31 - 1) },
   lead: { ...hold, compat: oneOf("all", "latch"), value: text, signal },
-  once: { ...hold, gapMs: count(10 ** 15) },
+  once: { ...hold, gapMs: count(10 ** 15), retryFailed: flag },
 };
 
 /** Throws if options has an unknown or invalid entry for the call. */
@@ -60,6 +60,8 @@ export function checkOptions(call: keyof typeof rules, options: unknown): void {
 /** Throws if name is no text. The members check the rest. */
 export function checkName(name: unknown): void {
   if (typeof name !== "string" || name === "") throw new TypeError(`name must be a string such as "orders/42", not ${inspect(name)}`);
+  // UTF-8 cannot encode it, so a member would get another name.
+  if (/\p{Surrogate}/u.test(name)) throw new TypeError(`name ${inspect(name)} contains half a surrogate pair; pass valid Unicode`);
 }
 
 /** Returns the options and the function of a call whose options are optional. */

@@ -90,7 +90,8 @@ export class Holder implements Entry, Participant {
     });
   }
 
-  release(): Promise<void> {
+  /** Ends the hold now. The request waits for after, which must not reject. */
+  release(after?: Promise<void>): Promise<void> {
     if (this.#released) return this.#released;
     let finish!: (error?: Error) => void;
     this.#released = new Promise((resolve, reject) => (finish = (error) => (error ? reject(error) : resolve())));
@@ -103,12 +104,8 @@ export class Holder implements Entry, Participant {
       this.#leave(this.loss);
       return this.#released;
     }
-    const call = this.#session.call(releaseRequest(this.#acquire, this.hold.token), (answer) => {
-      const repeated = answer.code === "not_held" && call.attempts > 1;
-      if (answer.kind === Kind.OK || repeated) this.#leave();
-      else if (answer.code === "not_held" || answer.code === "hold_lost") this.loseAlone(answer.cause, answer.reason);
-      else this.#leave(memberError(`release ${JSON.stringify(this.hold.name)}`, answer));
-    });
+    if (after) void after.then(() => this.#sendRelease());
+    else this.#sendRelease();
     this.#controller?.abort(this.#reason()); // the request is written only after this turn of the event loop
     return this.#released;
   }
@@ -152,6 +149,16 @@ export class Holder implements Entry, Participant {
 
   rejected(): void {
     // The hold survives if a member accepts the credentials within the safe time.
+  }
+
+  #sendRelease(): void {
+    if (!this.#finishRelease) return; // the hold or its session has ended meanwhile
+    const call = this.#session.call(releaseRequest(this.#acquire, this.hold.token), (answer) => {
+      const repeated = answer.code === "not_held" && call.attempts > 1;
+      if (answer.kind === Kind.OK || repeated) this.#leave();
+      else if (answer.code === "not_held" || answer.code === "hold_lost") this.loseAlone(answer.cause, answer.reason);
+      else this.#leave(memberError(`release ${JSON.stringify(this.hold.name)}`, answer));
+    });
   }
 
   #reason(): unknown {

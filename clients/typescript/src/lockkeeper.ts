@@ -2,9 +2,11 @@
 import { hostname } from "node:os";
 import { acquire, type Client, type Request } from "./acquire.js";
 import { checkName, checkOptions, optionsAndWork } from "./arguments.js";
+import { now } from "./clock.js";
 import { Cluster } from "./cluster.js";
-import { HeldError, LockkeeperError, LostError, memberError } from "./errors.js";
+import { HeldError, LockkeeperError, LostError } from "./errors.js";
 import type { Holder } from "./hold.js";
+import { hasRunRecently, Run } from "./job.js";
 import { Session } from "./session.js";
 import type { ClientOptions, Hold, HoldOptions, LeadOptions, LockOptions, OnceOptions, SemaphoreOptions, WaitOptions, Work } from "./types.js";
 import { Kind } from "./wire.js";
@@ -104,19 +106,19 @@ export class Lockkeeper implements AsyncDisposable {
 
   /**
    * Runs a scheduled job on one of the machines that call once for it, and reports whether this call has run it. It
-   * skips the job if it runs elsewhere, or has started less than `gapMs` ago. Errors are those of `request`.
+   * skips the job if it runs elsewhere, or has started less than `gapMs` ago. The cluster keeps a record of the last
+   * run. Errors are those of `request`.
    */
   async once(name: string, options: OnceOptions, work: Work<unknown>): Promise<boolean> {
     optionsAndWork(options, work);
     checkOptions("once", typeof options === "function" ? {} : options);
-    const holder = await this.#acquire({ kind: Kind.ACQUIRE, name }, { ...options, ifAvailable: true });
+    checkName(name);
+    const deadline = now() + this.#client.requestTimeoutMs; // of the check and the acquire together
+    if (await hasRunRecently(this.#client, name, deadline)) return false;
+    const client = { ...this.#client, requestTimeoutMs: Math.max(deadline - now(), 1) };
+    const holder = await this.#acquire({ kind: Kind.ACQUIRE, name }, { ...options, ifAvailable: true }, client);
     if (!holder) return false;
-    return run(holder, async (hold) => {
-      if (!(await startGap(holder, options.gapMs))) return false;
-      hold.check();
-      await work(hold);
-      return true;
-    });
+    return run(holder, () => new Run(this.#client, holder, options).perform(work));
   }
 
   /**
@@ -146,10 +148,10 @@ export class Lockkeeper implements AsyncDisposable {
     return this.#acquire(request, options);
   }
 
-  #acquire(request: Request, options: WaitOptions): Promise<Holder | null> {
+  #acquire(request: Request, options: WaitOptions, client = this.#client): Promise<Holder | null> {
     const { ifAvailable, timeoutMs, signal } = options;
     if (waits(options)) request.transient = 1;
-    const acquired = acquire(this.#client, this.#describe(request, options), ifAvailable ? 0 : timeoutMs, signal);
+    const acquired = acquire(client, this.#describe(request, options), ifAvailable ? 0 : timeoutMs, signal);
     if (!ifAvailable) return acquired;
     return acquired.catch((error: unknown) => {
       if (error instanceof HeldError) return null;
@@ -187,21 +189,4 @@ async function run<T>(holder: Holder, work: Work<T>): Promise<T> {
   }
   await holder.release();
   return result;
-}
-
-// startGap reports whether the gap after the last run has passed. If so, it records the end of the next gap.
-async function startGap(holder: Holder, gapMs: number): Promise<boolean> {
-  const { name: lock, token } = holder.hold;
-  const name = `${lock}/not-before`;
-  const read = await holder.ask({ kind: Kind.GET_VALUE, name });
-  if (read.kind === Kind.ERROR && read.code !== "no_value") throw memberError(`read ${JSON.stringify(name)}`, read);
-  const notBefore = read.data?.trim() ?? "";
-  if (!/^\d*$/.test(notBefore)) {
-    throw new LockkeeperError("not_a_value", `${JSON.stringify(name)} is not a time in milliseconds; delete that value, or use another name for the job`);
-  }
-  if (Number(notBefore) > holder.sinceMs) return false;
-  const written = await holder.ask({ kind: Kind.PUT_VALUE, name, data: String(holder.sinceMs + gapMs), dataVersion: -1, lock, token });
-  if (written.code === "not_holder") throw holder.loss ?? new LostError(lock, "unknown");
-  if (written.kind === Kind.ERROR) throw memberError(`write ${JSON.stringify(name)}`, written);
-  return true;
 }

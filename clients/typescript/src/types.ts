@@ -92,6 +92,9 @@ export interface LeadOptions extends HoldOptions {
 export interface OnceOptions extends HoldOptions {
   /** The shortest time between the starts of two runs: above the machines' clock differences, and below the job's interval. */
   gapMs: number;
+
+  /** If the work throws, the next call may run it at once. A run that crashes or loses its lock always counts. */
+  retryFailed?: boolean | undefined;
 }
 
 /** A function that runs under a hold. */

@@ -27,6 +27,7 @@ export const Kind = {
   SEMAPHORE: 75,
   GET_VALUE: 90,
   PUT_VALUE: 91,
+  DELETE_VALUE: 92,
 } as const;
 
 export const State = { HELD: 1, WAITS: 2 } as const;
@@ -64,6 +65,7 @@ export const frameFields = {
   contenders: [25, { repeated: contenderFields }],
   total: [26, "int"],
   cause: [27, "text"],
+  timeMs: [29, "int"],
   lost: [30, { repeated: lostFields }],
   compat: [31, "text"],
   mode: [32, "text"],

@@ -34,8 +34,8 @@ function report(id, hold) {
 
 function work(id) {
   return (hold) =>
-    new Promise((resolve) => {
-      targets.get(id).endWork = resolve;
+    new Promise((resolve, reject) => {
+      targets.get(id).endWork = (fail) => (fail ? reject(new Error("the work has failed")) : resolve());
       report(id, hold);
     });
 }
@@ -56,9 +56,9 @@ const commands = {
   async lead({ id, name, value, owner }) {
     await client.lead(name, { value, owner, signal: begin(id) }, work(id));
   },
-  async once({ id, name, gap_ms, owner }) {
+  async once({ id, name, gap_ms, retry_failed, owner }) {
     begin(id);
-    return { ran: await client.once(name, { gapMs: gap_ms, owner }, work(id)) };
+    return { ran: await client.once(name, { gapMs: gap_ms, retryFailed: retry_failed, owner }, work(id)) };
   },
   cancel({ target }) {
     const { controller, hold } = targets.get(target);
@@ -69,9 +69,9 @@ const commands = {
     if (stop) process.kill(process.pid, "SIGSTOP");
     hold.check();
   },
-  async release({ target }) {
+  async release({ target, fail }) {
     const { hold, endWork } = targets.get(target);
-    await (endWork ? endWork() : hold.release());
+    await (endWork ? endWork(fail) : hold.release());
   },
   close: () => client.close(),
 };

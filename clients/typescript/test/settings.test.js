@@ -70,6 +70,7 @@ test("calls reject invalid arguments", async (t) => {
   const { signal } = new AbortController();
   for (const [call, message] of [
     [locks.lock(), /name must be a string/],
+    [locks.lock("🔒".slice(0, 1)), /half a surrogate pair/],
     [locks.lock("a", assert.fail), /options must be an object/],
     [locks.lock("a", { timeout: 5 }), /unknown option timeout; use .*timeoutMs/],
     [locks.lock("a", { timeoutMs: NaN }), /timeoutMs must be milliseconds/],

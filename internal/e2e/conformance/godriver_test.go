@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -34,6 +35,7 @@ type goCall struct {
 	id       int
 	cancel   context.CancelFunc
 	released chan struct{} // lets the work of lead or once return
+	fails    atomic.Bool   // that work returns an error
 
 	mu     sync.Mutex
 	hold   context.Context // of the latest hold
@@ -60,6 +62,7 @@ func runGoDriver() {
 		case "check":
 			reply(c.ID, calls[c.Target].check(c.Stop))
 		case "release":
+			calls[c.Target].fails.Store(c.Fail)
 			go func(k *goCall) { reply(c.ID, k.release()) }(calls[c.Target])
 		case "downgrade", "handover":
 			go func(k *goCall) { reply(c.ID, k.changeHold(c)) }(calls[c.Target])
@@ -115,6 +118,9 @@ func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
 	}
 	if c.Compat == "all" {
 		options = append(options, sdk.WithCompatAll())
+	}
+	if c.RetryFailed {
+		options = append(options, sdk.WithRetryFailed())
 	}
 	switch c.Do {
 	case "lead":
@@ -177,6 +183,9 @@ func (k *goCall) work(hold context.Context, token sdk.Token) error {
 		return nil
 	})
 	<-k.released
+	if k.fails.Load() {
+		return errors.New("the work has failed")
+	}
 	return nil
 }
 

@@ -57,6 +57,13 @@ func TestScenarios(t *testing.T) {
 		{"32 a failed call leaves nothing", failedCalls},
 		{"33 a failed release is repeated", eachClient(failedReleases)},
 		{"34 a client pauses between brief streams", eachClient(briefStreams)},
+		{"35 a request that is too large is not sent", eachClient(oversizedRequests)},
+		{"36 a skipped job takes no lock", eachClient(skippedJob)},
+		{"37 a gap from a wrong clock does not count", eachClient(gapFromTheFuture)},
+		{"38 all clients keep one record of the last run", lastRun},
+		{"39 only a failed run is repeated within its gap", eachClient(repeatedJob)},
+		{"40 the end of a run cannot change the next run", eachClient(lateEndOfJob)},
+		{"41 a job does not depend on its record", eachClient(unrecordedJob)},
 	})
 }
 

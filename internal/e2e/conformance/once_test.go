@@ -20,9 +20,7 @@ func runOnce(s *scene) {
 	allSkip := func(j command) {
 		s.t.Helper()
 		for _, d := range drivers {
-			if d.send(j).done().Ran {
-				s.t.Fatalf("%s reports a run of %s without one", d.name, j.Name)
-			}
+			d.skips(j)
 			s.awaitFree(j) // else the next driver would skip because of the lock
 		}
 	}
@@ -65,11 +63,7 @@ func runOnce(s *scene) {
 	}
 
 	for _, d := range drivers {
-		k := d.hold(job(time.Hour))
-		s.force(k.command, k.token)
-		k.lost("forced")
-		k.release()
-		k.fails("lost")
+		d.hold(job(time.Hour)).loseWork()
 	}
 }
 

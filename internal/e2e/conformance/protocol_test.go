@@ -23,6 +23,9 @@ type command struct {
 	Reason    string `json:"reason,omitempty"`
 	Compat    string `json:"compat,omitempty"`
 	Stop      bool   `json:"stop,omitempty"`
+
+	RetryFailed bool `json:"retry_failed,omitempty"`
+	Fail        bool `json:"fail,omitempty"`
 }
 
 func (c command) String() string { return jsonLine(c) }

@@ -272,11 +272,16 @@ func (p *proxy) silence(matches filter) (heal func()) {
 	}
 }
 
+// linger keeps the member's connection of a link, even if the client's ends.
+func (p *proxy) linger(l *link) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l.lingers = true
+}
+
 // abandon breaks the client's connection of a link, and keeps the member's.
 func (p *proxy) abandon(l *link) {
-	p.mu.Lock()
-	l.lingers = true
-	p.mu.Unlock()
+	p.linger(l)
 	_ = l.client.CloseNow() // it may be closed already
 }
 
@@ -309,7 +314,7 @@ var kindNames = map[wire.Kind]string{
 	wire.AcquirePermits: "ACQUIRE_PERMITS", wire.EnqueuePermits: "ENQUEUE_PERMITS", wire.ReleasePermits: "RELEASE_PERMITS",
 	wire.Semaphore: "SEMAPHORE", wire.OK: "OK", wire.Error: "ERROR", wire.Waiting: "WAITING", wire.Going: "GOING",
 	wire.SessionLost: "SESSION_LOST", wire.HoldLost: "HOLD_LOST", wire.Detached: "DETACHED",
-	wire.Downgrade: "DOWNGRADE", wire.HandOver: "HANDOVER",
+	wire.Downgrade: "DOWNGRADE", wire.HandOver: "HANDOVER", wire.DeleteValue: "DELETE_VALUE",
 }
 
 func (k *packet) String() string {

@@ -32,6 +32,12 @@ def text(field: str, value: str) -> str:
     return value
 
 
+def flag(field: str, value: bool) -> None:
+    """Check a switch. The text "false" would turn it on."""
+    if not isinstance(value, bool):
+        raise TypeError(f"{field} is {value!r}; pass True or False")
+
+
 def count(field: str, value: int, most: int = MAX_PERMITS) -> int:
     """Return a number of permits."""
     if isinstance(value, bool) or not isinstance(value, int):

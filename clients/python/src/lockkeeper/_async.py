@@ -13,6 +13,7 @@ from ._connector import log
 from ._contender import Contender
 from ._core import BaseClient, BaseHold, Compat, ElectionCompat
 from ._errors import Error, Held, Lost
+from ._job import END_TIMEOUT
 
 T = TypeVar("T")
 
@@ -173,6 +174,7 @@ class AsyncClient(BaseClient):
         work: Callable[[AsyncHold], Awaitable[object]],
         *,
         gap: Duration,
+        retry_failed: bool = False,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
@@ -180,14 +182,19 @@ class AsyncClient(BaseClient):
     ) -> bool:
         """Await `work(hold)` if the job is due, as `Client.once` does. Returns whether it ran."""
         _arguments.callback("work", work, may_be_async=True)
-        job = self._core.job(self._core.request(name, owner, reason, compat), gap)
+        job = self._core.job(self._core.request(name, owner, reason, compat), gap, retry_failed)
         try:
             hold = await _acquire(job, cancel)
         except Held:
             return False
-        async with hold:
-            if job.due:
-                await _call(work, hold)
+        try:
+            async with hold:
+                if job.due:
+                    with job.running():
+                        await _call(work, hold)
+        finally:
+            if job.due:  # the program may exit next
+                await job.ended.wait_async(END_TIMEOUT)
         return job.due
 
     async def close(self, timeout: Duration = 5) -> None:

@@ -1,6 +1,5 @@
 """One acquire, from its request until its release."""
 
-import functools
 import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING
@@ -146,7 +145,10 @@ class Contender:
         elif not self.decided.is_set:
             self._session = self._engine.join(self)
             self._request.session, self._request.request_id = 0, self._session.new_request_id()
-            self._submit(self._request, self._on_acquire)
+            self._begin()
+
+    def _begin(self) -> None:
+        self._submit(self._request, self._on_acquire)
 
     def _on_waiting(self, frame: Frame) -> None:
         if frame.contenders:
@@ -270,40 +272,3 @@ class Contender:
     def _finish(self) -> None:
         self._leave_session()
         self.finished.set()
-
-
-class Job(Contender):
-    """The contender of `once`. After the grant, it finds out whether the job is due, and records the run."""
-
-    def __init__(self, core: "Core", request: Frame, gap: float) -> None:
-        super().__init__(core, request, timeout=0)
-        self.due = False
-        self._gap_ms = round(gap * 1000)
-        self._path = f"{self.name}/not-before"
-
-    def _granted(self, grant: Frame) -> None:
-        on_read = functools.partial(self._on_read, grant.since_ms)
-        self._submit(Frame(kind=Kind.GET_VALUE, name=self._path), on_read)
-
-    def _on_read(self, now_ms: int, answer: Frame) -> None:
-        text = answer.data.strip() or b"0"
-        if answer.kind == Kind.ERROR and answer.code != "no_value":
-            self.fail(frame_error(f"read {self._path}", answer))
-        elif not text.isdigit() or len(text) > 19:
-            self.fail(Error(f"{self._path} is {text[:40]!r}, not a time; delete it, or use another name"))
-        elif int(text) > now_ms:
-            self.decided.set()
-        else:
-            value = {"name": self._path, "data": b"%d" % (now_ms + self._gap_ms), "data_version": -1}
-            self._submit(
-                Frame(kind=Kind.PUT_VALUE, lock=self.name, token=self.token, **value), self._on_write
-            )
-
-    def _on_write(self, answer: Frame) -> None:
-        if answer.kind == Kind.OK:
-            self.due = True
-            self.decided.set()
-        elif answer.code == "not_holder":
-            self.lose("unknown", code=answer.code)
-        else:
-            self.fail(frame_error(f"write {self._path}", answer))

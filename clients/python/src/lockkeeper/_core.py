@@ -8,11 +8,12 @@ from typing import Literal
 from . import _arguments
 from ._arguments import Duration
 from ._connector import Cluster
-from ._contender import Contender, Job
+from ._contender import Contender
 from ._credentials import Credentials, File, Path
 from ._endpoints import parse_endpoints
 from ._engine import Engine
 from ._errors import Error
+from ._job import Job
 from ._latch import Latch
 from ._wire import Frame, Kind
 
@@ -64,8 +65,7 @@ class Core:
         }
 
     def lock(self, fields: dict[str, object], shared: bool, timeout: Duration | None) -> Contender:
-        if not isinstance(shared, bool):  # the text "false" would share the lock
-            raise TypeError(f"shared is {shared!r}; pass True or False")
+        _arguments.flag("shared", shared)
         timeout = _timeout(timeout)
         kind = Kind.ACQUIRE if timeout == 0 else Kind.ENQUEUE
         # The threads of a process share their owner, so the member would see a deadlock where none is.
@@ -90,9 +90,10 @@ class Core:
         request = Frame(kind=Kind.CAMPAIGN, value=value, wait_ms=-1, deadlock="report", **fields)
         return Contender(self, request, timeout=None)
 
-    def job(self, fields: dict[str, object], gap: Duration) -> Job:
+    def job(self, fields: dict[str, object], gap: Duration, retry_failed: bool) -> Job:
+        _arguments.flag("retry_failed", retry_failed)
         gap = _arguments.seconds("gap", gap)
-        return Job(self, Frame(kind=Kind.ACQUIRE, deadlock="report", **fields), gap)
+        return Job(self, Frame(kind=Kind.ACQUIRE, deadlock="report", **fields), gap, retry_failed)
 
 
 def _timeout(timeout: Duration | None) -> float | None:

@@ -46,6 +46,7 @@ class Engine:
         self.calls = Calls()
         self.connector = Connector(core.cluster, self.post, self._connected, self._reject)
         self.session: Session | None = None
+        self.timers: dict[Callable[[], None], float] = {}  # functions, and when to call them
         self.closing = False
         self.stopped = Latch()
         self._core = weakref.ref(core)  # the engine closes when the program has dropped the client
@@ -167,6 +168,10 @@ class Engine:
         except OSError as error:
             self._disconnect(str(error))
         self._run_inbox()
+        for function, when in list(self.timers.items()):
+            if self._due(when):
+                del self.timers[function]
+                function()
         if self._core() is None:
             self._close(EXIT_TIMEOUT)
         try:
@@ -328,6 +333,8 @@ class Engine:
 
     def _stop(self) -> None:
         self._close(0)
+        while self.timers:
+            self.timers.popitem()[0]()
         self._disconnect("")
         self._selector.close()
         self._bell.close()

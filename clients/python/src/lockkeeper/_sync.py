@@ -15,6 +15,7 @@ from ._contender import Contender
 from ._core import BaseClient, BaseHold, Compat, ElectionCompat
 from ._engine import CLOCK_INTERVAL
 from ._errors import Error, Held, Lost
+from ._job import END_TIMEOUT
 
 T = TypeVar("T")
 
@@ -164,6 +165,7 @@ class Client(BaseClient):
         work: Callable[[Hold], object],
         *,
         gap: Duration,
+        retry_failed: bool = False,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
@@ -171,18 +173,24 @@ class Client(BaseClient):
     ) -> bool:
         """Call `work(hold)`, unless the job runs elsewhere or has started there less than `gap` ago.
 
-        Returns whether `work` ran. A run that fails or crashes counts, too. Choose `gap` above the
-        differences of the machines' clocks, and below the job's interval.
+        Returns whether `work` ran. Choose `gap` above the differences of the machines' clocks, and below
+        the job's interval. If `work` raises and `retry_failed` is set, the next call may run it at once. A
+        run that crashes or loses its lock always counts. The cluster keeps a record of the last run.
         """
         _arguments.callback("work", work, may_be_async=False)
-        job = self._core.job(self._core.request(name, owner, reason, compat), gap)
+        job = self._core.job(self._core.request(name, owner, reason, compat), gap, retry_failed)
         try:
             hold = _acquire(job, on_lost)
         except Held:
             return False
-        with hold:
-            if job.due:
-                _call(work, hold)
+        try:
+            with hold:
+                if job.due:
+                    with job.running():
+                        _call(work, hold)
+        finally:
+            if job.due:  # the program may exit next
+                job.ended.wait(END_TIMEOUT)
         return job.due
 
     def close(self, timeout: Duration = 5) -> None:

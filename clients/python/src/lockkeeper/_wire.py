@@ -34,6 +34,7 @@ class Kind(IntEnum):
     SEMAPHORE = 75
     GET_VALUE = 90
     PUT_VALUE = 91
+    DELETE_VALUE = 92
 
 
 HELD, WAITS = 1, 2  # the State of a holder, and of a waiter
@@ -62,6 +63,7 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
         "contenders": (25, "repeated Contender"),
         "total": (26, "int64"),
         "cause": (27, "string"),
+        "time_ms": (29, "int64"),
         "lost": (30, "repeated Lost"),
         "compat": (31, "string"),
         "mode": (32, "string"),
@@ -95,7 +97,7 @@ class Frame:
     """A request, an answer or a push, or a message inside one. An absent field reads as zero."""
 
     kind = id = session = token = state = since_ms = total = ttl_ms = retry_ms = 0
-    max_frame = max_in_flight = 0
+    max_frame = max_in_flight = time_ms = data_version = 0
     name = owner = reason = request_id = ticket = attachment = cluster = cause = code = message = fix = ""
     data = b""
     names: Sequence[str] = ()

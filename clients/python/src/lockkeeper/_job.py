@@ -1,0 +1,202 @@
+"""A scheduled job: whether it is due, and the record of its run. All clients share these values."""
+
+import contextlib
+import functools
+import json
+import socket
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING, Any
+
+from . import _clock
+from ._calls import Call
+from ._contender import Contender
+from ._errors import Error, Held, frame_error
+from ._latch import Latch
+from ._wire import Frame, Kind
+
+if TYPE_CHECKING:
+    from ._core import Core
+
+ANY_VERSION = -1
+CLOCK_SKEW_MS = 300_000  # by which a new leader's clock may be behind
+END_TIMEOUT = 5.0  # seconds for the steps after the work
+
+Steps = Generator[Frame, Frame, None]  # yields requests, and gets their answers
+
+
+class Job(Contender):
+    """The contender of `once`. The program's thread may use `due`, `running` and `ended`, too."""
+
+    def __init__(self, core: "Core", request: Frame, gap: float, retry_failed: bool) -> None:
+        super().__init__(core, request, timeout=0)
+        self.due = False  # this hold has started a gap
+        self.ended = Latch()  # the result is recorded, or the client has given that up
+        self._gap_ms, self._retry_failed = round(gap * 1000), retry_failed
+        self._record: dict[str, Any] = {}
+        self._granted_at = 0.0
+        self._began = False  # the program has called the work
+        self._checking = False  # the acquire of this session is not sent yet
+        self._last_steps: Steps | None = None
+        self._last_call: Call | None = None
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        """Surround the work. Afterwards the engine records the result, and only then releases the lock."""
+        self._began, result = True, "failed"
+        try:
+            yield
+            result = "succeeded"
+        finally:
+            self._engine.post(functools.partial(self._end, "lost" if self.is_lost() else result))
+            if self._engine.forked:
+                self.ended.set()
+
+    def _begin(self) -> None:
+        self._checking = True
+        self._follow(self._check())
+
+    def _granted(self, grant: Frame) -> None:
+        self._granted_at = _clock.now()
+        self._follow(self._start(grant.since_ms))
+
+    def _time_out(self) -> None:
+        if self.due:  # only the record is missing
+            self.decided.set()
+        else:
+            super()._time_out()
+
+    def _leave(self) -> None:
+        if self.due and not self._began:  # the caller was interrupted
+            self._end("not_started")
+        if self._last_steps:
+            self.ended.subscribe(super()._leave)
+        elif self._checking and self._call:  # there is nothing to release
+            self._engine.calls.drop(self._call)
+            self._finish()
+        else:
+            super()._leave()
+
+    def _follow(self, steps: Steps, answer: Frame | None = None) -> None:
+        """Send the requests of the steps in turn. The end of the wait or of the session stops them."""
+        self._call = None
+        if request := _advance(steps, answer):
+            self._submit(request, functools.partial(self._follow, steps))
+
+    def _check(self) -> Steps:
+        """Skip the job without its lock if possible: a skip must not count as a hold."""
+        gap = yield self._get("not-before")
+        if _is_time(gap.data):
+            now = yield self._put("last-check", b"")  # only a write returns the leader's time
+            if now.kind == Kind.OK and _blocks(gap, now.time_ms):
+                self._finish()
+                self.fail(Held(f"{self} has run recently"))
+                return
+        self._checking = False
+        super()._begin()
+
+    def _start(self, now_ms: int) -> Steps:
+        """Under the lock, start the next gap if the last one is over."""
+        path = f"{self.name}/not-before"
+        gap = yield self._get("not-before")
+        text = gap.data.strip()
+        if gap.kind == Kind.ERROR and gap.code != "no_value":
+            self.fail(frame_error(f"read {path}", gap))
+        elif text and not _is_time(text):
+            self.fail(Error(f"{path} is {text[:40]!r}, not a time; delete it, or use another name"))
+        elif text and _blocks(gap, now_ms):
+            self.decided.set()
+        else:
+            not_before = now_ms + self._gap_ms
+            answer = yield self._if_held(self._put("not-before", b"%d" % not_before))
+            if answer.code == "not_holder":
+                self.lose("unknown", code=answer.code)
+            elif answer.kind == Kind.ERROR:
+                self.fail(frame_error(f"write {path}", answer))
+            else:
+                self.due = True
+                yield from self._record_start(now_ms, not_before)
+                self.decided.set()
+
+    def _record_start(self, now_ms: int, not_before: int) -> Steps:
+        host = socket.gethostname()
+        self._record = {"token": self.token, "host": host, "start_ms": now_ms, "not_before_ms": not_before}
+        last = yield self._get("last-run")
+        if success := _number_in(last, "last_success_ms"):
+            self._record["last_success_ms"] = success
+        yield self._if_held(self._put("last-run", _to_json(self._record)))
+
+    def _end(self, result: str) -> None:
+        """Begin the last steps. Unlike the others, they outlive the session."""
+        if self._last_steps:
+            return
+        if self._call and not self._leaving:  # the start of the run is not recorded yet
+            self._engine.calls.drop(self._call)
+        self._last_steps = self._record_end(result)
+        self._engine.timers[self._stop_ending] = _clock.now() + END_TIMEOUT
+        self._follow_last_steps()
+
+    def _follow_last_steps(self, answer: Frame | None = None) -> None:
+        assert self._last_steps
+        if not self._engine.closing and (request := _advance(self._last_steps, answer)):
+            self._last_call = self._engine.calls.submit(Call(request, self._follow_last_steps, cleanup=True))
+        else:
+            self._stop_ending()
+
+    def _stop_ending(self) -> None:
+        self._engine.timers.pop(self._stop_ending, None)
+        if self._last_call:
+            self._engine.calls.drop(self._last_call)
+        self.ended.set()
+
+    def _record_end(self, result: str) -> Steps:
+        end_ms = self._record["start_ms"] + round((_clock.now() - self._granted_at) * 1000)
+        record = self._record | {"result": result, "end_ms": end_ms}
+        if result == "succeeded":
+            record["last_success_ms"] = end_ms
+        if result == "not_started" or (result == "failed" and self._retry_failed):
+            path = f"{self.name}/not-before"
+            yield self._if_held(Frame(kind=Kind.DELETE_VALUE, name=path, data_version=ANY_VERSION))
+        # The hold may be lost, so the version protects the record of a later run.
+        last = yield self._get("last-run")
+        if _number_in(last, "token") == self.token:
+            yield self._put("last-run", _to_json(record), last.data_version)
+
+    def _get(self, key: str) -> Frame:
+        return Frame(kind=Kind.GET_VALUE, name=f"{self.name}/{key}")
+
+    def _put(self, key: str, data: bytes, version: int = ANY_VERSION) -> Frame:
+        return Frame(kind=Kind.PUT_VALUE, name=f"{self.name}/{key}", data=data, data_version=version)
+
+    def _if_held(self, request: Frame) -> Frame:
+        return Frame(**vars(request), lock=self.name, token=self.token)
+
+
+def _advance(steps: Steps, answer: Frame | None) -> Frame | None:
+    """Return the next request, or None after the last."""
+    try:
+        return steps.send(answer) if answer else next(steps)
+    except StopIteration:
+        return None
+
+
+def _is_time(data: bytes) -> bool:
+    text = data.strip()
+    return text.isdigit() and len(text) <= 19
+
+
+def _blocks(gap: Frame, now_ms: int) -> bool:
+    """Return whether a gap lasts. One that was written far in the future comes from a wrong clock."""
+    not_before, written = int(gap.data), gap.time_ms
+    return not_before > now_ms and written - now_ms <= max(not_before - written, CLOCK_SKEW_MS)
+
+
+def _number_in(record: Frame, field: str) -> int:
+    """Return a field of a run's record, or 0. Any client may have written the value."""
+    with contextlib.suppress(ValueError, LookupError, TypeError, RecursionError):
+        value = json.loads(record.data)[field]
+        return value if type(value) is int and 0 < value < 2**63 else 0
+    return 0
+
+
+def _to_json(record: dict[str, Any]) -> bytes:
+    return json.dumps(record, separators=(",", ":")).encode()
