@@ -67,7 +67,7 @@ function App() {
     <${Announcements} />`
 }
 
-const Unknown = () => html`<${Heading} title="Not found">Not found<//><p>There is no such view. <a href=${link('')}>Open the overview</a>.</p>`
+const Unknown = () => html`<${Heading} title="Not found" /><p>There is no such view. <a href=${link('')}>Open the overview</a>.</p>`
 
 function Navigation({ view, s }) {
   const items = [['', 'Overview'], ['locks', 'In use'], ['members', 'Members'], may('admin') && !s.me?.open && ['accounts', 'Accounts']].filter(Boolean)
@@ -105,7 +105,7 @@ function Login() {
       setError(problem)
     }
   }
-  return html`<${Heading} title="Log in">Log in<//>
+  return html`<${Heading} title="Log in" />
     <form class="login" onSubmit=${login}>
       <p>This member serves only clients with an account. <code>lockkeeper account create</code> prints the secret of a new one.</p>
       <input class="heard" name="account" autocomplete="username" value="lockkeeper" tabindex="-1" aria-hidden="true" readonly />

@@ -4,7 +4,7 @@ import { h } from './vendor/preact.js'
 import { useEffect, useLayoutEffect, useRef, useState } from './vendor/hooks.js'
 import htm from './vendor/htm.js'
 import { shared } from './api.js'
-import { age, clock, duration, link, protocol, seconds } from './format.js'
+import { age, clock, count, duration, link, number, protocol, seconds } from './format.js'
 import { useSecond } from './live.js'
 
 export const html = htm.bind(h)
@@ -81,9 +81,10 @@ export function Details({ client, session, liveness, brief }) {
 /**
  * A table. While one of its rows has the focus, updates neither move nor remove rows: new ones come last, and those that
  * are gone become grey, and stay if they are near the focus. isPart means that the list is incomplete, and shows the caption.
- * Otherwise the caption is only for screen readers.
+ * Otherwise the caption is only for screen readers. Both can follow from the list's total and its noun.
  */
-export function Table({ caption, isPart, head, items, keyOf, row, empty }) {
+export function Table({ items, total, noun, isPart = items.length < total, caption, head, keyOf, row, empty }) {
+  caption ??= `${isPart ? `The first ${number(items.length)} of ` : ''}${count(total, noun)}`
   const body = useRef()
   const shown = useRef([])
   const [, draw] = useState({})
@@ -128,13 +129,17 @@ export function Loading({ data, error, at, waitsSince }) {
   return (error || waits) && html`<p class="stale">! These data are ${old} old. <bdi>${error ? error.message : 'The member has not answered yet.'}</bdi></p>`
 }
 
-/** The heading of a view. The focus moves to it when the view opens. */
-export function Heading({ title, children }) {
+/** The heading of a view, beside the button of its action. The focus moves to it when the view opens. */
+export function Heading({ title, children = title, action }) {
   const heading = useRef()
   useEffect(() => { document.title = title ? `${title} – Lockkeeper` : 'Lockkeeper' }, [title])
   useLayoutEffect(() => { if (navigated.get()) heading.current.focus() }, [])
-  return html`<h1 tabindex="-1" ref=${heading}>${children}</h1>`
+  return html`<header class="view"><h1 tabindex="-1" ref=${heading}>${children}</h1>${action}</header>`
 }
+
+/** The heading of a lock, or of another kind of name. */
+export const NameHeading = ({ name, kind, children }) =>
+  html`<${Heading} title=${name} action=${children}><bdi class="name">${name}</bdi>${kind && html` <span class="quiet">${kind}</span>`}<//>`
 
 /** Whether the user has opened another view since the page was loaded. */
 export const navigated = shared(false)

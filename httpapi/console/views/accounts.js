@@ -50,8 +50,7 @@ export function Accounts() {
   }
   const a = dialog?.account
   return html`
-    <header class="view"><${Heading} title="Accounts">Accounts<//>
-      ${accounts && html`<${Action} needs="admin" onClick=${() => setDialog({ kind: 'edit' })}>New account…<//>`}</header>
+    <${Heading} title="Accounts" action=${accounts && html`<${Action} needs="admin" onClick=${() => setDialog({ kind: 'edit' })}>New account…<//>`} />
     <${Loading} ...${loaded} />
     ${secret && html`<section class="secret" role="status"><p>The secret of <strong>${secret.name}</strong>. The member does not store it, so copy it now:</p>
       <p><code>${secret.text}</code></p>

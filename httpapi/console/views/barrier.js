@@ -3,7 +3,7 @@ import { useState } from '../vendor/hooks.js'
 import { get, pathOf, request } from '../api.js'
 import { count, number, protocol } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Heading, html, Loading, Table, Who } from '../parts.js'
+import { Age, html, Loading, NameHeading, Table, Who } from '../parts.js'
 import { Action, Dialog } from '../actions.js'
 
 async function load(name) {
@@ -25,10 +25,9 @@ export function Barrier({ name }) {
     return `${name} is ${opens ? 'open' : 'closed'} now.`
   }
   return html`
-    <header class="view">
-      <${Heading} title=${name}><bdi class="name">${name}</bdi> <span class="quiet">${onlyDouble ? 'double barrier' : 'barrier'}</span><//>
+    <${NameHeading} name=${name} kind=${onlyDouble ? 'double barrier' : 'barrier'}>
       ${barrier && !onlyDouble && html`<${Action} needs="user" onClick=${() => setAction(closed ? 'open' : 'close')}>${closed ? 'Open…' : 'Close…'}<//>`}
-    </header>
+    <//>
     <${Loading} ...${loaded} />
     ${barrier && !onlyDouble && html`<p class="summary">${closed
       ? html`<span class="badge warn">closed</span> Clients wait until it is opened. <bdi>${barrier.owner || 'A client'}</bdi> closed it <strong><${Age} since=${barrier.since} /></strong> ago.`
@@ -42,11 +41,10 @@ export function Barrier({ name }) {
 
 /** The state of a double barrier, and its participants. */
 function Participants({ double: { state, total, count: needed, participants } }) {
-  const isPart = participants.length < total
   return html`
     <p class="summary"><span class=${`badge ${state === 'open' ? 'ok' : 'warn'}`}>${state}</span>${' '}
       <strong>${count(total, 'participant')}</strong> ${total === 1 ? 'is' : 'are'} inside.${state !== 'open' && needed > 0 && ` It opens when ${number(needed)} have entered.`}</p>
-    <${Table} isPart=${isPart} caption=${`${isPart ? `The first ${number(participants.length)} of ` : ''}${count(total, 'participant')}`}
-      items=${participants} keyOf=${p => p.id} head=${[['Participant'], ['Inside for', 'time'], ['Protocol', 'wide']]}
+    <${Table} total=${total} noun="participant" items=${participants} keyOf=${p => p.id}
+      head=${[['Participant'], ['Inside for', 'time'], ['Protocol', 'wide']]}
       row=${p => [html`<${Who} client=${{ ...p, owner: p.owner || p.id }} />`, html`<${Age} since=${p.since} />`, protocol(p.door)]} />`
 }

@@ -1,26 +1,18 @@
 // An election: the leader, and the candidates.
 import { useState } from '../vendor/hooks.js'
-import { get, optional, pathOf, request } from '../api.js'
-import { count, link, number, protocol } from '../format.js'
+import { pathOf, request } from '../api.js'
+import { count, link, protocol } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Heading, html, Loading, nameOf, Table, useAnnounced, Who } from '../parts.js'
+import { Age, html, Loading, NameHeading, nameOf, Table, useAnnounced, Who } from '../parts.js'
 import { Action, Dialog, ForceRelease } from '../actions.js'
 import { Client } from '../liveness.js'
-import { History } from './lock.js'
-
-async function load(name) {
-  const [election, history] = await Promise.all([
-    get(`${pathOf('elections', name)}?limit=101`), // with the leader
-    optional(get(`${pathOf('history', name)}?limit=20`)),
-  ])
-  return { election, history }
-}
+import { History, loadQueue } from './lock.js'
 
 export function Election({ name }) {
   const [releasing, setReleasing] = useState()
   const [next, setNext] = useState()
-  const loaded = useLoad(() => load(name), [], change => change.names.includes(name))
-  const { election, history } = loaded.data || {}
+  const loaded = useLoad(() => loadQueue('elections', name, 101), [], change => change.names.includes(name)) // with the leader
+  const [election, history] = loaded.data || []
   const leader = election?.leader
   useAnnounced(election && (leader?.token || 0), () => leader ? `${nameOf(leader)} leads ${name} now.` : `${name} has no leader.`)
   const waiting = election ? election.total - (leader ? 1 : 0) : 0
@@ -33,10 +25,9 @@ export function Election({ name }) {
     return `${nameOf(next)} leads ${name} now.`
   }
   return html`
-    <header class="view">
-      <${Heading} title=${name}><bdi class="name">${name}</bdi> <span class="quiet">election</span><//>
+    <${NameHeading} name=${name} kind="election">
       ${election && html`<${Action} kind="danger" off=${!leader && 'It has no leader'} onClick=${() => setReleasing(leader)}>End the term…<//>`}
-    </header>
+    <//>
     <${Loading} ...${loaded} />
     ${election && html`
       <p class="summary">${leader ? html`<span class="badge">leader</span> <${Who} inSentence client=${leader} /> has led for <strong><${Age} since=${leader.since} /></strong>.` : html`<span class="badge warn">no leader</span>`}
@@ -44,8 +35,7 @@ export function Election({ name }) {
       ${leader && html`<section><h2>Leader</h2><${Client} client=${leader} /></section>`}
       <section><h2>Candidates</h2>
         ${refused && html`<p class="quiet">${refused}.</p>`}
-        <${Table} isPart=${election.candidates.length < waiting} caption=${`${election.candidates.length < waiting ? `The first ${election.candidates.length} of ` : ''}${count(waiting, 'waiting candidate')}`}
-          items=${election.candidates} keyOf=${c => c.token} empty="No candidate waits."
+        <${Table} total=${waiting} noun="waiting candidate" items=${election.candidates} keyOf=${c => c.token} empty="No candidate waits."
           head=${[['Candidate'], ['Value', 'wide'], ['Waits for', 'time wide'], ['Priority', 'time'], ['Protocol', 'wide'], ['']]}
           row=${c => [html`<${Who} client=${c} />`, html`<bdi class="who">${c.value || '–'}</bdi>`, html`<${Age} since=${c.enqueued} />`, c.priority || 0, protocol(c.door), html`<span class="buttons">
             <${Action} label=${`Hand over to ${nameOf(c)}`} off=${refused || !leader && 'It has no leader'} onClick=${() => setNext({ ...c, leader })}>Hand over…<//>

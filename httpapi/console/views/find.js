@@ -42,7 +42,7 @@ export function Find({ name: text }) {
   const only = loaded.data ? onlyResult(text, loaded.data) : ''
   useEffect(() => { if (only) location.replace(only) }, [only])
   return html`
-    <header class="view"><${Heading} title=${text}>Search for <bdi class="name">${text}</bdi><//></header>
+    <${Heading} title=${text}>Search for <bdi class="name">${text}</bdi><//>
     <${Loading} ...${loaded} />
     ${loaded.data && !only && html`
       ${session && html`<p>There is a <a href=${link('session', text)}>session with this id</a>.</p>`}

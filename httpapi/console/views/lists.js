@@ -104,7 +104,7 @@ export function List({ view, name: prefix, query }) {
   const isCut = order && items.length === limit // a sorted list has no next page
   const filtered = prefix || contains || owner
   return html`
-    <header class="view"><${Heading} title=${prefix || list.title}>${list.title}${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//></header>
+    <${Heading} title=${prefix || list.title}>${list.title}${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//>
     <nav class="kinds" aria-label="Kinds">${Object.entries(lists).map(([other, { title }]) =>
       html`<a key=${other} href=${link(other, prefix, { contains, owner })} aria-current=${other === view ? 'true' : undefined}>${title}</a>`)}</nav>
     <form class="fields filter" onSubmit=${search}>

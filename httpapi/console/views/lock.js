@@ -1,9 +1,9 @@
 // A lock: who holds it, who waits, and what blocks them.
 import { useState } from '../vendor/hooks.js'
 import { get, optional, pathOf } from '../api.js'
-import { age, count, duration, link, number, protocol, seconds } from '../format.js'
+import { age, count, duration, link, protocol, seconds } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
-import { Age, Clock, Heading, html, Loading, LockLink, nameOf, Table, useAnnounced, Who } from '../parts.js'
+import { Age, Clock, html, Loading, LockLink, NameHeading, nameOf, Rows, Table, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
 import { Client } from '../liveness.js'
 import { Notices, service } from '../service.js'
@@ -14,12 +14,13 @@ const drawnEvents = 200 // for the time line
 const listedEvents = 20
 const mostRows = 1000 // the API's default maximum for a list
 
-/** Loads a queue, and what explains it. */
+/** Loads the first contenders of a name, and its last events. */
+export const loadQueue = (kind, name, limit, events = listedEvents) =>
+  Promise.all([get(`${pathOf(kind, name)}?limit=${limit}`), optional(get(`${pathOf('history', name)}?limit=${events}`))])
+
+/** Loads a lock, and what explains it. */
 async function load(name, limit) {
-  const [lock, history] = await Promise.all([
-    get(`${pathOf('locks', name)}?limit=${Math.min(limit + 1, mostRows)}`), // with the holder
-    optional(get(`${pathOf('history', name)}?limit=${drawnEvents}`)),
-  ])
+  const [lock, history] = await loadQueue('locks', name, Math.min(limit + 1, mostRows), drawnEvents) // with the holder
   if (!lock.holder) return { lock, history, others: await sameName(name) }
   return { lock, history, blockers: await optional(get(pathOf('locks', name, 'blockers'))) } // the holder may have changed meanwhile
 }
@@ -40,10 +41,9 @@ export function Lock({ name }) {
   useAnnounced(lock && (holder?.token || 0), () => holder ? `${nameOf(holder)} holds ${name} now.` : `${name} is free now.`)
   const notices = service.use().notices.filter(n => n.names?.includes(name) || holder && n.session === holder.session)
   return html`
-    <header class="view">
-      <${Heading} title=${name}><bdi class="name">${name}</bdi><//>
+    <${NameHeading} name=${name}>
       ${lock && html`<${Action} kind="danger" off=${!holder && 'Nobody holds it'} onClick=${() => setReleasing(holder)}>Force release…<//>`}
-    </header>
+    <//>
     <${Loading} ...${loaded} />
     ${lock && html`
       <${Summary} lock=${lock} />
@@ -53,6 +53,7 @@ export function Lock({ name }) {
         ${blockers?.chain.length > 1 && html`<${Chain} blockers=${blockers} />`}
         <${Notices} list=${notices} />
       </section>`}
+      ${lock.job && html`<${LastRun} job=${lock.job} />`}
       <div class="columns">
         ${holder && html`<section><h2>Holder</h2><${Client} client=${holder} /></section>`}
         <section class="queue">
@@ -80,6 +81,17 @@ function Summary({ lock }) {
   </p>`
 }
 
+const results = { lost: 'lost its lock', died: 'died or was cut off', not_started: 'could not start' }
+const levels = { succeeded: 'ok', running: '', unknown: '' }
+
+/** The last run of a scheduled job. After a reset, a client of 0.3.0 may have run it since. */
+const LastRun = ({ job }) => html`<section><h2>Last ${!job.not_before && 'recorded '}run</h2><${Rows} rows=${[
+  ['result', html`<span class=${`badge ${levels[job.result] ?? 'bad'}`}>${results[job.result] || job.result}</span>${job.exit_code && ` exit code ${job.exit_code}`}`],
+  ['host', job.host && html`<bdi>${job.host}</bdi>`],
+  ...[['start', job.started], ['end', job.ended], ['last success', job.last_success], ['gap ends', job.not_before]]
+    .map(([key, time]) => [key, time && html`<${Clock} time=${time} />`]),
+]} /></section>`
+
 /** The sessions that block each other, beginning with the holder of this lock. */
 export function Chain({ blockers }) {
   const chain = blockers.cycle ? blockers.chain.slice(0, -1) : blockers.chain // the last link of a cycle repeats an earlier one
@@ -97,12 +109,11 @@ const Readers = ({ list, release }) => html`<h2>Readers</h2><${Table} caption="R
     html`<${Action} label=${`Release the hold of ${nameOf(c)}`} onClick=${() => release(c)}>Release…<//>`]} />`
 
 /** The clients that wait, in order. */
-export function Queue({ total, list, limit, setLimit, release, permits, noun = 'waiting client' }) {
+export function Queue({ total, list, limit, setLimit, release, permits }) {
   const more = limit < mostRows && list.length < total
   const head = [['Waiting client'], ['Waits for', 'time'], ['Expected', 'time wide'], permits && ['Permits', 'time'], ['Protocol', 'wide'], ['']].filter(Boolean)
   return html`<h2>Queue</h2>
-    <${Table} isPart=${list.length < total} caption=${list.length < total ? `The first ${number(list.length)} of ${count(total, noun)}` : count(total, noun)}
-      items=${list} keyOf=${c => c.token} head=${head} empty="Nobody waits."
+    <${Table} total=${total} noun="waiting client" items=${list} keyOf=${c => c.token} head=${head} empty="Nobody waits."
       row=${c => [html`<span class="queued"><span class="position">${c.position}</span> <span><${Who} client=${c} />${c.mode === 'read' && ' (read)'}</span></span>`, html`<${Age} since=${c.enqueued} />`,
         c.expected_wait ? `${duration(Math.ceil(seconds(c.expected_wait)))} more` : '–', ...(permits ? [c.permits || 1] : []), protocol(c.door),
         html`<${Action} label=${`Remove ${nameOf(c)} from the queue`} onClick=${() => release(c)}>Remove…<//>`]} />

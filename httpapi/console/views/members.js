@@ -21,7 +21,7 @@ export function Members() {
   const known = knowsMembers(s)
   const stateOf = m => html`${known || m.name === s.status?.member ? html`<span class=${`badge ${m.online ? 'ok' : 'bad'}`}>${m.online ? '✓ online' : '✕ offline'}</span>` : 'unknown'}${m.leader && ' leader'}${m.learner && ' learner'}`
   return html`
-    <header class="view"><${Heading} title="Members">Members<//></header>
+    <${Heading} title="Members" />
     <${Loading} ...${loaded} />
     ${loaded.data && html`
       <p class="summary">${known

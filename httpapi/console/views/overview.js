@@ -27,7 +27,7 @@ export function Overview() {
   useAnnounced(s.at ? active : undefined, (now, before) => now > before && count(now - before, 'new notice') + '.')
   useAnnounced(s.at ? verdict(s).title : undefined, title => title + '.')
   return html`
-    <header class="view"><${Heading}>Overview<//></header>
+    <${Heading}>Overview<//>
     <${Facts} s=${s} />
     ${deadlocks?.total > 0 && html`<${Deadlocks} deadlocks=${deadlocks} />`}
     ${notices.length > 0 && html`<section><h2>Notices</h2><${Notices} list=${notices} /></section>`}

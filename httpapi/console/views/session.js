@@ -25,11 +25,9 @@ export function Session({ name: id }) {
     await loaded.reload()
     return `The session ${id} was closed. Its holds and waits have ended.`
   }
+  const action = session && html`<${Action} kind="danger" off=${ended && 'It has ended'} onClick=${() => setClosing(true)}>Close the session…<//>`
   return html`
-    <header class="view">
-      <${Heading} title=${`Session ${id}`}>Session <code>${id}</code><//>
-      ${session && html`<${Action} kind="danger" off=${ended && 'It has ended'} onClick=${() => setClosing(true)}>Close the session…<//>`}
-    </header>
+    <${Heading} title=${`Session ${id}`} action=${action}>Session <code>${id}</code><//>
     ${ended ? html`<p class="summary"><span class="badge">ended</span> This session has ended. It holds nothing.</p>` : html`<${Loading} ...${loaded} />`}
     ${session && !ended && html`
       <${Notices} list=${notices} />
