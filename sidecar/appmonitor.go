@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"sync"
 	"syscall"
 	"time"
+	"unicode"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
@@ -19,10 +21,12 @@ import (
 // An appMonitor detects whether the application is present.
 type appMonitor struct {
 	app App
+	log *slog.Logger
 
 	mu           sync.Mutex
 	present      bool          // the application was detected
 	reason       string        // why the application is or was last absent
+	logged       string        // the last reason in the log, without its digits
 	absenceCount int           // how often the application has disappeared
 	changed      chan struct{} // closed at the next change of present
 	connections  int           // open connections to GET /app
@@ -39,8 +43,8 @@ type processID struct {
 	written int64
 }
 
-func newAppMonitor(app App) *appMonitor {
-	m := &appMonitor{app: app, changed: make(chan struct{}), reason: "it has not been seen yet"}
+func newAppMonitor(app App, log *slog.Logger) *appMonitor {
+	m := &appMonitor{app: app, log: log, changed: make(chan struct{}), reason: "it has not been seen yet"}
 	if app.Watch == WatchConnection { // set here and not in watch, because a connection may open before watch runs
 		m.reason = "it has no open connection to GET /app"
 	}
@@ -73,6 +77,7 @@ func (m *appMonitor) set(present bool, reason string) {
 func (m *appMonitor) setLocked(present bool, reason string) {
 	if !present {
 		m.reason = reason
+		m.logReasonLocked()
 	}
 	if m.present != present {
 		if !present {
@@ -84,6 +89,16 @@ func (m *appMonitor) setLocked(present bool, reason string) {
 	}
 }
 
+// logReasonLocked logs why the application is absent, if the reason has changed. A change of its numbers, such as the count
+// of failed checks, is no change. The event [AppGone] logs the reason with which the application disappears.
+func (m *appMonitor) logReasonLocked() {
+	words := strings.Join(strings.FieldsFunc(m.reason, unicode.IsDigit), "")
+	if words != m.logged && !m.present {
+		m.log.Info("the application is not detected", "why", m.reason)
+	}
+	m.logged = words
+}
+
 // watch monitors the application until ctx ends.
 func (m *appMonitor) watch(ctx context.Context) {
 	switch m.app.Watch {
@@ -91,6 +106,9 @@ func (m *appMonitor) watch(ctx context.Context) {
 		m.set(true, "")
 		<-ctx.Done()
 	case WatchConnection: // connectionOpened sets the status
+		m.mu.Lock()
+		m.logReasonLocked()
+		m.mu.Unlock()
 		<-ctx.Done()
 	case WatchHealth:
 		m.watchHealth(ctx)
@@ -202,8 +220,9 @@ func (m *appMonitor) readProcessID() (id processID, err error) {
 		return id, err
 	}
 	id.written = info.ModTime().UnixNano()
-	if id.pid, err = strconv.Atoi(strings.TrimSpace(string(text))); err != nil || id.pid <= 0 {
-		return id, fmt.Errorf("%s does not contain a process id", m.app.PIDFile)
+	line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n") // PostgreSQL writes further lines
+	if id.pid, err = strconv.Atoi(strings.TrimSpace(line)); err != nil || id.pid <= 0 {
+		return id, fmt.Errorf("%s does not contain a process id as its first line", m.app.PIDFile)
 	}
 	return id, nil
 }
@@ -236,7 +255,7 @@ func (m *appMonitor) watchOneProcess(ctx context.Context) error {
 		return fmt.Errorf("process %d: %w", pid, err)
 	}
 	if m.isStale(id) {
-		return fmt.Errorf("process %d started after %s was written, so it is another program; if it is the application, write the file again", pid, m.app.PIDFile)
+		return fmt.Errorf("process %d started after %s was written, so it is another program, or the clock was set forward; if it is the application, write the file again", pid, m.app.PIDFile)
 	}
 	if watch.exited() {
 		return fmt.Errorf("process %d has ended, but its parent has not waited for it", pid)

@@ -4,6 +4,7 @@ package sidecar
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -265,4 +266,30 @@ func TestApplicationIsPresentWhileOneConnectionIsOpen(t *testing.T) {
 	second.close()
 	waitUntilFree(t, n)
 	checkProblem(t, request(t, http.MethodPost, r.appURL+"/v1/locks/"+n+"/mine/acquire", ""), http.StatusConflict, "app_absent")
+}
+
+func TestFirstLineOfThePIDFileCounts(t *testing.T) {
+	t.Parallel()
+	app, file := startSleep(t), filepath.Join(t.TempDir(), "postmaster.pid")
+	must(0, os.WriteFile(file, fmt.Appendf(nil, "%d\n/var/lib/postgresql/16/main\n1766722286\n5432\n", app.Process.Pid), 0o600))
+	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: testName(t, "l")}), func(c *Config) { c.App.Watch, c.App.PIDFile = WatchPID, file })
+	waitUntilHeld(t, r.statusURL+"/held")
+}
+
+func TestReasonOfAnAbsenceIsLoggedWhenItChanges(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	m := newAppMonitor(App{Watch: WatchHealth}, slog.New(slog.NewTextHandler(&log, nil)))
+	for _, reason := range []string{"9 refused", "10 refused", "11 timeouts", "", "3 refused", "4 refused", "5 timeouts"} {
+		m.set(reason == "", reason)
+	}
+	var got []string
+	for line := range strings.Lines(log.String()) {
+		_, why, _ := strings.Cut(strings.TrimSpace(line), "why=")
+		got = append(got, why)
+	}
+	// The event app_gone logs "3 refused".
+	if want := `"9 refused" "11 timeouts" "5 timeouts"`; strings.Join(got, " ") != want {
+		t.Errorf("logged reasons = %s; want %s", got, want)
+	}
 }

@@ -24,6 +24,7 @@ type appRun struct {
 	holds   *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg      sync.WaitGroup // counts the run's claims and requests
 	opening chan struct{}  // one slot: held while a session is opened
+	gaining sync.RWMutex   // read-locked while an on-gain hook runs
 
 	mu      sync.Mutex
 	session *sdk.Session // nil: none yet
@@ -96,14 +97,16 @@ func (run *appRun) closeSession(ctx context.Context) {
 	}
 }
 
-// end ends the run. If the application is gone, it closes the session at once, which releases everything without
-// waiting for hooks. If the sidecar is stopping, the claims run their hooks and release their locks first.
+// end ends the run. If the application is gone, it ends the on-gain hooks and closes the session, which releases
+// everything without waiting for on-loss hooks. If the sidecar is stopping, the claims run their hooks and release their locks first.
 func (run *appRun) end(cause error) {
 	ctx, cancel := context.WithTimeout(context.Background(), run.sidecar.cfg.Limits.StopTimeout)
 	defer cancel()
 	run.cancel(cause)
 	if errors.Is(cause, errAppGone) {
+		run.gaining.Lock() // an on-gain hook must not run beside the next holder
 		run.closeSession(ctx)
+		run.gaining.Unlock()
 	}
 	done := make(chan struct{})
 	go func() { // ends when all claims and requests have returned; hooks have their own timeouts

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A Kind says what a hold is for: a lock, an election or permits of a semaphore.
@@ -43,9 +45,11 @@ type Claim struct {
 }
 
 func (c *Claim) validate() error {
-	switch {
+	switch problem := nameProblem(c.Name); {
 	case c.Name == "":
 		return invalid(string(c.Kind), "give a name such as orders/42", "has an empty name")
+	case problem != "":
+		return invalid(string(c.Kind), "give words separated by single slashes, such as orders/42", "the name %q %s", c.Name, problem)
 	case c.Kind == Lock && (c.Value != "" || c.Priority != 0 || c.CompatLatch):
 		return invalid("locks", "remove them, or list it under elections", "%q has a value, a priority or a latch, which only elections have", c.Name)
 	case c.Priority < 0 || c.Priority > 1_000_000:
@@ -57,6 +61,17 @@ func (c *Claim) validate() error {
 		return err
 	}
 	return c.OnLoss.validate("on-loss", c.Name)
+}
+
+// nameProblem says why every member would reject a name, or returns "". The limit on its length is a member's setting.
+func nameProblem(name string) string {
+	if first, _, _ := strings.Cut(name, "/"); first == "zookeeper" {
+		return "begins with the part zookeeper, which is reserved"
+	}
+	if strings.HasPrefix(name, "/") {
+		return "starts with a slash"
+	}
+	return znode.PathProblem("/" + name)
 }
 
 const (
@@ -194,15 +209,20 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 
 // runGainHook runs the on-gain hook. It stops the hook if the hold is lost or the application's run ends.
 func (c *claim) runGainHook(run *appRun, h *sdk.Hold) error {
+	run.gaining.RLock()
+	defer run.gaining.RUnlock()
 	ctx, cancel := context.WithCancelCause(h.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(run.ctx, func() { cancel(context.Cause(run.ctx)) })()
-	return c.OnGain.run(ctx, c.sidecar, c.newEvent(Gained, h, ""))
+	if run.ctx.Err() != nil { // AfterFunc would cancel only after the hook has started
+		cancel(context.Cause(run.ctx))
+	}
+	return c.OnGain.run(ctx, c.sidecar, c.newEvent(Gained, h, ""), h)
 }
 
 // runLossHook runs the on-loss hook. The hook gets the event Lost even if the sidecar releases the claim.
 func (c *claim) runLossHook(h *sdk.Hold, reason string) {
-	if err := c.OnLoss.run(context.Background(), c.sidecar, c.newEvent(Lost, h, reason)); err != nil {
+	if err := c.OnLoss.run(context.Background(), c.sidecar, c.newEvent(Lost, h, reason), nil); err != nil {
 		c.publish(HookFailed, h, "on-loss: "+err.Error())
 	}
 }

@@ -108,7 +108,7 @@ type App struct {
 	Watch         Watch
 	HealthURL     string        // must answer 2xx
 	PID           int           // 0: read it from PIDFile
-	PIDFile       string        // contains the process id; read again after that process has ended
+	PIDFile       string        // has the process id as its first line; read again after that process has ended
 	HeartbeatFile string        // its modification time is the heartbeat
 	HeartbeatAge  time.Duration // time without a heartbeat after which the application is gone
 	CheckInterval time.Duration // interval between checks

@@ -7,18 +7,30 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
+	"unicode"
+
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 // DefaultHookTimeout limits hooks without a Timeout.
 const DefaultHookTimeout = 10 * time.Second
 
-// killDelay is the time between SIGTERM and SIGKILL for a hook that must end.
-const killDelay = time.Second
+const (
+	killDelay   = time.Second            // between SIGTERM and SIGKILL for a hook that must end
+	killMargin  = 500 * time.Millisecond // between SIGKILL and the expiry of the hold
+	maxWhyBytes = 16 << 10               // of the reason in LOCKKEEPER_WHY
+)
 
 // A Hook runs a command, or posts the event to a URL, when the sidecar gains or loses a configured lock or
 // election; see OnGain and OnLoss of [Claim]. The zero Hook does nothing.
+//
+// On Linux, 'lockkeeper sidecar' runs each command under a guard process, which ends the command's descendants even if
+// the sidecar hangs or is killed. Another program that calls [Run] has no guard. It ends the command's process group and,
+// on Linux, the descendants whose parents still run. If that program is killed, the command keeps running.
 type Hook struct {
 	Command []string      // program and arguments; no shell is used
 	URL     string        // receives the event by POST and must answer 2xx
@@ -43,43 +55,78 @@ func (h *Hook) validate(field, claim string) error {
 	return nil
 }
 
-// run runs the hook for an event until the hook ends, its timeout has passed, or ctx ends.
-func (h *Hook) run(ctx context.Context, s *sidecar, e Event) error {
+// run runs the hook for an event until the hook ends, its timeout has passed, or ctx ends. If hold is not nil, a guard also
+// ends a command before that hold can expire.
+func (h *Hook) run(ctx context.Context, s *sidecar, e Event, hold *sdk.Hold) error {
 	timeout := cmp.Or(h.Timeout, DefaultHookTimeout)
 	var err error
 	started := time.Now()
 	switch {
 	case h.URL != "":
 		err = postEvent(ctx, s.hookClient, h.URL, e, timeout)
-	case len(h.Command) > 0:
-		err = h.exec(ctx, e, timeout)
-	default:
+	case len(h.Command) == 0:
 		return nil
+	case s.guard != "":
+		err = h.guarded(e, timeout, hold).Run(ctx, s.guard)
+	default:
+		err = h.exec(ctx, e, timeout)
 	}
 	s.metrics.observeHook(e.Event, err, time.Since(started))
 	return err
 }
 
-// exec runs the command in its own process group. After the timeout or when ctx ends, the group gets SIGTERM,
-// and SIGKILL at most killDelay later.
-func (h *Hook) exec(ctx context.Context, e Event, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
-	defer cancel()
-	cmd := exec.CommandContext(ctx, h.Command[0], h.Command[1:]...)
+// guarded returns the command as a guard runs it.
+func (h *Hook) guarded(e Event, timeout time.Duration, hold *sdk.Hold) *supervise.Hook {
+	hook := &supervise.Hook{Command: h.Command, Env: hookEnvironment(e), Timeout: timeout, Grace: killDelay}
+	if hold != nil {
+		// Grace and margin take less than a quarter of the TTL, so that a late renewal still saves the hook.
+		ttl := hold.Session().TTL()
+		hook.Deadline, hook.Grace, hook.Margin = hold.Deadline, min(killDelay, ttl/6), min(killMargin, ttl/20)
+	}
+	return hook
+}
+
+// hookEnvironment returns this process's environment with the variables of the event.
+func hookEnvironment(e Event) []string {
 	variable := "LOCKKEEPER_LOCK="
 	if e.Kind == Election {
 		variable = "LOCKKEEPER_ELECTION_NAME=" // not LOCKKEEPER_ELECTION, which sets --election of 'lockkeeper serve'
 	}
-	cmd.Env = append(os.Environ(),
-		variable+e.Name, "LOCKKEEPER_TOKEN="+strconv.FormatInt(e.Token, 10), "LOCKKEEPER_EVENT="+e.Event, "LOCKKEEPER_WHY="+e.Why)
+	return append(os.Environ(),
+		variable+e.Name, "LOCKKEEPER_TOKEN="+strconv.FormatInt(e.Token, 10), "LOCKKEEPER_EVENT="+e.Event, "LOCKKEEPER_WHY="+variableText(e.Why))
+}
+
+// variableText shortens text, and replaces its control characters and invalid bytes. A reason can quote other programs,
+// and a command does not start with a NUL or too much text in a variable.
+func variableText(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text[:min(len(text), maxWhyBytes)])
+}
+
+// exec runs the command without a guard, in its own process group. After the timeout or when ctx ends, the group
+// gets SIGTERM. At most killDelay later, the group and the descendants that can be found get SIGKILL.
+func (h *Hook) exec(ctx context.Context, e Event, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
+	defer cancel()
+	cmd := exec.CommandContext(ctx, h.Command[0], h.Command[1:]...)
+	cmd.Env = hookEnvironment(e)
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr // the sidecar's standard output is reserved for its listen addresses
 	startInOwnGroup(cmd)
-	cmd.Cancel = func() error { return signalGroup(cmd.Process, syscall.SIGTERM) }
+	killDescendants := func() {}
+	cmd.Cancel = func() error {
+		killDescendants = supervise.FindDescendants(cmd.Process.Pid) // before their parents end
+		return signalGroup(cmd.Process, syscall.SIGTERM)
+	}
 	cmd.WaitDelay = killDelay
 	err := cmd.Run()
 	if ctx.Err() == nil {
 		return err
 	}
+	killDescendants()
 	if cmd.Process != nil { // nil: ctx ended before the command was started
 		_ = signalGroup(cmd.Process, syscall.SIGKILL) // the rest of the group
 	}

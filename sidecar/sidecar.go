@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -20,6 +21,7 @@ import (
 type sidecar struct {
 	cfg          Config
 	log          *slog.Logger
+	guard        string // the subcommand of this program that runs the guard of a hook; empty: it has none
 	monitor      *appMonitor
 	notifier     *notifier
 	claims       []*claim // the configured locks and elections
@@ -55,7 +57,8 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 		return err
 	}
 	s := &sidecar{
-		cfg: cfg, log: cfg.logger(), monitor: newAppMonitor(cfg.App), memberClient: memberClient, hookClient: newHTTPClient(),
+		cfg: cfg, log: cfg.logger(), guard: supervise.GuardOf(ctx), monitor: newAppMonitor(cfg.App, cfg.logger()),
+		memberClient: memberClient, hookClient: newHTTPClient(),
 		requestSlots: make(chan struct{}, cfg.Limits.MaxRequests), connected: make(chan struct{}), runChanged: make(chan struct{}),
 	}
 	s.metrics = newMetrics(s)

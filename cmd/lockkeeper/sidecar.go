@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sidecar"
 )
 
@@ -73,6 +75,7 @@ func runSidecar(ctx context.Context, a *app, cfg *sidecarConfig, flags *pflag.Fl
 		cfg.Logger.Warn("setting ignored: only gate mode has it, and gate mode reads no file", "file", cfg.file, "key", key)
 	}
 	sidecar.ReleaseMemory() // most of this program is for running a member, and not needed here
+	ctx = supervise.WithGuard(ctx, runner.GuardCommand)
 	err := sidecar.Run(ctx, cfg.Config, func(at sidecar.Addresses) {
 		line := []string{"lockkeeper sidecar ready"}
 		if at.Listen != "" {

@@ -2,6 +2,7 @@ package supervise
 
 import (
 	"context"
+	"runtime"
 	"time"
 )
 
@@ -28,8 +29,11 @@ func WithGuard(ctx context.Context, subcommand string) context.Context {
 	return context.WithValue(ctx, guardKey{}, subcommand)
 }
 
-// GuardOf returns the subcommand of [WithGuard], or "" if this program has none.
+// GuardOf returns the subcommand of [WithGuard], or "" if this program has none. Only Linux has guards.
 func GuardOf(ctx context.Context) string {
+	if runtime.GOOS != "linux" {
+		return ""
+	}
 	subcommand, _ := ctx.Value(guardKey{}).(string)
 	return subcommand
 }

@@ -1,6 +1,6 @@
 // Package supervise runs a command under a lock. The command must end before the lock expires: it has a
-// deadline, which each renewal of the lock extends. The package needs Linux; other systems have only
-// its types.
+// deadline, which each renewal of the lock extends. The package needs Linux; on other systems it
+// only compiles.
 //
 // Two processes supervise the command. The caller, which talks to the lock service, starts the guard: the
 // same program, with arguments that make it call [Serve]. The guard is the command's parent. It forwards the

@@ -21,7 +21,7 @@ type Config struct {
 	DialOptions []sdk.Option    // for TLS and credentials
 	Timeout     time.Duration   // to reach a member
 	Environ     []string        // of the command, without the variables of an outer lock
-	Stderr      io.Writer       // for the command of --on-lost; it may block
+	Stderr      io.Writer       // only to check whether it is a terminal
 	Messages    *logqueue.Queue // writes to Stderr
 
 	Name    string

@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -17,9 +15,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
-
-// onLostTimeout is the time after which the command of --on-lost is killed.
-const onLostTimeout = 30 * time.Second
 
 // onLost ends the command because the hold is lost or cannot be renewed. Repeated calls, and calls after
 // the end of the command's process group, do nothing.
@@ -44,21 +39,6 @@ func (w *watcher) reportLoss(err error) {
 	if len(w.cfg.OnLostCommand) > 0 {
 		env := append(w.commandEnvironment(), "LOCKKEEPER_LOST="+cause)
 		w.wg.Go(func() { w.runOnLostCommand(env) })
-	}
-}
-
-// runOnLostCommand runs the command of --on-lost. All its output goes to standard error, because standard
-// output belongs to the user's command.
-func (r *runner) runOnLostCommand(env []string) {
-	ctx, cancel := context.WithTimeout(context.Background(), onLostTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, r.cfg.OnLostCommand[0], r.cfg.OnLostCommand[1:]...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = env, r.cfg.Stderr, r.cfg.Stderr
-	// After the timeout, kill its whole group.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	if err := cmd.Run(); err != nil {
-		r.printf("--on-lost %s: %v", strings.Join(r.cfg.OnLostCommand, " "), err)
 	}
 }
 
