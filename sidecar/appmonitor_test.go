@@ -272,7 +272,9 @@ func TestFirstLineOfThePIDFileCounts(t *testing.T) {
 	t.Parallel()
 	app, file := startSleep(t), filepath.Join(t.TempDir(), "postmaster.pid")
 	must(0, os.WriteFile(file, fmt.Appendf(nil, "%d\n/var/lib/postgresql/16/main\n1766722286\n5432\n", app.Process.Pid), 0o600))
-	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: testName(t, "l")}), func(c *Config) { c.App.Watch, c.App.PIDFile = WatchPID, file })
+	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: testName(t, "l")}), func(c *Config) {
+		c.App.Watch, c.App.PIDFile = WatchPID, file
+	})
 	waitUntilHeld(t, r.statusURL+"/held")
 }
 

@@ -37,7 +37,7 @@ func (h *Hook) Run(ctx context.Context, subcommand string) error {
 	if err != nil {
 		return err
 	}
-	defer null.Close()
+	defer func() { _ = null.Close() }()
 	g, err := startGuard(null, os.Stderr, subcommand)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 // A runEvent is one line of --events, described in docs/run-under-a-lock.md.
 type runEvent struct {
 	Time     time.Time `json:"time"`
-	Event    string    `json:"event"` // waiting, skipped, acquired, entered, jeopardy, held, lost, asked, overtime, ended, leaving, left, released
+	Event    string    `json:"event"` // such as "waiting", "acquired" or "lost"
 	Lock     string    `json:"lock"`
 	Token    sdk.Token `json:"token,omitempty"`
 	Position int       `json:"position,omitempty"` // number of clients ahead; at a barrier, number of missing participants
