@@ -1,0 +1,181 @@
+package sdk_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+func wantLastRun(t *testing.T, c *sdk.Client, name string, want sdk.RunResult) sdk.LastRun {
+	t.Helper()
+	last, err := c.LastRun(testContext(t), name)
+	if err != nil || last.Result != want {
+		t.Fatalf("LastRun = %+v, %v; want the result %s", last, err, want)
+	}
+	return last
+}
+
+func startRun(t *testing.T, c *sdk.Client, name string, opts ...sdk.LockOption) *sdk.Run {
+	t.Helper()
+	run, err := c.Mutex(name, opts...).StartRun(testContext(t), time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return run
+}
+
+func deleteGap(t *testing.T, c *sdk.Client, name string) {
+	t.Helper()
+	if err := c.Data(name + "/not-before").Delete(testContext(t)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestOnceRecordsTheResult(t *testing.T) {
+	c := client("host")
+	defer c.Close(testContext(t))
+	host, _ := os.Hostname()
+	for _, test := range []struct {
+		name     string
+		work     func(ctx context.Context, name string) error
+		want     sdk.RunResult
+		repeated bool
+	}{
+		{"success", func(context.Context, string) error { return nil }, sdk.RunSucceeded, false},
+		{"error", func(context.Context, string) error { return os.ErrInvalid }, sdk.RunFailed, true},
+		{"panic", func(context.Context, string) error { panic("test") }, sdk.RunFailed, true},
+		{"loss", func(ctx context.Context, name string) error {
+			_ = c.ForceRelease(ctx, name, 0, "test") // the loss may end ctx first
+			<-ctx.Done()
+			return ctx.Err()
+		}, sdk.RunLost, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			ctx, name := testContext(t), newJobName()
+			func() {
+				defer func() { _ = recover() }()
+				_, _ = c.Once(ctx, name, time.Hour, func(ctx context.Context, _ sdk.Token) error { return test.work(ctx, name) }, sdk.WithRetryFailed())
+			}()
+			last := wantLastRun(t, c, name, test.want)
+			if last.Host != host || last.Started.IsZero() || last.Ended.Before(last.Started) || last.LastSuccess.Equal(last.Ended) != (test.want == sdk.RunSucceeded) {
+				t.Errorf("LastRun = %+v; want this host, both times, and a last success only after a success", last)
+			}
+			if ran, err := c.Once(ctx, name, time.Hour, doNothing); ran != test.repeated || err != nil {
+				t.Errorf("the next Once = %v, %v; want %v, nil", ran, err, test.repeated)
+			}
+		})
+	}
+}
+
+func TestOnceRecordsARunThatHangs(t *testing.T) {
+	ctx, name := testContext(t), newJobName()
+	c := client("host")
+	defer c.Close(ctx)
+	running := make(chan struct{})
+	stuck := sdk.WithProgress(func(context.Context) error {
+		select {
+		case <-running:
+			return os.ErrDeadlineExceeded
+		default:
+			return nil
+		}
+	}, 2*time.Second)
+	_, err := c.Once(ctx, name, time.Hour, func(ctx context.Context, _ sdk.Token) error {
+		close(running)
+		<-ctx.Done()
+		return nil
+	}, stuck)
+	if !errors.Is(err, sdk.ErrNoProgress) {
+		t.Errorf("Once = %v; want ErrNoProgress", err)
+	}
+	wantLastRun(t, c, name, sdk.RunHung)
+}
+
+func TestLastRunFollowsAJob(t *testing.T) {
+	ctx, name := testContext(t), newJobName()
+	c := client("host")
+	defer c.Close(ctx)
+	if _, err := c.LastRun(ctx, name); !errors.Is(err, sdk.ErrNoValue) {
+		t.Errorf("LastRun before the first run = %v; want ErrNoValue", err)
+	}
+	if _, err := c.Once(ctx, name, time.Hour, doNothing); err != nil {
+		t.Fatal(err)
+	}
+	success := wantLastRun(t, c, name, sdk.RunSucceeded)
+	if want := success.Started.Add(time.Hour); !success.NotBefore.Equal(want) {
+		t.Errorf("the gap ends at %v; want %v", success.NotBefore, want)
+	}
+
+	deleteGap(t, c, name)
+	run := startRun(t, c, name)
+	wantLastRun(t, c, name, sdk.RunRunning)
+	if err := run.Hold().Unlock(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if died := wantLastRun(t, c, name, sdk.RunDied); !died.LastSuccess.Equal(success.Ended) {
+		t.Errorf("the last success is %v; want %v", died.LastSuccess, success.Ended)
+	}
+
+	deleteGap(t, c, name)
+	if _, err := c.Mutex(name).TryLockOnce(ctx, 2*time.Hour); err != nil {
+		t.Fatal(err)
+	}
+	if unknown := wantLastRun(t, c, name, sdk.RunUnknown); unknown.Host != "" || !unknown.Started.IsZero() {
+		t.Errorf("LastRun = %+v; want nothing of the run before it", unknown)
+	}
+}
+
+func TestALateFinishLeavesTheNextRunAlone(t *testing.T) {
+	ctx, name := testContext(t), newJobName()
+	c := client("host")
+	defer c.Close(ctx)
+	late := startRun(t, c, name)
+	if err := c.ForceRelease(ctx, name, 0, "test"); err != nil {
+		t.Fatal(err)
+	}
+	deleteGap(t, c, name)
+	if ran, err := c.Once(ctx, name, time.Hour, doNothing); !ran || err != nil {
+		t.Fatalf("Once = %v, %v", ran, err)
+	}
+	if err := late.Finish(ctx, sdk.RunNotStarted, 0); err == nil {
+		t.Error("Finish has ended a gap without its hold")
+	}
+	wantLastRun(t, c, name, sdk.RunSucceeded)
+	if ran, err := c.Once(ctx, name, time.Hour, doNothing); ran || err != nil {
+		t.Errorf("Once within the gap = %v, %v; want false, nil", ran, err)
+	}
+	if err := late.Finish(ctx, sdk.RunDied, 0); !errors.Is(err, sdk.ErrInput) {
+		t.Errorf("Finish with RunDied = %v; want ErrInput", err)
+	}
+}
+
+func TestASkipIsNoHold(t *testing.T) {
+	ctx, name := testContext(t), newJobName()
+	c := client("host")
+	defer c.Close(ctx)
+	for range 4 {
+		if _, err := c.Once(ctx, name, time.Hour, doNothing); err != nil {
+			t.Fatal(err)
+		}
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Endpoint()+"/v1/history/"+name+"?consistency=linearizable", http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var history struct{ Events []map[string]any }
+	if err := json.NewDecoder(resp.Body).Decode(&history); err != nil || len(history.Events) != 2 {
+		t.Errorf("the history is %v, %v; want the grant and the release of the one run", history.Events, err)
+	}
+}
