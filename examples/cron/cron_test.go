@@ -5,11 +5,13 @@ package cron
 
 import (
 	"fmt"
-	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
@@ -30,16 +32,33 @@ const machine = `
 	mount --bind /dev/null /etc/crontab
 	exec faketime -f "@$3" cron -f`
 
-// TestCron starts cron on three machines, whose clocks differ by up to four seconds. The job runs on one of them,
-// although it takes only milliseconds. That machine dies, and on the next day, the job runs on another.
-func TestCron(t *testing.T) {
+func requireCron(t *testing.T) {
+	t.Helper()
 	skiptest.RequirePrograms(t, "unshare", "faketime", "cron")
 	if os.Geteuid() != 0 {
 		skiptest.Skip(t, "cron needs root")
 	}
-	cluster := clustertest.Start(t, 1, clustertest.Options{})
+}
+
+// installCrontab returns a function that starts a machine with this crontab.
+func installCrontab(t *testing.T, crontab string) (start func(name, clock string) *exampletest.Process) {
+	t.Helper()
 	dir := t.TempDir()
-	log := filepath.Join(dir, "report.log")
+	if err := os.WriteFile(filepath.Join(dir, "report"), []byte(crontab), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return func(name, clock string) *exampletest.Process {
+		return exampletest.Start(t, name, exampletest.Command("unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc",
+			"sh", "-c", machine, "sh", dir, name, clock))
+	}
+}
+
+// TestCron starts cron on three machines, whose clocks differ by up to four seconds. The job runs on one of them,
+// although it takes only milliseconds. That machine dies, and on the next day, the job runs on another.
+func TestCron(t *testing.T) {
+	requireCron(t)
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	log := filepath.Join(t.TempDir(), "report.log")
 	text, err := os.ReadFile("report.cron")
 	if err != nil {
 		t.Fatal(err)
@@ -48,16 +67,7 @@ func TestCron(t *testing.T) {
 		"127.0.0.1:7070", cluster.Members[0].HTTP, " lockkeeper once", " "+clustertest.Binary(t)+" once", "/var/log/report.log", log,
 	).Replace(strings.TrimSpace(string(text)))
 	crontab += fmt.Sprintf("; echo \"$(hostname) exits with $?\" >> %s\n", log)
-	if err := os.Mkdir(filepath.Join(dir, "cron.d"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "cron.d", "report"), []byte(crontab), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	start := func(name, clock string) *exampletest.Process {
-		return exampletest.Start(t, name, exampletest.Command("unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc",
-			"sh", "-c", machine, "sh", filepath.Join(dir, "cron.d"), name, clock))
-	}
+	start := installCrontab(t, crontab)
 	logged := func(text string) bool {
 		content, err := os.ReadFile(log)
 		return err == nil && strings.Contains(string(content), text)
@@ -83,10 +93,7 @@ func TestCron(t *testing.T) {
 	machines[winner].Kill(t)
 	delete(machines, winner)
 	// The member's clock does not jump to the next day, so end the gap by hand.
-	client := clustertest.NewClient(clustertest.ClientOptions{Endpoints: cluster.Endpoints()})
-	if err := client.Do(t.Context(), http.MethodDelete, "/v1/data/report/not-before", nil, 0, new(any)); err != nil {
-		t.Fatal(err)
-	}
+	cluster.MustRun(t, "once", "report", "--reset", "--timeout", "30s")
 	for name, p := range machines {
 		p.Kill(t)
 		start(name, "2026-03-05 02:59:57")
@@ -106,5 +113,91 @@ func TestCron(t *testing.T) {
 	t.Logf("report.log:\n%s", content)
 	if n := strings.Count(string(content), "writes"); n != 2 {
 		t.Errorf("the job has run %d times on 2 days", n)
+	}
+}
+
+// TestInspectShowsWhatBecameOfEachJob starts cron on three machines with four jobs: one succeeds, one fails, one hangs, and
+// one dies with its machine.
+func TestInspectShowsWhatBecameOfEachJob(t *testing.T) {
+	requireCron(t)
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	log := filepath.Join(t.TempDir(), "jobs.log")
+	jobs := []struct{ name, arguments, logged, result string }{
+		{"good", "-- true", "0", "succeeded"},
+		{"bad", "-- sh -c 'exit 3'", "3", "failed with exit code 3"},
+		{"slow", "--max-hold 1s -- sleep 600", "117", "hung and was ended"},
+		{"killed", `-- sh -c 'echo "killed $(hostname) begun"; exec sleep 600'`, "begun", "died or was cut off"},
+	}
+	crontab := []string{"LOCKKEEPER_ENDPOINTS=" + cluster.Members[0].HTTP}
+	for _, job := range jobs {
+		crontab = append(crontab, fmt.Sprintf(`* * * * * root { %s once %s --gap 12h --timeout 30s --skip-exit-code 75 %s; echo "%[2]s $(hostname) $?"; } >> %[4]s 2>&1`,
+			clustertest.Binary(t), job.name, job.arguments, log))
+	}
+	start := installCrontab(t, strings.Join(crontab, "\n")+"\n")
+	machines := map[string]*exampletest.Process{}
+	for _, name := range []string{"alpha", "beta", "gamma"} {
+		machines[name] = start(name, "2026-03-04 02:59:55")
+	}
+	// hosts returns the machines on which a job has logged a word.
+	hosts := func(job, word string) (names []string) {
+		content, _ := os.ReadFile(log) // missing until a job has begun
+		for name := range machines {
+			if strings.Contains(string(content), job+" "+name+" "+word+"\n") {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+	const timeout = 2 * time.Minute // a cron that starts late misses its first minute
+	for _, job := range jobs {
+		clustertest.Eventually(t, timeout, "one machine runs the job "+job.name+", and two skip it", func() bool {
+			return len(hosts(job.name, job.logged)) == 1 && len(hosts(job.name, "75")) >= 2
+		})
+	}
+	inspect := func(job string) string { return cluster.Run(t, "inspect", job, "--timeout", "30s").Out }
+	if out := inspect("killed"); !strings.Contains(out, "is running") {
+		t.Errorf("inspect does not show that the job runs:\n%s", out)
+	}
+	machines[hosts("killed", "begun")[0]].Kill(t)
+	clustertest.EventuallyEvery(t, time.Second, timeout, "the lock of the dead machine has expired", func() bool {
+		return strings.Contains(inspect("killed"), "free\n")
+	})
+	for _, job := range jobs {
+		want := regexp.MustCompile(fmt.Sprintf("last run: +%s\nhost: +%s\n", job.result, hosts(job.name, job.logged)[0]))
+		out := inspect(job.name)
+		t.Logf("lockkeeper inspect %s\n%s", job.name, out)
+		if !want.MatchString(out) {
+			t.Errorf("the output for the job %s does not match %q", job.name, want)
+		}
+	}
+}
+
+// TestSystemdUnits checks the unit and the timer with systemd-analyze, and runs the unit's command line.
+func TestSystemdUnits(t *testing.T) {
+	skiptest.RequirePrograms(t, "systemd-analyze")
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	dir := t.TempDir()
+	paths := strings.NewReplacer("/usr/bin/lockkeeper", clustertest.Binary(t), "/usr/local/bin/report.sh", "false")
+	var units string
+	for _, name := range []string{"report.service", "report.timer"} {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		unit := paths.Replace(string(text))
+		units += unit
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(unit), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	verify := exec.CommandContext(t.Context(), "systemd-analyze", "verify", filepath.Join(dir, "report.service"), filepath.Join(dir, "report.timer"))
+	if out, err := verify.CombinedOutput(); err != nil || strings.Contains(string(out), "report.") { // a wrong setting is only a warning
+		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
+	}
+	line := regexp.MustCompile(`(?m)^ExecStart=\S+ (.*)$`).FindStringSubmatch(units)[1]
+	for range 2 {
+		if result := cluster.Run(t, strings.Fields(line)...); result.Code != 1 {
+			t.Errorf("an attempt ends with %d; want the job's 1\n%s", result.Code, result.Err)
+		}
 	}
 }
