@@ -61,7 +61,7 @@ func TestInvalidInputNamesItsField(t *testing.T) {
 		{"name above the limit", "GET /v1/locks/" + strings.Repeat("x", 1025), "", "name", "1025 bytes"},
 		{"invalid session id", "GET /v1/sessions/xyz", "", "id", "not a session id"},
 		{"prefix with a leading slash", "GET /v1/locks?prefix=/a", "", "prefix", "slash"},
-		{"page above the limit", "GET /v1/locks?limit=1001", "", "limit", "from 1 to 1000"},
+		{"page of no entries", "GET /v1/locks?limit=-1", "", "limit", "from 1 to 1000"},
 		{"page of size 0", "GET /v1/sessions?limit=0", "", "limit", "from 1 to 1000"},
 		{"unknown consistency", "GET /v1/locks/a?consistency=strong", "", "consistency", "unknown"},
 		{"invalid revision", "GET /v1/locks/a?min_revision=x", "", "min_revision", "not a revision"},

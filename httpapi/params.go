@@ -130,7 +130,7 @@ func parseConsistency(q url.Values) (lock.Read, error) {
 	return read, nil
 }
 
-// pageSize returns the maximum number of entries for a list: the parameter limit, or else min(100, PageLimit).
+// pageSize returns the maximum number of entries for a list: the parameter limit or 100, but at most PageLimit.
 func (c *call) pageSize(q url.Values) (int, error) {
 	maximum := c.api.limits.PageLimit
 	text := q.Get("limit")
@@ -138,10 +138,10 @@ func (c *call) pageSize(q url.Values) (int, error) {
 		return min(100, maximum), nil
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 || n > maximum {
+	if err != nil || n < 1 {
 		return 0, badInput("limit", fmt.Sprintf("%q is not a number from 1 to %d", shorten(text), maximum), "give a number in this range; lists of sessions and locks continue with after")
 	}
-	return n, nil
+	return min(n, maximum), nil
 }
 
 // prefix returns the parameter key, which is a name or a prefix of names. A prefix need not end at a slash.

@@ -49,7 +49,7 @@ func maxSocketPath() int {
 // also the host: ":7070" is a member on this machine.
 func parseEndpoint(text string) (string, error) {
 	invalid := func(problem, fix string) (string, error) {
-		return "", &InputError{Field: "endpoint", Problem: fmt.Sprintf("%q %s", text, problem), Fix: fix}
+		return "", &InputError{Field: "endpoint", Problem: fmt.Sprintf("%q %s", withoutUser(text), problem), Fix: fix}
 	}
 	if path, ok := strings.CutPrefix(strings.TrimSpace(text), memberhttp.SocketPrefix); ok {
 		switch {
@@ -76,6 +76,8 @@ func parseEndpoint(text string) (string, error) {
 	switch {
 	case scheme != "http" && scheme != "https":
 		return invalid("has an unknown scheme", "write http://host:port or https://host:port")
+	case strings.Contains(host, "@") && (err != nil || u.User == nil):
+		return invalid("is not a valid URL", "write http://user:password@host:port, with %2F for / in the password, and so on")
 	case err != nil || u.Host == "" || u.Hostname() == "":
 		return invalid("is not the URL of a member", "write http://host:port")
 	case u.Path != "" || u.RawQuery != "" || u.Fragment != "":
@@ -85,6 +87,15 @@ func parseEndpoint(text string) (string, error) {
 		return invalid("has an invalid port", "write one from 1 to 65535; members use "+defaultPort+" by default")
 	}
 	return full, nil
+}
+
+// withoutUser hides the user and password of an endpoint, which need not be a valid URL.
+func withoutUser(endpoint string) string {
+	at := strings.LastIndex(endpoint, "@")
+	if at < 0 || strings.HasPrefix(endpoint, memberhttp.SocketPrefix) {
+		return endpoint
+	}
+	return "[hidden]" + endpoint[at:]
 }
 
 // lacksPort reports whether an endpoint is a URL without a port. Then the scheme's port applies, 80 or 443. A

@@ -4,16 +4,16 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/internal/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 )
 
 // ReadCertificates returns the certificates in a PEM file, at least one. As for the files of [Config.HTTPTLS], it
 // accepts a byte-order mark, UTF-16, and spaces around the lines.
 func ReadCertificates(file string) ([]*x509.Certificate, error) {
-	text, err := os.ReadFile(file)
+	text, err := smallfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

@@ -3,12 +3,12 @@ package server
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/zkapi"
@@ -92,7 +92,7 @@ func (z *ZooKeeper) superDigest() (string, error) {
 	if z.SuperDigestFile == "" {
 		return "", nil
 	}
-	b, err := os.ReadFile(z.SuperDigestFile)
+	b, err := smallfile.Read(z.SuperDigestFile)
 	if err != nil {
 		return "", fmt.Errorf("--zookeeper-super-digest-file: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -135,6 +136,21 @@ func longClientCommand(a *app, cmd *cobra.Command, run clientRun) *cobra.Command
 		return run(cmd.Context(), cfg, c, args)
 	}
 	return cmd
+}
+
+// pagedCommand is longClientCommand for a list: run applies --timeout to each page, because a list may be long, or its
+// reader slow.
+func pagedCommand(a *app, cmd *cobra.Command, run clientRun) *cobra.Command {
+	longClientCommand(a, cmd, run)
+	cmd.Flag("timeout").Usage = "time limit for each page of the list (variable LOCKKEEPER_TIMEOUT)"
+	return cmd
+}
+
+// getPage reads one page of a list within timeout.
+func getPage(ctx context.Context, c *restclient.Client, timeout time.Duration, path string, query url.Values, page any) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return c.Do(ctx, http.MethodGet, path, query, nil, page)
 }
 
 // clientCommandWithTimeout is clientCommand with another default of --timeout.

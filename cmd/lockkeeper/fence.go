@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -49,7 +50,7 @@ func newFenceList(a *app) *cobra.Command {
 	}
 	cmd.Flags().IntVar(&limit, "limit", 10_000, "maximum `number` of fences to list")
 	contains := cmd.Flags().String("contains", "", containsUsage)
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
+	return pagedCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		if limit < 1 {
 			return &exit.UsageError{Err: errors.New("--limit: must be greater than 0")}
 		}
@@ -57,7 +58,7 @@ func newFenceList(a *app) *cobra.Command {
 		if len(args) > 0 {
 			prefix = lockName(args[0])
 		}
-		all, err := listFences(ctx, c, prefix, *contains, limit)
+		all, err := listFences(ctx, c, cfg.timeout, prefix, *contains, limit)
 		if err != nil {
 			return err
 		}
@@ -80,14 +81,14 @@ func newFenceList(a *app) *cobra.Command {
 }
 
 // listFences reads up to limit fences, page by page.
-func listFences(ctx context.Context, c *restclient.Client, prefix, contains string, limit int) (fencePage, error) {
+func listFences(ctx context.Context, c *restclient.Client, timeout time.Duration, prefix, contains string, limit int) (fencePage, error) {
 	all := fencePage{Fences: []fenceView{}}
 	for {
 		query := pageQuery(prefix, all.Next, min(limit-len(all.Fences), pageSize))
 		setIfGiven(query, "contains", contains)
 		query.Set("consistency", "linearizable")
 		var page fencePage
-		if err := c.Do(ctx, http.MethodGet, "/v1/fences", query, nil, &page); err != nil {
+		if err := getPage(ctx, c, timeout, "/v1/fences", query, &page); err != nil {
 			return fencePage{}, err
 		}
 		all = fencePage{Fences: append(all.Fences, page.Fences...), Next: page.Next, Revision: page.Revision}

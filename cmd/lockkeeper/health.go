@@ -31,9 +31,9 @@ func newHealth(a *app) *cobra.Command {
 		if ready {
 			path = "/readyz"
 		}
-		ok, probes := true, make([]restclient.Probe, 0, len(cfg.endpoints))
-		for i, endpoint := range cfg.endpoints {
-			memberCtx, cancel := restclient.WithShare(ctx, len(cfg.endpoints)-i)
+		ok, probes := true, make([]restclient.Probe, 0, len(c.Endpoints))
+		for i, endpoint := range c.Endpoints {
+			memberCtx, cancel := restclient.WithShare(ctx, len(c.Endpoints)-i)
 			p := c.Probe(memberCtx, endpoint, path)
 			cancel()
 			ok, probes = ok && p.OK, append(probes, p)

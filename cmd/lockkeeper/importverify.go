@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"strings"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 	"github.com/lockkeeper/lockkeeper/internal/zkimport"
 	"github.com/lockkeeper/lockkeeper/internal/zkverify"
 )
@@ -91,7 +91,7 @@ func (c *verifyConfig) load() (err error) {
 
 // readLogins returns the lines of a file that are not empty. Its errors never contain a line.
 func readLogins(path string) (logins []string, err error) {
-	text, err := os.ReadFile(path)
+	text, err := smallfile.Read(path)
 	if err != nil {
 		return nil, err
 	}

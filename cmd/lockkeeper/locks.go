@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -56,7 +55,7 @@ func listCommand(a *app, cmd *cobra.Command, choose func() *nameList) *cobra.Com
 	limit := cmd.Flags().Int("limit", 10_000, "maximum `number` of names to list")
 	contains := cmd.Flags().String("contains", "", containsUsage)
 	owner := cmd.Flags().String("owner", "", "list only names with a holder, waiter or participant whose owner or host contains this `text`, in any case")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
+	return pagedCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		if *limit < 1 {
 			return &exit.UsageError{Err: errors.New("--limit: must be greater than 0")}
 		}
@@ -64,7 +63,7 @@ func listCommand(a *app, cmd *cobra.Command, choose func() *nameList) *cobra.Com
 			return &exit.UsageError{Err: errors.New("--owner: is empty; give a part of an owner or a host, or leave it out")}
 		}
 		l := choose()
-		l.client, l.contains, l.owner = c, *contains, *owner
+		l.client, l.timeout, l.contains, l.owner = c, cfg.timeout, *contains, *owner
 		if len(args) > 0 {
 			l.prefix = lockName(args[0])
 		}
@@ -89,6 +88,7 @@ type nameList struct {
 	row    func(entry json.RawMessage, now time.Time) (string, error)
 
 	client                  *restclient.Client
+	timeout                 time.Duration // for each page
 	prefix, contains, owner string
 	stale                   bool // there is no quorum, so one member's view is listed
 }
@@ -123,15 +123,13 @@ func (l *nameList) fetchPage(ctx context.Context, after string, limit int) (page
 func (l *nameList) get(ctx context.Context, query url.Values, page any) error {
 	if !l.stale {
 		query.Set("consistency", "linearizable")
-		first, cancel := restclient.WithShare(ctx, 2) // leaves half of the time for the second request
-		err := l.client.Do(first, http.MethodGet, "/v1/"+l.route, query, nil, page)
-		cancel()
+		err := getPage(ctx, l.client, l.timeout/2, "/v1/"+l.route, query, page) // leaves time for the second request
 		if exit.Code(err) != exit.Unavailable {
 			return err
 		}
 		query.Del("consistency")
 	}
-	err := l.client.Do(ctx, http.MethodGet, "/v1/"+l.route, query, nil, page)
+	err := getPage(ctx, l.client, l.timeout/2, "/v1/"+l.route, query, page)
 	l.stale = err == nil
 	return err
 }

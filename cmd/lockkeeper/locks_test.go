@@ -3,10 +3,12 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A page has no locks if the client's account may see none of them.
@@ -25,5 +27,33 @@ func TestLocksContinuesAfterAnEmptyPage(t *testing.T) {
 		if err != nil || !strings.Contains(stdout.String(), "orders/42") {
 			t.Errorf("locks %v = %v, %q; want orders/42", flags, err, stdout.String()+stderr.String())
 		}
+	}
+}
+
+// A slowReader takes each write only after a pause.
+type slowReader struct {
+	pause time.Duration
+	text  string
+}
+
+func (r *slowReader) Write(p []byte) (int, error) {
+	time.Sleep(r.pause)
+	r.pause, r.text = 0, r.text+string(p)
+	return len(p), nil
+}
+
+func TestTimedListOutlastsItsTimeoutForASlowReader(t *testing.T) {
+	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("after") == "" {
+			fmt.Fprint(w, `{"locks": [{"name": "first"}], "next": "first"}`)
+		} else {
+			fmt.Fprint(w, `{"locks": [{"name": "second"}]}`)
+		}
+	}))
+	defer member.Close()
+	stdout := &slowReader{pause: 2100 * time.Millisecond}
+	err := run(t.Context(), []string{"locks", "--endpoints", member.URL, "--timeout", "2s"}, nil, stdout, io.Discard)
+	if err != nil || !strings.Contains(stdout.text, "second") {
+		t.Errorf("locks = %v, %q; want both pages", err, stdout.text)
 	}
 }

@@ -19,6 +19,7 @@ type reloader struct {
 	app    *app
 	level  *slog.LevelVar
 	log    *slog.Logger
+	config string            // the value of --config
 	inUse  map[string]string // settings in effect, by flag
 	signal chan os.Signal
 	files  chan struct{} // has a value when the member must read its certificate and open its audit file again
@@ -28,6 +29,7 @@ type reloader struct {
 // newReloader handles SIGHUP from now on. The caller must call run.
 func newReloader(a *app, flags *pflag.FlagSet, level *slog.LevelVar, log *slog.Logger) *reloader {
 	r := &reloader{app: a, level: level, log: log, inUse: settings.Values(flags), signal: make(chan os.Signal, 1), files: make(chan struct{}, 1)}
+	r.config, _ = flags.GetString("config") // serve has this flag
 	r.tty = !signal.Ignored(syscall.SIGHUP) && hasTerminal()
 	signal.Notify(r.signal, syscall.SIGHUP)
 	return r
@@ -59,6 +61,10 @@ func (r *reloader) run(done <-chan struct{}, stop context.CancelFunc) {
 // reload applies the new log level, and logs other settings that have changed. If the settings have an
 // error, it changes nothing.
 func (r *reloader) reload() {
+	if info, err := os.Stat(r.config); err == nil && !info.Mode().IsRegular() {
+		r.log.Warn("settings not reloaded, because --config is a pipe or a device; the old ones stay in effect")
+		return
+	}
 	cfg := newServeConfig()
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
 	cfg.bind(flags)

@@ -37,11 +37,11 @@ func newSessionsList(a *app, use, short string) *cobra.Command {
 		Args:    noArgs,
 	}
 	cmd.Flags().IntVar(&limit, "limit", 10_000, "maximum `number` of sessions to list")
-	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
+	return pagedCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
 		if limit < 1 {
 			return &exit.UsageError{Err: errors.New("--limit: must be greater than 0")}
 		}
-		all, err := listSessions(ctx, c, limit)
+		all, err := listSessions(ctx, c, cfg.timeout, limit)
 		if err != nil {
 			return err
 		}
@@ -60,11 +60,12 @@ type sessionPage struct {
 }
 
 // listSessions joins pages until it has limit sessions or all.
-func listSessions(ctx context.Context, c *restclient.Client, limit int) (*sessionPage, error) {
+func listSessions(ctx context.Context, c *restclient.Client, timeout time.Duration, limit int) (*sessionPage, error) {
 	all := &sessionPage{Sessions: []json.RawMessage{}}
 	for {
 		var page sessionPage
-		if err := c.Do(ctx, http.MethodGet, "/v1/sessions", pageQuery("", all.Next, min(limit-len(all.Sessions), pageSize)), nil, &page); err != nil {
+		query := pageQuery("", all.Next, min(limit-len(all.Sessions), pageSize))
+		if err := getPage(ctx, c, timeout, "/v1/sessions", query, &page); err != nil {
 			return nil, err
 		}
 		all.Sessions, all.Next, all.Revision = append(all.Sessions, page.Sessions...), page.Next, page.Revision

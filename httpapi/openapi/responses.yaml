@@ -29,8 +29,8 @@
     Limit:
       name: limit
       in: query
-      description: "Maximum number of entries."
-      schema: {type: integer, minimum: 1, maximum: 1000, default: 100}
+      description: "Maximum number of entries. The member lowers it to its --page-limit, by default 1000."
+      schema: {type: integer, minimum: 1, default: 100}
     Prefix:
       name: prefix
       in: query

@@ -12,6 +12,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 )
 
 // A File is a file that a flag names.
@@ -49,12 +51,14 @@ func (f *File) Read() error {
 	if err == nil && f.Text != "" && !info.Mode().IsRegular() {
 		return nil
 	}
-	text, err := os.ReadFile(f.Name)
+	text, err := smallfile.Read(f.Name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return &Error{f.Flag, f.Name + " does not exist", "create it, or correct the name", err}
 	case errors.Is(err, fs.ErrPermission):
 		return &Error{f.Flag, f.Name + " may not be read", "give this program's user the permission to read it", err}
+	case errors.Is(err, smallfile.ErrTooLarge):
+		return f.Errorf("correct the name", "is larger than %d MiB", smallfile.MaxBytes>>20)
 	case err != nil:
 		return &Error{f.Flag, fmt.Sprintf("cannot be read (%v)", err), "name a readable file", err}
 	}

@@ -14,7 +14,8 @@ const cli = "cmd/lockkeeper/internal/"
 var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
-		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkverify", cli + "atomicfile",
+		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkverify", "internal/smallfile",
+		cli + "atomicfile",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -27,12 +28,12 @@ var allowedImports = map[string][]string{
 		"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime",
 		"internal/logqueue",
 	},
-	cli + "settings": {"server", "internal/suggest"},
+	cli + "settings": {"server", "internal/suggest", "internal/smallfile"},
 	cli + "terminal": {},
 
 	"server": {
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
-		"internal/clock", "internal/damage", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "barrier", "data",
+		"internal/clock", "internal/damage", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "internal/smallfile", "barrier", "data",
 		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share", "internal/stall",
 	},
 	"api": {"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
@@ -89,7 +90,8 @@ var allowedImports = map[string][]string{
 	"internal/memberhttp": {"internal/redact", "internal/pemfile"},
 	"internal/mismatch":   {"lease", "lock", "notice", "znode"},
 	"internal/pemcopy":    {},
-	"internal/pemfile":    {},
+	"internal/pemfile":    {"internal/smallfile"},
+	"internal/smallfile":  {},
 	"internal/operation":  {"access", "znode"},
 	"internal/rule":       {},
 	"internal/share":      {},
@@ -204,7 +206,8 @@ func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"):
-		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/job", "internal/memberhttp", "internal/version", "internal/pemfile", "internal/redact"}, p.name()):
+		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/version"}, p.name()):
+		case slices.Contains([]string{"internal/job", "internal/pemfile", "internal/redact", "internal/smallfile"}, p.name()):
 		default:
 			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/job, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
 		}

@@ -28,7 +28,8 @@ const maxResponseBytes = 32 << 20
 // have executed the request too. So use a client only for requests that are safe to repeat, such as reads, and
 // releases that name a fencing token.
 type Client struct {
-	Endpoints []string
+	Endpoints []string                 // without users and passwords, so that they can be printed
+	users     map[string]*url.Userinfo // those of the endpoints, for a proxy; by host and port
 	http      *http.Client
 	proxy     func(*http.Request) (*url.URL, error) // returns nil for a direct connection
 	header    http.Header                           // see WithHeader
@@ -42,12 +43,19 @@ func New(endpoints []string, files memberhttp.Files, proxy func(*http.Request) (
 	if err != nil {
 		return nil, err
 	}
-	return &Client{Endpoints: endpoints, http: c, proxy: transport.Proxy}, nil
+	endpoints, users := slices.Clone(endpoints), map[string]*url.Userinfo{}
+	for i, endpoint := range endpoints {
+		if u, err := url.Parse(endpoint); err == nil && u.User != nil {
+			users[u.Host], u.User = u.User, nil
+			endpoints[i] = u.String()
+		}
+	}
+	return &Client{Endpoints: endpoints, users: users, http: c, proxy: transport.Proxy}, nil
 }
 
 // Only returns a client for a single endpoint.
 func (c *Client) Only(endpoint string) *Client {
-	return &Client{Endpoints: []string{endpoint}, http: c.http, proxy: c.proxy}
+	return &Client{Endpoints: []string{endpoint}, users: c.users, http: c.http, proxy: c.proxy}
 }
 
 // WithHeader returns a client that adds a header to each request.
@@ -59,7 +67,8 @@ func (c *Client) WithHeader(name, value string) *Client {
 
 // Do sends a request to the first member that can answer it, and decodes the response into result, which
 // may be a *json.RawMessage. The members share the time that ctx has left, so that a silent one does not
-// use it up. If a member rejects the request, the error is a [*ProblemError].
+// use it up. If a member rejects the request, the error is a [*ProblemError]. But if an earlier member may have made
+// the change, the error has the code [exit.Uncertain].
 //
 // If the first member cannot answer, Do sends a request other than GET to another member only if all endpoints that
 // answer belong to one cluster.
@@ -75,6 +84,7 @@ func (c *Client) Do(ctx context.Context, method, path string, query url.Values, 
 		path += "?" + query.Encode()
 	}
 	var errs []error
+	uncertain := false
 	for i, endpoint := range c.Endpoints {
 		if i == 1 && method != http.MethodGet {
 			checkCtx, cancel := WithShare(ctx, len(c.Endpoints))
@@ -86,7 +96,7 @@ func (c *Client) Do(ctx context.Context, method, path string, query url.Values, 
 			}
 		}
 		memberCtx, cancel := WithShare(ctx, len(c.Endpoints)-i)
-		response, err := c.Request(memberCtx, method, endpoint, path, encoded)
+		response, maybeDone, err := c.attempt(memberCtx, method, endpoint, path, encoded)
 		cancel()
 		if err == nil {
 			if err := json.Unmarshal(response, result); err != nil {
@@ -94,13 +104,16 @@ func (c *Client) Do(ctx context.Context, method, path string, query url.Values, 
 			}
 			return nil
 		}
-		if IsFinal(err) {
+		if IsFinal(err) && !uncertain {
 			return err
 		}
-		errs = append(errs, WithEndpoint(endpoint, err))
-		if ctx.Err() != nil {
+		errs, uncertain = append(errs, WithEndpoint(endpoint, err)), uncertain || maybeDone
+		if IsFinal(err) || ctx.Err() != nil {
 			break
 		}
+	}
+	if uncertain {
+		return uncertainError(errs)
 	}
 	return UnavailableError(errs)
 }
@@ -198,6 +211,7 @@ func (c *Client) Request(ctx context.Context, method, endpoint, path string, bod
 
 // send sends a request. Its error is short and names the proxy, if any.
 func (c *Client) send(req *http.Request) (*http.Response, error) {
+	req.URL.User = c.users[req.URL.Host]
 	resp, err := c.http.Do(req)
 	if err == nil {
 		return resp, nil
@@ -271,18 +285,22 @@ func UnavailableError(errs []error) error {
 			return other
 		}
 	}
-	var list strings.Builder
-	code, advice := exit.Unavailable, "if none runs, start one with 'lockkeeper serve'"
+	advice := "if none runs, start one with 'lockkeeper serve'"
 	for _, err := range errs {
 		if !errors.Is(err, errRefused) { // a member may run, and a new one would found a second cluster
 			advice = "find the cause with 'lockkeeper doctor'"
 		}
-		fmt.Fprintf(&list, "\n  %v", err)
-		if problem, ok := errors.AsType[*ProblemError](err); ok && problem.ExitStatus() == exit.Uncertain {
-			code = exit.Uncertain // this member may have executed the request
-		}
 	}
-	return exit.With(code, fmt.Errorf("no member can answer (%s, or name others with --endpoints):%s", advice, list.String()))
+	return exit.With(exit.Unavailable, fmt.Errorf("no member can answer (%s, or name others with --endpoints):%s", advice, listErrors(errs)))
+}
+
+// listErrors returns an indented line for each error, after a line break.
+func listErrors(errs []error) string {
+	var list strings.Builder
+	for _, err := range errs {
+		fmt.Fprintf(&list, "\n  %v", err)
+	}
+	return list.String()
 }
 
 // portHint completes errors that a wrong port may cause.

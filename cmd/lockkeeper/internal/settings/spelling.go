@@ -19,11 +19,14 @@ func Parse(fs *pflag.FlagSet, args []string) error {
 }
 
 // AcceptSpellings lets the flags of fs accept on the command line what they accept in variables and files: yes, no, on
-// and off for a switch, and 1e6 for a number.
+// and off for a switch, 1e6 for a number, and ~/ in a path.
 func AcceptSpellings(fs *pflag.FlagSet) {
 	fs.VisitAll(func(f *pflag.Flag) {
 		if _, done := f.Value.(spelledValue); !done && respelling(f) != nil {
 			f.Value = spelledValue{f.Value, respelling(f)}
+		}
+		if _, done := f.Value.(pathValue); !done && namesPath(f) {
+			f.Value = pathValue{f.Value}
 		}
 	})
 }

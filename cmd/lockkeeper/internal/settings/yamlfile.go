@@ -5,14 +5,17 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
-	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 )
 
 const (
@@ -29,7 +32,7 @@ var propertyLine = regexp.MustCompile(`(?m)^[\w.-]+ *=`)
 // YAML's own types would turn 0660 into 432, and no into false.
 func ReadFile(file string) (map[string]any, error) {
 	text, err := readText(file)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, smallfile.ErrTooLarge) {
 		return nil, fmt.Errorf("--config: %w", err)
 	}
 	var values map[string]any
@@ -51,13 +54,14 @@ func ReadFile(file string) (map[string]any, error) {
 }
 
 func parseYAML(text []byte) (map[string]any, error) {
-	var document yaml.Node
-	err := yaml.Unmarshal(text, &document)
+	documents, err := decodeDocuments(text)
 	switch {
-	case err == nil && (len(document.Content) == 0 || document.Content[0].Tag == "!!null"):
+	case err == nil && len(documents) == 0:
 		return nil, nil
-	case err == nil && document.Content[0].Kind == yaml.MappingNode:
-		return new(expansion).mapping(document.Content[0])
+	case len(documents) > 1:
+		return nil, fmt.Errorf("line %d: a second document begins; remove the line --- before it", documents[1].Line)
+	case err == nil && documents[0].Kind == yaml.MappingNode:
+		return new(expansion).mapping(documents[0])
 	case bytes.Contains(text, []byte(":\u00a0")):
 		return nil, errors.New("has a no-break space after a colon, as text from a web page may; replace it with a plain space")
 	case bytes.HasPrefix(text, []byte("```")):
@@ -70,6 +74,27 @@ func parseYAML(text []byte) (map[string]any, error) {
 	return nil, errors.New("has no keys; write one setting on each line, such as 'log-level: warn'")
 }
 
+// decodeDocuments returns the contents of the documents in text that are not empty. It stops at the second one.
+func decodeDocuments(text []byte) (contents []*yaml.Node, err error) {
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	for len(contents) < 2 {
+		var document yaml.Node
+		switch err := decoder.Decode(&document); {
+		case errors.Is(err, io.EOF):
+			return contents, nil
+		case err != nil:
+			return nil, err
+		case len(document.Content) > 0 && document.Content[0].Tag != "!!null":
+			contents = append(contents, document.Content[0])
+		}
+	}
+	return contents, nil
+}
+
+// plainTags are the tags that do not change what a value means. Others, such as !env, are meant for a program that
+// prepares the file.
+var plainTags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!seq", "!!map", "!!merge"}
+
 // An expansion converts the nodes of one file to values, and replaces aliases.
 type expansion struct {
 	alias *yaml.Node // the outermost alias that is being replaced, or nil
@@ -81,6 +106,9 @@ func (e *expansion) value(n *yaml.Node) (any, error) {
 		if e.bytes += nodeBytes + len(n.Value); e.bytes > maxAliasBytes {
 			return nil, fmt.Errorf("line %d: aliases such as *%s stand for more than %d MiB; write the values without aliases", e.alias.Line, e.alias.Value, maxAliasBytes>>20)
 		}
+	}
+	if n.Style&yaml.TaggedStyle != 0 && !slices.Contains(plainTags, n.Tag) {
+		return nil, fmt.Errorf("line %d: the tag %q is not supported; write the value itself, in quotation marks if it begins with !", n.Line, n.Tag)
 	}
 	switch n.Kind {
 	case yaml.AliasNode:
@@ -162,7 +190,7 @@ var (
 // readText reads a text file in UTF-8, or in UTF-16 with a byte-order mark, and returns it in UTF-8 without
 // the mark. Other encodings are errors.
 func readText(file string) ([]byte, error) {
-	text, err := os.ReadFile(file)
+	text, err := smallfile.Read(file)
 	if err != nil {
 		return nil, err
 	}
