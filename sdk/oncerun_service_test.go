@@ -49,7 +49,7 @@ func TestOnceRecordsTheResult(t *testing.T) {
 	}{
 		{"success", func(context.Context, string) error { return nil }, sdk.RunSucceeded, false},
 		{"error", func(context.Context, string) error { return os.ErrInvalid }, sdk.RunFailed, true},
-		{"panic", func(context.Context, string) error { panic("test") }, sdk.RunFailed, true},
+		{"panic", func(context.Context, string) error { panic("test") }, sdk.RunFailed, true}, //nolint:forbidigo // the case under test
 		{"loss", func(ctx context.Context, name string) error {
 			_ = c.ForceRelease(ctx, name, 0, "test") // the loss may end ctx first
 			<-ctx.Done()
@@ -63,7 +63,8 @@ func TestOnceRecordsTheResult(t *testing.T) {
 				_, _ = c.Once(ctx, name, time.Hour, func(ctx context.Context, _ sdk.Token) error { return test.work(ctx, name) }, sdk.WithRetryFailed())
 			}()
 			last := wantLastRun(t, c, name, test.want)
-			if last.Host != host || last.Started.IsZero() || last.Ended.Before(last.Started) || last.LastSuccess.Equal(last.Ended) != (test.want == sdk.RunSucceeded) {
+			isLastSuccess := last.LastSuccess.Equal(last.Ended)
+			if last.Host != host || last.Started.IsZero() || last.Ended.Before(last.Started) || isLastSuccess != (test.want == sdk.RunSucceeded) {
 				t.Errorf("LastRun = %+v; want this host, both times, and a last success only after a success", last)
 			}
 			if ran, err := c.Once(ctx, name, time.Hour, doNothing); ran != test.repeated || err != nil {

@@ -62,7 +62,8 @@ func (r *runner) acquireError(ctx context.Context, err error) error {
 		return r.skip(ctx, runEvent{Cause: "gap", NotBefore: early.NotBefore},
 			"it has run recently, and may not start again before "+early.NotBefore.Format(time.DateTime+" MST")+" (--gap)")
 	case isHeld && r.cfg.Once != nil:
-		return r.skip(ctx, holderEvent(held.Holder, runEvent{Cause: "held"}), "its lock is "+cmp.Or(heldByText(held.Holder, time.Now()), "not free"))
+		who := cmp.Or(heldByText(held.Holder, time.Now()), "not free")
+		return r.skip(ctx, holderEvent(held.Holder, runEvent{Cause: "held"}), "its lock is "+who)
 	case isHeld:
 		who := heldByText(held.Holder, time.Now())
 		if who == "" {
