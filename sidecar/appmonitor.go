@@ -1,7 +1,6 @@
 package sidecar
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 )
 
 // An appMonitor detects whether the application is present.
@@ -33,8 +33,9 @@ type appMonitor struct {
 	process      *os.Process   // for WatchPID, while the process runs
 
 	// Only watchOneProcess uses these.
-	first processID // the PID file as it was first read
-	ended processID // the last process that has ended
+	first     processID     // the PID file as it was first read
+	writtenBy time.Duration // the latest time when first was written, as the time since the machine started
+	ended     processID     // the last process that has ended
 }
 
 // A processID is the id of the application's process, with the time when the PID file was written (0: no file).
@@ -215,7 +216,7 @@ func (m *appMonitor) readProcessID() (id processID, err error) {
 	if err != nil {
 		return id, err
 	}
-	text, err := os.ReadFile(m.app.PIDFile)
+	text, err := smallfile.Read(m.app.PIDFile)
 	if err != nil {
 		return id, err
 	}
@@ -234,7 +235,7 @@ func (m *appMonitor) watchOneProcess(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.first = cmp.Or(m.first, id)
+	m.noteFirst(id)
 	pid := id.pid
 	if id == m.ended { // a process that has this id now is not the application
 		return fmt.Errorf("process %d has ended", pid)
@@ -274,11 +275,20 @@ func (m *appMonitor) watchOneProcess(ctx context.Context) error {
 // fileTimeSlack is how much too early a file's time may be: some file systems round it down to two seconds.
 const fileTimeSlack = 2 * time.Second
 
+// noteFirst records the first read of the PID file. Only this comparison uses the time of day, so later steps of the
+// clock do not matter. A file from the future, as on a machine whose clock starts in 1970, was written by now.
+func (m *appMonitor) noteFirst(id processID) {
+	if m.first == (processID{}) {
+		age := time.Since(time.Unix(0, id.written))
+		m.first, m.writtenBy = id, clock.Boot()-max(0, age-fileTimeSlack)
+	}
+}
+
 // isStale reports whether the process is younger than its PID file, as after a reboot. A file that has changed while the
 // sidecar runs is never stale, even if its time comes from a wrong clock.
 func (m *appMonitor) isStale(id processID) bool {
-	age, known := processAge(id.pid)
-	return known && id.written != 0 && id == m.first && time.Since(time.Unix(0, id.written)) > age+fileTimeSlack
+	start, known := processStart(id.pid)
+	return known && id.written != 0 && id == m.first && start > m.writtenBy
 }
 
 var errNoProcess = errors.New("the application's process does not run")

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // startGuardedMember starts a server that forwards requests to the member if they carry the secret.
@@ -85,5 +86,37 @@ func TestRejectedSidecarIsUnavailable(t *testing.T) {
 	checkProblem(t, resp, http.StatusServiceUnavailable, "unavailable")
 	if !strings.Contains(resp.string("detail"), "the member rejects the sidecar's credentials: no account has this secret; create one") {
 		t.Errorf("the problem is %q; want the member's answer", resp.string("detail"))
+	}
+}
+
+func TestPasswordOfAnEndpointIsNotShown(t *testing.T) {
+	t.Parallel()
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
+	proxy.Transport = &http.Transport{DisableKeepAlives: true}
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/locks/large" { // the sidecar's error names the endpoint
+			fmt.Fprint(w, strings.Repeat("x", 2048))
+			return
+		}
+		r.Header.Del("Authorization")
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(srv.Close)
+	r := startSidecar(t, func(c *Config) {
+		c.Endpoints = []string{strings.Replace(srv.URL, "://", "://app:hunter2@", 1)}
+		c.Limits.MaxResponseBytes, c.Limits.RetryTimeout = 1024, time.Second
+	})
+	for _, path := range []string{"/state", "/v1/locks/large"} {
+		eventually(t, path+" names the member", func() bool {
+			text := request(t, http.MethodGet, r.appURL+path, "").text
+			if strings.Contains(text, "hunter2") {
+				t.Fatalf("%s shows the password: %s", path, text)
+			}
+			return strings.Contains(text, "app:[hidden]@127.0.0.1")
+		})
+	}
+	e := Event{Why: "http://app:hunter2@192.0.2.1:7070 does not answer"}
+	if shown := fmt.Sprint(string(e.json()), hookEnvironment(e)); strings.Contains(shown, "hunter2") {
+		t.Error("an event or a hook's variable shows the password")
 	}
 }

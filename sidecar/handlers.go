@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -152,11 +153,12 @@ type claimView struct {
 }
 
 func (s *sidecar) serveState(w http.ResponseWriter, _ *http.Request) {
-	state := stateView{Member: s.connectedMember(), Claims: []claimView{}, Holds: []holdView{}}
+	state := stateView{Member: redact.Text(s.connectedMember()), Claims: []claimView{}, Holds: []holdView{}}
 	state.App.Watch = s.cfg.App.Watch
 	if state.App.Present, state.App.Why, _ = s.monitor.status(); state.App.Present {
 		state.App.Why = ""
 	}
+	state.App.Why = redact.Text(state.App.Why)
 	if run := s.currentAppRun(); run != nil {
 		if session := run.currentSession(); session != nil {
 			state.Session = session.ID().String()
@@ -236,9 +238,9 @@ func refuseField(w http.ResponseWriter, field, problem, fix string) {
 	writeProblem(w, http.StatusBadRequest, "bad_request", map[string]any{"detail": field + " " + problem, "field": field, "fix": fix})
 }
 
-// refuse rejects a request.
+// refuse rejects a request. detail may quote an endpoint with a password.
 func refuse(w http.ResponseWriter, status int, code, detail, fix string) {
-	writeProblem(w, status, code, map[string]any{"detail": detail, "fix": fix})
+	writeProblem(w, status, code, map[string]any{"detail": redact.Text(detail), "fix": fix})
 }
 
 // writeProblem completes the fields of problem, and writes it in the members' format (RFC 9457).

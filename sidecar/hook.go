@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -93,7 +94,7 @@ func hookEnvironment(e Event) []string {
 		variable = "LOCKKEEPER_ELECTION_NAME=" // not LOCKKEEPER_ELECTION, which sets --election of 'lockkeeper serve'
 	}
 	return append(os.Environ(),
-		variable+e.Name, "LOCKKEEPER_TOKEN="+strconv.FormatInt(e.Token, 10), "LOCKKEEPER_EVENT="+e.Event, "LOCKKEEPER_WHY="+variableText(e.Why))
+		variable+e.Name, "LOCKKEEPER_TOKEN="+strconv.FormatInt(e.Token, 10), "LOCKKEEPER_EVENT="+e.Event, "LOCKKEEPER_WHY="+variableText(redact.Text(e.Why)))
 }
 
 // variableText shortens text, and replaces its control characters and invalid bytes. A reason can quote other programs,

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
 // An Event reports a change that may matter to the application. Event streams, webhooks and files receive it
@@ -39,7 +40,9 @@ const (
 )
 
 func (e *Event) json() []byte {
-	text, err := json.Marshal(e)
+	shown := *e
+	shown.Why = redact.Text(e.Why)
+	text, err := json.Marshal(shown)
 	if err != nil {
 		return []byte("{}") // cannot happen: every field can be encoded
 	}

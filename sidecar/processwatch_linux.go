@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A processWatch is a file descriptor that becomes readable when a process has ended (pidfd_open(2)). It
@@ -57,8 +55,8 @@ func pidfdReadable(fd uintptr) bool {
 
 func (w *processWatch) close() { _ = w.file.Close() }
 
-// processAge returns how long ago a process started.
-func processAge(pid int) (age time.Duration, known bool) {
+// processStart returns when a process started, as the time since the machine started.
+func processStart(pid int) (start time.Duration, known bool) {
 	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 	if err != nil {
 		return 0, false
@@ -70,5 +68,5 @@ func processAge(pid int) (age time.Duration, known bool) {
 		return 0, false
 	}
 	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
-	return clock.Boot() - time.Duration(ticks)*tick, err == nil
+	return time.Duration(ticks) * tick, err == nil
 }

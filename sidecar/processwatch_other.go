@@ -38,5 +38,5 @@ func (w *processWatch) exited() bool {
 
 func (w *processWatch) close() { _ = w.process.Release() }
 
-// processAge reports that the age of a process is not known.
-func processAge(int) (age time.Duration, known bool) { return 0, false }
+// processStart reports that the start of a process is not known.
+func processStart(int) (start time.Duration, known bool) { return 0, false }

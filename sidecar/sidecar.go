@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -120,7 +121,7 @@ func (s *sidecar) dial(ctx context.Context) {
 		options = append(options, sdk.WithOwner(s.cfg.Owner))
 	}
 	slow := time.AfterFunc(s.cfg.Limits.StartTimeout, func() {
-		s.log.Warn("no member answers yet", "endpoints", strings.Join(s.cfg.Endpoints, ","))
+		s.log.Warn("no member answers yet", "endpoints", redact.Text(strings.Join(s.cfg.Endpoints, ",")))
 	})
 	defer slow.Stop()
 	for {
