@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
 	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
@@ -26,16 +27,19 @@ import (
 var version string
 
 func main() {
+	interruptIgnored := signal.Ignored(os.Interrupt) // NotifyContext changes that
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The first signal cancels ctx. After that, signals have their default effect, so that a second one
 	// ends the process at once, unless a command handles it.
 	context.AfterFunc(ctx, stop)
 	a := newApp(os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
+	a.interruptIgnored = interruptIgnored
 	log.SetOutput(a.messages) // for the default logger, to which the SDK and libraries write
 	grpclog.SetLoggerV2(a.grpcLogger())
 	err := a.run(ctx)
 	stop()
 	a.finish(err)
+	runner.RaiseInterrupt(err)
 	os.Exit(exit.Code(err))
 }
 
@@ -46,6 +50,15 @@ func newApp(args, environ []string, stdout, stderr io.Writer) *app {
 	a.messages = logqueue.New(stderr, a.reportDropped)
 	a.readyOut = logqueue.New(stdout, func(uint64) {}) // its only line always fits
 	return a
+}
+
+// keepSignalsIgnored ignores SIGINT again if the caller had it ignored, so that the user's command inherits that. A
+// shell ignores SIGINT and SIGQUIT together, for a script's background jobs. Go's runtime does not reveal whether
+// SIGQUIT was ignored, so SIGQUIT follows SIGINT.
+func (a *app) keepSignalsIgnored() {
+	if a.interruptIgnored {
+		signal.Ignore(os.Interrupt, syscall.SIGQUIT)
+	}
 }
 
 // finish prints the command's error, and gives queued lines a limited time to be written.

@@ -22,6 +22,8 @@ type app struct {
 	stdout, stderr io.Writer
 	accepted       bool // cobra accepted the flags and arguments
 
+	interruptIgnored bool // the process was started with SIGINT ignored
+
 	messages   *logqueue.Queue             // writes to stderr without blocking
 	readyOut   *logqueue.Queue             // writes the ready line to stdout, which is often the same pipe as stderr
 	unattended bool                        // the command grants or holds locks, so all its lines go through messages

@@ -45,6 +45,7 @@ func (c *runConfig) forRunner(a *app) *runner.Config {
 	c.Endpoints, c.DialOptions, c.Timeout = c.members.endpoints, c.members.dialOptions(), c.members.timeout
 	c.Environ, c.Stderr, c.Messages = settings.WithoutHoldVariables(a.environ), a.stderr, a.messages
 	a.unattended = true
+	a.keepSignalsIgnored()
 	return &c.Config
 }
 
@@ -216,6 +217,7 @@ func newGuard(a *app) *cobra.Command {
 				return errors.New("this command is internal: 'lockkeeper lock' and similar commands start it")
 			}
 			a.unattended = true
+			a.keepSignalsIgnored()
 			return runner.ServeGuard(fd)
 		},
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -29,6 +30,9 @@ func TestMain(m *testing.M) {
 
 // TestScript runs each script of testdata/script: a terminal session with its expected output.
 func TestScript(t *testing.T) {
+	if signal.Ignored(os.Interrupt) { // in a background job; 'lockkeeper lock' would inherit that, and ignore "kill -INT"
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	}
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Setup: func(env *testscript.Env) error {

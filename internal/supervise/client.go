@@ -4,6 +4,7 @@ package supervise
 
 import (
 	"context"
+	"encoding/gob"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -42,13 +43,13 @@ type Guard struct {
 	socket    *os.File
 	reports   chan Report
 	wg        sync.WaitGroup
-	pgid      atomic.Int64 // the command's process group; 0: not known
+	pgid      atomic.Int64 // the command's pid, and so the number of its own process group; 0: not known
 	running   atomic.Bool  // Run was called, and the command's processes are not known to be gone
 	subreaper bool         // Run has made this process a subreaper; false for a hook
 	unrelated []int        // the children of this process when Run was called
 
 	mu  sync.Mutex // guards enc: one call at a time
-	enc *json.Encoder
+	enc *gob.Encoder
 }
 
 // Start starts a guard process: this program again, with args and the file descriptor of a socket as the last
@@ -79,11 +80,13 @@ func startGuard(stdin, stdout *os.File, args ...string) (*Guard, error) {
 	cmd := exec.CommandContext(context.Background(), selfPath, append(args, strconv.Itoa(theirs))...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // signals to the caller's group must not reach the guard
+	// Signals to the caller's group must not reach the guard. But a group whose leader is outside this pid namespace has
+	// no number, so a command can share it only by inheritance. The guard then leaves it when the command starts.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: unix.Getpgrp() != 0}
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(fmt.Errorf("start the guard: %w", err), socket.Close())
 	}
-	g := &Guard{cmd: cmd, socket: socket, reports: make(chan Report), enc: json.NewEncoder(socket)}
+	g := &Guard{cmd: cmd, socket: socket, reports: make(chan Report), enc: gob.NewEncoder(socket)}
 	g.wg.Go(g.read)
 	return g, nil
 }
@@ -138,12 +141,14 @@ func (g *Guard) run(c *Command) error {
 // Extend replaces [Command.Deadline] by a later time. An earlier time has no effect.
 func (g *Guard) Extend(deadline time.Duration) error { return g.call(call{Deadline: deadline}) }
 
-// Signal sends a signal to the command's process group, or as [Command.SignalMainOnly] says.
+// Signal forwards a signal that this process has received to the command's process group, or as
+// [Command.SignalMainOnly] says. Processes that have received it as members of this process's group do not get it again.
 func (g *Guard) Signal(sig syscall.Signal) error { return g.call(call{Signal: sig}) }
 
-// Continue continues a [Stopped] command. If foreground is set, the command also gets the terminal.
-func (g *Guard) Continue(foreground bool) error {
-	return g.call(call{Continue: true, Foreground: foreground})
+// Suspended reports whether the command is suspended now. A report [Stopped] may be outdated.
+func (g *Guard) Suspended() bool {
+	p, ok := readProcess(int(g.pgid.Load()))
+	return ok && p.stopped
 }
 
 // Stop ends the command and all its descendants: it sends SIGTERM, and SIGKILL after [Command.Grace] or when only
@@ -177,6 +182,9 @@ func (g *Guard) Close(ctx context.Context) error {
 	_ = g.socket.Close()
 	if g.subreaper {
 		defer setSubreaper(false)
+	}
+	if pgid := int(g.pgid.Load()); pgid != 0 {
+		defer reclaimTerminal(pgid)
 	}
 	if g.running.Load() && !g.killOrphans() {
 		return fmt.Errorf("processes of the command still run %v after SIGKILL", killTimeout)

@@ -3,7 +3,8 @@
 package supervise
 
 import (
-	"encoding/json"
+	"encoding/gob"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -25,7 +26,6 @@ type guard struct {
 	schedule       killSchedule
 	calls          chan call     // sent by readCalls; closed when the caller is gone
 	done           chan struct{} // closed when run no longer receives calls
-	callerGroup    int           // process group that gets the terminal back
 	report         func(Report)  // sends a report to the caller
 	endingReported bool          // Ending was reported
 }
@@ -33,22 +33,22 @@ type guard struct {
 // A signalTarget receives the guard's signals: a process group, or a fake one in tests.
 type signalTarget interface {
 	signal(sig syscall.Signal)
-	// forward sends a signal of the caller, which may be meant only for the command itself.
-	forward(sig syscall.Signal)
+	// forward sends a signal of the caller. If toGroup is set, the processes in the caller's group have it already.
+	forward(sig syscall.Signal, toGroup bool)
 	// includeStrays makes the descendants outside the group end with it. It is called unless the end is normal.
 	includeStrays()
-	// moveTerminal moves the terminal from callerGroup to the target, or back.
-	moveTerminal(callerGroup int, toGroup bool)
 }
 
-// readCalls passes on the caller's calls until the socket is closed.
-func (g *guard) readCalls(dec *json.Decoder) {
+// readCalls passes on the caller's calls until the socket is closed. It asks the shared group about signals,
+// because run must never wait for another process.
+func (g *guard) readCalls(dec *gob.Decoder, shared *sharedGroup) {
 	defer close(g.calls)
 	for {
 		var c call
 		if err := dec.Decode(&c); err != nil {
 			return
 		}
+		c.toGroup = c.Signal != 0 && shared.received(c.Signal)
 		select {
 		case g.calls <- c:
 		case <-g.done:
@@ -113,24 +113,17 @@ func (g *guard) handleCall(t signalTarget, c call) {
 	case c.Stop:
 		t.includeStrays()
 		g.schedule.end(StopRequested, false)
-	case c.Continue:
-		if c.Foreground {
-			t.moveTerminal(g.callerGroup, true)
-		}
-		t.signal(syscall.SIGCONT)
-	case c.Signal == syscall.SIGINT, c.Signal == syscall.SIGQUIT, c.Signal == syscall.SIGTERM:
-		t.includeStrays()
-		t.forward(c.Signal)
 	case c.Signal != 0:
-		t.forward(c.Signal)
+		if slices.Contains(stopRequests, c.Signal) {
+			t.includeStrays()
+		}
+		t.forward(c.Signal, c.toGroup)
 	}
 }
 
 // handleReport passes on a report about the command. It returns true after the last one.
 func (g *guard) handleReport(t signalTarget, r Report) (last bool) {
 	switch {
-	case r.Kind == Stopped, r.Kind == Gone:
-		t.moveTerminal(g.callerGroup, false)
 	case r.Kind == Left && g.schedule.reason != "":
 		return false // the processes left behind are being ended already
 	case r.Kind == Left:

@@ -115,11 +115,9 @@ func (s *guardFixture) signal(sig syscall.Signal) {
 	}
 }
 
-func (s *guardFixture) forward(sig syscall.Signal) { s.signal(sig) }
-
 func (s *guardFixture) includeStrays() {}
 
-func (s *guardFixture) moveTerminal(int, bool) {}
+func (s *guardFixture) forward(sig syscall.Signal, _ bool) { s.signal(sig) }
 
 // expect waits for the duration after, and compares the log since the last call.
 func (s *guardFixture) expect(t *testing.T, after time.Duration, want ...string) {

@@ -32,7 +32,7 @@ const maxSignal = 64
 // A process that is not pid 1 may call Init too. It then becomes a subreaper: orphans among its descendants
 // become its children. If the calling process dies, the kernel kills the worker.
 func Init(ctx context.Context) (syscall.WaitStatus, error) {
-	runtime.LockOSThread() // for startInGroup
+	runtime.LockOSThread() // for startProcess
 	defer runtime.UnlockOSThread()
 	if os.Getpid() != 1 {
 		setSubreaper(true)
@@ -40,7 +40,9 @@ func Init(ctx context.Context) (syscall.WaitStatus, error) {
 	signals := make(chan os.Signal, maxSignal)
 	signal.Notify(signals, forwardableSignals()...)
 	defer signal.Stop(signals)
-	worker, err := startInGroup(selfPath, os.Args, os.Environ(), Foreground(int(os.Stdin.Fd())))
+	worker, err := startProcess(selfPath, os.Args, os.Environ(), syscall.SysProcAttr{
+		Setpgid: true, Foreground: isForeground(unix.Stdin, unix.Getpgrp()), Ctty: unix.Stdin,
+	})
 	if err != nil {
 		return 0, fmt.Errorf("start %s again: %w", os.Args[0], err)
 	}
@@ -74,7 +76,7 @@ func forwardableSignals() []os.Signal {
 		switch number {
 		case syscall.SIGKILL, syscall.SIGSTOP, syscall.SIGCHLD, syscall.SIGURG:
 		default:
-			if !signal.Ignored(number) {
+			if !isIgnored(number) {
 				sigs = append(sigs, number)
 			}
 		}

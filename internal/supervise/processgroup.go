@@ -5,7 +5,9 @@ package supervise
 import (
 	"errors"
 	"os"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -23,45 +25,74 @@ const (
 // group.
 type processGroup struct {
 	command *os.Process // the command itself
-	pgid    int         // number of the group, which is the command's pid
-	events  chan Report // Stopped, Exited, Left, Gone; closed after Gone
-	strays  *strays
+	// pgid is the command's pid, and the number of its own group. A command that starts in the caller's group may
+	// create that group later, as timeout does.
+	pgid     int
+	shared   *sharedGroup  // nil unless the command starts in the caller's group
+	linger   time.Duration // how long the group may outlive a normal end
+	events   chan Report   // Stopped, Exited, Left, Gone; closed after Gone
+	strays   *strays
+	abnormal atomic.Bool // the end is not normal
 
 	keep, mainOnly bool // see [Command.KeepProcesses] and [Command.SignalMainOnly]
 
 	mu   sync.Mutex
-	gone bool // the group is empty; the kernel may reuse its number
+	gone bool // the group pgid is empty; the kernel may reuse its number
 }
 
-// startInGroup starts a program that leads its own process group and shares the standard streams. The kernel kills
-// it when the calling thread ends, so the caller must have called runtime.LockOSThread.
-func startInGroup(path string, args, env []string, foreground bool) (*os.Process, error) {
-	return os.StartProcess(path, args, &os.ProcAttr{
-		Env:   env,
-		Files: []*os.File{os.Stdin, os.Stdout, os.Stderr},
-		Sys: &syscall.SysProcAttr{
-			Setpgid:    true,
-			Foreground: foreground, // set between fork and exec, so the program always sees it
-			Ctty:       int(os.Stdin.Fd()),
-			Pdeathsig:  syscall.SIGKILL,
-		},
-	})
+// startProcess starts a program that shares the standard streams. The kernel kills it when the calling thread ends,
+// so the caller must have called runtime.LockOSThread.
+func startProcess(path string, args, env []string, sys syscall.SysProcAttr) (*os.Process, error) {
+	sys.Pdeathsig = syscall.SIGKILL
+	return os.StartProcess(path, args, &os.ProcAttr{Env: env, Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}, Sys: &sys})
 }
 
-// startGroup starts the command with startInGroup. The caller must run waitAll until it returns.
-func startGroup(c *Command) (*processGroup, error) {
-	p, err := startInGroup(c.Path, c.Args, c.Env, c.Foreground)
-	if err != nil {
+// startGroup starts the command with startProcess. The caller must run waitAll until it returns, and then close the
+// shared group.
+func startGroup(c *Command) (g *processGroup, err error) {
+	g = &processGroup{events: make(chan Report), keep: c.KeepProcesses, mainOnly: c.SignalMainOnly}
+	if c.Linger {
+		g.linger = c.Grace
+	}
+	sys := syscall.SysProcAttr{Setpgid: true}
+	if c.ShareGroup {
+		if g.shared, err = newSharedGroup(); err != nil {
+			return nil, err
+		}
+		defer g.shared.detach()
+		sys = syscall.SysProcAttr{Setpgid: g.shared.pgid != 0, Pgid: g.shared.pgid}
+	} else {
+		_ = unix.Setpgid(0, 0) // if Start has left this process in the caller's group
+	}
+	if g.command, err = startProcess(c.Path, c.Args, c.Env, sys); err != nil {
+		g.shared.close()
 		return nil, err
 	}
-	return &processGroup{
-		command: p, pgid: p.Pid, events: make(chan Report), strays: newStrays(p.Pid, c.EndDescendants),
-		keep: c.KeepProcesses, mainOnly: c.SignalMainOnly,
-	}, nil
+	g.pgid = g.command.Pid
+	g.strays = newStrays(g.has, c.EndDescendants)
+	return g, nil
 }
 
+// has reports whether p, a descendant of this process, belongs to the group.
+func (g *processGroup) has(p process) bool { return p.group == g.pgid || g.shared.has(p) }
+
 // signal sends a signal to the whole group. SIGTERM and SIGKILL also reach the strays, if they are included.
-func (g *processGroup) signal(sig syscall.Signal) {
+func (g *processGroup) signal(sig syscall.Signal) { g.signalGroup(sig, false) }
+
+// forward sends a signal of the caller. Job control always applies to the whole group.
+func (g *processGroup) forward(sig syscall.Signal, toGroup bool) {
+	if !g.mainOnly || sig == syscall.SIGTSTP || sig == syscall.SIGCONT {
+		g.signalGroup(sig, toGroup)
+		return
+	}
+	if p, ok := readProcess(g.pgid); toGroup && ok && g.shared.has(p) {
+		return
+	}
+	_ = g.command.Signal(sig) // the command may have ended
+}
+
+// signalGroup is like signal, but leaves out the processes in the caller's group if toGroup is set.
+func (g *processGroup) signalGroup(sig syscall.Signal, toGroup bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.gone {
@@ -70,28 +101,15 @@ func (g *processGroup) signal(sig syscall.Signal) {
 	if sig == syscall.SIGKILL {
 		_ = g.command.Kill() // the command may have moved to another group; the handle never refers to a later process
 	}
+	if !toGroup {
+		g.shared.signal(sig)
+	}
 	g.strays.signal(sig)
 }
 
-// forward sends a signal of the caller. Job control always applies to the whole group.
-func (g *processGroup) forward(sig syscall.Signal) {
-	if !g.mainOnly || sig == syscall.SIGTSTP || sig == syscall.SIGCONT {
-		g.signal(sig)
-		return
-	}
-	_ = g.command.Signal(sig) // the command may have ended
-}
-
-func (g *processGroup) includeStrays() { g.strays.include() }
-
-// moveTerminal moves the terminal from callerGroup to the group, or back. It does nothing unless the terminal belongs
-// to the group that is to give it up.
-func (g *processGroup) moveTerminal(callerGroup int, toGroup bool) {
-	if toGroup {
-		moveTerminal(callerGroup, g.pgid)
-	} else {
-		moveTerminal(g.pgid, callerGroup)
-	}
+func (g *processGroup) includeStrays() {
+	g.abnormal.Store(true)
+	g.strays.include()
 }
 
 // isEmpty reports whether the group is empty. While it is not, the kernel does not reuse its number.
@@ -99,7 +117,7 @@ func (g *processGroup) isEmpty() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.gone = g.gone || errors.Is(unix.Kill(-g.pgid, 0), unix.ESRCH)
-	return g.gone
+	return g.gone && g.shared.isEmpty()
 }
 
 // waitAll waits for the processes and sends reports about them to events. It returns when all of them are
@@ -118,9 +136,12 @@ func (g *processGroup) waitAll() {
 			g.events <- Report{Kind: Stopped, Signal: status.StopSignal()}
 			continue
 		case err == nil && status.Signaled():
-			g.strays.include()
+			g.includeStrays()
 			g.events <- Report{Kind: Exited, Code: 128 + int(status.Signal()), Signal: status.Signal()}
 		default: // err is nil, because this process always has a child here
+			if slices.ContainsFunc(stopRequests, g.shared.received) { // the command was faster than the caller's call
+				g.includeStrays()
+			}
 			g.events <- Report{Kind: Exited, Code: status.ExitStatus()}
 		}
 		break
@@ -136,6 +157,8 @@ func (g *processGroup) waitAll() {
 // parts of a pipeline.
 func (g *processGroup) waitOthers() {
 	poll := time.Tick(pollInterval)
+	lingerEnd := time.Now().Add(g.linger)
+	reported := false
 	for polls := 0; ; polls++ {
 		var err error
 		for pid := 1; pid > 0; {
@@ -144,10 +167,13 @@ func (g *processGroup) waitOthers() {
 		// Orphaned descendants become children of this process, because it is a subreaper. So without
 		// children there are no descendants.
 		childless := errors.Is(err, unix.ECHILD)
-		if g.isEmpty() && (childless || !g.strays.isIncluded()) {
+		empty := g.isEmpty()
+		if empty && (childless || !g.strays.isIncluded()) {
 			return
 		}
-		if polls == pollsBeforeLeft {
+		lingers := !empty && !g.abnormal.Load() && time.Now().Before(lingerEnd)
+		if polls >= pollsBeforeLeft && !lingers && !reported {
+			reported = true
 			g.events <- Report{Kind: Left, All: g.strays.isIncluded()}
 			g.strays.onCommandExit()
 		}

@@ -26,6 +26,7 @@ func setSubreaper(on bool) {
 type process struct {
 	pid, parent, group int    // parent is a pid, group the number of a process group
 	start              string // start time in clock ticks; pid and start together identify a process
+	stopped            bool   // a signal has suspended it
 }
 
 // readProcess reads a process from /proc. It returns false if there is none.
@@ -40,7 +41,7 @@ func readProcess(pid int) (process, bool) {
 	if len(fields) < 20 {
 		return process{}, false
 	}
-	p := process{pid: pid, start: string(fields[19])}
+	p := process{pid: pid, start: string(fields[19]), stopped: string(fields[0]) == "T"}
 	var errs [2]error
 	p.parent, errs[0] = strconv.Atoi(string(fields[1]))
 	p.group, errs[1] = strconv.Atoi(string(fields[2]))

@@ -3,43 +3,19 @@
 package supervise
 
 import (
+	"encoding/gob"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
 	"runtime"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
-
-// forwardedSignals are meant for the command, not for the processes that supervise it.
-var forwardedSignals = []os.Signal{
-	syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2,
-	syscall.SIGALRM, syscall.SIGWINCH, syscall.SIGCONT, syscall.SIGTSTP,
-}
-
-// firstRealtimeSignal is the lowest real-time signal that Go programs can catch.
-const firstRealtimeSignal = 35
-
-// Notify relays to c all signals that are meant for the command, so that the caller can forward them with
-// [Guard.Signal]. A signal that was already ignored when this process started (nohup) stays ignored, also by the
-// command. Call [signal.Stop] to end the relaying.
-func Notify(c chan<- os.Signal) {
-	relayed := slices.Clone(forwardedSignals)
-	for number := syscall.Signal(firstRealtimeSignal); number <= maxSignal; number++ {
-		relayed = append(relayed, number)
-	}
-	for _, sig := range relayed {
-		if !signal.Ignored(sig) {
-			signal.Notify(c, sig)
-		}
-	}
-}
 
 // Serve runs the guard, in the process that [Start] has started, with fd as its socket. It blocks until it has
 // reported [Gone] or [Failed]. If the caller (the parent process, which called Start) ends without sending a
@@ -59,12 +35,13 @@ func Serve(fd int) error {
 	// instead of ignoring them, because the command would inherit ignored signals.
 	dropped := make(chan os.Signal, 1)
 	Notify(dropped)
+	NotifyUnlessIgnored(dropped, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU)
 	signal.Notify(dropped, syscall.SIGPIPE) // a closed standard error must not end the guard
 	defer signal.Stop(dropped)
 
 	setSubreaper(true)
 
-	dec := json.NewDecoder(socket)
+	dec := gob.NewDecoder(socket)
 	var first call
 	if err := dec.Decode(&first); err != nil || first.Run == nil {
 		return nil // the caller has closed the socket: it did not get the lock, or was killed
@@ -79,27 +56,24 @@ func Serve(fd int) error {
 		return fmt.Errorf("open the socket %d: %w", fd, err)
 	}
 	g := &guard{
-		clock:       clock,
-		schedule:    killSchedule{deadline: first.Run.Deadline, grace: first.Run.Grace, margin: first.Run.Margin},
-		calls:       make(chan call),
-		done:        make(chan struct{}),
-		callerGroup: callerGroup(),
-		report:      func(r Report) { writeReport(conn, r) },
+		clock:    clock,
+		schedule: killSchedule{deadline: first.Run.Deadline, grace: first.Run.Grace, margin: first.Run.Margin},
+		calls:    make(chan call),
+		done:     make(chan struct{}),
+		report:   func(r Report) { writeReport(conn, r) },
 	}
 
-	var wg sync.WaitGroup
-	defer wg.Wait()
 	p, err := startGroup(first.Run)
 	if err != nil {
-		if first.Run.Foreground { // the terminal went to the new group before the program failed to start
-			moveTerminal(anyGroup, g.callerGroup)
-		}
 		errno, _ := errors.AsType[syscall.Errno](err)
 		g.report(Report{Kind: Failed, Errno: errno})
 		return nil
 	}
+	defer p.shared.close()
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	wg.Go(p.waitAll)
-	wg.Go(func() { g.readCalls(dec) })
+	wg.Go(func() { g.readCalls(dec, p.shared) })
 	defer socket.SetReadDeadline(time.Unix(1, 0)) // ends readCalls
 	defer close(g.done)
 	g.report(Report{Kind: Started, PID: p.pgid})
@@ -123,13 +97,4 @@ func writeReport(conn syscall.RawConn, r Report) {
 			}
 		}
 	})
-}
-
-// callerGroup returns the process group of the caller, this process's parent.
-func callerGroup() int {
-	pgid, err := unix.Getpgid(unix.Getppid())
-	if err != nil { // the caller has just ended, and any group will do
-		return unix.Getpgrp()
-	}
-	return pgid
 }

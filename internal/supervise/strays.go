@@ -20,9 +20,9 @@ const (
 // strays are the descendants of the command that have left its process group. Orphans become children of this
 // process, the guard, because it is a subreaper. So strays always remain the guard's descendants.
 type strays struct {
-	group int // the command's process group
-	wg    sync.WaitGroup
-	done  chan struct{} // ends killAll
+	inGroup func(process) bool // reports whether a descendant is in the command's group
+	wg      sync.WaitGroup
+	done    chan struct{} // ends killAll
 
 	mu            sync.Mutex
 	included      bool // the strays end with the group; until then, they get no signal
@@ -33,8 +33,8 @@ type strays struct {
 	sweeping      bool // killAll runs, or must no longer start
 }
 
-func newStrays(group int, included bool) *strays {
-	return &strays{group: group, included: included, done: make(chan struct{})}
+func newStrays(inGroup func(process) bool, included bool) *strays {
+	return &strays{inGroup: inGroup, included: included, done: make(chan struct{})}
 }
 
 // include makes the strays end with the group. They also get the signals that the group has already received.
@@ -67,22 +67,23 @@ func (s *strays) set(field *bool) {
 	defer s.mu.Unlock()
 	*field = true
 	switch {
-	case !s.included || s.sweeping:
+	case s.sweeping:
 	case s.killRequested:
 		s.sweeping = true
 		s.wg.Go(s.killAll)
-	case s.termRequested && s.commandExited && !s.termSent:
+	case s.included && s.termRequested && s.commandExited && !s.termSent:
 		s.termSent = true
 		visitDescendants(os.Getpid(), func(p process) {
-			if p.group != s.group {
+			if !s.inGroup(p) {
 				p.signal(syscall.SIGTERM, syscall.SIGCONT)
 			}
 		})
 	}
 }
 
-// killAll kills all descendants of this process until close is called. While it finds new ones, it searches again at
-// once, to be faster than processes that fork. Otherwise it searches at intervals.
+// killAll kills the descendants of this process until close is called: the strays if they are included, and the
+// members of the group, which a single signal misses if the group is shared. While it finds new ones, it searches again
+// at once, to be faster than processes that fork. Otherwise it searches at intervals.
 func (s *strays) killAll() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -100,7 +101,7 @@ func (s *strays) killAll() {
 		for found := true; found; {
 			found = false
 			visitDescendants(os.Getpid(), func(p process) {
-				if id := (processID{p.pid, p.start}); !killed[id] {
+				if id := (processID{p.pid, p.start}); !killed[id] && (s.isIncluded() || s.inGroup(p)) {
 					killed[id], found = true, true
 					p.signal(syscall.SIGKILL)
 				}

@@ -26,6 +26,9 @@
 // get every signal that the command gets. When the command has ended, the guard ends them too, and then
 // reports [Gone].
 //
+// On a terminal, the command stays in the caller's group instead ([Command.ShareGroup]), because only one group can
+// use the terminal. "The command's group" then means the command and its descendants in that group.
+//
 // Some descendants leave the group: daemons, but also the jobs of timeout, su and interactive shells. They survive
 // only a normal end: the command exits by itself, and was not asked to by SIGINT, SIGQUIT or SIGTERM. After every
 // other end, and always with [Command.EndDescendants], the guard ends all descendants of the command.
@@ -68,9 +71,13 @@ type Command struct {
 	// guard's own signals still reach all processes.
 	SignalMainOnly bool
 
-	// Foreground gives the terminal on standard input to the command's group. The caller's group gets it
-	// back when the command is suspended, or when its group is gone.
-	Foreground bool
+	// Linger gives the processes that remain in the command's group after a normal end the time of Grace to end by
+	// themselves, before they get SIGTERM. Deadline still applies.
+	Linger bool
+
+	// ShareGroup keeps the command in the caller's process group, so that it shares the terminal and its signals with
+	// the caller's script or pipeline.
+	ShareGroup bool
 }
 
 // A ReportKind is the type of a [Report].
@@ -105,7 +112,7 @@ const (
 // A Report is a message from the guard about the command.
 type Report struct {
 	Kind   ReportKind
-	PID    int            `json:",omitempty"` // of the command; also the number of its process group
+	PID    int            `json:",omitempty"` // of the command; also the number of its process group, if it has its own
 	Code   int            `json:",omitempty"` // exit code as a shell reports it: that of the command, or 128 + Signal
 	Signal syscall.Signal `json:",omitempty"`
 	Why    EndReason      `json:",omitempty"` // of Ending
@@ -113,12 +120,13 @@ type Report struct {
 	All    bool           `json:",omitempty"` // of Left: the guard ends all descendants, not only the group
 }
 
-// A call is a message to the guard from one method of [Guard].
+// A call is a message to the guard from one method of [Guard]. Calls are encoded with gob, because JSON would change
+// arguments and variables that are not UTF-8.
 type call struct {
-	Run        *Command       `json:",omitempty"` // set by Run
-	Deadline   time.Duration  `json:",omitempty"` // set by Extend
-	Signal     syscall.Signal `json:",omitempty"` // set by Signal
-	Continue   bool           `json:",omitempty"` // set by Continue
-	Foreground bool           `json:",omitempty"` // set by Continue: the command also gets the terminal
-	Stop       bool           `json:",omitempty"` // set by Stop
+	Run      *Command       // set by Run
+	Deadline time.Duration  // set by Extend
+	Signal   syscall.Signal // set by Signal
+	Stop     bool           // set by Stop
+
+	toGroup bool // set by the guard: Signal was sent to the caller's whole group, which the command shares
 }

@@ -2,62 +2,39 @@
 
 package supervise
 
-import (
-	"runtime"
+import "golang.org/x/sys/unix"
 
-	"golang.org/x/sys/unix"
-)
-
-// Foreground reports whether fd is a terminal and this process's group is its foreground group.
-func Foreground(fd int) bool {
-	pgrp, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
-	return err == nil && pgrp == unix.Getpgrp()
+// openTerminal opens the controlling terminal, which need not be one of the standard streams.
+func openTerminal() (fd int, err error) {
+	return unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 }
 
-// Suspend stops this process and its group, as Ctrl-Z does, until a shell continues them. If no shell can do
-// that, Suspend does nothing and returns false.
-func Suspend() bool {
-	session, err := unix.Getsid(0)
+// HasTerminal reports whether this process has a controlling terminal.
+func HasTerminal() bool {
+	fd, err := openTerminal()
 	if err != nil {
 		return false
 	}
-	// The nearest ancestor outside the group is the group's shell, if that ancestor is in the same session.
-	pid := unix.Getppid()
-	for pgid, err := unix.Getpgid(pid); err == nil && pid > 1 && pgid == unix.Getpgrp(); pgid, err = unix.Getpgid(pid) {
-		pid = parentOf(pid)
-	}
-	if theirs, err := unix.Getsid(pid); err != nil || pid <= 1 || theirs != session {
-		return false
-	}
-	return unix.Kill(0, unix.SIGSTOP) == nil
+	_ = unix.Close(fd)
+	return true
 }
 
-// parentOf returns the pid of a process's parent, or 1 if it cannot be read.
-func parentOf(pid int) int {
-	if p, ok := readProcess(pid); ok {
-		return p.parent
-	}
-	return 1
+// isForeground reports whether fd is a terminal and group is its foreground group.
+func isForeground(fd, group int) bool {
+	foreground, err := unix.IoctlGetUint32(fd, unix.TIOCGPGRP)
+	return err == nil && int(foreground) == group
 }
 
-// anyGroup lets [moveTerminal] take the terminal from whichever group has it.
-const anyGroup = 0
-
-// moveTerminal moves the terminal on standard input from one process group to another. It does nothing if
-// from is not the foreground group, or if there is no terminal.
-func moveTerminal(from, to int) {
-	pgrp, err := unix.IoctlGetInt(unix.Stdin, unix.TIOCGPGRP)
-	if err != nil || (from != anyGroup && pgrp != from) {
+// reclaimTerminal makes this process's group the foreground group if the group from still is. An interactive shell
+// takes the terminal for a group of its own, and cannot give it back if it is killed.
+func reclaimTerminal(from int) {
+	fd, err := openTerminal()
+	if err != nil {
 		return
 	}
-	// If a background process calls TIOCSPGRP, the kernel stops it with SIGTTOU, unless it blocks that signal.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	var block, before unix.Sigset_t
-	block.Val[0] = 1 << (uint(unix.SIGTTOU) - 1)
-	if unix.PthreadSigmask(unix.SIG_BLOCK, &block, &before) != nil {
-		return
+	defer unix.Close(fd)
+	if isForeground(fd, from) {
+		// If a background process calls TIOCSPGRP, the kernel stops it with SIGTTOU, unless it blocks that signal.
+		withSignalsBlocked(func() { _ = unix.IoctlSetPointerInt(fd, unix.TIOCSPGRP, unix.Getpgrp()) })
 	}
-	_ = unix.IoctlSetPointerInt(unix.Stdin, unix.TIOCSPGRP, to)
-	_ = unix.PthreadSigmask(unix.SIG_SETMASK, &before, nil)
 }

@@ -93,7 +93,7 @@ func (s *terminal) typeText(text string) {
 }
 
 // TestCommandUsesTheTerminal runs "lockkeeper lock" on a terminal. Its command must read the typed text,
-// continue after Ctrl-Z, because no shell could resume it, and end with Ctrl-C.
+// keep running after Ctrl-Z, because no shell could resume it, and end with Ctrl-C.
 func TestCommandUsesTheTerminal(t *testing.T) {
 	runParallel(t, lightLoad)
 	c := clustertest.Start(t, 1, clustertest.Options{})
@@ -118,7 +118,6 @@ func TestCommandUsesTheTerminal(t *testing.T) {
 	term.typeText("one\n")
 	term.waitText("got one")
 	term.typeText("\x1a") // Ctrl-Z
-	term.waitText("stopped: ")
 	term.typeText("two\n")
 	term.waitText("then two")
 	term.waitText("ready")

@@ -9,14 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"os/signal"
 	"slices"
 	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -44,6 +42,8 @@ type watcher struct {
 	code      int                  // the command's exit code
 	groupGone bool                 // all processes of the command have ended
 
+	onTerminal  bool // there is a terminal, so the command shares the process group of this process
+	suspending  bool // SIGTSTP was forwarded to the command, and this process is not suspended yet
 	terminated  bool // SIGTERM was forwarded to the command
 	overtime    bool // the guard was told to end the command because of --max-hold
 	exited      bool // the command itself has ended
@@ -85,16 +85,13 @@ func (w *watcher) startCommand() error {
 	w.grace, w.margin, w.deadline = grace, margin, deadline
 	// Forward these signals only from now on. A SIGCONT that was meant for this process during its wait for
 	// the lock could otherwise continue a command that has just been stopped.
-	for _, sig := range []os.Signal{syscall.SIGTSTP, syscall.SIGCONT} {
-		if !signal.Ignored(sig) {
-			signal.Notify(w.signals, sig)
-		}
-	}
+	supervise.NotifyUnlessIgnored(w.signals, syscall.SIGTSTP, syscall.SIGCONT)
+	w.onTerminal = supervise.HasTerminal()
 	w.started = time.Now()
 	err = w.guard.Run(supervise.Command{
 		Path: w.cfg.program, Args: w.cfg.Command, Env: w.commandEnvironment(),
 		Deadline: deadline, Grace: grace, Margin: margin,
-		Foreground: supervise.Foreground(int(os.Stdin.Fd())), EndDescendants: w.cfg.EndDescendants,
+		ShareGroup: w.onTerminal, Linger: true, EndDescendants: w.cfg.EndDescendants,
 	})
 	if err != nil {
 		return exit.With(exit.RunFailure, fmt.Errorf("%w; the command was not run", err))
@@ -189,8 +186,6 @@ func (w *watcher) forwardSignal(sig os.Signal) {
 		w.stopping = true
 	}
 	switch {
-	case sig == syscall.SIGCONT:
-		_ = w.guard.Continue(supervise.Foreground(int(os.Stdin.Fd())))
 	case sig == syscall.SIGTERM: // a suspended command would not handle it, and would keep the lock for ever
 		w.terminated = true
 		_ = w.guard.Signal(syscall.SIGTERM)
@@ -199,20 +194,7 @@ func (w *watcher) forwardSignal(sig os.Signal) {
 		// Drop it. It may have been sent before the SIGTERM, because Go reports pending signals in numerical order.
 	default:
 		_ = w.guard.Signal(sig.(syscall.Signal))
-	}
-}
-
-// onStopped stops this process when the terminal has stopped the command, so that the shell shows its
-// prompt. The lock is then not renewed: unless the user continues both processes in time, the guard ends the command.
-func (w *watcher) onStopped(by syscall.Signal) {
-	fromTerminal := by == syscall.SIGTSTP || by == syscall.SIGTTIN || by == syscall.SIGTTOU
-	if !fromTerminal || !terminal.IsTerminal(os.Stdin) {
-		return // the command was not stopped from a terminal
-	}
-	w.printf("stopped: the lock is not renewed, and the command is ended at %s unless you continue it", w.killTime())
-	w.flush()                 // a stopped process writes nothing
-	if !supervise.Suspend() { // no shell could continue this process
-		_ = w.guard.Continue(supervise.Foreground(int(os.Stdin.Fd())))
+		w.onJobControl(sig)
 	}
 }
 

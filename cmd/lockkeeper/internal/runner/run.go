@@ -43,6 +43,7 @@ const (
 //   - run.go starts the guard, and retries after a loss (--again)
 //   - acquire.go waits for the lock
 //   - command.go lets the guard run the command for as long as the lock is renewed
+//   - signals.go follows the command into a suspension, and passes Ctrl-C on to the calling script
 //   - release.go ends the command after a loss, and releases the lock
 //   - barrier.go and elect.go do the same for barriers and elections, where they differ
 type runner struct {
@@ -77,6 +78,8 @@ func Run(ctx context.Context, cfg *Config) (err error) {
 	r := &runner{cfg: cfg, signals: make(chan os.Signal, signalBuffer)}
 	supervise.Notify(r.signals)
 	defer signal.Stop(r.signals)
+	markInterrupt := noteInterrupts()
+	defer func() { err = markInterrupt(err) }()
 	if ctx.Err() != nil { // a signal arrived before Notify
 		r.signals <- syscall.SIGTERM
 	}
@@ -196,6 +199,8 @@ func RunGate(ctx context.Context, cfg *Config) error {
 	switch {
 	case err != nil:
 		return exit.With(exit.RunFailure, fmt.Errorf("%w; the command was not run", err))
+	case status.Signaled() && status.Signal() == syscall.SIGINT: // see RaiseInterrupt
+		return exit.With(interruptCode, exit.ErrSilent)
 	case status.Signaled():
 		number := status.Signal()
 		return exit.With(128+int(number), fmt.Errorf("the process that held %s was killed by a signal (%v); all processes of this container end now, and the lock is free after --ttl", cfg.subject(), number))

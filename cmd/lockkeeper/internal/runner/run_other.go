@@ -19,5 +19,8 @@ func Run(context.Context, *Config) error { return exit.With(exit.RunFailure, err
 // RunGate returns an error: it needs Linux.
 func RunGate(ctx context.Context, cfg *Config) error { return Run(ctx, cfg) }
 
+// RaiseInterrupt does nothing, because no command can run.
+func RaiseInterrupt(error) {}
+
 // ServeGuard returns an error: it needs Linux.
 func ServeGuard(int) error { return errNeedsLinux }

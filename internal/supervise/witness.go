@@ -1,0 +1,120 @@
+//go:build linux
+
+package supervise
+
+import (
+	"encoding/binary"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// witnessTimeout limits the wait for a witness's answer. Only a witness that SIGSTOP has suspended takes that long.
+const witnessTimeout = time.Second
+
+// A witness is a process that shows whether a signal was sent to a whole process group, like Ctrl-C, or only to the
+// caller. A command that shares the caller's group must not get the first kind a second time.
+//
+// The witness is a member of the group and blocks all signals, so they stay pending until the guard asks for them.
+// A Go program cannot block SIGINT or SIGTERM, so the witness is a fork of the guard that only makes system calls.
+//
+// A nil witness has seen no signal.
+type witness struct {
+	pid int
+
+	mu     sync.Mutex // one question at a time
+	socket *os.File
+}
+
+// startWitness starts a witness in a process group, or returns nil if the kernel refuses. The kernel kills the witness
+// when the calling thread ends, so the caller must have called runtime.LockOSThread.
+func startWitness(group int) *witness {
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil
+	}
+	defer unix.Close(pair[1])
+	var pid int
+	withSignalsBlocked(func() { pid = forkWitness(uintptr(pair[1]), uintptr(pair[0])) })
+	if pid == 0 {
+		_ = unix.Close(pair[0])
+		return nil
+	}
+	_ = unix.Setpgid(pid, group)
+	_ = unix.SetNonblock(pair[0], true) // for deadlines
+	return &witness{pid: pid, socket: os.NewFile(uintptr(pair[0]), "witness")}
+}
+
+// forkWitness returns the pid of the new process, or 0 after an error. That process reads a set of signals from
+// socket, takes one of them if it is pending, and answers with 1 or 0. It has no Go runtime, so it must not allocate
+// memory or grow its stack.
+//
+// The process sends no SIGCHLD when it ends. So wait4 ignores it without WCLONE, and the guard can still tell when the
+// command's last process is gone.
+//
+//go:nosplit
+//go:norace
+//go:nocheckptr
+func forkWitness(socket, peer uintptr) int {
+	var (
+		set    uint64
+		noWait unix.Timespec
+		answer byte
+	)
+	pid, _, errno := syscall.RawSyscall6(unix.SYS_CLONE, 0, 0, 0, 0, 0, 0)
+	if errno != 0 {
+		return 0
+	}
+	if pid != 0 {
+		return int(pid)
+	}
+	_, _, _ = syscall.RawSyscall6(unix.SYS_PRCTL, unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0, 0)
+	_, _, _ = syscall.RawSyscall6(unix.SYS_CLOSE, peer, 0, 0, 0, 0, 0)
+	for {
+		if n, _, _ := syscall.RawSyscall6(unix.SYS_READ, socket, uintptr(unsafe.Pointer(&set)), sigsetSize, 0, 0, 0); n != sigsetSize {
+			_, _, _ = syscall.RawSyscall6(unix.SYS_EXIT_GROUP, 0, 0, 0, 0, 0, 0)
+		}
+		_, _, errno = syscall.RawSyscall6(unix.SYS_RT_SIGTIMEDWAIT, uintptr(unsafe.Pointer(&set)), 0, uintptr(unsafe.Pointer(&noWait)), sigsetSize, 0, 0)
+		answer = 0
+		if errno == 0 {
+			answer = 1
+		}
+		_, _, _ = syscall.RawSyscall6(unix.SYS_WRITE, socket, uintptr(unsafe.Pointer(&answer)), 1, 0, 0, 0)
+	}
+}
+
+// saw reports whether the group was sent sig since the last call for that signal.
+func (w *witness) saw(sig syscall.Signal) bool {
+	if w == nil {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if _, err := w.socket.Write(binary.NativeEndian.AppendUint64(nil, 1<<(sig-1))); err != nil {
+		return false
+	}
+	_ = w.socket.SetReadDeadline(time.Now().Add(witnessTimeout))
+	var answer [1]byte
+	if _, err := w.socket.Read(answer[:]); err != nil {
+		_ = w.socket.Close() // a late answer would be taken for the next one
+		return false
+	}
+	return answer[0] == 1
+}
+
+// is reports whether the witness has the pid.
+func (w *witness) is(pid int) bool { return w != nil && w.pid == pid }
+
+// close ends the witness and waits until it is gone.
+func (w *witness) close() {
+	if w == nil {
+		return
+	}
+	_ = unix.Kill(w.pid, unix.SIGKILL)
+	_, _ = unix.Wait4(w.pid, nil, unix.WCLONE, nil)
+	_ = w.socket.Close()
+}
