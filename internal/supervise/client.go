@@ -81,7 +81,7 @@ func startGuard(stdin, stdout *os.File, args ...string) (*Guard, error) {
 	cmd.Args[0] = os.Args[0]
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, os.Stderr
 	// Signals to the caller's group must not reach the guard. But a group whose leader is outside this pid namespace has
-	// no number, so a command can share it only by inheritance. The guard then leaves it when the command starts.
+	// no number, so a command can share it only by inheritance. The guard then leaves it before the command starts.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: unix.Getpgrp() != 0}
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(fmt.Errorf("start the guard: %w", err), socket.Close())

@@ -54,17 +54,16 @@ func startGroup(c *Command) (g *processGroup, err error) {
 	if c.Linger {
 		g.linger = c.Grace
 	}
-	sys := syscall.SysProcAttr{Setpgid: true}
 	if c.ShareGroup {
 		if g.shared, err = newSharedGroup(); err != nil {
 			return nil, err
 		}
-		defer g.shared.detach()
-		sys = syscall.SysProcAttr{Setpgid: g.shared.pgid != 0, Pgid: g.shared.pgid}
+		g.command, err = g.shared.start(c)
 	} else {
 		_ = unix.Setpgid(0, 0) // if Start has left this process in the caller's group
+		g.command, err = startProcess(c.Path, c.Args, c.Env, syscall.SysProcAttr{Setpgid: true})
 	}
-	if g.command, err = startProcess(c.Path, c.Args, c.Env, sys); err != nil {
+	if err != nil {
 		g.shared.close()
 		return nil, err
 	}

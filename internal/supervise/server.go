@@ -39,22 +39,25 @@ func Serve(fd int) error {
 	signal.Notify(dropped, syscall.SIGPIPE) // a closed standard error must not end the guard
 	defer signal.Stop(dropped)
 
-	setSubreaper(true)
-
 	dec := gob.NewDecoder(socket)
 	var first call
 	if err := dec.Decode(&first); err != nil || first.Run == nil {
 		return nil // the caller has closed the socket: it did not get the lock, or was killed
 	}
+	conn, err := socket.SyscallConn()
+	if err != nil {
+		return fmt.Errorf("open the socket %d: %w", fd, err)
+	}
+	if first.Parent != 0 {
+		writeReport(conn, failure(become(first.Run, first.Parent)))
+		return nil
+	}
+	setSubreaper(true)
 	clock, err := newBootClock()
 	if err != nil {
 		return err
 	}
 	defer clock.close()
-	conn, err := socket.SyscallConn()
-	if err != nil {
-		return fmt.Errorf("open the socket %d: %w", fd, err)
-	}
 	g := &guard{
 		clock:    clock,
 		schedule: killSchedule{deadline: first.Run.Deadline, grace: first.Run.Grace, margin: first.Run.Margin},
@@ -65,8 +68,7 @@ func Serve(fd int) error {
 
 	p, err := startGroup(first.Run)
 	if err != nil {
-		errno, _ := errors.AsType[syscall.Errno](err)
-		g.report(Report{Kind: Failed, Errno: errno})
+		g.report(failure(err))
 		return nil
 	}
 	defer p.shared.close()
@@ -79,6 +81,12 @@ func Serve(fd int) error {
 	g.report(Report{Kind: Started, PID: p.pgid})
 	g.run(p, p.events)
 	return nil
+}
+
+// failure returns the report for a command that could not be started.
+func failure(err error) Report {
+	errno, _ := errors.AsType[syscall.Errno](err)
+	return Report{Kind: Failed, Errno: errno}
 }
 
 // writeReport writes a report if the socket's buffer has room. The buffer holds thousands of reports. writeReport

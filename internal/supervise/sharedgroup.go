@@ -29,14 +29,58 @@ func newSharedGroup() (*sharedGroup, error) {
 	return s, nil
 }
 
-// detach moves this process to a new session, after the command has started. If the command's parent stayed in the
+// start starts the command in the group. The guard is never a member of the group while the command runs: a SIGKILL or
+// SIGSTOP to the group would leave no process that ends the command's descendants.
+func (s *sharedGroup) start(c *Command) (*os.Process, error) {
+	if s.pgid == 0 {
+		return startInherited(c)
+	}
+	defer leaveSession()
+	return startProcess(c.Path, c.Args, c.Env, syscall.SysProcAttr{Setpgid: true, Pgid: s.pgid})
+}
+
+// leaveSession moves this process, the leader of a group, to a new session. If the command's parent stayed in the
 // terminal's session, the kernel would take it for a shell that can continue the group. Ctrl-Z would then suspend a
 // group that has no shell, as under 'ssh -t', for good.
-func (s *sharedGroup) detach() {
-	_ = unix.Setpgid(0, s.pgid) // the leader of a group cannot start a session
-	if _, err := unix.Setsid(); err != nil {
-		_ = unix.Setpgid(0, 0)
+func leaveSession() {
+	// The leader of a group cannot start a session, so this process first joins the group of a temporary child.
+	if child := startWitness(0); child != nil {
+		defer child.close()
+		_ = unix.Setpgid(0, child.pid)
+		_, _ = unix.Setsid()
 	}
+}
+
+// startInherited starts the command in this process's group, which has no number. A second process of this program
+// inherits the group, and becomes the command only after this process has left.
+func startInherited(c *Command) (*os.Process, error) {
+	heir, err := Start(os.Args[1 : len(os.Args)-1]...)
+	if err != nil {
+		return nil, err
+	}
+	defer heir.wg.Wait()
+	defer heir.socket.Close()
+	if _, err = unix.Setsid(); err == nil {
+		err = heir.enc.Encode(call{Run: c, Parent: os.Getpid()})
+	}
+	heir.closeWrite()
+	for r := range heir.reports { // a successful exec closes the socket
+		err = r.Errno
+	}
+	if err != nil {
+		_ = heir.cmd.Wait()
+		return nil, err
+	}
+	return heir.cmd.Process, nil
+}
+
+// become replaces this process by the command, for startInherited. It returns only after an error.
+func become(c *Command, parent int) error {
+	_ = unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0)
+	if os.Getppid() != parent {
+		return unix.ESRCH
+	}
+	return syscall.Exec(c.Path, c.Args, c.Env)
 }
 
 // has reports whether p, a descendant of this process, is one of the command's processes in the group.
@@ -66,8 +110,11 @@ func (s *sharedGroup) signal(sig syscall.Signal) {
 	}
 }
 
-// received reports whether the whole group was sent sig since the last call for that signal.
-func (s *sharedGroup) received(sig syscall.Signal) bool { return s != nil && s.witness.saw(sig) }
+// received reports whether the whole group was sent sig since the last call for that signal. It assumes so for
+// SIGTSTP: a SIGCONT erases that signal in the witness, and a late copy would suspend a job that the shell has continued.
+func (s *sharedGroup) received(sig syscall.Signal) bool {
+	return s != nil && (sig == syscall.SIGTSTP || s.witness.saw(sig))
+}
 
 // isEmpty reports whether the command has no process in the group.
 func (s *sharedGroup) isEmpty() bool {

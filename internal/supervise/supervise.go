@@ -127,6 +127,7 @@ type call struct {
 	Deadline time.Duration  // set by Extend
 	Signal   syscall.Signal // set by Signal
 	Stop     bool           // set by Stop
+	Parent   int            // set with Run by a guard, to its pid: the receiver becomes the command
 
 	toGroup bool // set by the guard: Signal was sent to the caller's whole group, which the command shares
 }

@@ -30,8 +30,8 @@ type witness struct {
 	socket *os.File
 }
 
-// startWitness starts a witness in a process group, or returns nil if the kernel refuses. The kernel kills the witness
-// when the calling thread ends, so the caller must have called runtime.LockOSThread.
+// startWitness starts a witness in a process group (0: a new one), or returns nil if the kernel refuses. The kernel kills
+// the witness when the calling thread ends, so the caller must have called runtime.LockOSThread.
 func startWitness(group int) *witness {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -39,7 +39,8 @@ func startWitness(group int) *witness {
 	}
 	defer unix.Close(pair[1])
 	var pid int
-	withSignalsBlocked(func() { pid = forkWitness(uintptr(pair[1]), uintptr(pair[0])) })
+	name := unsafe.Slice(unsafe.StringData(os.Args[0]), len(os.Args[0])) // the memory that ps shows
+	withSignalsBlocked(func() { pid = forkWitness(uintptr(pair[1]), uintptr(pair[0]), name) })
 	if pid == 0 {
 		_ = unix.Close(pair[0])
 		return nil
@@ -54,12 +55,13 @@ func startWitness(group int) *witness {
 // memory or grow its stack.
 //
 // The process sends no SIGCHLD when it ends. So wait4 ignores it without WCLONE, and the guard can still tell when the
-// command's last process is gone.
+// command's last process is gone. It overwrites its copy of name, the program's name: a signal to all processes with that
+// name would look like one to the group, and never reach the command.
 //
 //go:nosplit
 //go:norace
 //go:nocheckptr
-func forkWitness(socket, peer uintptr) int {
+func forkWitness(socket, peer uintptr, name []byte) int {
 	var (
 		set    uint64
 		noWait unix.Timespec
@@ -74,6 +76,8 @@ func forkWitness(socket, peer uintptr) int {
 	}
 	_, _, _ = syscall.RawSyscall6(unix.SYS_PRCTL, unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0, 0)
 	_, _, _ = syscall.RawSyscall6(unix.SYS_CLOSE, peer, 0, 0, 0, 0, 0)
+	clear(name)
+	copy(name, "witness")
 	for {
 		if n, _, _ := syscall.RawSyscall6(unix.SYS_READ, socket, uintptr(unsafe.Pointer(&set)), sigsetSize, 0, 0, 0); n != sigsetSize {
 			_, _, _ = syscall.RawSyscall6(unix.SYS_EXIT_GROUP, 0, 0, 0, 0, 0, 0)
