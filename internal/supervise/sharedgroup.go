@@ -7,6 +7,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A sharedGroup is the command's part of the caller's process group: see [Command.ShareGroup]. The group also has the
@@ -77,8 +79,9 @@ func startInherited(c *Command) (*os.Process, error) {
 // become replaces this process by the command, for startInherited. It returns only after an error.
 func become(c *Command, parent int) error {
 	_ = unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0)
-	if os.Getppid() != parent {
-		return unix.ESRCH
+	// The guard may have died, or this process may have been suspended with its group until the deadline.
+	if os.Getppid() != parent || clock.Boot() >= c.Deadline-c.Margin {
+		return unix.Kill(os.Getpid(), unix.SIGKILL)
 	}
 	return syscall.Exec(c.Path, c.Args, c.Env)
 }
