@@ -61,7 +61,7 @@ func startInherited(c *Command) (*os.Process, error) {
 		return nil, err
 	}
 	defer heir.wg.Wait()
-	defer heir.socket.Close()
+	defer func() { _ = heir.socket.Close() }()
 	if _, err = unix.Setsid(); err == nil {
 		err = heir.enc.Encode(call{Run: c, Parent: os.Getpid()})
 	}

@@ -32,7 +32,7 @@ func reclaimTerminal(from int) {
 	if err != nil {
 		return
 	}
-	defer unix.Close(fd)
+	defer func() { _ = unix.Close(fd) }()
 	if isForeground(fd, from) {
 		// If a background process calls TIOCSPGRP, the kernel stops it with SIGTTOU, unless it blocks that signal.
 		withSignalsBlocked(func() { _ = unix.IoctlSetPointerInt(fd, unix.TIOCSPGRP, unix.Getpgrp()) })

@@ -37,7 +37,7 @@ func startWitness(group int) *witness {
 	if err != nil {
 		return nil
 	}
-	defer unix.Close(pair[1])
+	defer func() { _ = unix.Close(pair[1]) }()
 	var pid int
 	name := unsafe.Slice(unsafe.StringData(os.Args[0]), len(os.Args[0])) // the memory that ps shows
 	withSignalsBlocked(func() { pid = forkWitness(uintptr(pair[1]), uintptr(pair[0]), name) })
@@ -82,7 +82,8 @@ func forkWitness(socket, peer uintptr, name []byte) int {
 		if n, _, _ := syscall.RawSyscall6(unix.SYS_READ, socket, uintptr(unsafe.Pointer(&set)), sigsetSize, 0, 0, 0); n != sigsetSize {
 			_, _, _ = syscall.RawSyscall6(unix.SYS_EXIT_GROUP, 0, 0, 0, 0, 0, 0)
 		}
-		_, _, errno = syscall.RawSyscall6(unix.SYS_RT_SIGTIMEDWAIT, uintptr(unsafe.Pointer(&set)), 0, uintptr(unsafe.Pointer(&noWait)), sigsetSize, 0, 0)
+		_, _, errno = syscall.RawSyscall6(unix.SYS_RT_SIGTIMEDWAIT,
+			uintptr(unsafe.Pointer(&set)), 0, uintptr(unsafe.Pointer(&noWait)), sigsetSize, 0, 0)
 		answer = 0
 		if errno == 0 {
 			answer = 1

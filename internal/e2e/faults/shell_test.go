@@ -92,7 +92,9 @@ func (s *shell) log() []string {
 func (s *shell) expect(lines ...string) {
 	s.t.Helper()
 	s.want = append(s.want, lines...)
-	clustertest.Eventually(s.t, clustertest.WaitTimeout, "the log has "+strings.Join(lines, ", "), func() bool { return len(s.log()) >= len(s.want) })
+	clustertest.Eventually(s.t, clustertest.WaitTimeout, "the log has "+strings.Join(lines, ", "), func() bool {
+		return len(s.log()) >= len(s.want)
+	})
 	if got := s.log(); !slices.Equal(got[:len(s.want)], s.want) {
 		s.t.Fatalf("the log has\n%q; want\n%q", got, s.want)
 	}
