@@ -12,12 +12,16 @@ import (
 )
 
 // AwaitTimeToAttach returns when clients have had the time d to attach their sessions. They need a leader for that, so
-// the time begins again with each new one. It returns false if the store closes first.
-func (l *Locker) AwaitTimeToAttach(d time.Duration) bool {
+// the time begins again with each new one. It returns false if ctx ends or the store closes first.
+func (l *Locker) AwaitTimeToAttach(ctx context.Context, d time.Duration) bool {
 	for {
 		epoch := l.store.Epoch()
-		time.Sleep(d)
-		switch err := l.store.Barrier(context.Background()); {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(d):
+		}
+		switch err := l.store.Barrier(ctx); {
 		case errors.Is(err, store.ErrClosed):
 			return false
 		case err == nil && l.store.Epoch() == epoch:

@@ -94,11 +94,14 @@ type Server struct {
 
 	numStreams atomic.Int64 // len(streams), for callers that hold a stream's mutex
 
+	running context.Context // ends with Drain
+	stop    context.CancelFunc
+
 	mu          sync.Mutex // guards the fields below; never block under it: the apply loop waits for it
 	draining    bool       // Drain was called
 	streams     map[*stream]struct{}
 	attachments map[lease.ID]attachment
-	serving     sync.WaitGroup // counts streams
+	serving     sync.WaitGroup // counts streams, and the withdrawals of their transient waits
 }
 
 // New returns a Server and subscribes it to the sessions, locks and elections of cfg. It starts no goroutine.
@@ -119,6 +122,7 @@ func New(cfg Config) (*Server, error) {
 	if srv.metrics, err = newMetrics(srv); err != nil {
 		return nil, err
 	}
+	srv.running, srv.stop = context.WithCancel(context.Background())
 	cfg.Service.Sessions.AddSubscriber(srv)
 	cfg.Service.Locks.AddSubscriber(srv)
 	if cfg.Service.Elections != nil {
@@ -185,6 +189,7 @@ func (srv *Server) Drain() {
 		return
 	}
 	srv.draining = true
+	srv.stop()
 	for s := range srv.streams {
 		s.startDrain()
 	}

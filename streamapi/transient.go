@@ -56,8 +56,8 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 	if !ok || len(waits) == 0 {
 		return
 	}
-	go func() {
-		if !locker.AwaitTimeToAttach(transientGrace) {
+	srv.serving.Go(func() {
+		if !locker.AwaitTimeToAttach(srv.running, transientGrace) {
 			return
 		}
 		for requestID, w := range waits {
@@ -68,5 +68,5 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 			}
 			srv.mu.Unlock()
 		}
-	}()
+	})
 }

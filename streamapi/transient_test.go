@@ -1,6 +1,8 @@
 package streamapi_test
 
 import (
+	"runtime/pprof"
+	"strings"
 	"testing"
 	"time"
 
@@ -191,5 +193,21 @@ func TestTransientWaitStaysIfItsMemberStops(t *testing.T) {
 	outlastGrace(t, url)
 	if total := q.total(); total != 2 {
 		t.Errorf("the lock has %d contenders; want the holder and the waiter", total)
+	}
+}
+
+// The test is not parallel, because it looks at all goroutines.
+func TestCloseEndsTheGraceOfTransientWaits(t *testing.T) {
+	srv, url := serve(t, membertest.StartOne(t), streamapi.Limits{})
+	q := queueBehind(t, url, url, wire.Frame{Kind: wire.Enqueue, Name: "a", Transient: true})
+	q.waiter.close()
+	q.holder.close()
+	eventually(t, func() bool { return srv.Len() == 0 })
+	if err := srv.Close(membertest.StepContext(t)); err != nil {
+		t.Fatal(err)
+	}
+	var stacks strings.Builder
+	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 1); err != nil || strings.Contains(stacks.String(), "AwaitTimeToAttach") {
+		t.Errorf("after Close, a goroutine still waits for the client (%v):\n%s", err, &stacks)
 	}
 }
