@@ -129,7 +129,13 @@ func (r *releaseOptions) closeOrWarn(ctx context.Context, a *app, c *restclient.
 		}
 		return false, nil
 	}
-	err = c.Do(ctx, http.MethodDelete, restclient.RoutePath("sessions", from.Session, ""), nil, nil, &struct{}{})
+	path := restclient.RoutePath("sessions", from.Session, "")
+	err = c.Do(ctx, http.MethodDelete, path, nil, nil, &struct{}{})
+	if exit.Code(err) == exit.Uncertain {
+		if _, readErr := c.Get(ctx, path, restclient.Linearizable(), &struct{}{}); exit.Code(readErr) == exit.NotFound {
+			return true, nil
+		}
+	}
 	if err != nil && exit.Code(err) != exit.NotFound { // not found: the session has ended already
 		return false, fmt.Errorf("the hold is released, but its session may be open; run '%s': %w", command, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
 )
@@ -57,4 +58,33 @@ func TestReleaseWarnsIfTheMemberDoesNotListTheHolder(t *testing.T) {
 	token := strconv.FormatInt(int64(last.Token()), 10)
 	wantReleaseWarning(t, s.Endpoints()[0], "the client with token "+token+" may still be working", "encoders", "--semaphore", "--token", token)
 	<-last.Lost()
+}
+
+func TestReleaseChecksTheSessionIfTheAnswerToItsCloseIsLost(t *testing.T) {
+	s := sdktest.Start(t)
+	member, err := url.Parse(s.Endpoints()[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	forward := httputil.NewSingleHostReverseProxy(member)
+	for name, want := range map[string]int{"arrives": exit.OK, "lost": exit.Uncertain} {
+		if _, err := s.Client(t).Mutex(name).Lock(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		routes := http.NewServeMux()
+		routes.Handle("/", forward)
+		routes.HandleFunc("DELETE /v1/sessions/", func(w http.ResponseWriter, r *http.Request) {
+			if name == "arrives" {
+				forward.ServeHTTP(httptest.NewRecorder(), r)
+			}
+			w.WriteHeader(http.StatusGatewayTimeout)
+		})
+		proxy := httptest.NewServer(routes)
+		var output bytes.Buffer
+		args := []string{"release", name, "--force", "--close-session", "--timeout", "1m", "--endpoints", proxy.URL}
+		if err := run(t.Context(), args, nil, &output, &output); exit.Code(err) != want {
+			t.Errorf("request %s: %v, %q; want exit code %d", name, err, &output, want)
+		}
+		proxy.Close()
+	}
 }

@@ -49,7 +49,7 @@ func isRefusal(err error) bool {
 		return other.status < 500 // a proxy answers 502 or 504 if it loses the member's answer
 	}
 	_, rejected := errors.AsType[*memberhttp.Error](err)
-	return rejected
+	return rejected || errors.Is(err, errNotHTTP)
 }
 
 // uncertainError lists the errors of a change that one of the members may have made.

@@ -21,6 +21,12 @@ func TestChangeWithoutAnAnswerIsUncertain(t *testing.T) {
 	closed := fakemember.ClosedEndpoint(t)
 	dying := start(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 	proxy := start(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGatewayTimeout) })
+	otherProtocol := start(func(w http.ResponseWriter, _ *http.Request) {
+		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+			_, _ = conn.Write([]byte("imok\r\n"))
+			_ = conn.Close()
+		}
+	})
 	noQuorum := start(fakemember.Problem(503, `{"code":"unavailable"}`))
 	unsure := start(fakemember.Problem(503, `{"code":"uncertain"}`))
 	notHeld := start(fakemember.Problem(409, `{"code":"not_held"}`))
@@ -32,6 +38,7 @@ func TestChangeWithoutAnAnswerIsUncertain(t *testing.T) {
 	}{
 		{"never sent", http.MethodPost, []string{closed}, exit.Unavailable},
 		{"refused", http.MethodPost, []string{noQuorum, closed}, exit.Unavailable},
+		{"a wrong port", http.MethodPost, []string{otherProtocol}, exit.Unavailable},
 		{"the connection breaks", http.MethodDelete, []string{dying}, exit.Uncertain},
 		{"a proxy gives up", http.MethodPost, []string{proxy}, exit.Uncertain},
 		{"the next member is down", http.MethodPost, []string{dying, closed}, exit.Uncertain},

@@ -241,7 +241,10 @@ func noProxyHint(req *http.Request) string {
 	return "set no_proxy=" + req.URL.Hostname() + " to connect directly"
 }
 
-var errRefused = errors.New("connection refused")
+var (
+	errRefused = errors.New("connection refused")
+	errNotHTTP = errors.New("this is not Lockkeeper's HTTP port; " + portHint)
+)
 
 // plainError replaces errors of net/http by short messages.
 func plainError(err error) error {
@@ -258,7 +261,7 @@ func plainError(err error) error {
 		return errors.New("the connection was closed without an answer; " + portHint + "; if the port is right, the member is stopping or has reached --max-conns")
 	case strings.Contains(err.Error(), "malformed HTTP"), strings.Contains(err.Error(), "readLoopPeekFail"):
 		// net/http has no types for these errors. It returns the second if the server sends data before the request.
-		return errors.New("this is not Lockkeeper's HTTP port; " + portHint)
+		return errNotHTTP
 	}
 	if outer, ok := errors.AsType[*url.Error](err); ok {
 		return outer.Err
