@@ -61,7 +61,11 @@ func parseYAML(text []byte) (map[string]any, error) {
 	case len(documents) > 1:
 		return nil, fmt.Errorf("line %d: a second document begins; remove the line --- before it", documents[1].Line)
 	case err == nil && documents[0].Kind == yaml.MappingNode:
-		return new(expansion).mapping(documents[0])
+		e := &expansion{marks: exclamationMarks(text)}
+		if err := e.checkTag(documents[0]); err != nil {
+			return nil, err
+		}
+		return e.mapping(documents[0])
 	case bytes.Contains(text, []byte(":\u00a0")):
 		return nil, errors.New("has a no-break space after a colon, as text from a web page may; replace it with a plain space")
 	case bytes.HasPrefix(text, []byte("```")):
@@ -84,7 +88,7 @@ func decodeDocuments(text []byte) (contents []*yaml.Node, err error) {
 			return contents, nil
 		case err != nil:
 			return nil, err
-		case len(document.Content) > 0 && document.Content[0].Tag != "!!null":
+		case len(document.Content) > 0 && (document.Content[0].Tag != "!!null" || len(document.Content[0].Content) > 0):
 			contents = append(contents, document.Content[0])
 		}
 	}
@@ -97,8 +101,38 @@ var plainTags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!tim
 
 // An expansion converts the nodes of one file to values, and replaces aliases.
 type expansion struct {
-	alias *yaml.Node // the outermost alias that is being replaced, or nil
-	bytes int        // produced by aliases so far
+	marks map[position]bool // the exclamation marks of the file
+	alias *yaml.Node        // the outermost alias that is being replaced, or nil
+	bytes int               // produced by aliases so far
+}
+
+// checkTag rejects a node whose tag would be dropped.
+func (e *expansion) checkTag(n *yaml.Node) error {
+	tag := n.Tag
+	switch tagged := n.Style&yaml.TaggedStyle != 0; {
+	case !tagged && n.Kind == yaml.ScalarNode && e.marks[position{n.Line, n.Column}]:
+		tag = "!" // as in the command "! pgrep app"; the parser does not report this tag
+	case !tagged || slices.Contains(plainTags, tag):
+		return nil
+	}
+	return fmt.Errorf("line %d: the tag %q is not supported; write the value itself, in quotation marks if it begins with !", n.Line, tag)
+}
+
+// A position is a line and a column, as in a [yaml.Node].
+type position struct{ line, column int }
+
+func exclamationMarks(text []byte) map[position]bool {
+	marks, at := map[position]bool{}, position{line: 1}
+	for _, r := range string(text) {
+		at.column++
+		switch r {
+		case '!':
+			marks[at] = true
+		case '\n':
+			at = position{line: at.line + 1}
+		}
+	}
+	return marks
 }
 
 func (e *expansion) value(n *yaml.Node) (any, error) {
@@ -107,8 +141,8 @@ func (e *expansion) value(n *yaml.Node) (any, error) {
 			return nil, fmt.Errorf("line %d: aliases such as *%s stand for more than %d MiB; write the values without aliases", e.alias.Line, e.alias.Value, maxAliasBytes>>20)
 		}
 	}
-	if n.Style&yaml.TaggedStyle != 0 && !slices.Contains(plainTags, n.Tag) {
-		return nil, fmt.Errorf("line %d: the tag %q is not supported; write the value itself, in quotation marks if it begins with !", n.Line, n.Tag)
+	if err := e.checkTag(n); err != nil {
+		return nil, err
 	}
 	switch n.Kind {
 	case yaml.AliasNode:
