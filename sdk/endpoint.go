@@ -21,8 +21,14 @@ const defaultPort = "7070"
 // [*InputError] that says what to write instead.
 func ParseEndpoints(endpoints []string) ([]string, error) {
 	var urls []string
-	for _, text := range endpoints {
+	for i, text := range endpoints {
 		full, err := parseEndpoint(text)
+		if err != nil && !strings.Contains(text, "@") && slices.ContainsFunc(endpoints[i+1:], mayEndPassword) {
+			return nil, &InputError{
+				Field: "endpoint", Problem: fmt.Sprintf("number %d is not valid, and may have a part of a password", i+1),
+				Fix: "in a password, write %2C for a comma",
+			}
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -34,6 +40,11 @@ func ParseEndpoints(endpoints []string) ([]string, error) {
 		return nil, &InputError{Field: "endpoints", Problem: "is empty", Fix: "write at least one member, such as http://127.0.0.1:" + defaultPort}
 	}
 	return urls, nil
+}
+
+// mayEndPassword reports whether text may be the rest of an endpoint that was split at a comma in its password.
+func mayEndPassword(text string) bool {
+	return strings.Contains(text, "@") && !strings.Contains(text, "://")
 }
 
 // maxSocketPath returns the longest path of a unix socket on this system, in bytes.
@@ -76,8 +87,8 @@ func parseEndpoint(text string) (string, error) {
 	switch {
 	case scheme != "http" && scheme != "https":
 		return invalid("has an unknown scheme", "write http://host:port or https://host:port")
-	case strings.Contains(host, "@") && (err != nil || u.User == nil):
-		return invalid("is not a valid URL", "write http://user:password@host:port, with %2F for / in the password, and so on")
+	case strings.Contains(host, "@") && (err != nil || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")):
+		return invalid("is not a valid URL", "in a password, write %2F for /, %23 for #, and so on")
 	case err != nil || u.Host == "" || u.Hostname() == "":
 		return invalid("is not the URL of a member", "write http://host:port")
 	case u.Path != "" || u.RawQuery != "" || u.Fragment != "":

@@ -16,7 +16,7 @@ var credentials = []*regexp.Regexp{
 	regexp.MustCompile(`()-----BEGIN [A-Z ]*PRIVATE KEY-----(?:[\w\s+/=:,-]|\\[nr])*`), // a key in PEM
 	regexp.MustCompile(`()\bLS0tLS1CRUdJTi[\w+/=]+`),                                   // PEM in Base64, as in a Secret of Kubernetes
 	regexp.MustCompile(`(\w:)[A-Za-z0-9+/]{27}=`),                                      // the digest of a ZooKeeper user
-	regexp.MustCompile(`(://[^\s/:"]*:)[^\s/"]+(@)`),                                   // the password in a URL
+	regexp.MustCompile(`(://[^\s/:"]*:)(?:[^\s/"]|\\")+(@)`),                           // the password in a URL
 }
 
 // Text returns text with "[hidden]" in place of each credential.

@@ -18,6 +18,7 @@ func TestText(t *testing.T) {
 		"key " + key:                                    "key [hidden]",
 		"LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0t is long":  "[hidden] is long",
 		"open super:" + random[:27] + "=: no":           "open super:[hidden]: no",
+		`"https://ann:a\"b@example.com"`:                `"https://ann:[hidden]@example.com"`,
 		"https://ann:pass@word@example.com/x":           "https://ann:[hidden]@example.com/x",
 	} {
 		if got := Text(text); got != want {
