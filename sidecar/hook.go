@@ -30,8 +30,8 @@ const (
 // election; see OnGain and OnLoss of [Claim]. The zero Hook does nothing.
 //
 // On Linux, 'lockkeeper sidecar' runs each command under a guard process, which ends the command's descendants even if
-// the sidecar hangs or is killed. Another program that calls [Run] has no guard. It ends the command's process group and,
-// on Linux, the descendants whose parents still run. If that program is killed, the command keeps running.
+// the sidecar hangs or is killed. Another program that calls [Run] needs [WithGuard] for that. Without a guard, it ends
+// the command's process group and, on Linux, the descendants that it finds. If it is killed, the command keeps running.
 type Hook struct {
 	Command []string      // program and arguments; no shell is used
 	URL     string        // receives the event by POST and must answer 2xx
@@ -114,7 +114,8 @@ func (h *Hook) exec(ctx context.Context, e Event, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, h.Command[0], h.Command[1:]...)
-	cmd.Env = hookEnvironment(e)
+	mark := supervise.NewMark()
+	cmd.Env = append(hookEnvironment(e), mark.Variable)
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr // the sidecar's standard output is reserved for its listen addresses
 	startInOwnGroup(cmd)
 	killDescendants := func() {}
@@ -128,6 +129,7 @@ func (h *Hook) exec(ctx context.Context, e Event, timeout time.Duration) error {
 		return err
 	}
 	killDescendants()
+	mark.Kill()
 	if cmd.Process != nil { // nil: ctx ended before the command was started
 		_ = signalGroup(cmd.Process, syscall.SIGKILL) // the rest of the group
 	}

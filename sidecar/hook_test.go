@@ -19,20 +19,18 @@ import (
 func TestHookWithoutAGuardEndsWithItsJobInAnotherGroup(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "pid")
-	h := script(fmt.Sprintf(`timeout 600 sh -c 'echo $$ > %s; exec sleep 600' >&- 2>&-; true`, file))
+	h := script(fmt.Sprintf(`(setsid sh -c 'echo $$ > %[1]s.orphan; exec sleep 600' >&- 2>&- &)
+		timeout 600 env -i sh -c 'echo $$ > %[1]s; exec sleep 600' >&- 2>&-; true`, file))
 	ctx, cancel := context.WithCancelCause(t.Context())
 	result := make(chan error, 1)
 	go func() { result <- h.exec(ctx, Event{}, time.Hour) }()
-	eventually(t, "the job runs", func() bool { return lines(file) == 1 })
+	eventually(t, "the jobs run", func() bool { return lines(file) == 1 && lines(file+".orphan") == 1 })
 	cancel(errAppGone)
 	if err := <-result; !errors.Is(err, errAppGone) {
 		t.Errorf("exec = %v; want %v", err, errAppGone)
 	}
-	stat := filepath.Join("/proc", strings.TrimSpace(string(must(os.ReadFile(file)))), "stat")
-	eventually(t, "the job has ended", func() bool {
-		text, err := os.ReadFile(stat)
-		return err != nil || strings.Contains(string(text), ") Z ")
-	})
+	waitUntilEnded(t, file)
+	waitUntilEnded(t, file+".orphan")
 }
 
 func TestLockIsHeldUntilTheGainHookOfAGoneApplicationHasEnded(t *testing.T) {

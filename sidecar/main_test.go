@@ -9,6 +9,7 @@ import (
 	"log"
 	"log/slog"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +41,10 @@ func (r withService) Run() int {
 }
 
 func TestMain(m *testing.M) {
+	WithGuard(context.Background())
+	if os.Getenv("TEST_MEMBER") != "" { // a test has started this process, and shares its member
+		os.Exit(m.Run())
+	}
 	goleak.VerifyTestMain(withService{m}, quorumtest.IgnoreEtcd()...)
 }
 

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"slices"
 	"syscall"
 	"time"
 
@@ -22,8 +23,8 @@ var errHookOverdue = errors.New("ended, because the lock was not renewed in time
 // the hook exits with 0. After the timeout, at the deadline or when ctx ends, the guard ends the hook and all its
 // descendants, and Run returns when they are gone. Several hooks may run at a time.
 //
-// If the guard is killed, Run kills only the hook's group. This process does not become a subreaper, because it could
-// not tell the orphans of one hook from the daemons of another.
+// If the guard is killed, Run kills the hook's group and the processes with its [Mark]. This process does not become a
+// subreaper, because it could not tell the orphans of one hook from the daemons of another.
 func (h *Hook) Run(ctx context.Context, subcommand string) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -32,7 +33,8 @@ func (h *Hook) Run(ctx context.Context, subcommand string) error {
 	if cmd.Err != nil {
 		return cmd.Err
 	}
-	cmd.Env = h.Env
+	mark := NewMark()
+	cmd.Env = append(slices.Clone(h.Env), mark.Variable)
 	null, err := os.Open(os.DevNull)
 	if err != nil {
 		return err
@@ -44,6 +46,9 @@ func (h *Hook) Run(ctx context.Context, subcommand string) error {
 	}
 	run := &hookRun{Hook: h, guard: g, timeoutAt: clock.Boot() + h.Timeout}
 	err = run.watch(ctx, &Command{Path: cmd.Path, Args: cmd.Args, Env: cmd.Environ(), Grace: h.Grace, Margin: h.Margin, KeepProcesses: true})
+	if g.running.Load() {
+		mark.Kill()
+	}
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), killTimeout)
 	defer cancel()
 	return errors.Join(err, g.Close(closing))

@@ -141,8 +141,24 @@ func TestDeathOfAGuardEndsOnlyItsHook(t *testing.T) {
 	}
 }
 
+func TestDeathOfAGuardEndsTheJobsOfItsHook(t *testing.T) {
+	dir, earlier := t.TempDir(), t.TempDir()
+	if err := shellHook(hookJobs, earlier).Run(t.Context(), "guard"); err != nil {
+		t.Fatal(err)
+	}
+	// The last job has no mark, but its parent has.
+	const script = `timeout 600 env -i sh -c 'echo $$ > unmarked; kill -KILL $0; exec sleep 600' $PPID >&- 2>&-; true`
+	if err := shellHook(hookJobs+script, dir).Run(t.Context(), "guard"); err == nil {
+		t.Error("the hook without a guard has succeeded")
+	}
+	for _, pid := range append(waitForFile(t, dir+"/jobs"), waitForFile(t, dir+"/unmarked")...) {
+		waitForExit(t, pid, testTimeout)
+	}
+	checkJobs(t, earlier, true)
+}
+
 func TestHookGetsTheLastOfEqualVariables(t *testing.T) {
-	h := &Hook{Command: []string{"grep", "-qzv", "^A=new$", "/proc/self/environ"}, Env: []string{"A=old", "A=new"}, Timeout: time.Hour}
+	h := &Hook{Command: []string{"grep", "-qzv", "-e^A=new$", "-e^_LOCKKEEPER_HOOK_", "/proc/self/environ"}, Env: []string{"A=old", "A=new"}, Timeout: time.Hour}
 	if err := h.Run(t.Context(), "guard"); fmt.Sprint(err) != "exit status 1" {
 		t.Errorf("search for a variable other than A=new: %v; want no match", err)
 	}

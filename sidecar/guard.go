@@ -1,0 +1,34 @@
+package sidecar
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
+)
+
+// guardArgument is the first argument of a program that [Run] has started as the guard of a hook.
+const guardArgument = "lockkeeper-guard"
+
+// WithGuard returns a context with which [Run], on Linux, runs each command of a [Hook] under a guard process. The guard ends the
+// command and its descendants even if this program hangs or is killed.
+//
+// The guard is this program, started again with special arguments. In that process, WithGuard does the guard's work and
+// exits. So call it at the start of main, before the program reads its arguments or does anything else.
+func WithGuard(ctx context.Context) context.Context {
+	if len(os.Args) != 3 || os.Args[1] != guardArgument {
+		return supervise.WithGuard(ctx, guardArgument)
+	}
+	fd, err := strconv.Atoi(os.Args[2])
+	if err == nil {
+		err = supervise.Serve(fd)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, guardArgument+":", err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+	return ctx
+}
