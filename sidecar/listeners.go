@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/idleconn"
 )
 
 // Addresses are the addresses of a running sidecar, with the actual ports. An address is empty if its
@@ -83,11 +85,11 @@ func (s *sidecar) listenForApp() (l net.Listener, socket string, err error) {
 }
 
 func (s *sidecar) startServer(ctx context.Context, l net.Listener, h http.Handler, fail context.CancelCauseFunc) *listenerServer {
-	limited := limitListener(l, s.cfg.Limits.MaxConns)
+	limited := idleconn.Limit(l, s.cfg.Limits.MaxConns)
 	srv := &listenerServer{server: &http.Server{
 		Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		BaseContext: func(net.Listener) context.Context { return ctx },
-		ConnState:   limited.connState,
+		ConnState:   limited.ConnState,
 		ErrorLog:    slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}}
 	srv.wg.Go(func() {

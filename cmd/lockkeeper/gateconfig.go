@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -27,6 +28,7 @@ func (c *gateConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.Reason, "reason", "", "gate mode: "+reasonUsage)
 	fs.BoolVar(&c.Again, "again", false, "gate mode: "+againUsage)
 	fs.BoolVar(&c.election.Keep, "keep", false, "gate mode: "+keepLeadUsage)
+	fs.BoolVar(&c.SignalMainOnly, "signal-main-only", false, "gate mode: "+mainOnlyUsage)
 	fs.StringVar(&c.onLost, "on-lost", "", "gate mode: "+onLostUsage)
 	fs.StringVar(&c.Events, "events", "", "gate mode: "+eventsUsage)
 	fs.DurationVar(&c.members.timeout, "timeout", 5*time.Second, "gate mode: "+connectUsage)
@@ -35,8 +37,8 @@ func (c *gateConfig) bind(fs *pflag.FlagSet) {
 // gateFlags have an effect only with a command after --. sharedFlags work with and without one. The other
 // flags of sidecar do not work in gate mode.
 var (
-	gateFlags   = []string{"wait", "grace", "reason", "again", "keep", "on-lost", "events", "timeout"}
-	sharedFlags = append([]string{"ttl", "ttl-max", "owner", "elect", "value", "priority", "lock"}, memberFlags...)
+	gateFlags   = []string{"wait", "grace", "reason", "again", "keep", "signal-main-only", "on-lost", "events", "timeout"}
+	sharedFlags = append([]string{"ttl", "ttl-max", "owner", "elect", "value", "priority", "lock", "status-listen"}, memberFlags...)
 )
 
 // rejectGateFlags returns an error if a flag is set that needs a command after --.
@@ -68,6 +70,12 @@ func (c *gateConfig) load(cmd *cobra.Command, sidecar *sidecarConfig, args, envi
 	}
 	c.Command, c.IsApplication, c.EndDescendants, c.Owner = args, true, true, sidecar.Owner
 	c.TTL, c.TTLMax = sidecar.TTL, sidecar.TTLMax
+	if address := sidecar.StatusListen; address != "off" {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return fmt.Errorf("--status-listen: %q is not an address; write host:port or off", address)
+		}
+		c.StatusListen = address
+	}
 	if len(sidecar.locks) == 1 {
 		c.Name = lockName(sidecar.locks[0])
 	} else {

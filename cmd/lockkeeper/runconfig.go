@@ -29,6 +29,7 @@ const (
 	priorityUsage = "`number` from 0 (default) to 1000000; leaders of lower priority are asked to hand over"
 	againUsage    = "after a loss or a hand-over, wait again and restart COMMAND"
 	keepLeadUsage = "do not hand over to candidates of higher priority"
+	mainOnlyUsage = "forward signals only to COMMAND itself, so that it can stop its children; a loss still ends them all"
 	connectUsage  = "time limit to reach a member at the start (variable LOCKKEEPER_TIMEOUT)"
 )
 
@@ -110,6 +111,9 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 	}
 	if c.Barrier == nil && c.Elect == nil {
 		fs.DurationVar(&c.MaxHold, "max-hold", 0, "end the command and its descendants after this time, and exit with 117 (default: no limit)")
+	}
+	if c.Barrier == nil {
+		fs.BoolVar(&c.SignalMainOnly, "signal-main-only", false, mainOnlyUsage)
 	}
 	fs.StringVar(&c.onLost, "on-lost", "", onLostUsage)
 	fs.StringVar(&c.Events, "events", "", eventsUsage)

@@ -33,7 +33,7 @@ func newSidecar(a *app) *cobra.Command {
 			"With a command after --, sidecar runs in gate mode, as the entry point of a container. It runs the\n" +
 			"command while it holds the lock of --lock, or leads the election of --elect, and ends the command after\n" +
 			"a loss. With --again, it then waits to run the command again. Exit codes are those of 'lockkeeper lock'.\n" +
-			"Gate mode needs no --app-… flag and opens no listeners. As pid 1, sidecar also reaps orphans.",
+			"Gate mode needs no --app-… flag and listens only on --status-listen. As pid 1, it reaps orphans.",
 		Example: "  lockkeeper sidecar --app-pid-file /run/app.pid --elect orders/leader --value \"$HOSTNAME\"\n" +
 			"  lockkeeper sidecar --app-connection --listen unix:/run/lockkeeper.sock\n" +
 			"  lockkeeper sidecar --config sidecar.yaml\n" +

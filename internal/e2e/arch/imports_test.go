@@ -26,7 +26,7 @@ var allowedImports = map[string][]string{
 	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
 	cli + "runner": {
 		"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime",
-		"internal/logqueue",
+		"internal/logqueue", "internal/idleconn",
 	},
 	cli + "settings": {"server", "internal/suggest", "internal/smallfile"},
 	cli + "terminal": {},

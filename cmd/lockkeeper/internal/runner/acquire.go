@@ -90,6 +90,7 @@ func (r *runner) dial(ctx context.Context, options []sdk.Option) (err error) {
 	client, err := sdk.Dial(ctx, r.cfg.Endpoints, options...)
 	if err == nil {
 		r.client = client
+		r.status.client.Store(client)
 	}
 	return err
 }

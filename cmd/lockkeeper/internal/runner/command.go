@@ -46,6 +46,7 @@ type watcher struct {
 	suspending  bool // SIGTSTP was forwarded to the command, and this process is not suspended yet
 	terminated  bool // SIGTERM was forwarded to the command
 	overtime    bool // the guard was told to end the command because of --max-hold
+	launched    bool // the guard has started the command
 	exited      bool // the command itself has ended
 	interrupted bool // the guard began to end the command while it ran, and so ends all its descendants
 }
@@ -89,7 +90,7 @@ func (w *watcher) startCommand() error {
 	w.onTerminal = supervise.HasTerminal()
 	w.started = time.Now()
 	err = w.guard.Run(supervise.Command{
-		Path: w.cfg.program, Args: w.cfg.Command, Env: w.commandEnvironment(),
+		Path: w.cfg.program, Args: w.cfg.Command, Env: w.commandEnvironment(), SignalMainOnly: w.cfg.SignalMainOnly,
 		Deadline: deadline, Grace: grace, Margin: margin,
 		ShareGroup: w.onTerminal, Linger: true, EndDescendants: w.cfg.EndDescendants,
 	})
@@ -123,7 +124,9 @@ func (w *watcher) watch() error {
 	ttl := w.hold.Session().TTL()
 	extend := time.Tick(min(maxExtendInterval, ttl/40))
 	maxHold := w.maxHoldTimer()
+	defer w.status.running.Store(nil)
 	for {
+		w.publishStatus()
 		select {
 		case r, ok := <-w.guard.Reports():
 			if !ok {
@@ -156,6 +159,8 @@ func (w *watcher) watch() error {
 
 func (w *watcher) handleReport(r supervise.Report) error {
 	switch r.Kind {
+	case supervise.Started:
+		w.launched = true
 	case supervise.Failed:
 		return programError(w.cfg.Command[0], r.Errno)
 	case supervise.Stopped:

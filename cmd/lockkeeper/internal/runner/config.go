@@ -51,6 +51,9 @@ type Config struct {
 	Again          bool // after a loss, wait for the lock and run the command again
 	IsApplication  bool // the command is a service, which holds the lock for as long as it runs
 	EndDescendants bool // end the descendants outside the command's process group after a normal end, too
+	SignalMainOnly bool // forward signals only to the command itself, not to its process group
+
+	StatusListen string // host:port for probes; empty: none
 
 	Once    *Once     // nil: not a scheduled job
 	Elect   *Election // nil: not an election

@@ -58,6 +58,7 @@ type runner struct {
 	// keepSession leaves the session open at exit, because processes of the command may still run.
 	keepSession bool
 	wg          sync.WaitGroup // the command of --on-lost
+	status      status
 }
 
 // A signalError reports that a signal ended a wait.
@@ -89,6 +90,11 @@ func Run(ctx context.Context, cfg *Config) (err error) {
 		return exit.With(exit.RunFailure, err)
 	}
 	defer r.events.close()
+	stopStatus, err := r.status.listen(ctx, cfg)
+	if err != nil {
+		return exit.With(exit.RunFailure, err)
+	}
+	defer stopStatus()
 	defer r.wg.Wait()
 	ctx = context.WithoutCancel(ctx)
 	defer func() {
