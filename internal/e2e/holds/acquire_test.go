@@ -19,6 +19,7 @@ var acquireActions = []action{
 	{"Mutex.Lock", locks, 6, lockMutex(blocks, (*sdk.Mutex).Lock)},
 	{"Mutex.TryLock", locks, 3, lockMutex(tries, (*sdk.Mutex).TryLock)},
 	{"Mutex.TryLockOnce", locks, 1, lockMutex(tries, tryLockOnce)},
+	{"Mutex.StartRun", locks, 1, lockMutex(tries, startJobRun)},
 	{"RWMutex.Lock", locks, 3, lockRW(blocks, "", (*sdk.RWMutex).Lock)},
 	{"RWMutex.TryLock", locks, 1, lockRW(tries, "", (*sdk.RWMutex).TryLock)},
 	{"RWMutex.RLock", locks, 2, lockRW(blocks, readMode, (*sdk.RWMutex).RLock)},
@@ -63,6 +64,7 @@ var lockOptions = []struct {
 	{"WithDeadlock", locks | elections, with(sdk.WithDeadlock, among(sdk.DeadlockRefuse))},
 	{"WithPriority", elections, with(sdk.WithPriority, among(1, 2))},
 	{"WithReentrant", locks, always(sdk.WithReentrant())},
+	{"WithRetryFailed", locks, always(sdk.WithRetryFailed())},
 	{"WithCompatAll", locks | elections, always(sdk.WithCompatAll())},
 	{"WithCompatLatch", elections, always(sdk.WithCompatLatch())},
 	{"WithoutHandOver", elections, always(sdk.WithoutHandOver())},
@@ -158,6 +160,14 @@ func lockMutex(blocking bool, lock func(*sdk.Mutex, context.Context) (*sdk.Hold,
 
 func tryLockOnce(m *sdk.Mutex, ctx context.Context) (*sdk.Hold, error) {
 	return m.TryLockOnce(ctx, 50*time.Millisecond)
+}
+
+func startJobRun(m *sdk.Mutex, ctx context.Context) (*sdk.Hold, error) {
+	run, err := m.StartRun(ctx, 50*time.Millisecond)
+	if err != nil {
+		return nil, err
+	}
+	return run.Hold(), nil
 }
 
 func lockRW(blocking bool, mode string, lock func(*sdk.RWMutex, context.Context) (*sdk.Hold, error)) func(*sequence) {
