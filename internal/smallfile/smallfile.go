@@ -21,7 +21,7 @@ func Read(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	text, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
 	if len(text) > MaxBytes {
 		return nil, &fs.PathError{Op: "read", Path: name, Err: ErrTooLarge}

@@ -36,7 +36,11 @@ func (c *Client) read(ctx context.Context, endpoint, path string) ([]byte, error
 		if !ok || problem.Status != http.StatusTooManyRequests || time.Until(deadline) < 2*busyPause {
 			return response, err
 		}
-		time.Sleep(busyPause)
+		select {
+		case <-time.After(busyPause):
+		case <-ctx.Done():
+			return nil, err
+		}
 	}
 }
 

@@ -19,7 +19,11 @@ func TestChangeWithoutAnAnswerIsUncertain(t *testing.T) {
 		return endpoint
 	}
 	closed := fakemember.ClosedEndpoint(t)
-	dying := start(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	dying := start(func(w http.ResponseWriter, _ *http.Request) {
+		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+			_ = conn.Close()
+		}
+	})
 	proxy := start(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGatewayTimeout) })
 	otherProtocol := start(func(w http.ResponseWriter, _ *http.Request) {
 		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
