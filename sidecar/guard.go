@@ -15,11 +15,12 @@ const guardArgument = "lockkeeper-guard"
 // WithGuard returns a context with which [Run], on Linux, runs each command of a [Hook] under a guard process. The guard ends the
 // command and its descendants even if this program hangs or is killed.
 //
-// The guard is this program, started again with special arguments. In that process, WithGuard does the guard's work and
-// exits. So call it at the start of main, before the program reads its arguments or does anything else.
-func WithGuard(ctx context.Context) context.Context {
+// The guard is this program, started again with special arguments. In that process, WithGuard does the guard's work, and
+// then returns true for wasGuard: the program must exit.
+// So call it at the start of main, before the program reads its arguments or does anything else.
+func WithGuard(ctx context.Context) (guarded context.Context, wasGuard bool) {
 	if len(os.Args) != 3 || os.Args[1] != guardArgument {
-		return supervise.WithGuard(ctx, guardArgument)
+		return supervise.WithGuard(ctx, guardArgument), false
 	}
 	fd, err := strconv.Atoi(os.Args[2])
 	if err == nil {
@@ -27,8 +28,6 @@ func WithGuard(ctx context.Context) context.Context {
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, guardArgument+":", err)
-		os.Exit(1)
 	}
-	os.Exit(0)
-	return ctx
+	return ctx, true
 }

@@ -22,7 +22,8 @@ func TestHookEndsWhenAnEmbeddingProgramWithAGuardIsKilled(t *testing.T) {
 		cfg.Claims = []Claim{{Kind: Lock, Name: testName(t, fmt.Sprint(os.Getpid())), OnGain: gain}}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*testTimeout)
 		defer cancel()
-		t.Fatal(Run(WithGuard(ctx), cfg, nil))
+		ctx, _ = WithGuard(ctx)
+		t.Fatal(Run(ctx, cfg, nil))
 	}
 	file := filepath.Join(t.TempDir(), "pid")
 	program := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")

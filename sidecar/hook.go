@@ -94,7 +94,8 @@ func hookEnvironment(e Event) []string {
 		variable = "LOCKKEEPER_ELECTION_NAME=" // not LOCKKEEPER_ELECTION, which sets --election of 'lockkeeper serve'
 	}
 	return append(os.Environ(),
-		variable+e.Name, "LOCKKEEPER_TOKEN="+strconv.FormatInt(e.Token, 10), "LOCKKEEPER_EVENT="+e.Event, "LOCKKEEPER_WHY="+variableText(redact.Text(e.Why)))
+		variable+e.Name, "LOCKKEEPER_TOKEN="+strconv.FormatInt(e.Token, 10), "LOCKKEEPER_EVENT="+e.Event,
+		"LOCKKEEPER_WHY="+variableText(redact.Text(e.Why)))
 }
 
 // variableText shortens text, and replaces its control characters and invalid bytes. A reason can quote other programs,

@@ -41,9 +41,12 @@ func (r withService) Run() int {
 }
 
 func TestMain(m *testing.M) {
-	WithGuard(context.Background())
+	if _, wasGuard := WithGuard(context.Background()); wasGuard {
+		return
+	}
 	if os.Getenv("TEST_MEMBER") != "" { // a test has started this process, and shares its member
-		os.Exit(m.Run())
+		m.Run()
+		return
 	}
 	goleak.VerifyTestMain(withService{m}, quorumtest.IgnoreEtcd()...)
 }

@@ -158,7 +158,8 @@ func TestDeathOfAGuardEndsTheJobsOfItsHook(t *testing.T) {
 }
 
 func TestHookGetsTheLastOfEqualVariables(t *testing.T) {
-	h := &Hook{Command: []string{"grep", "-qzv", "-e^A=new$", "-e^_LOCKKEEPER_HOOK_", "/proc/self/environ"}, Env: []string{"A=old", "A=new"}, Timeout: time.Hour}
+	grep := []string{"grep", "-qzv", "-e^A=new$", "-e^_LOCKKEEPER_HOOK_", "/proc/self/environ"}
+	h := &Hook{Command: grep, Env: []string{"A=old", "A=new"}, Timeout: time.Hour}
 	if err := h.Run(t.Context(), "guard"); fmt.Sprint(err) != "exit status 1" {
 		t.Errorf("search for a variable other than A=new: %v; want no match", err)
 	}
