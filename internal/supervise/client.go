@@ -125,8 +125,9 @@ func (g *Guard) read() {
 // is [Gone] or [Failed], unless the guard itself was killed.
 func (g *Guard) Reports() <-chan Report { return g.reports }
 
-// Run runs the command. Call it only once. It does not wait for [Started]. Until Close, this process is a
-// subreaper, so that the command's processes become its children if the guard dies.
+// Run runs the command. Call it only once. It does not wait for [Started]. After an error, the guard has not
+// received the whole call, and never starts the command. Until Close, this process is a subreaper,
+// so that the command's processes become its children if the guard dies.
 func (g *Guard) Run(c Command) error {
 	setSubreaper(true)
 	g.subreaper, g.unrelated = true, findChildren()(os.Getpid())

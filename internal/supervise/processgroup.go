@@ -5,7 +5,6 @@ package supervise
 import (
 	"errors"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -138,7 +137,7 @@ func (g *processGroup) waitAll() {
 			g.includeStrays()
 			g.events <- Report{Kind: Exited, Code: 128 + int(status.Signal()), Signal: status.Signal()}
 		default: // err is nil, because this process always has a child here
-			if slices.ContainsFunc(stopRequests, g.shared.received) { // the command was faster than the caller's call
+			if g.shared.wasAskedToEnd() { // the command was faster than the caller's call
 				g.includeStrays()
 			}
 			g.events <- Report{Kind: Exited, Code: status.ExitStatus()}

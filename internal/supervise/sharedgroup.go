@@ -4,6 +4,7 @@ package supervise
 
 import (
 	"os"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -16,8 +17,9 @@ import (
 //
 // A nil sharedGroup is empty.
 type sharedGroup struct {
-	pgid    int // 0 if the group's leader is outside this pid namespace
-	witness *witness
+	pgid    int      // 0 if the group's leader is outside this pid namespace
+	inside  *witness // a member of the group
+	outside *witness // leads a group of its own, and so sees only signals that are sent by name or to all processes
 }
 
 // newSharedGroup returns the group of the caller, this process's parent. See startWitness for the calling thread.
@@ -26,8 +28,11 @@ func newSharedGroup() (*sharedGroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &sharedGroup{pgid: pgid}
-	s.witness = startWitness(pgid)
+	s := &sharedGroup{pgid: pgid, outside: startWitness(), inside: startWitness()}
+	s.outside.setGroup(0)
+	if pgid != 0 { // otherwise the witness has inherited the group
+		s.inside.setGroup(pgid)
+	}
 	return s, nil
 }
 
@@ -37,18 +42,17 @@ func (s *sharedGroup) start(c *Command) (*os.Process, error) {
 	if s.pgid == 0 {
 		return startInherited(c)
 	}
-	defer leaveSession()
+	defer s.leaveSession()
 	return startProcess(c.Path, c.Args, c.Env, syscall.SysProcAttr{Setpgid: true, Pgid: s.pgid})
 }
 
 // leaveSession moves this process, the leader of a group, to a new session. If the command's parent stayed in the
 // terminal's session, the kernel would take it for a shell that can continue the group. Ctrl-Z would then suspend a
 // group that has no shell, as under 'ssh -t', for good.
-func leaveSession() {
-	// The leader of a group cannot start a session, so this process first joins the group of a temporary child.
-	if child := startWitness(0); child != nil {
-		defer child.close()
-		_ = unix.Setpgid(0, child.pid)
+func (s *sharedGroup) leaveSession() {
+	// The leader of a group cannot start a session, so this process first joins another group.
+	if s.outside != nil {
+		_ = unix.Setpgid(0, s.outside.pid)
 		_, _ = unix.Setsid()
 	}
 }
@@ -88,7 +92,7 @@ func become(c *Command, parent int) error {
 
 // has reports whether p, a descendant of this process, is one of the command's processes in the group.
 func (s *sharedGroup) has(p process) bool {
-	return s != nil && p.group == s.pgid && !s.witness.is(p.pid)
+	return s != nil && p.group == s.pgid && !s.inside.is(p.pid)
 }
 
 // members returns the command's processes in the group, parents first.
@@ -116,7 +120,17 @@ func (s *sharedGroup) signal(sig syscall.Signal) {
 // received reports whether the whole group was sent sig since the last call for that signal. It assumes so for
 // SIGTSTP: a SIGCONT erases that signal in the witness, and a late copy would suspend a job that the shell has continued.
 func (s *sharedGroup) received(sig syscall.Signal) bool {
-	return s != nil && (sig == syscall.SIGTSTP || s.witness.saw(sig))
+	if s == nil {
+		return false
+	}
+	inside, outside := s.inside.saw(sig), s.outside.saw(sig)
+	return sig == syscall.SIGTSTP || inside && !outside
+}
+
+// wasAskedToEnd reports whether the group was ever sent one of the stopRequests. A signal that the command has inherited
+// as ignored does not count.
+func (s *sharedGroup) wasAskedToEnd() bool {
+	return s != nil && slices.ContainsFunc(stopRequests, func(sig syscall.Signal) bool { return !isIgnored(sig) && s.inside.everSaw(sig) })
 }
 
 // isEmpty reports whether the command has no process in the group.
@@ -130,6 +144,7 @@ func (s *sharedGroup) isEmpty() bool {
 
 func (s *sharedGroup) close() {
 	if s != nil {
-		s.witness.close()
+		s.inside.close()
+		s.outside.close()
 	}
 }

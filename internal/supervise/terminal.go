@@ -2,15 +2,24 @@
 
 package supervise
 
-import "golang.org/x/sys/unix"
+import (
+	"os"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+)
 
 // openTerminal opens the controlling terminal, which need not be one of the standard streams.
 func openTerminal() (fd int, err error) {
 	return unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 }
 
-// HasTerminal reports whether this process has a controlling terminal.
-func HasTerminal() bool {
+// CanShareTerminal reports whether this process has a controlling terminal, and may use [Command.ShareGroup]. The guard
+// finds the processes of a shared group in /proc, so /proc must show this pid namespace.
+func CanShareTerminal() bool {
+	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
+		return false
+	}
 	fd, err := openTerminal()
 	if err != nil {
 		return false

@@ -19,7 +19,7 @@ const witnessTimeout = time.Second
 // A witness is a process that shows whether a signal was sent to a whole process group, like Ctrl-C, or only to the
 // caller. A command that shares the caller's group must not get the first kind a second time.
 //
-// The witness is a member of the group and blocks all signals, so they stay pending until the guard asks for them.
+// A witness blocks all signals, so they stay pending until the guard asks for them.
 // A Go program cannot block SIGINT or SIGTERM, so the witness is a fork of the guard that only makes system calls.
 //
 // A nil witness has seen no signal.
@@ -28,11 +28,12 @@ type witness struct {
 
 	mu     sync.Mutex // one question at a time
 	socket *os.File
+	seen   uint64 // the set of signals for which saw has returned true
 }
 
-// startWitness starts a witness in a process group (0: a new one), or returns nil if the kernel refuses. The kernel kills
+// startWitness starts a witness in this process's group, or returns nil if the kernel refuses. The kernel kills
 // the witness when the calling thread ends, so the caller must have called runtime.LockOSThread.
-func startWitness(group int) *witness {
+func startWitness() *witness {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil
@@ -45,9 +46,15 @@ func startWitness(group int) *witness {
 		_ = unix.Close(pair[0])
 		return nil
 	}
-	_ = unix.Setpgid(pid, group)
 	_ = unix.SetNonblock(pair[0], true) // for deadlines
 	return &witness{pid: pid, socket: os.NewFile(uintptr(pair[0]), "witness")}
+}
+
+// setGroup moves the witness to a process group (0: a new one).
+func (w *witness) setGroup(group int) {
+	if w != nil {
+		_ = unix.Setpgid(w.pid, group)
+	}
 }
 
 // forkWitness returns the pid of the new process, or 0 after an error. That process reads a set of signals from
@@ -55,8 +62,7 @@ func startWitness(group int) *witness {
 // memory or grow its stack.
 //
 // The process sends no SIGCHLD when it ends. So wait4 ignores it without WCLONE, and the guard can still tell when the
-// command's last process is gone. It overwrites its copy of name, the program's name: a signal to all processes with that
-// name would look like one to the group, and never reach the command.
+// command's last process is gone. It overwrites its copy of name, the program's name, so that ps does not show it as a guard.
 //
 //go:nosplit
 //go:norace
@@ -92,7 +98,7 @@ func forkWitness(socket, peer uintptr, name []byte) int {
 	}
 }
 
-// saw reports whether the group was sent sig since the last call for that signal.
+// saw reports whether the witness was sent sig since the last call for that signal.
 func (w *witness) saw(sig syscall.Signal) bool {
 	if w == nil {
 		return false
@@ -108,7 +114,19 @@ func (w *witness) saw(sig syscall.Signal) bool {
 		_ = w.socket.Close() // a late answer would be taken for the next one
 		return false
 	}
+	w.seen |= uint64(answer[0]) << (sig - 1)
 	return answer[0] == 1
+}
+
+// everSaw is like saw, but includes the signals that earlier calls have reported.
+func (w *witness) everSaw(sig syscall.Signal) bool {
+	if w == nil {
+		return false
+	}
+	w.saw(sig)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.seen&(1<<(sig-1)) != 0
 }
 
 // is reports whether the witness has the pid.

@@ -3,6 +3,8 @@
 package faults
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -113,11 +115,55 @@ while :; do sleep 0.05; done`)
 	s.expect("INT")
 	checkNoCopy()
 
-	for pid := range processesWith(statGroup, s.foreground()) { // by name
-		if strings.HasPrefix(commandLine(pid), clustertest.Binary(t)) {
+	for pid := range processesWith(statParent, s.number("guard")) { // to all processes of the program, as pidof finds them
+		if strings.HasPrefix(commandLine(pid), "witness") {
 			s.kill(pid, syscall.SIGINT)
 		}
 	}
+	s.kill(s.number("guard"), syscall.SIGINT)
+	s.kill(caller, syscall.SIGINT)
 	s.expect("INT")
 	checkNoCopy()
+}
+
+// TestCtrlCArrivesOnceInAGroupWithoutANumber is the first case of TestSignalOnATerminalArrivesOnce in a pid namespace.
+func TestCtrlCArrivesOnceInAGroupWithoutANumber(t *testing.T) {
+	runParallel(t, lightLoad)
+	needPIDNamespace(t)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	s := startShell(t, lockPrefix(t, c, "--ttl 5m"), `trap : INT; $LOCK sh job`, notePIDs+`
+trap 'echo INT >>log; kill -CONT $caller; kill -USR1 $caller' INT; trap 'echo USR1 >>log' USR1
+kill -STOP $caller
+echo ready >>log
+while :; do sleep 0.05; done`)
+	s.press(inPIDNamespace+"sh script\n", "ready")
+	s.press(ctrlC, "INT", "USR1")
+}
+
+// TestIgnoredCtrlCLeavesTheEndNormal runs a background job of a script, which ignores Ctrl-C. The process that its
+// command leaves behind must still get time to finish.
+func TestIgnoredCtrlCLeavesTheEndNormal(t *testing.T) {
+	runParallel(t, lightLoad)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	s := startShell(t, lockPrefix(t, c, "--ttl 5m --grace 1m"), `trap 'echo INT >>log' INT; $LOCK sh job & until wait; do :; done`,
+		`echo ready >>log; until [ -e end ]; do sleep 0.05; done; { sleep 0.5; echo finished >>log; } &`)
+	s.press("sh script\n", "ready")
+	s.press(ctrlC, "INT")
+	if err := os.WriteFile(filepath.Join(s.dir, "end"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.expect("finished")
+}
+
+// TestGroupEndsOnATerminalWithAForeignProc loses the lock in a pid namespace whose /proc shows another one, so that the
+// guard cannot look up the command's processes.
+func TestGroupEndsOnATerminalWithAForeignProc(t *testing.T) {
+	runParallel(t, lightLoad)
+	needPIDNamespace(t)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	s := startShell(t, lockPrefix(t, c, "--ttl 5m --grace 200ms"), `$LOCK sh job; echo "lock $?" >>log; flock --nonblock busy true`,
+		`exec 9>busy; flock 9; trap '' TERM; sleep 300 & echo ready >>log; wait`)
+	s.press("unshare --pid --fork sh script\n", "ready")
+	forceRelease(t, c, lockName(t))
+	s.expect("lock 113", "status 0")
 }

@@ -155,9 +155,11 @@ func (s *shell) waitSuspended(group int) {
 // The indexes of statFields.
 const (
 	statState      = 0
+	statParent     = 1
 	statGroup      = 2
 	statSession    = 3
 	statForeground = 5
+	statThreads    = 17
 )
 
 // statFields returns the fields of /proc/PID/stat after the name, or nil if there is no such process.

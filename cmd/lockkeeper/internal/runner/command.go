@@ -29,7 +29,7 @@ type watcher struct {
 	*runner
 	hold      grant
 	token     sdk.Token
-	started   time.Time            // when the command started
+	started   time.Time            // when the command started; zero if the guard has not received it
 	grace     time.Duration        // between SIGTERM and SIGKILL
 	margin    time.Duration        // between SIGKILL and the session's expiry
 	deadline  time.Duration        // last deadline sent to the guard, as the time since the machine started
@@ -87,8 +87,8 @@ func (w *watcher) startCommand() error {
 	// Forward these signals only from now on. A SIGCONT that was meant for this process during its wait for
 	// the lock could otherwise continue a command that has just been stopped.
 	supervise.NotifyUnlessIgnored(w.signals, syscall.SIGTSTP, syscall.SIGCONT)
-	w.onTerminal = supervise.HasTerminal()
-	w.started = time.Now()
+	w.onTerminal = supervise.CanShareTerminal()
+	started := time.Now()
 	err = w.guard.Run(supervise.Command{
 		Path: w.cfg.program, Args: w.cfg.Command, Env: w.commandEnvironment(), SignalMainOnly: w.cfg.SignalMainOnly,
 		Deadline: deadline, Grace: grace, Margin: margin,
@@ -97,6 +97,7 @@ func (w *watcher) startCommand() error {
 	if err != nil {
 		return exit.With(exit.RunFailure, fmt.Errorf("%w; the command was not run", err))
 	}
+	w.started = started
 	return nil
 }
 
