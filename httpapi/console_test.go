@@ -50,6 +50,12 @@ func TestLocksAreListedByWaitHoldOrQueue(t *testing.T) {
 	if response := decodeJSON(t, do(t, a, "GET", "/v1/locks?order=queue&prefix=a/e&limit=1", "")); strings.Join(namesIn(response, "locks"), " ") != "a/events" {
 		t.Errorf("with a prefix: %v; want a/events", response)
 	}
+	for limit, want := range map[int]any{len(oddNames) - 1: true, len(oddNames): nil} {
+		response := decodeJSON(t, do(t, a, "GET", fmt.Sprint("/v1/locks?order=held&limit=", limit), ""))
+		if len(namesIn(response, "locks")) != limit || response["more"] != want {
+			t.Errorf("limit=%d: %v; want more: %v", limit, response, want)
+		}
+	}
 	for query, field := range map[string]string{"order=longest": "order", "order=held&after=a": "after", "order=held&limit=0": "limit"} {
 		if problem := wantProblem(t, do(t, a, "GET", "/v1/locks?"+query, ""), http.StatusBadRequest, "bad_request"); problem["field"] != field || problem["fix"] == "" {
 			t.Errorf("%s: %v; want an error for %s", query, problem, field)

@@ -61,15 +61,16 @@ func (c *call) listLongest(order lock.Order, query *lock.Query, consistency lock
 	if err != nil {
 		return err
 	}
-	list, revision, err := c.api.cfg.Locks.Longest(ctx, order, query.Prefix, query.Limit, nameFilter(query), consistency)
+	list, revision, err := c.api.cfg.Locks.Longest(ctx, order, query.Prefix, query.Limit+1, nameFilter(query), consistency)
 	if err != nil {
 		return err
 	}
 	o := c.beginObject()
-	o.objects("locks", len(list), func(i int) {
+	o.objects("locks", min(len(list), query.Limit), func(i int) {
 		o.lockFields(&list[i].Queue)
 		o.optContender("first_waiter", &list[i].FirstWaiter)
 	})
+	o.optFlag("more", len(list) > query.Limit)
 	return c.ok(revision)
 }
 

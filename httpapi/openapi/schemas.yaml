@@ -236,6 +236,7 @@ components:
       properties:
         locks: {type: array, items: {$ref: "#/components/schemas/LockRow"}}
         next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        more: {type: boolean, description: "Only in lists with order, which have no next page: the limit has cut the list."}
         revision: {$ref: "#/components/schemas/Revision"}
     Semaphore:
       type: object

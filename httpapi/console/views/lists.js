@@ -101,7 +101,7 @@ export function List({ view, name: prefix, query }) {
   }
   const field = (label, name, value, example) => html`<label>${label} <input name=${name} defaultValue=${value} autocomplete="off" autocapitalize="off" spellcheck=${false} placeholder=${example} /></label>`
   const isLimited = !!service.use().me && !readsAllNames()
-  const isCut = order && items.length === limit // a sorted list has no next page
+  const isCut = loaded.data?.more // a sorted list has no next page
   const filtered = prefix || contains || owner
   return html`
     <${Heading} title=${prefix || list.title}>${list.title}${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//>
