@@ -61,7 +61,7 @@ func (w *witness) setGroup(group int) {
 // socket, takes one of them if it is pending, and answers with 1 or 0. It has no Go runtime, so it must not allocate
 // memory or grow its stack.
 //
-// The process sends no SIGCHLD when it ends. So wait4 ignores it without WCLONE, and the guard can still tell when the
+// The process sends no SIGCHLD when it ends. So wait4 ignores it without WALL, and the guard can still tell when the
 // command's last process is gone. It overwrites its copy of name, the program's name, so that ps does not show it as a guard.
 //
 //go:nosplit
@@ -138,6 +138,6 @@ func (w *witness) close() {
 		return
 	}
 	_ = unix.Kill(w.pid, unix.SIGKILL)
-	_, _ = unix.Wait4(w.pid, nil, unix.WCLONE, nil)
+	_, _ = unix.Wait4(w.pid, nil, unix.WALL, nil)
 	_ = w.socket.Close()
 }

@@ -25,18 +25,21 @@ func TestNoRaceCommandAndSDKCompileOnMacOSAndWindows(t *testing.T) {
 	for _, system := range []string{"darwin", "windows"} {
 		t.Run(system, func(t *testing.T) {
 			t.Parallel()
-			typeCheck(t, system)
+			typeCheck(t, system, "amd64")
 		})
 	}
 }
 
-// typeCheck type-checks the portable packages for an operating system.
-func typeCheck(t *testing.T, system string) {
+// TestNoRaceCommandAndSDKCompileFor32Bits finds constants that overflow an int.
+func TestNoRaceCommandAndSDKCompileFor32Bits(t *testing.T) { typeCheck(t, "linux", "arm") }
+
+// typeCheck type-checks the portable packages for an operating system and an architecture.
+func typeCheck(t *testing.T, system, arch string) {
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{
 		"list", "-e", "-deps", "-test", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly,Module,Error",
 	}, portablePackages...)...)
 	cmd.Dir = filepath.Join("..", "..", "..")
-	cmd.Env = append(os.Environ(), "GOOS="+system, "GOARCH=amd64", "CGO_ENABLED=0")
+	cmd.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0")
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.StdoutPipe()
@@ -58,7 +61,7 @@ func typeCheck(t *testing.T, system string) {
 			t.Errorf("%s: %s", p.ImportPath, p.Error.Err)
 		}
 		if !strings.HasSuffix(p.ImportPath, ".test") { // the generated main package of a test
-			checked.add(t, p)
+			checked.add(t, p, arch)
 		}
 	}
 	if err := cmd.Wait(); err != nil || len(checked) < 100 {
@@ -80,7 +83,7 @@ type sourcePackage struct {
 type typeChecker map[string]*types.Package
 
 // add type-checks a package. It reports no errors in the standard library.
-func (s typeChecker) add(t *testing.T, p *sourcePackage) {
+func (s typeChecker) add(t *testing.T, p *sourcePackage, arch string) {
 	if p.ImportPath == "unsafe" {
 		s[p.ImportPath] = types.Unsafe
 		return
@@ -97,7 +100,7 @@ func (s typeChecker) add(t *testing.T, p *sourcePackage) {
 		files = append(files, file)
 	}
 	conf := types.Config{
-		Importer: importer{s, p.ImportMap}, Sizes: types.SizesFor("gc", "amd64"),
+		Importer: importer{s, p.ImportMap}, Sizes: types.SizesFor("gc", arch),
 		IgnoreFuncBodies: !fromModule,
 		Error: func(err error) {
 			if fromModule {
