@@ -159,6 +159,7 @@ func (g *Guard) Stop() error { return g.call(call{Stop: true}) }
 func (g *Guard) call(c call) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	_ = g.cmd.Process.Signal(syscall.SIGCONT) // a suspended guard would not end the command
 	_ = g.socket.SetWriteDeadline(time.Now().Add(callTimeout))
 	if err := g.enc.Encode(c); err != nil {
 		return fmt.Errorf("%w: %w", ErrGuardGone, err)

@@ -221,6 +221,23 @@ func TestCloseKillsAStoppedGuard(t *testing.T) {
 	waitForExit(t, inner, time.Second)
 }
 
+func TestStopContinuesAStoppedGuard(t *testing.T) {
+	g := start(t, shellCommand("exec sleep 600"))
+	nextReport(t, g, Started)
+	if err := g.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := syscall.Wait4(g.cmd.Process.Pid, nil, syscall.WUNTRACED, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := g.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	nextReport(t, g, Ending)
+	nextReport(t, g, Exited)
+	nextReport(t, g, Gone)
+}
+
 // runCaller runs a command from a process of its own, which tests can kill or stop.
 func runCaller(dir string) {
 	g, err := Start("guard")
