@@ -29,11 +29,13 @@ type process struct {
 	stopped            bool   // a signal has suspended it
 }
 
-// readProcess reads a process from /proc. It returns false if there is none.
+// readProcess reads a process from /proc. It returns false if there is none. Of a process that hidepid hides, only the
+// pid and the group are known. Its parent still lists it, and its children are found when they become orphans.
 func readProcess(pid int) (process, bool) {
 	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 	if err != nil {
-		return process{}, false
+		group, err := unix.Getpgid(pid)
+		return process{pid: pid, group: group}, err == nil && pid > 0
 	}
 	// The name, in parentheses, may contain any character. The fields after it are the state, the parent, the
 	// group and, as the twentieth, the start time.

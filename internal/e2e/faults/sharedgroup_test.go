@@ -167,3 +167,15 @@ func TestGroupEndsOnATerminalWithAForeignProc(t *testing.T) {
 	forceRelease(t, c, lockName(t))
 	s.expect("lock 113", "status 0")
 }
+
+// TestProcessesEndThatProcHides kills lock while the command has processes of another user, which hidepid hides.
+func TestProcessesEndThatProcHides(t *testing.T) {
+	runParallel(t, lightLoad)
+	needPIDNamespace(t)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	s := startShell(t, lockPrefix(t, c, "--ttl 5m"), `mount -o remount,hidepid=2,gid=65533 /proc || exit
+setpriv --bounding-set -sys_ptrace $LOCK sh job; echo "lock $?" >>log; flock --wait 20 busy true`,
+		notePIDs+`exec 9>busy; flock 9
+setpriv --reuid 65534 sh -c 'sleep 300 & setsid sleep 300 & echo ready; wait' | { read -r _; kill -KILL $caller; }`)
+	s.press(inPIDNamespace+"sh script\n", "lock 137", "status 0")
+}
