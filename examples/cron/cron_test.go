@@ -190,7 +190,8 @@ func TestSystemdUnits(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	verify := exec.CommandContext(t.Context(), "systemd-analyze", "verify", filepath.Join(dir, "report.service"), filepath.Join(dir, "report.timer"))
+	service, timer := filepath.Join(dir, "report.service"), filepath.Join(dir, "report.timer")
+	verify := exec.CommandContext(t.Context(), "systemd-analyze", "verify", service, timer)
 	if out, err := verify.CombinedOutput(); err != nil || strings.Contains(string(out), "report.") { // a wrong setting is only a warning
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 	}

@@ -45,12 +45,16 @@ var allowedImports = map[string][]string{
 	},
 	"httpapi/console": {},
 	"httpapi/wire":    {},
-	"streamapi":       {"internal/redact", "access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data", "internal/acquire", "internal/defaults", "internal/operation", "internal/share"},
-	"zkapi":           {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"}, // no lock or election: ZooKeeper clients have their own recipes
-	"zkapi/jute":      {"znode"},
+	"streamapi": {
+		"internal/redact", "access", "api", "httpapi/wire", "election", "lock", "lease", "store", "znode", "barrier", "data",
+		"internal/acquire", "internal/defaults", "internal/operation", "internal/share",
+	},
+	// No lock or election: ZooKeeper clients have their own recipes.
+	"zkapi":      {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"},
+	"zkapi/jute": {"znode"},
 	"sidecar": {
-		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue", "internal/supervise", "znode",
-		"internal/redact", "internal/smallfile",
+		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
+		"internal/supervise", "znode", "internal/redact", "internal/smallfile",
 	},
 	"sdk":               {"httpapi/wire", "internal/job", "internal/memberhttp", "internal/version"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
