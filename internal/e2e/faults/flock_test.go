@@ -48,7 +48,11 @@ func TestScriptsRunAsUnderFlock(t *testing.T) {
 		},
 		{
 			name: "ignored signals",
-			script: `show() { $LOCK grep -E '^Sig(Blk|Ign)' /proc/self/status; }
+			// The signals 32 and 33 belong to the C library. Programs that make starts ignore them, and cannot reset them.
+			script: `show() {
+					$LOCK grep -E '^Sig(Blk|Ign)' /proc/self/status >masks
+					while read -r name mask; do printf '%s\t%016x\n' $name $((0x$mask & ~0x180000000)); done <masks
+				}
 				trap - TSTP TTIN TTOU; show; trap '' HUP; show; trap '' INT QUIT CONT TSTP TTIN TTOU; show`,
 			want: []string{
 				"SigBlk:\t0000000000000000", "SigIgn:\t0000000000000000",
