@@ -115,7 +115,7 @@ func (e *expansion) checkTag(n *yaml.Node) error {
 	case !tagged || slices.Contains(plainTags, tag):
 		return nil
 	}
-	return fmt.Errorf("line %d: the tag %q is not supported; write the value itself, in quotation marks if it begins with !", n.Line, tag)
+	return fmt.Errorf("line %d: the tag %q is not supported; write the value itself, and put one that begins with ! in quotation marks", n.Line, tag)
 }
 
 // A position is a line and a column, as in a [yaml.Node].
