@@ -17,7 +17,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
-	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sidecar"
 )
 
@@ -175,12 +174,6 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 // printConfig writes the loaded settings as a file for --config, without the passwords in URLs.
 func (c *sidecarConfig) printConfig(w io.Writer, fs *pflag.FlagSet) error {
 	w = redact.Writer{W: w}
-	for i, endpoint := range c.gate.members.endpoints {
-		if strings.Contains(endpoint, "@") { // redact needs the scheme
-			full, _ := sdk.ParseEndpoints([]string{endpoint}) // load has checked it
-			c.gate.members.endpoints[i] = full[0]
-		}
-	}
 	err := settings.PrintConfig(w, "sidecar", fs, c.origins, gateFlags...)
 	for _, key := range []string{"locks", "elections"} {
 		if claims, ok := c.fileKeys[key]; ok && err == nil {
