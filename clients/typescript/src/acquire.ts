@@ -20,7 +20,12 @@ export interface Client {
 export type Request = Frame & { name: string };
 
 /** Sends a request, and waits for its hold. If the wait ends early, the client leaves the queue in the background. */
-export function acquire(client: Client, request: Request, timeoutMs: number | undefined, signal: AbortSignal | undefined): Promise<Holder> {
+export function acquire(
+  client: Client,
+  request: Request,
+  timeoutMs: number | undefined,
+  signal: AbortSignal | undefined,
+): Promise<Holder> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     let timer: NodeJS.Timeout | undefined;
@@ -139,7 +144,11 @@ class Waiter implements Participant {
 
   #handle(answer: Frame): void {
     const { kind, requestId } = this.#request;
-    if ((answer.code === "no_ticket" || answer.code === "not_held") && kind !== Kind.ACQUIRE && kind !== Kind.ACQUIRE_PERMITS) {
+    if (
+      (answer.code === "no_ticket" || answer.code === "not_held") &&
+      kind !== Kind.ACQUIRE &&
+      kind !== Kind.ACQUIRE_PERMITS
+    ) {
       this.#call = this.#send(this.#request); // the member has withdrawn the waiter
     } else if (answer.kind === Kind.ERROR) {
       this.#fail(answer);
@@ -158,7 +167,10 @@ class Waiter implements Participant {
 
   #fail(answer: Frame): void {
     const { name } = this.#request;
-    const error = answer.code === "hold_lost" ? new LostError(name, answer.cause ?? "unknown", answer.reason) : memberError(JSON.stringify(name), answer);
+    const error =
+      answer.code === "hold_lost"
+        ? new LostError(name, answer.cause ?? "unknown", answer.reason)
+        : memberError(JSON.stringify(name), answer);
     this.#takeOutcome()?.failed(error);
     const onlyAttempt = this.#call.request === this.#request && this.#call.attempts === 1;
     // After other errors than a refusal, the request may have a place in the queue.

@@ -10,26 +10,41 @@ type Rule = (value: unknown) => string | undefined;
 const text: Rule = (value) => (typeof value === "string" ? undefined : "a string");
 const flag: Rule = (value) => (typeof value === "boolean" ? undefined : "true or false");
 const signal: Rule = (value) => (value instanceof AbortSignal ? undefined : "an AbortSignal");
-const endpoints: Rule = (value) => ([value].flat().every((entry) => typeof entry === "string") ? undefined : "a string or an array of strings");
+const endpoints: Rule = (value) =>
+  [value].flat().every((entry) => typeof entry === "string") ? undefined : "a string or an array of strings";
 
 function oneOf(...choices: unknown[]): Rule {
-  return (value) => (choices.includes(value) ? undefined : choices.map((choice) => JSON.stringify(choice)).join(" or "));
+  return (value) =>
+    choices.includes(value) ? undefined : choices.map((choice) => JSON.stringify(choice)).join(" or ");
 }
 
 function count(max: number): Rule {
-  return (value) => (Number.isInteger(value) && (value as number) >= 1 && (value as number) <= max ? undefined : `a whole number from 1 to ${max}`);
+  return (value) =>
+    Number.isInteger(value) && (value as number) >= 1 && (value as number) <= max
+      ? undefined
+      : `a whole number from 1 to ${max}`;
 }
 
 function timeout(min: number): Rule {
   return (value) =>
-    typeof value === "number" && value >= min && (value <= MAX_TIMER_MS || value === Infinity) ? undefined : `milliseconds from ${min} to ${MAX_TIMER_MS}, or Infinity`;
+    typeof value === "number" && value >= min && (value <= MAX_TIMER_MS || value === Infinity)
+      ? undefined
+      : `milliseconds from ${min} to ${MAX_TIMER_MS}, or Infinity`;
 }
 
 const hold = { owner: text, reason: text, compat: oneOf("all") };
 const wait = { ...hold, ifAvailable: flag, timeoutMs: timeout(0), signal };
 
 const rules = {
-  Lockkeeper: { endpoints, ttlMs: count(MAX_TIMER_MS), requestTimeoutMs: timeout(1), caFile: text, certFile: text, keyFile: text, secretFile: text },
+  Lockkeeper: {
+    endpoints,
+    ttlMs: count(MAX_TIMER_MS),
+    requestTimeoutMs: timeout(1),
+    caFile: text,
+    certFile: text,
+    keyFile: text,
+    secretFile: text,
+  },
   lock: { ...wait, mode: oneOf("exclusive", "shared") },
   semaphore: { ...wait, limit: count(2 ** 31 - 1), permits: count(2 ** 31 - 1) },
   lead: { ...hold, compat: oneOf("all", "latch"), value: text, signal },
@@ -46,26 +61,37 @@ export function checkOptions(call: keyof typeof rules, options: unknown): void {
   const given = options as Record<string, unknown>;
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || (name === "steal" && value === false)) continue;
-    if (name === "steal") throw new TypeError("steal is not supported; an operator can run 'lockkeeper release --force'");
-    if (!Object.hasOwn(known, name)) throw new TypeError(`unknown option ${name}; use ${Object.keys(known).join(", ")}`);
+    if (name === "steal")
+      throw new TypeError("steal is not supported; an operator can run 'lockkeeper release --force'");
+    if (!Object.hasOwn(known, name))
+      throw new TypeError(`unknown option ${name}; use ${Object.keys(known).join(", ")}`);
     const expected = known[name]?.(value);
-    if (expected) throw new (typeof value === "number" ? RangeError : TypeError)(`${name} must be ${expected}, not ${inspect(value)}`);
+    if (expected)
+      throw new (typeof value === "number" ? RangeError : TypeError)(
+        `${name} must be ${expected}, not ${inspect(value)}`,
+      );
   }
   if (given.ifAvailable && (given.signal !== undefined || given.timeoutMs !== undefined)) {
     throw new TypeError("ifAvailable does not wait; leave out signal and timeoutMs");
   }
-  if (call === "once" && given.gapMs === undefined) throw new TypeError("gapMs is missing; for a job that runs hourly, write { gapMs: 300_000 }");
+  if (call === "once" && given.gapMs === undefined)
+    throw new TypeError("gapMs is missing; for a job that runs hourly, write { gapMs: 300_000 }");
 }
 
 /** Throws if name is no text. The members check the rest. */
 export function checkName(name: unknown): void {
-  if (typeof name !== "string" || name === "") throw new TypeError(`name must be a string such as "orders/42", not ${inspect(name)}`);
+  if (typeof name !== "string" || name === "")
+    throw new TypeError(`name must be a string such as "orders/42", not ${inspect(name)}`);
   // UTF-8 cannot encode it, so a member would get another name.
-  if (/\p{Surrogate}/u.test(name)) throw new TypeError(`name ${inspect(name)} contains half a surrogate pair; pass valid Unicode`);
+  if (/\p{Surrogate}/u.test(name))
+    throw new TypeError(`name ${inspect(name)} contains half a surrogate pair; pass valid Unicode`);
 }
 
 /** Returns the options and the function of a call whose options are optional. */
-export function optionsAndWork<Options, Work>(second: Options | Work, third: Work | undefined): [Partial<Options>, Work] {
+export function optionsAndWork<Options, Work>(
+  second: Options | Work,
+  third: Work | undefined,
+): [Partial<Options>, Work] {
   const [options, work] = third === undefined ? [{}, second] : [second ?? {}, third];
   if (typeof work !== "function") throw new TypeError("the last argument must be the function to run");
   return [options, work as Work];

@@ -45,7 +45,11 @@ export class Cluster {
   constructor(options: ClientOptions) {
     const setting = options.endpoints === undefined ? "LOCKKEEPER_ENDPOINTS" : "endpoints";
     this.#credentials = new Credentials(options);
-    this.#endpoints = parseEndpoints(setting, options.endpoints ?? (process.env.LOCKKEEPER_ENDPOINTS || "127.0.0.1:7070"), this.#credentials.hasSecret);
+    this.#endpoints = parseEndpoints(
+      setting,
+      options.endpoints ?? (process.env.LOCKKEEPER_ENDPOINTS || "127.0.0.1:7070"),
+      this.#credentials.hasSecret,
+    );
   }
 
   /** Yields a connection, and after it has closed one to the next member. It closes the connection that the caller leaves. */
@@ -53,7 +57,9 @@ export class Cluster {
     const wanted = () => !this.closed && dialer.wanted();
     // Each session begins here. If sessions end right after their start, the next ones must pause, too.
     const brief = now() - this.#connectedAt < STABLE_MS;
-    this.#firstPauseMs = brief ? Math.min(Math.max(2 * this.#firstPauseMs, MIN_PAUSE_MS), MAX_PAUSE_MS, dialer.timeoutMs()) : 0;
+    this.#firstPauseMs = brief
+      ? Math.min(Math.max(2 * this.#firstPauseMs, MIN_PAUSE_MS), MAX_PAUSE_MS, dialer.timeoutMs())
+      : 0;
     if (brief) await sleep(jitter(this.#firstPauseMs), undefined, { ref: false });
     let first = this.#preferred;
     let pauseMs = MIN_PAUSE_MS;
@@ -95,7 +101,9 @@ export class Cluster {
 
   /** Returns an error that has the last failure of each endpoint. subject says what has failed. */
   unavailable(subject: string): UnavailableError {
-    const failures = this.#endpoints.map((endpoint) => `${endpoint.name} (${this.#failures.get(endpoint) ?? "no answer"})`);
+    const failures = this.#endpoints.map(
+      (endpoint) => `${endpoint.name} (${this.#failures.get(endpoint) ?? "no answer"})`,
+    );
     return new UnavailableError(`${subject}: no member has answered in time: ${failures.join(", ")}`);
   }
 
@@ -107,7 +115,9 @@ export class Cluster {
       // Each cluster grants the same locks independently. The members of a new cluster may not know its id yet.
       this.#id ??= id;
       if (id && id !== this.#id) {
-        throw new Error(`belongs to cluster ${id}, not ${this.#id}; list the members of one cluster, and restart this program if the cluster was created anew`);
+        throw new Error(
+          `belongs to cluster ${id}, not ${this.#id}; list the members of one cluster, and restart this program if the cluster was created anew`,
+        );
       }
       this.reached = true;
       this.#failures.delete(endpoint);
@@ -120,7 +130,8 @@ export class Cluster {
   }
 
   #asRejection(endpoint: Endpoint, error: Error): LockkeeperError | undefined {
-    if (!(error instanceof LockkeeperError) || (error.code !== "unauthenticated" && error.code !== "not_permitted")) return undefined;
+    if (!(error instanceof LockkeeperError) || (error.code !== "unauthenticated" && error.code !== "not_permitted"))
+      return undefined;
     const { problem } = this.#credentials;
     error.message = `${endpoint.name}: ${error.message}${problem && ` (${problem})`}`;
     return error;

@@ -52,7 +52,9 @@ export class Connection {
     this.#socket.on("message", (message: Buffer) => this.#receive(message));
     this.#socket.on("unexpected-response", (_request, response) => this.#readProblem(endpoint, response));
     this.#socket.on("error", (error) => this.close(explain(endpoint, error)));
-    this.#socket.on("close", (status, reason) => this.close(new Error(`the connection closed with status ${status} ${reason.toString()}`.trim())));
+    this.#socket.on("close", (status, reason) =>
+      this.close(new Error(`the connection closed with status ${status} ${reason.toString()}`.trim())),
+    );
   }
 
   /** Sends HELLO, and returns the member's cluster, which may be unknown. It rejects if the member cannot be used. */
@@ -183,8 +185,10 @@ export class Connection {
 }
 
 function explainResponse(endpoint: Endpoint, status: number | undefined, body: string): Error {
-  if (body.includes("HTTP request to an HTTPS server")) return new Error(`the member speaks HTTPS; write ${endpoint.name.replace("http:", "https:")}`);
-  if (status === 426) return new Error("a proxy has dropped the WebSocket's headers; let it pass on Upgrade and Connection");
+  if (body.includes("HTTP request to an HTTPS server"))
+    return new Error(`the member speaks HTTPS; write ${endpoint.name.replace("http:", "https:")}`);
+  if (status === 426)
+    return new Error("a proxy has dropped the WebSocket's headers; let it pass on Upgrade and Connection");
   try {
     const { code, detail, fix } = JSON.parse(body) as Record<string, string | undefined>;
     if (code) return memberError("the member rejects the client", { code, message: detail, fix });
@@ -197,10 +201,15 @@ function explainResponse(endpoint: Endpoint, status: number | undefined, body: s
 function explain(endpoint: Endpoint, error: NodeJS.ErrnoException): Error {
   const { code = "", message } = error;
   if (/alert.*(certificate|unknown ca)/.test(message)) {
-    return new UnauthenticatedError(`the member rejects the client's certificate, or requires one (${code}); check certFile and keyFile`);
+    return new UnauthenticatedError(
+      `the member rejects the client's certificate, or requires one (${code}); check certFile and keyFile`,
+    );
   }
-  if (message.includes("wrong version number")) return new Error(`the member does not speak HTTPS; write ${endpoint.name.replace("https:", "http:")}`);
-  if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) return new Error(`${message}; name the members' authority in caFile or LOCKKEEPER_CA_FILE`);
-  if (code === "ECONNREFUSED") return new Error("connection refused; check the port, or start a member with 'lockkeeper serve'");
+  if (message.includes("wrong version number"))
+    return new Error(`the member does not speak HTTPS; write ${endpoint.name.replace("https:", "http:")}`);
+  if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code))
+    return new Error(`${message}; name the members' authority in caFile or LOCKKEEPER_CA_FILE`);
+  if (code === "ECONNREFUSED")
+    return new Error("connection refused; check the port, or start a member with 'lockkeeper serve'");
   return error;
 }

@@ -35,7 +35,9 @@ export class Credentials {
       return path ? new SettingFile(given === undefined ? variable : option, path) : undefined;
     });
     if (!this.#cert !== !this.#key) {
-      throw new TypeError(`certFile (${variables.certFile}) and keyFile (${variables.keyFile}) belong together; name both files or none`);
+      throw new TypeError(
+        `certFile (${variables.certFile}) and keyFile (${variables.keyFile}) belong together; name both files or none`,
+      );
     }
     this.#identity = this.#load();
   }
@@ -76,7 +78,8 @@ class SettingFile {
 
   constructor(setting: string, path: string) {
     // Other errors quote the path, and would put a secret into the log.
-    if (/^lk_|^eyJ|-----BEGIN/.test(path) && !existsSync(path)) throw new TypeError(`${setting} must be the name of an existing file, not the file's content`);
+    if (/^lk_|^eyJ|-----BEGIN/.test(path) && !existsSync(path))
+      throw new TypeError(`${setting} must be the name of an existing file, not the file's content`);
     this.#setting = setting;
     this.#path = resolve(path); // the program may change its directory
   }
@@ -90,7 +93,10 @@ class SettingFile {
       return this.#text;
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      throw new TypeError(`${this.#setting}: ${this.#path} ${code ? `cannot be read (${code}); name a readable file` : message}`, { cause: error });
+      throw new TypeError(
+        `${this.#setting}: ${this.#path} ${code ? `cannot be read (${code}); name a readable file` : message}`,
+        { cause: error },
+      );
     }
   }
 }
@@ -112,5 +118,8 @@ function checkCertificate(text: string): void {
 function checkSecret(text: string): void {
   if (text === "") throw new Error("is empty; write the secret of an account to it");
   if (/[\r\n]/.test(text)) throw new Error("has several lines; leave only the secret in it");
-  if (/[^!-~]|["']/.test(text)) throw new Error("has a character that no secret contains; leave only the secret in it, without spaces and quotation marks");
+  if (/[^!-~]|["']/.test(text))
+    throw new Error(
+      "has a character that no secret contains; leave only the secret in it, without spaces and quotation marks",
+    );
 }

@@ -60,7 +60,10 @@ export class UnauthenticatedError extends LockkeeperError {
 }
 
 /** @internal Returns the error for a member's answer. subject says what has failed. */
-export function memberError(subject: string, answer: { code?: string; message?: string; fix?: string; contenders?: { owner?: string }[] }): LockkeeperError {
+export function memberError(
+  subject: string,
+  answer: { code?: string; message?: string; fix?: string; contenders?: { owner?: string }[] },
+): LockkeeperError {
   const { code = "internal", message = code, fix } = answer;
   const text = `${subject}: ${message}${fix && !message.includes(fix) ? `; ${fix}` : ""}`;
   if (code === "lock_held" || code === "no_permits") return new HeldError(code, text, answer.contenders?.[0]?.owner);

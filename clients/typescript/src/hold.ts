@@ -162,7 +162,8 @@ export class Holder implements Entry, Participant {
   }
 
   #reason(): unknown {
-    return (this.#stop ??= { reason: new LockkeeperError("released", `${JSON.stringify(this.hold.name)} is released`) }).reason;
+    return (this.#stop ??= { reason: new LockkeeperError("released", `${JSON.stringify(this.hold.name)} is released`) })
+      .reason;
   }
 
   #lose(cause: string, reason?: string): void {

@@ -80,7 +80,10 @@ export class Run {
     const gap = await holder.ask(get(this.#name, "not-before"));
     if (gap.kind === Kind.ERROR && gap.code !== "no_value") throw memberError(`read ${path}`, gap);
     if (gap.data?.trim() && !isTime(gap.data)) {
-      throw new LockkeeperError("not_a_value", `${path} is not a time in milliseconds; delete that value, or use another name for the job`);
+      throw new LockkeeperError(
+        "not_a_value",
+        `${path} is not a time in milliseconds; delete that value, or use another name for the job`,
+      );
     }
     if (blocks(gap, holder.sinceMs)) return false;
     const written = await holder.ask(this.#ifHeld(put(this.#name, "not-before", String(this.#record.not_before_ms))));
@@ -105,7 +108,8 @@ export class Run {
     }
     // The hold may be lost, so the version protects the record of a later run.
     const last = await send(get(this.#name, "last-run"));
-    if (numberIn(last, "token") === record.token) await send(put(this.#name, "last-run", JSON.stringify(record), last.dataVersion ?? 0));
+    if (numberIn(last, "token") === record.token)
+      await send(put(this.#name, "last-run", JSON.stringify(record), last.dataVersion ?? 0));
   }
 
   #ifHeld(request: Frame): Frame {

@@ -8,7 +8,17 @@ import { HeldError, LockkeeperError, LostError } from "./errors.js";
 import type { Holder } from "./hold.js";
 import { hasRunRecently, Run } from "./job.js";
 import { Session } from "./session.js";
-import type { ClientOptions, Hold, HoldOptions, LeadOptions, LockOptions, OnceOptions, SemaphoreOptions, WaitOptions, Work } from "./types.js";
+import type {
+  ClientOptions,
+  Hold,
+  HoldOptions,
+  LeadOptions,
+  LockOptions,
+  OnceOptions,
+  SemaphoreOptions,
+  WaitOptions,
+  Work,
+} from "./types.js";
 import { Kind } from "./wire.js";
 
 const DEFAULT_TTL_MS = 15_000;
@@ -69,7 +79,10 @@ export class Lockkeeper implements AsyncDisposable {
   async semaphore(name: string, options: SemaphoreOptions = {}): Promise<Hold | null> {
     checkOptions("semaphore", options);
     const kind = waits(options) ? Kind.ENQUEUE_PERMITS : Kind.ACQUIRE_PERMITS;
-    const holder = await this.#acquire({ kind, name, permits: options.permits ?? 1, permitLimit: options.limit }, options);
+    const holder = await this.#acquire(
+      { kind, name, permits: options.permits ?? 1, permitLimit: options.limit },
+      options,
+    );
     return holder && handOut(holder);
   }
 
@@ -88,7 +101,10 @@ export class Lockkeeper implements AsyncDisposable {
       let holder: Holder | undefined;
       const interrupt = () => holder?.interrupt(signal?.reason);
       try {
-        const request = this.#describe({ kind: Kind.CAMPAIGN, name, waitMs: -1, value: options.value, deadlock: "report" }, options);
+        const request = this.#describe(
+          { kind: Kind.CAMPAIGN, name, waitMs: -1, value: options.value, deadlock: "report" },
+          options,
+        );
         holder = await acquire(this.#client, request, undefined, signal);
         signal?.addEventListener("abort", interrupt);
         if (signal?.aborted) interrupt();
@@ -144,7 +160,12 @@ export class Lockkeeper implements AsyncDisposable {
   #lock(name: string, options: LockOptions): Promise<Holder | null> {
     checkOptions("lock", options);
     // With "refuse", a task that waits for another task of this process would count as a deadlock.
-    const request = { kind: waits(options) ? Kind.ENQUEUE : Kind.ACQUIRE, name, mode: options.mode === "shared" ? "read" : "", deadlock: "report" };
+    const request = {
+      kind: waits(options) ? Kind.ENQUEUE : Kind.ACQUIRE,
+      name,
+      mode: options.mode === "shared" ? "read" : "",
+      deadlock: "report",
+    };
     return this.#acquire(request, options);
   }
 
@@ -183,7 +204,11 @@ async function run<T>(holder: Holder, work: Work<T>): Promise<T> {
     result = await work(handOut(holder));
   } catch (error) {
     // Node.js wraps the reason of an aborted signal.
-    const wrapped = holder.stopped() && error instanceof Error && error.name === "AbortError" && error.cause === holder.hold.signal.reason;
+    const wrapped =
+      holder.stopped() &&
+      error instanceof Error &&
+      error.name === "AbortError" &&
+      error.cause === holder.hold.signal.reason;
     await holder.release().catch(() => undefined); // the error of the work comes first
     throw wrapped ? error.cause : error;
   }

@@ -203,13 +203,23 @@ export class Session {
     let request: Frame;
     if (!this.#id) {
       // The TTL counts from the first attempt. If that was long ago, a new session has more time left.
-      if (!this.#opening || sentAt - this.#opening.firstSentAt > this.#ttlMs / 2) this.#opening = { requestId: randomUUID(), firstSentAt: sentAt };
-      request = { kind: Kind.OPEN, ttlMs: this.#ttlMs, requestId: this.#opening.requestId, labels: [{ key: "host", value: hostname() }] };
+      if (!this.#opening || sentAt - this.#opening.firstSentAt > this.#ttlMs / 2)
+        this.#opening = { requestId: randomUUID(), firstSentAt: sentAt };
+      request = {
+        kind: Kind.OPEN,
+        ttlMs: this.#ttlMs,
+        requestId: this.#opening.requestId,
+        labels: [{ key: "host", value: hostname() }],
+      };
       sentAt = this.#opening.firstSentAt;
     } else if (!this.#attached) {
       request = { kind: Kind.ATTACH, session: this.#id };
     } else {
-      request = { kind: Kind.TOUCH, sessions: this.#id, holds: this.holds.toConfirm(this.#id, sentAt, this.#ttlMs, connection.maxFrame) };
+      request = {
+        kind: Kind.TOUCH,
+        sessions: this.#id,
+        holds: this.holds.toConfirm(this.#id, sentAt, this.#ttlMs, connection.maxFrame),
+      };
     }
     if (!this.#attached) this.#openAttempts++;
     this.#renewAt = Infinity;
@@ -237,7 +247,8 @@ export class Session {
     if (!attaches || this.ended()) return;
     const { contenders = [], names = [] } = answer;
     const listed = new Set(names.map((name, i) => holdKey({ name, token: contenders[i]?.token })));
-    for (const participant of [...this.#participants]) participant.attached(answer, (name, token) => listed.has(holdKey({ name, token })));
+    for (const participant of [...this.#participants])
+      participant.attached(answer, (name, token) => listed.has(holdKey({ name, token })));
     this.#attached = true;
     this.#unsent = new Set(this.#calls);
     this.#sendCalls();
@@ -333,7 +344,10 @@ export class Session {
   async #closeAtService(attached?: Connection): Promise<boolean> {
     if (attached && (await this.#sendClose(attached))) return true;
     attached?.close();
-    for await (const connection of this.#cluster.connections({ wanted: () => true, timeoutMs: () => this.#answerTimeoutMs() })) {
+    for await (const connection of this.#cluster.connections({
+      wanted: () => true,
+      timeoutMs: () => this.#answerTimeoutMs(),
+    })) {
       if (await this.#sendClose(connection)) return true;
       connection.close();
     }
@@ -341,7 +355,8 @@ export class Session {
   }
 
   async #sendClose(connection: Connection): Promise<boolean> {
-    const ask = (kind: number, attachment?: string) => connection.ask({ kind, session: this.#id, attachment }, this.#answerTimeoutMs());
+    const ask = (kind: number, attachment?: string) =>
+      connection.ask({ kind, session: this.#id, attachment }, this.#answerTimeoutMs());
     let answer = await ask(Kind.CLOSE, this.#attachment);
     if (answer?.code === "session_moved") {
       if (this.#openAttempts === 0) return true; // another program has taken over the session

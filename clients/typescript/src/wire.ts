@@ -37,7 +37,13 @@ export const State = { HELD: 1, WAITS: 2 } as const;
 type Table = Readonly<Record<string, readonly [number, Type]>>;
 type Type = "int" | "id" | "text" | "texts" | { readonly repeated: Table };
 type Message<T extends Table> = { -readonly [Name in keyof T]?: Value<T[Name][1]> };
-type Value<T> = T extends "int" ? number : T extends "texts" ? string[] : T extends { repeated: infer U extends Table } ? Message<U>[] : string;
+type Value<T> = T extends "int"
+  ? number
+  : T extends "texts"
+    ? string[]
+    : T extends { repeated: infer U extends Table }
+      ? Message<U>[]
+      : string;
 
 const contenderFields = { token: [1, "int"], state: [3, "int"], owner: [5, "text"] } as const;
 const holdFields = { session: [1, "id"], name: [2, "text"], token: [3, "int"] } as const;
@@ -119,7 +125,9 @@ function encodeMessage(message: Record<string, unknown>, table: Table): string {
     else if (type === "id") bytes += varint(number * 8 + FIXED64) + (value as string);
     else if (type === "text") bytes += delimited(number, utf8(value as string));
     else if (type === "texts") for (const text of value as string[]) bytes += delimited(number, utf8(text));
-    else for (const entry of value as Record<string, unknown>[]) bytes += delimited(number, encodeMessage(entry, type.repeated));
+    else
+      for (const entry of value as Record<string, unknown>[])
+        bytes += delimited(number, encodeMessage(entry, type.repeated));
   }
   return bytes;
 }
@@ -137,7 +145,8 @@ function varint(value: number): string {
   let bytes = "";
   if (value < 0) {
     // Two's complement in 64 bits. Rounding down keeps the sign in each step.
-    for (let i = 0; i < 9; i++, value = Math.floor(value / 128)) bytes += String.fromCharCode(((value % 128) + 128) % 128 + 128);
+    for (let i = 0; i < 9; i++, value = Math.floor(value / 128))
+      bytes += String.fromCharCode((((value % 128) + 128) % 128) + 128);
     return bytes + "\x01";
   }
   for (; value >= 128; value = Math.floor(value / 128)) bytes += String.fromCharCode((value % 128) + 128);
@@ -184,7 +193,10 @@ class Reader {
       if (length < 0 || next > end) throw new RangeError("a field is longer than its message");
       if (field) {
         const [name, type] = field;
-        const value = typeof type === "object" ? this.message(type.repeated, next) : this.#bytes.toString(type === "id" ? "latin1" : "utf8", this.#at, next);
+        const value =
+          typeof type === "object"
+            ? this.message(type.repeated, next)
+            : this.#bytes.toString(type === "id" ? "latin1" : "utf8", this.#at, next);
         if (type === "id" || type === "text") message[name] = value;
         else ((message[name] ??= []) as unknown[]).push(value);
       }

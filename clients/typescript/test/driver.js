@@ -4,7 +4,13 @@ import { HeldError, Lockkeeper, LostError, UnauthenticatedError, UnavailableErro
 
 class Cancelled extends Error {}
 
-const kinds = { held: HeldError, lost: LostError, unavailable: UnavailableError, unauthenticated: UnauthenticatedError, cancelled: Cancelled };
+const kinds = {
+  held: HeldError,
+  lost: LostError,
+  unavailable: UnavailableError,
+  unauthenticated: UnauthenticatedError,
+  cancelled: Cancelled,
+};
 
 let client;
 
@@ -26,7 +32,8 @@ function report(id, hold) {
   const { signal } = hold;
   emit(id, "held", { token: hold.token });
   const reportLoss = () => {
-    if (signal.reason instanceof LostError) emit(id, "lost", { cause: signal.reason.cause, reason: signal.reason.reason });
+    if (signal.reason instanceof LostError)
+      emit(id, "lost", { cause: signal.reason.cause, reason: signal.reason.reason });
   };
   if (signal.aborted) reportLoss();
   else signal.addEventListener("abort", reportLoss);
@@ -46,11 +53,24 @@ const commands = {
     client = new Lockkeeper({ ttlMs: ttl_ms });
   },
   async lock({ id, name, shared, timeout_ms, owner, reason, compat }) {
-    report(id, await client.lock(name, { mode: shared ? "shared" : "exclusive", timeoutMs: timeout_ms, owner, reason, compat, signal: begin(id) }));
+    report(
+      id,
+      await client.lock(name, {
+        mode: shared ? "shared" : "exclusive",
+        timeoutMs: timeout_ms,
+        owner,
+        reason,
+        compat,
+        signal: begin(id),
+      }),
+    );
     return null;
   },
   async semaphore({ id, name, limit, permits, timeout_ms, owner, reason }) {
-    report(id, await client.semaphore(name, { limit, permits, timeoutMs: timeout_ms, owner, reason, signal: begin(id) }));
+    report(
+      id,
+      await client.semaphore(name, { limit, permits, timeoutMs: timeout_ms, owner, reason, signal: begin(id) }),
+    );
     return null;
   },
   async lead({ id, name, value, owner }) {

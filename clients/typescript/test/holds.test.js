@@ -11,7 +11,10 @@ test("keepalives confirm each active hold once in a round", () => {
   const [first, second] = [confirmed(0), confirmed(1000)];
   assert.equal(first.length, 4096); // a member closes the stream after more
   const active = entries.filter(({ active }) => active).map(({ hold }) => hold.token);
-  assert.deepEqual([...first, ...second].sort((a, b) => a - b), active);
+  assert.deepEqual(
+    [...first, ...second].sort((a, b) => a - b),
+    active,
+  );
   assert.deepEqual(confirmed(5000), []);
   assert.deepEqual(confirmed(10_000), first);
 });

@@ -18,7 +18,10 @@ test("request returns the result of its work, and releases the lock also after a
   assert(first.token > 2 ** 32);
   assert.throws(first.check, { code: "released" });
   assert.equal(first.signal.reason.code, "released");
-  await assert.rejects(locks.request("räume/1", () => Promise.reject(new Error("mine"))), { message: "mine" });
+  await assert.rejects(
+    locks.request("räume/1", () => Promise.reject(new Error("mine"))),
+    { message: "mine" },
+  );
   assert((await locks.request("räume/1", { ifAvailable: true }, (hold) => hold.token)) > first.token);
 });
 
@@ -33,7 +36,10 @@ test("tasks of one client exclude each other, and get growing tokens", async (t)
     inside--;
   };
   await Promise.all(Array.from({ length: 40 }, () => locks.request("tasks", work))); // more than may wait at once
-  assert.deepEqual(tokens, [...new Set(tokens)].sort((a, b) => a - b));
+  assert.deepEqual(
+    tokens,
+    [...new Set(tokens)].sort((a, b) => a - b),
+  );
 });
 
 test("a burst above the member's limit of requests succeeds", async (t) => {
@@ -47,9 +53,20 @@ test("a call that does not wait, or not long enough, names the holder and leaves
   await locks.lock("busy", { owner: "first" });
   assert.equal(await locks.request("busy", { ifAvailable: true }, (hold) => hold), null);
   assert.equal(await locks.lock("busy", { ifAvailable: true }), null);
-  await assert.rejects(locks.lock("busy", { timeoutMs: 0 }), { name: "HeldError", code: "lock_held", holder: "first", message: /first/ });
+  await assert.rejects(locks.lock("busy", { timeoutMs: 0 }), {
+    name: "HeldError",
+    code: "lock_held",
+    holder: "first",
+    message: /first/,
+  });
   // On a slow machine, the time can pass before the member has named the holder.
-  await eventually(() => assert.rejects(locks.lock("busy", { timeoutMs: 200 }), { name: "HeldError", holder: "first", message: /within 200 ms; first holds it/ }));
+  await eventually(() =>
+    assert.rejects(locks.lock("busy", { timeoutMs: 200 }), {
+      name: "HeldError",
+      holder: "first",
+      message: /within 200 ms; first holds it/,
+    }),
+  );
   await member.untilQueue("busy", ["first"]);
 });
 
@@ -71,7 +88,10 @@ test("operators see the client's version and host", async (t) => {
 
 test("readers share a lock, and a writer waits for them", async (t) => {
   const locks = newClient(t, member);
-  const readers = [await locks.lock("prices", { mode: "shared", owner: "a" }), await locks.lock("prices", { mode: "shared", owner: "b" })];
+  const readers = [
+    await locks.lock("prices", { mode: "shared", owner: "a" }),
+    await locks.lock("prices", { mode: "shared", owner: "b" }),
+  ];
   const writer = locks.lock("prices", { owner: "c" });
   await member.untilQueue("prices", ["a", "b", "c"]);
   await Promise.all(readers.map((hold) => hold.release()));
@@ -81,7 +101,10 @@ test("readers share a lock, and a writer waits for them", async (t) => {
 test("a semaphore grants permits up to its limit", async (t) => {
   const locks = newClient(t, member);
   const first = await locks.semaphore("gpus", { limit: 3, permits: 2 });
-  await assert.rejects(locks.semaphore("gpus", { permits: 2, timeoutMs: 0 }), (error) => error instanceof HeldError && error.code === "no_permits");
+  await assert.rejects(
+    locks.semaphore("gpus", { permits: 2, timeoutMs: 0 }),
+    (error) => error instanceof HeldError && error.code === "no_permits",
+  );
   await assert.rejects(locks.semaphore("gpus", { limit: 4 }), { name: "LockkeeperError", code: "limit_differs" });
   const waiting = locks.semaphore("gpus", { permits: 3 });
   await eventually(async () => assert.equal((await member.get("semaphores/gpus")).waiters.length, 1));
@@ -110,7 +133,11 @@ test("a signal ends the wait with its reason, but not the hold", async (t) => {
 for (const contended of [false, true]) {
   test(`an abort while the grant of a ${contended ? "held" : "free"} lock is on its way releases the lock`, async (t) => {
     const relay = await startRelay(member);
-    const [locks, name, controller] = [newClient(t, relay, { ttlMs: 600_000 }), `grant/${contended}`, new AbortController()];
+    const [locks, name, controller] = [
+      newClient(t, relay, { ttlMs: 600_000 }),
+      `grant/${contended}`,
+      new AbortController(),
+    ];
     const other = await locks.lock(`${name}/other`);
     const rival = contended ? await newClient(t, member).lock(name, { owner: "rival" }) : relay.keepBack();
     const waiting = locks.request(name, { owner: "late", signal: controller.signal }, assert.fail);
@@ -150,10 +177,25 @@ test("request waits for its work, and then reports a loss, unless the work has i
       await aborted(hold.signal);
       return finish(hold);
     });
-  const lost = { name: "LostError", code: "hold_lost", cause: "forced", reason: "deploy", message: '"forced" is lost: forced (deploy)' };
-  await assert.rejects(outcome(() => "done"), lost);
-  await assert.rejects(outcome(({ signal }) => sleep(1, null, { signal })), lost);
-  await assert.rejects(outcome(() => Promise.reject(new Error("mine"))), { message: "mine" });
+  const lost = {
+    name: "LostError",
+    code: "hold_lost",
+    cause: "forced",
+    reason: "deploy",
+    message: '"forced" is lost: forced (deploy)',
+  };
+  await assert.rejects(
+    outcome(() => "done"),
+    lost,
+  );
+  await assert.rejects(
+    outcome(({ signal }) => sleep(1, null, { signal })),
+    lost,
+  );
+  await assert.rejects(
+    outcome(() => Promise.reject(new Error("mine"))),
+    { message: "mine" },
+  );
 });
 
 test("a release reports a loss whose push has not arrived", async (t) => {
@@ -171,17 +213,27 @@ test("a release reports a loss whose push has not arrived", async (t) => {
 test("after a break, exactly the missing holds are lost, also if the member lists only some", async (t) => {
   const relay = await startRelay(member);
   const locks = newClient(t, relay);
-  const holds = await Promise.all(Array.from({ length: 10 }, (_, i) => (i < 7 ? locks.lock(`many/${i}`) : locks.semaphore(`many/${i}`, { limit: 1 }))));
+  const holds = await Promise.all(
+    Array.from({ length: 10 }, (_, i) =>
+      i < 7 ? locks.lock(`many/${i}`) : locks.semaphore(`many/${i}`, { limit: 1 }),
+    ),
+  );
   relay.refusing = true;
   relay.cut();
   await member.forceRelease("many/2");
-  const forced = await fetch(`http://${member.address}/v1/semaphores/many/8/release?force=true&token=${holds[8].token}`, { method: "POST" });
+  const forced = await fetch(
+    `http://${member.address}/v1/semaphores/many/8/release?force=true&token=${holds[8].token}`,
+    { method: "POST" },
+  );
   assert.equal(forced.status, 200);
   relay.refusing = false;
   await Promise.all([aborted(holds[2].signal), aborted(holds[8].signal)]);
   await locks.request("many/sync", () => undefined);
   const results = await Promise.allSettled(holds.map((hold) => hold.release()));
-  assert.deepEqual(results.flatMap(({ reason }) => reason?.message ?? []), ['"many/2" is lost: unknown', '"many/8" is lost: unknown']);
+  assert.deepEqual(
+    results.flatMap(({ reason }) => reason?.message ?? []),
+    ['"many/2" is lost: unknown', '"many/8" is lost: unknown'],
+  );
 });
 
 test("lead campaigns again after a loss, when the work has ended", async (t) => {
@@ -201,7 +253,11 @@ test("lead campaigns again after a loss, when the work has ended", async (t) => 
 
 test("the signal of lead ends a campaign at once, and a term after its work", async (t) => {
   const locks = newClient(t, member);
-  const [leader, candidate, reason] = [new AbortController(), new AbortController(), new LostError("another lock", "forced")];
+  const [leader, candidate, reason] = [
+    new AbortController(),
+    new AbortController(),
+    new LostError("another lock", "forced"),
+  ];
   const leading = locks.lead("stop", { owner: "leader", signal: leader.signal }, async (term) => {
     const waiting = locks.lead("stop", { owner: "candidate", signal: candidate.signal }, assert.fail);
     await member.untilQueue("stop", ["leader", "candidate"]);
@@ -222,7 +278,10 @@ test("once runs a job one time in each gap, even if it fails", async (t) => {
   assert.deepEqual([ran.filter(Boolean).length, runs], [1, 1]);
   assert.equal(await clients[0].once("nightly", { gapMs: 1 }, assert.fail), false);
 
-  await assert.rejects(clients[0].once("failing", { gapMs: 3_600_000 }, () => Promise.reject(new Error("mine"))), { message: "mine" });
+  await assert.rejects(
+    clients[0].once("failing", { gapMs: 3_600_000 }, () => Promise.reject(new Error("mine"))),
+    { message: "mine" },
+  );
   assert.equal(await clients[1].once("failing", { gapMs: 3_600_000 }, assert.fail), false);
 
   assert.equal(await clients[0].once("often", { gapMs: 50 }, () => sleep(100)), true);
@@ -231,7 +290,9 @@ test("once runs a job one time in each gap, even if it fails", async (t) => {
 
 test("once does not overwrite a value that is no time", async (t) => {
   await fetch(`http://${member.address}/v1/data/foreign/not-before`, { method: "PUT", body: "tomorrow" });
-  await assert.rejects(newClient(t, member).once("foreign", { gapMs: 1 }, assert.fail), { message: /"foreign\/not-before" is not a time/ });
+  await assert.rejects(newClient(t, member).once("foreign", { gapMs: 1 }, assert.fail), {
+    message: /"foreign\/not-before" is not a time/,
+  });
 });
 
 test("close ends holds and waits, and frees the locks at once", async (t) => {
@@ -249,14 +310,20 @@ test("close ends holds and waits, and frees the locks at once", async (t) => {
 test("a request that the member cannot accept fails alone", async (t) => {
   const locks = newClient(t, member);
   const hold = await locks.lock("bystander");
-  await assert.rejects(locks.lock("/orders"), { code: "bad_request", message: /starts with a slash; use another name/ });
+  await assert.rejects(locks.lock("/orders"), {
+    code: "bad_request",
+    message: /starts with a slash; use another name/,
+  });
   await assert.rejects(locks.lock("orders", { reason: "x".repeat(1_000_000) }), { code: "body_too_large" });
   await hold.release();
 });
 
 test("a release is repeated after an internal error of the member", async (t) => {
   let releases = 0;
-  const relay = await startFrameRelay(member, ({ kind, id }) => kind === Kind.RELEASE && releases++ === 0 && { kind: Kind.ERROR, id, code: "internal" });
+  const relay = await startFrameRelay(
+    member,
+    ({ kind, id }) => kind === Kind.RELEASE && releases++ === 0 && { kind: Kind.ERROR, id, code: "internal" },
+  );
   await newClient(t, relay, { ttlMs: 600_000 }).request("internal", () => undefined);
   assert.equal(releases, 2);
   await member.untilQueue("internal", []);
@@ -264,7 +331,10 @@ test("a release is repeated after an internal error of the member", async (t) =>
 
 test("a rejected release reports its error, and is repeated in the background", async (t) => {
   let permitted = false;
-  const relay = await startFrameRelay(member, ({ kind, id }) => kind === Kind.RELEASE && !permitted && { kind: Kind.ERROR, id, code: "not_permitted" });
+  const relay = await startFrameRelay(
+    member,
+    ({ kind, id }) => kind === Kind.RELEASE && !permitted && { kind: Kind.ERROR, id, code: "not_permitted" },
+  );
   const hold = await newClient(t, relay, { ttlMs: 600_000 }).lock("rejected");
   await assert.rejects(hold.release(), { code: "not_permitted" });
   permitted = true;

@@ -9,11 +9,20 @@ after(() => member.stop());
 
 // An empty project outside the checkout installs the tarball.
 const project = temporaryDir();
-const run = async (program, ...args) => (await execute(program, args, { cwd: project, env: { ...process.env, LOCKKEEPER_ENDPOINTS: member.address } })).stdout;
+const run = async (program, ...args) =>
+  (await execute(program, args, { cwd: project, env: { ...process.env, LOCKKEEPER_ENDPOINTS: member.address } }))
+    .stdout;
 const readme = readFileSync(join(packageDir, "README.md"), "utf8");
 writeFileSync(join(project, "package.json"), "{}");
 await run("npm", "pack", "--ignore-scripts", packageDir); // the script would build dist again, which other tests use
-await run("npm", "install", "--prefer-offline", "--no-audit", "--no-fund", `./${/lockkeeper-client-\S+\.tgz/.exec(readme)[0]}`);
+await run(
+  "npm",
+  "install",
+  "--prefer-offline",
+  "--no-audit",
+  "--no-fund",
+  `./${/lockkeeper-client-\S+\.tgz/.exec(readme)[0]}`,
+);
 
 test("the README's program holds a lock", async () => {
   writeFileSync(join(project, "example.mjs"), /```js\n(.*?)```/s.exec(readme)[1]);
@@ -22,7 +31,15 @@ test("the README's program holds a lock", async () => {
 
 test("the declarations compile without other types, and await using releases a hold", async () => {
   copyFileSync(join(packageDir, "test/using.mts"), join(project, "using.mts"));
-  await run(join(packageDir, "node_modules/.bin/tsc"), "--strict", "--target", "es2022", "--module", "nodenext", "using.mts").catch(({ stdout }) => assert.fail(stdout));
+  await run(
+    join(packageDir, "node_modules/.bin/tsc"),
+    "--strict",
+    "--target",
+    "es2022",
+    "--module",
+    "nodenext",
+    "using.mts",
+  ).catch(({ stdout }) => assert.fail(stdout));
   assert.deepEqual((await run(process.execPath, "using.mjs")).trim().split("\n"), [
     "inside the block: held",
     "after the block: free",

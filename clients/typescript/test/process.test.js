@@ -27,7 +27,11 @@ test("a process stays while it holds, and exits after a loss", async (t) => {
 test("a process stays while it waits, also without a connection", async (t) => {
   const relay = await startRelay(member);
   const hold = await newClient(t, member).lock("waiting", { owner: "first" });
-  const program = startProgram(t, relay, 'void locks.request("waiting", { owner: "second" }, () => console.log("held"));');
+  const program = startProgram(
+    t,
+    relay,
+    'void locks.request("waiting", { owner: "second" }, () => console.log("held"));',
+  );
   await member.untilQueue("waiting", ["first", "second"]);
   relay.refusing = true;
   relay.cut();
@@ -53,7 +57,11 @@ test("a process that gives up a wait leaves the queue before it exits", async (t
 test("a process exits when no member answers", async (t) => {
   const relay = await startRelay(member);
   relay.keepBack();
-  const program = startProgram(t, relay, 'await locks.lock("nobody", { timeoutMs: 100 }).catch((error) => console.log(error.name));');
+  const program = startProgram(
+    t,
+    relay,
+    'await locks.lock("nobody", { timeoutMs: 100 }).catch((error) => console.log(error.name));',
+  );
   assert.equal(await program.nextLine(), "UnavailableError");
   assert.equal(await program.exitCode, 0);
 });
@@ -61,7 +69,10 @@ test("a process exits when no member answers", async (t) => {
 test("requests of one turn that exceed a message are sent in several", async (t) => {
   const locks = newClient(t, member);
   const names = Array.from({ length: 600 }, (_, i) => `large/${i}`);
-  assert.deepEqual(await Promise.all(names.map((name) => locks.request(name, { reason: "x".repeat(500) }, (hold) => hold.name))), names);
+  assert.deepEqual(
+    await Promise.all(names.map((name) => locks.request(name, { reason: "x".repeat(500) }, (hold) => hold.name))),
+    names,
+  );
 });
 
 test("a holder and a waiter survive a restart of their member", async (t) => {

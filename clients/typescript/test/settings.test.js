@@ -10,10 +10,29 @@ const dir = temporaryDir();
 await execute(binary, ["cert", "create", "tls", "--member", "a=127.0.0.1", "--client", "billing"], { cwd: dir });
 const tls = (name) => join(dir, "tls", name);
 const caFile = tls("http-ca.crt");
-const member = await startMember("--http-cert-file", tls("a/http.crt"), "--http-key-file", tls("a/http.key"), "--http-ca-file", caFile);
+const member = await startMember(
+  "--http-cert-file",
+  tls("a/http.crt"),
+  "--http-key-file",
+  tls("a/http.key"),
+  "--http-ca-file",
+  caFile,
+);
 after(() => member.stop());
 const https = { address: `https://${member.address}` };
-const secret = (await member.command("account", "create", "billing", "--role", "user", "--names", "orders", "--certificate", "CN=billing")).trim();
+const secret = (
+  await member.command(
+    "account",
+    "create",
+    "billing",
+    "--role",
+    "user",
+    "--names",
+    "orders",
+    "--certificate",
+    "CN=billing",
+  )
+).trim();
 
 function file(name, content) {
   writeFileSync(join(dir, name), content);
@@ -23,10 +42,22 @@ function file(name, content) {
 const takeLock = (locks) => locks.request("orders/1", (hold) => hold.check());
 
 test("endpoints have the forms of the command line", () => {
-  const given = [" a.example.com:7070, :7071,", "HTTPS://b.example.com/", "[::1]:7070", "unix:/run/a:b.sock", "http://a.example.com:7070"];
+  const given = [
+    " a.example.com:7070, :7071,",
+    "HTTPS://b.example.com/",
+    "[::1]:7070",
+    "unix:/run/a:b.sock",
+    "http://a.example.com:7070",
+  ];
   assert.deepEqual(
     parseEndpoints("endpoints", given, false).map(({ name, mayGetSecret }) => [name, mayGetSecret]),
-    [["http://a.example.com:7070", false], ["http://127.0.0.1:7071", true], ["https://b.example.com", true], ["http://[::1]:7070", true], ["unix:/run/a:b.sock", true]],
+    [
+      ["http://a.example.com:7070", false],
+      ["http://127.0.0.1:7071", true],
+      ["https://b.example.com", true],
+      ["http://[::1]:7070", true],
+      ["unix:/run/a:b.sock", true],
+    ],
   );
   assert.equal(parseEndpoints("endpoints", "a.example.com:7070,https://a.example.com:7070", true).length, 2);
 });
@@ -43,7 +74,10 @@ for (const [options, message] of [
   [{ endpoints: "a.example.com:70700" }, /port from 1 to 65535/],
   [{ endpoints: "a.example.com:7070/v1" }, /more than a host and a port/],
   [{ endpoints: "https://ann:hunter2@a.example.com" }, /^(?!.*hunter2).*user or a password/],
-  [{ endpoints: "192.0.2.1:7070", secretFile: file("good", secret) }, /would get the secret unencrypted; write https:\/\/192.0.2.1:7070/],
+  [
+    { endpoints: "192.0.2.1:7070", secretFile: file("good", secret) },
+    /would get the secret unencrypted; write https:\/\/192.0.2.1:7070/,
+  ],
   [{ endpoints: "127.0.0.1.example.com:7070", secretFile: file("good", secret) }, /would get the secret unencrypted/],
   [{ secretFile: join(dir, "missing") }, /secretFile: .*missing cannot be read \(ENOENT\)/],
   [{ secretFile: secret }, /^secretFile must be the name of an existing file, not the file's content$/],
@@ -52,9 +86,13 @@ for (const [options, message] of [
   [{ secretFile: file("quoted", '"a"') }, /quotation marks/],
   [{ caFile: tls("billing/client.key") }, /caFile: .* contains no certificate/],
   [{ certFile: tls("billing/client.crt") }, /belong together/],
-  [{ certFile: tls("billing/client.crt"), keyFile: tls("a/http.key") }, /keyFile: .* is not the key of the certificate/],
+  [
+    { certFile: tls("billing/client.crt"), keyFile: tls("a/http.key") },
+    /keyFile: .* is not the key of the certificate/,
+  ],
 ]) {
-  test(`the constructor rejects its options with ${message}`, () => assert.throws(() => new Lockkeeper(options), { message }));
+  test(`the constructor rejects its options with ${message}`, () =>
+    assert.throws(() => new Lockkeeper(options), { message }));
 }
 
 test("an error about a variable names it", (t) => {
@@ -96,7 +134,11 @@ test("a secret works as editors save it", async (t) => {
 
 test("a client certificate identifies the account, whose role applies", async (t) => {
   const windowsCA = file("ca.crt", `\ufeff${readFileSync(caFile, "utf8").replaceAll("\n", "\r\n")}`);
-  const locks = newClient(t, https, { caFile: windowsCA, certFile: tls("billing/client.crt"), keyFile: tls("billing/client.key") });
+  const locks = newClient(t, https, {
+    caFile: windowsCA,
+    certFile: tls("billing/client.crt"),
+    keyFile: tls("billing/client.key"),
+  });
   await takeLock(locks);
   await assert.rejects(locks.lock("stock"), { code: "not_permitted" });
 });
@@ -122,7 +164,12 @@ test("while a file is missing, the client uses its previous content", async (t) 
 
 test("a call says why no member answers", async (t) => {
   const fails = (endpoint, message) =>
-    eventually(() => assert.rejects(takeLock(newClient(t, endpoint, { requestTimeoutMs: 300 })), { name: "UnavailableError", message }));
+    eventually(() =>
+      assert.rejects(takeLock(newClient(t, endpoint, { requestTimeoutMs: 300 })), {
+        name: "UnavailableError",
+        message,
+      }),
+    );
   await fails(member, /the member speaks HTTPS; write https:/);
   await fails(https, /name the members' authority in caFile/);
   await fails({ address: `unix:${join(dir, "none.sock")}` }, /none.sock \(connect ENOENT/);

@@ -35,7 +35,10 @@ async function freeAddress() {
   for (;;) {
     const port = randomInt(30_000, 32_768);
     const server = createServer().listen(port, "127.0.0.1");
-    const free = await once(server, "listening").then(() => true, () => false);
+    const free = await once(server, "listening").then(
+      () => true,
+      () => false,
+    );
     await once(server.close(), "close");
     if (free) return `127.0.0.1:${port}`;
   }
@@ -45,7 +48,16 @@ async function freeAddress() {
 export async function startMember(...flags) {
   assert(existsSync(binary), `${binary} is missing; run "make build"`);
   const [dataDir, address] = [temporaryDir(), await freeAddress()];
-  const listen = ["--http-listen", address, "--zookeeper-listen", "off", "--client-listen", await freeAddress(), "--peer-listen", await freeAddress()];
+  const listen = [
+    "--http-listen",
+    address,
+    "--zookeeper-listen",
+    "off",
+    "--client-listen",
+    await freeAddress(),
+    "--peer-listen",
+    await freeAddress(),
+  ];
   let child;
   const member = {
     address,
@@ -61,14 +73,18 @@ export async function startMember(...flags) {
       if (child.kill("SIGKILL")) await once(child, "exit");
     },
     /** Runs a subcommand as the administrator, and returns its output. */
-    command: async (...args) => (await execute(binary, [...args, "--endpoints", member.socket, "--timeout", "1m"])).stdout,
+    command: async (...args) =>
+      (await execute(binary, [...args, "--endpoints", member.socket, "--timeout", "1m"])).stdout,
     forceRelease: (name, reason = "test") => member.command("release", name, "--force", "--reason", reason),
     get: async (path) => (await fetch(`http://${address}/v1/${path}?consistency=linearizable`)).json(),
     /** Waits until the lock's holders and waiters are exactly these owners. */
     untilQueue: (name, owners) =>
       eventually(async () => {
         const { holders = [], holder, waiters } = await member.get(`locks/${name}`);
-        assert.deepEqual([...(holders.length ? holders : [holder]), ...(waiters ?? [])].filter(Boolean).map(({ owner }) => owner), owners);
+        assert.deepEqual(
+          [...(holders.length ? holders : [holder]), ...(waiters ?? [])].filter(Boolean).map(({ owner }) => owner),
+          owners,
+        );
       }),
   };
   process.on("exit", () => child.kill("SIGKILL"));
@@ -141,7 +157,8 @@ export async function startFrameRelay(member, intercept) {
   const send = (socket, frame) => socket.send(Buffer.from(encode(frame), "latin1"));
   new WebSocketServer({ server }).on("connection", (client) => {
     const upstream = new WebSocket(`ws://${member.address}/v1/stream`, client.protocol);
-    for (const socket of [client, upstream]) socket.on("error", () => undefined).on("close", () => [client, upstream].forEach((end) => end.terminate()));
+    for (const socket of [client, upstream])
+      socket.on("error", () => undefined).on("close", () => [client, upstream].forEach((end) => end.terminate()));
     client.pause();
     upstream.on("open", () => client.resume()).on("message", (message) => client.send(message));
     client.on("message", (message) => {
@@ -165,5 +182,9 @@ export function startProgram(t, { address }, source) {
   });
   t.after(() => child.kill("SIGKILL"));
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  return { child, exitCode: once(child, "exit").then(([code]) => code), nextLine: async () => (await lines.next()).value };
+  return {
+    child,
+    exitCode: once(child, "exit").then(([code]) => code),
+    nextLine: async () => (await lines.next()).value,
+  };
 }

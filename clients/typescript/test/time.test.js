@@ -20,7 +20,7 @@ const moveWallClock = (ms) => (wallOffsetMs += ms);
 test("frequent readings do not make the clock fast", () => {
   const [started, startedReally] = [now(), performance.now()];
   let descheduledMs = 0; // the clock may count these times twice
-  for (let last = performance.now(); last < startedReally + 300; ) {
+  for (let last = performance.now(); last < startedReally + 300;) {
     now();
     const step = performance.now() - last;
     if (step > 1) descheduledMs += step;

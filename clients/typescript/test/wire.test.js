@@ -17,16 +17,30 @@ const proto = readFileSync(new URL("../../../httpapi/wire/stream.proto", import.
 function declared(block) {
   const [, body] = new RegExp(`(?:message|enum) ${block} {([^}]*)}`).exec(proto);
   const entries = [...body.matchAll(/^\s*(repeated )?(?:(\S+) )?(\w+) = (\d+);/gm)];
-  return new Map(entries.map(([, repeated, type, name, number]) => [name, { repeated: Boolean(repeated), type, number: Number(number) }]));
+  return new Map(
+    entries.map(([, repeated, type, name, number]) => [
+      name,
+      { repeated: Boolean(repeated), type, number: Number(number) },
+    ]),
+  );
 }
 
 test("the tables agree with stream.proto", () => {
-  const types = { int: ["bool", "int64", "uint64", "Kind", "State"], id: ["fixed64"], text: ["string", "bytes"], texts: ["string"] };
+  const types = {
+    int: ["bool", "int64", "uint64", "Kind", "State"],
+    id: ["fixed64"],
+    text: ["string", "bytes"],
+    texts: ["string"],
+  };
   const compare = (message, table) => {
     for (const [name, [number, type]] of Object.entries(table)) {
       const field = declared(message).get(name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
       assert.equal(field?.number, number, `number of ${message}.${name}`);
-      assert.equal(field.repeated, type === "texts" || Boolean(type.repeated) || name === "sessions", `repetition of ${message}.${name}`);
+      assert.equal(
+        field.repeated,
+        type === "texts" || Boolean(type.repeated) || name === "sessions",
+        `repetition of ${message}.${name}`,
+      );
       if (type.repeated) compare(field.type, type.repeated);
       else assert(types[type].includes(field.type), `type of ${message}.${name}`);
     }
@@ -38,13 +52,24 @@ test("the tables agree with stream.proto", () => {
 });
 
 test("the codec agrees with the example in docs/stream.md", () => {
-  const requests = Buffer.concat([encode({ kind: Kind.HELLO, id: 1, client: "demo/1.0" }), encode({ kind: Kind.OPEN, id: 2, ttlMs: 30_000 })]);
+  const requests = Buffer.concat([
+    encode({ kind: Kind.HELLO, id: 1, client: "demo/1.0" }),
+    encode({ kind: Kind.OPEN, id: 2, ttlMs: 30_000 }),
+  ]);
   assert.equal(requests.toString("hex"), "0a0f0801100192010864656d6f2f312e30" + "0a080802100240b0ea01");
   const answer = Buffer.from("0a14082010021904d7e9521b6c0a3f40b0ea01a80176", "hex");
-  assert.deepEqual(decode(answer), [{ kind: Kind.OK, id: 2, session: "\x04\xd7\xe9\x52\x1b\x6c\x0a\x3f", ttlMs: 30_000 }]);
+  assert.deepEqual(decode(answer), [
+    { kind: Kind.OK, id: 2, session: "\x04\xd7\xe9\x52\x1b\x6c\x0a\x3f", ttlMs: 30_000 },
+  ]);
 });
 
-const integers = fc.oneof(fc.maxSafeInteger(), fc.integer({ min: -300, max: 300 }), fc.constantFrom(2 ** 31, 2 ** 32, -(2 ** 32), 2 ** 53 - 1)).filter(Boolean);
+const integers = fc
+  .oneof(
+    fc.maxSafeInteger(),
+    fc.integer({ min: -300, max: 300 }),
+    fc.constantFrom(2 ** 31, 2 ** 32, -(2 ** 32), 2 ** 53 - 1),
+  )
+  .filter(Boolean);
 const texts = fc.string({ unit: "binary", minLength: 1, maxLength: 200, size: "max" });
 
 function messages(table) {
@@ -67,7 +92,10 @@ const batchOf = (bytes) => Buffer.from([0x0a, ...varint(bytes.length), ...bytes]
 
 test("decode returns the frames that encode has got", () => {
   const batches = fc.array(messages(frameFields), { maxLength: 3 });
-  fc.assert(fc.property(batches, (frames) => assert.deepEqual(decode(Buffer.concat(frames.map(encode))), frames)), { numRuns: 100 });
+  fc.assert(
+    fc.property(batches, (frames) => assert.deepEqual(decode(Buffer.concat(frames.map(encode))), frames)),
+    { numRuns: 100 },
+  );
 });
 
 test("integers are 64-bit varints", () => {
@@ -83,7 +111,9 @@ test("decode skips unknown fields of each wire type", () => {
   );
   fc.assert(
     fc.property(fc.integer({ min: 100, max: 2 ** 29 - 1 }), payloads, (number, [wireType, payload]) => {
-      assert.deepEqual(decode(batchOf([8, Kind.OK, ...varint(number * 8 + wireType), ...payload, 16, 7])), [{ kind: Kind.OK, id: 7 }]);
+      assert.deepEqual(decode(batchOf([8, Kind.OK, ...varint(number * 8 + wireType), ...payload, 16, 7])), [
+        { kind: Kind.OK, id: 7 },
+      ]);
     }),
   );
 });
