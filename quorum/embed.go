@@ -91,7 +91,11 @@ func (r *resolvedConfig) httpSocket() (socket string, remove func(), err error) 
 	if socket = filepath.Join(dir, "http.sock"); len(socket) <= maxSocketPath {
 		return socket, func() {}, nil
 	}
-	if dir, err = os.MkdirTemp("", "lockkeeper-"); err != nil {
+	parent := os.TempDir()
+	if len(filepath.Join(parent, "lockkeeper-4294967295", "http.sock")) > maxSocketPath { // as under some test runners
+		parent = "/tmp"
+	}
+	if dir, err = os.MkdirTemp(parent, "lockkeeper-"); err != nil {
 		return "", nil, fmt.Errorf("create a directory for the HTTP socket: %w", err)
 	}
 	return filepath.Join(dir, "http.sock"), func() { _ = os.RemoveAll(dir) }, nil

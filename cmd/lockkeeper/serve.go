@@ -72,6 +72,13 @@ func serve(ctx context.Context, a *app, cfg *serveConfig, flags *pflag.FlagSet) 
 	if err := unsetProxies(); err != nil {
 		return err
 	}
+	if cfg.temporary {
+		end, err := cfg.beginTemporary(ctx, stop, logger)
+		if err != nil {
+			return err
+		}
+		defer end()
+	}
 	logger.Info("starting", "version", cfg.Version, "member", cfg.Name, "data-dir", cfg.DataDir)
 	warnInsecure(logger, cfg)
 	warnAdvertisedHTTP(logger, cfg)

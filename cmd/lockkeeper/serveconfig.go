@@ -23,6 +23,8 @@ type serveConfig struct {
 	file   string // --config
 	print  bool   // --print-config
 	tlsDir string // --tls-dir
+
+	temporary bool // --temporary
 }
 
 func newServeConfig() *serveConfig {
@@ -41,6 +43,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.SortFlags = false
 	fs.StringVar(&c.file, "config", "", "YAML `file` with settings; flags and variables take precedence")
 	fs.BoolVar(&c.print, "print-config", false, "print the settings in effect as a YAML file, and exit")
+	fs.BoolVar(&c.temporary, "temporary", false, "for tests: use free ports and a new data directory, and delete it at the end. The member ends with its parent process, or when a pipe on its standard input closes")
 
 	fs.StringVar(&c.Name, "name", c.Name, "`name` of this member in its cluster")
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "`directory` for this member's data")
@@ -166,7 +169,7 @@ func (c *serveConfig) load(fs *pflag.FlagSet, environ []string) (origins map[str
 			return nil, err
 		}
 	}
-	if err := c.applyTLSDir(fs, origins); err != nil {
+	if err := errors.Join(c.applyTLSDir(fs, origins), c.applyTemporary(fs, origins)); err != nil {
 		return nil, err
 	}
 	// Accept URLs for listeners, like --initial-cluster. The TLS flags decide whether members use TLS.

@@ -18,7 +18,7 @@ import (
 
 // oneStartFlags are flags that apply to a single start. They have no environment variables and are
 // not keys of a configuration file.
-var oneStartFlags = []string{"print-config", "found-anyway"}
+var oneStartFlags = []string{"print-config", "found-anyway", "temporary"}
 
 // NotInFile are all flags that are not keys of a configuration file.
 var NotInFile = append([]string{"config", "help"}, oneStartFlags...)

@@ -27,6 +27,7 @@ var kubernetesVariable = regexp.MustCompile(`^LOCKKEEPER_(.*_)?(SERVICE_(HOST|PO
 // otherVariables are allowed besides the variables of serve's flags.
 var otherVariables = append([]string{
 	"LOCKKEEPER_ENDPOINTS", "LOCKKEEPER_TIMEOUT", "LOCKKEEPER_CA_FILE", "LOCKKEEPER_CERT_FILE", "LOCKKEEPER_KEY_FILE", "LOCKKEEPER_SECRET_FILE",
+	"LOCKKEEPER_BINARY", // names this program for the clients' test helpers
 }, HoldVariables...)
 
 // HoldVariables are the variables that lock, elect and barrier enter set for the user's command, and that sidecar
