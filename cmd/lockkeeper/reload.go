@@ -68,9 +68,10 @@ func (r *reloader) reload() {
 	cfg := newServeConfig()
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
 	cfg.bind(flags)
+	var origins map[string]string
 	err := settings.Parse(flags, r.app.args)
 	if err == nil {
-		_, err = cfg.load(flags, r.app.environ)
+		origins, err = cfg.load(flags, r.app.environ)
 	}
 	if err != nil {
 		r.log.Error("settings not reloaded; the old ones stay in effect", "err", err)
@@ -81,6 +82,7 @@ func (r *reloader) reload() {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		switch {
 		case values[name] == r.inUse[name]: // unchanged
+		case origins[name] == "--temporary": // each load chooses other ports
 		case name == "log-level":
 			_ = r.level.UnmarshalText([]byte(cfg.log.level)) // load has validated it
 			r.inUse[name] = values[name]

@@ -19,9 +19,6 @@ import (
 // parentCheckInterval is how often a temporary member checks that its parent process still runs.
 const parentCheckInterval = 200 * time.Millisecond
 
-// anyPort lets the system choose a free port.
-const anyPort = "127.0.0.1:0"
-
 // applyTemporary gives the settings that have no origin their defaults for --temporary.
 func (c *serveConfig) applyTemporary(fs *pflag.FlagSet, origins map[string]string) error {
 	if !c.temporary {
@@ -41,7 +38,7 @@ func (c *serveConfig) applyTemporary(fs *pflag.FlagSet, origins map[string]strin
 		return fmt.Errorf("--temporary: find a free port: %w", err)
 	}
 	defaults := map[string]string{
-		"http-listen": anyPort, "zookeeper-listen": anyPort, "client-listen": client, "peer-listen": peer,
+		"http-listen": "127.0.0.1:0", "zookeeper-listen": "127.0.0.1:0", "client-listen": client, "peer-listen": peer,
 		"drain-timeout": "100ms", // clients have no other member to go to
 	}
 	for name, value := range defaults {
@@ -59,16 +56,16 @@ func (c *serveConfig) applyTemporary(fs *pflag.FlagSet, origins map[string]strin
 // freeAddress returns an address for a listener whose port etcd must know in advance. It leaves a closed connection on
 // the port. While that is in the state TIME-WAIT, the system gives the port only to a listener that names it.
 func freeAddress() (string, error) {
-	listener, err := net.Listen("tcp", anyPort)
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		return "", err
 	}
-	defer listener.Close()
-	client, err := net.Dial("tcp", listener.Addr().String())
+	defer func() { _ = listener.Close() }()
+	client, err := net.DialTCP("tcp", nil, listener.Addr().(*net.TCPAddr))
 	if err != nil {
 		return "", err
 	}
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	accepted, err := listener.Accept()
 	if err != nil {
 		return "", err
