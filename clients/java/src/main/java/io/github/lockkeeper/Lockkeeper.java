@@ -1,0 +1,116 @@
+package io.github.lockkeeper;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import java.lang.management.ManagementFactory;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeoutException;
+import org.apache.curator.framework.CuratorFramework;
+import org.apache.curator.utils.PathUtils;
+import org.apache.curator.utils.ZKPaths;
+import org.apache.zookeeper.KeeperException;
+
+/**
+ * Takes exclusive locks in a Lockkeeper cluster, in one queue with all other clients.
+ *
+ * <pre>{@code
+ * try (Hold hold = new Lockkeeper(curator).lock("orders/42")) {
+ *     hold.check();
+ *     store.write(order, hold.token());
+ * }
+ * }</pre>
+ *
+ * <p>It is safe for concurrent use, and has nothing to close. Locks are not reentrant. A call that returns no hold
+ * leaves the queue, in the background if necessary. Do not call it from a ZooKeeper watcher or a Curator background
+ * callback, because their thread delivers the answers.
+ */
+public final class Lockkeeper {
+    private static final int MAX_OWNER_BYTES = 256;
+    private static final long FOREVER_NANOS = Long.MAX_VALUE / 2;
+
+    private final CuratorFramework curator;
+    private final byte[] owner;
+
+    /** Uses the Curator client, which the caller starts and closes. Operators see the owner {@code PID@HOST}. */
+    public Lockkeeper(CuratorFramework curator) {
+        this(curator, ManagementFactory.getRuntimeMXBean().getName());
+    }
+
+    /** Like {@link #Lockkeeper(CuratorFramework)}, with an owner of at most 256 bytes that operators see. */
+    public Lockkeeper(CuratorFramework curator, String owner) {
+        this.curator = Objects.requireNonNull(curator, "curator");
+        this.owner = owner.getBytes(UTF_8);
+        if (this.owner.length > MAX_OWNER_BYTES) {
+            throw new IllegalArgumentException("the owner is too long; use at most " + MAX_OWNER_BYTES + " bytes");
+        }
+    }
+
+    /**
+     * Waits for a lock without a limit, also while the cluster is unreachable. If the session expires meanwhile, it
+     * joins the queue again at the end.
+     *
+     * @param name such as {@code orders/42}; Curator's namespace, if there is one, is put before it
+     * @throws LockkeeperException if the cluster rejects a request, or another client deletes the waiter
+     * @throws IllegalStateException if the Curator client is not started, or is closed
+     */
+    public Hold lock(String name) throws InterruptedException {
+        return tryLock(name, Duration.ofNanos(FOREVER_NANOS)).orElseThrow();
+    }
+
+    /** Takes a lock if it is free. It equals {@link #tryLock(String, Duration)} with a wait of zero. */
+    public Optional<Hold> tryLock(String name) throws InterruptedException {
+        return tryLock(name, Duration.ZERO);
+    }
+
+    /**
+     * Like {@link #lock}, but returns nothing if others are still ahead after the wait.
+     *
+     * @throws LockkeeperException also if the cluster has not answered within the wait or Curator's connection
+     *     timeout, whichever is longer
+     */
+    public Optional<Hold> tryLock(String name, Duration wait) throws InterruptedException {
+        if (!isValidName(name)) {
+            throw new IllegalArgumentException("\"" + name + "\" is not a lock's name; use words separated by single"
+                    + " slashes, such as orders/42, without a leading slash, and not zookeeper as the first word");
+        }
+        long start = System.nanoTime();
+        long waitNanos = Math.max(0, Math.min(NANOSECONDS.convert(wait), FOREVER_NANOS));
+        long deadline = start + Math.max(waitNanos, Session.requestNanos(curator));
+        while (true) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            var contender = new Contender(Session.of(curator), ZKPaths.makePath(curator.getNamespace(), name), owner);
+            Optional<Hold> hold = Optional.empty();
+            try {
+                hold = Session.repeat(deadline, () -> contender.awaitTurn(start + waitNanos, deadline));
+                return hold;
+            } catch (KeeperException.SessionExpiredException e) {
+                Thread.sleep(Session.RETRY_MILLIS); // Curator opens the next session
+            } catch (KeeperException e) {
+                throw new LockkeeperException("lock \"" + name + "\": " + e.getMessage(), e);
+            } catch (TimeoutException e) {
+                if (contender.hasWaited()) {
+                    return Optional.empty();
+                }
+                throw new LockkeeperException("lock \"" + name + "\": no member has answered in time", e);
+            } finally {
+                if (hold.isEmpty()) {
+                    contender.leave();
+                }
+            }
+        }
+    }
+
+    static boolean isValidName(String name) {
+        try {
+            PathUtils.validatePath("/" + name);
+        } catch (IllegalArgumentException e) {
+            return false;
+        }
+        return !name.isEmpty() && !(name + "/").startsWith("zookeeper/");
+    }
+}

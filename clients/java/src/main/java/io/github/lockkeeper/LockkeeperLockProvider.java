@@ -1,0 +1,139 @@
+package io.github.lockkeeper;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import java.net.URLEncoder;
+import java.time.Duration;
+import java.util.Deque;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.Future;
+import net.javacrumbs.shedlock.core.AbstractSimpleLock;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A ShedLock provider that holds a lock while the job runs. It needs {@code shedlock-core} on the class path.
+ *
+ * <ul>
+ *   <li>{@code lockAtLeastFor} is stored in the cluster before the job starts, and counts by the cluster's clock.
+ *   <li>{@code lockAtMostFor} frees no lock: a job that runs longer causes a warning. The lock of a crashed process is
+ *       free after its session timeout.
+ *   <li>{@code extend} fails if the hold is lost. It never shortens {@code lockAtLeastFor}.
+ *   <li>The lock has the job's name. If that is not a valid name, it is URL-encoded and follows {@code shedlock-}.
+ * </ul>
+ */
+public final class LockkeeperLockProvider implements ExtensibleLockProvider {
+    private static final Logger LOG = LoggerFactory.getLogger(LockkeeperLockProvider.class);
+    private static final ThreadLocal<Deque<Hold>> HOLDS = ThreadLocal.withInitial(ConcurrentLinkedDeque::new);
+
+    private final Lockkeeper lockkeeper;
+
+    /** Takes the jobs' locks with this client. */
+    public LockkeeperLockProvider(Lockkeeper lockkeeper) {
+        this.lockkeeper = Objects.requireNonNull(lockkeeper, "lockkeeper");
+    }
+
+    /**
+     * Returns the hold of the job that runs in this thread, or of the innermost one. ShedLock closes it.
+     *
+     * @throws IllegalStateException if this thread runs no job
+     */
+    public static Hold currentHold() {
+        Hold hold = HOLDS.get().peekLast();
+        if (hold == null) {
+            throw new IllegalStateException("this thread has no lock; call currentHold() in a job that ShedLock runs");
+        }
+        return hold;
+    }
+
+    /**
+     * Returns nothing if the lock is held, if an earlier run's {@code lockAtLeastFor} has not passed, or if the thread
+     * is interrupted.
+     *
+     * @throws LockkeeperException if the cluster rejects a request, or does not answer in time
+     */
+    @Override
+    public Optional<SimpleLock> lock(LockConfiguration job) {
+        String name = job.getName();
+        if (!Lockkeeper.isValidName(name)) {
+            name = "shedlock-" + URLEncoder.encode(name, UTF_8);
+        }
+        try {
+            long requested = System.nanoTime();
+            Optional<Hold> hold = lockkeeper.tryLock(name);
+            return hold.isEmpty() ? Optional.empty() : start(job, hold.get(), requested);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return Optional.empty();
+        }
+    }
+
+    private static Optional<SimpleLock> start(LockConfiguration job, Hold hold, long requested)
+            throws InterruptedException {
+        boolean started = false;
+        try {
+            var gap = new Gap(hold, requested);
+            if (!gap.begin(job.getLockAtLeastFor())) {
+                return Optional.empty();
+            }
+            hold.check();
+            HOLDS.get().addLast(hold);
+            started = true;
+            return Optional.of(new Run(job, hold, gap, HOLDS.get()));
+        } finally {
+            if (!started) {
+                hold.close();
+            }
+        }
+    }
+
+    private static final class Run extends AbstractSimpleLock {
+        private final Hold hold;
+        private final Gap gap;
+        private final Deque<Hold> holds; // of the thread that runs the job
+        private final Future<?> warning;
+
+        Run(LockConfiguration job, Hold hold, Gap gap, Deque<Hold> holds) {
+            super(job);
+            this.hold = hold;
+            this.gap = gap;
+            this.holds = holds;
+            Duration limit = job.getLockAtMostFor();
+            Runnable warn = () -> LOG.warn("The job with {} runs longer than its lockAtMostFor of {}", hold, limit);
+            this.warning = Clock.after(NANOSECONDS.convert(limit), () -> Clock.daemon("lockkeeper-job", warn).start());
+        }
+
+        @Override
+        protected void doUnlock() {
+            warning.cancel(false);
+            holds.remove(hold);
+            hold.close();
+        }
+
+        @Override
+        protected Optional<SimpleLock> doExtend(LockConfiguration job) {
+            try {
+                hold.check();
+                gap.extend(job.getLockAtLeastFor());
+            } catch (LockLostException e) {
+                return abandon();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new LockkeeperException("extend " + hold + ": interrupted", e);
+            }
+            warning.cancel(false);
+            return Optional.of(new Run(job, hold, gap, holds));
+        }
+
+        private Optional<SimpleLock> abandon() {
+            doUnlock();
+            return Optional.empty();
+        }
+    }
+}

@@ -1,0 +1,135 @@
+package io.github.lockkeeper;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import org.apache.curator.framework.CuratorFramework;
+import org.apache.curator.framework.imps.CuratorFrameworkState;
+import org.apache.zookeeper.CreateMode;
+import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.KeeperException.Code;
+import org.apache.zookeeper.Op;
+import org.apache.zookeeper.Watcher;
+import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.data.Stat;
+import org.apache.zookeeper.proto.CreateRequest;
+
+/**
+ * Sends requests in one session. Curator's own calls do not fit: they continue in the next session, and have no
+ * deadline. Paths include Curator's namespace. Deadlines are values of {@link System#nanoTime}.
+ */
+record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
+    static final long RETRY_MILLIS = 100;
+
+    record Znode(byte[] data, Stat stat) {}
+
+    /** Requests that can be repeated after a lost answer. */
+    @FunctionalInterface
+    interface Repeatable<T> {
+        T run() throws KeeperException, InterruptedException, TimeoutException;
+    }
+
+    /** Returns the client's current session, which may still be connecting. */
+    static Session of(CuratorFramework curator) {
+        if (curator.getState() != CuratorFrameworkState.STARTED) {
+            throw new IllegalStateException("the Curator client is closed, or its start() was not called");
+        }
+        try {
+            return new Session(curator, curator.getZookeeperClient().getZooKeeper());
+        } catch (Exception e) {
+            throw new LockkeeperException("the Curator client cannot connect", e);
+        }
+    }
+
+    boolean hasEnded() {
+        // Curator changes its state before it closes the session, and ZooKeeper's client only afterwards.
+        return curator.getState() != CuratorFrameworkState.STARTED || !zooKeeper.getState().isAlive();
+    }
+
+    /** Returns the session timeout that the member has granted. */
+    long timeoutNanos() {
+        return MILLISECONDS.toNanos(zooKeeper.getSessionTimeout());
+    }
+
+    /** Returns how long a call may wait for the cluster: Curator's connection timeout. */
+    static long requestNanos(CuratorFramework curator) {
+        return MILLISECONDS.toNanos(curator.getZookeeperClient().getConnectionTimeoutMs());
+    }
+
+    /** Runs the requests, and repeats them whenever the connection is lost. */
+    static <T> T repeat(long deadline, Repeatable<T> requests)
+            throws KeeperException, InterruptedException, TimeoutException {
+        while (deadline - System.nanoTime() > 0) {
+            try {
+                return requests.run();
+            } catch (KeeperException.ConnectionLossException e) {
+                Thread.sleep(RETRY_MILLIS);
+            }
+        }
+        throw new TimeoutException();
+    }
+
+    /** Returns an operation that creates a znode with the ACL of Curator's ACLProvider. */
+    Op create(String path, byte[] data, CreateMode mode) {
+        Op example;
+        try {
+            example = curator.usingNamespace(null).transactionOp().create().forPath(path, data).get();
+        } catch (Exception e) {
+            throw new LockkeeperException("get the ACL for " + path, e);
+        }
+        return Op.create(path, data, ((CreateRequest) example.toRequestRecord()).getAcl(), mode);
+    }
+
+    void commit(long deadline, Op... operations) throws KeeperException, InterruptedException, TimeoutException {
+        var answer = new CompletableFuture<Void>();
+        zooKeeper.multi(List.of(operations), (code, p, c, results) -> complete(answer, code, null), null);
+        await(answer, deadline);
+    }
+
+    List<String> children(long deadline, String path) throws KeeperException, InterruptedException, TimeoutException {
+        var answer = new CompletableFuture<List<String>>();
+        zooKeeper.getChildren(path, false, (code, p, c, names) -> {
+            if (code == Code.NONODE.intValue()) {
+                answer.complete(List.of());
+            } else {
+                complete(answer, code, names);
+            }
+        }, null);
+        return await(answer, deadline);
+    }
+
+    /** Returns null, and sets no watch, if the znode does not exist. The watcher may be null. */
+    Znode read(long deadline, String path, Watcher watcher)
+            throws KeeperException, InterruptedException, TimeoutException {
+        var answer = new CompletableFuture<Znode>();
+        zooKeeper.getData(path, watcher, (code, p, c, data, stat) -> {
+            if (code == Code.NONODE.intValue()) {
+                answer.complete(null);
+            } else {
+                complete(answer, code, new Znode(data, stat));
+            }
+        }, null);
+        return await(answer, deadline);
+    }
+
+    private static <T> void complete(CompletableFuture<T> answer, int code, T value) {
+        if (code == Code.OK.intValue()) {
+            answer.complete(value);
+        } else {
+            answer.completeExceptionally(KeeperException.create(Code.get(code)));
+        }
+    }
+
+    private static <T> T await(CompletableFuture<T> answer, long deadline)
+            throws KeeperException, InterruptedException, TimeoutException {
+        try {
+            return answer.get(deadline - System.nanoTime(), NANOSECONDS);
+        } catch (ExecutionException e) {
+            throw (KeeperException) e.getCause();
+        }
+    }
+}
