@@ -17,13 +17,14 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 		return nil, err
 	}
 	m.addOptions(&f)
+	accepted := false // in an earlier session
 	for failures := 0; ; failures++ {
 		s := m.session
 		if s == nil {
 			s = m.client.Session()
 		}
 		k := newCall(s, f)
-		k.cfg, k.step = m.cfg, firstStep(&f)
+		k.cfg, k.step, k.accepted = m.cfg, firstStep(&f), accepted
 		k.frame.Transient = k.step == enqueuing
 		send := m.client.requestHold
 		if m.cfg.reentrant && f.Kind == wire.Acquire {
@@ -33,6 +34,7 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 		if err == nil || m.session != nil || !errors.Is(err, ErrSessionLost) || ctx.Err() != nil {
 			return k, err
 		}
+		accepted = k.accepted
 		if failures > 0 && !m.client.backOff(ctx, failures-1) { // each new session costs a commit
 			return nil, context.Cause(ctx)
 		}

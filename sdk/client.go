@@ -83,7 +83,7 @@ func Dial(ctx context.Context, endpoints []string, opts ...Option) (*Client, err
 	}
 	c.wg.Go(c.connectLoop)
 	c.wg.Go(c.keepAliveLoop)
-	slow := time.AfterFunc(dialWarnAfter, func() { cfg.dialLog.Warn("no member has answered yet", "err", c.unreachableError(nil)) })
+	slow := time.AfterFunc(dialWarnAfter, func() { cfg.waitLog.Warn("no member has answered yet", "err", c.unreachableError(nil)) })
 	defer slow.Stop()
 	select {
 	case <-c.connected:

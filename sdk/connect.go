@@ -97,7 +97,7 @@ func (c *Client) serveStream(st *stream) {
 // connect dials until a member answers, beginning with the endpoint whose index is at. It returns the stream
 // and the index of its endpoint, or nil if the client ends first.
 func (c *Client) connect(at int) (*stream, int) {
-	rejections := 0
+	rejections, began, warned := 0, c.cfg.clock(), false
 	for failures := 0; ; failures++ {
 		if st, i := c.dialRound(at); st != nil {
 			return st, i
@@ -107,10 +107,20 @@ func (c *Client) connect(at int) (*stream, int) {
 		} else if rejections++; rejections >= maxRejections {
 			c.reportRejection(err)
 		}
+		if !warned && c.cfg.clock()-began >= dialWarnAfter && c.hasCalls() {
+			warned = true
+			c.cfg.waitLog.Warn("calls wait for a connection", "err", c.unreachableError(nil))
+		}
 		if !c.backOff(c.ctx, failures) {
 			return nil, 0
 		}
 	}
+}
+
+func (c *Client) hasCalls() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.calls) > 0
 }
 
 type dialResult struct {

@@ -169,8 +169,8 @@ func TestDialLogsAWarningWhenNoMemberAnswers(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if cfg, err := newConfig(nil); err != nil || cfg.dialLog != slog.Default() {
-		t.Errorf("without WithLogger the warning goes to %v, %v; want slog.Default()", cfg.dialLog, err)
+	if cfg, err := newConfig(nil); err != nil || cfg.waitLog != slog.Default() {
+		t.Errorf("without WithLogger the warning goes to %v, %v; want slog.Default()", cfg.waitLog, err)
 	}
 }
 
@@ -211,4 +211,27 @@ func TestDialRejectsBadInput(t *testing.T) {
 	} {
 		wantError(t, name, call(), ErrInput)
 	}
+}
+
+func TestACallThatWaitsForAConnectionLogsOneWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		var log bytes.Buffer
+		c := f.client(t, func(c *config) { c.waitLog = slog.New(slog.NewTextHandler(&log, nil)) })
+		wantWarnings := func(when string, want int) {
+			t.Helper()
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			if got := strings.Count(log.String(), "no member answers at http://a"); got != want {
+				t.Errorf("%s, the log has %d warnings; want %d\n%s", when, got, want, &log)
+			}
+		}
+		f.locked(func() { f.down[memberA], f.down[memberB] = true, true })
+		f.cut()
+		wantWarnings("without a call", 0)
+		result := startLock(t.Context(), c.Mutex("x"))
+		wantWarnings("while Lock waits", 1)
+		f.locked(func() { clear(f.down) })
+		wantError(t, "Lock", <-result, nil)
+	})
 }

@@ -51,7 +51,8 @@ var (
 	ErrTooManySessions = errors.New("too many sessions")
 	// ErrTooManyRequests means that the limit of [WithMaxPending] or [WithMaxUnsent] is reached.
 	ErrTooManyRequests = errors.New("too many requests")
-	// ErrTooManyWaits means that too many requests wait at the member.
+	// ErrTooManyWaits means that too many requests wait at the member. It only ends a call that has not begun to
+	// wait. The client repeats a wait in progress, for example after a change of members.
 	ErrTooManyWaits = errors.New("too many requests wait at this member")
 	// ErrTooManyStreams means that the member accepts no more streams or subscriptions.
 	ErrTooManyStreams = errors.New("too many streams")

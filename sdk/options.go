@@ -34,7 +34,7 @@ type config struct {
 	ttlMax         time.Duration // 0: TTLs do not grow
 	owner          string
 	log            *slog.Logger
-	dialLog        *slog.Logger // for a Dial that takes long
+	waitLog        *slog.Logger // for calls that would otherwise wait without a sign of the reason
 	lockOptions    []LockOption // applied before a lock's own options
 	http           *http.Client // nil: the default
 	files          memberhttp.Files
@@ -54,7 +54,7 @@ func newConfig(opts []Option) (*config, error) {
 	c := &config{
 		session:        sessionConfig{ttl: DefaultTTL},
 		log:            slog.New(slog.DiscardHandler),
-		dialLog:        slog.Default(),
+		waitLog:        slog.Default(),
 		maxPending:     DefaultMaxPending,
 		maxUnsent:      DefaultMaxUnsent,
 		maxSessions:    DefaultMaxSessions,
@@ -136,12 +136,12 @@ func WithLabels(labels map[string]string) Option {
 func WithOwner(owner string) Option { return func(c *config) { c.owner = owner } }
 
 // WithLogger sets the logger for events that interest operators: failed connections, changes to another
-// member, pauses of this process, and lost sessions. By default the client logs only a warning if [Dial] takes
-// long, to [slog.Default].
+// member, pauses of this process, and lost sessions. By default the client logs only to [slog.Default], and only a
+// warning if [Dial] or another call waits long for a connection, or waits for room at a member.
 func WithLogger(log *slog.Logger) Option {
 	return func(c *config) {
 		if log != nil {
-			c.log, c.dialLog = log, log
+			c.log, c.waitLog = log, log
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -15,6 +16,7 @@ const (
 	maxRetryDelay = 5 * time.Second       // if the member asks for a longer pause
 
 	releaseRetryDelay = time.Second // after an internal error, each of which the member logs
+	limitRetryDelay   = time.Second // while the member has no room for a wait or a subscription
 )
 
 // readLoop handles the messages of the member until the stream fails.
@@ -127,6 +129,8 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 			st.pendingRenewals++ // the call is sent again, and needs another answer
 		}
 		c.retryLaterLocked(k, retryDelay(f, k))
+	case k.outlastsLimit(err):
+		c.retryAtLimitLocked(k, err)
 	case errors.Is(err, ErrInternal) && k.releases() && k.session != nil: // the keepalives would keep the lock for ever
 		k.maybeDone = true
 		c.retryLaterLocked(k, releaseRetryDelay)
@@ -149,6 +153,20 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 	default:
 		c.failLocked(k, err)
 	}
+}
+
+// outlastsLimit reports whether the client repeats a call that has met the member's limit of waits or subscriptions.
+// These limits reject new calls. When a member fails, its calls in progress must not fail because the next one is full.
+func (k *call) outlastsLimit(err error) bool {
+	return k.accepted && !k.abandoned && matchesAny(err, ErrTooManyWaits, ErrTooManyStreams)
+}
+
+func (c *Client) retryAtLimitLocked(k *call, err error) {
+	if !k.warned {
+		k.warned = true
+		c.cfg.waitLog.Warn("the member has no room for a call in progress, retrying", "name", k.names()[0], "err", err)
+	}
+	c.retryLaterLocked(k, limitRetryDelay/2+rand.N(limitRetryDelay/2))
 }
 
 // drainTimeout is the longest time that the client waits for a stopping member to answer pending requests. It
@@ -231,7 +249,7 @@ func (c *Client) handleWaitingLocked(f *wire.Frame) {
 		return
 	}
 	if !k.queued {
-		k.queued = true
+		k.queued, k.accepted = true, true
 		c.stream.vacate(k)
 		c.sendBacklogLocked()
 		c.stream.failIfDrained()

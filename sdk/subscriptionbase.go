@@ -91,6 +91,7 @@ func (b *subscriptionBase) newRequestLocked() *call {
 		return nil
 	}
 	k := newCall(nil, wire.Frame{})
+	k.accepted = true
 	k.onFinish = func(answer *wire.Frame, err error) { b.handleAnswerLocked(k, answer, err) }
 	b.impl.fillRequest(&k.frame)
 	c.registerLocked(k)
