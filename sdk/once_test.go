@@ -77,22 +77,20 @@ func TestOnceDoesNotCountARunThatIsCancelledBeforeItBegins(t *testing.T) {
 		serveData(f, new(time.Duration))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		serve, deleted := f.afterRequest, ""
+		serve, gap := f.afterRequest, ""
 		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
 			switch {
 			case r.Kind == wire.GetValue && r.Name == "job/last-run":
 				cancel()
-			case r.Kind == wire.DeleteValue:
-				deleted = r.Name
-				s.sendLocked(&wire.Frame{Kind: wire.OK, ID: r.ID})
-				return false
+			case r.Kind == wire.PutValue && r.Name == "job/not-before":
+				gap = string(r.Data)
 			}
 			return serve(s, r)
 		}
 		ran, err := f.client(t).Once(ctx, "job", time.Hour, func(context.Context, Token) error { return nil })
 		wantError(t, "Once", err, context.Canceled)
-		if _, queued := f.queue("job"); ran || queued != 0 || deleted != "job/not-before" {
-			t.Errorf("ran = %v, %d clients have the lock, and %q is deleted; want false, 0 and the end of the gap", ran, queued, deleted)
+		if _, queued := f.queue("job"); ran || queued != 0 || gap != "0" {
+			t.Errorf("ran = %v, %d clients have the lock, and the gap ends at %q; want false, 0 and 0", ran, queued, gap)
 		}
 	})
 }

@@ -91,12 +91,10 @@ func (r *Run) finishWithTimeout(ctx context.Context, result RunResult) error {
 	return r.Finish(ctx, result, 0)
 }
 
-// endGap lets the job start again. The guard keeps a late request from ending the gap of a later run.
+// endGap lets the job start again. The guard keeps a late request from ending the gap of a later run. It does not delete
+// the value: a new one would start at version 0 again, which a late 'lockkeeper once --reset' may expect.
 func (r *Run) endGap(ctx context.Context) error {
-	err := r.data(job.NotBefore).Delete(ctx, IfHeld(r.hold))
-	if errors.Is(err, ErrNoValue) { // the job was reset during the run
-		return nil
-	}
+	_, err := r.data(job.NotBefore).Put(ctx, []byte("0"), IfHeld(r.hold))
 	return err
 }
 

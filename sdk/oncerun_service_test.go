@@ -156,6 +156,30 @@ func TestALateFinishLeavesTheNextRunAlone(t *testing.T) {
 	}
 }
 
+func TestALateResetLeavesTheNextGapAlone(t *testing.T) {
+	ctx, name := testContext(t), newJobName()
+	c := client("host")
+	defer c.Close(ctx)
+	gap := c.Data(name + "/not-before")
+	failed := startRun(t, c, name, sdk.WithRetryFailed())
+	seen, err := gap.Get(ctx) // 'lockkeeper once --reset' reads the version, and its write is delayed
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(failed.Finish(ctx, sdk.RunFailed, 0), failed.Hold().Unlock(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	if last := wantLastRun(t, c, name, sdk.RunFailed); !last.NotBefore.IsZero() {
+		t.Errorf("the gap ends at %v; want no gap", last.NotBefore)
+	}
+	if ran, err := c.Once(ctx, name, time.Hour, doNothing); !ran || err != nil {
+		t.Fatalf("Once after the failure = %v, %v", ran, err)
+	}
+	if _, err := gap.Put(ctx, []byte("0"), sdk.IfVersion(seen.Version)); !errors.Is(err, sdk.ErrVersion) {
+		t.Errorf("the late reset = %v; want ErrVersion", err)
+	}
+}
+
 func TestASkipIsNoHold(t *testing.T) {
 	ctx, name := testContext(t), newJobName()
 	c := client("host")
