@@ -32,7 +32,7 @@ func TestMissingRulesAreFound(t *testing.T) {
 		{
 			rule: "holds are lost at the safe time",
 			patches: []patch{ // only a check notices the safe time
-				{"session.js", "now() >= this.#safeUntil", "arguments[0] && now() >= this.#safeUntil"},
+				{"session.js", ">= this.#safeUntil", ">= this.#safeUntil && arguments[0]"},
 				{"hold.js", readClock, "const end = this.#session.ended(true);"},
 			},
 			scenario: "^13/typescript/towards", failure: "no event, want [lost]",
@@ -44,7 +44,7 @@ func TestMissingRulesAreFound(t *testing.T) {
 		},
 		{
 			rule:     "a waiter has a ticket",
-			patches:  []patch{{"lockkeeper.js", "waits(options) ? Kind.ENQUEUE : Kind.ACQUIRE,", "Kind.ACQUIRE, waitMs: waits(options) ? -1 : 0,"}},
+			patches:  []patch{{"lockkeeper.js", "waits(options) ? wire_js_1.Kind.ENQUEUE : wire_js_1.Kind.ACQUIRE,", "wire_js_1.Kind.ACQUIRE, waitMs: waits(options) ? -1 : 0,"}},
 			scenario: "^09", failure: "has lost its place in the queue",
 		},
 		{
