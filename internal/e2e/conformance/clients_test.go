@@ -23,7 +23,7 @@ const typeScriptDir = "clients/typescript"
 type client struct {
 	name     string
 	command  []string // starts the driver; runs in the repository
-	noCancel bool     // a wait can only time out
+	noCancel bool     // a wait, except a campaign, can only time out
 
 	changesHolds bool // it can downgrade and hand over
 }

@@ -4,6 +4,7 @@ package conformance
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -161,7 +162,10 @@ type call struct {
 	driver *driver
 	t      *testing.T
 	events chan event
-	token  int64 // of the latest "held"
+	token  int64            // of the latest "held"; of a lock_all, that of Name
+	tokens map[string]int64 // of a lock_all
+
+	latest, confirmed leadership // of an observe: the last event, and the last awaited one that was not "unknown"
 }
 
 // next waits for the next event, and fails the test unless it is one of those wanted.
@@ -182,7 +186,7 @@ func (k *call) next(wanted ...string) event {
 		k.t.Fatalf("%s: got %s, want %v for %s", k.driver.name, e, wanted, k.command)
 	}
 	if e.Event == "held" {
-		k.token = e.Token
+		k.token, k.tokens = cmp.Or(e.Token, e.Tokens[k.Name]), e.Tokens
 	}
 	return e
 }
@@ -195,7 +199,8 @@ func (k *call) done() event {
 // held waits for a hold and returns its token.
 func (k *call) held() int64 {
 	k.t.Helper()
-	return k.next("held").Token
+	k.next("held")
+	return k.token
 }
 
 // fails waits for an error of one of the kinds.
@@ -232,8 +237,11 @@ func (k *call) stillHeld() {
 	k.t.Helper()
 	k.do("check").done()
 	k.quiet()
-	if q := k.driver.queue(k.command); !slices.Contains(q.tokens(), k.token) {
-		k.t.Fatalf("%s has token %d for %s, but the members have %+v", k.driver.name, k.token, k.command, q)
+	for _, part := range k.parts() {
+		token := cmp.Or(k.tokens[part.Name], k.token)
+		if q := k.driver.queue(part); !slices.Contains(q.tokens(), token) {
+			k.t.Fatalf("%s has token %d for %s, but the members have %+v", k.driver.name, token, part, q)
+		}
 	}
 }
 

@@ -24,7 +24,6 @@ func failedCalls(s *scene) {
 	type failure struct {
 		waiter
 		code    string
-		repeats filter
 		trapped func() *packet
 	}
 	var failures []failure
@@ -39,15 +38,15 @@ func failedCalls(s *scene) {
 			repeats := func(k *packet) bool {
 				return k.toMember && k.link.member != index && k.RequestID == id && !releases(k)
 			}
-			failures = append(failures, failure{w, code, repeats, d.proxy.trap(repeats)})
+			failures = append(failures, failure{w, code, d.proxy.trap(repeats)})
 		}
 		for _, code := range []string{wire.CodeTooManyWaits, wire.CodeInternal} {
 			shared := lock()
 			shared.Shared = true
-			for _, l := range []command{lock(), shared, semaphore(), election()} {
+			for _, l := range []command{lock(), shared, semaphore(), election(), several()} {
 				add(d.wait(l), code)
 			}
-			for _, l := range []command{lock(), semaphore(), election(), lock().within(0), semaphore().within(0), job(time.Hour)} {
+			for _, l := range []command{lock(), semaphore(), election(), several(), lock().within(0), semaphore().within(0), job(time.Hour)} {
 				granted := d.proxy.trap(answerTo(acquires(l)))
 				k := d.send(l)
 				granted()
@@ -61,10 +60,7 @@ func failedCalls(s *scene) {
 		f.driver.proxy.refuse(f.trapped(), f.code)
 	}
 	for _, f := range failures {
-		// A client may repeat a wait that has met a limit of the member.
-		mayRepeat := f.code == wire.CodeTooManyWaits && f.rival != nil
-		s.eventually("the call has failed", func() bool { return len(f.events) > 0 || mayRepeat && len(f.driver.proxy.seen(f.repeats)) > 1 })
-		if len(f.events) == 0 {
+		if f.code == wire.CodeTooManyWaits && f.rival != nil { // a limit does not end a wait in progress
 			f.rival.release()
 			f.held()
 			f.release()
@@ -85,7 +81,6 @@ func failedCalls(s *scene) {
 func failedReleases(s *scene, c client) {
 	d := s.start(c, longTTL)
 	verify := d.witness()
-	releaseOf := func(l command) filter { return func(k *packet) bool { return releases(k) && k.Name == l.Name } }
 
 	// These calls have acquired nothing, and no release could succeed.
 	invalid, forbidden := lock(), lock()
@@ -99,8 +94,8 @@ func failedReleases(s *scene, c client) {
 	var names []command
 	var calls []*call
 	for _, code := range []string{wire.CodeInternal, wire.CodeNotPermitted} {
-		for _, l := range []command{lock(), semaphore(), election()} {
-			trapped := d.proxy.trap(releaseOf(l))
+		for _, l := range []command{lock(), semaphore(), election(), several()} {
+			trapped := d.proxy.trap(releasesOf(l))
 			release := d.hold(l).do("release")
 			d.proxy.refuse(trapped(), code)
 			calls = append(calls, release)
@@ -109,7 +104,7 @@ func failedReleases(s *scene, c client) {
 
 		// The client releases on its own after a failed call.
 		l := lock()
-		granted, trapped := d.proxy.trap(answerTo(acquires(l))), d.proxy.trap(releaseOf(l))
+		granted, trapped := d.proxy.trap(answerTo(acquires(l))), d.proxy.trap(releasesOf(l))
 		k := d.send(l)
 		d.proxy.refuse(granted(), wire.CodeInternal)
 		k.fails("other")
@@ -124,7 +119,7 @@ func failedReleases(s *scene, c client) {
 			s.t.Errorf("%s: a release ends with %s", c.name, e)
 		}
 	}
-	if n, m := len(d.proxy.seen(releaseOf(invalid))), len(d.proxy.seen(releaseOf(forbidden))); n > 1 || m > 0 {
+	if n, m := len(d.proxy.seen(releasesOf(invalid))), len(d.proxy.seen(releasesOf(forbidden))); n > 1 || m > 0 {
 		s.t.Errorf("%s has sent %d releases for an invalid name and %d for a forbidden one, want at most 1 and 0", c.name, n, m)
 	}
 	verify()

@@ -30,7 +30,7 @@ type goDriver struct {
 	client *sdk.Client // nil until the first use
 }
 
-// A goCall is a lock, semaphore, lead or once.
+// A goCall is a command that runs in a goroutine of its own, and can be a target.
 type goCall struct {
 	id       int
 	cancel   context.CancelFunc
@@ -86,11 +86,21 @@ func (d *goDriver) dial(ctx context.Context) (client *sdk.Client, err error) {
 	defer d.mu.Unlock()
 	if d.client == nil {
 		d.client, err = sdk.Dial(ctx, strings.Split(os.Getenv("LOCKKEEPER_ENDPOINTS"), ","), sdk.WithTTL(d.ttl),
-			sdk.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))),
+			sdk.WithLogger(slog.New(goLog{slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})})),
 			sdk.WithCA(os.Getenv("LOCKKEEPER_CA_FILE")), sdk.WithSecretFile(os.Getenv("LOCKKEEPER_SECRET_FILE")),
 			sdk.WithCertificate(os.Getenv("LOCKKEEPER_CERT_FILE"), os.Getenv("LOCKKEEPER_KEY_FILE")))
 	}
 	return d.client, err
+}
+
+// A goLog leaves out the warning about each loss, so that scenarios can look for the error about an unreported one.
+type goLog struct{ slog.Handler }
+
+func (l goLog) Handle(ctx context.Context, r slog.Record) error {
+	if r.Message == "lock lost" {
+		return nil
+	}
+	return l.Handler.Handle(ctx, r)
 }
 
 func (d *goDriver) close() error {
@@ -122,7 +132,16 @@ func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
 	if c.RetryFailed {
 		options = append(options, sdk.WithRetryFailed())
 	}
+	if c.MaxHoldMS > 0 {
+		options = append(options, sdk.WithMaxHold(time.Duration(c.MaxHoldMS)*time.Millisecond))
+	}
 	switch c.Do {
+	case "holders", "leader":
+		return read(ctx, client, c)
+	case "observe":
+		return k.observe(ctx, client.Election(c.Name))
+	case "lock_all":
+		return k.lockAll(ctx, client.MultiLock(c.Names, options...), c)
 	case "lead":
 		err = client.Election(c.Name, options...).Run(ctx, c.Value, func(ctx context.Context, term *sdk.Term) error {
 			k.setChange(func(c command) error { return term.HandOver(context.WithoutCancel(ctx), sdk.Token(c.Candidate)) })
@@ -140,13 +159,13 @@ func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
 	hold, err := acquire(ctx, client, c, options)
 	if err == nil {
 		k.setChange(func(command) error { return client.RWMutex(c.Name).Downgrade(ctx, hold) })
-		k.report(hold.Context(), hold.Token(), hold.Unlock)
+		k.report(hold.Context(), event{Token: int64(hold.Token())}, hold.Unlock)
 	}
 	return err
 }
 
 func acquire(ctx context.Context, client *sdk.Client, c command, options []sdk.LockOption) (*sdk.Hold, error) {
-	try := c.TimeoutMS != nil && *c.TimeoutMS == 0
+	try := c.isTry()
 	switch {
 	case c.Do == "semaphore" && try:
 		return client.Semaphore(c.Name, append(options, sdk.WithLimit(c.Limit))...).TryAcquire(ctx, c.Permits)
@@ -164,21 +183,90 @@ func acquire(ctx context.Context, client *sdk.Client, c command, options []sdk.L
 	return client.Mutex(c.Name, options...).Lock(ctx)
 }
 
-// report writes "held" now, and "lost" if the hold is lost.
-func (k *goCall) report(hold context.Context, token sdk.Token, unlock func(context.Context) error) {
+func (k *goCall) lockAll(ctx context.Context, locks *sdk.MultiLock, c command) error {
+	lock := locks.Lock
+	if c.isTry() {
+		lock = locks.TryLock
+	}
+	hold, err := lock(ctx)
+	if err != nil {
+		return err
+	}
+	tokens := map[string]int64{}
+	for _, name := range c.Names {
+		tokens[name] = int64(hold.Token(name))
+	}
+	k.report(hold.Context(), event{Tokens: tokens}, hold.Unlock)
+	return nil
+}
+
+func read(ctx context.Context, client *sdk.Client, c command) error {
+	done := event{ID: c.ID, Event: "done"}
+	if c.Do == "leader" {
+		leader, err := client.Election(c.Name).Leader(ctx)
+		if err != nil && !errors.Is(err, sdk.ErrNoLeader) {
+			return err
+		}
+		done.Leader = toReported(leader)
+	} else {
+		queue, err := client.Queue(ctx, c.Name)
+		if err != nil {
+			return err
+		}
+		for _, contender := range queue.Contenders {
+			if contender.Holds {
+				done.Holders = append(done.Holders, toReported(contender))
+			}
+		}
+	}
+	emit(done)
+	return nil
+}
+
+func toReported(c sdk.Contender) reported { return reported{int64(c.Token), c.Owner, c.Value} }
+
+func (k *goCall) observe(ctx context.Context, election *sdk.Election) error {
+	observation, err := election.Observe(ctx)
+	if err != nil {
+		return err
+	}
+	k.mu.Lock()
+	k.unlock = func(context.Context) error {
+		observation.Close()
+		return nil
+	}
+	k.mu.Unlock()
+	states := map[sdk.LeaderState]string{sdk.LeaderKnown: "known", sdk.LeaderNone: "none", sdk.LeaderUnknown: "unknown"}
+	for now, err := range observation.All(ctx) {
+		if errors.Is(err, sdk.ErrClosed) {
+			break
+		} else if err != nil {
+			return err
+		}
+		emit(event{ID: k.id, Event: "leadership", State: states[now.State], Leader: toReported(now.Leader)})
+	}
+	reply(k.id, nil)
+	return nil
+}
+
+// report writes "held" with the tokens of held now, and "lost" if the hold is lost.
+func (k *goCall) report(hold context.Context, held event, unlock func(context.Context) error) {
 	k.mu.Lock()
 	k.hold, k.unlock = hold, unlock
 	k.mu.Unlock()
-	emit(event{ID: k.id, Event: "held", Token: int64(token)})
+	held.ID, held.Event = k.id, "held"
+	emit(held)
 	context.AfterFunc(hold, func() {
 		if lost, ok := errors.AsType[*sdk.LostError](context.Cause(hold)); ok {
 			emit(event{ID: k.id, Event: "lost", Cause: string(lost.Cause), Reason: lost.Reason})
+		} else if errors.Is(context.Cause(hold), sdk.ErrMaxHold) {
+			emit(event{ID: k.id, Event: "lost", Cause: "max_hold"})
 		}
 	})
 }
 
 func (k *goCall) work(hold context.Context, token sdk.Token) error {
-	k.report(hold, token, func(context.Context) error {
+	k.report(hold, event{Token: int64(token)}, func(context.Context) error {
 		k.released <- struct{}{}
 		return nil
 	})
@@ -235,7 +323,7 @@ func reply(id int, err error) {
 	}
 	e := event{ID: id, Event: "error", Kind: "other", Message: err.Error()}
 	switch {
-	case errors.Is(err, sdk.ErrLost):
+	case errors.Is(err, sdk.ErrLost), errors.Is(err, sdk.ErrMaxHold):
 		e.Kind = "lost"
 	case errors.Is(err, sdk.ErrUnauthenticated):
 		e.Kind = "unauthenticated"

@@ -204,9 +204,18 @@ func repeatedJob(s *scene, c client) {
 	j.RetryFailed = true
 	values := s.valuesOf(j)
 	k := d.hold(j)
+	gap := values.client.Data(j.Name + "/not-before")
+	seen, err := gap.Get(s.t.Context()) // 'lockkeeper once --reset' reads the version, and its write is delayed
+	s.require(err)
 	k.failWork()
 	values.wantRecord(k, "failed")
+	if got := string(values.get("not-before")); got != "0" {
+		s.t.Errorf("%s has ended the gap with %q, want 0", c.name, got)
+	}
 	finish(d.hold(j))
+	if _, err := gap.Put(s.t.Context(), []byte("0"), sdk.IfVersion(seen.Version)); !errors.Is(err, sdk.ErrVersion) {
+		s.t.Errorf("%s: a late reset ends with %v, want ErrVersion", c.name, err)
+	}
 	d.skips(j)
 
 	// A lost run may have done its work, whatever it reports.

@@ -64,6 +64,14 @@ func TestScenarios(t *testing.T) {
 		{"39 only a failed run is repeated within its gap", eachClient(repeatedJob)},
 		{"40 the end of a run cannot change the next run", eachClient(lateEndOfJob)},
 		{"41 a job does not depend on its record", eachClient(unrecordedJob)},
+		{"42 a silent member does not block a client", eachClient(silentMembers)},
+		{"43 a limit rejects only new waits", fullMember},
+		{"44 a full queue and too many sessions end a call", eachClient(finalLimits)},
+		{"45 a hold ends at its limit", eachClient(limitedHolds)},
+		{"46 several locks are held together or not at all", eachClient(allOrNone)},
+		{"47 locks in opposite orders do not deadlock", oppositeOrders},
+		{"48 a client reads holders and leaders", eachClient(readHolders)},
+		{"49 an observer follows the leader", eachClient(observer)},
 	})
 }
 

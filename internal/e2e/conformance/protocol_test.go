@@ -24,11 +24,21 @@ type command struct {
 	Compat    string `json:"compat,omitempty"`
 	Stop      bool   `json:"stop,omitempty"`
 
+	Names     []string `json:"names,omitempty"` // of lock_all; Name is then one of them, for rivals, and is not sent
+	MaxHoldMS int64    `json:"max_hold_ms,omitempty"`
+
 	RetryFailed bool `json:"retry_failed,omitempty"`
 	Fail        bool `json:"fail,omitempty"`
 }
 
-func (c command) String() string { return jsonLine(c) }
+func (c command) String() string {
+	if c.Names != nil {
+		c.Name = ""
+	}
+	return jsonLine(c)
+}
+
+func (c command) isTry() bool { return c.TimeoutMS != nil && *c.TimeoutMS == 0 }
 
 // An event is a line of a driver's output. README.md describes the fields.
 type event struct {
@@ -41,11 +51,23 @@ type event struct {
 	Kind    string `json:"kind,omitempty"`
 	Code    string `json:"code,omitempty"`
 	Message string `json:"message,omitempty"`
+
+	Tokens  map[string]int64 `json:"tokens,omitempty"`
+	Holders []reported       `json:"holders,omitempty"`
+	Leader  reported         `json:"leader,omitzero"`
+	State   string           `json:"state,omitempty"`
+}
+
+// A reported is a holder or a leader, as a client reports it.
+type reported struct {
+	Token int64  `json:"token"`
+	Owner string `json:"owner"`
+	Value string `json:"value,omitempty"`
 }
 
 func (e event) String() string { return jsonLine(e) }
 
 func jsonLine(v any) string {
-	line, _ := json.Marshal(v) // commands and events have only numbers, strings and booleans
+	line, _ := json.Marshal(v) // commands and events have only plain data
 	return string(line)
 }

@@ -10,7 +10,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -41,6 +43,7 @@ type link struct {
 	client, server *websocket.Conn
 	requests       map[uint64]*packet // the latest with each id
 	lingers        bool               // the member does not learn that the client's connection has ended
+	ended          atomic.Bool        // the client's connection has ended
 }
 
 // A packet is a frame on its way.
@@ -84,6 +87,7 @@ func (p *proxy) serve(w http.ResponseWriter, r *http.Request, member int, url st
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		p.pump(l, l.client, true)
+		l.ended.Store(true)
 		p.trace.add("link %d   the client's connection has ended", l.number)
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -299,13 +303,22 @@ func answerTo(request filter) filter {
 
 // acquires matches the requests that join the queue of the command's name.
 func acquires(c command) filter {
-	kinds := frames(wire.Acquire, wire.Enqueue, wire.AcquirePermits, wire.EnqueuePermits, wire.Campaign)
-	return func(k *packet) bool { return kinds(k) && k.Name == c.Name }
+	kinds := frames(wire.Acquire, wire.Enqueue, wire.AcquirePermits, wire.EnqueuePermits, wire.Campaign, wire.AcquireAll)
+	return func(k *packet) bool { return kinds(k) && k.isAbout(c) }
 }
 
-func grants(k *packet) bool { return k.Kind == wire.OK && k.State == wire.Held }
+// releasesOf matches the requests that release the command's name.
+func releasesOf(c command) filter {
+	return func(k *packet) bool { return releases(k) && k.isAbout(c) }
+}
 
-var releases = frames(wire.Release, wire.ReleasePermits, wire.Leave)
+func (k *packet) isAbout(c command) bool { return k.Name == c.Name || slices.Contains(k.Names, c.Name) }
+
+func grants(k *packet) bool {
+	return k.Kind == wire.OK && (k.State == wire.Held || answerTo(frames(wire.AcquireAll))(k))
+}
+
+var releases = frames(wire.Release, wire.ReleasePermits, wire.ReleaseAll, wire.Leave)
 
 var kindNames = map[wire.Kind]string{
 	wire.Hello: "HELLO", wire.Open: "OPEN", wire.Attach: "ATTACH", wire.Close: "CLOSE", wire.Touch: "TOUCH",
@@ -315,6 +328,8 @@ var kindNames = map[wire.Kind]string{
 	wire.Semaphore: "SEMAPHORE", wire.OK: "OK", wire.Error: "ERROR", wire.Waiting: "WAITING", wire.Going: "GOING",
 	wire.SessionLost: "SESSION_LOST", wire.HoldLost: "HOLD_LOST", wire.Detached: "DETACHED",
 	wire.Downgrade: "DOWNGRADE", wire.HandOver: "HANDOVER", wire.DeleteValue: "DELETE_VALUE",
+	wire.AcquireAll: "ACQUIRE_ALL", wire.ReleaseAll: "RELEASE_ALL", wire.Candidates: "CANDIDATES",
+	wire.Observe: "OBSERVE", wire.Leadership: "LEADERSHIP", wire.Unsubscribe: "UNSUBSCRIBE",
 }
 
 func (k *packet) String() string {
@@ -330,7 +345,7 @@ func (k *packet) String() string {
 	for _, field := range [][2]any{
 		{"id", k.ID},
 		{"session", k.Session},
-		{"name", k.Name},
+		{"name", k.Name + strings.Join(k.Names, ",")},
 		{"request_id", k.RequestID},
 		{"wait_ms", k.WaitMS},
 		{"target", k.Target},

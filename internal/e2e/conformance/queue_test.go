@@ -102,6 +102,12 @@ func tryHeldLock(s *scene, c client) {
 	if got := d.proxy.seen(acquires(l))[0].Compat; got != l.Compat {
 		s.t.Errorf("the request has compat %q, want %q", got, l.Compat)
 	}
+
+	l = semaphore()
+	l.Compat = "all"
+	if e := d.send(l).fails("other"); !strings.Contains(strings.ToLower(e.Message), "compat") || len(d.proxy.seen(acquires(l))) > 0 {
+		s.t.Errorf("%s: got %s; want the client to reject compat for a semaphore itself", c.name, e)
+	}
 }
 
 func readersAndPermits(s *scene, c client) {
@@ -159,7 +165,7 @@ func twoTasks(s *scene, c client) {
 	const refusedAfter = time.Second
 	d := s.start(c, longTTL)
 	var pairs [][2]*call
-	for _, l := range []command{lock(), semaphore(), election()} {
+	for _, l := range []command{lock(), semaphore(), election(), several()} {
 		pairs = append(pairs, [2]*call{d.hold(l), d.send(l)})
 		s.await(l, 1, 1)
 	}
@@ -202,9 +208,9 @@ func abandonedWaits(s *scene, c client) {
 		newCommand func() command
 		cancel     bool // otherwise the wait times out
 	}
-	variants := []variant{{lock, false}, {semaphore, false}}
+	variants := []variant{{lock, false}, {semaphore, false}, {several, false}, {election, true}}
 	if !c.noCancel {
-		variants = append(variants, variant{lock, true}, variant{semaphore, true}, variant{election, true})
+		variants = append(variants, variant{lock, true}, variant{semaphore, true}, variant{several, true})
 	}
 	d := s.start(c, longTTL)
 	verify := d.witness()
@@ -277,7 +283,7 @@ func abandonAtEachMoment(d *driver, newCommand func() command, cancel bool) {
 	d.trace.add("the grant crosses the client's request to leave")
 	l = newCommand()
 	r = d.rival(l)
-	stop := p.withhold(frames(wire.Release, wire.ReleasePermits, wire.Leave, wire.Cancel))
+	stop := p.withhold(func(k *packet) bool { return releases(k) || k.Kind == wire.Cancel })
 	abandon(l, queued(l))
 	r.release()
 	d.eventually("the abandoned waiter holds", func() bool { return len(d.queue(l).holders) == 1 })

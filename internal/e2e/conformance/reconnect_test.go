@@ -3,18 +3,21 @@
 package conformance
 
 import (
+	"cmp"
+	"time"
+
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
 func forcedWhileDisconnected(s *scene, c client) {
 	d := s.start(c, longTTL)
-	kept := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election())}
+	kept := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election()), d.hold(several())}
 	for _, listed := range []bool{true, false} {
 		if !listed {
 			d.proxy.filter(cutAttachLists)
 		}
-		forced := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election())}
+		forced := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election()), d.hold(several())}
 		reconnect := d.proxy.disconnect()
 		for _, k := range forced {
 			s.force(k.command, k.token)
@@ -117,13 +120,13 @@ func droppedFrames(s *scene, c client) {
 			}
 			witness := during(frames(wire.Open), func() *call { return d.send(lock()) })
 			witness.held()
-			for _, l := range []command{lock(), semaphore(), lock().within(0), election()} {
+			for _, l := range []command{lock(), semaphore(), lock().within(0), election(), several()} {
 				k := during(acquires(l), func() *call { return d.send(l) })
 				k.held()
 				k.stillHeld()
 				s.await(l, 1, 0)
 				next := s.rival(l)
-				ofThisHold := func(x *packet) bool { return releases(x) && (x.Name == l.Name || x.Kind == wire.Leave) }
+				ofThisHold := func(x *packet) bool { return releasesOf(l)(x) || x.Kind == wire.Leave }
 				during(ofThisHold, func() *call { return k.do("release") }).done()
 				if l.Do == "lead" {
 					k.done()
@@ -191,6 +194,7 @@ func otherCluster(s *scene) {
 		k := d.send(lock())
 		toForeign := func(k *packet) bool { return k.toMember && k.link.member == foreign }
 		s.eventually("the client has tried the other cluster twice", func() bool { return len(d.proxy.seen(toForeign)) >= 2 })
+		s.eventually("the client has logged the reason", func() bool { return d.trace.logged("cluster") })
 		for _, request := range d.proxy.seen(toForeign) {
 			if request.Kind != wire.Hello {
 				s.t.Fatalf("%s has sent a request to another cluster: %s", c.name, request)
@@ -202,4 +206,40 @@ func otherCluster(s *scene) {
 		k.stillHeld()
 		verify()
 	})(s)
+}
+
+// silentMembers lets members accept a connection, and not answer.
+func silentMembers(s *scene, c client) {
+	s.run("calls with a short timeout reach another member", func(s *scene) {
+		d := s.start(c, longTTL)
+		var first *link
+		d.proxy.filter(func(k *packet) bool {
+			first = cmp.Or(first, k.link)
+			return k.link.member == first.member
+		})
+		s.eventually("a call succeeds", func() bool {
+			return d.send(lock().within(time.Second)).next("held", "error").Event == "held"
+		})
+	})
+
+	s.run("a slow attempt continues beside the next ones", func(s *scene) {
+		d := s.start(c, longTTL)
+		hello := frames(wire.Hello)
+		d.proxy.filter(hello)
+		k := d.send(lock())
+		s.eventually("the client uses the oldest of three attempts", func() bool {
+			open := d.proxy.seen(func(k *packet) bool { return hello(k) && !k.link.ended.Load() })
+			if len(open) < len(d.proxy.endpoints) {
+				return false
+			}
+			oldest := open[0]
+			used := func() bool {
+				return len(d.proxy.seen(func(k *packet) bool { return k.link == oldest.link && k.Kind == wire.Open })) > 0
+			}
+			d.proxy.deliver(oldest)
+			s.eventually("the attempt has ended", func() bool { return used() || oldest.link.ended.Load() })
+			return used() // on a loaded machine, the attempt can time out first
+		})
+		k.held()
+	})
 }

@@ -106,6 +106,23 @@ func election() command {
 	return command{Do: "lead", Name: newName("elections"), Value: "192.0.2.7:8080"}
 }
 
+// several returns a command for three new locks, which are not in order.
+func several() command {
+	prefix := newName("locks")
+	return command{Do: "lock_all", Name: prefix + "-b", Names: []string{prefix + "-c", prefix + "-b", prefix + "-a"}}
+}
+
+// parts returns a command for each lock of a lock_all, and otherwise c itself.
+func (c command) parts() (parts []command) {
+	if c.Names == nil {
+		return []command{c}
+	}
+	for _, name := range c.Names {
+		parts = append(parts, command{Do: "lock", Name: name})
+	}
+	return parts
+}
+
 // within returns c with a timeout.
 func (c command) within(timeout time.Duration) command {
 	c.TimeoutMS = new(timeout.Milliseconds())
@@ -177,7 +194,9 @@ func (s *scene) await(c command, holders, waiters int) (q queue) {
 
 func (s *scene) awaitFree(c command) {
 	s.t.Helper()
-	s.await(c, 0, 0)
+	for _, part := range c.parts() {
+		s.await(part, 0, 0)
+	}
 }
 
 const forceReason = "the host is gone: größer ✓"

@@ -57,7 +57,7 @@ func killedWaiter(limit time.Duration) func(*scene, client) {
 			}
 			return false
 		})
-		early, late := []waiter{d.wait(lock()), d.wait(semaphore())}, []waiter{d.wait(lock()), d.wait(semaphore())}
+		early, late := []waiter{d.wait(lock()), d.wait(semaphore())}, []waiter{d.wait(lock()), d.wait(semaphore()), d.wait(several())}
 		var next []*rival
 		for _, w := range slices.Concat(early, late) {
 			next = append(next, s.rival(w.command))
@@ -75,6 +75,11 @@ func killedWaiter(limit time.Duration) func(*scene, client) {
 		}
 		for _, r := range next {
 			r.held()
+		}
+		for _, part := range late[2].parts() {
+			if part.Name != late[2].Name {
+				s.awaitFree(part)
+			}
 		}
 		if took := time.Since(killed); took > limit {
 			s.t.Errorf("the dead waiters of %s have delayed the next ones for %v, want at most %v", c.name, took, limit)

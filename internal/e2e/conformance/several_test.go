@@ -1,0 +1,106 @@
+//go:build linux
+
+package conformance
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+// allOrNone has the cases that only several locks have. Scenarios about failures and abandoned waits include them, too.
+func allOrNone(s *scene, c client) {
+	d := s.start(c, longTTL)
+	verify := d.witness()
+	l := several()
+	l.Owner, l.Reason = "Zoë's host", "moves 注文 42"
+	r := s.rival(l)
+	if e := d.send(l.within(0)).fails("held"); !strings.Contains(e.Message, rivalOwner) {
+		s.t.Errorf("the error %s does not name the holder", e)
+	}
+	s.await(l, 1, 0)
+	r.release()
+	s.awaitFree(l)
+
+	// The call returns with the last lock, also after a broken connection.
+	first, last := s.rival(l.parts()[0]), s.rival(l)
+	k := d.send(l)
+	s.await(l, 1, 1)
+	first.release()
+	reconnect := d.proxy.disconnect()
+	s.await(l, 1, 0)
+	reconnect()
+	s.await(l, 1, 1)
+	d.roundTrip()
+	k.quiet()
+	last.release()
+	k.held()
+	k.stillHeld()
+	for _, part := range l.parts() {
+		if got := s.queue(part).holders[0]; got.Owner != l.Owner || got.Reason != l.Reason {
+			s.t.Errorf("the holder of %s is %+v after %s", part.Name, got, l)
+		}
+	}
+
+	// After the loss of one lock, the work may still use the others.
+	s.force(l, k.token)
+	if e := k.lost("forced"); e.Reason != forceReason {
+		s.t.Errorf("the loss is %s, want the reason %q", e, forceReason)
+	}
+	next := d.hold(command{Do: "lock", Name: l.Name})
+	clustertest.Sleep(s.t, settle)
+	for _, part := range l.parts() {
+		s.await(part, 1, 0)
+	}
+	k.releaseLost()
+	d.roundTrip()
+	next.stillHeld()
+	next.release()
+	s.awaitFree(l)
+
+	// One lock is lost before the client reads the grant. It may report that, or queue again.
+	l = several()
+	granted := d.proxy.trap(answerTo(acquires(l)))
+	k = d.send(l)
+	granted()
+	reconnect = d.proxy.disconnect()
+	s.force(l, s.queue(l).holders[0].Token)
+	reconnect()
+	if k.next("held", "error").Event == "held" {
+		k.stillHeld()
+		k.release()
+	}
+	s.awaitFree(l)
+	verify()
+}
+
+// oppositeOrders lets all clients ask for the same locks at once, each in both orders.
+func oppositeOrders(s *scene) {
+	forward := several()
+	backward := forward
+	backward.Names = slices.Clone(forward.Names)
+	slices.Reverse(backward.Names)
+	var drivers []*driver
+	for _, c := range s.clients {
+		drivers = append(drivers, s.start(c, longTTL))
+	}
+	var calls []*call
+	for range 3 {
+		for _, d := range drivers {
+			calls = append(calls, d.send(forward), d.send(backward))
+		}
+	}
+	for len(calls) > 0 {
+		var i int
+		s.eventually("one call has all locks", func() bool {
+			i = slices.IndexFunc(calls, func(k *call) bool { return len(k.events) > 0 })
+			return i >= 0
+		})
+		calls[i].held()
+		calls[i].stillHeld()
+		calls[i].release()
+		calls = slices.Delete(calls, i, i+1)
+	}
+	s.awaitFree(forward)
+}
