@@ -21,6 +21,10 @@ def test_fields_match_stream_proto(message):
     assert _wire.SCHEMA[message].items() <= declared.items()
 
 
+def test_a_frame_declares_exactly_the_fields_of_the_schema():
+    assert Frame.__annotations__.keys() == {name for fields in _wire.SCHEMA.values() for name in fields}
+
+
 def test_enums_match_stream_proto():
     kinds = {name: int(number) for name, number in re.findall(r"(\w+) = (\d+);", body("enum Kind"))}
     assert {kind.name: kind.value for kind in Kind}.items() <= kinds.items()

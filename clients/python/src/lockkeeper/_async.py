@@ -9,11 +9,12 @@ from typing import Any, Self, TypeVar
 
 from . import _arguments
 from ._arguments import Duration
+from ._base import BaseClient, BaseHold
 from ._connector import log
 from ._contender import Contender
-from ._core import BaseClient, BaseHold, Compat, ElectionCompat
 from ._errors import Error, Held, Lost
 from ._job import END_TIMEOUT
+from ._requests import Compat, ElectionCompat, Request
 
 T = TypeVar("T")
 
@@ -125,8 +126,8 @@ class AsyncClient(BaseClient):
         compat: Compat = None,
     ) -> PendingHold:
         """Acquire a lock, as `Client.lock` does. Use the result in `async with`, or await it."""
-        fields = self._core.request(name, owner, reason, compat)
-        return PendingHold(_acquire(self._core.lock(fields, shared, timeout), cancel))
+        request = Request(self._core, owner, reason, compat)
+        return PendingHold(_acquire(request.lock(name, shared, timeout), cancel))
 
     def semaphore(
         self,
@@ -141,8 +142,8 @@ class AsyncClient(BaseClient):
         compat: Compat = None,
     ) -> PendingHold:
         """Acquire permits, as `Client.semaphore` does. Use the result in `async with`, or await it."""
-        fields = self._core.request(name, owner, reason, compat)
-        return PendingHold(_acquire(self._core.semaphore(fields, limit, permits, timeout), cancel))
+        request = Request(self._core, owner, reason, compat)
+        return PendingHold(_acquire(request.semaphore(name, limit, permits, timeout), cancel))
 
     async def lead(
         self,
@@ -157,9 +158,9 @@ class AsyncClient(BaseClient):
     ) -> T:
         """Await `work(hold)` while this program leads an election, as `Client.lead` does."""
         _arguments.callback("work", work, may_be_async=True)
-        fields = self._core.request(name, owner, reason, compat)
+        request = Request(self._core, owner, reason, compat)
         while True:
-            contender = self._core.campaign(fields, value)
+            contender = request.campaign(name, value)
             try:
                 async with await _acquire(contender, cancel) as hold:
                     return await _call(work, hold)
@@ -182,7 +183,8 @@ class AsyncClient(BaseClient):
     ) -> bool:
         """Await `work(hold)` if the job is due, as `Client.once` does. Returns whether it ran."""
         _arguments.callback("work", work, may_be_async=True)
-        job = self._core.job(self._core.request(name, owner, reason, compat), gap, retry_failed)
+        request = Request(self._core, owner, reason, compat)
+        job = request.job(name, gap, retry_failed)
         try:
             hold = await _acquire(job, cancel)
         except Held:

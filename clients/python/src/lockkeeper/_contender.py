@@ -2,17 +2,14 @@
 
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from . import _clock
 from ._calls import Call
+from ._core import Core
 from ._errors import Error, Held, Lost, frame_error
 from ._latch import Latch
 from ._session import RETRY_PAUSE, Session
 from ._wire import HELD, WAITS, Frame, Kind
-
-if TYPE_CHECKING:
-    from ._core import Core
 
 _ACQUIRES = (Kind.ACQUIRE, Kind.ENQUEUE, Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS, Kind.CAMPAIGN)
 _SEMAPHORE = (Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS)
@@ -27,7 +24,7 @@ class Contender:
     Any thread may use the latches, and the methods up to `release`. The others run in the engine's thread.
     """
 
-    def __init__(self, core: "Core", request: Frame, timeout: float | None) -> None:
+    def __init__(self, core: Core, request: Frame, timeout: float | None) -> None:
         self.name = request.name
         self.token = 0  # until the grant
         self.decided = Latch()  # the wait is over

@@ -15,20 +15,15 @@ import threading
 import weakref
 from collections import deque
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
 
 from . import _clock
 from ._calls import UNANSWERED, Call, Calls
-from ._connector import Connector, log
+from ._connector import Cluster, Connector, log
 from ._errors import Error, frame_error
 from ._latch import Latch
-from ._session import Patience, Session
+from ._session import Participant, Patience, Session
 from ._stream import Stream, forget_streams
 from ._wire import Frame, Kind
-
-if TYPE_CHECKING:
-    from ._contender import Contender
-    from ._core import Core
 
 CLOCK_INTERVAL = 0.25  # seconds between two looks at the clock; timers do not count suspended time
 MIN_PAUSE = 1.0  # if the thread wakes later than this, the process was paused
@@ -39,18 +34,22 @@ _TRY_ELSEWHERE = ("uncertain", "unavailable", "shutting_down")
 _running: set["Engine"] = set()
 
 
+class Engines(dict[int, "Engine"]):
+    """A client's engines, by process id. They close when the program has dropped the client."""
+
+
 class Engine:
     """Serves one client in one process. Other threads may use `post`, `close`, `stopped` and `forked`."""
 
-    def __init__(self, core: "Core") -> None:
+    def __init__(self, cluster: Cluster, ttl: float, request_timeout: float, siblings: Engines) -> None:
         self.calls = Calls()
-        self.connector = Connector(core.cluster, self.post, self._connected, self._reject)
+        self.connector = Connector(cluster, self.post, self._connected, self._reject)
         self.session: Session | None = None
         self.timers: dict[Callable[[], None], float] = {}  # functions, and when to call them
         self.closing = False
         self.stopped = Latch()
-        self._core = weakref.ref(core)  # the engine closes when the program has dropped the client
-        self._ttl, self._request_timeout = core.ttl, core.request_timeout
+        self._siblings = weakref.ref(siblings)
+        self._ttl, self._request_timeout = ttl, request_timeout
         self._pid = os.getpid()
         self._stream: Stream | None = None
         self._patience = Patience()
@@ -92,18 +91,18 @@ class Engine:
     def forget(self) -> None:
         """Make a forked child start an engine of its own."""
         self._pid = 0
-        if core := self._core():
-            core.engines.clear()
+        if siblings := self._siblings():
+            siblings.clear()
         self._bell.close()
         self._ear.close()
 
-    def join(self, contender: "Contender") -> Session:
+    def join(self, contender: Participant) -> Session:
         """Add a contender to the current session, or to a new one."""
         self.session = self.session or Session(self._ttl)
         self.session.contenders[contender] = None
         return self.session
 
-    def leave(self, contender: "Contender", session: Session) -> None:
+    def leave(self, contender: Participant, session: Session) -> None:
         """Remove a contender that the program has finished with."""
         del session.contenders[contender]
         if session is not self.session:
@@ -172,7 +171,7 @@ class Engine:
             if self._due(when):
                 del self.timers[function]
                 function()
-        if self._core() is None:
+        if self._siblings() is None:
             self._close(EXIT_TIMEOUT)
         try:
             if self._stream:

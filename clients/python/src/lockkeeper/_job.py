@@ -5,17 +5,15 @@ import functools
 import json
 import socket
 from collections.abc import Generator, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _clock
 from ._calls import Call
 from ._contender import Contender
+from ._core import Core
 from ._errors import Error, Held, frame_error
 from ._latch import Latch
 from ._wire import Frame, Kind
-
-if TYPE_CHECKING:
-    from ._core import Core
 
 ANY_VERSION = -1
 CLOCK_SKEW_MS = 300_000  # by which a new leader's clock may be behind
@@ -27,7 +25,7 @@ Steps = Generator[Frame, Frame, None]  # yields requests, and gets their answers
 class Job(Contender):
     """The contender of `once`. The program's thread may use `due`, `running` and `ended`, too."""
 
-    def __init__(self, core: "Core", request: Frame, gap: float, retry_failed: bool) -> None:
+    def __init__(self, core: Core, request: Frame, gap: float, retry_failed: bool) -> None:
         super().__init__(core, request, timeout=0)
         self.due = False  # this hold has started a gap
         self.ended = Latch()  # the result is recorded, or the client has given that up

@@ -4,14 +4,12 @@ import itertools
 import math
 import os
 import socket
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from . import _clock
 from ._calls import Call, Calls
+from ._errors import Error
 from ._wire import Frame, Kind
-
-if TYPE_CHECKING:
-    from ._contender import Contender
 
 CLOCK_TOLERANCE = 0.999  # the members' clocks may run 0.1 % faster
 MAX_KEEPALIVE_INTERVAL = 10.0
@@ -22,6 +20,18 @@ RETRY_PAUSE = 1.0  # seconds until a failed release or close is repeated
 # A keepalive asks the member to confirm at most this many holds, of at most this size together.
 MAX_CONFIRMED_HOLDS, MAX_CONFIRMED_BYTES = 4096, 256 << 10
 HOLD_OVERHEAD = 32  # bytes of an encoded hold besides its name
+
+
+class Participant(Protocol):
+    """A contender, as its session and the engine use it."""
+
+    @property
+    def is_active(self) -> bool: ...
+    def may_be_in_use_at_exit(self, daemons: bool) -> bool: ...
+    def fail(self, error: Error) -> None: ...
+    def lose(self, cause: str, reason: str = "") -> None: ...
+    def not_listed(self, *, list_is_complete: bool) -> None: ...
+    def session_ended(self) -> None: ...
 
 
 class Patience:
@@ -54,8 +64,8 @@ class Session:
         self.attached = False  # to the current stream
         self.attachment = ""
         self.late_attaches = 0  # requests without an answer that may still attach the session
-        self.contenders: dict[Contender, None] = {}  # in order of arrival
-        self.holds: dict[tuple[str, int], Contender] = {}  # by name and token
+        self.contenders: dict[Participant, None] = {}  # in order of arrival
+        self.holds: dict[tuple[str, int], Participant] = {}  # by name and token
         self._prefix, self._numbers = os.urandom(16).hex(), itertools.count()
         self._open_id, self._first_open = "", -math.inf
         self._unconfirmed: list[tuple[str, int]] = []  # the holds that have not had their turn in this round
@@ -94,7 +104,7 @@ class Session:
                 room -= len(name.encode()) + HOLD_OVERHEAD
         return holds
 
-    def active_hold(self, name: str, token: int) -> "Contender | None":
+    def active_hold(self, name: str, token: int) -> Participant | None:
         """Return a hold, unless it is lost or its release has begun."""
         hold = self.holds.get((name, token))
         return hold if hold and hold.is_active else None

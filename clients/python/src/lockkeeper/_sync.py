@@ -10,12 +10,13 @@ from typing import Self, TypeVar
 
 from . import _arguments
 from ._arguments import Duration
+from ._base import BaseClient, BaseHold
 from ._connector import log
 from ._contender import Contender
-from ._core import BaseClient, BaseHold, Compat, ElectionCompat
 from ._engine import CLOCK_INTERVAL
 from ._errors import Error, Held, Lost
 from ._job import END_TIMEOUT
+from ._requests import Compat, ElectionCompat, Request
 
 T = TypeVar("T")
 
@@ -109,8 +110,8 @@ class Client(BaseClient):
         `shared` holds exclude only exclusive ones. After `timeout` the call raises `Held`, or `Unavailable`
         if no member answers. 0 does not wait for the holder, and None waits without limit.
         """
-        core = self._core
-        return _acquire(core.lock(core.request(name, owner, reason, compat), shared, timeout), on_lost)
+        request = Request(self._core, owner, reason, compat)
+        return _acquire(request.lock(name, shared, timeout), on_lost)
 
     def semaphore(
         self,
@@ -128,8 +129,8 @@ class Client(BaseClient):
 
         All programs must pass the same `limit`, or None for the one that the semaphore has already.
         """
-        fields = self._core.request(name, owner, reason, compat)
-        return _acquire(self._core.semaphore(fields, limit, permits, timeout), on_lost)
+        request = Request(self._core, owner, reason, compat)
+        return _acquire(request.semaphore(name, limit, permits, timeout), on_lost)
 
     def lead(
         self,
@@ -148,9 +149,9 @@ class Client(BaseClient):
         raised. Other programs can read `value`, such as the leader's address.
         """
         _arguments.callback("work", work, may_be_async=False)
-        fields = self._core.request(name, owner, reason, compat)
+        request = Request(self._core, owner, reason, compat)
         while True:
-            contender = self._core.campaign(fields, value)
+            contender = request.campaign(name, value)
             try:
                 with _acquire(contender, on_lost) as hold:
                     return _call(work, hold)
@@ -178,7 +179,8 @@ class Client(BaseClient):
         run that crashes or loses its lock always counts. The cluster keeps a record of the last run.
         """
         _arguments.callback("work", work, may_be_async=False)
-        job = self._core.job(self._core.request(name, owner, reason, compat), gap, retry_failed)
+        request = Request(self._core, owner, reason, compat)
+        job = request.job(name, gap, retry_failed)
         try:
             hold = _acquire(job, on_lost)
         except Held:

@@ -3,9 +3,9 @@
 The codec is written by hand, because a protobuf library would conflict with the application's version.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from enum import IntEnum
-from typing import Any
+from typing import Any, dataclass_transform
 
 
 class Kind(IntEnum):
@@ -93,21 +93,61 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
 }
 
 
-class Frame:
-    """A request, an answer or a push, or a message inside one. An absent field reads as zero."""
-
-    kind = id = session = token = state = since_ms = total = ttl_ms = retry_ms = 0
-    max_frame = max_in_flight = time_ms = data_version = 0
-    name = owner = reason = request_id = ticket = attachment = cluster = cause = code = message = fix = ""
-    data = b""
-    names: Sequence[str] = ()
-    frames: Sequence["Frame"] = ()
-    contenders: Sequence["Frame"] = ()
-    lost: Sequence["Frame"] = ()
-    holds: Sequence["Frame"] = ()
+@dataclass_transform(kw_only_default=True, eq_default=False)
+class _Message:
+    """Stores only the fields that are given. Type checkers compare them with the subclass's annotations."""
 
     def __init__(self, **fields: object) -> None:
         self.__dict__ = fields
+
+
+class Frame(_Message):
+    """A request, an answer or a push, or a message inside one. An absent field reads as zero."""
+
+    kind: int = 0
+    id: int = 0
+    session: int = 0
+    name: str = ""
+    token: int = 0
+    request_id: str = ""
+    wait_ms: int = 0
+    ttl_ms: int = 0
+    owner: str = ""
+    reason: str = ""
+    labels: Mapping[str, str] | None = None
+    ticket: str = ""
+    target: int = 0
+    sessions: Sequence[int] = ()
+    client: str = ""
+    state: int = 0
+    since_ms: int = 0
+    contenders: Sequence["Frame"] = ()
+    total: int = 0
+    cause: str = ""
+    time_ms: int = 0
+    lost: Sequence["Frame"] = ()
+    compat: str = ""
+    mode: str = ""
+    names: Sequence[str] = ()
+    deadlock: str = ""
+    permits: int = 0
+    permit_limit: int = 0
+    code: str = ""
+    message: str = ""
+    fix: str = ""
+    retry_ms: int = 0
+    attachment: str = ""
+    paused_ms: int = 0
+    cluster: str = ""
+    max_frame: int = 0
+    max_in_flight: int = 0
+    value: str = ""
+    data: bytes = b""
+    data_version: int = 0
+    lock: str = ""
+    holds: Sequence["Frame"] = ()
+    transient: bool = False
+    frames: Sequence["Frame"] = ()
 
 
 _VARINT, _FIXED64, _BYTES, _FIXED32 = 0, 1, 2, 5  # protobuf's wire types

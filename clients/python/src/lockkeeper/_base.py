@@ -1,0 +1,89 @@
+"""The parts that the synchronous client and the one for asyncio share."""
+
+from collections.abc import Iterable
+
+from . import _arguments
+from ._arguments import Duration
+from ._connector import Cluster
+from ._contender import Contender
+from ._core import Core
+from ._credentials import Credentials, File, Path
+from ._endpoints import parse_endpoints
+from ._errors import Error
+
+
+class BaseClient:
+    """The constructor of both clients."""
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str] | None = None,
+        *,
+        ttl: Duration = 15,
+        owner: str | None = None,
+        request_timeout: Duration = 30,
+        ca_file: Path | None = None,
+        cert_file: Path | None = None,
+        key_file: Path | None = None,
+        secret_file: Path | None = None,
+    ) -> None:
+        """Check the settings. The client connects on first use.
+
+        Args:
+            endpoints: The URLs of all members, as a list or with commas. The default is the variable
+                LOCKKEEPER_ENDPOINTS, or else "http://127.0.0.1:7070".
+            ttl: How long others wait for the locks of this process if it dies, and how long its holds
+                survive without a member. It does not limit how long a lock is held.
+            owner: The holder's name for people. The default is "host:pid".
+            request_timeout: How long a call waits for a member's answer, or for the first connection.
+            ca_file: The authorities that sign the members' certificates (LOCKKEEPER_CA_FILE).
+            cert_file: The certificate of the client's account (LOCKKEEPER_CERT_FILE).
+            key_file: The key of that certificate (LOCKKEEPER_KEY_FILE).
+            secret_file: A file with the account's secret or a JWT (LOCKKEEPER_SECRET_FILE).
+
+        Raises:
+            ValueError: A setting or a file is unusable.
+        """
+        members = parse_endpoints(endpoints)
+        ca, cert, key = File("ca_file", ca_file), File("cert_file", cert_file), File("key_file", key_file)
+        self._core = Core(
+            Cluster(members, Credentials(members, ca, cert, key, File("secret_file", secret_file))),
+            _arguments.seconds("ttl", ttl),
+            _arguments.seconds("request_timeout", request_timeout),
+            None if owner is None else _arguments.text("owner", owner),
+        )
+
+
+class BaseHold:
+    """The parts of a hold that never wait."""
+
+    def __init__(self, contender: Contender) -> None:
+        self._contender = contender
+        self._entered = False
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} of {self._contender}, token {self.token}>"
+
+    @property
+    def name(self) -> str:
+        """The name of the lock, semaphore or election."""
+        return self._contender.name
+
+    @property
+    def token(self) -> int:
+        """The fencing token. It is greater than that of each earlier hold of the name."""
+        return self._contender.token
+
+    def check(self) -> None:
+        """Raise `Lost` if the hold is lost or released. It reads the clock, and sends no request."""
+        self._contender.check()
+
+    def _enter(self) -> None:
+        if self._entered:  # two threads with one hold would not exclude each other
+            raise RuntimeError(f"a hold serves one block; acquire {self._contender} for each block")
+        self._entered = True
+        try:
+            self.check()
+        except Error:
+            self._contender.release()
+            raise

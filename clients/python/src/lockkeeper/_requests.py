@@ -1,0 +1,67 @@
+"""Turns the arguments of a call into a contender."""
+
+from typing import Literal
+
+from . import _arguments
+from ._arguments import Duration
+from ._contender import Contender
+from ._core import Core
+from ._job import Job
+from ._wire import Frame, Kind
+
+Compat = Literal["all"] | None
+ElectionCompat = Literal["all", "latch"] | None
+
+
+class Request:
+    """The arguments that all kinds of acquires have. The methods add those of one kind."""
+
+    def __init__(self, core: Core, owner: str | None, reason: str, compat: ElectionCompat) -> None:
+        self._core = core
+        self._owner = core.default_owner() if owner is None else _arguments.text("owner", owner)
+        self._reason = _arguments.text("reason", reason)
+        self._compat = "" if compat is None else _arguments.text("compat", compat)
+
+    def lock(self, name: str, shared: bool, timeout: Duration | None) -> Contender:
+        timeout = _timeout(timeout)
+        request = self._frame(Kind.ACQUIRE if timeout == 0 else Kind.ENQUEUE, name)
+        request.mode, request.transient = _mode(shared), timeout != 0
+        return Contender(self._core, request, timeout)
+
+    def semaphore(self, name: str, limit: int | None, permits: int, timeout: Duration | None) -> Contender:
+        timeout = _timeout(timeout)
+        request = self._frame(Kind.ACQUIRE_PERMITS if timeout == 0 else Kind.ENQUEUE_PERMITS, name)
+        request.permit_limit = 0 if limit is None else _arguments.count("limit", limit)
+        request.permits = _arguments.count("permits", permits, limit or _arguments.MAX_PERMITS)
+        request.deadlock, request.transient = "", timeout != 0
+        return Contender(self._core, request, timeout)
+
+    def campaign(self, name: str, value: str) -> Contender:
+        request = self._frame(Kind.CAMPAIGN, name)
+        request.value, request.wait_ms = _arguments.text("value", value), -1
+        return Contender(self._core, request, None)
+
+    def job(self, name: str, gap: Duration, retry_failed: bool) -> Job:
+        _arguments.flag("retry_failed", retry_failed)
+        gap = _arguments.seconds("gap", gap)
+        return Job(self._core, self._frame(Kind.ACQUIRE, name), gap, retry_failed)
+
+    def _frame(self, kind: Kind, name: str) -> Frame:
+        return Frame(
+            kind=kind,
+            name=_arguments.text("name", name),
+            owner=self._owner,
+            reason=self._reason,
+            compat=self._compat,
+            # The threads of a process share their owner, so the member would see a deadlock where none is.
+            deadlock="report",
+        )
+
+
+def _mode(shared: bool) -> str:
+    _arguments.flag("shared", shared)
+    return "read" if shared else ""
+
+
+def _timeout(timeout: Duration | None) -> float | None:
+    return None if timeout is None else _arguments.seconds("timeout", timeout, least=0)
