@@ -4,6 +4,7 @@ internal/e2e/conformance/README.md describes the commands and events.
 """
 
 import asyncio
+import collections
 import contextlib
 import json
 import os
@@ -22,6 +23,7 @@ KINDS = {
 }
 holds = {}  # the latest hold of each command
 may_return = {}  # for each lead and once, the event that ends its work
+observations = {}
 failing = set()  # the commands whose work ends with an error
 
 
@@ -45,7 +47,19 @@ def options(command):
 
 def report_hold(command, hold):
     holds[command["id"]] = hold
-    emit(command, "held", token=hold.token)
+    emit(command, "held", **({"tokens": hold.tokens} if "names" in command else {"token": hold.token}))
+
+
+def holders_field(holders):
+    return {"holders": [{"token": each.token, "owner": each.owner} for each in holders]}
+
+
+def leader_field(leader):
+    return {"leader": {"token": leader.token, "owner": leader.owner, "value": leader.value}} if leader else {}
+
+
+def report_leadership(command, leadership):
+    emit(command, "leadership", state=leadership.state, **leader_field(leadership.leader))
 
 
 def report_loss(command, hold):
@@ -74,10 +88,13 @@ def check(command):
 
 
 class SyncDriver:
+    def __init__(self):
+        self.stops = collections.defaultdict(threading.Event)  # of each lead
+
     def run(self):
         for line in sys.stdin:
             command = json.loads(line)
-            if command["do"] in ("connect", "check", "close"):
+            if command["do"] in ("connect", "observe", "cancel", "check", "close"):
                 self.execute(command)
             else:
                 threading.Thread(target=self.execute, args=(command,), daemon=True).start()
@@ -88,14 +105,26 @@ class SyncDriver:
             match command["do"]:
                 case "connect":
                     self.client = lockkeeper.Client(**options(command))
-                case "lock" | "semaphore" as call:
+                case "lock" | "lock_all" | "semaphore" as call:
                     self.hold(command, getattr(self.client, call)(**options(command)))
                     return
                 case "lead":
-                    self.client.lead(work=lambda hold: self.work(command, hold), **options(command))
+                    self.lead(command)
                 case "once":
                     ran = self.client.once(work=lambda hold: self.work(command, hold), **options(command))
                     result = {"ran": ran}
+                case "holders":
+                    result = holders_field(self.client.holders(command["name"]))
+                case "leader":
+                    result = leader_field(self.client.leader(command["name"]))
+                case "observe":
+                    observations[command["id"]] = self.client.observe(command["name"])
+                    threading.Thread(target=self.observe, args=(command,), daemon=True).start()
+                    return
+                case "cancel" if command["target"] not in holds:
+                    self.stops[command["target"]].set()
+                case "release" if command["target"] in observations:
+                    observations[command["target"]].close()
                 case "check":
                     check(command)
                 case "release" if command["target"] in may_return:
@@ -105,6 +134,20 @@ class SyncDriver:
                 case "close":
                     self.client.close()
             emit(command, "done", **result)
+
+    def lead(self, command):
+        def work(hold):
+            self.work(command, hold)
+            return True
+
+        if not self.client.lead(work=work, stop=self.stops[command["id"]], **options(command)):
+            raise asyncio.CancelledError("stopped")
+
+    def observe(self, command):
+        with errors_of(command):
+            for leadership in observations[command["id"]]:
+                report_leadership(command, leadership)
+            emit(command, "done")
 
     def hold(self, command, hold):
         def watch():
@@ -143,7 +186,7 @@ class AsyncDriver:
             match command["do"]:
                 case "connect":
                     self.client = lockkeeper.AsyncClient(**options(command))
-                case "lock" | "semaphore" as call:
+                case "lock" | "lock_all" | "semaphore" as call:
                     self.hold(command, await getattr(self.client, call)(**options(command)))
                     return
                 case "lead":
@@ -151,6 +194,16 @@ class AsyncDriver:
                 case "once":
                     ran = self.client.once(work=lambda hold: self.work(command, hold), **options(command))
                     result = {"ran": await ran}
+                case "holders":
+                    result = holders_field(await self.client.holders(command["name"]))
+                case "leader":
+                    result = leader_field(await self.client.leader(command["name"]))
+                case "observe":
+                    observations[command["id"]] = observation = self.client.observe(command["name"])
+                    async for leadership in observation:
+                        report_leadership(command, leadership)
+                case "release" if command["target"] in observations:
+                    await observations[command["target"]].aclose()
                 case "cancel" if command["target"] in self.waits:
                     self.waits[command["target"]].cancel()
                 case "check":

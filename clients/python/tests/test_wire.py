@@ -36,7 +36,13 @@ def test_the_example_in_the_docs():
     assert _wire.encode(hello) == bytes.fromhex("0a0f 0801 1001 9201 0864 656d 6f2f 312e 30")
     assert _wire.encode(open_) == bytes.fromhex("0a08 0802 1002 40b0 ea01")
     [ok] = _wire.decode(bytes.fromhex("0a14 0820 1002 1904 d7e9 521b 6c0a 3f40 b0ea 01a8 0176"))
-    assert vars(ok) == {"kind": Kind.OK, "id": 2, "session": 0x3F0A6C1B52E9D704, "ttl_ms": 30000}
+    assert vars(ok) == {
+        "kind": Kind.OK,
+        "id": 2,
+        "session": 0x3F0A6C1B52E9D704,
+        "ttl_ms": 30000,
+        "revision": 118,
+    }
 
 
 def random_fields(rng):

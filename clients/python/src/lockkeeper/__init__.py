@@ -11,18 +11,23 @@ The client renews its locks, waits in order of arrival, and reports a loss befor
 
 __version__ = "0.3.0"
 
-from ._async import AsyncClient, AsyncHold, PendingHold
+from ._async import AsyncClient, AsyncHold, AsyncObservation, PendingHold
 from ._errors import Error, Held, Lost, Unauthenticated, Unavailable
-from ._sync import Client, Hold
+from ._reads import Holder, Leadership
+from ._sync import Client, Hold, Observation
 
 __all__ = [
     "AsyncClient",
     "AsyncHold",
+    "AsyncObservation",
     "Client",
     "Error",
     "Held",
     "Hold",
+    "Holder",
+    "Leadership",
     "Lost",
+    "Observation",
     "PendingHold",
     "Unauthenticated",
     "Unavailable",

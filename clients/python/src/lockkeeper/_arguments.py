@@ -1,7 +1,7 @@
 """Checks of the program's arguments. They run in the caller's thread, before anything is sent."""
 
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Mapping
 from datetime import timedelta
 
 Duration = float | timedelta
@@ -32,6 +32,24 @@ def text(field: str, value: str) -> str:
     return value
 
 
+def names(value: Iterable[str]) -> list[str]:
+    """Return the names of several locks, sorted."""
+    if isinstance(value, str) or not isinstance(value, Iterable):
+        raise TypeError(f"names is {value!r}; pass a list, such as ['accounts/1', 'accounts/2']")
+    if not (result := sorted(text("a name", each) for each in value)):
+        raise ValueError("names is empty; pass at least one name")
+    return result
+
+
+def semaphore_rest(rest: Mapping[str, object]) -> None:
+    """Check the keywords that `semaphore` does not declare. Only `compat=None` is accepted."""
+    for field, value in rest.items():
+        if field != "compat":
+            raise TypeError(f"semaphore() got an unexpected keyword argument {field!r}")
+        if value is not None:
+            raise TypeError("compat applies only to locks and elections; leave it out for a semaphore")
+
+
 def flag(field: str, value: bool) -> None:
     """Check a switch. The text "false" would turn it on."""
     if not isinstance(value, bool):
@@ -53,6 +71,10 @@ def callback(field: str, function: Callable[..., object], *, may_be_async: bool)
         raise TypeError(f"{field} is {function!r}; pass a function that takes the hold")
     if inspect.iscoroutinefunction(function) and not may_be_async:
         raise TypeError(f"{field} is an async function; pass a plain one, or use AsyncClient")
+    if inspect.isasyncgenfunction(function) or (inspect.isgeneratorfunction(function) and not may_be_async):
+        raise TypeError(
+            f"{field} is a generator function, so calling it runs nothing; pass one without yield"
+        )
     try:
         signature = inspect.signature(function, follow_wrapped=False)
     except ValueError:  # some built-in functions have none

@@ -3,18 +3,19 @@
 import asyncio
 import contextlib
 import inspect
-from collections.abc import Awaitable, Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable
 from types import TracebackType
-from typing import Any, Self, TypeVar
+from typing import Any, Self, TypeVar, Unpack
 
 from . import _arguments
 from ._arguments import Duration
-from ._base import BaseClient, BaseHold
-from ._connector import log
+from ._base import BaseClient, BaseHold, BaseObservation
 from ._contender import Contender
 from ._errors import Error, Held, Lost
 from ._job import END_TIMEOUT
-from ._requests import Compat, ElectionCompat, Request
+from ._log import log
+from ._reads import Holder, Leadership, Observer, Query
+from ._requests import Compat, ElectionCompat, Request, SemaphoreRest
 
 T = TypeVar("T")
 
@@ -80,7 +81,7 @@ class AsyncHold(BaseHold):
 
 
 class PendingHold(Coroutine[Any, Any, AsyncHold]):
-    """The result of `lock` and `semaphore`: a coroutine that also works in `async with`."""
+    """The result of `lock`, `lock_all` and `semaphore`: a coroutine that also works in `async with`."""
 
     def __init__(self, acquire: Coroutine[Any, Any, AsyncHold]) -> None:
         self._acquire = acquire
@@ -107,6 +108,33 @@ class PendingHold(Coroutine[Any, Any, AsyncHold]):
         await self._hold.__aexit__(kind, error, traceback)
 
 
+class AsyncObservation(BaseObservation):
+    """An async iterator over the changes of an election's leadership. One task at a time may iterate."""
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Leadership:
+        observer = self._observer
+        while True:
+            changed = observer.changed
+            if observer.closed:
+                raise StopAsyncIteration
+            if leadership := observer.poll():
+                return leadership
+            await changed.wait_async()
+
+    async def aclose(self) -> None:
+        """End the iteration. Any task may call it."""
+        self._observer.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.aclose()
+
+
 class AsyncClient(BaseClient):
     """A connection to a Lockkeeper cluster, with the calls of `Client`. It belongs to no event loop.
 
@@ -120,14 +148,31 @@ class AsyncClient(BaseClient):
         *,
         shared: bool = False,
         timeout: Duration | None = None,
+        max_hold: Duration | None = None,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
         compat: Compat = None,
     ) -> PendingHold:
         """Acquire a lock, as `Client.lock` does. Use the result in `async with`, or await it."""
-        request = Request(self._core, owner, reason, compat)
+        request = Request(self._core, owner, reason, compat, max_hold)
         return PendingHold(_acquire(request.lock(name, shared, timeout), cancel))
+
+    def lock_all(
+        self,
+        names: Iterable[str],
+        *,
+        shared: bool = False,
+        timeout: Duration | None = None,
+        max_hold: Duration | None = None,
+        cancel: bool = True,
+        owner: str | None = None,
+        reason: str = "",
+        compat: Compat = None,
+    ) -> PendingHold:
+        """Acquire several locks, as `Client.lock_all` does. Use the result in `async with`, or await it."""
+        request = Request(self._core, owner, reason, compat, max_hold)
+        return PendingHold(_acquire(request.lock_all(names, shared, timeout), cancel))
 
     def semaphore(
         self,
@@ -136,13 +181,15 @@ class AsyncClient(BaseClient):
         limit: int | None = None,
         permits: int = 1,
         timeout: Duration | None = None,
+        max_hold: Duration | None = None,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
-        compat: Compat = None,
+        **rest: Unpack[SemaphoreRest],
     ) -> PendingHold:
         """Acquire permits, as `Client.semaphore` does. Use the result in `async with`, or await it."""
-        request = Request(self._core, owner, reason, compat)
+        _arguments.semaphore_rest(rest)
+        request = Request(self._core, owner, reason, None, max_hold)
         return PendingHold(_acquire(request.semaphore(name, limit, permits, timeout), cancel))
 
     async def lead(
@@ -151,6 +198,7 @@ class AsyncClient(BaseClient):
         work: Callable[[AsyncHold], Awaitable[T]],
         *,
         value: str = "",
+        max_hold: Duration | None = None,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
@@ -158,7 +206,7 @@ class AsyncClient(BaseClient):
     ) -> T:
         """Await `work(hold)` while this program leads an election, as `Client.lead` does."""
         _arguments.callback("work", work, may_be_async=True)
-        request = Request(self._core, owner, reason, compat)
+        request = Request(self._core, owner, reason, compat, max_hold)
         while True:
             contender = request.campaign(name, value)
             try:
@@ -176,6 +224,7 @@ class AsyncClient(BaseClient):
         *,
         gap: Duration,
         retry_failed: bool = False,
+        max_hold: Duration | None = None,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
@@ -183,7 +232,7 @@ class AsyncClient(BaseClient):
     ) -> bool:
         """Await `work(hold)` if the job is due, as `Client.once` does. Returns whether it ran."""
         _arguments.callback("work", work, may_be_async=True)
-        request = Request(self._core, owner, reason, compat)
+        request = Request(self._core, owner, reason, compat, max_hold)
         job = request.job(name, gap, retry_failed)
         try:
             hold = await _acquire(job, cancel)
@@ -199,6 +248,18 @@ class AsyncClient(BaseClient):
                 await job.ended.wait_async(END_TIMEOUT)
         return job.due
 
+    async def holders(self, name: str) -> list[Holder]:
+        """Return who holds a lock now, as `Client.holders` does."""
+        return await _read(self._holders(name))
+
+    async def leader(self, name: str) -> Holder | None:
+        """Return the leader of an election, with its `value`, or None."""
+        return next(iter(await _read(self._leader(name))), None)
+
+    def observe(self, name: str) -> AsyncObservation:
+        """Follow an election, as `Client.observe` does. Use the result in `async for`."""
+        return AsyncObservation(Observer(self._core, name))
+
     async def close(self, timeout: Duration = 5) -> None:
         """Release all holds and end all waits, as `Client.close` does."""
         await self._core.close(timeout).wait_async()
@@ -210,12 +271,26 @@ class AsyncClient(BaseClient):
         await self.close()
 
 
+async def _decide(call: Contender | Query) -> None:
+    """Start a call, and wait for its outcome."""
+    call.start()
+    if not await call.decided.wait_async(call.patience):
+        call.time_out()
+        await call.decided.wait_async()
+
+
+async def _read(query: Query) -> list[Holder]:
+    try:
+        await _decide(query)
+    except BaseException:
+        query.close()
+        raise
+    return query.holders()
+
+
 async def _acquire(contender: Contender, cancel: bool) -> AsyncHold:
     try:
-        contender.start()
-        if not await contender.decided.wait_async(contender.patience):
-            contender.time_out()
-            await contender.decided.wait_async()
+        await _decide(contender)
         contender.check()
         return AsyncHold(contender, cancel)
     except BaseException:  # the task may be cancelled just as the grant arrives

@@ -1,5 +1,6 @@
 """The parts that the synchronous client and the one for asyncio share."""
 
+import weakref
 from collections.abc import Iterable
 
 from . import _arguments
@@ -10,10 +11,12 @@ from ._core import Core
 from ._credentials import Credentials, File, Path
 from ._endpoints import parse_endpoints
 from ._errors import Error
+from ._reads import Observer, Query
+from ._wire import Frame, Kind
 
 
 class BaseClient:
-    """The constructor of both clients."""
+    """The parts of a client that never wait."""
 
     def __init__(
         self,
@@ -53,6 +56,21 @@ class BaseClient:
             None if owner is None else _arguments.text("owner", owner),
         )
 
+    def _holders(self, name: str) -> Query:
+        return Query(self._core, Frame(kind=Kind.QUEUE, name=name))
+
+    def _leader(self, name: str) -> Query:
+        return Query(self._core, Frame(kind=Kind.CANDIDATES, name=name, limit=1))
+
+
+class BaseObservation:
+    """Starts an observer, and closes it when the program has dropped the iterator."""
+
+    def __init__(self, observer: Observer) -> None:
+        self._observer = observer
+        weakref.finalize(self, observer.close).atexit = False
+        observer.start()
+
 
 class BaseHold:
     """The parts of a hold that never wait."""
@@ -66,13 +84,18 @@ class BaseHold:
 
     @property
     def name(self) -> str:
-        """The name of the lock, semaphore or election."""
+        """The name of the lock, semaphore or election. Of several locks, the first in sorted order."""
         return self._contender.name
 
     @property
     def token(self) -> int:
         """The fencing token. It is greater than that of each earlier hold of the name."""
         return self._contender.token
+
+    @property
+    def tokens(self) -> dict[str, int]:
+        """The fencing token of each name, for a hold of `lock_all`."""
+        return dict(self._contender.tokens)
 
     def check(self) -> None:
         """Raise `Lost` if the hold is lost or released. It reads the clock, and sends no request."""

@@ -17,9 +17,9 @@ class Call:
 
     request: Frame
     on_answer: Callable[[Frame], None]
-    on_waiting: Callable[[Frame], None] | None = None
+    on_push: Callable[[Frame], None] | None = None  # also gets the OK to an OBSERVE, which does not end it
     repeat: bool = True  # False: a broken stream ends the call with UNANSWERED
-    cleanup: bool = False  # it is about an earlier session, and outlives the current one
+    sessionless: bool = False  # it is about no session or an earlier one, and outlives the current one
     id: int = 0  # above 0 while the call is unanswered on the current stream
     in_doubt: bool = False  # an earlier attempt may have been done
     dropped: bool = False
@@ -57,6 +57,12 @@ class Calls:
         """Ask the member to answer a call now."""
         self._output.append(_wire.encode(Frame(kind=Kind.CANCEL, id=next(self._ids), target=call.id)))
 
+    def unsubscribe(self, call: Call) -> None:
+        """End an OBSERVE that has had its OK on the current stream."""
+        request = Frame(kind=Kind.UNSUBSCRIBE, target=call.id)
+        self.submit(Call(request, lambda _: None, repeat=False, sessionless=True))
+        self.answered(call)
+
     def send(self, call: Call, now: float, max_bytes: int) -> None:
         """Send a call, ahead of the backlog."""
         call.request.id = number = next(self._ids)
@@ -88,10 +94,10 @@ class Calls:
         """Return since when an answer is due, or infinity."""
         return next(iter(self._busy.values()), float("inf"))
 
-    def waiting(self, push: Frame) -> None:
+    def pushed(self, push: Frame) -> None:
         self._busy.pop(push.id, None)
-        if (call := self._sent.get(push.id)) and call.on_waiting:
-            call.on_waiting(push)
+        if (call := self._sent.get(push.id)) and call.on_push:
+            call.on_push(push)
 
     def find(self, answer: Frame) -> Call | None:
         return self._sent.get(answer.id)
@@ -114,7 +120,7 @@ class Calls:
             else:
                 call.on_answer(UNANSWERED)
 
-    def drop_all_but_cleanups(self) -> None:
+    def drop_session_calls(self) -> None:
         for call in [*self._backlog, *self._delayed, *self._sent.values()]:
-            if not call.cleanup:
+            if not call.sessionless:
                 self.drop(call)

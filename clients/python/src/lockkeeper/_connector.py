@@ -1,7 +1,6 @@
 """Fail-over: the search for a member that answers."""
 
 import functools
-import logging
 import random
 import threading
 from collections.abc import Callable, Sequence
@@ -11,14 +10,14 @@ from . import _clock
 from ._credentials import Credentials
 from ._endpoints import Endpoint
 from ._errors import Error, Unavailable
+from ._log import log
 from ._stream import Stream, dial
 
 MIN_PAUSE, MAX_PAUSE = 0.05, 2.0  # seconds between two rounds of attempts
+HEDGE_DELAY = 0.25  # an attempt that takes longer continues, but the next endpoint gets one too
 STABLE_AFTER = 1.0  # a stream that fails sooner counts as a failed attempt
 MAX_ATTEMPTS = 16  # in progress at once; a name lookup or a file can hang without limit
 REJECTED_ROUNDS = 4  # one is not enough: a member may not know a new account yet
-
-log = logging.getLogger("lockkeeper")
 
 
 @dataclass
@@ -55,19 +54,18 @@ class Connector:
         self._random = random.Random()  # leaves the program's seeded sequence alone
         self._errors: dict[Endpoint, Error] = {}  # the last one of each endpoint
         self._warnings: list[str] = []  # for the next attempt to log
+        self._slow_until: dict[Endpoint, float] = {}  # for each attempt in progress, when another may join it
         self._turn = self._running = self._failures = self._rejected_rounds = 0
         self._connected_at = 0.0
         self._patience = MAX_PAUSE
 
     def attempt(self, patience: float) -> None:
-        """Try the next endpoint. After `patience` seconds the next attempt is due, but this one goes on."""
-        self._patience = patience
-        self.next_at = _clock.now() + patience
-        if self._running >= MAX_ATTEMPTS:
+        """Try the next endpoint. One whose attempt continues is skipped, for `patience` per endpoint."""
+        self._patience, now = patience, _clock.now()
+        self.next_at = now + HEDGE_DELAY
+        if self._running >= MAX_ATTEMPTS or not (endpoint := self._next_endpoint(now)):
             return
-        endpoints = self._cluster.endpoints
-        endpoint = endpoints[self._turn % len(endpoints)]
-        self._turn += 1
+        self._slow_until[endpoint] = now + patience * len(self._cluster.endpoints)
         warnings, self._warnings = self._warnings, []
         try:
             threading.Thread(
@@ -75,6 +73,7 @@ class Connector:
             ).start()
             self._running += 1
         except RuntimeError as error:  # too many threads, or the interpreter exits
+            del self._slow_until[endpoint]
             self._failed(endpoint, Unavailable(str(error)))
 
     def connected(self, stream: Stream) -> None:
@@ -96,6 +95,15 @@ class Connector:
         failures = (f"{each} ({self._errors.get(each, 'no answer')})" for each in self._cluster.endpoints)
         return Unavailable(f"{subject}: no member answers at {', '.join(failures)}")
 
+    def _next_endpoint(self, now: float) -> Endpoint | None:
+        endpoints = self._cluster.endpoints
+        for _ in endpoints:
+            endpoint = endpoints[self._turn % len(endpoints)]
+            self._turn += 1
+            if self._slow_until.get(endpoint, now) <= now:
+                return endpoint
+        return None
+
     def _dial(self, endpoint: Endpoint, warnings: list[str]) -> None:
         result: Stream | Error
         try:
@@ -108,6 +116,7 @@ class Connector:
 
     def _dialed(self, endpoint: Endpoint, result: Stream | Error) -> None:
         self._running -= 1
+        self._slow_until.pop(endpoint, None)
         if isinstance(result, Error):
             self._failed(endpoint, result)
             return

@@ -1,5 +1,7 @@
 """One acquire, from its request until its release."""
 
+import logging
+import math
 import threading
 from collections.abc import Callable
 
@@ -8,11 +10,13 @@ from ._calls import Call
 from ._core import Core
 from ._errors import Error, Held, Lost, frame_error
 from ._latch import Latch
+from ._log import log_in_background
 from ._session import RETRY_PAUSE, Session
 from ._wire import HELD, WAITS, Frame, Kind
 
-_ACQUIRES = (Kind.ACQUIRE, Kind.ENQUEUE, Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS, Kind.CAMPAIGN)
 _SEMAPHORE = (Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS)
+_WITHOUT_TICKET = (Kind.CAMPAIGN, Kind.ACQUIRE_ALL)  # the request itself waits
+_ACQUIRES = (Kind.ACQUIRE, Kind.ENQUEUE, *_SEMAPHORE, *_WITHOUT_TICKET)
 
 _NOT_BEGUN = ("not_permitted", "too_many_waiters")  # this attempt of an acquire has changed nothing
 _NOTHING_HELD = ("not_held", "hold_lost", "bad_request", "body_too_large")  # the last two: an invalid name
@@ -24,9 +28,10 @@ class Contender:
     Any thread may use the latches, and the methods up to `release`. The others run in the engine's thread.
     """
 
-    def __init__(self, core: Core, request: Frame, timeout: float | None) -> None:
-        self.name = request.name
+    def __init__(self, core: Core, request: Frame, timeout: float | None, max_hold: float) -> None:
+        self.name = request.names[0] if request.names else request.name
         self.token = 0  # until the grant
+        self.tokens: dict[str, int] = {}  # by name
         self.decided = Latch()  # the wait is over
         self.lost = Latch()
         self.finished = Latch()  # the release has an outcome for the program, or needs none
@@ -35,14 +40,16 @@ class Contender:
         self._thread = threading.get_ident()  # that asked for it; under gevent, the greenlet
         self._engine = core.engine()
         self._request, self._timeout = request, timeout
+        self._max_hold, self._hold_until = max_hold, math.inf
         self._session: Session | None = None
         self._call: Call | None = None
         self._error: Error | None = None  # of the wait, or of the release
         self._loss: tuple[str, str, str] | None = None  # cause, reason and code
         self._released = False  # by the program
         self._leaving = False  # the engine has begun the release
-        self._verifying = False  # the request of `not_listed` is unanswered
-        self._holder = ""
+        self._verifying: tuple[str, ...] = ()  # the names whose request of `not_listed` is unanswered
+        self._has_waited = self._warned = False  # a member has let it wait; a later one has not
+        self._blocker = Frame()  # the last frame that has named a holder
 
     def __str__(self) -> str:
         kind = self._request.kind
@@ -60,6 +67,8 @@ class Contender:
         if self._loss is None and not self._released and (session := self._session):
             if self._engine.forked:
                 self._loss = ("forked", "", "")
+            elif _clock.now() >= self._hold_until:
+                self.lose("max_hold")
             elif session.has_ended():
                 self.lose(session.cause)
         return self._loss is not None
@@ -107,17 +116,17 @@ class Contender:
         """Whether the hold is neither lost nor being released. The answer to a release has its outcome."""
         return not self._loss and not self._leaving
 
-    def not_listed(self, *, list_is_complete: bool) -> None:
-        """Handle an answer to ATTACH that lacks the hold."""
+    def not_listed(self, name: str, *, list_is_complete: bool) -> None:
+        """Handle an answer to ATTACH that lacks the hold of a name."""
         if not self.is_active:
             return
         if list_is_complete:
             self.lose("unknown")
-        elif not self._verifying:
-            self._verifying = True
+        elif name not in self._verifying:
+            self._verifying += (name,)
             kind = Kind.SEMAPHORE if self._request.kind in _SEMAPHORE else Kind.QUEUE
-            request = Frame(kind=kind, name=self.name, token=self.token)
-            self._engine.calls.submit(Call(request, self._on_holders))
+            request = Frame(kind=kind, name=name, token=self.tokens[name])
+            self._engine.calls.submit(Call(request, lambda answer: self._on_holders(name, answer)))
 
     def session_ended(self) -> None:
         assert self._session
@@ -133,8 +142,9 @@ class Contender:
             self._leave_session()
             self._enqueue()
 
-    def _submit(self, request: Frame, on_answer: Callable[[Frame], None]) -> None:
-        self._call = self._engine.calls.submit(Call(request, on_answer, self._on_waiting))
+    def _submit(self, request: Frame, on_answer: Callable[[Frame], None]) -> Call:
+        self._call = call = self._engine.calls.submit(Call(request, on_answer, self._on_waiting))
+        return call
 
     def _enqueue(self) -> None:
         if self._engine.closing:
@@ -148,16 +158,17 @@ class Contender:
         self._submit(self._request, self._on_acquire)
 
     def _on_waiting(self, frame: Frame) -> None:
+        self._has_waited = True
         if frame.contenders:
-            self._holder = frame.contenders[0].owner
+            self._blocker = frame
 
     def _on_acquire(self, answer: Frame) -> None:
         assert self._session
         assert self._call
-        only_attempt = self._call.request is self._request and not self._call.in_doubt
-        self._call = None
+        call, self._call = self._call, None
+        only_attempt = call.request is self._request and not call.in_doubt
         if answer.code in ("lock_held", "no_permits"):  # a refusal leaves nothing to release
-            self._on_waiting(answer)
+            self._blocker = answer if answer.contenders else self._blocker
             self._finish()
             self.fail(self._held(answer.code, f": {answer.message}" if answer.code == "no_permits" else ""))
         elif answer.code in _NOT_BEGUN and only_attempt:
@@ -169,11 +180,12 @@ class Contender:
             self._submit(self._request, self._on_acquire)
         elif answer.code in ("hold_lost", "not_held"):
             self.lose(answer.cause, answer.reason, answer.code)
+        elif answer.code == "too_many_waits" and self._has_waited:
+            self._wait_later(call, answer)
         elif answer.kind == Kind.ERROR:
             self.fail(frame_error(str(self), answer))
         elif answer.state == HELD:
-            self.token = answer.token
-            self._session.holds[self.name, self.token] = self
+            self._hold(self._session, self._tokens_in(answer))
             self._granted(answer)
         else:
             request_id = self._request.request_id
@@ -182,14 +194,39 @@ class Contender:
             )
             self._submit(wait, self._on_acquire)
 
+    def _wait_later(self, call: Call, answer: Frame) -> None:
+        """Repeat a wait in progress that has met the limit of a member."""
+        if not self._warned:
+            self._warned = True
+            log_in_background(logging.WARNING, f"{frame_error(str(self), answer)}; the wait continues")
+        self._call, call.in_doubt = call, True
+        self._engine.calls.delay(call, _clock.now() + (answer.retry_ms / 1000 or RETRY_PAUSE))
+
+    def _tokens_in(self, grant: Frame) -> dict[str, int]:
+        return {self.name: grant.token}
+
+    def _hold(self, session: Session, tokens: dict[str, int]) -> None:
+        self.tokens, self.token = tokens, tokens[self.name]
+        for key in tokens.items():
+            session.holds[key] = self
+        if self._max_hold < math.inf:
+            self._hold_until = _clock.now() + self._max_hold
+            self._engine.timers.set(self._on_max_hold, self._hold_until)
+
+    def _on_max_hold(self) -> None:
+        """Report the loss, and only then release the hold, although the work may still run."""
+        if not self._released:
+            self.lose("max_hold")
+        self._leave()
+
     def _granted(self, grant: Frame) -> None:
         self.decided.set()
 
-    def _on_holders(self, answer: Frame) -> None:
+    def _on_holders(self, name: str, answer: Frame) -> None:
         """Handle the answer to `not_listed`. An error proves nothing, and neither does a cut list."""
-        self._verifying = False
+        self._verifying = tuple(each for each in self._verifying if each != name)
         listed = answer.contenders
-        found = any(each.token == self.token for each in listed)
+        found = any(each.token == self.tokens[name] for each in listed)
         if found or answer.kind == Kind.ERROR or not self.is_active:
             return
         # An old member ignores the token, and lists the queue from its start: the holders, then the waiters.
@@ -197,14 +234,18 @@ class Contender:
             self.lose("unknown")
 
     def _held(self, code: str, details: str) -> Held:
-        holder = f" by {self._holder}" if self._holder else ""
-        return Held(f"{self} is held{holder}{details}", code=code, holder=self._holder)
+        blocker = self._blocker
+        holder = blocker.contenders[0].owner if blocker.contenders else ""
+        subject = f'lock "{blocker.name:.200}"' if self._request.names and blocker.name else self
+        by = f" by {holder}" if holder else ""
+        return Held(f"{subject} is held{by}{details}", code=code, holder=holder)
 
     def _time_out(self) -> None:
         engine = self._engine
         if self._timeout is None and engine.connector.has_connected:
             return
-        queued = self._call and self._call.request.kind == Kind.AWAIT  # else the lock may be free
+        kind = self._call and self._call.request.kind
+        queued = kind == Kind.AWAIT or (kind in _WITHOUT_TICKET and self._has_waited)  # else it may be free
         if self._timeout and queued and engine.session and engine.session.attached:
             code = "no_permits" if self._request.kind in _SEMAPHORE else "lock_held"
             self.fail(self._held(code, f"; waited {self._timeout:g} s"))
@@ -221,7 +262,7 @@ class Contender:
         if call and call.request.kind in _ACQUIRES and call.id:
             # A release could overtake the acquire. Wait for its answer, or for the next ATTACH.
             call.repeat = False
-            if call.request.kind == Kind.CAMPAIGN:
+            if call.request.kind in _WITHOUT_TICKET:
                 self._engine.calls.cancel(call)
             return
         if call:
@@ -232,10 +273,12 @@ class Contender:
             self._send_release()
 
     def _send_release(self) -> None:
+        self._submit(self._release_request(self.name), self._on_release)
+
+    def _release_request(self, name: str) -> Frame:
         kind = Kind.RELEASE_PERMITS if self._request.kind in _SEMAPHORE else Kind.RELEASE
-        request_id = self._request.request_id
-        request = Frame(kind=kind, session=0, name=self.name, token=self.token, request_id=request_id)
-        self._submit(request, self._on_release)
+        token, request_id = self.tokens.get(name, 0), self._request.request_id
+        return Frame(kind=kind, session=0, name=name, token=token, request_id=request_id)
 
     def _on_release(self, answer: Frame) -> None:
         call = self._call
@@ -250,6 +293,9 @@ class Contender:
             return
         if answer.kind == Kind.ERROR and not (answer.code == "not_held" and call.in_doubt):
             self._record_release_error(answer)
+        self._release_answered(answer)
+
+    def _release_answered(self, answer: Frame) -> None:
         self._finish()
 
     def _record_release_error(self, answer: Frame) -> None:
@@ -257,15 +303,18 @@ class Contender:
             return
         if answer.code in ("hold_lost", "not_held"):
             self.lose(answer.cause, answer.reason, answer.code)
-        else:
+        elif not self._loss:
             self._error = self._error or frame_error(f"release {self}", answer)
 
     def _leave_session(self) -> None:
         session, self._session, self._call = self._session, None, None
         if session:
-            session.holds.pop((self.name, self.token), None)
+            for key in self.tokens.items():
+                session.holds.pop(key, None)
             self._engine.leave(self, session)
 
     def _finish(self) -> None:
+        if self._max_hold < math.inf:
+            self._engine.timers.cancel(self._on_max_hold)
         self._leave_session()
         self.finished.set()

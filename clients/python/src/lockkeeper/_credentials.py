@@ -6,6 +6,7 @@ import re
 import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from typing import NoReturn, Self
 
 from ._endpoints import Endpoint
 
@@ -72,6 +73,15 @@ class Credentials:
         self._needs_tls = bool(encrypted or ca or cert)
         texts = self._read()
         self._last = (texts, self._parse(*texts))
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError(
+            "a Lockkeeper client cannot be pickled, because that would store its secret; "
+            "pass a module-level function that uses the client"
+        )
+
+    def __deepcopy__(self, memo: object) -> Self:
+        return self
 
     def current(self) -> Identity:
         """Return the identity in the files, or the previous one while a file is missing or damaged."""

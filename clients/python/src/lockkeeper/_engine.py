@@ -7,6 +7,7 @@ mutex. It never blocks, except to wait for its socket, and it runs no code of th
 import atexit
 import contextlib
 import functools
+import logging
 import math
 import os
 import selectors
@@ -15,23 +16,35 @@ import threading
 import weakref
 from collections import deque
 from collections.abc import Callable, Sequence
+from typing import Protocol
 
 from . import _clock
 from ._calls import UNANSWERED, Call, Calls
-from ._connector import Cluster, Connector, log
+from ._connector import Cluster, Connector
 from ._errors import Error, frame_error
 from ._latch import Latch
+from ._log import log_in_background
 from ._session import Participant, Patience, Session
 from ._stream import Stream, forget_streams
+from ._timers import Timers
 from ._wire import Frame, Kind
 
 CLOCK_INTERVAL = 0.25  # seconds between two looks at the clock; timers do not count suspended time
 MIN_PAUSE = 1.0  # if the thread wakes later than this, the process was paused
 EXIT_TIMEOUT = 2.0  # for closing the sessions when the program exits
+LINGER = 10.0  # how long a stream without a session stays open after a read
+PING_INTERVAL = 5.0  # on a stream without a session; a member closes a silent one
 
 _TRY_ELSEWHERE = ("uncertain", "unavailable", "shutting_down")
 
 _running: set["Engine"] = set()
+
+
+class Reader(Protocol):
+    """A call that needs no session."""
+
+    def fail(self, error: Error) -> None: ...
+    def disconnected(self) -> None: ...
 
 
 class Engines(dict[int, "Engine"]):
@@ -43,9 +56,10 @@ class Engine:
 
     def __init__(self, cluster: Cluster, ttl: float, request_timeout: float, siblings: Engines) -> None:
         self.calls = Calls()
-        self.connector = Connector(cluster, self.post, self._connected, self._reject)
+        self.connector = Connector(cluster, self.post, self._connected, self._reject_all)
         self.session: Session | None = None
-        self.timers: dict[Callable[[], None], float] = {}  # functions, and when to call them
+        self.readers: dict[Reader, None] = {}
+        self.timers = Timers()
         self.closing = False
         self.stopped = Latch()
         self._siblings = weakref.ref(siblings)
@@ -54,7 +68,7 @@ class Engine:
         self._stream: Stream | None = None
         self._patience = Patience()
         self._renewal: Call | None = None
-        self._renewal_sent = self._paused = self._wake_at = 0.0
+        self._renewal_sent = self._paused = self._wake_at = self._linger_until = self._ping_at = 0.0
         self._stop_at = math.inf
         self._inbox: deque[Callable[[], None]] = deque()
         self._sleeping = False
@@ -107,6 +121,10 @@ class Engine:
         del session.contenders[contender]
         if session is not self.session:
             self._close_if_unused(session)
+
+    def keep_stream(self) -> None:
+        """Keep the stream for the next read, even without a session."""
+        self._linger_until = _clock.now() + LINGER
 
     def _close_if_unused(self, session: Session) -> None:
         """Close an expired session, which the members may still have, once no work depends on it."""
@@ -165,19 +183,17 @@ class Engine:
                     if self._stream is not stream:
                         break
         except OSError as error:
-            self._disconnect(str(error))
+            self.disconnect(str(error))
         self._run_inbox()
-        for function, when in list(self.timers.items()):
-            if self._due(when):
-                del self.timers[function]
-                function()
+        while self._due(self.timers.next_at):
+            self.timers.run(_clock.now())
         if self._siblings() is None:
             self._close(EXIT_TIMEOUT)
         try:
             if self._stream:
                 self._send(self._stream)
         except OSError as error:
-            self._disconnect(str(error))
+            self.disconnect(str(error))
         if not self._stream and (self.session or self.calls) and self._due(self.connector.next_at):
             self.connector.attempt(self._answer_timeout())
             self._due(self.connector.next_at)
@@ -196,8 +212,8 @@ class Engine:
         session, now = self.session, _clock.now()
         if session and session.has_ended():  # nothing may renew it
             return
-        if not session and not self.calls:
-            self._disconnect("")
+        if not session and not self.calls and now >= self._linger_until:
+            self.disconnect("")
             return
         limit = self._request_timeout if session else self._answer_timeout()  # no keepalive tests it
         if now >= self.calls.oldest_send_time() + limit:
@@ -213,6 +229,9 @@ class Engine:
             if self._renewal and self._due(self._renewal_sent + self._answer_timeout()):
                 self._patience.record(self._answer_timeout())
                 raise TimeoutError("the member did not renew the session in time")
+        elif now >= self._ping_at:
+            self._ping_at = now + PING_INTERVAL
+            stream.ping()
         if not session or session.attached:
             self.calls.send_backlog(session.id if session else 0, now, stream.hello)
         stream.send(self.calls.take_output())
@@ -223,12 +242,15 @@ class Engine:
         """Handle one frame completely: the next one may report the loss of a hold that this one grants."""
         kind, session = frame.kind, self.session
         if kind in (Kind.OK, Kind.ERROR):
-            if call := self.calls.find(frame):
+            call = self.calls.find(frame)
+            if call and call.request.kind == Kind.OBSERVE and kind == Kind.OK:
+                self.calls.pushed(frame)
+            elif call:
                 self._answered(call, frame)
-        elif kind == Kind.WAITING:
-            self.calls.waiting(frame)
+        elif kind in (Kind.WAITING, Kind.LEADERSHIP):
+            self.calls.pushed(frame)
         elif kind == Kind.GOING:
-            self._disconnect("the member is stopping, or no longer accepts the credentials")
+            self.disconnect("the member is stopping, or no longer accepts the credentials")
         elif session is None or frame.session != session.id:
             pass
         elif kind == Kind.HOLD_LOST:
@@ -237,13 +259,13 @@ class Engine:
         elif kind == Kind.SESSION_LOST:
             self._end_session(frame.cause)
         elif kind == Kind.DETACHED:
-            self._disconnect("another stream has attached the session")
+            self.disconnect("another stream has attached the session")
 
     def _answered(self, call: Call, answer: Frame) -> None:
         code = answer.code
-        current = not (call.cleanup or call.dropped)
+        current = not (call.sessionless or call.dropped)
         if code in _TRY_ELSEWHERE or (code == "session_moved" and current):
-            self._disconnect(f"{answer.message} ({code})")  # the next stream repeats the call
+            self.disconnect(f"{answer.message} ({code})")  # the next stream repeats the call
             return
         self.calls.answered(call)
         if call.dropped:
@@ -264,7 +286,7 @@ class Engine:
         elif answer.kind == Kind.ERROR and request.kind == Kind.OPEN:
             self._reject(frame_error("open a session", answer))
         elif answer.kind == Kind.ERROR:
-            self._disconnect(f"{answer.message} ({answer.code})")
+            self.disconnect(f"{answer.message} ({answer.code})")
         elif lost := [each for each in answer.lost if each.session == session.id]:
             self._end_session(lost[0].cause)
         else:
@@ -275,7 +297,7 @@ class Engine:
                 listed = set(zip(answer.names, tokens, strict=False))  # old members send no names
                 for key, hold in list(session.holds.items()):
                     if key not in listed:
-                        hold.not_listed(list_is_complete=answer.total <= len(listed))
+                        hold.not_listed(key[0], list_is_complete=answer.total <= len(listed))
             _lose_unreported(session, answer.holds)
 
     def _connected(self, stream: Stream) -> None:
@@ -286,7 +308,8 @@ class Engine:
         self._selector.register(stream.socket, selectors.EVENT_READ)
         self.connector.connected(stream)
 
-    def _disconnect(self, failure: str) -> None:
+    def disconnect(self, failure: str) -> None:
+        """Give up the stream. After a failure, which the text explains, the next member is tried."""
         stream, self._stream = self._stream, None
         if not stream:
             return
@@ -295,8 +318,18 @@ class Engine:
         if self.session:
             self.session.attached, self.session.renew_at = False, -math.inf
         self.calls.disconnected()
+        for reader in self.readers:
+            reader.disconnected()
         if failure:
             self.connector.disconnected(stream, failure)
+
+    def _reject_all(self, error: Error) -> None:
+        self._fail_readers(error)
+        self._reject(error)
+
+    def _fail_readers(self, error: Error) -> None:
+        for reader in list(self.readers):
+            reader.fail(type(error)(f"{reader}: {error}", code=error.code))
 
     def _reject(self, error: Error) -> None:
         """Fail the waiters. The holds last until the safe time, in case a member accepts the client again."""
@@ -312,12 +345,12 @@ class Engine:
         if not session:
             return
         session.cause = session.cause or cause or "unknown"
-        self.calls.drop_all_but_cleanups()
+        self.calls.drop_session_calls()
         if self._renewal:
             self._renewal = None
             session.late_attaches += 1
         if not self.closing:  # nothing on this stream may renew the session
-            self._disconnect(f"the session has ended: {session.cause}" if session.id else "")
+            self.disconnect(f"the session has ended: {session.cause}" if session.id else "")
         self._close_if_unused(session)
         for contender in list(session.contenders):
             contender.session_ended()
@@ -325,6 +358,7 @@ class Engine:
     def _close(self, timeout: float) -> None:
         self._stop_at = min(self._stop_at, _clock.now() + timeout)
         self.closing = True
+        self._fail_readers(Error("the client is closed"))
         session = self.session
         self._end_session("closed")
         if session and session.id:
@@ -332,9 +366,8 @@ class Engine:
 
     def _stop(self) -> None:
         self._close(0)
-        while self.timers:
-            self.timers.popitem()[0]()
-        self._disconnect("")
+        self.timers.run(math.inf)
+        self.disconnect("")
         self._selector.close()
         self._bell.close()
         self._ear.close()
@@ -344,16 +377,16 @@ class Engine:
 
 
 def _lose_unreported(session: Session, ended: Sequence[Frame]) -> None:
-    """End the holds that a keepalive has found missing. A thread logs them, because a handler can block."""
+    """End the holds that a keepalive has found missing."""
     holds = [hold for each in ended if (hold := session.active_hold(each.name, each.token))]
     if not holds:
         return
     for hold in holds:
         hold.lose("unknown")
     subject = str(holds[0]) if len(holds) == 1 else f"{holds[0]} and {len(holds) - 1} more"
-    message = "%s: a keepalive has found a loss that the member did not report"
-    with contextlib.suppress(RuntimeError):  # too many threads, or the interpreter exits
-        threading.Thread(target=log.error, args=(message, subject), name="lockkeeper", daemon=True).start()
+    log_in_background(
+        logging.ERROR, f"{subject}: a keepalive has found a loss that the member did not report"
+    )
 
 
 @atexit.register

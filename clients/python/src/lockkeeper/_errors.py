@@ -22,7 +22,7 @@ class Held(Error):
 class Lost(Error):
     """The hold has ended, and another program may have the lock.
 
-    `cause` is "expired", "forced", "deleted", "closed", "released", "forked" or "unknown".
+    `cause` is "expired", "forced", "deleted", "closed", "max_hold", "released", "forked" or "unknown".
     `reason` is the text that came with a forced release.
     """
 

@@ -25,8 +25,8 @@ Steps = Generator[Frame, Frame, None]  # yields requests, and gets their answers
 class Job(Contender):
     """The contender of `once`. The program's thread may use `due`, `running` and `ended`, too."""
 
-    def __init__(self, core: Core, request: Frame, gap: float, retry_failed: bool) -> None:
-        super().__init__(core, request, timeout=0)
+    def __init__(self, core: Core, request: Frame, max_hold: float, gap: float, retry_failed: bool) -> None:
+        super().__init__(core, request, timeout=0, max_hold=max_hold)
         self.due = False  # this hold has started a gap
         self.ended = Latch()  # the result is recorded, or the client has given that up
         self._gap_ms, self._retry_failed = round(gap * 1000), retry_failed
@@ -45,9 +45,24 @@ class Job(Contender):
             yield
             result = "succeeded"
         finally:
-            self._engine.post(functools.partial(self._end, "lost" if self.is_lost() else result))
+            self._engine.post(
+                functools.partial(self._end, self._result_of_loss() if self.is_lost() else result)
+            )
             if self._engine.forked:
                 self.ended.set()
+
+    def _result_of_loss(self) -> str:
+        return "hung" if self._loss and self._loss[0] == "max_hold" else "lost"
+
+    def _on_max_hold(self) -> None:
+        """Record the result now: the work may never end."""
+        # Once the wait is decided, the work can begin at any moment, so the gap must stay.
+        may_run = self.due and self.decided.is_set
+        if not self._released:
+            self.lose("max_hold")
+            if may_run:
+                self._end(self._result_of_loss())
+        self._leave()
 
     def _begin(self) -> None:
         self._checking = True
@@ -130,18 +145,20 @@ class Job(Contender):
         if self._call and not self._leaving:  # the start of the run is not recorded yet
             self._engine.calls.drop(self._call)
         self._last_steps = self._record_end(result)
-        self._engine.timers[self._stop_ending] = _clock.now() + END_TIMEOUT
+        self._engine.timers.set(self._stop_ending, _clock.now() + END_TIMEOUT)
         self._follow_last_steps()
 
     def _follow_last_steps(self, answer: Frame | None = None) -> None:
         assert self._last_steps
         if not self._engine.closing and (request := _advance(self._last_steps, answer)):
-            self._last_call = self._engine.calls.submit(Call(request, self._follow_last_steps, cleanup=True))
+            self._last_call = self._engine.calls.submit(
+                Call(request, self._follow_last_steps, sessionless=True)
+            )
         else:
             self._stop_ending()
 
     def _stop_ending(self) -> None:
-        self._engine.timers.pop(self._stop_ending, None)
+        self._engine.timers.cancel(self._stop_ending)
         if self._last_call:
             self._engine.calls.drop(self._last_call)
         self.ended.set()
@@ -152,8 +169,8 @@ class Job(Contender):
         if result == "succeeded":
             record["last_success_ms"] = end_ms
         if result == "not_started" or (result == "failed" and self._retry_failed):
-            path = f"{self.name}/not-before"
-            yield self._if_held(Frame(kind=Kind.DELETE_VALUE, name=path, data_version=ANY_VERSION))
+            # A deleted value would start at the same version again, and a late reset could end a later gap.
+            yield self._if_held(self._put("not-before", b"0"))
         # The hold may be lost, so the version protects the record of a later run.
         last = yield self._get("last-run")
         if _number_in(last, "token") == self.token:

@@ -40,13 +40,18 @@ class Latch:
 
         self.subscribe(schedule)
 
+    def _unsubscribe(self, callback: Callable[[], object]) -> None:
+        with contextlib.suppress(ValueError):  # the latch has just been set
+            self._callbacks.remove(callback)
+
     def wait(self, timeout: float | None = None) -> bool:
         """Block until the latch is set or the timeout has passed, and return whether it is set."""
         if not self.is_set:
             gate = threading.Lock()
             gate.acquire()
             self.subscribe(gate.release)
-            gate.acquire(timeout=-1 if timeout is None else min(timeout, threading.TIMEOUT_MAX))
+            if not gate.acquire(timeout=-1 if timeout is None else min(timeout, threading.TIMEOUT_MAX)):
+                self._unsubscribe(gate.release)
         return self.is_set
 
     async def wait_async(self, timeout: float | None = None) -> bool:

@@ -1,23 +1,35 @@
 """Turns the arguments of a call into a contender."""
 
-from typing import Literal
+import math
+from collections.abc import Iterable
+from typing import Literal, TypedDict
 
 from . import _arguments
 from ._arguments import Duration
 from ._contender import Contender
 from ._core import Core
 from ._job import Job
+from ._multilock import MultiLock
 from ._wire import Frame, Kind
 
 Compat = Literal["all"] | None
 ElectionCompat = Literal["all", "latch"] | None
 
 
+class SemaphoreRest(TypedDict, total=False):
+    """A keyword that `semaphore` accepts for old programs, without effect."""
+
+    compat: None
+
+
 class Request:
     """The arguments that all kinds of acquires have. The methods add those of one kind."""
 
-    def __init__(self, core: Core, owner: str | None, reason: str, compat: ElectionCompat) -> None:
+    def __init__(
+        self, core: Core, owner: str | None, reason: str, compat: ElectionCompat, max_hold: Duration | None
+    ) -> None:
         self._core = core
+        self._max_hold = math.inf if max_hold is None else _arguments.seconds("max_hold", max_hold)
         self._owner = core.default_owner() if owner is None else _arguments.text("owner", owner)
         self._reason = _arguments.text("reason", reason)
         self._compat = "" if compat is None else _arguments.text("compat", compat)
@@ -26,7 +38,14 @@ class Request:
         timeout = _timeout(timeout)
         request = self._frame(Kind.ACQUIRE if timeout == 0 else Kind.ENQUEUE, name)
         request.mode, request.transient = _mode(shared), timeout != 0
-        return Contender(self._core, request, timeout)
+        return Contender(self._core, request, timeout, self._max_hold)
+
+    def lock_all(self, names: Iterable[str], shared: bool, timeout: Duration | None) -> Contender:
+        timeout = _timeout(timeout)
+        request = self._frame(Kind.ACQUIRE_ALL, "")
+        request.names = _arguments.names(names)
+        request.mode, request.wait_ms = _mode(shared), 0 if timeout == 0 else -1
+        return MultiLock(self._core, request, timeout, self._max_hold)
 
     def semaphore(self, name: str, limit: int | None, permits: int, timeout: Duration | None) -> Contender:
         timeout = _timeout(timeout)
@@ -34,17 +53,17 @@ class Request:
         request.permit_limit = 0 if limit is None else _arguments.count("limit", limit)
         request.permits = _arguments.count("permits", permits, limit or _arguments.MAX_PERMITS)
         request.deadlock, request.transient = "", timeout != 0
-        return Contender(self._core, request, timeout)
+        return Contender(self._core, request, timeout, self._max_hold)
 
     def campaign(self, name: str, value: str) -> Contender:
         request = self._frame(Kind.CAMPAIGN, name)
         request.value, request.wait_ms = _arguments.text("value", value), -1
-        return Contender(self._core, request, None)
+        return Contender(self._core, request, None, self._max_hold)
 
     def job(self, name: str, gap: Duration, retry_failed: bool) -> Job:
         _arguments.flag("retry_failed", retry_failed)
         gap = _arguments.seconds("gap", gap)
-        return Job(self._core, self._frame(Kind.ACQUIRE, name), gap, retry_failed)
+        return Job(self._core, self._frame(Kind.ACQUIRE, name), self._max_hold, gap, retry_failed)
 
     def _frame(self, kind: Kind, name: str) -> Frame:
         return Frame(

@@ -30,7 +30,7 @@ class Participant(Protocol):
     def may_be_in_use_at_exit(self, daemons: bool) -> bool: ...
     def fail(self, error: Error) -> None: ...
     def lose(self, cause: str, reason: str = "") -> None: ...
-    def not_listed(self, *, list_is_complete: bool) -> None: ...
+    def not_listed(self, name: str, *, list_is_complete: bool) -> None: ...
     def session_ended(self) -> None: ...
 
 
@@ -125,10 +125,10 @@ class Session:
         def on_close(answer: Frame) -> None:
             # A CLOSE counts as a keepalive. So it is repeated only within the timeout of the client's close.
             if answer.code == "internal" and self.cause == "closed":
-                calls.delay(Call(request, on_close, cleanup=True), _clock.now() + RETRY_PAUSE)
+                calls.delay(Call(request, on_close, sessionless=True), _clock.now() + RETRY_PAUSE)
             elif answer.code == "session_moved" and self.late_attaches > 0:
                 self.late_attaches -= 1
-                calls.submit(Call(Frame(kind=Kind.ATTACH, session=self.id), on_attach, cleanup=True))
+                calls.submit(Call(Frame(kind=Kind.ATTACH, session=self.id), on_attach, sessionless=True))
 
         def on_attach(answer: Frame) -> None:
             if answer.kind == Kind.OK:
@@ -138,4 +138,4 @@ class Session:
                 on_close(answer)
 
         request = Frame(kind=Kind.CLOSE, session=self.id, attachment=self.attachment)
-        calls.submit(Call(request, on_close, cleanup=True))
+        calls.submit(Call(request, on_close, sessionless=True))

@@ -74,6 +74,10 @@ class Stream:
             while self.unsent and (sent := self.socket.send(self.unsent)):
                 del self.unsent[:sent]
 
+    def ping(self) -> None:
+        """Add a ping to the next `send`."""
+        self._protocol.send_ping(b"")
+
     def receive(self) -> Iterator[Frame]:
         """Read from the socket once, and yield the frames of the complete messages."""
         for event in self._read():

@@ -1,24 +1,28 @@
 """The client for threads and gevent."""
 
 import contextlib
+import inspect
 import math
 import threading
-import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterable
 from types import TracebackType
-from typing import Self, TypeVar
+from typing import Self, TypeVar, Unpack, overload
 
-from . import _arguments
+from . import _arguments, _clock
 from ._arguments import Duration
-from ._base import BaseClient, BaseHold
-from ._connector import log
+from ._base import BaseClient, BaseHold, BaseObservation
 from ._contender import Contender
 from ._engine import CLOCK_INTERVAL
 from ._errors import Error, Held, Lost
 from ._job import END_TIMEOUT
-from ._requests import Compat, ElectionCompat, Request
+from ._latch import Latch
+from ._log import log
+from ._reads import Holder, Leadership, Observer, Query
+from ._requests import Compat, ElectionCompat, Request, SemaphoreRest
 
 T = TypeVar("T")
+
+STOP_INTERVAL = 0.05  # seconds between two looks at the `stop` of `lead`; an Event has no callbacks
 
 
 class _LossEvent(threading.Event):
@@ -33,9 +37,9 @@ class _LossEvent(threading.Event):
         return self._contender.is_lost() or super().is_set()
 
     def wait(self, timeout: float | None = None) -> bool:
-        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        deadline = math.inf if timeout is None else _clock.now() + timeout
         while not self.is_set():
-            if (left := deadline - time.monotonic()) <= 0:
+            if (left := deadline - _clock.now()) <= 0:
                 return False
             super().wait(min(left, CLOCK_INTERVAL))
         return True
@@ -83,14 +87,42 @@ class Hold(BaseHold):
             self._contender.release()
 
 
+class Observation(BaseObservation):
+    """An iterator over the changes of an election's leadership. One thread at a time may iterate."""
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Leadership:
+        observer = self._observer
+        while True:
+            changed = observer.changed
+            if observer.closed:
+                raise StopIteration
+            if leadership := observer.poll():
+                return leadership
+            changed.wait()
+
+    def close(self) -> None:
+        """End the iteration. Any thread may call it."""
+        self._observer.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
 OnLost = Callable[[Hold], object]
 
 
 class Client(BaseClient):
     """A connection to a Lockkeeper cluster. A program needs one; its threads and forked children share it.
 
-    All calls accept `owner` and `reason`, which operators see, and `compat="all"` for kazoo with members
-    of 0.3.0 or earlier. If the hold is lost, `on_lost` is called with it, in a thread of its own.
+    Calls that acquire accept `owner` and `reason`, which operators see. `max_hold` after the grant, the hold
+    is lost and then released, even if the work hangs. If the hold is lost, `on_lost` is called with it, in
+    a thread of its own. kazoo needs `compat="all"` for locks with members of 0.3.0 or earlier.
     Durations are seconds or a `timedelta`.
     """
 
@@ -100,6 +132,7 @@ class Client(BaseClient):
         *,
         shared: bool = False,
         timeout: Duration | None = None,
+        max_hold: Duration | None = None,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
@@ -110,8 +143,28 @@ class Client(BaseClient):
         `shared` holds exclude only exclusive ones. After `timeout` the call raises `Held`, or `Unavailable`
         if no member answers. 0 does not wait for the holder, and None waits without limit.
         """
-        request = Request(self._core, owner, reason, compat)
+        request = Request(self._core, owner, reason, compat, max_hold)
         return _acquire(request.lock(name, shared, timeout), on_lost)
+
+    def lock_all(
+        self,
+        names: Iterable[str],
+        *,
+        shared: bool = False,
+        timeout: Duration | None = None,
+        max_hold: Duration | None = None,
+        on_lost: OnLost | None = None,
+        owner: str | None = None,
+        reason: str = "",
+        compat: Compat = None,
+    ) -> Hold:
+        """Acquire several locks, all or none. The arguments work as in `lock`.
+
+        Calls with the same names in another order do not deadlock. The hold is lost as soon as one of its
+        locks is; its release then frees the others.
+        """
+        request = Request(self._core, owner, reason, compat, max_hold)
+        return _acquire(request.lock_all(names, shared, timeout), on_lost)
 
     def semaphore(
         self,
@@ -120,17 +173,49 @@ class Client(BaseClient):
         limit: int | None = None,
         permits: int = 1,
         timeout: Duration | None = None,
+        max_hold: Duration | None = None,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
-        compat: Compat = None,
+        **rest: Unpack[SemaphoreRest],
     ) -> Hold:
         """Acquire `permits` of a semaphore's `limit`, all together. `timeout` works as in `lock`.
 
         All programs must pass the same `limit`, or None for the one that the semaphore has already.
         """
-        request = Request(self._core, owner, reason, compat)
+        _arguments.semaphore_rest(rest)
+        request = Request(self._core, owner, reason, None, max_hold)
         return _acquire(request.semaphore(name, limit, permits, timeout), on_lost)
+
+    @overload
+    def lead(
+        self,
+        name: str,
+        work: Callable[[Hold], T],
+        *,
+        value: str = "",
+        stop: None = None,
+        max_hold: Duration | None = None,
+        on_lost: OnLost | None = None,
+        owner: str | None = None,
+        reason: str = "",
+        compat: ElectionCompat = None,
+    ) -> T: ...
+
+    @overload
+    def lead(
+        self,
+        name: str,
+        work: Callable[[Hold], T],
+        *,
+        value: str = "",
+        stop: threading.Event | None,
+        max_hold: Duration | None = None,
+        on_lost: OnLost | None = None,
+        owner: str | None = None,
+        reason: str = "",
+        compat: ElectionCompat = None,
+    ) -> T | None: ...
 
     def lead(
         self,
@@ -138,27 +223,37 @@ class Client(BaseClient):
         work: Callable[[Hold], T],
         *,
         value: str = "",
+        stop: threading.Event | None = None,
+        max_hold: Duration | None = None,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
         compat: ElectionCompat = None,
-    ) -> T:
+    ) -> T | None:
         """Wait until this program leads an election, call `work(hold)`, resign, and return its result.
 
         `work` must end when the hold is lost. `lead` then campaigns again, whatever `work` has returned or
         raised. Other programs can read `value`, such as the leader's address.
+
+        Once `stop` is set, `lead` returns None instead of campaigning. Running `work` must watch it itself.
         """
         _arguments.callback("work", work, may_be_async=False)
-        request = Request(self._core, owner, reason, compat)
-        while True:
+        if stop is not None and not callable(getattr(stop, "is_set", None)):
+            raise TypeError(f"stop is {stop!r}; pass a threading.Event")
+        request = Request(self._core, owner, reason, compat, max_hold)
+        while not (stop and stop.is_set()):
             contender = request.campaign(name, value)
             try:
-                with _acquire(contender, on_lost) as hold:
+                with _acquire(contender, on_lost, stop) as hold:
                     return _call(work, hold)
+            except _Stopped:
+                break
             except Exception as error:
                 if not contender.lost.is_set:
                     raise
-                log.warning("%s is lost; campaigning again", contender, exc_info=not isinstance(error, Lost))
+                next_step = "stopping" if stop and stop.is_set() else "campaigning again"
+                log.warning("%s is lost; %s", contender, next_step, exc_info=not isinstance(error, Lost))
+        return None
 
     def once(
         self,
@@ -167,6 +262,7 @@ class Client(BaseClient):
         *,
         gap: Duration,
         retry_failed: bool = False,
+        max_hold: Duration | None = None,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
@@ -179,7 +275,7 @@ class Client(BaseClient):
         run that crashes or loses its lock always counts. The cluster keeps a record of the last run.
         """
         _arguments.callback("work", work, may_be_async=False)
-        request = Request(self._core, owner, reason, compat)
+        request = Request(self._core, owner, reason, compat, max_hold)
         job = request.job(name, gap, retry_failed)
         try:
             hold = _acquire(job, on_lost)
@@ -189,11 +285,26 @@ class Client(BaseClient):
             with hold:
                 if job.due:
                     with job.running():
-                        _call(work, hold)
+                        _reject_generator(_call(work, hold))
         finally:
             if job.due:  # the program may exit next
                 job.ended.wait(END_TIMEOUT)
         return job.due
+
+    def holders(self, name: str) -> list[Holder]:
+        """Return who holds a lock now: none if it is free, several if it is shared."""
+        return _read(self._holders(name))
+
+    def leader(self, name: str) -> Holder | None:
+        """Return the leader of an election, with its `value`, or None."""
+        return next(iter(_read(self._leader(name))), None)
+
+    def observe(self, name: str) -> Observation:
+        """Follow an election: iterate over its current state, and then over each change.
+
+        A slow reader skips to the latest state. To end the iteration, close or drop the iterator.
+        """
+        return Observation(Observer(self._core, name))
 
     def close(self, timeout: Duration = 5) -> None:
         """Release all holds and end all waits. Stop the work first: its holds report a loss.
@@ -210,14 +321,43 @@ class Client(BaseClient):
         self.close()
 
 
-def _acquire(contender: Contender, on_lost: OnLost | None) -> Hold:
+class _Stopped(Exception):
+    """The `stop` of `lead` has ended a campaign."""
+
+
+def _decide(call: Contender | Query, stop: threading.Event | None = None) -> None:
+    """Start a call, and wait for its outcome."""
+    call.start()
+    if not _wait(call.decided, call.patience, stop):
+        call.time_out()
+        _wait(call.decided, math.inf, stop)
+
+
+def _wait(latch: Latch, timeout: float, stop: threading.Event | None) -> bool:
+    if stop is None:
+        return latch.wait(None if timeout == math.inf else timeout)
+    deadline = _clock.now() + timeout
+    while not stop.is_set():
+        if latch.is_set or _clock.now() >= deadline:
+            return latch.is_set
+        latch.wait(STOP_INTERVAL)
+    raise _Stopped
+
+
+def _read(query: Query) -> list[Holder]:
+    try:
+        _decide(query)
+    except BaseException:
+        query.close()
+        raise
+    return query.holders()
+
+
+def _acquire(contender: Contender, on_lost: OnLost | None, stop: threading.Event | None = None) -> Hold:
     if on_lost is not None:
         _arguments.callback("on_lost", on_lost, may_be_async=False)
     try:
-        contender.start()
-        if not contender.decided.wait(contender.patience):
-            contender.time_out()
-            contender.decided.wait()
+        _decide(contender, stop)
         contender.check()
         hold = Hold(contender)
         if on_lost is not None:
@@ -235,6 +375,11 @@ def _call(work: Callable[[Hold], T], hold: Hold) -> T:
         result.close()
         raise TypeError("work has returned a coroutine; pass a plain function, or use AsyncClient")
     return result
+
+
+def _reject_generator(result: object) -> None:
+    if inspect.isgenerator(result) and inspect.getgeneratorstate(result) == inspect.GEN_CREATED:
+        raise TypeError("work has returned a generator, which nothing runs; iterate over it inside work")
 
 
 def _watch(hold: Hold, on_lost: OnLost) -> None:

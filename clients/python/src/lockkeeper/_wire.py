@@ -19,7 +19,10 @@ class Kind(IntEnum):
     AWAIT = 8
     RELEASE = 10
     QUEUE = 11
+    UNSUBSCRIBE = 15
     CANCEL = 16
+    ACQUIRE_ALL = 18
+    RELEASE_ALL = 19
     OK = 32
     ERROR = 33
     WAITING = 48
@@ -27,17 +30,20 @@ class Kind(IntEnum):
     HOLD_LOST = 51
     DETACHED = 52
     GOING = 53
+    LEADERSHIP = 54
     CAMPAIGN = 64
+    CANDIDATES = 65
+    OBSERVE = 68
     ACQUIRE_PERMITS = 72
     ENQUEUE_PERMITS = 73
     RELEASE_PERMITS = 74
     SEMAPHORE = 75
     GET_VALUE = 90
     PUT_VALUE = 91
-    DELETE_VALUE = 92
 
 
 HELD, WAITS = 1, 2  # the State of a holder, and of a waiter
+LEADS, NOBODY_DOES = 1, 2  # values of Known
 
 # For each message, its fields in use: name, number and type, as in stream.proto.
 SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
@@ -56,9 +62,11 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
         "labels": (11, "map<string, string>"),
         "ticket": (13, "string"),
         "target": (15, "uint64"),
+        "limit": (16, "int64"),
         "sessions": (17, "repeated fixed64"),
         "client": (18, "string"),
         "state": (20, "State"),
+        "revision": (21, "int64"),
         "since_ms": (24, "int64"),
         "contenders": (25, "repeated Contender"),
         "total": (26, "int64"),
@@ -81,13 +89,21 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
         "max_frame": (53, "int64"),
         "max_in_flight": (54, "int64"),
         "value": (60, "string"),
+        "known": (63, "Known"),
         "data": (76, "bytes"),
         "data_version": (77, "int64"),
         "lock": (78, "string"),
         "holds": (81, "repeated HoldID"),
         "transient": (82, "bool"),
     },
-    "Contender": {"token": (1, "int64"), "state": (3, "State"), "owner": (5, "string")},
+    "Contender": {
+        "token": (1, "int64"),
+        "state": (3, "State"),
+        "owner": (5, "string"),
+        "reason": (6, "string"),
+        "since_ms": (10, "int64"),
+        "value": (60, "string"),
+    },
     "HoldID": {"session": (1, "fixed64"), "name": (2, "string"), "token": (3, "int64")},
     "Lost": {"session": (1, "fixed64"), "cause": (2, "string")},
 }
@@ -117,9 +133,11 @@ class Frame(_Message):
     labels: Mapping[str, str] | None = None
     ticket: str = ""
     target: int = 0
+    limit: int = 0
     sessions: Sequence[int] = ()
     client: str = ""
     state: int = 0
+    revision: int = 0
     since_ms: int = 0
     contenders: Sequence["Frame"] = ()
     total: int = 0
@@ -142,6 +160,7 @@ class Frame(_Message):
     max_frame: int = 0
     max_in_flight: int = 0
     value: str = ""
+    known: int = 0
     data: bytes = b""
     data_version: int = 0
     lock: str = ""
@@ -151,7 +170,9 @@ class Frame(_Message):
 
 
 _VARINT, _FIXED64, _BYTES, _FIXED32 = 0, 1, 2, 5  # protobuf's wire types
-_WIRE_TYPES = dict.fromkeys(("Kind", "State", "bool", "int64", "uint64"), _VARINT) | {"fixed64": _FIXED64}
+_WIRE_TYPES = dict.fromkeys(("Kind", "Known", "State", "bool", "int64", "uint64"), _VARINT) | {
+    "fixed64": _FIXED64
+}
 
 
 def _tag(number: int, kind: str) -> int:
@@ -199,6 +220,9 @@ def _encode(frame: Frame, message: str) -> bytes:
         tag, kind = encoders[name]
         if kind == "repeated HoldID":
             out += b"".join(tag + _encode(hold, "HoldID") for hold in value)
+            continue
+        if kind == "repeated string":
+            out += b"".join(tag + _varint(len(data)) + data for data in map(str.encode, value))
             continue
         if isinstance(value, dict):
             out += b"".join(tag + _map_entry(*pair) for pair in value.items())
