@@ -26,7 +26,8 @@ const waitsPerClient = 5
 // fullMember lets other clients use up a member's limits while the drivers are disconnected.
 func fullMember(s *scene) {
 	waits, observers := waitsPerClient*len(s.clients), len(s.clients)
-	s = s.withOwnCluster(1, clustertest.Options{Flags: []string{fmt.Sprint("--max-waiting=", waits), fmt.Sprint("--max-event-streams=", observers)}})
+	flags := []string{fmt.Sprint("--max-waiting=", waits), fmt.Sprint("--max-event-streams=", observers)}
+	s = s.withOwnCluster(1, clustertest.Options{Flags: flags})
 	var clients []crowdedClient
 	for _, c := range s.clients {
 		d := s.start(c, longTTL)
@@ -164,7 +165,7 @@ func (k *call) failsWith(code string) {
 	}
 }
 
-// finalLimits refuses a new place in a queue and a new session, to new calls and to waits in progress.
+// finalLimits refuses a new place in a queue and a new session, which ends any call. Then a wait times out at a limit.
 func finalLimits(s *scene, c client) {
 	d := s.start(c, longTTL)
 	refuseAll := func(requests filter, code string) (remove func()) {
@@ -187,5 +188,17 @@ func finalLimits(s *scene, c client) {
 		d.send(lock()).failsWith(limit.code)
 		remove()
 	}
+
+	w := d.wait(lock().within(shortTTL))
 	d.roundTrip()
+	d.proxy.filter(func(k *packet) bool {
+		if k.Kind == wire.Await {
+			k.WaitMS = 0 // the member answers at once
+		}
+		return false
+	})
+	refuseAll(frames(wire.Await), wire.CodeTooManyWaits)
+	d.proxy.cut()
+	w.fails("held", "unavailable")
+	s.await(w.command, 1, 0)
 }

@@ -66,7 +66,7 @@ func TestScenarios(t *testing.T) {
 		{"41 a job does not depend on its record", eachClient(unrecordedJob)},
 		{"42 a silent member does not block a client", eachClient(silentMembers)},
 		{"43 a limit rejects only new waits", fullMember},
-		{"44 a full queue and too many sessions end a call", eachClient(finalLimits)},
+		{"44 a full queue, too many sessions and a timeout end a call", eachClient(finalLimits)},
 		{"45 a hold ends at its limit", eachClient(limitedHolds)},
 		{"46 several locks are held together or not at all", eachClient(allOrNone)},
 		{"47 locks in opposite orders do not deadlock", oppositeOrders},

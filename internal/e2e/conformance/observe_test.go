@@ -125,7 +125,8 @@ func observer(s *scene, c client) {
 	k.sees("known", leader)
 	clustertest.Sleep(s.t, heartbeat+settle)
 	leader.Value = "192.0.2.8:8080"
-	s.request(http.MethodPost, "/v1/elections/"+e.Name+"/proclaim", map[string]any{"session": first.Session, "token": leader.Token, "value": leader.Value}, new(struct{}))
+	proclaim := map[string]any{"session": first.Session, "token": leader.Token, "value": leader.Value}
+	s.request(http.MethodPost, "/v1/elections/"+e.Name+"/proclaim", proclaim, new(struct{}))
 	k.sees("known", leader)
 	outdated := latestPush()
 
