@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import * as client from "lockkeeper-client";
 import * as bundled from "../dist/bundled.mjs";
-import { execute, packageDir, startMember, temporaryDir } from "./support.js";
+import { binary, execute, packageDir, startMember, temporaryDir } from "./support.js";
 
 const member = await startMember();
 after(() => member.stop());
@@ -13,11 +13,12 @@ const readme = readFileSync(join(packageDir, "README.md"), "utf8");
 
 // A project outside the checkout installs the tarball.
 const project = temporaryDir();
-const env = { ...process.env, LOCKKEEPER_ENDPOINTS: member.address };
+const env = { ...process.env, LOCKKEEPER_ENDPOINTS: member.address, LOCKKEEPER_BINARY: binary };
+delete env.NODE_TEST_CONTEXT; // with it, a nested "node --test" runs nothing
 const write = (file, text) => writeFileSync(join(project, file), text);
 const tool = (name) => join(project, "node_modules/.bin", name);
 
-/** Runs a program that must succeed in the project, and returns its output. */
+/** Runs a program that must succeed in the project, and returns its standard output. */
 async function run(program, ...args) {
   const fail = ({ message, stdout }) => assert.fail(message + stdout);
   return (await execute(program, args, { cwd: project, env }).catch(fail)).stdout;
@@ -53,16 +54,29 @@ test("require and import return the same classes, and bundlers get all of them",
   assert.deepEqual({ ...bundled }, { ...client.default });
 });
 
-test("Jest loads the package without a configuration", async () => {
-  write(
-    "loads.test.js",
-    `const { HeldError, Lockkeeper } = require("lockkeeper-client");
-    test("a lock excludes", async () => {
-      const locks = new Lockkeeper();
-      await locks.request("jest", () => expect(locks.lock("jest", { timeoutMs: 0 })).rejects.toThrow(HeldError));
-    }, 60_000);`,
-  );
-  await run(tool("jest"), "loads.test.js");
+const manual = readFileSync(join(packageDir, "../../docs/testing.md"), "utf8");
+const blocks = Object.fromEntries([...manual.matchAll(/```js\n\/\/ (\S+)\n(.*?)```/gs)].map(([, ...block]) => block));
+write("orders.js", blocks["orders.js"]);
+
+test("the manual's tests pass in Jest, which needs no configuration and finds no open handle", async () => {
+  write("orders.test.js", blocks["orders.test.js"]);
+  const flags = ["--json", "--detectOpenHandles", "--testTimeout=60000"];
+  const { numPassedTests, openHandles } = JSON.parse(await run(tool("jest"), "orders.test.js", ...flags));
+  assert.deepEqual({ numPassedTests, openHandles }, { numPassedTests: 2, openHandles: [] });
+});
+
+for (const pool of ["forks", "threads"]) {
+  test(`the manual's tests pass in Vitest with ${pool}`, async () => {
+    const tests = blocks["orders.test.js"].replace(/^const .* = require.*\n/gm, "");
+    write("vitest.test.mjs", blocks["orders.test.mjs"] + tests);
+    const flags = ["--reporter=json", `--pool=${pool}`, "--testTimeout=60000", "--hookTimeout=60000"];
+    assert.equal(JSON.parse(await run(tool("vitest"), "run", "vitest.test.mjs", ...flags)).numPassedTests, 2);
+  });
+}
+
+test("the manual's test passes in node:test", async () => {
+  write("node.test.mjs", blocks["node.test.mjs"]);
+  assert.match(await run(process.execPath, "--test", "--test-reporter=tap", "node.test.mjs"), /^# pass 1$/m);
 });
 
 const banner = 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
@@ -101,6 +115,8 @@ for (const module of ["node16", "commonjs"]) {
     write(
       "typed.ts",
       `import { type Hold, Lockkeeper } from "lockkeeper-client";
+      import { startMember } from "lockkeeper-client/testing";
+      export const client: Promise<Lockkeeper> = startMember().then((member) => member.client());
       export const hold: Promise<Hold> = new Lockkeeper().lock("a");`,
     );
     await compile("typed.ts", module);

@@ -7,6 +7,8 @@
 
 The client renews its locks, waits in order of arrival, and reports a loss before the lock can expire.
 `AsyncClient` has the same calls for asyncio.
+
+PYTEST_DONT_REWRITE (pytest would otherwise treat this package as part of its plugin)
 """
 
 __version__ = "0.3.0"
