@@ -30,6 +30,7 @@ need redis-server redis-server       # for comparison in bench/, which starts it
 need javac default-jdk-headless      # compiles the clients that use Apache Curator
 need mvn maven                       # downloads Apache Kafka, which Debian does not package
 command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for internal/e2e/fencesql, which starts its own server
+[ -e /usr/share/java/postgresql.jar ] || missing+=(libpostgresql-jdbc-java) # the Java code in docs/fencing.md
 [ -e /usr/lib/rabbitmq/bin/rabbitmq-server ] || missing+=(rabbitmq-server) # examples/consumer
 [ -e /usr/share/java/curator-recipes.jar ] || missing+=(libcurator-recipes-java)
 /usr/bin/python3 -c 'import kazoo' 2>/dev/null || missing+=(python3-kazoo)

@@ -130,6 +130,7 @@ test("the lock files name no registry", () => {
     "../../examples/languages",
     "../../examples/nodecron",
     "../../bench/testdata/node",
+    "../../internal/e2e/fencesql/testdata",
   ]) {
     assert.doesNotMatch(readFileSync(join(packageDir, dir, "package-lock.json"), "utf8"), /"resolved": "http/);
   }
