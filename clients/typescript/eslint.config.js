@@ -21,4 +21,10 @@ export default defineConfig(
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     rules: { "@typescript-eslint/explicit-module-boundary-types": "error" },
   },
+  {
+    // Tests replace these globals with fakes. clock.ts has the real ones.
+    files: ["clients/typescript/src/*.ts"],
+    ignores: ["**/testing.ts"],
+    rules: { "no-restricted-globals": ["error", "setTimeout", "clearTimeout", "setImmediate", "performance"] },
+  },
 );

@@ -1,8 +1,11 @@
 import { randomUUID } from "node:crypto";
+import { clearTimeout, setTimeout } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { HeldError, type LockkeeperError, LostError, memberError } from "./errors.js";
-import { Holder, releaseRequest } from "./hold.js";
+import { Holder } from "./hold.js";
+import { nameOf, type Request, sendRelease } from "./request.js";
 import type { Call, Participant, Session } from "./session.js";
+import { onAbort } from "./signal.js";
 import { type Frame, Kind, State } from "./wire.js";
 
 // After these errors, an attempt to acquire has changed nothing.
@@ -16,47 +19,49 @@ export interface Client {
   session(): Session;
 }
 
-/** The request for a hold: an ACQUIRE that does not wait, an ENQUEUE, one of their _PERMITS forms, or a CAMPAIGN. */
-export type Request = Frame & { name: string };
+/** The limits of one call. Each is absent if the call has none. */
+export interface Limits {
+  /** 0: the request does not wait. */
+  readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal | undefined;
+  readonly maxHoldMs: number | undefined;
+}
 
 /** Sends a request, and waits for its hold. If the wait ends early, the client leaves the queue in the background. */
-export function acquire(
-  client: Client,
-  request: Request,
-  timeoutMs: number | undefined,
-  signal: AbortSignal | undefined,
-): Promise<Holder> {
+export function acquire(client: Client, request: Request, { timeoutMs, signal, maxHoldMs }: Limits): Promise<Holder> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
+    const { cluster, requestTimeoutMs } = client;
     let timer: NodeJS.Timeout | undefined;
-    const abort = () => waiter.giveUp(signal?.reason);
     const stopWaiting = () => {
       clearTimeout(timer);
-      signal?.removeEventListener("abort", abort);
+      stopListening?.();
     };
-    const enqueue = () =>
-      new Waiter(client.session(), request, {
-        granted(holder) {
-          stopWaiting();
-          resolve(holder);
-        },
-        failed(error) {
-          stopWaiting();
-          reject(error); // eslint-disable-line @typescript-eslint/prefer-promise-reject-errors -- a signal's reason can be any value
-        },
-        displaced() {
-          try {
-            waiter = enqueue();
-          } catch (error) {
-            this.failed(error);
-          }
-        },
-      });
-    let waiter = enqueue();
-    signal?.addEventListener("abort", abort);
+    const wait: Wait = {
+      cluster,
+      maxHoldMs,
+      accepted: false,
+      warned: false,
+      granted(holder) {
+        stopWaiting();
+        resolve(holder);
+      },
+      failed(error) {
+        stopWaiting();
+        reject(error); // eslint-disable-line @typescript-eslint/prefer-promise-reject-errors -- a signal's reason can be any value
+      },
+      displaced() {
+        try {
+          waiter = new Waiter(client.session(), { ...request }, wait);
+        } catch (error) {
+          wait.failed(error);
+        }
+      },
+    };
+    let waiter = new Waiter(client.session(), request, wait);
+    const stopListening = signal && onAbort(signal, () => waiter.giveUp(signal.reason));
 
-    const { cluster, requestTimeoutMs } = client;
-    const unavailable = () => cluster.unavailable(JSON.stringify(request.name));
+    const unavailable = () => cluster.unavailable(JSON.stringify(nameOf(request)));
     const limit = (ms: number, expire: () => void) => {
       if (ms < Infinity) timer = setTimeout(expire, ms);
     };
@@ -73,8 +78,13 @@ export function acquire(
   });
 }
 
-/** A waiter calls one of these functions, once. */
-interface Outcome {
+/** A Wait is one call of the program. It has a waiter in each session, which calls one of its functions, once. */
+interface Wait {
+  readonly cluster: Cluster;
+  readonly maxHoldMs: number | undefined;
+  /** A member has let the call wait. From then on, a member's limit does not end it. */
+  accepted: boolean;
+  warned: boolean;
   granted(holder: Holder): void;
   failed(error: unknown): void;
   /** The session has ended, and with it the place in the queue. */
@@ -85,33 +95,37 @@ interface Outcome {
 class Waiter implements Participant {
   readonly #session: Session;
   readonly #request: Request;
-  #outcome?: Outcome; // undefined once it is reported
+  #wait?: Wait; // undefined once its outcome is reported
   #call: Call;
+  #repeated = false; // an earlier call has sent the request, too
+  #queued = false; // a member has made the request wait
   #blocker?: string;
 
-  constructor(session: Session, request: Request, outcome: Outcome) {
+  /** Gives the request an id, and sends it. */
+  constructor(session: Session, request: Request, wait: Wait) {
+    request.requestId = randomUUID();
     this.#session = session;
-    this.#request = { ...request, requestId: randomUUID() };
-    this.#outcome = outcome;
+    this.#request = request;
+    this.#wait = wait;
     session.join(this);
-    this.#call = this.#send(this.#request);
+    this.#call = this.#send(request);
   }
 
   /** Returns the error for a time-out, or undefined unless the session has a connection and a member has made the request wait. */
   heldError(timeoutMs: number): HeldError | undefined {
-    if (!this.#session.connected || this.#call.request.kind !== Kind.AWAIT) return undefined;
-    const message = `${JSON.stringify(this.#request.name)} was not granted within ${timeoutMs} ms${this.#blocker ? `; ${this.#blocker} holds it` : ""}`;
+    if (!this.#session.connected || !this.#queued) return undefined;
+    const message = `${JSON.stringify(nameOf(this.#request))} was not granted within ${timeoutMs} ms${this.#blocker ? `; ${this.#blocker} holds it` : ""}`;
     return new HeldError(this.#request.permits ? "no_permits" : "lock_held", message, this.#blocker);
   }
 
   giveUp(error: unknown): void {
-    const outcome = this.#takeOutcome();
-    if (!outcome) return;
-    outcome.failed(error);
+    const wait = this.#takeWait();
+    if (!wait) return;
+    wait.failed(error);
     if (this.#call.request.kind === Kind.AWAIT) {
       this.#session.withdraw(this.#call); // the release ends it
       this.#release();
-    } else if (this.#call.attempts > 0) {
+    } else if (this.#call.attempts > 0 || this.#repeated) {
       this.#session.withdraw(this.#call, () => this.#release());
     } else {
       this.#session.withdraw(this.#call);
@@ -121,64 +135,75 @@ class Waiter implements Participant {
 
   sessionEnded(): void {
     this.#session.leave(this);
-    this.#takeOutcome()?.displaced();
-  }
-
-  attached(): void {
-    // The repeated request reports the state.
+    this.#takeWait()?.displaced();
   }
 
   rejected(error: LockkeeperError): void {
     this.giveUp(error);
   }
 
-  #takeOutcome(): Outcome | undefined {
-    const outcome = this.#outcome;
-    this.#outcome = undefined;
-    return outcome;
+  #takeWait(): Wait | undefined {
+    const wait = this.#wait;
+    this.#wait = undefined;
+    return wait;
   }
 
-  #send(request: Frame): Call {
-    return this.#session.call(request, (answer) => this.#handle(answer));
+  #send(request: Frame, delayMs?: number): Call {
+    return this.#session.call(request, (answer) => this.#handle(answer), delayMs);
   }
 
   #handle(answer: Frame): void {
-    const { kind, requestId } = this.#request;
-    if (
-      (answer.code === "no_ticket" || answer.code === "not_held") &&
-      kind !== Kind.ACQUIRE &&
-      kind !== Kind.ACQUIRE_PERMITS
-    ) {
-      this.#call = this.#send(this.#request); // the member has withdrawn the waiter
+    const wait = this.#wait;
+    if (!wait) return; // a push for a withdrawn call
+    const { kind, requestId, transient } = this.#request;
+    if ((answer.code === "no_ticket" || answer.code === "not_held") && (transient || kind === Kind.CAMPAIGN)) {
+      this.#queued = false; // the member has withdrawn the waiter
+      this.#repeat(this.#request);
+    } else if (answer.code === "too_many_waits" && wait.accepted) {
+      this.#queued = true;
+      this.#repeat(this.#call.request, this.#session.retryDelayMs(answer));
+      if (wait.warned) return;
+      wait.warned = true;
+      wait.cluster.warn(
+        `${JSON.stringify(nameOf(this.#request))}: the member has no room for the wait (too_many_waits); the client keeps trying`,
+      );
     } else if (answer.kind === Kind.ERROR) {
       this.#fail(answer);
     } else if (answer.kind === Kind.WAITING) {
+      wait.accepted = true;
+      this.#queued = true;
       this.#blocker = answer.contenders?.[0]?.owner;
-    } else if (answer.state === State.HELD) {
-      const holder = new Holder(this.#session, this.#request, answer);
+    } else if (answer.state === State.HELD || kind === Kind.ACQUIRE_ALL) {
+      const holder = new Holder(this.#session, this.#request, answer, wait.maxHoldMs);
       this.#session.leave(this);
-      this.#takeOutcome()?.granted(holder);
+      this.#takeWait()?.granted(holder);
     } else {
       // With a ticket, the place in the queue outlives the connection, if the next one follows soon.
       const ticket = answer.ticket ?? this.#call.request.ticket;
+      this.#queued = true;
       this.#call = this.#send({ kind: Kind.AWAIT, ticket, waitMs: -1, transient: 1, requestId });
     }
   }
 
+  #repeat(request: Frame, delayMs?: number): void {
+    this.#repeated = true;
+    this.#call = this.#send(request, delayMs);
+  }
+
   #fail(answer: Frame): void {
-    const { name } = this.#request;
+    const name = nameOf(this.#request);
     const error =
       answer.code === "hold_lost"
         ? new LostError(name, answer.cause ?? "unknown", answer.reason)
         : memberError(JSON.stringify(name), answer);
-    this.#takeOutcome()?.failed(error);
-    const onlyAttempt = this.#call.request === this.#request && this.#call.attempts === 1;
+    this.#takeWait()?.failed(error);
+    const onlyAttempt = this.#call.request === this.#request && this.#call.attempts === 1 && !this.#repeated;
     // After other errors than a refusal, the request may have a place in the queue.
     if (error instanceof HeldError || (onlyAttempt && NOT_BEGUN_CODES.has(error.code))) this.#session.leave(this);
     else this.#release();
   }
 
   #release(): void {
-    this.#session.call(releaseRequest(this.#request), () => this.#session.leave(this));
+    sendRelease(this.#session, this.#request, 0, () => this.#session.leave(this));
   }
 }

@@ -1,5 +1,5 @@
 // Checks of arguments, for callers without a type checker.
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 
 // setTimeout fires at once for longer times.
 const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -10,6 +10,11 @@ type Rule = (value: unknown) => string | undefined;
 const text: Rule = (value) => (typeof value === "string" ? undefined : "a string");
 const flag: Rule = (value) => (typeof value === "boolean" ? undefined : "true or false");
 const signal: Rule = (value) => (value instanceof AbortSignal ? undefined : "an AbortSignal");
+const duration: Rule = (value) => (typeof value === "number" && value > 0 ? undefined : "milliseconds above 0");
+const logger: Rule = (value) =>
+  typeof (value as { warn?: unknown } | null)?.warn === "function"
+    ? undefined
+    : "an object with a method warn, such as console";
 const endpoints: Rule = (value) =>
   [value].flat().every((entry) => typeof entry === "string") ? undefined : "a string or an array of strings";
 
@@ -32,7 +37,8 @@ function timeout(min: number): Rule {
       : `milliseconds from ${min} to ${MAX_TIMER_MS}, or Infinity`;
 }
 
-const hold = { owner: text, reason: text, compat: oneOf("all") };
+const hold = { owner: text, reason: text, maxHoldMs: duration };
+const compat = oneOf("all");
 const wait = { ...hold, ifAvailable: flag, timeoutMs: timeout(0), signal };
 
 const rules = {
@@ -44,11 +50,13 @@ const rules = {
     certFile: text,
     keyFile: text,
     secretFile: text,
+    logger,
   },
-  lock: { ...wait, mode: oneOf("exclusive", "shared") },
+  lock: { ...wait, compat, mode: oneOf("exclusive", "shared") },
   semaphore: { ...wait, limit: count(2 ** 31 - 1), permits: count(2 ** 31 - 1) },
   lead: { ...hold, compat: oneOf("all", "latch"), value: text, signal },
-  once: { ...hold, gapMs: count(10 ** 15), retryFailed: flag },
+  once: { ...hold, compat, gapMs: count(10 ** 15), retryFailed: flag },
+  observe: { signal },
 };
 
 /** Throws if options has an unknown or invalid entry for the call. */
@@ -63,6 +71,8 @@ export function checkOptions(call: keyof typeof rules, options: unknown): void {
     if (value === undefined || (name === "steal" && value === false)) continue;
     if (name === "steal")
       throw new TypeError("steal is not supported; an operator can run 'lockkeeper release --force'");
+    if (name === "compat" && call === "semaphore")
+      throw new TypeError("compat does not apply to semaphores; leave it out");
     if (!Object.hasOwn(known, name))
       throw new TypeError(`unknown option ${name}; use ${Object.keys(known).join(", ")}`);
     const expected = known[name]?.(value);
@@ -87,6 +97,13 @@ export function checkName(name: unknown): void {
     throw new TypeError(`name ${inspect(name)} contains half a surrogate pair; pass valid Unicode`);
 }
 
+/** Throws unless names is a list of names. The members check the rest. */
+export function checkNames(names: unknown): void {
+  if (!Array.isArray(names) || names.length === 0)
+    throw new TypeError(`names must be an array such as ["accounts/1", "accounts/2"], not ${inspect(names)}`);
+  for (const name of names) checkName(name);
+}
+
 /** Returns the options and the function of a call whose options are optional. */
 export function optionsAndWork<Options, Work>(
   second: Options | Work,
@@ -94,5 +111,7 @@ export function optionsAndWork<Options, Work>(
 ): [Partial<Options>, Work] {
   const [options, work] = third === undefined ? [{}, second] : [second ?? {}, third];
   if (typeof work !== "function") throw new TypeError("the last argument must be the function to run");
+  if (types.isGeneratorFunction(work))
+    throw new TypeError("a call of a generator function runs nothing; pass a function without *");
   return [options, work as Work];
 }

@@ -1,15 +1,23 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { jitter, now } from "./clock.js";
+import { clearTimeout, jitter, now, setTimeout, sleep } from "./clock.js";
 import { Connection } from "./connection.js";
 import { Credentials } from "./credentials.js";
 import { type Endpoint, parseEndpoints } from "./endpoints.js";
 import { LockkeeperError, UnavailableError } from "./errors.js";
-import type { ClientOptions } from "./types.js";
+import type { ClientOptions, Logger } from "./types.js";
 
 const MIN_PAUSE_MS = 25;
 const MAX_PAUSE_MS = 2000;
 
-// A connection that has lasted this long was healthy, so the pauses start anew.
+// If a member has not answered after this time, the next one is dialed as well.
+const HEDGE_MS = 250;
+
+// An outage is logged when it has lasted this long, and then at this interval.
+const FIRST_WARNING_MS = 5000;
+const WARNING_INTERVAL_MS = 60_000;
+
+const defaultLogger: Logger = { warn: (message) => process.emitWarning(message, "LockkeeperWarning") };
+
+// A connection that has served and lasted this long was healthy, so the pauses start anew.
 const STABLE_MS = 1000;
 
 // Rejected credentials are reported after this many rounds. A member may not know a new account yet, and a file may be
@@ -26,12 +34,22 @@ export interface Dialer {
   rejected?(error: LockkeeperError): void;
 }
 
+/** A Round tries each endpoint once. */
+interface Round {
+  /** The endpoints that have neither failed nor answered, in the order of their turns. */
+  readonly untried: Set<Endpoint>;
+  /** The first rejection of the credentials since the last connection. */
+  rejection?: LockkeeperError;
+}
+
 /** A Cluster connects to the members of one cluster. */
 export class Cluster {
   readonly #credentials: Credentials;
   readonly #endpoints: Endpoint[];
   readonly #failures = new Map<Endpoint, string>();
-  #preferred = 0; // index of the endpoint that answered last
+  readonly #logger: Logger;
+  #preferred = 0; // index of the endpoint to dial first
+  #warnAt?: number; // set during an outage
   #id?: string;
   #connectedAt = -Infinity; // of the latest connection
   #firstPauseMs = 0; // before the first attempt of connections
@@ -44,6 +62,7 @@ export class Cluster {
 
   constructor(options: ClientOptions) {
     const setting = options.endpoints === undefined ? "LOCKKEEPER_ENDPOINTS" : "endpoints";
+    this.#logger = options.logger ?? defaultLogger;
     this.#credentials = new Credentials(options);
     this.#endpoints = parseEndpoints(
       setting,
@@ -60,20 +79,17 @@ export class Cluster {
     this.#firstPauseMs = brief
       ? Math.min(Math.max(2 * this.#firstPauseMs, MIN_PAUSE_MS), MAX_PAUSE_MS, dialer.timeoutMs())
       : 0;
-    if (brief) await sleep(jitter(this.#firstPauseMs), undefined, { ref: false });
+    if (brief) await sleep(jitter(this.#firstPauseMs));
     let first = this.#preferred;
     let pauseMs = MIN_PAUSE_MS;
     let rejections = 0;
     while (wanted()) {
-      let rejection: LockkeeperError | undefined;
+      const round: Round = { untried: new Set([...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)]) };
       let stable = false;
-      for (const endpoint of [...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)]) {
-        if (!wanted()) return;
-        const connection = await this.#dial(endpoint, dialer.timeoutMs());
-        if (connection instanceof Error) {
-          rejection ??= this.#asRejection(endpoint, connection);
-          continue;
-        }
+      while (!stable && round.untried.size > 0 && wanted()) {
+        const connection = await this.#dialFirst(round, dialer.timeoutMs());
+        if (!connection) break;
+        const { endpoint } = connection;
         const index = (this.#preferred = this.#endpoints.indexOf(endpoint));
         const connectedAt = now();
         this.#connectedAt = connectedAt;
@@ -84,19 +100,35 @@ export class Cluster {
         } finally {
           connection.close();
         }
-        rejection = undefined;
+        round.rejection = undefined;
         rejections = 0;
-        stable = now() - connectedAt >= STABLE_MS;
-        if (stable) {
-          first = (index + 1) % this.#endpoints.length;
-          break;
-        }
+        const next = (index + 1) % this.#endpoints.length;
+        if (!connection.served) this.#preferred = next;
+        stable = connection.served && now() - connectedAt >= STABLE_MS;
+        if (stable) first = next;
       }
-      rejections = rejection ? rejections + 1 : 0;
-      if (rejection && rejections >= MAX_REJECTIONS) dialer.rejected?.(rejection);
-      if (!stable) await sleep(jitter(pauseMs), undefined, { ref: false });
+      rejections = round.rejection ? rejections + 1 : 0;
+      if (round.rejection && rejections >= MAX_REJECTIONS) dialer.rejected?.(round.rejection);
+      if (!stable) await sleep(jitter(pauseMs));
       pauseMs = stable ? MIN_PAUSE_MS : Math.min(2 * pauseMs, MAX_PAUSE_MS, dialer.timeoutMs());
     }
+  }
+
+  /** Logs a warning. */
+  warn(message: string): void {
+    try {
+      this.#logger.warn(message);
+    } catch {
+      // The program's logger must not stop the keepalives.
+    }
+  }
+
+  /** Notes whether calls or holds lack a member at present, and warns if that lasts. */
+  noteOutage(outage: boolean): void {
+    this.#warnAt = outage ? (this.#warnAt ?? now() + FIRST_WARNING_MS) : undefined;
+    if (this.#warnAt === undefined || now() < this.#warnAt) return;
+    this.#warnAt = now() + WARNING_INTERVAL_MS;
+    this.warn(this.unavailable("the Lockkeeper client keeps trying").message);
   }
 
   /** Returns an error that has the last failure of each endpoint. subject says what has failed. */
@@ -107,29 +139,65 @@ export class Cluster {
     return new UnavailableError(`${subject}: no member has answered in time: ${failures.join(", ")}`);
   }
 
-  async #dial(endpoint: Endpoint, timeoutMs: number): Promise<Connection | Error> {
-    let connection: Connection | undefined;
-    try {
-      connection = new Connection(endpoint, this.#credentials.read());
-      const id = await connection.hello(timeoutMs);
-      // Each cluster grants the same locks independently. The members of a new cluster may not know its id yet.
-      this.#id ??= id;
-      if (id && id !== this.#id) {
-        throw new Error(
-          `belongs to cluster ${id}, not ${this.#id}; list the members of one cluster, and restart this program if the cluster was created anew`,
-        );
-      }
-      this.reached = true;
-      this.#failures.delete(endpoint);
-      return connection;
-    } catch (error) {
-      connection?.close();
-      this.#failures.set(endpoint, (error as Error).message);
-      return error as Error;
-    }
+  // dialFirst returns a connection to the member that answers first, or undefined if all untried ones fail.
+  #dialFirst(round: Round, timeoutMs: number): Promise<Connection | undefined> {
+    const queue = [...round.untried];
+    const dialing = new Set<Connection>();
+    let hedge: NodeJS.Timeout | undefined;
+    let done = false;
+    return new Promise((resolve) => {
+      const finish = (winner?: Connection) => {
+        done = true;
+        clearTimeout(hedge);
+        for (const connection of dialing) if (connection !== winner) connection.close();
+        resolve(winner);
+      };
+      const dial = async (endpoint: Endpoint) => {
+        let connection: Connection | undefined;
+        try {
+          connection = new Connection(endpoint, this.#credentials.read());
+          dialing.add(connection);
+          const id = await connection.hello(timeoutMs);
+          if (done) return;
+          this.#accept(endpoint, id);
+          round.untried.delete(endpoint);
+          finish(connection);
+        } catch (error) {
+          if (done) return;
+          connection?.close();
+          this.#failures.set(endpoint, (error as Error).message);
+          round.rejection ??= this.#asRejection(endpoint, error);
+          round.untried.delete(endpoint);
+          if (round.untried.size > 0) dialNext();
+          else finish();
+        }
+      };
+      const dialNext = () => {
+        clearTimeout(hedge);
+        if (this.closed) return finish();
+        const endpoint = queue.shift();
+        if (!endpoint) return;
+        hedge = setTimeout(dialNext, HEDGE_MS).unref();
+        void dial(endpoint);
+      };
+      dialNext();
+    });
   }
 
-  #asRejection(endpoint: Endpoint, error: Error): LockkeeperError | undefined {
+  // accept notes a member's answer to HELLO. It throws if the member belongs to another cluster than the first one.
+  #accept(endpoint: Endpoint, id: string | undefined): void {
+    // Each cluster grants the same locks independently. The members of a new cluster may not know its id yet.
+    this.#id ??= id;
+    if (id && id !== this.#id) {
+      throw new Error(
+        `belongs to cluster ${id}, not ${this.#id}; list the members of one cluster, and restart this program if the cluster was created anew`,
+      );
+    }
+    this.reached = true;
+    this.#failures.delete(endpoint);
+  }
+
+  #asRejection(endpoint: Endpoint, error: unknown): LockkeeperError | undefined {
     if (!(error instanceof LockkeeperError) || (error.code !== "unauthenticated" && error.code !== "not_permitted"))
       return undefined;
     const { problem } = this.#credentials;

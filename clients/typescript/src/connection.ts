@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import WebSocket from "ws";
-import { now } from "./clock.js";
+import { clearTimeout, now, setImmediate, setTimeout } from "./clock.js";
 import type { Identity } from "./credentials.js";
 import type { Endpoint } from "./endpoints.js";
 import { memberError, UnauthenticatedError } from "./errors.js";
@@ -16,7 +16,7 @@ const MIN_FRAME_BYTES = 64 * 1024;
 // Of the body of an HTTP error, only this many characters are read.
 const MAX_PROBLEM_LENGTH = 4096;
 
-/** Receives the answer to a request, and before that its WAITING pushes. It is not called after the connection has closed. */
+/** Receives the answer to a request, and the pushes with its id. It is not called after the connection has closed. */
 export type Listener = (frame: Frame) => void;
 
 /** A Connection is one stream to a member. It does not keep the process alive. */
@@ -24,14 +24,20 @@ export class Connection {
   readonly #socket: WebSocket;
   readonly #listeners = new Map<number, Listener>();
   readonly #inFlight = new Map<number, number>(); // send times of the requests that are neither answered nor waiting, oldest first
+  readonly #subscriptions = new Set<number>(); // requests whose pushes follow their OK
   #lastId = 0;
   #outbox = ""; // encoded frames
   #maxFrame = MIN_FRAME_BYTES;
   #maxInFlight = 1;
   #resolveClosed!: (reason: Error) => void;
 
+  readonly endpoint: Endpoint;
+
   /** False once the connection has closed. */
   open = true;
+
+  /** The member has carried out a request after HELLO, which one without a quorum cannot. */
+  served = false;
 
   /** Resolves with the reason when the connection has closed. */
   readonly closed = new Promise<Error>((resolve) => (this.#resolveClosed = resolve));
@@ -41,6 +47,7 @@ export class Connection {
 
   constructor(endpoint: Endpoint, { tls, secret }: Identity) {
     const { socketPath } = endpoint;
+    this.endpoint = endpoint;
     this.#socket = new WebSocket(endpoint.url, "lockkeeper.v1", {
       ...tls,
       ...(socketPath && { createConnection: () => connect(socketPath) }),
@@ -64,6 +71,7 @@ export class Connection {
     if (!answer || !this.open) throw await this.closed;
     this.#maxFrame = answer.maxFrame ?? MIN_FRAME_BYTES;
     this.#maxInFlight = answer.maxInFlight ?? Infinity;
+    this.served = false;
     return answer.cluster;
   }
 
@@ -88,22 +96,24 @@ export class Connection {
     const bytes = encode(request);
     this.#listeners.set(id, listener);
     this.#inFlight.set(id, now());
+    if (request.kind === Kind.OBSERVE) this.#subscriptions.add(id);
     if (bytes.length <= this.#maxFrame) {
       this.#write(bytes);
     } else {
       // The member would close the stream, and the next one as well.
       const message = `the request has ${bytes.length} bytes, but the member accepts ${this.#maxFrame}; shorten its name and texts`;
-      process.nextTick(() => this.#dispatch({ kind: Kind.ERROR, id, code: "body_too_large", message }));
+      setImmediate(() => this.#dispatch({ kind: Kind.ERROR, id, code: "body_too_large", message }));
     }
     return id;
   }
 
-  /** Like send, but closes the connection if the answer takes longer than timeoutMs. */
+  /** Like send, but writes at once, and closes the connection if the answer takes longer than timeoutMs. */
   sendUrgent(request: Frame, timeoutMs: number, listener: Listener): void {
     const id = this.send(request, (answer) => {
       clearTimeout(timer);
       listener(answer);
     });
+    this.#flush();
     const expire = () => {
       if (this.#listeners.has(id)) this.close(new Error("no answer"));
     };
@@ -124,6 +134,14 @@ export class Connection {
     this.#write(encode({ kind: Kind.CANCEL, target: id }));
   }
 
+  /** Ends a subscription. Its listener is not called again. */
+  unsubscribe(id: number): void {
+    this.#listeners.delete(id);
+    this.#subscriptions.delete(id);
+    // UNSUBSCRIBE could overtake an unanswered request. The subscription's next push then calls this method again.
+    if (!this.#inFlight.has(id)) this.send({ kind: Kind.UNSUBSCRIBE, target: id }, () => undefined);
+  }
+
   /** Drops the connection without waiting for the member. */
   close(reason = new Error("the client closed the connection")): void {
     if (!this.open) return;
@@ -135,7 +153,7 @@ export class Connection {
 
   #write(bytes: string): void {
     if (this.#outbox.length + bytes.length > this.#maxFrame) this.#flush();
-    if (this.#outbox === "") process.nextTick(() => this.#flush());
+    if (this.#outbox === "") setImmediate(() => this.#flush());
     this.#outbox += bytes;
   }
 
@@ -163,9 +181,15 @@ export class Connection {
     const { kind, id = 0 } = frame;
     if (kind === Kind.OK || kind === Kind.ERROR || kind === Kind.WAITING) {
       const listener = this.#listeners.get(id);
-      if (kind !== Kind.WAITING) this.#listeners.delete(id);
+      if (kind === Kind.OK) this.served = true;
+      if (kind === Kind.ERROR) this.#subscriptions.delete(id);
+      if (kind !== Kind.WAITING && !this.#subscriptions.has(id)) this.#listeners.delete(id);
       this.#inFlight.delete(id);
       listener?.(frame);
+    } else if (kind === Kind.LEADERSHIP) {
+      const listener = this.#listeners.get(id);
+      if (listener) listener(frame);
+      else this.unsubscribe(id);
     } else if (kind === Kind.GOING) {
       this.close(new Error("the member is stopping, or no longer accepts the credentials"));
     } else {

@@ -28,7 +28,7 @@ export class HeldError extends LockkeeperError {
 export class LostError extends LockkeeperError {
   override name = "LostError";
 
-  /** "expired", "forced", "deleted", "closed" or "unknown". */
+  /** "expired", "forced", "deleted", "closed", "max_hold" or "unknown". */
   override readonly cause: string;
 
   /** The reason of a forced release; otherwise empty. */
@@ -68,4 +68,13 @@ export function memberError(
   const text = `${subject}: ${message}${fix && !message.includes(fix) ? `; ${fix}` : ""}`;
   if (code === "lock_held" || code === "no_permits") return new HeldError(code, text, answer.contenders?.[0]?.owner);
   return code === "unauthenticated" ? new UnauthenticatedError(text) : new LockkeeperError(code, text);
+}
+
+/**
+ * @internal Throws error. If it is the client's own, it gets the current stack, which has the async functions that await
+ * the result. Most errors are created in a timer or a socket's listener, whose stack does not show the program's call.
+ */
+export function throwToCaller(error: unknown): never {
+  if (error instanceof LockkeeperError) Error.captureStackTrace(error, throwToCaller);
+  throw error;
 }

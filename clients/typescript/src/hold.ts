@@ -1,17 +1,19 @@
-import { LockkeeperError, LostError, memberError } from "./errors.js";
-import type { Entry } from "./holds.js";
+import { now, setAlarm } from "./clock.js";
+import { LockkeeperError, LostError, memberError, throwToCaller } from "./errors.js";
+import { type Entry, type HeldLock, listedLocks, type Loss } from "./holds.js";
+import { isNotHeld, nameOf, type Request, sendRelease } from "./request.js";
 import type { End, Participant, Session } from "./session.js";
-import type { Hold } from "./types.js";
 import { type Frame, Kind, State } from "./wire.js";
 
-/** Returns the request that undoes an acquire, whether it holds or waits. */
-export function releaseRequest({ name, requestId, permits }: Frame, token?: number): Frame {
-  return { kind: permits ? Kind.RELEASE_PERMITS : Kind.RELEASE, name, requestId, token };
-}
-
-/** A Holder follows a hold from its grant until it is released or lost. Programs get only its field hold. */
+/** A Holder follows a hold from its grant until it is released or lost. Programs get only a handle of it. */
 export class Holder implements Entry, Participant {
-  readonly hold: Hold;
+  /** For messages; with several locks, a list of their names. */
+  readonly name: string;
+
+  /** 0 with several locks, whose tokens can differ. */
+  readonly token: number;
+
+  readonly locks: readonly HeldLock[];
 
   /** The time of the grant, by the leader's clock. */
   readonly sinceMs: number;
@@ -20,22 +22,32 @@ export class Holder implements Entry, Participant {
   loss?: LostError;
 
   readonly #session: Session;
-  readonly #acquire: Frame;
-  readonly #pending = new Set<(error: unknown) => void>(); // reject the unanswered requests of ask
+  readonly #acquire: Request;
+  readonly #heldUntil: number = Infinity; // the end of maxHoldMs
+  readonly #cancelAlarm?: () => void;
+  #pending?: Set<(error: unknown) => void>; // reject the unanswered requests of ask
   #controller?: AbortController; // created on demand, because it is slow and many programs only call check
   #stop?: { reason: unknown }; // why the work must stop, except for a release
   #released?: Promise<void>;
-  #releasing = false;
-  #finishRelease?: (error?: Error) => void; // set while the release is unanswered
+  #releasing = false; // the program has called release
+  #finishRelease?: (error?: Error) => void; // set while that call waits
+  #freeing = false; // no further request to release is needed
+  #left = false; // the holder has left its session
   #lossThrown = false;
-  #verifying = false; // the request of attached is unanswered
+  #verifying = 0; // unanswered requests of attached
 
   /** Registers the hold. It must be called before the next frame is read. */
-  constructor(session: Session, acquire: Frame & { name: string }, grant: Frame) {
-    this.hold = new PublicHold(this, acquire.name, grant.token ?? 0);
+  constructor(session: Session, acquire: Request, grant: Frame, maxHoldMs = Infinity) {
+    this.name = nameOf(acquire);
+    this.token = acquire.names ? 0 : (grant.token ?? 0);
+    this.locks = acquire.names ? listedLocks(grant) : [{ name: this.name, token: this.token }];
     this.sinceMs = grant.sinceMs ?? 0;
     this.#session = session;
     this.#acquire = acquire;
+    if (maxHoldMs < Infinity) {
+      this.#heldUntil = now() + maxHoldMs;
+      this.#cancelAlarm = setAlarm(this.#heldUntil, () => this.stopped());
+    }
     session.join(this);
     session.holds.add(this);
   }
@@ -48,13 +60,18 @@ export class Holder implements Entry, Participant {
   stopped(): boolean {
     const end = this.#session.ended();
     if (end) this.sessionEnded(end); // the session may still be notifying its other holders
+    if (this.#cancelAlarm && !this.#releasing && !this.#left && now() >= this.#heldUntil) {
+      this.#lose({ cause: "max_hold" }); // first, so that the work never counts on a lock that is free
+      this.#free();
+    }
     return this.#stop !== undefined || this.#releasing;
   }
 
   check(): void {
     if (!this.stopped()) return;
-    this.#lossThrown ||= this.#reason() === this.loss;
-    throw this.#reason();
+    if (this.#reason() !== this.loss) throw this.#reason();
+    this.#lossThrown = true;
+    throwToCaller(this.loss);
   }
 
   signal(): AbortSignal {
@@ -63,8 +80,10 @@ export class Holder implements Entry, Participant {
       this.#controller = new AbortController();
       if (stopped) this.#controller.abort(this.#reason());
       // After a pause, the program can run before the session's timer. So the signal reads the clock, too.
-      Object.defineProperties(this.#controller.signal, {
-        aborted: { get: () => this.stopped() },
+      // The result must be the signal's own state: Deno's abort reads it, and does nothing if it is true.
+      const { signal } = this.#controller;
+      Object.defineProperties(signal, {
+        aborted: { get: () => this.stopped() && Reflect.get(AbortSignal.prototype, "aborted", signal) },
         throwIfAborted: { value: () => this.check() },
       });
     }
@@ -82,9 +101,9 @@ export class Holder implements Entry, Participant {
   ask(request: Frame): Promise<Frame> {
     return new Promise((resolve, reject) => {
       this.check();
-      this.#pending.add(reject);
+      (this.#pending ??= new Set()).add(reject);
       this.#session.call(request, (answer) => {
-        this.#pending.delete(reject);
+        this.#pending?.delete(reject);
         resolve(answer);
       });
     });
@@ -93,21 +112,8 @@ export class Holder implements Entry, Participant {
   /** Ends the hold now. The request waits for after, which must not reject. */
   release(after?: Promise<void>): Promise<void> {
     if (this.#released) return this.#released;
-    let finish!: (error?: Error) => void;
-    this.#released = new Promise((resolve, reject) => (finish = (error) => (error ? reject(error) : resolve())));
-    // A caller may ignore the result, for example in a listener of the signal. That must not end the process.
-    this.#released.catch(() => undefined);
     this.stopped(); // a loss before this call counts
-    this.#releasing = true;
-    this.#finishRelease = finish;
-    if (this.loss) {
-      this.#leave(this.loss);
-      return this.#released;
-    }
-    if (after) void after.then(() => this.#sendRelease());
-    else this.#sendRelease();
-    this.#controller?.abort(this.#reason()); // the request is written only after this turn of the event loop
-    return this.#released;
+    return (this.#released ??= this.#startRelease(after)); // a listener of that loss may have released the hold
   }
 
   /** Like release, but does not repeat a loss that check has thrown: `await using` would wrap both in a SuppressedError. */
@@ -121,64 +127,90 @@ export class Holder implements Entry, Participant {
 
   sessionEnded({ cause, reported }: End): void {
     // If the release began within the safe time, the work was protected to its end. The lock is freed with the session.
-    if (this.#releasing && !reported) this.#leave();
-    else this.#lose(cause);
+    if (!this.#releasing || reported) this.#lose({ cause });
+    if (this.#releasing || this.#freeing) this.#leave();
   }
 
   attached(answer: Frame, isListed: (name: string, token: number) => boolean): void {
-    const { name, token } = this.hold;
-    if (!this.active || isListed(name, token)) return;
+    if (!this.active) return;
+    const unlisted = this.locks.filter(({ name, token }) => !isListed(name, token));
     if ((answer.total ?? 0) <= (answer.names?.length ?? 0)) {
-      this.loseAlone();
+      if (unlisted[0]) this.loseAlone(unlisted[0]);
       return;
     }
     // The answer has room for only some of the session's holds.
-    if (this.#verifying) return;
-    this.#verifying = true;
-    this.#session.call({ kind: this.#acquire.permits ? Kind.SEMAPHORE : Kind.QUEUE, name, token }, (list) => {
-      this.#verifying = false;
-      if (this.active && provesLoss(list, token)) this.loseAlone();
-    });
+    if (this.#verifying > 0) return;
+    this.#verifying = unlisted.length;
+    for (const { name, token } of unlisted) {
+      this.#session.call({ kind: this.#acquire.permits ? Kind.SEMAPHORE : Kind.QUEUE, name, token }, (list) => {
+        this.#verifying--;
+        if (this.active && provesLoss(list, token)) this.loseAlone({ name });
+      });
+    }
   }
 
-  loseAlone(cause = "unknown", reason?: string): void {
-    this.#session.holds.delete(this);
-    this.#session.leave(this);
-    this.#lose(cause, reason);
+  loseAlone(loss: Loss): void {
+    // The other locks of lockAll stay held until the program has stopped its work.
+    const nothingLeft = this.locks.length === 1;
+    this.#freeing ||= nothingLeft;
+    this.#lose(loss);
+    if (nothingLeft) this.#leave();
   }
 
-  rejected(): void {
-    // The hold survives if a member accepts the credentials within the safe time.
+  #startRelease(after?: Promise<void>): Promise<void> {
+    const released: Promise<void> = new Promise<Error | undefined>((resolve) => (this.#finishRelease = resolve)).then(
+      (error) => {
+        if (!error) return;
+        try {
+          throwToCaller(error);
+        } finally {
+          // A caller may ignore the result, for example in a listener of the signal. That must not end the process.
+          released.catch(() => undefined);
+        }
+      },
+    );
+    this.#released = released;
+    this.#releasing = true;
+    if (after && !this.loss) void after.then(() => this.#free());
+    else this.#free();
+    this.#controller?.abort(this.#reason()); // the request is written only after this turn of the event loop
+    return released;
   }
 
-  #sendRelease(): void {
-    if (!this.#finishRelease) return; // the hold or its session has ended meanwhile
-    const call = this.#session.call(releaseRequest(this.#acquire, this.hold.token), (answer) => {
-      const repeated = answer.code === "not_held" && call.attempts > 1;
-      if (answer.kind === Kind.OK || repeated) this.#leave();
-      else if (answer.code === "not_held" || answer.code === "hold_lost") this.loseAlone(answer.cause, answer.reason);
-      else this.#leave(memberError(`release ${JSON.stringify(this.hold.name)}`, answer));
+  // free gives the locks back, unless that has begun or is unnecessary.
+  #free(): void {
+    if (this.#left || (this.loss && this.#session.ended())) return this.#leave();
+    if (this.#freeing) return;
+    this.#freeing = true;
+    sendRelease(this.#session, this.#acquire, this.token, (answer, repeated) => {
+      if (answer.kind === Kind.OK || (answer.code === "not_held" && repeated)) return this.#leave();
+      if (!isNotHeld(answer)) return this.#leave(memberError(`release ${JSON.stringify(this.name)}`, answer));
+      this.#lose(answer);
+      this.#leave();
     });
   }
 
   #reason(): unknown {
-    return (this.#stop ??= { reason: new LockkeeperError("released", `${JSON.stringify(this.hold.name)} is released`) })
-      .reason;
+    this.#stop ??= { reason: new LockkeeperError("released", `${JSON.stringify(this.name)} is released`) };
+    return this.#stop.reason;
   }
 
-  #lose(cause: string, reason?: string): void {
-    if (this.loss || (this.#releasing && !this.#finishRelease)) return;
-    this.loss = new LostError(this.hold.name, cause, reason);
-    for (const reject of this.#pending) reject(this.loss);
-    if (this.#releasing) this.#leave(this.loss);
-    else this.interrupt(this.loss); // last, because it runs the program's listeners
+  #lose({ name = this.name, cause = "unknown", reason }: Loss): void {
+    if (this.loss || this.#left) return;
+    this.loss = new LostError(name, cause, reason);
+    for (const reject of this.#pending ?? []) reject(this.loss);
+    this.interrupt(this.loss); // last, because it runs the program's listeners
   }
 
-  // leave completes the release.
+  // leave ends the holder's part in the session, and completes the release if the program waits for one.
   #leave(error?: Error): void {
-    this.#session.holds.delete(this);
-    this.#session.leave(this);
-    this.#finishRelease?.(error);
+    if (!this.#left) {
+      this.#left = true;
+      this.#cancelAlarm?.();
+      this.#session.holds.delete(this);
+      this.#session.leave(this);
+    }
+    this.#finishRelease?.(this.loss ?? error);
     this.#finishRelease = undefined;
   }
 }
@@ -188,28 +220,4 @@ function provesLoss({ kind, contenders = [], total = 0 }: Frame, token: number):
   if (kind === Kind.ERROR || contenders.some((contender) => contender.token === token)) return false;
   // An old member ignores the token, and lists the queue from its start: the holders, then the waiters.
   return contenders.length === 0 || total <= contenders.length || contenders.at(-1)?.state === State.WAITS;
-}
-
-class PublicHold implements Hold {
-  readonly #holder: Holder;
-  readonly name: string;
-  readonly token: number;
-
-  constructor(holder: Holder, name: string, token: number) {
-    this.#holder = holder;
-    this.name = name;
-    this.token = token;
-  }
-
-  // These are no methods, so that a callback can take ({ check, token }).
-  readonly check = (): void => this.#holder.check();
-  readonly release = (): Promise<void> => this.#holder.release();
-
-  get signal(): AbortSignal {
-    return this.#holder.signal();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#holder.dispose();
-  }
 }

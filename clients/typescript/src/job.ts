@@ -3,8 +3,8 @@ import type { Client } from "./acquire.js";
 import { now } from "./clock.js";
 import { LockkeeperError, LostError, memberError } from "./errors.js";
 import type { Holder } from "./hold.js";
-import type { Participant } from "./session.js";
-import type { OnceOptions, Work } from "./types.js";
+import { ask } from "./query.js";
+import type { Hold, OnceOptions, Work } from "./types.js";
 import { type Frame, Kind } from "./wire.js";
 
 const ANY_VERSION = -1;
@@ -15,7 +15,7 @@ const CLOCK_SKEW_MS = 300_000;
 // The time for the steps after the work.
 const END_TIMEOUT_MS = 5000;
 
-type Result = "succeeded" | "failed" | "lost" | "not_started";
+type Result = "succeeded" | "failed" | "hung" | "lost" | "not_started";
 
 /** The value NAME/last-run. All clients share its format. */
 interface RunRecord {
@@ -46,16 +46,16 @@ export class Run {
   readonly #record: RunRecord;
 
   constructor(client: Client, holder: Holder, { gapMs, retryFailed = false }: OnceOptions) {
-    const { sinceMs, hold } = holder;
+    const { name, token, sinceMs } = holder;
     this.#client = client;
     this.#holder = holder;
-    this.#name = hold.name;
+    this.#name = name;
     this.#retryFailed = retryFailed;
-    this.#record = { token: hold.token, host: hostname(), start_ms: sinceMs, not_before_ms: sinceMs + gapMs };
+    this.#record = { token, host: hostname(), start_ms: sinceMs, not_before_ms: sinceMs + gapMs };
   }
 
   /** Calls work if the last gap is over, and reports whether it has. The release of the hold then follows the record. */
-  async perform(work: Work<unknown>): Promise<boolean> {
+  async perform(work: Work<unknown>, hold: Hold): Promise<boolean> {
     if (!(await this.#startGap())) return false;
     const holder = this.#holder;
     let result: Result = "not_started";
@@ -63,11 +63,12 @@ export class Run {
       await this.#recordStart();
       holder.check();
       result = "failed";
-      await work(holder.hold);
+      await work(hold);
       result = "succeeded";
       return true;
     } finally {
-      if (result !== "not_started" && holder.stopped() && holder.loss) result = "lost";
+      if (result !== "not_started" && holder.stopped() && holder.loss)
+        result = holder.loss.cause === "max_hold" ? "hung" : "lost";
       const recorded = this.#recordEnd(result).catch(() => undefined); // the outcome of the work comes first
       void holder.release(recorded);
       await recorded;
@@ -104,7 +105,8 @@ export class Run {
     const deadline = now() + END_TIMEOUT_MS;
     const send = (request: Frame) => ask(this.#client, this.#name, request, deadline);
     if (result === "not_started" || (result === "failed" && this.#retryFailed)) {
-      await send(this.#ifHeld({ kind: Kind.DELETE_VALUE, name: `${this.#name}/not-before`, dataVersion: ANY_VERSION }));
+      // A deleted value would start at the same version again, so that a late reset could end a later gap.
+      await send(this.#ifHeld(put(this.#name, "not-before", "0")));
     }
     // The hold may be lost, so the version protects the record of a later run.
     const last = await send(get(this.#name, "last-run"));
@@ -142,27 +144,5 @@ function numberIn({ data = "" }: Frame, field: keyof RunRecord): number | undefi
     return Number.isSafeInteger(value) && (value as number) > 0 ? (value as number) : undefined;
   } catch {
     return undefined;
-  }
-}
-
-// ask sends a request that needs no hold, and returns its answer. If the session ends, the next one repeats the request.
-async function ask(client: Client, job: string, request: Frame, deadline: number): Promise<Frame> {
-  for (;;) {
-    const session = client.session();
-    const answer = await new Promise<Frame | LockkeeperError | undefined>((resolve) => {
-      const finish = (outcome?: Frame | LockkeeperError) => {
-        clearTimeout(timer);
-        session.withdraw(call);
-        session.leave(participant);
-        resolve(outcome);
-      };
-      const participant: Participant = { sessionEnded: () => finish(), attached: () => undefined, rejected: finish };
-      const expire = () => finish(client.cluster.unavailable(JSON.stringify(job)));
-      const timer = deadline < Infinity ? setTimeout(expire, Math.max(deadline - now(), 1)) : undefined;
-      session.join(participant);
-      const call = session.call(request, finish);
-    });
-    if (answer instanceof LockkeeperError) throw answer;
-    if (answer) return answer;
   }
 }

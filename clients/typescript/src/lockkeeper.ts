@@ -1,19 +1,28 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { hostname } from "node:os";
-import { acquire, type Client, type Request } from "./acquire.js";
-import { checkName, checkOptions, optionsAndWork } from "./arguments.js";
+import { acquire, type Client } from "./acquire.js";
+import { checkName, checkNames, checkOptions, optionsAndWork } from "./arguments.js";
 import { now } from "./clock.js";
 import { Cluster } from "./cluster.js";
-import { HeldError, LockkeeperError, LostError } from "./errors.js";
+import { HeldError, LockkeeperError, LostError, throwToCaller } from "./errors.js";
+import { handOut, handOutAll, run } from "./handle.js";
 import type { Holder } from "./hold.js";
 import { hasRunRecently, Run } from "./job.js";
+import { observe } from "./observation.js";
+import { readHolders, readLeader } from "./query.js";
+import type { Request } from "./request.js";
 import { Session } from "./session.js";
+import { onAbort } from "./signal.js";
 import type {
   ClientOptions,
   Hold,
-  HoldOptions,
+  HolderInfo,
+  Leader,
+  Leadership,
   LeadOptions,
   LockOptions,
+  MultiHold,
+  ObserveOptions,
   OnceOptions,
   SemaphoreOptions,
   WaitOptions,
@@ -29,7 +38,7 @@ type Waits = { ifAvailable?: false | undefined };
 
 /**
  * A client of a Lockkeeper cluster. A program needs one: all its calls share a connection and a session, which open on
- * first use. The client keeps the process alive only while it holds, waits or releases.
+ * first use. The client keeps the process alive only while it holds, waits, observes or releases.
  */
 export class Lockkeeper implements AsyncDisposable {
   readonly #client: Client;
@@ -62,7 +71,7 @@ export class Lockkeeper implements AsyncDisposable {
   async request<T>(name: string, second: LockOptions | Work<T>, third?: Work<T>): Promise<T> {
     const [options, work] = optionsAndWork<LockOptions, Work<T>>(second, third);
     const holder = await this.#lock(name, options);
-    return holder ? run(holder, work) : (work as Work<T, Hold | null>)(null);
+    return holder ? run(holder, () => work(handOut(holder))) : (work as Work<T, Hold | null>)(null);
   }
 
   /** Acquires a lock. Release the hold, also a lost one, or declare it with `await using`. Locks are not reentrant. */
@@ -73,16 +82,45 @@ export class Lockkeeper implements AsyncDisposable {
     return holder && handOut(holder);
   }
 
+  /** Runs work under several locks. It takes them like `lockAll`, and otherwise works like `request`. */
+  requestAll<T>(names: readonly string[], work: Work<T, MultiHold>): Promise<T>;
+  requestAll<T>(names: readonly string[], options: LockOptions & Waits, work: Work<T, MultiHold>): Promise<T>;
+  requestAll<T>(names: readonly string[], options: LockOptions, work: Work<T, MultiHold | null>): Promise<T>;
+  async requestAll<T>(
+    names: readonly string[],
+    second: LockOptions | Work<T, MultiHold>,
+    third?: Work<T, MultiHold>,
+  ): Promise<T> {
+    const [options, work] = optionsAndWork<LockOptions, Work<T, MultiHold>>(second, third);
+    const holder = await this.#lockAll(names, options);
+    return holder ? run(holder, () => work(handOutAll(holder))) : (work as Work<T, MultiHold | null>)(null);
+  }
+
+  /**
+   * Acquires several locks, all or none. One request joins all queues at once, so the order of the names cannot cause
+   * a deadlock. In all other respects it works like `lock`.
+   */
+  lockAll(names: readonly string[], options?: LockOptions & Waits): Promise<MultiHold>;
+  lockAll(names: readonly string[], options: LockOptions): Promise<MultiHold | null>;
+  async lockAll(names: readonly string[], options: LockOptions = {}): Promise<MultiHold | null> {
+    const holder = await this.#lockAll(names, options);
+    return holder && handOutAll(holder);
+  }
+
   /** Acquires permits of a semaphore, as one hold. In all other respects it works like `lock`. */
   semaphore(name: string, options?: SemaphoreOptions & Waits): Promise<Hold>;
   semaphore(name: string, options: SemaphoreOptions): Promise<Hold | null>;
   async semaphore(name: string, options: SemaphoreOptions = {}): Promise<Hold | null> {
     checkOptions("semaphore", options);
-    const kind = waits(options) ? Kind.ENQUEUE_PERMITS : Kind.ACQUIRE_PERMITS;
-    const holder = await this.#acquire(
-      { kind, name, permits: options.permits ?? 1, permitLimit: options.limit },
-      options,
-    );
+    checkName(name);
+    const request = {
+      kind: waits(options) ? Kind.ENQUEUE_PERMITS : Kind.ACQUIRE_PERMITS,
+      name,
+      permits: options.permits ?? 1,
+      permitLimit: options.limit,
+      transient: Number(waits(options)),
+    };
+    const holder = await this.#acquire(request, options);
     return holder && handOut(holder);
   }
 
@@ -96,28 +134,48 @@ export class Lockkeeper implements AsyncDisposable {
   async lead<T>(name: string, second: LeadOptions | Work<T>, third?: Work<T>): Promise<T> {
     const [options, work] = optionsAndWork<LeadOptions, Work<T>>(second, third);
     checkOptions("lead", options);
+    checkName(name);
     const { signal } = options;
     for (;;) {
+      const request = { kind: Kind.CAMPAIGN, name, waitMs: -1, value: options.value, deadlock: "report" };
       let holder: Holder | undefined;
-      const interrupt = () => holder?.interrupt(signal?.reason);
+      let stopListening: (() => void) | undefined;
       try {
-        const request = this.#describe(
-          { kind: Kind.CAMPAIGN, name, waitMs: -1, value: options.value, deadlock: "report" },
-          options,
-        );
-        holder = await acquire(this.#client, request, undefined, signal);
-        signal?.addEventListener("abort", interrupt);
-        if (signal?.aborted) interrupt();
-        const result = await run(holder, work);
+        const term = (holder = (await this.#acquire(request, options)) as Holder);
+        stopListening = signal && onAbort(signal, () => term.interrupt(signal.reason));
+        if (signal?.aborted) term.interrupt(signal.reason);
+        const result = await run(term, () => work(handOut(term)));
         signal?.throwIfAborted();
         return result;
       } catch (error) {
         if (holder ? !holder.loss : !(error instanceof LostError)) throw error;
         signal?.throwIfAborted(); // its reason can be the loss of another hold
       } finally {
-        signal?.removeEventListener("abort", interrupt);
+        stopListening?.();
       }
     }
+  }
+
+  /** Returns the holders of a lock in the order of its queue: none if it is free, and several if it is shared. */
+  async holders(name: string): Promise<HolderInfo[]> {
+    checkName(name);
+    return readHolders(this.#client, name);
+  }
+
+  /** Returns the leader of an election, or undefined if it has none. */
+  async leader(name: string): Promise<Leader | undefined> {
+    checkName(name);
+    return readLeader(this.#client, name);
+  }
+
+  /**
+   * Follows an election: it yields the current state, and then each change of the state, the leader or its value. A slow
+   * reader skips to the latest state. The subscription lasts until the loop is left or `options.signal` aborts.
+   */
+  observe(name: string, options: ObserveOptions = {}): AsyncGenerator<Leadership, void, undefined> {
+    checkOptions("observe", options);
+    checkName(name);
+    return observe(this.#client, name, options.signal);
   }
 
   /**
@@ -134,7 +192,7 @@ export class Lockkeeper implements AsyncDisposable {
     const client = { ...this.#client, requestTimeoutMs: Math.max(deadline - now(), 1) };
     const holder = await this.#acquire({ kind: Kind.ACQUIRE, name }, { ...options, ifAvailable: true }, client);
     if (!holder) return false;
-    return run(holder, () => new Run(this.#client, holder, options).perform(work));
+    return run(holder, () => new Run(this.#client, holder, options).perform(work, handOut(holder)));
   }
 
   /**
@@ -159,59 +217,47 @@ export class Lockkeeper implements AsyncDisposable {
 
   #lock(name: string, options: LockOptions): Promise<Holder | null> {
     checkOptions("lock", options);
-    // With "refuse", a task that waits for another task of this process would count as a deadlock.
+    checkName(name);
     const request = {
       kind: waits(options) ? Kind.ENQUEUE : Kind.ACQUIRE,
       name,
       mode: options.mode === "shared" ? "read" : "",
-      deadlock: "report",
+      deadlock: "report", // with "refuse", a task that waits for another task of this process would count as a deadlock
+      transient: Number(waits(options)),
     };
     return this.#acquire(request, options);
   }
 
-  #acquire(request: Request, options: WaitOptions, client = this.#client): Promise<Holder | null> {
-    const { ifAvailable, timeoutMs, signal } = options;
-    if (waits(options)) request.transient = 1;
-    const acquired = acquire(client, this.#describe(request, options), ifAvailable ? 0 : timeoutMs, signal);
-    if (!ifAvailable) return acquired;
-    return acquired.catch((error: unknown) => {
-      if (error instanceof HeldError) return null;
-      throw error;
-    });
+  #lockAll(names: readonly string[], options: LockOptions): Promise<Holder | null> {
+    checkOptions("lock", options);
+    checkNames(names);
+    const request = {
+      kind: Kind.ACQUIRE_ALL,
+      name: "",
+      names: [...new Set(names)].sort(),
+      mode: options.mode === "shared" ? "read" : "",
+      deadlock: "report",
+      waitMs: waits(options) ? -1 : 0,
+    };
+    return this.#acquire(request, options);
   }
 
-  #describe(request: Request, { owner = this.#owner, reason, compat }: HoldOptions): Request {
-    checkName(request.name);
-    return Object.assign(request, { owner, reason, compat });
+  // acquire yields null only with ifAvailable.
+  #acquire(request: Request, options: WaitOptions, client = this.#client): Promise<Holder | null> {
+    const { ifAvailable, timeoutMs, signal, maxHoldMs } = options;
+    request.owner = options.owner ?? this.#owner;
+    request.reason = options.reason;
+    request.compat = options.compat;
+    return acquire(client, request, { timeoutMs: ifAvailable ? 0 : timeoutMs, signal, maxHoldMs }).catch(
+      (error: unknown) => {
+        if (ifAvailable && error instanceof HeldError) return null;
+        if (error === signal?.reason) throw error;
+        return throwToCaller(error);
+      },
+    );
   }
 }
 
 function waits({ ifAvailable, timeoutMs }: WaitOptions): boolean {
   return !ifAvailable && timeoutMs !== 0;
-}
-
-// handOut throws if the hold was lost right after its grant. The program's listeners would never learn of that loss.
-function handOut(holder: Holder): Hold {
-  if (holder.stopped()) void holder.release();
-  holder.check();
-  return holder.hold;
-}
-
-// run calls work under a hold, and releases the hold.
-async function run<T>(holder: Holder, work: Work<T>): Promise<T> {
-  let result: T;
-  try {
-    result = await work(handOut(holder));
-  } catch (error) {
-    // Node.js wraps the reason of an aborted signal.
-    const wrapped =
-      holder.stopped() &&
-      error instanceof Error &&
-      error.name === "AbortError" &&
-      error.cause === holder.hold.signal.reason;
-    await holder.release().catch(() => undefined); // the error of the work comes first
-    throw wrapped ? error.cause : error;
-  }
-  await holder.release();
-  return result;
 }

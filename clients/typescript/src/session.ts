@@ -1,14 +1,11 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
-import { jitter, now } from "./clock.js";
+import { clearTimeout, CLOCK_INTERVAL_MS, jitter, now, setTimeout } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import type { Connection, Listener } from "./connection.js";
 import { type LockkeeperError, memberError } from "./errors.js";
-import { holdKey, Holds } from "./holds.js";
+import { holdKey, Holds, listedLocks } from "./holds.js";
 import { type Frame, Kind } from "./wire.js";
-
-// Timers do not count suspended time, so the clock is read at least this often.
-const CLOCK_INTERVAL_MS = 250;
 
 // Members close silent streams, however long the TTL is.
 const MAX_KEEPALIVE_INTERVAL_MS = 10_000;
@@ -25,17 +22,23 @@ const RELEASE_RETRY_MS = 1000;
 // After these errors of a release, nothing is held. The last two mean that the name is invalid.
 const NOTHING_HELD_CODES = new Set(["not_held", "hold_lost", "bad_request", "body_too_large"]);
 
+const RELEASE_KINDS = new Set<number | undefined>([Kind.RELEASE, Kind.RELEASE_PERMITS, Kind.RELEASE_ALL]);
+
 // After these errors, another member may do better. The new ATTACH also ends any attempt that is still under way.
 const RECONNECT_CODES = new Set(["session_moved", "uncertain", "unavailable", "shutting_down"]);
 
-/** A Participant is a waiter or a holder. While a session has participants, it keeps the process alive. */
+/** A Participant is a waiter, a holder or a reader. While a session has participants, it keeps the process alive. */
 export interface Participant {
+  /** The participant leaves nothing behind at the service. */
+  readonly onlyReads?: boolean;
   /** The session has ended. This may be called several times. */
   sessionEnded(end: End): void;
   /** The session has a new connection. answer, to its ATTACH, lists the holds that it still has. */
-  attached(answer: Frame, isListed: (name: string, token: number) => boolean): void;
+  attached?(answer: Frame, isListed: (name: string, token: number) => boolean): void;
+  /** The session's connection has closed. */
+  detached?(): void;
   /** The session cannot send requests at present, for a reason that needs an operator. */
-  rejected(error: LockkeeperError): void;
+  rejected?(error: LockkeeperError): void;
 }
 
 /** How a session has ended. */
@@ -74,6 +77,7 @@ export class Session {
   #openAttempts = 0; // OPEN and ATTACH requests without an OK, which may take effect late
   #safeUntil = Infinity;
   #renewAt = Infinity; // Infinity while a renewal is unanswered
+  #idleSince?: number; // when a tick first found no participants
   #end?: End;
 
   readonly holds = new Holds();
@@ -100,6 +104,7 @@ export class Session {
 
   join(participant: Participant): void {
     this.#participants.add(participant);
+    this.#idleSince = undefined;
     this.#timer.ref();
   }
 
@@ -112,15 +117,25 @@ export class Session {
   }
 
   /**
-   * Sends a request for this session. The listener is not called after the session has ended. A release is repeated
-   * until nothing is held, so its listener can get several errors.
+   * Sends a request for this session, at once or after delayMs. The listener is not called after the session has ended.
+   * A release is repeated until nothing is held, so its listener can get several errors. An OBSERVE is repeated on each
+   * connection, until it fails or is withdrawn.
    */
-  call(request: Frame, listener: Listener): Call {
+  call(request: Frame, listener: Listener, delayMs = 0): Call {
     const call = { request, listener, attempts: 0, id: 0 };
     this.#calls.add(call);
-    this.#unsent.add(call);
-    this.#sendCalls();
+    if (delayMs > 0) {
+      this.#repeatAfter(call, delayMs);
+    } else {
+      this.#unsent.add(call);
+      this.#sendCalls();
+    }
     return call;
+  }
+
+  /** Returns the pause before a request is repeated after this error. */
+  retryDelayMs({ retryMs = 0 }: Frame): number {
+    return jitter(Math.min(Math.max(retryMs, 20), this.#answerTimeoutMs()));
   }
 
   /**
@@ -128,15 +143,22 @@ export class Session {
    * call: after its answer, or when its connection has closed, because new requests then wait for the next ATTACH.
    */
   withdraw(call: Call, onSettled: () => void = () => undefined): void {
+    const { kind, waitMs } = call.request;
     call.onSettled = onSettled;
-    if (call.id === 0) this.#settle(call);
-    else if (call.request.kind === Kind.CAMPAIGN) this.#connection?.cancel(call.id);
+    if (call.id === 0) {
+      this.#settle(call);
+    } else if (kind === Kind.OBSERVE) {
+      this.#connection?.unsubscribe(call.id);
+      this.#settle(call);
+    } else if (waitMs && kind !== Kind.AWAIT) {
+      this.#connection?.cancel(call.id);
+    }
   }
 
   /** Ends all holds and waits, and closes the session. It rejects if they may remain at the service until the TTL has passed. */
   async close(timeoutMs: number): Promise<void> {
     if (this.ended()) return;
-    const inUse = this.#participants.size > 0;
+    const inUse = [...this.#participants].some(({ onlyReads }) => !onlyReads);
     const connection = this.connected ? this.#connection : undefined;
     if (!connection) this.#connection?.close();
     this.#finish({ cause: "closed", reported: false });
@@ -152,10 +174,6 @@ export class Session {
 
   #answerTimeoutMs(): number {
     return Math.min(Math.max(this.#ttlMs / 6, 500), 5000);
-  }
-
-  #retryDelayMs({ retryMs = 0 }: Frame): number {
-    return jitter(Math.min(Math.max(retryMs, 20), this.#answerTimeoutMs()));
   }
 
   async #stayConnected(): Promise<void> {
@@ -174,20 +192,34 @@ export class Session {
         call.id = 0;
         if (call.onSettled) this.#settle(call);
       }
+      for (const participant of [...this.#participants]) participant.detached?.();
     }
   }
 
   #tick(): void {
     if (this.ended()) return;
-    if (!this.#id && this.#participants.size === 0) {
-      this.#connection?.close();
-      this.#finish({ cause: "closed", reported: false }); // no call needs the session any more
+    const idle = this.#participants.size === 0;
+    if (idle) this.#idleSince ??= now();
+    if (idle && (!this.#id || now() - (this.#idleSince ?? Infinity) >= this.#ttlMs)) {
+      void this.#closeIdle();
       return;
     }
     const connection = this.#connection;
     if (connection?.open && now() >= connection.oldestSentAt + OVERDUE_MS) connection.close(new Error("no answer"));
     if (connection?.open && now() >= this.#renewAt) this.#renew(connection);
+    this.#sendCalls(); // answers to requests that are no calls make room, too
     this.#schedule();
+    this.#cluster.noteOutage(!idle && !this.connected);
+  }
+
+  // closeIdle ends a session that no call needs, so that a client which the program has dropped leaves nothing behind.
+  // It makes one attempt to close the session at the service, where it otherwise expires.
+  async #closeIdle(): Promise<void> {
+    const connection = this.#connection;
+    this.#cluster.noteOutage(false);
+    this.#finish({ cause: "closed", reported: false });
+    if (connection && this.connected) await this.#sendClose(connection);
+    connection?.close();
   }
 
   #schedule(): void {
@@ -243,12 +275,12 @@ export class Session {
     }
     this.#safeUntil = sentAt + SAFE_SHARE_OF_TTL * this.#ttlMs;
     this.#renewAt = sentAt + Math.min(this.#ttlMs / 3, MAX_KEEPALIVE_INTERVAL_MS);
-    if (answer.holds) this.holds.loseUnreported(answer.holds);
+    const warning = answer.holds && this.holds.loseUnreported(answer.holds);
+    if (warning) this.#cluster.warn(warning);
     if (!attaches || this.ended()) return;
-    const { contenders = [], names = [] } = answer;
-    const listed = new Set(names.map((name, i) => holdKey({ name, token: contenders[i]?.token })));
+    const listed = new Set(listedLocks(answer).map(holdKey));
     for (const participant of [...this.#participants])
-      participant.attached(answer, (name, token) => listed.has(holdKey({ name, token })));
+      participant.attached?.(answer, (name, token) => listed.has(holdKey({ name, token })));
     this.#attached = true;
     this.#unsent = new Set(this.#calls);
     this.#sendCalls();
@@ -256,7 +288,7 @@ export class Session {
 
   #handleFailedRenewal(connection: Connection, answer: Frame): void {
     if (answer.code === "too_many_requests") {
-      this.#renewAt = now() + this.#retryDelayMs(answer);
+      this.#renewAt = now() + this.retryDelayMs(answer);
       return;
     }
     const error = memberError(this.#id ? "renew the session" : "open a session", answer);
@@ -281,7 +313,8 @@ export class Session {
   }
 
   #handleAnswer(connection: Connection, call: Call, answer: Frame): void {
-    if (answer.kind === Kind.WAITING) {
+    const isFinal = answer.kind === Kind.ERROR || (answer.kind === Kind.OK && call.request.kind !== Kind.OBSERVE);
+    if (!isFinal) {
       call.listener(answer);
       return;
     }
@@ -293,9 +326,9 @@ export class Session {
       this.#handleLoss(answer.cause);
     } else if (call.onSettled) {
       this.#settle(call);
-    } else if (code === "too_many_requests" || (code === "too_many_waits" && call.request.kind === Kind.AWAIT)) {
-      this.#repeatAfter(call, this.#retryDelayMs(answer));
-    } else if (answer.kind === Kind.ERROR && isRelease(call.request) && !NOTHING_HELD_CODES.has(code)) {
+    } else if (code === "too_many_requests") {
+      this.#repeatAfter(call, this.retryDelayMs(answer));
+    } else if (answer.kind === Kind.ERROR && RELEASE_KINDS.has(call.request.kind) && !NOTHING_HELD_CODES.has(code)) {
       this.#repeatAfter(call, RELEASE_RETRY_MS); // the keepalives would keep the lock for ever
       if (code !== "internal") call.listener(answer); // it may need an operator, so the program gets the error now
     } else {
@@ -318,7 +351,7 @@ export class Session {
 
   #handlePush(push: Frame): void {
     if (this.ended() || push.session !== this.#id) return;
-    if (push.kind === Kind.HOLD_LOST) this.holds.get(push)?.loseAlone(push.cause, push.reason);
+    if (push.kind === Kind.HOLD_LOST) this.holds.get(push)?.loseAlone(push);
     else if (push.kind === Kind.SESSION_LOST) this.#handleLoss(push.cause);
     else if (push.kind === Kind.DETACHED) this.#connection?.close(new Error("another stream has attached the session"));
   }
@@ -329,7 +362,7 @@ export class Session {
   }
 
   #reject(error: LockkeeperError): void {
-    for (const participant of [...this.#participants]) participant.rejected(error);
+    for (const participant of [...this.#participants]) participant.rejected?.(error);
   }
 
   #finish(end: End): void {
@@ -367,8 +400,4 @@ export class Session {
     if (answer?.code === "internal" && this.#end?.cause === "closed") return false;
     return answer !== undefined && answer.code !== "too_many_requests" && !RECONNECT_CODES.has(answer.code ?? "");
   }
-}
-
-function isRelease({ kind }: Frame): boolean {
-  return kind === Kind.RELEASE || kind === Kind.RELEASE_PERMITS;
 }

@@ -20,6 +20,38 @@ export interface Hold extends AsyncDisposable {
   release(): Promise<void>;
 }
 
+/** Several locks that are held together. The hold ends as soon as one of them is lost, and `release` frees the rest. */
+export interface MultiHold extends Omit<Hold, "name" | "token"> {
+  /** The fencing token of each lock, by its name. */
+  readonly tokens: Readonly<Record<string, number>>;
+}
+
+/** A client that held a lock at the time of a read. */
+export interface HolderInfo {
+  readonly token: number;
+  readonly owner: string;
+  readonly reason: string;
+
+  /** The time of the grant, by the cluster's clock. */
+  readonly since: Date;
+}
+
+/** The leader of an election. */
+export interface Leader extends HolderInfo {
+  /** The text that the leader has published, such as its address. */
+  readonly value: string;
+}
+
+/** The state of an election. It is "unknown" while no member confirms it. */
+export type Leadership =
+  | { readonly state: "known"; readonly leader: Leader }
+  | { readonly state: "none" | "unknown"; readonly leader?: undefined };
+
+/** Receives the client's warnings. `console` and the loggers of pino, winston and NestJS fit. */
+export interface Logger {
+  warn(message: string): void;
+}
+
 /** The settings of a client. Files are read again for each connection. */
 export interface ClientOptions {
   /** All members, such as "lock1.example.com:7070". Default: LOCKKEEPER_ENDPOINTS, or else "127.0.0.1:7070". */
@@ -42,15 +74,21 @@ export interface ClientOptions {
 
   /** A file with a secret or a JWT of the client's account. Default: LOCKKEEPER_SECRET_FILE. */
   secretFile?: string | undefined;
+
+  /** Receives warnings, for example about an outage. Default: process warnings of the type "LockkeeperWarning". */
+  logger?: Logger | undefined;
 }
 
-/** The options of all calls. */
+/** The options of all calls that take a hold. */
 export interface HoldOptions {
   /** Names the holder for people. Default: the host and the process id, such as "app1:4711". */
   owner?: string | undefined;
 
   /** Tells people why the lock is held. */
   reason?: string | undefined;
+
+  /** After this time from the grant, the hold is lost with the cause "max_hold", and the client releases it. Default: no limit. */
+  maxHoldMs?: number | undefined;
 
   /** With "all", kazoo clients wait even with members of 0.3.0 or earlier. An election also accepts "latch", for Curator's LeaderLatch. */
   compat?: "all" | "latch" | undefined;
@@ -79,6 +117,9 @@ export interface SemaphoreOptions extends WaitOptions {
 
   /** The number of permits to take. Default: 1. */
   permits?: number | undefined;
+
+  /** @deprecated Semaphores have no such setting. Any value causes a TypeError. */
+  compat?: HoldOptions["compat"];
 }
 
 export interface LeadOptions extends HoldOptions {
@@ -95,6 +136,11 @@ export interface OnceOptions extends HoldOptions {
 
   /** If the work throws, the next call may run it at once. A run that crashes or loses its lock always counts. */
   retryFailed?: boolean | undefined;
+}
+
+export interface ObserveOptions {
+  /** Ends the iteration with the signal's reason, also while it waits for a change. */
+  signal?: AbortSignal | undefined;
 }
 
 /** A function that runs under a hold. */

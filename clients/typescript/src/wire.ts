@@ -12,7 +12,10 @@ export const Kind = {
   AWAIT: 8,
   RELEASE: 10,
   QUEUE: 11,
+  UNSUBSCRIBE: 15,
   CANCEL: 16,
+  ACQUIRE_ALL: 18,
+  RELEASE_ALL: 19,
   OK: 32,
   ERROR: 33,
   WAITING: 48,
@@ -20,17 +23,21 @@ export const Kind = {
   HOLD_LOST: 51,
   DETACHED: 52,
   GOING: 53,
+  LEADERSHIP: 54,
   CAMPAIGN: 64,
+  CANDIDATES: 65,
+  OBSERVE: 68,
   ACQUIRE_PERMITS: 72,
   ENQUEUE_PERMITS: 73,
   RELEASE_PERMITS: 74,
   SEMAPHORE: 75,
   GET_VALUE: 90,
   PUT_VALUE: 91,
-  DELETE_VALUE: 92,
 } as const;
 
 export const State = { HELD: 1, WAITS: 2 } as const;
+
+export const Known = { LEADS: 1, NOBODY_DOES: 2 } as const;
 
 // A table maps the fields of a message to their numbers and types. An "id" is a fixed64. It does not fit a number, so it
 // stays in its eight bytes, one character for each. "texts" and a nested table are repeated fields.
@@ -45,7 +52,14 @@ type Value<T> = T extends "int"
       ? Message<U>[]
       : string;
 
-const contenderFields = { token: [1, "int"], state: [3, "int"], owner: [5, "text"] } as const;
+const contenderFields = {
+  token: [1, "int"],
+  state: [3, "int"],
+  owner: [5, "text"],
+  reason: [6, "text"],
+  sinceMs: [10, "int"],
+  value: [60, "text"],
+} as const;
 const holdFields = { session: [1, "id"], name: [2, "text"], token: [3, "int"] } as const;
 const labelFields = { key: [1, "text"], value: [2, "text"] } as const; // protobuf encodes a map as repeated entries
 const lostFields = { session: [1, "id"], cause: [2, "text"] } as const;
@@ -64,9 +78,11 @@ export const frameFields = {
   labels: [11, { repeated: labelFields }],
   ticket: [13, "text"],
   target: [15, "int"],
+  limit: [16, "int"],
   sessions: [17, "id"], // repeated, but a client has only one
   client: [18, "text"],
   state: [20, "int"],
+  revision: [21, "int"],
   sinceMs: [24, "int"],
   contenders: [25, { repeated: contenderFields }],
   total: [26, "int"],
@@ -88,6 +104,7 @@ export const frameFields = {
   maxFrame: [53, "int"],
   maxInFlight: [54, "int"],
   value: [60, "text"],
+  known: [63, "int"],
   data: [76, "text"],
   dataVersion: [77, "int"],
   lock: [78, "text"],
@@ -97,6 +114,9 @@ export const frameFields = {
 
 /** A request, an answer or a push. The member omits fields that are zero or empty. */
 export type Frame = Message<typeof frameFields>;
+
+/** A holder or a waiter in an answer. */
+export type Contender = Message<typeof contenderFields>;
 
 const batchFields = { frames: [1, { repeated: frameFields }] } as const;
 

@@ -14,7 +14,7 @@ const kinds = {
 
 let client;
 
-// The state of each lock, semaphore, lead and once, by its id: its latest hold, and how to cancel it or end its work.
+// The state of each command that lasts, by its id: its latest hold, and how to cancel it or end its work.
 const targets = new Map();
 
 function emit(id, event, fields) {
@@ -30,7 +30,7 @@ function begin(id) {
 function report(id, hold) {
   targets.get(id).hold = hold;
   const { signal } = hold;
-  emit(id, "held", { token: hold.token });
+  emit(id, "held", { token: hold.token, tokens: hold.tokens });
   const reportLoss = () => {
     if (signal.reason instanceof LostError)
       emit(id, "lost", { cause: signal.reason.cause, reason: signal.reason.reason });
@@ -47,38 +47,55 @@ function work(id) {
     });
 }
 
+function waitOptions({ id, timeout_ms, owner, reason, max_hold_ms }) {
+  return { timeoutMs: timeout_ms, owner, reason, maxHoldMs: max_hold_ms, signal: begin(id) };
+}
+
+function describe(leader) {
+  return leader && { token: leader.token, owner: leader.owner, value: leader.value };
+}
+
 // Each command returns the fields of its event "done", or null if it has none.
 const commands = {
   connect({ ttl_ms }) {
     client = new Lockkeeper({ ttlMs: ttl_ms });
   },
-  async lock({ id, name, shared, timeout_ms, owner, reason, compat }) {
-    report(
-      id,
-      await client.lock(name, {
-        mode: shared ? "shared" : "exclusive",
-        timeoutMs: timeout_ms,
-        owner,
-        reason,
-        compat,
-        signal: begin(id),
-      }),
-    );
+  async lock(command) {
+    const { id, name, shared, compat } = command;
+    report(id, await client.lock(name, { ...waitOptions(command), mode: shared ? "shared" : "exclusive", compat }));
     return null;
   },
-  async semaphore({ id, name, limit, permits, timeout_ms, owner, reason }) {
-    report(
-      id,
-      await client.semaphore(name, { limit, permits, timeoutMs: timeout_ms, owner, reason, signal: begin(id) }),
-    );
+  async lock_all(command) {
+    report(command.id, await client.lockAll(command.names, waitOptions(command)));
     return null;
   },
-  async lead({ id, name, value, owner }) {
-    await client.lead(name, { value, owner, signal: begin(id) }, work(id));
+  async semaphore(command) {
+    const { id, name, limit, permits, compat } = command;
+    report(id, await client.semaphore(name, { ...waitOptions(command), limit, permits, compat }));
+    return null;
   },
-  async once({ id, name, gap_ms, retry_failed, owner }) {
+  async lead({ id, name, value, owner, max_hold_ms }) {
+    await client.lead(name, { value, owner, maxHoldMs: max_hold_ms, signal: begin(id) }, work(id));
+  },
+  async once({ id, name, gap_ms, retry_failed, owner, max_hold_ms }) {
     begin(id);
-    return { ran: await client.once(name, { gapMs: gap_ms, retryFailed: retry_failed, owner }, work(id)) };
+    const options = { gapMs: gap_ms, retryFailed: retry_failed, owner, maxHoldMs: max_hold_ms };
+    return { ran: await client.once(name, options, work(id)) };
+  },
+  holders: async ({ name }) => ({
+    holders: (await client.holders(name)).map(({ token, owner }) => ({ token, owner })),
+  }),
+  leader: async ({ name }) => ({ leader: describe(await client.leader(name)) }),
+  async observe({ id, name }) {
+    const signal = begin(id);
+    const target = targets.get(id);
+    target.endWork = () => target.controller.abort();
+    try {
+      for await (const { state, leader } of client.observe(name, { signal }))
+        emit(id, "leadership", { state, leader: describe(leader) });
+    } catch (error) {
+      if (error !== signal.reason) throw error;
+    }
   },
   cancel({ target }) {
     const { controller, hold } = targets.get(target);

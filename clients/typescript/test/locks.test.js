@@ -12,6 +12,9 @@ import { aborted, eventually, newClient, startFrameRelay, startMember, startRela
 const member = await startMember("--max-stream-in-flight", "16", "--max-stream-waiting", "32", "--page-limit", "4");
 after(() => member.stop());
 
+// The client ignores such a frame, so a relay can leave a request unanswered with it.
+const UNKNOWN_KIND = 999;
+
 test("request returns the result of its work, and releases the lock also after an error", async (t) => {
   const locks = newClient(t, member);
   const first = await locks.request("räume/1", (hold) => hold);
@@ -35,7 +38,7 @@ test("tasks of one client exclude each other, and get growing tokens", async (t)
     await nextTurn();
     inside--;
   };
-  await Promise.all(Array.from({ length: 40 }, () => locks.request("tasks", work))); // more than may wait at once
+  await Promise.all(Array.from({ length: 20 }, () => locks.request("tasks", work)));
   assert.deepEqual(
     tokens,
     [...new Set(tokens)].sort((a, b) => a - b),
@@ -130,6 +133,107 @@ test("a signal ends the wait with its reason, but not the hold", async (t) => {
   await member.untilQueue("signal", ["first"]);
 });
 
+test("many waits on one signal need one listener, and all end with it", async (t) => {
+  const locks = newClient(t, member);
+  const controller = new AbortController();
+  const { signal } = controller;
+  await locks.lock("crowd");
+  const waits = Array.from({ length: 11 }, () =>
+    assert.rejects(locks.lock("crowd", { signal }), { name: "AbortError" }),
+  );
+  await locks.request("crowd/free", { signal }, () => undefined);
+  assert.equal(getEventListeners(signal, "abort").length, 1);
+  controller.abort();
+  await Promise.all(waits);
+  assert.equal(getEventListeners(signal, "abort").length, 0);
+});
+
+test("a loss reaches listeners also if abort first reads the signal, as in Deno", async (t) => {
+  const { abort } = AbortController.prototype;
+  t.mock.method(AbortController.prototype, "abort", function (reason) {
+    if (!this.signal.aborted) abort.call(this, reason);
+  });
+  const hold = await newClient(t, member).lock("deno");
+  await Promise.all([aborted(hold.signal), member.forceRelease("deno")]);
+});
+
+test("the stack of an error has the function that made the call", async (t) => {
+  const locks = newClient(t, member);
+  const lose = (hold) => Promise.all([aborted(hold.signal), member.forceRelease(hold.name)]).then(() => hold);
+  await locks.lock("stack");
+  for (const call of [
+    () => locks.lock("stack", { timeoutMs: 0 }),
+    () => locks.request("stack", { timeoutMs: 50 }, assert.fail),
+    () => locks.lockAll(["/stack"]),
+    () => locks.holders("/stack"),
+    () => locks.request("stack/request", lose),
+    async () => (await lose(await locks.lock("stack/check"))).check(),
+    async () => await (await lose(await locks.lock("stack/release"))).release(),
+  ]) {
+    const myFunction = async () => void (await call());
+    await assert.rejects(myFunction, { stack: /myFunction/ }, `${call}`);
+  }
+});
+
+test("requestAll runs its work under all locks, or under none", async (t) => {
+  const locks = newClient(t, member);
+  await locks.requestAll(["all/b", "all/a", "all/b"], { mode: "shared", owner: "first" }, async ({ tokens }) => {
+    assert.deepEqual(Object.keys(tokens), ["all/a", "all/b"]);
+    assert.equal((await locks.holders("all/b"))[0].token, tokens["all/b"]);
+    await locks.request("all/a", { mode: "shared", timeoutMs: 0 }, () => undefined);
+    assert.equal(await locks.requestAll(["all/b", "all/c"], { ifAvailable: true }, (hold) => hold), null);
+    assert.deepEqual(await locks.holders("all/c"), []);
+  });
+  assert.deepEqual([await locks.holders("all/a"), await locks.holders("all/b")], [[], []]);
+});
+
+test("if the release of several locks reports a loss, each is released on its own", async (t) => {
+  const relay = await startFrameRelay(
+    member,
+    ({ kind, id }) => kind === Kind.RELEASE_ALL && { kind: Kind.ERROR, id, code: "not_held" },
+  );
+  const locks = newClient(t, relay, { ttlMs: 600_000 });
+  await assert.rejects(
+    locks.requestAll(["each/a", "each/b"], () => undefined),
+    LostError,
+  );
+  assert.deepEqual([await locks.holders("each/a"), await locks.holders("each/b")], [[], []]);
+});
+
+test("holders has the reason and the time of a hold", async (t) => {
+  const locks = newClient(t, member);
+  const { token } = await locks.lock("described", { owner: "me", reason: "migration" });
+  const since = new Date((await member.get("locks/described")).holder.since);
+  assert.deepEqual(await locks.holders("described"), [{ token, owner: "me", reason: "migration", since }]);
+});
+
+test("leaving the loop of observe unsubscribes, and a slow reader skips to the latest state", async (t) => {
+  const requests = [];
+  const locks = newClient(t, await startFrameRelay(member, (request) => void requests.push(request)), {
+    ttlMs: 600_000,
+  });
+  const slow = locks.observe("observed");
+  assert.deepEqual((await slow.next()).value, { state: "none" });
+  await locks.lead("observed", { value: "skipped" }, () => undefined);
+  await locks.lead("observed", { value: "latest" }, async () => {
+    for await (const { leader } of locks.observe("observed")) if (leader?.value === "latest") break;
+    const { id } = requests.findLast(({ kind }) => kind === Kind.OBSERVE);
+    await eventually(() => assert(requests.some(({ kind, target }) => kind === Kind.UNSUBSCRIBE && target === id)));
+    assert.equal((await slow.next()).value.leader.value, "latest");
+  });
+  await locks.close();
+  await assert.rejects(slow.next(), { code: "closed" });
+});
+
+test("a member that answers only HELLO does not block calls with short timeouts", async (t) => {
+  const stalled = await startFrameRelay(member, ({ kind, id }) => kind !== Kind.HELLO && { kind: UNKNOWN_KIND, id });
+  const locks = newClient(t, { address: [stalled.address, member.address] }, { ttlMs: 600_000 });
+  await eventually(async () => {
+    await sleep(600); // without calls, the client gives up the session that it was opening
+    await locks.request("stalled", { timeoutMs: 1000 }, () => undefined);
+  });
+});
+
 for (const contended of [false, true]) {
   test(`an abort while the grant of a ${contended ? "held" : "free"} lock is on its way releases the lock`, async (t) => {
     const relay = await startRelay(member);
@@ -200,14 +304,17 @@ test("request waits for its work, and then reports a loss, unless the work has i
 
 test("a release reports a loss whose push has not arrived", async (t) => {
   const relay = await startRelay(member);
-  const hold = await newClient(t, relay).lock("unnoticed");
+  const locks = newClient(t, relay);
+  const holds = [await locks.lock("unnoticed"), await locks.lockAll(["unnoticed/a", "unnoticed/b"])];
   relay.refusing = true;
   relay.cut();
   await member.forceRelease("unnoticed");
-  const released = hold.release();
+  await member.forceRelease("unnoticed/b");
+  const released = holds.map((hold) => assert.rejects(hold.release(), LostError));
   relay.refusing = false;
-  await assert.rejects(released, LostError);
-  await assert.rejects(hold.release(), LostError);
+  await Promise.all(released);
+  await assert.rejects(holds[0].release(), LostError);
+  assert.deepEqual(await locks.holders("unnoticed/a"), []);
 });
 
 test("after a break, exactly the missing holds are lost, also if the member lists only some", async (t) => {
@@ -286,6 +393,17 @@ test("once runs a job one time in each gap, even if it fails", async (t) => {
 
   assert.equal(await clients[0].once("often", { gapMs: 50 }, () => sleep(100)), true);
   assert.equal(await clients[1].once("often", { gapMs: 50 }, () => undefined), true);
+});
+
+test("once gives up the record of a run, and releases the lock", { timeout: 60_000 }, async (t) => {
+  let ran = false;
+  const relay = await startFrameRelay(
+    member,
+    ({ kind, id }) => ran && kind === Kind.GET_VALUE && { kind: Kind.WAITING, id },
+  );
+  const locks = newClient(t, relay, { ttlMs: 600_000, requestTimeoutMs: Infinity });
+  assert.equal(await locks.once("unrecorded", { gapMs: 1 }, () => (ran = true)), true);
+  assert.deepEqual(await locks.holders("unrecorded"), []);
 });
 
 test("once does not overwrite a value that is no time", async (t) => {

@@ -1,21 +1,26 @@
+import { moveWallClock } from "./wallclock.js"; // first: the client keeps the Date.now that it finds
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LostError } from "lockkeeper-client";
 import { now } from "../dist/clock.js";
-import { aborted, block, newClient, startMember, startRelay } from "./support.js";
+import { Kind } from "../dist/wire.js";
+import {
+  aborted,
+  block,
+  eventually,
+  newClient,
+  startFrameRelay,
+  startMember,
+  startRelay,
+  temporaryDir,
+} from "./support.js";
 
 const member = await startMember();
 after(() => member.stop());
 
 const HOUR_MS = 3_600_000;
 const expired = { name: "LostError", cause: "expired" };
-
-// In a suspension, the wall clock moves on, and the monotonic clock and the timers stand still.
-const realNow = Date.now;
-let wallOffsetMs = 0;
-Date.now = () => realNow() + wallOffsetMs;
-const moveWallClock = (ms) => (wallOffsetMs += ms);
 
 test("frequent readings do not make the clock fast", () => {
   const [started, startedReally] = [now(), performance.now()];
@@ -72,6 +77,86 @@ test("after a suspension, the signals abort by themselves, and a listener sees n
   moveWallClock(HOUR_MS);
   await noticed;
   assert.deepEqual(seen, [true, true]);
+});
+
+test("a suspension counts for maxHoldMs, and the lock is freed although the work hangs", async (t) => {
+  const locks = newClient(t, member, { ttlMs: HOUR_MS });
+  const [checked, forgotten] = [
+    await locks.lock("limit/1", { maxHoldMs: 100_000 }),
+    await locks.lock("limit/2", { maxHoldMs: 100_000 }),
+  ];
+  moveWallClock(100_000);
+  assert.throws(checked.check, { cause: "max_hold" });
+  await member.untilQueue("limit/2", []);
+  await assert.rejects(forgotten.release(), { cause: "max_hold" });
+});
+
+test("after the loss of one of several locks, maxHoldMs still frees the others", async (t) => {
+  const hold = await newClient(t, member, { ttlMs: HOUR_MS }).lockAll(["rest/1", "rest/2"], {
+    owner: "me",
+    maxHoldMs: 100_000,
+  });
+  await member.forceRelease("rest/1");
+  await aborted(hold.signal);
+  await member.untilQueue("rest/2", ["me"]);
+  moveWallClock(100_000);
+  await member.untilQueue("rest/2", []);
+  await assert.rejects(hold.release(), { message: /^"rest\/1" is lost: forced/ });
+});
+
+test("a session that has been idle for a TTL is closed, and the next call opens another", async (t) => {
+  const kinds = [];
+  const relay = await startFrameRelay(member, ({ kind }) => void kinds.push(kind));
+  const locks = newClient(t, relay, { ttlMs: 600_000 });
+  await locks.request("idle", () => undefined);
+  // The steps are short enough for the keepalives.
+  for (let idleMs = 0; !kinds.includes(Kind.CLOSE); idleMs += 200_000) {
+    assert(idleMs <= 1_000_000);
+    kinds.length = 0;
+    moveWallClock(201_000);
+    await eventually(() => assert(kinds.length > 0));
+    assert(idleMs >= 400_000 || !kinds.includes(Kind.CLOSE));
+    await member.get("locks/idle"); // gives the keepalive's answer time
+  }
+  await locks.request("idle", (hold) => hold.check());
+  assert(kinds.includes(Kind.OPEN));
+});
+
+test("an outage is logged once a minute, with its reason, while a call waits", async (t) => {
+  const relay = await startRelay(member);
+  const warnings = [];
+  const logger = {
+    warn(message) {
+      warnings.push(message);
+      throw new Error("the logger is broken");
+    },
+  };
+  const locks = newClient(t, relay, { ttlMs: HOUR_MS, logger });
+  await locks.request("outage", () => undefined);
+  relay.refusing = true;
+  relay.cut();
+  const waiting = locks.lock("outage");
+  for (const count of [1, 2]) {
+    await eventually(() => {
+      if (warnings.length < count) moveWallClock(1000);
+      assert.equal(warnings.length, count);
+    });
+  }
+  assert.match(warnings[0], new RegExp(`no member has answered in time: http://${relay.address} \\(.+\\)`));
+  relay.refusing = false;
+  (await waiting).check();
+});
+
+test("fake timers and a fake date neither stop the client nor end its holds", async (t) => {
+  t.mock.timers.enable();
+  const locks = newClient(t, { address: `unix:${temporaryDir()}/none.sock,${member.address}` });
+  await locks.request("fake", async (hold) => {
+    t.mock.timers.tick(HOUR_MS);
+    t.mock.method(Date, "now", () => 2 ** 42);
+    hold.check();
+    await assert.rejects(locks.lock("fake", { timeoutMs: 50 }), { code: /lock_held|unavailable/ });
+  });
+  t.mock.reset();
 });
 
 test("setting the wall clock back neither ends a hold nor hides a suspension", async (t) => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import fc from "fast-check";
-import { decode, encode as encodeText, frameFields, Kind, State } from "../dist/wire.js";
+import { decode, encode as encodeText, frameFields, Kind, Known, State } from "../dist/wire.js";
 
 fc.configureGlobal({ seed: 20261226, numRuns: 300 });
 
@@ -27,7 +27,7 @@ function declared(block) {
 
 test("the tables agree with stream.proto", () => {
   const types = {
-    int: ["bool", "int64", "uint64", "Kind", "State"],
+    int: ["bool", "int64", "uint64", "Kind", "Known", "State"],
     id: ["fixed64"],
     text: ["string", "bytes"],
     texts: ["string"],
@@ -46,7 +46,7 @@ test("the tables agree with stream.proto", () => {
     }
   };
   compare("Frame", frameFields);
-  for (const [block, values] of Object.entries({ Kind, State })) {
+  for (const [block, values] of Object.entries({ Kind, Known, State })) {
     for (const [name, number] of Object.entries(values)) assert.equal(declared(block).get(name)?.number, number, name);
   }
 });
@@ -59,7 +59,7 @@ test("the codec agrees with the example in docs/stream.md", () => {
   assert.equal(requests.toString("hex"), "0a0f0801100192010864656d6f2f312e30" + "0a080802100240b0ea01");
   const answer = Buffer.from("0a14082010021904d7e9521b6c0a3f40b0ea01a80176", "hex");
   assert.deepEqual(decode(answer), [
-    { kind: Kind.OK, id: 2, session: "\x04\xd7\xe9\x52\x1b\x6c\x0a\x3f", ttlMs: 30_000 },
+    { kind: Kind.OK, id: 2, session: "\x04\xd7\xe9\x52\x1b\x6c\x0a\x3f", ttlMs: 30_000, revision: 118 },
   ]);
 });
 

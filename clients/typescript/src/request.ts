@@ -1,0 +1,39 @@
+import type { Session } from "./session.js";
+import { type Frame, Kind } from "./wire.js";
+
+/**
+ * The request for a hold: an ACQUIRE that does not wait, an ENQUEUE, one of their _PERMITS forms, a CAMPAIGN, or an
+ * ACQUIRE_ALL. The last has names, and an empty name.
+ */
+export type Request = Frame & { name: string };
+
+/** Returns a request's name for messages. */
+export function nameOf({ name, names }: Request): string {
+  return names?.join(", ") ?? name;
+}
+
+/** Reports whether the answer to a release says that the hold had ended before. */
+export function isNotHeld({ code }: Frame): boolean {
+  return code === "not_held" || code === "hold_lost";
+}
+
+/** Undoes a request, whether it holds or waits. token may be 0. For the listener, repeated means that the release was sent several times. */
+export function sendRelease(
+  session: Session,
+  { name, names, requestId, permits }: Request,
+  token: number,
+  listener: (answer: Frame, repeated: boolean) => void,
+): void {
+  const kind = names ? Kind.RELEASE_ALL : permits ? Kind.RELEASE_PERMITS : Kind.RELEASE;
+  const call = session.call({ kind, name, names, requestId, token }, (answer) => {
+    const finish = () => listener(answer, call.attempts > 1);
+    if (!names || !isNotHeld(answer)) return finish();
+    // The member reports only the first error. Another lock may have had one, too, and would then stay held.
+    const unanswered = new Set(names);
+    for (const name of names) {
+      sendRelease(session, { name, requestId }, token, () => {
+        if (unanswered.delete(name) && unanswered.size === 0) finish();
+      });
+    }
+  });
+}
