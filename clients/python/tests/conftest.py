@@ -2,12 +2,14 @@ import contextlib
 import os
 import socket
 import tempfile
+import threading
 import uuid
 
 import pytest
 from support import ROOT, Member, Relay, run
 
 import lockkeeper
+from lockkeeper import _clock
 
 
 @pytest.fixture(scope="session")
@@ -72,3 +74,18 @@ def dead_endpoint():
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
         yield f"127.0.0.1:{reserved.getsockname()[1]}"
+
+
+@pytest.fixture
+def suspend(monkeypatch):
+    """A function that moves the client's clock forward, as a suspend of the machine does."""
+
+    def jump(seconds, *, only_here=False):
+        before, here = _clock.now, threading.current_thread()
+
+        def now():
+            return before() + (0 if only_here and threading.current_thread() is not here else seconds)
+
+        monkeypatch.setattr(_clock, "now", now)
+
+    return jump

@@ -107,6 +107,10 @@ class Relay:
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_WR)
 
+    @property
+    def connections(self):
+        return len(self._sockets) // 2
+
     def cut(self):
         for each in self._sockets:
             with contextlib.suppress(OSError):

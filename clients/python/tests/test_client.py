@@ -1,10 +1,13 @@
+import copy
 import gc
+import itertools
 import os
 import pickle
 import queue
 import signal
 import socket
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
@@ -12,7 +15,7 @@ import pytest
 from support import PATIENCE, eventually
 
 import lockkeeper
-from lockkeeper import Error, Held, Lost, Unavailable
+from lockkeeper import Error, Held, Lost, Unavailable, _clock
 
 
 def test_threads_exclude_each_other_and_get_growing_tokens(client, name):
@@ -48,8 +51,8 @@ def test_operators_see_version_and_host(client, member, name):
 def test_a_try_names_the_holder(client, rival, name):
     with rival.lock(name), pytest.raises(Held, match="is held by rival") as caught:
         client.lock(name, timeout=0)
-    copy = pickle.loads(pickle.dumps(caught.value))  # as Celery and multiprocessing do
-    assert (type(copy), copy.code, copy.holder) == (Held, "lock_held", "rival")
+    error = pickle.loads(pickle.dumps(caught.value))  # as Celery and multiprocessing do
+    assert (type(error), error.code, error.holder) == (Held, "lock_held", "rival")
 
 
 def test_a_timeout_leaves_the_queue(client, member, name):
@@ -164,6 +167,54 @@ def test_lead_campaigns_again_after_a_loss(client, member, name):
     assert member.queue(name) == []
 
 
+def test_a_stopped_lead_returns_the_last_result_and_campaigns_no_more(client, member, name):
+    def finish(hold):
+        stop.set()
+        return "done"
+
+    def lose(hold):
+        stop.set()
+        member.force_release(name)
+        hold.lost.wait()
+
+    for work, result in (finish, "done"), (lose, None):
+        stop = threading.Event()
+        assert client.lead(name, work, stop=stop) == result
+    assert client.lead(name, pytest.fail, stop=stop) is None
+    assert member.queue(name) == []
+
+
+def test_once_records_a_hung_run_while_its_work_still_runs(client, suspend, member, name):
+    def hang(hold):
+        suspend(60)
+        eventually(lambda: member.queue(name) == [])
+        results.append(member.rest("GET", f"data/{name}/last-run")["result"])
+
+    results = []
+    with pytest.raises(Lost, match="max_hold"):
+        client.once(name, hang, gap=3600, max_hold=60, retry_failed=True)
+    assert results == ["hung"]
+    assert client.once(name, pytest.fail, gap=3600) is False
+
+
+def test_once_gives_up_its_record_after_five_seconds(relay, monkeypatch, suspend, name):
+    def work(hold):
+        monkeypatch.setattr(_clock, "now", itertools.repeat(_clock.now()).__next__)
+        relay.open.clear()
+        jobs.append(hold._contender)
+
+    jobs = []
+    with lockkeeper.Client(relay.url, ttl=3600, request_timeout=3600) as client, ThreadPoolExecutor() as pool:
+        run = pool.submit(client.once, name, work, gap=3600)
+        try:
+            eventually(lambda: jobs and jobs[0]._last_call)
+            suspend(5)
+            assert jobs[0].ended.wait(PATIENCE)
+        finally:
+            relay.open.set()
+        assert run.result(PATIENCE) is True
+
+
 def test_once_counts_a_failed_run(client, rival, name):
     with pytest.raises(ZeroDivisionError):
         client.once(name, lambda hold: 1 / 0, gap=3600)
@@ -228,6 +279,23 @@ def test_a_dropped_client_stops_but_not_while_it_holds(member, name):
     eventually(lambda: gc.collect() >= 0 and not engine.is_alive())
 
 
+def test_a_client_is_copied_but_not_pickled(name):
+    client = lockkeeper.Client()
+    with copy.deepcopy(client) as twin:
+        twin.lock(name).release()
+    for _ in "unused", "connected":
+        with pytest.raises(TypeError, match="would store its secret"):
+            pickle.dumps(client.once)
+        copy.copy(client).lock(name).release()
+    client.close()
+
+
+def test_the_event_waits_by_the_clients_clock(client, monkeypatch, name):
+    with client.lock(name) as hold:
+        monkeypatch.setattr(time, "monotonic", lambda: 0.0)  # as freezegun does
+        assert not hold.lost.wait(0.01)
+
+
 def test_a_dead_endpoint_is_skipped(dead_endpoint, member, name):
     with lockkeeper.Client([dead_endpoint, member.socket]) as client, client.lock(name) as hold:
         assert member.queue(name)[0]["token"] == hold.token
@@ -251,7 +319,7 @@ def test_a_wait_outlasts_the_request_timeout(rival, member, name):
             wait = pool.submit(client.lock, name)
             with pytest.raises(TimeoutError):
                 wait.result(3)
-        wait.result(PATIENCE).check()
+        wait.result(PATIENCE).release()
 
 
 def test_an_unconfirmed_release_continues(relay, member, name):

@@ -1,5 +1,4 @@
 import asyncio
-import threading
 import types
 
 import pytest
@@ -8,21 +7,6 @@ from support import PATIENCE, eventually
 import lockkeeper
 from lockkeeper import Lost, _clock
 from lockkeeper._session import Patience
-
-
-@pytest.fixture
-def suspend(monkeypatch):
-    """A function that moves the client's clock forward, as a suspend of the machine does."""
-
-    def jump(seconds, *, only_here=False):
-        before, here = _clock.now, threading.current_thread()
-
-        def now():
-            return before() + (0 if only_here and threading.current_thread() is not here else seconds)
-
-        monkeypatch.setattr(_clock, "now", now)
-
-    return jump
 
 
 def test_the_first_check_after_a_suspend_fails_for_good(client, suspend, monkeypatch, name):

@@ -53,6 +53,14 @@ def test_bad_endpoints(monkeypatch, text, problem):
 async def async_work(hold): ...
 
 
+def generator(hold):
+    yield
+
+
+async def async_generator(hold):
+    yield
+
+
 @pytest.mark.parametrize(
     ("call", "kind", "problem"),
     [
@@ -83,6 +91,19 @@ async def async_work(hold): ...
         (lambda c: c.once("a", print, gap=0), ValueError, "gap is 0"),
         (lambda c: c.once("a", lambda: None, gap=1), TypeError, "work must take the hold"),
         (lambda c: c.once("a", None, gap=1), TypeError, "work is None"),
+        (lambda c: c.lock("a", max_hold=0), ValueError, "max_hold is 0"),
+        (lambda c: c.lock_all("ab"), TypeError, "names is 'ab'; pass a list"),
+        (lambda c: c.lock_all([]), ValueError, "names is empty"),
+        (lambda c: c.lock_all(["a", 1]), TypeError, "a name is 1"),
+        (lambda c: c.lock_all(["a", "a"]), lockkeeper.Error, "twice"),
+        (lambda c: c.holders(42), TypeError, "name is 42"),
+        (lambda c: c.semaphore("a", compat="all"), TypeError, "compat applies only to locks"),
+        (lambda c: c.semaphore("a", compat=None, limit=0), ValueError, "limit is 0"),
+        (lambda c: c.semaphore("a", limt=2), TypeError, "unexpected keyword argument 'limt'"),
+        (lambda c: c.lead("a", print, stop=True), TypeError, "stop is True"),
+        (lambda c: c.once("a", generator, gap=1), TypeError, "work is a generator function"),
+        (lambda c: c.lead("a", async_generator), TypeError, "work is a generator function"),
+        (lambda c: c.once("c", lambda hold: generator(hold), gap=1), TypeError, "has returned a generator"),
         (lambda c: c.lead("a", async_work), TypeError, "use AsyncClient"),
         (lambda c: c.once("b", lambda hold: async_work(hold), gap=1), TypeError, "use AsyncClient"),
     ],

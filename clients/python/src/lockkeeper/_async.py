@@ -5,7 +5,7 @@ import contextlib
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable
 from types import TracebackType
-from typing import Any, Self, TypeVar, Unpack
+from typing import Any, NoReturn, Self, TypeVar, Unpack
 
 from . import _arguments
 from ._arguments import Duration
@@ -88,6 +88,11 @@ class PendingHold(Coroutine[Any, Any, AsyncHold]):
 
     def __await__(self) -> Generator[Any, None, AsyncHold]:
         return self._acquire.__await__()
+
+    @property
+    def acquire(self) -> NoReturn:
+        """Does not exist: awaiting this object acquires the hold."""
+        raise AttributeError("a pending hold has no acquire(); await it, or use it in async with")
 
     def send(self, value: object) -> object:
         return self._acquire.send(value)

@@ -2,6 +2,7 @@
 
 import weakref
 from collections.abc import Iterable
+from typing import NoReturn
 
 from . import _arguments
 from ._arguments import Duration
@@ -9,6 +10,7 @@ from ._connector import Cluster
 from ._contender import Contender
 from ._core import Core
 from ._credentials import Credentials, File, Path
+from ._dropped import Finalizer
 from ._endpoints import parse_endpoints
 from ._errors import Error
 from ._reads import Observer, Query
@@ -78,6 +80,7 @@ class BaseHold:
     def __init__(self, contender: Contender) -> None:
         self._contender = contender
         self._entered = False
+        self._finalizer = Finalizer(self, contender)
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} of {self._contender}, token {self.token}>"
@@ -100,6 +103,13 @@ class BaseHold:
     def check(self) -> None:
         """Raise `Lost` if the hold is lost or released. It reads the clock, and sends no request."""
         self._contender.check()
+
+    @property
+    def acquire(self) -> NoReturn:
+        """Does not exist: the call that has returned the hold has acquired it."""
+        raise AttributeError(
+            f"{self._contender} is acquired already; use the hold in a with block, or call its release()"
+        )
 
     def _enter(self) -> None:
         if self._entered:  # two threads with one hold would not exclude each other

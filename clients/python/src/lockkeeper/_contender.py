@@ -3,6 +3,7 @@
 import logging
 import math
 import threading
+import warnings
 from collections.abc import Callable
 
 from . import _clock
@@ -37,6 +38,7 @@ class Contender:
         self.finished = Latch()  # the release has an outcome for the program, or needs none
         self.patience = timeout or core.request_timeout  # after this time, the caller calls `time_out`
         self.core = core  # keeps the client open
+        self.finalizer: object = None  # acts if the program drops the hold before its release
         self._thread = threading.get_ident()  # that asked for it; under gevent, the greenlet
         self._engine = core.engine()
         self._request, self._timeout = request, timeout
@@ -97,11 +99,22 @@ class Contender:
             raise Lost(f"{self} is released; acquire it again", cause="released")
         self.raise_failure()
 
+    def dropped(self, *, release: bool) -> None:
+        """Handle a hold that has become garbage. It sets no latch: this thread may hold an event's mutex."""
+        self.finalizer = None
+        if release:
+            self._released = True
+            self._engine.post(self._leave)
+        elif self.is_active and not self._engine.forked:
+            message = f"unreleased hold of {self}; it lasts until the client closes"
+            warnings.warn(message, ResourceWarning, stacklevel=3)
+
     def release(self) -> bool:
         """Release the hold, or leave the queue. Returns whether to wait for `finished`."""
         lost = self.token and self.is_lost()
         self._released = True
         self._engine.post(self._leave)
+        self.finalizer = None
         return not lost and not self._engine.forked
 
     def fail(self, error: Error) -> None:

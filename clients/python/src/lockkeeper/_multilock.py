@@ -19,9 +19,9 @@ class MultiLock(Contender):
 
     def _send_release(self) -> None:
         names, request_id = self._request.names, self._request.request_id
-        request = Frame(
-            kind=Kind.RELEASE_ALL, session=0, names=names, token=self.token, request_id=request_id
-        )
+        # The tokens differ if a repeated request has acquired one of the locks anew.
+        token = self.token if len(set(self.tokens.values())) == 1 else 0
+        request = Frame(kind=Kind.RELEASE_ALL, session=0, names=names, token=token, request_id=request_id)
         self._submit(request, self._on_release)
 
     def _release_answered(self, answer: Frame) -> None:

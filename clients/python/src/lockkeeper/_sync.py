@@ -3,12 +3,14 @@
 import contextlib
 import inspect
 import math
+import sys
 import threading
+import weakref
 from collections.abc import Callable, Coroutine, Iterable
 from types import TracebackType
 from typing import Self, TypeVar, Unpack, overload
 
-from . import _arguments, _clock
+from . import _arguments, _clock, _dropped
 from ._arguments import Duration
 from ._base import BaseClient, BaseHold, BaseObservation
 from ._contender import Contender
@@ -72,6 +74,8 @@ class Hold(BaseHold):
         contender.raise_failure()
 
     def __enter__(self) -> Self:
+        if not self._entered:  # after an explicit call, the caller may drop the hold and continue its work
+            self._finalizer.in_with = _dropped.is_entering(sys._getframe().f_back)
         self._enter()
         return self
 
@@ -144,7 +148,7 @@ class Client(BaseClient):
         if no member answers. 0 does not wait for the holder, and None waits without limit.
         """
         request = Request(self._core, owner, reason, compat, max_hold)
-        return _acquire(request.lock(name, shared, timeout), on_lost)
+        return _acquire(request.lock(name, shared, timeout), on_lost, in_with=_called_by_with())
 
     def lock_all(
         self,
@@ -164,7 +168,7 @@ class Client(BaseClient):
         locks is; its release then frees the others.
         """
         request = Request(self._core, owner, reason, compat, max_hold)
-        return _acquire(request.lock_all(names, shared, timeout), on_lost)
+        return _acquire(request.lock_all(names, shared, timeout), on_lost, in_with=_called_by_with())
 
     def semaphore(
         self,
@@ -185,7 +189,7 @@ class Client(BaseClient):
         """
         _arguments.semaphore_rest(rest)
         request = Request(self._core, owner, reason, None, max_hold)
-        return _acquire(request.semaphore(name, limit, permits, timeout), on_lost)
+        return _acquire(request.semaphore(name, limit, permits, timeout), on_lost, in_with=_called_by_with())
 
     @overload
     def lead(
@@ -244,7 +248,7 @@ class Client(BaseClient):
         while not (stop and stop.is_set()):
             contender = request.campaign(name, value)
             try:
-                with _acquire(contender, on_lost, stop) as hold:
+                with _acquire(contender, on_lost, in_with=True, stop=stop) as hold:
                     return _call(work, hold)
             except _Stopped:
                 break
@@ -278,7 +282,7 @@ class Client(BaseClient):
         request = Request(self._core, owner, reason, compat, max_hold)
         job = request.job(name, gap, retry_failed)
         try:
-            hold = _acquire(job, on_lost)
+            hold = _acquire(job, on_lost, in_with=True)
         except Held:
             return False
         try:
@@ -353,16 +357,23 @@ def _read(query: Query) -> list[Holder]:
     return query.holders()
 
 
-def _acquire(contender: Contender, on_lost: OnLost | None, stop: threading.Event | None = None) -> Hold:
+def _called_by_with() -> bool:
+    """Return whether the calling method's result goes straight into a `with` statement."""
+    return _dropped.enters_next(sys._getframe(1).f_back)
+
+
+def _acquire(
+    contender: Contender, on_lost: OnLost | None, *, in_with: bool, stop: threading.Event | None = None
+) -> Hold:
     if on_lost is not None:
         _arguments.callback("on_lost", on_lost, may_be_async=False)
     try:
         _decide(contender, stop)
         contender.check()
         hold = Hold(contender)
+        hold._finalizer.in_with = in_with
         if on_lost is not None:
-            # The thread starts now: at the loss, a failure to start it could not be reported.
-            threading.Thread(target=_watch, args=(hold, on_lost), name="lockkeeper", daemon=True).start()
+            _watch(hold, on_lost)
     except BaseException:  # also KeyboardInterrupt, or the time limit of a task
         contender.release()
         raise
@@ -383,9 +394,17 @@ def _reject_generator(result: object) -> None:
 
 
 def _watch(hold: Hold, on_lost: OnLost) -> None:
-    contender, over = hold._contender, threading.Event()
-    contender.lost.subscribe(over.set)
-    contender.finished.subscribe(over.set)
-    over.wait()
-    if contender.lost.is_set:
-        on_lost(hold)
+    """Call `on_lost` after a loss. The thread must not keep the hold from becoming garbage."""
+    contender, original, stand_in = hold._contender, weakref.ref(hold), object.__new__(Hold)
+    stand_in.__dict__ = hold.__dict__
+
+    def watch() -> None:
+        over = threading.Event()
+        contender.lost.subscribe(over.set)
+        contender.finished.subscribe(over.set)
+        over.wait()
+        if contender.lost.is_set:
+            on_lost(original() or stand_in)
+
+    # The thread starts now: at the loss, a failure to start it could not be reported.
+    threading.Thread(target=watch, name="lockkeeper", daemon=True).start()

@@ -1,0 +1,151 @@
+"""Holds that the program drops, and blocks that a signal handler interrupts."""
+
+import asyncio
+import contextlib
+import gc
+import itertools
+import queue
+import sys
+
+import pytest
+from support import PATIENCE, eventually
+
+import lockkeeper
+
+
+class TimeLimit(Exception):
+    pass
+
+
+def interrupt(function, point):
+    """Raise in a function at the start of its n-th call, as a signal handler can. Returns whether it has."""
+    calls = itertools.count()
+
+    def profile(frame, event, _):
+        if event == "call" and next(calls) == point:
+            raise TimeLimit
+
+    gc.disable()  # the exception must not hit an unrelated finalizer
+    try:
+        sys.setprofile(profile)
+        function()
+    except TimeLimit:
+        return True
+    finally:
+        sys.setprofile(None)
+        gc.enable()
+    return False
+
+
+def lock(client, name):
+    with client.lock(name):
+        pass
+
+
+def watched_lock(client, name):
+    with client.lock(name, **{"on_lost": print}) as hold:
+        hold.check()
+
+
+def lock_all(client, name):
+    with client.lock_all([name, f"{name}-2"]):
+        pass
+
+
+def lead(client, name):
+    client.lead(name, lambda hold: None)
+
+
+@pytest.mark.parametrize("block", [lock, watched_lock, lock_all, lead])
+def test_an_interrupted_block_leaves_no_lock(client, member, name, block):
+    block(client, name)
+    points = list(
+        itertools.takewhile(lambda n: interrupt(lambda: block(client, name), n), itertools.count(2))
+    )
+    assert len(points) > 10
+    eventually(lambda: gc.collect() >= 0 and member.queue(name) == [])
+
+
+def by_exit_stack(client, name):
+    contextlib.ExitStack().enter_context(client.lock(name))
+
+
+def by_compiled_code(client, name):
+    others = [contextlib.nullcontext()]
+    with next(itertools.compress(others, map(client.lock, [name]))):
+        pass
+
+
+def after_a_rejected_block(client, name):
+    hold = client.lock(name).__enter__()
+    with contextlib.suppress(RuntimeError), hold:
+        pass
+
+
+@pytest.mark.parametrize(
+    "drop",
+    [
+        pytest.param(lambda client, name: client.lock(name), id="no variable"),
+        pytest.param(lambda client, name: client.lock(name).__enter__(), id="explicit enter"),
+        by_exit_stack,
+        by_compiled_code,
+        after_a_rejected_block,
+    ],
+)
+def test_a_dropped_hold_warns_and_stays(client, member, name, drop):
+    def drop_and_collect():
+        drop(client, name)
+        gc.collect()
+
+    with pytest.warns(ResourceWarning, match=f'unreleased hold of lock "{name}"'):
+        drop_and_collect()
+    client.lock(f"{name}-later").release()  # a release would have been sent before this
+    assert len(member.queue(name)) == 1
+
+
+def test_a_dropped_hold_of_asyncio_warns(name):
+    async def main():
+        async with lockkeeper.AsyncClient() as client:
+            with pytest.warns(ResourceWarning, match="unreleased hold"):
+                await client.lock(name)
+
+    asyncio.run(main())
+
+
+def test_a_collected_generator_keeps_its_lock_until_its_block_ends(client, member, name):
+    seen = []
+
+    def block(cycle):
+        with client.lock(name):
+            try:
+                yield
+            finally:
+                client.lock(f"{name}-later").release()
+                seen.append(len(member.queue(name)))
+
+    cycle = []
+    cycle.append(block(cycle))
+    next(cycle[0])
+    del cycle
+    with pytest.warns(ResourceWarning):
+        gc.collect()
+    assert seen == [1]
+    assert member.queue(name) == []
+
+
+def test_a_dropped_hold_still_reports_its_loss(client, member, name):
+    reports = queue.Queue()
+    with pytest.warns(ResourceWarning):
+        token = client.lock(name, on_lost=reports.put).token
+    member.force_release(name)
+    assert reports.get(timeout=PATIENCE).token == token
+
+
+def test_acquire_is_explained(client, name):
+    with client.lock(name) as hold, pytest.raises(AttributeError, match="is acquired already"):
+        hold.acquire()
+    with (
+        contextlib.closing(lockkeeper.AsyncClient().lock(name)) as pending,
+        pytest.raises(AttributeError, match="await it"),
+    ):
+        pending.acquire()
