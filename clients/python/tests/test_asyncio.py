@@ -173,7 +173,8 @@ def test_more_holds_than_the_members_limits_survive_a_reconnect(relay, member, n
             relay.cut()
             member.force_release(holds[-1].name)
             relay.open.set()
-            await asyncio.wait_for(holds.pop().lost.wait(), PATIENCE)
+            lost = holds.pop()
+            await asyncio.wait_for(lost.lost.wait(), PATIENCE)
             await asyncio.gather(*(hold.release() for hold in holds))
 
     asyncio.run(main())

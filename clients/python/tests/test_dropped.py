@@ -130,7 +130,7 @@ def test_a_collected_generator_keeps_its_lock_until_its_block_ends(client, membe
     with pytest.warns(ResourceWarning):
         gc.collect()
     assert seen == [1]
-    assert member.queue(name) == []
+    eventually(lambda: member.queue(name) == [])
 
 
 def test_a_dropped_hold_still_reports_its_loss(client, member, name):

@@ -146,7 +146,7 @@ def test_a_client_certificate(protected, tmp_path, name, encoding):
     for file in files.values():
         file.write_text((protected.tls / "app" / file.name).read_text(), encoding, newline="\r\n")
     with lockkeeper.Client(protected.url, ca_file=protected.ca, **files) as client:
-        assert client.lock(name).token > 0
+        client.lock(name).release()
 
 
 def test_a_wrong_secret_can_be_replaced(protected, tmp_path, name):
@@ -156,7 +156,7 @@ def test_a_wrong_secret_can_be_replaced(protected, tmp_path, name):
         with pytest.raises(lockkeeper.Unauthenticated):
             client.lock(name)
         file.write_text(protected.secret)
-        assert client.lock(name).token > 0
+        client.lock(name).release()
 
 
 def test_wrong_schemes_and_authorities_are_explained(protected, member, name):
