@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import functools
 import gc
 import itertools
 import queue
@@ -18,11 +19,11 @@ class TimeLimit(Exception):
 
 
 def interrupt(function, point):
-    """Raise in a function at the start of its n-th call, as a signal handler can. Returns whether it has."""
+    """Raise at the start of the client's n-th function, as a signal handler can. Returns whether it has."""
     calls = itertools.count()
 
     def profile(frame, event, _):
-        if event == "call" and next(calls) == point:
+        if event == "call" and frame.f_globals.get("__package__") == "lockkeeper" and next(calls) == point:
             raise TimeLimit
 
     gc.disable()  # the exception must not hit an unrelated finalizer
@@ -59,11 +60,14 @@ def lead(client, name):
 @pytest.mark.parametrize("block", [lock, watched_lock, lock_all, lead])
 def test_an_interrupted_block_leaves_no_lock(client, member, name, block):
     block(client, name)
-    points = list(
-        itertools.takewhile(lambda n: interrupt(lambda: block(client, name), n), itertools.count(2))
-    )
-    assert len(points) > 10
-    eventually(lambda: gc.collect() >= 0 and member.queue(name) == [])
+    points = 0
+    while interrupt(functools.partial(block, client, f"{name}/{points}"), points):
+        points += 1
+    assert points > 10
+    gc.collect()
+    client.lock(f"{name}/last").release()  # all interrupted requests are sent before this one
+    for point in range(points):
+        eventually(lambda point=point: not member.queue(f"{name}/{point}"))
 
 
 def by_exit_stack(client, name):

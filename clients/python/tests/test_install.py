@@ -40,6 +40,7 @@ def test_the_readme_after_an_installation(package, start_member, monkeypatch, tm
     output = "".join(run(python, "-I", "-c", program, cwd=empty) for program in programs)
     assert re.sub(r"token \d+", "token N", output).splitlines() == [
         "orders/42 is ours, with token N",
+        "both accounts are ours; 1 holder",
         "two of four GPUs are ours",
         "one machine writes the report",
         "this process leads",
