@@ -58,26 +58,57 @@ const manual = readFileSync(join(packageDir, "../../docs/testing.md"), "utf8");
 const blocks = Object.fromEntries([...manual.matchAll(/```js\n\/\/ (\S+)\n(.*?)```/gs)].map(([, ...block]) => block));
 write("orders.js", blocks["orders.js"]);
 
-test("the manual's tests pass in Jest, which needs no configuration and finds no open handle", async () => {
-  write("orders.test.js", blocks["orders.test.js"]);
-  const flags = ["--json", "--detectOpenHandles", "--testTimeout=60000"];
-  const { numPassedTests, openHandles } = JSON.parse(await run(tool("jest"), "orders.test.js", ...flags));
-  assert.deepEqual({ numPassedTests, openHandles }, { numPassedTests: 2, openHandles: [] });
+for (const [timers, head] of [
+  ["real", ""],
+  ["fake", "jest.useFakeTimers();"],
+]) {
+  test(`the manual's tests pass in Jest with ${timers} timers, without a configuration or an open handle`, async () => {
+    write("orders.test.js", head + blocks["orders.test.js"]);
+    const flags = ["--json", "--detectOpenHandles", "--testTimeout=60000"];
+    const { numPassedTests, openHandles } = JSON.parse(await run(tool("jest"), "orders.test.js", ...flags));
+    assert.deepEqual({ numPassedTests, openHandles }, { numPassedTests: 2, openHandles: [] });
+  });
+}
+
+test("in Jest, a client passes over an endpoint that resets connections", async () => {
+  write(
+    "reset.test.js",
+    `const { once } = require("node:events");
+    const { createServer } = require("node:net");
+    const { Lockkeeper } = require("lockkeeper-client");
+    test("reset", async () => {
+      const server = createServer((socket) => socket.resetAndDestroy()).listen(0, "127.0.0.1").unref();
+      await once(server, "listening");
+      const endpoints = ["127.0.0.1:" + server.address().port, process.env.LOCKKEEPER_ENDPOINTS];
+      const locks = new Lockkeeper({ endpoints });
+      await Promise.all([once(server, "connection"), locks.request("reset", () => {})]);
+      await locks.close();
+    }, 60_000);`,
+  );
+  await run(tool("jest"), "reset.test.js");
 });
 
-for (const pool of ["forks", "threads"]) {
-  test(`the manual's tests pass in Vitest with ${pool}`, async () => {
+for (const [pool, timers, head] of [
+  ["forks", "real", ""],
+  ["threads", "fake", 'import { vi } from "vitest"; vi.useFakeTimers();'],
+]) {
+  test(`the manual's tests pass in Vitest with ${pool} and ${timers} timers`, async () => {
     const tests = blocks["orders.test.js"].replace(/^const .* = require.*\n/gm, "");
-    write("vitest.test.mjs", blocks["orders.test.mjs"] + tests);
+    write("vitest.test.mjs", blocks["orders.test.mjs"] + head + tests);
     const flags = ["--reporter=json", `--pool=${pool}`, "--testTimeout=60000", "--hookTimeout=60000"];
     assert.equal(JSON.parse(await run(tool("vitest"), "run", "vitest.test.mjs", ...flags)).numPassedTests, 2);
   });
 }
 
-test("the manual's test passes in node:test", async () => {
-  write("node.test.mjs", blocks["node.test.mjs"]);
-  assert.match(await run(process.execPath, "--test", "--test-reporter=tap", "node.test.mjs"), /^# pass 1$/m);
-});
+for (const [timers, head] of [
+  ["real", ""],
+  ["fake", 'import { mock } from "node:test"; mock.timers.enable();'],
+]) {
+  test(`the manual's test passes in node:test with ${timers} timers`, async () => {
+    write("node.test.mjs", head + blocks["node.test.mjs"]);
+    assert.match(await run(process.execPath, "--test", "--test-reporter=tap", "node.test.mjs"), /^# pass 1$/m);
+  });
+}
 
 const banner = 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
 for (const [name, file, ...flags] of [
