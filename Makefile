@@ -84,7 +84,7 @@ test: build ## run the tests that need only Go
 	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 4 -skip '^Test(System|Timed)' $(UNITS)
 
 .PHONY: test-all
-test-all: test-deps alone race suites modules python typescript readme fuzz check lint ## run all other tests and checks; installs missing programs (Debian, root)
+test-all: test-deps alone race suites modules python typescript java readme fuzz check lint ## run all other tests and checks; installs missing programs (Debian, root)
 	@scripts/slowest.sh
 
 .PHONY: test-deps
@@ -131,6 +131,10 @@ python: build ## check and test the Python client: ruff, mypy and pytest
 typescript: build ## check the TypeScript client's types, run ESLint, and test the client
 	clients/typescript/setup.sh
 	cd clients/typescript && npm run --silent lint && npm test
+
+.PHONY: java
+java: build ## compile the Java library with all warnings as errors, run PMD, and test the library
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' mvn --batch-mode --no-transfer-progress -f clients/java -Pcheck verify
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target for a second or two, or for FUZZTIME

@@ -27,8 +27,8 @@ need busybox busybox                 # the application in deploy/compose/sidecar
 need systemd-analyze systemd         # checks the systemd unit
 need promtool prometheus             # checks the alert rules
 need redis-server redis-server       # for comparison in bench/, which starts its own server
-need javac default-jdk-headless      # compiles the clients that use Apache Curator
-need mvn maven                       # downloads Apache Kafka, which Debian does not package
+need javac default-jdk-headless      # compiles clients/java, and other clients that use Apache Curator
+need mvn maven                       # builds clients/java, and downloads Apache Kafka, which Debian does not package
 command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for internal/e2e/fencesql, which starts its own server
 [ -e /usr/share/java/postgresql.jar ] || missing+=(libpostgresql-jdbc-java) # the Java code in docs/fencing.md
 [ -e /usr/lib/rabbitmq/bin/rabbitmq-server ] || missing+=(rabbitmq-server) # examples/consumer

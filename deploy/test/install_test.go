@@ -99,6 +99,7 @@ func TestAllPartsHaveOneVersion(t *testing.T) {
 	for file, want := range map[string]string{
 		"CHANGELOG.md":                              "\n## " + number,
 		"deploy/helm/Chart.yaml":                    "\nappVersion: " + version.Number + "\n",
+		"clients/java/pom.xml":                      "\n  <version>" + number + "</version>\n",
 		"clients/typescript/package.json":           `"version": "` + number + `"`,
 		"clients/python/src/lockkeeper/__init__.py": `__version__ = "` + number + `"`,
 	} {

@@ -17,6 +17,8 @@ import org.apache.curator.utils.ZKPaths;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Watcher;
+import org.apache.zookeeper.Watcher.WatcherType;
+import org.apache.zookeeper.server.ZooKeeperThread;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,7 +36,7 @@ final class Contender {
     final Session session;
     final String directory;
     private final byte[] owner;
-    private final String id = UUID.randomUUID().toString();
+    private final String id = newId();
     private final Semaphore events = new Semaphore(0);
     private final Watcher watcher = event -> events.release();
 
@@ -47,6 +49,11 @@ final class Contender {
         this.session = session;
         this.directory = directory;
         this.owner = owner.clone();
+    }
+
+    /** Returns a UUID of version 8. By that version, members know that this entry is not one of Curator's mutex. */
+    private static String newId() {
+        return new StringBuilder(UUID.randomUUID().toString()).replace(14, 15, "8").toString();
     }
 
     String path() {
@@ -177,20 +184,21 @@ final class Contender {
     }
 
     /**
-     * Deletes the entry, and keeps trying for as long as the session lives. The result completes after the first
-     * attempt.
+     * Deletes the entry, and keeps trying for as long as the session lives. It waits for the end of the first attempt,
+     * at most for waitNanos, and ignores interrupts.
      */
-    CompletableFuture<Void> leave() {
-        var attempted = new CompletableFuture<Void>();
+    void leave(long waitNanos) {
         if (watched != null) {
-            session.zooKeeper().removeWatches(watched, watcher, Watcher.WatcherType.Data, true, (code, p, c) -> {}, null);
+            session.zooKeeper().removeWatches(watched, watcher, WatcherType.Data, true, (code, p, c) -> {}, null);
         }
-        if (mayExist) {
-            delete(attempted);
-        } else {
-            attempted.complete(null);
+        if (!mayExist) {
+            return;
         }
-        return attempted;
+        var attempted = new CompletableFuture<Void>();
+        delete(attempted);
+        if (waitNanos > 0 && !(Thread.currentThread() instanceof ZooKeeperThread)) { // which delivers the answer
+            attempted.completeOnTimeout(null, waitNanos, NANOSECONDS).join();
+        }
     }
 
     private void delete(CompletableFuture<Void> attempted) {

@@ -1,7 +1,5 @@
 package io.github.lockkeeper;
 
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
-
 import io.github.lockkeeper.LockLostException.Reason;
 import java.util.ArrayList;
 import java.util.List;
@@ -133,10 +131,7 @@ public final class Hold implements AutoCloseable {
             }
             timer.cancel(false);
         }
-        var attempted = contender.leave();
-        if (wasHeld) {
-            attempted.completeOnTimeout(null, Session.requestNanos(session.curator()), NANOSECONDS).join();
-        }
+        contender.leave(wasHeld ? Session.requestNanos(session.curator()) : 0);
     }
 
     @Override
@@ -162,7 +157,7 @@ public final class Hold implements AutoCloseable {
             end = reason;
             timer.cancel(false);
             // The session may survive. Then the program gets as much time to stop as an expiry would have left it.
-            timer = Clock.after(timeoutNanos / 3, contender::leave);
+            timer = Clock.after(timeoutNanos / 3, () -> contender.leave(0));
             lossActions.forEach(Runnable::run);
             lossActions.clear();
             Clock.daemon("lockkeeper-loss", () -> LOG.warn("Lost {}: {}", this, reason)).start(); // logging can block

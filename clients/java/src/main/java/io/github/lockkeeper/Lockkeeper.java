@@ -30,6 +30,7 @@ import org.apache.zookeeper.KeeperException;
 public final class Lockkeeper {
     private static final int MAX_OWNER_BYTES = 256;
     private static final long FOREVER_NANOS = Long.MAX_VALUE / 2;
+    private static final long LEAVE_NANOS = Duration.ofSeconds(1).toNanos(); // how long a failed call waits to leave
 
     private final CuratorFramework curator;
     private final byte[] owner;
@@ -99,7 +100,7 @@ public final class Lockkeeper {
                 throw new LockkeeperException("lock \"" + name + "\": no member has answered in time", e);
             } finally {
                 if (hold.isEmpty()) {
-                    contender.leave();
+                    contender.leave(LEAVE_NANOS);
                 }
             }
         }

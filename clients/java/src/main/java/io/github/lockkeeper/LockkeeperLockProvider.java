@@ -10,7 +10,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Future;
-import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -83,9 +82,8 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
                 return Optional.empty();
             }
             hold.check();
-            HOLDS.get().addLast(hold);
             started = true;
-            return Optional.of(new Run(job, hold, gap, HOLDS.get()));
+            return Optional.of(new Run(hold, gap, job.getLockAtMostFor()));
         } finally {
             if (!started) {
                 hold.close();
@@ -93,47 +91,46 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
         }
     }
 
-    private static final class Run extends AbstractSimpleLock {
+    /** It stays valid after an extension, also a failed one, because ShedLock unlocks it when the job has ended. */
+    private static final class Run implements SimpleLock {
         private final Hold hold;
         private final Gap gap;
-        private final Deque<Hold> holds; // of the thread that runs the job
-        private final Future<?> warning;
+        private final Deque<Hold> holds = HOLDS.get(); // of the job's thread; another thread may unlock
+        private volatile Future<?> warning;
 
-        Run(LockConfiguration job, Hold hold, Gap gap, Deque<Hold> holds) {
-            super(job);
+        Run(Hold hold, Gap gap, Duration lockAtMostFor) {
             this.hold = hold;
             this.gap = gap;
-            this.holds = holds;
-            Duration limit = job.getLockAtMostFor();
-            Runnable warn = () -> LOG.warn("The job with {} runs longer than its lockAtMostFor of {}", hold, limit);
-            this.warning = Clock.after(NANOSECONDS.convert(limit), () -> Clock.daemon("lockkeeper-job", warn).start());
+            holds.addLast(hold);
+            warnAfter(lockAtMostFor);
         }
 
         @Override
-        protected void doUnlock() {
+        public void unlock() {
             warning.cancel(false);
             holds.remove(hold);
             hold.close();
         }
 
         @Override
-        protected Optional<SimpleLock> doExtend(LockConfiguration job) {
+        public Optional<SimpleLock> extend(Duration lockAtMostFor, Duration lockAtLeastFor) {
             try {
                 hold.check();
-                gap.extend(job.getLockAtLeastFor());
+                gap.extend(lockAtLeastFor);
             } catch (LockLostException e) {
-                return abandon();
+                return Optional.empty();
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw new LockkeeperException("extend " + hold + ": interrupted", e);
+                return Optional.empty();
             }
             warning.cancel(false);
-            return Optional.of(new Run(job, hold, gap, holds));
+            warnAfter(lockAtMostFor);
+            return Optional.of(this);
         }
 
-        private Optional<SimpleLock> abandon() {
-            doUnlock();
-            return Optional.empty();
+        private void warnAfter(Duration limit) {
+            Runnable warn = () -> LOG.warn("A job runs longer than its lockAtMostFor of {}, and keeps {}", limit, hold);
+            warning = Clock.after(NANOSECONDS.convert(limit), () -> Clock.daemon("lockkeeper-job", warn).start());
         }
     }
 }

@@ -63,13 +63,13 @@ record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
     /** Runs the requests, and repeats them whenever the connection is lost. */
     static <T> T repeat(long deadline, Repeatable<T> requests)
             throws KeeperException, InterruptedException, TimeoutException {
-        while (deadline - System.nanoTime() > 0) {
+        do {
             try {
                 return requests.run();
             } catch (KeeperException.ConnectionLossException e) {
                 Thread.sleep(RETRY_MILLIS);
             }
-        }
+        } while (deadline - System.nanoTime() > 0);
         throw new TimeoutException();
     }
 
@@ -129,7 +129,7 @@ record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
         try {
             return answer.get(deadline - System.nanoTime(), NANOSECONDS);
         } catch (ExecutionException e) {
-            throw (KeeperException) e.getCause();
+            throw (KeeperException) e.getCause(); // NOPMD: the wrapper adds nothing
         }
     }
 }

@@ -1,0 +1,137 @@
+package io.github.lockkeeper;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.apache.curator.framework.recipes.locks.InterProcessMutex;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class OtherClientsTest extends Fixture {
+    @ParameterizedTest
+    @ValueSource(strings = {"", "&mode=read", "&mode=write", "&compat=all"})
+    void restWaitsAndIsWaitedFor(String options) throws Exception {
+        String acquire = "locks/" + name + "/acquire?ttl=5m" + options;
+        var rest = member().post(acquire).ok();
+        Hold hold = lockAfter(() -> member().post("locks/" + name + "/release?session=" + rest.field("session")).ok());
+        assertTrue(hold.token() > Long.parseLong(rest.field("token")));
+        assertEquals(423, member().post(acquire).status());
+        hold.close();
+        member().post(acquire).ok();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"--quiet", "--mode=read"})
+    void theCommandWaitsAndIsWaitedFor(String option) throws Exception {
+        Child holder = command(option);
+        holder.send("held");
+        holder.awaitLine("held");
+        Hold hold = lockAfter(holder::finish);
+        assertEquals(112, command(option).finish());
+        hold.close();
+        assertEquals(0, command(option).finish());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"Lock", "ReadLock", "WriteLock"})
+    void kazooWaitsAndIsWaitedFor(String recipe) throws Exception {
+        Child holder = kazoo(recipe);
+        holder.awaitLine("held");
+        Hold hold = lockAfter(holder::finish);
+        Child refused = kazoo(recipe);
+        refused.finish();
+        refused.awaitLine("busy");
+        hold.close();
+        kazoo(recipe).awaitLine("held");
+    }
+
+    @Test
+    void curatorWaitsAndIsWaitedFor() throws Exception {
+        var mutex = new InterProcessMutex(curator(), "/" + name);
+        mutex.acquire();
+        Hold hold = lockAfter(mutex::release);
+        assertFalse(mutex.acquire(0, TimeUnit.SECONDS));
+        hold.close();
+        assertTrue(mutex.acquire(0, TimeUnit.SECONDS));
+    }
+
+    @Test
+    void aWaiterWaitsForAllReadersAndBlocksLaterOnes() throws Exception {
+        String read = "locks/" + name + "/acquire?ttl=5m&mode=read";
+        var first = member().post(read).ok();
+        var second = member().post(read).ok();
+        var curator = curator();
+        Future<Hold> waiter = enqueue(new Lockkeeper(curator));
+        assertEquals(423, member().post(read).status());
+        member().post("locks/" + name + "/release?session=" + second.field("session")).ok();
+        for (int i = 0; i < 10; i++) { // more round trips than a grant needs
+            awaitEvents(curator);
+        }
+        assertFalse(waiter.isDone());
+        member().post("locks/" + name + "/release?session=" + first.field("session")).ok();
+        waiter.get().check();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "&mode=read"})
+    void aLockDelayBlocks(String options) throws Exception {
+        member().post("locks/" + name + "/acquire?ttl=2s&lock_delay=1m" + options).ok();
+        await(() -> "resting".equals(member().get("locks/" + name).field("state")));
+        lockAfter(() -> member().post("locks/" + name + "/release?force=true").ok()).check();
+    }
+
+    @Test
+    void aNamespaceOrChrootIsAPartOfTheName() throws Exception {
+        var namespaced = closeLater(connect(builder(member().zooKeeper(), LONG).namespace("test")));
+        String relative = name.substring("test/".length());
+        try (Hold hold = new Lockkeeper(namespaced).lock(relative)) {
+            assertEquals(name, hold.name());
+            assertEquals(423, member().post("locks/" + name + "/acquire").status());
+            assertFalse(new InterProcessMutex(namespaced, "/" + relative).acquire(0, TimeUnit.SECONDS));
+            assertTrue(new Lockkeeper(curator().usingNamespace("test")).tryLock(relative).isEmpty());
+            assertTrue(new Lockkeeper(curator(member().zooKeeper() + "/test", LONG)).tryLock(relative).isEmpty());
+        }
+        awaitContenders(0);
+    }
+
+    @Test
+    void nestedNamesAreNotWaiters() throws Exception {
+        Lockkeeper client = client();
+        for (String nested : List.of("0", "-eu", "block-0000000000", "x__lock__0000000001")) {
+            client.lock(name + "/" + nested);
+        }
+        assertTrue(client.tryLock(name).isPresent());
+    }
+
+    @FunctionalInterface
+    private interface Release {
+        void run() throws Exception;
+    }
+
+    /** Checks that another client blocks the lock, and takes it after that client's release. */
+    private Hold lockAfter(Release release) throws Exception {
+        Lockkeeper client = client();
+        assertTrue(client.tryLock(name).isEmpty());
+        awaitContenders(1);
+        Future<Hold> waiter = enqueue(client);
+        assertFalse(waiter.isDone());
+        release.run();
+        return waiter.get();
+    }
+
+    private Child command(String option) throws IOException {
+        return closeLater(Child.lockkeeper("lock", name, "--try", "--ttl=5m", "--timeout=1m", option,
+                "--endpoints", member().http(), "--", "cat"));
+    }
+
+    private Child kazoo(String recipe) throws IOException {
+        String script = "src/test/resources/kazoo_lock.py";
+        return closeLater(new Child(List.of("/usr/bin/python3", script, member().zooKeeper(), "/" + name, recipe)));
+    }
+}
