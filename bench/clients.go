@@ -26,6 +26,9 @@ type clientLanguage struct {
 	// shortRetry is a shorter pause than the peer's default between two attempts to get a held lock.
 	shortRetry time.Duration
 
+	// cpuGoal adds the goal that the client needs at most the peer's CPU time for a cycle.
+	cpuGoal bool
+
 	// command installs what the worker program needs, and returns its command line. root is the checkout.
 	command func(ctx context.Context, root string) ([]string, error)
 }
@@ -116,6 +119,10 @@ func (b *bench) compareClients(ctx context.Context, l clientLanguage) (err error
 	}
 	c.report(b, peer.system, ours.system)
 	c.addRateGoal(b, ours.system, peer.system, 1)
+	if l.cpuGoal {
+		g := goal{name: c.name + ": the client's CPU time for a cycle", want: 1, atMost: true}
+		b.out.addRatioGoal(g, &ours.series, &peer.series, callerCPUNsPerOp, formatNs)
+	}
 	return nil
 }
 

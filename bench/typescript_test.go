@@ -11,4 +11,5 @@ func TestTypeScriptIsComparedWithRedlock(t *testing.T) {
 	report := runScaledScenario(t, "typescript", "0.05")
 	checkGoal(t, report, "typescript, hot: hand-overs", "redlock, retry after 1ms")
 	checkGoal(t, report, "typescript, locks: cycles", "redlock")
+	checkGoal(t, report, "typescript, locks: the client's CPU time for a cycle", "redlock")
 }
