@@ -6,12 +6,9 @@ import type { Participant } from "./session.js";
 import type { HolderInfo, Leader } from "./types.js";
 import { type Contender, type Frame, Kind, State } from "./wire.js";
 
-// A read lists at most this many holders.
-const MAX_HOLDERS = 1000;
-
 /** Returns the holders of a lock. */
 export async function readHolders(client: Client, name: string): Promise<HolderInfo[]> {
-  const holders = await listHolders(client, name, { kind: Kind.QUEUE, name, limit: MAX_HOLDERS });
+  const holders = await listHolders(client, name, { kind: Kind.QUEUE, name });
   return holders.map(describeHolder);
 }
 

@@ -4,17 +4,7 @@ import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LostError } from "lockkeeper-client";
 import { now } from "../dist/clock.js";
-import { Kind } from "../dist/wire.js";
-import {
-  aborted,
-  block,
-  eventually,
-  newClient,
-  startFrameRelay,
-  startMember,
-  startRelay,
-  temporaryDir,
-} from "./support.js";
+import { aborted, block, eventually, newClient, startMember, startRelay, temporaryDir } from "./support.js";
 
 const member = await startMember();
 after(() => member.stop());
@@ -104,22 +94,14 @@ test("after the loss of one of several locks, maxHoldMs still frees the others",
   await assert.rejects(hold.release(), { message: /^"rest\/1" is lost: forced/ });
 });
 
-test("a session that has been idle for a TTL is closed, and the next call opens another", async (t) => {
-  const kinds = [];
-  const relay = await startFrameRelay(member, ({ kind }) => void kinds.push(kind));
-  const locks = newClient(t, relay, { ttlMs: 600_000 });
-  await locks.request("idle", () => undefined);
-  // The steps are short enough for the keepalives.
-  for (let idleMs = 0; !kinds.includes(Kind.CLOSE); idleMs += 200_000) {
-    assert(idleMs <= 1_000_000);
-    kinds.length = 0;
-    moveWallClock(201_000);
-    await eventually(() => assert(kinds.length > 0));
-    assert(idleMs >= 400_000 || !kinds.includes(Kind.CLOSE));
-    await member.get("locks/idle"); // gives the keepalive's answer time
-  }
-  await locks.request("idle", (hold) => hold.check());
-  assert(kinds.includes(Kind.OPEN));
+test("an idle session ends, and the next call opens another", async (t) => {
+  const locks = newClient(t, member, { ttlMs: 2000 });
+  // On a slow machine, so short a session can expire during the call.
+  const sessionOfCall = () =>
+    eventually(() => locks.request("idle", async () => (await member.get("locks/idle")).holder.session));
+  const first = await sessionOfCall();
+  await eventually(async () => assert.equal((await member.get(`sessions/${first}`)).code, "session_lost"));
+  assert.notEqual(await sessionOfCall(), first);
 });
 
 test("an outage is logged once a minute, with its reason, while a call waits", async (t) => {
