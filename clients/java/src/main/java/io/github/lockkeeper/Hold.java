@@ -160,7 +160,8 @@ public final class Hold implements AutoCloseable {
             timer = Clock.after(timeoutNanos / 3, () -> contender.leave(0));
             lossActions.forEach(Runnable::run);
             lossActions.clear();
-            Clock.daemon("lockkeeper-loss", () -> LOG.warn("Lost {}: {}", this, reason)).start(); // logging can block
+            // Logging can block, and this thread serves other holds too.
+            Clock.daemon("lockkeeper-loss", () -> LOG.warn("Lost {}: it {}", this, reason.text)).start();
         }
     }
 

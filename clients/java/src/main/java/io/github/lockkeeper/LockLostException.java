@@ -15,7 +15,7 @@ public final class LockLostException extends LockkeeperException {
         /** The program has closed the hold. Only {@link Hold#check} reports this. */
         RELEASED("is already released");
 
-        private final String text;
+        final String text;
 
         Reason(String text) {
             this.text = text;
