@@ -77,9 +77,10 @@ class Calls:
 
     def send_backlog(self, session: int, now: float, hello: Frame) -> None:
         """Send as many calls as leave room for a keepalive. A request with the session 0 gets `session`."""
-        for call in [call for call, until in self._delayed.items() if until <= now]:
-            del self._delayed[call]
-            self.submit(call)
+        if self._delayed:
+            for call in [call for call, until in self._delayed.items() if until <= now]:
+                del self._delayed[call]
+                self.submit(call)
         while self._backlog and len(self._busy) < max(hello.max_in_flight - 1, 1):
             call, _ = self._backlog.popitem(last=False)
             if vars(call.request).get("session") == 0:

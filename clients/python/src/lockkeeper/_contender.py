@@ -180,9 +180,13 @@ class Contender:
         assert self._call
         call, self._call = self._call, None
         only_attempt = call.request is self._request and not call.in_doubt
-        if answer.code in ("lock_held", "no_permits"):  # a refusal leaves nothing to release
+        if answer.code in ("lock_held", "no_permits"):
             self._blocker = answer if answer.contenders else self._blocker
-            self._finish()
+            if self._request.names and not only_attempt:  # an earlier attempt may still hold the other locks
+                self._leaving = True
+                self._send_release()
+            else:  # a refusal leaves nothing to release
+                self._finish()
             self.fail(self._held(answer.code, f": {answer.message}" if answer.code == "no_permits" else ""))
         elif answer.code in _NOT_BEGUN and only_attempt:
             self._finish()

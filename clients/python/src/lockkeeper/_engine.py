@@ -185,7 +185,7 @@ class Engine:
         except OSError as error:
             self.disconnect(str(error))
         self._run_inbox()
-        while self._due(self.timers.next_at):
+        while self.timers.next_at < math.inf and self._due(self.timers.next_at):
             self.timers.run(_clock.now())
         if self._siblings() is None:
             self._close(EXIT_TIMEOUT)
@@ -234,9 +234,11 @@ class Engine:
             stream.ping()
         if not session or session.attached:
             self.calls.send_backlog(session.id if session else 0, now, stream.hello)
+        was_blocked = bool(stream.unsent)
         stream.send(self.calls.take_output())
-        events = selectors.EVENT_READ | (selectors.EVENT_WRITE if stream.unsent else 0)
-        self._selector.modify(stream.socket, events)
+        if stream.unsent or was_blocked:
+            events = selectors.EVENT_READ | (selectors.EVENT_WRITE if stream.unsent else 0)
+            self._selector.modify(stream.socket, events)
 
     def _handle(self, frame: Frame) -> None:
         """Handle one frame completely: the next one may report the loss of a hold that this one grants."""

@@ -3,7 +3,7 @@
 The codec is written by hand, because a protobuf library would conflict with the application's version.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from enum import IntEnum
 from typing import Any, dataclass_transform
 
@@ -182,6 +182,8 @@ def _tag(number: int, kind: str) -> int:
 def _varint(value: int) -> bytes:
     if 0 <= value < 0x80:
         return value.to_bytes()
+    if 0 < value < 0x4000:
+        return bytes((value & 0x7F | 0x80, value >> 7))
     value &= (1 << 64) - 1  # a negative number takes ten bytes
     out = bytearray()
     while value >= 0x80:
@@ -218,28 +220,33 @@ def _encode(frame: Frame, message: str) -> bytes:
         if not value:
             continue
         tag, kind = encoders[name]
-        if kind == "repeated HoldID":
-            out += b"".join(tag + _encode(hold, "HoldID") for hold in value)
-            continue
-        if kind == "repeated string":
-            out += b"".join(tag + _varint(len(data)) + data for data in map(str.encode, value))
-            continue
-        if isinstance(value, dict):
-            out += b"".join(tag + _map_entry(*pair) for pair in value.items())
-            continue
-        out += tag
-        if kind == "fixed64":
-            out += value.to_bytes(8, "little")
+        if kind == "string":
+            data = value.encode()
+            out += tag + _varint(len(data)) + data
+        elif kind == "fixed64":
+            out += tag + value.to_bytes(8, "little")
         elif isinstance(value, int):
-            out += _varint(value)
+            out += tag + _varint(value)
         else:
-            if kind == "string":
-                value = value.encode()
-            elif kind == "repeated fixed64":
-                value = b"".join(item.to_bytes(8, "little") for item in value)
-            out += _varint(len(value))
-            out += value
+            out += b"".join(tag + element for element in _elements(kind, value))
     return _varint(len(out)) + out
+
+
+def _elements(kind: str, value: Any) -> Iterable[bytes]:  # noqa: ANN401
+    """Return each occurrence of a field of one of the rarer types, after its length."""
+    if kind == "repeated HoldID":
+        return (_encode(hold, "HoldID") for hold in value)
+    if kind == "repeated string":
+        return (_with_length(text.encode()) for text in value)
+    if kind == "repeated fixed64":
+        return [_with_length(b"".join(item.to_bytes(8, "little") for item in value))]
+    if kind == "bytes":
+        return [_with_length(value)]
+    return (_map_entry(*pair) for pair in value.items())
+
+
+def _with_length(data: bytes) -> bytes:
+    return _varint(len(data)) + data
 
 
 def _map_entry(key: str, value: str) -> bytes:
@@ -247,8 +254,8 @@ def _map_entry(key: str, value: str) -> bytes:
     entry = b""
     for number, text in (1, key), (2, value):
         data = text.encode(errors="replace")  # a host name can have any bytes
-        entry += _varint(_tag(number, "string")) + _varint(len(data)) + data
-    return _varint(len(entry)) + entry
+        entry += _varint(_tag(number, "string")) + _with_length(data)
+    return _with_length(entry)
 
 
 def decode(batch: bytes) -> Sequence[Frame]:
@@ -261,13 +268,12 @@ def decode(batch: bytes) -> Sequence[Frame]:
 
 def _read_varint(data: bytes, at: int) -> tuple[int, int]:
     value = shift = 0
-    while (byte := data[at]) >= 0x80:
+    for byte in data[at : at + 10]:
+        if byte < 0x80:
+            return value | byte << shift, at + shift // 7 + 1
         value |= (byte & 0x7F) << shift
-        at += 1
         shift += 7
-        if shift > 63:
-            raise ValueError("a number has more than ten bytes")
-    return value | byte << shift, at + 1
+    raise ValueError("a number has more than ten bytes" if shift > 63 else "the message ends inside a number")
 
 
 def _decode(data: bytes, message: str) -> Frame:
@@ -279,14 +285,21 @@ def _decode(data: bytes, message: str) -> Frame:
     while at < end:
         tag = data[at]
         at += 1
-        if tag >= 0x80:  # most tags have one byte, and save the call
-            tag, at = _read_varint(data, at - 1)
+        if tag >= 0x80:  # tags of one or two bytes, and small numbers, save the call
+            if data[at] < 0x80:
+                tag += (data[at] - 1) << 7
+                at += 1
+            else:
+                tag, at = _read_varint(data, at - 1)
         wire_type = tag & 7
         if wire_type == _VARINT:
-            value, at = _read_varint(data, at)
+            value = data[at]
+            at += 1
+            if value >= 0x80:
+                value, at = _read_varint(data, at - 1)
         else:
             if wire_type == _BYTES:
-                size, at = _read_varint(data, at)
+                size, at = (data[at], at + 1) if data[at] < 0x80 else _read_varint(data, at)
             elif wire_type in (_FIXED64, _FIXED32):
                 size = 8 if wire_type == _FIXED64 else 4
             else:
