@@ -27,32 +27,46 @@ func failedCalls(s *scene) {
 		trapped func() *packet
 	}
 	var failures []failure
+	add := func(w waiter, code string) {
+		id := w.driver.requestID(w.command)
+		repeats := func(k *packet) bool {
+			return k.toMember && k.link.member != index && k.RequestID == id && !releases(k)
+		}
+		failures = append(failures, failure{w, code, w.driver.proxy.trap(repeats)})
+	}
+	codes := []string{wire.CodeTooManyWaits, wire.CodeInternal}
+	var drivers []*driver
 	var witnesses []func()
 	for _, c := range s.clients {
 		d := s.start(c, longTTL)
 		d.proxy.admit(func(member int) bool { return member == index })
-		witnesses = append(witnesses, d.witness())
+		drivers, witnesses = append(drivers, d), append(witnesses, d.witness())
 		d.proxy.admit(nil)
-		add := func(w waiter, code string) {
-			id := d.requestID(w.command)
-			repeats := func(k *packet) bool {
-				return k.toMember && k.link.member != index && k.RequestID == id && !releases(k)
-			}
-			failures = append(failures, failure{w, code, d.proxy.trap(repeats)})
-		}
-		for _, code := range []string{wire.CodeTooManyWaits, wire.CodeInternal} {
+		for _, code := range codes {
 			shared := lock()
 			shared.Shared = true
 			for _, l := range []command{lock(), shared, semaphore(), election(), several()} {
 				add(d.wait(l), code)
 			}
+		}
+	}
+
+	// These calls begin last and together, because a client gives up a request that has no answer for long.
+	var grantsWithheld []func()
+	for _, d := range drivers {
+		for _, code := range codes {
 			for _, l := range []command{lock(), semaphore(), election(), several(), lock().within(0), semaphore().within(0), job(time.Hour)} {
 				granted := d.proxy.trap(answerTo(acquires(l)))
 				k := d.send(l)
-				granted()
-				add(waiter{call: k}, code)
+				grantsWithheld = append(grantsWithheld, func() {
+					granted()
+					add(waiter{call: k}, code)
+				})
 			}
 		}
+	}
+	for _, await := range grantsWithheld {
+		await()
 	}
 
 	first.Kill(s.t)
