@@ -205,9 +205,12 @@ public final class Hold implements AutoCloseable {
     }
 
     private void onEvent(WatchedEvent event) {
+        if (!isHeld()) { // first, because the close of the session deletes the znode too
+            return;
+        }
         if (event.getType() == Watcher.Event.EventType.NodeDeleted) {
             lose(Reason.DELETED);
-        } else if (isHeld()) {
+        } else {
             confirm(); // after a reconnect, or after a write that has used up the watch
         }
     }

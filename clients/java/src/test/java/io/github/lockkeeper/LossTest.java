@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -61,7 +62,7 @@ class LossTest extends Fixture {
         assertFalse(Thread.interrupted());
     }
 
-    @Test
+    @RepeatedTest(10) // the member may or may not report the deletion first
     void closingCuratorEndsItsHolds() throws Exception {
         var curator = curator();
         Hold hold = new Lockkeeper(curator).lock(name);
