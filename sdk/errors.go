@@ -52,7 +52,7 @@ var (
 	// ErrTooManyRequests means that the limit of [WithMaxPending] or [WithMaxUnsent] is reached.
 	ErrTooManyRequests = errors.New("too many requests")
 	// ErrTooManyWaits means that too many requests wait at the member. It only ends a call that has not begun to
-	// wait. The client repeats a wait in progress, for example after a change of members.
+	// wait. The client repeats a wait in progress, and one for which only its own other waits leave no room.
 	ErrTooManyWaits = errors.New("too many requests wait at this member")
 	// ErrTooManyStreams means that the member accepts no more streams or subscriptions.
 	ErrTooManyStreams = errors.New("too many streams")

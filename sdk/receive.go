@@ -129,7 +129,7 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 			st.pendingRenewals++ // the call is sent again, and needs another answer
 		}
 		c.retryLaterLocked(k, retryDelay(f, k))
-	case k.outlastsLimit(err):
+	case k.outlastsLimit(err, f.Field):
 		c.retryAtLimitLocked(k, err)
 	case errors.Is(err, ErrInternal) && k.releases() && k.session != nil: // the keepalives would keep the lock for ever
 		k.maybeDone = true
@@ -157,8 +157,9 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 
 // outlastsLimit reports whether the client repeats a call that has met the member's limit of waits or subscriptions.
 // These limits reject new calls. When a member fails, its calls in progress must not fail because the next one is full.
-func (k *call) outlastsLimit(err error) bool {
-	return k.accepted && !k.abandoned && matchesAny(err, ErrTooManyWaits, ErrTooManyStreams)
+// At the limit of its own stream, a new call waits too: the client's other waits will make room.
+func (k *call) outlastsLimit(err error, limit string) bool {
+	return (k.accepted || limit == "max-stream-waiting") && !k.abandoned && matchesAny(err, ErrTooManyWaits, ErrTooManyStreams)
 }
 
 func (c *Client) retryAtLimitLocked(k *call, err error) {

@@ -21,7 +21,8 @@ import (
 var (
 	errHelloOrder           = errors.New("HELLO must be the first request of a stream, and the only HELLO")
 	errShuttingDown         = store.ErrClosed
-	errTooManyWaits         = errors.New("too many requests are waiting: see --max-waiting and --max-stream-waiting; retry later")
+	errTooManyWaits         = errors.New("too many requests are waiting at this member: see --max-waiting; retry later")
+	errTooManyStreamWaits   = errors.New("too many requests are waiting on this stream: see --max-stream-waiting; retry later")
 	errTooManySubscriptions = errors.New("this stream has too many subscriptions; end one with UNSUBSCRIBE")
 	errInternal             = errors.New("internal error; the member's log has the details")
 
@@ -51,6 +52,7 @@ var streamErrors = []struct {
 	{errHelloOrder, wire.CodeHelloRequired, false},
 	{api.ErrNotServed, wire.CodeUnknownKind, false},
 	{errTooManyWaits, wire.CodeTooManyWaits, true},
+	{errTooManyStreamWaits, wire.CodeTooManyWaits, true},
 	{errTooManySubscriptions, wire.CodeTooManyStreams, false}, // despite its name, the code is also for subscriptions
 	{errInternal, wire.CodeInternal, false},
 	{errStreamEnded, wire.CodeUncertain, true}, // only for the metrics: no client is left to get it
@@ -109,6 +111,9 @@ func (srv *Server) errorCode(err error) (code string, retry bool) {
 }
 
 func addErrorDetails(f *wire.Frame, err error) {
+	if errors.Is(err, errTooManyStreamWaits) {
+		f.Field = "max-stream-waiting"
+	}
 	if e, ok := errors.AsType[*access.DeniedError](err); ok {
 		f.Name, f.Fix = e.Name, e.Fix()
 	}

@@ -35,7 +35,7 @@ func (s *stream) startWait(j *job, ticket, name string) bool {
 	case s.draining:
 		j.cancel(errShuttingDown)
 	case s.waitCount >= s.server.limits.MaxWaiting:
-		j.cancel(errTooManyWaits)
+		j.cancel(errTooManyStreamWaits)
 	default:
 		if err := j.takeSlot(&s.server.cfg.Waiting, s.server.cfg.Waiting.Limit, s.server.cfg.Service.Shares.Waiting, errTooManyWaits); err != nil {
 			j.cancel(err)

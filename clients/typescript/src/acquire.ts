@@ -159,7 +159,7 @@ class Waiter implements Participant {
     if ((answer.code === "no_ticket" || answer.code === "not_held") && (transient || kind === Kind.CAMPAIGN)) {
       this.#queued = false; // the member has withdrawn the waiter
       this.#repeat(this.#request);
-    } else if (answer.code === "too_many_waits" && wait.accepted) {
+    } else if (answer.code === "too_many_waits" && (wait.accepted || answer.field === "max-stream-waiting")) {
       this.#queued = true;
       this.#repeat(this.#call.request, this.#session.retryDelayMs(answer));
       if (wait.warned) return;

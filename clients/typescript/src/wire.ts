@@ -97,6 +97,7 @@ export const frameFields = {
   permitLimit: [38, "int"],
   code: [40, "text"],
   message: [41, "text"],
+  field: [42, "text"],
   fix: [43, "text"],
   retryMs: [45, "int"],
   attachment: [47, "text"],

@@ -38,7 +38,7 @@ test("tasks of one client exclude each other, and get growing tokens", async (t)
     await nextTurn();
     inside--;
   };
-  await Promise.all(Array.from({ length: 20 }, () => locks.request("tasks", work)));
+  await Promise.all(Array.from({ length: 40 }, () => locks.request("tasks", work)));
   assert.deepEqual(
     tokens,
     [...new Set(tokens)].sort((a, b) => a - b),

@@ -86,6 +86,28 @@ func fullMember(s *scene) {
 	}
 }
 
+// fullStream gives each client more waits than its stream may have.
+func fullStream(s *scene) {
+	s = s.withOwnCluster(1, clustertest.Options{Flags: []string{"--max-stream-waiting=1"}})
+	for _, client := range s.clients {
+		c := crowdedClient{driver: s.start(client, longTTL)}
+		c.waiters = []waiter{c.wait(lock())}
+		for _, l := range []command{lock(), semaphore().within(time.Hour), several(), election()} {
+			c.waiters = append(c.waiters, waiter{rival: c.rival(l), call: c.send(l)})
+			c.eventually("the request has been sent", func() bool { return len(c.proxy.seen(acquires(l))) > 0 })
+		}
+		for _, w := range c.waiters[1:] {
+			c.awaitRefusals(w, time.Time{})
+		}
+		for _, w := range c.waiters {
+			w.rival.release()
+		}
+		for _, w := range c.waiters {
+			w.held()
+		}
+	}
+}
+
 func (c crowdedClient) failsNewCalls() {
 	for _, l := range []command{lock(), lock().within(time.Hour), semaphore(), several(), election()} {
 		r := c.rival(l)

@@ -72,6 +72,7 @@ func TestScenarios(t *testing.T) {
 		{"47 locks in opposite orders do not deadlock", oppositeOrders},
 		{"48 a client reads holders and leaders", eachClient(readHolders)},
 		{"49 an observer follows the leader", eachClient(observer)},
+		{"50 a client's own waits make room for each other", fullStream},
 	})
 }
 

@@ -197,7 +197,7 @@ class Contender:
             self._submit(self._request, self._on_acquire)
         elif answer.code in ("hold_lost", "not_held"):
             self.lose(answer.cause, answer.reason, answer.code)
-        elif answer.code == "too_many_waits" and self._has_waited:
+        elif answer.code == "too_many_waits" and (self._has_waited or answer.field == "max-stream-waiting"):
             self._wait_later(call, answer)
         elif answer.kind == Kind.ERROR:
             self.fail(frame_error(str(self), answer))
@@ -212,7 +212,7 @@ class Contender:
             self._submit(wait, self._on_acquire)
 
     def _wait_later(self, call: Call, answer: Frame) -> None:
-        """Repeat a wait in progress that has met the limit of a member."""
+        """Repeat a wait in progress that has met a limit, or a new one that has met the limit of its own stream."""
         if not self._warned:
             self._warned = True
             log_in_background(logging.WARNING, f"{frame_error(str(self), answer)}; the wait continues")

@@ -81,6 +81,7 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
         "permit_limit": (38, "int64"),
         "code": (40, "string"),
         "message": (41, "string"),
+        "field": (42, "string"),
         "fix": (43, "string"),
         "retry_ms": (45, "int64"),
         "attachment": (47, "string"),
@@ -152,6 +153,7 @@ class Frame(_Message):
     permit_limit: int = 0
     code: str = ""
     message: str = ""
+    field: str = ""
     fix: str = ""
     retry_ms: int = 0
     attachment: str = ""
