@@ -9,7 +9,7 @@ import { onAbort } from "./signal.js";
 import { type Frame, Kind, State } from "./wire.js";
 
 // After these errors, an attempt to acquire has changed nothing.
-const NOT_BEGUN_CODES = new Set(["not_permitted", "too_many_waiters"]);
+const NOT_BEGUN_CODES = new Set(["lock_held", "no_permits", "not_permitted", "too_many_waiters"]);
 
 /** The parts of a client that a waiter needs. */
 export interface Client {
@@ -155,8 +155,8 @@ class Waiter implements Participant {
   #handle(answer: Frame): void {
     const wait = this.#wait;
     if (!wait) return; // a push for a withdrawn call
-    const { kind, requestId, transient } = this.#request;
-    if ((answer.code === "no_ticket" || answer.code === "not_held") && (transient || kind === Kind.CAMPAIGN)) {
+    const { kind, requestId, transient, waitMs } = this.#request;
+    if ((answer.code === "no_ticket" || answer.code === "not_held") && (transient || waitMs)) {
       this.#queued = false; // the member has withdrawn the waiter
       this.#repeat(this.#request);
     } else if (answer.code === "too_many_waits" && (wait.accepted || answer.field === "max-stream-waiting")) {
@@ -198,8 +198,8 @@ class Waiter implements Participant {
         : memberError(JSON.stringify(name), answer);
     this.#takeWait()?.failed(error);
     const onlyAttempt = this.#call.request === this.#request && this.#call.attempts === 1 && !this.#repeated;
-    // After other errors than a refusal, the request may have a place in the queue.
-    if (error instanceof HeldError || (onlyAttempt && NOT_BEGUN_CODES.has(error.code))) this.#session.leave(this);
+    // After other errors, the request may have a place in the queue. An earlier attempt may hold some of several locks.
+    if (onlyAttempt && NOT_BEGUN_CODES.has(error.code)) this.#session.leave(this);
     else this.#release();
   }
 

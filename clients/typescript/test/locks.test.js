@@ -200,6 +200,32 @@ test("if the release of several locks reports a loss, each is released on its ow
   assert.deepEqual([await locks.holders("each/a"), await locks.holders("each/b")], [[], []]);
 });
 
+test("a repeated lockAll that is refused releases the locks of its first attempt", async (t) => {
+  const relay = await startRelay(member);
+  const locks = newClient(t, relay, { ttlMs: 600_000, requestTimeoutMs: Infinity });
+  await locks.request("refused/open", () => undefined);
+  relay.keepBack();
+  const tried = locks.lockAll(["refused/a", "refused/b"], { ifAvailable: true, owner: "me" });
+  await member.untilQueue("refused/a", ["me"]);
+  await member.forceRelease("refused/a");
+  await newClient(t, member, { ttlMs: 600_000 }).lock("refused/a", { owner: "rival" });
+  relay.cut();
+  relay.deliver();
+  assert.equal(await tried, null);
+  await member.untilQueue("refused/b", []);
+  await member.untilQueue("refused/a", ["rival"]);
+});
+
+test("lockAll queues again if the member has withdrawn its waiters", async (t) => {
+  let requests = 0;
+  const relay = await startFrameRelay(
+    member,
+    ({ kind, id }) => kind === Kind.ACQUIRE_ALL && requests++ === 0 && { kind: Kind.ERROR, id, code: "not_held" },
+  );
+  const names = Array.from({ length: 6 }, (_, i) => `withdrawn/${i}`); // more than a page
+  assert.deepEqual(await newClient(t, relay).requestAll(names, ({ tokens }) => Object.keys(tokens)), names);
+});
+
 test("holders has the reason and the time of a hold", async (t) => {
   const locks = newClient(t, member);
   const { token } = await locks.lock("described", { owner: "me", reason: "migration" });
