@@ -28,6 +28,7 @@ var (
 	curatorLatch  = client{znode.ZooKeeper, uuid + "-latch-"}
 	kazooLock     = client{znode.ZooKeeper, hex + "__lock__"}
 	kazooReader   = client{znode.ZooKeeper, hex + "__rlock__"}
+	javaLibrary   = client{znode.ZooKeeper, "_c_00000000-0000-8000-0000-%012d-lock-"}
 	goLock        = client{znode.ZooKeeper, "_c_" + hex + "-lock-"}
 )
 
@@ -83,6 +84,8 @@ func TestPairsOfRecipes(t *testing.T) {
 		{"aliases block Curator's mutex", []client{nativeReader, nativeWriter, curatorMutex, goLock, curatorMutex}, ""},
 		{"read-write locks fit", []client{curatorWriter, nativeReader, curatorReader, nativeWriter, curatorWriter}, ""},
 		{"latches fit", []client{curatorLatch, nativeLatch, curatorLatch}, ""},
+		{"the Java library fits kazoo", []client{javaLibrary, kazooLock, javaLibrary}, ""},
+		{"Curator's writer behind the Java library", []client{javaLibrary, curatorWriter}, "writeLock()"},
 		{"readers share", []client{curatorReader, kazooReader}, ""},
 		{"Curator's writer behind a mutex", []client{nativeMutex, curatorWriter}, "mode=write"},
 		{"a mutex behind Curator's reader", []client{curatorReader, nativeMutex}, "mode=write"},

@@ -41,9 +41,16 @@ func recipeOf(t *znode.Tree, n *znode.Node) recipe {
 	name := n.Name()
 	s, open := t.Session(n.Owner())
 	r := recipe{family: familyOf(n), shared: n.Shared()}
-	r.native = r.family != kazoo && (!open || !s.FromZooKeeper())
+	r.native = r.family != kazoo && (!open || !s.FromZooKeeper() || isJavaLibrary(name))
 	r.goZK = !r.native && strings.HasPrefix(name, "_c_") && strings.Index(name, "-") == goZKIDEnd
 	return r
+}
+
+// isJavaLibrary reports whether a ZooKeeper client's entry belongs to clients/java, which waits for all entries and creates
+// kazoo's alias itself. Its UUIDs have version 8, and Curator's have version 4.
+func isJavaLibrary(name string) bool {
+	const version = len("_c_01234567-0123-")
+	return strings.HasPrefix(name, "_c_") && len(name) > version && name[version-1:version+1] == "-8"
 }
 
 func (r recipe) String() string {
