@@ -1,9 +1,10 @@
 import { performance } from "node:perf_hooks";
 import * as timers from "node:timers";
+import { runInNewContext } from "node:vm";
 
 // The client keeps the real timers and clocks when a test installs fake ones: members count real time.
 export const { clearTimeout, setImmediate, setTimeout } = timers;
-const wallClock = Date.now;
+const wallClock = runInNewContext("Date.now") as () => number; // the global Date may be a fake already
 
 /** Timers do not count suspended time, so the clock is read at least this often. */
 export const CLOCK_INTERVAL_MS = 250;

@@ -70,6 +70,20 @@ for (const [timers, head] of [
   });
 }
 
+test("in Jest, a fake date that is installed before the client loads ends no hold", async () => {
+  write(
+    "early.test.js",
+    `jest.useFakeTimers();
+    const { Lockkeeper } = require("lockkeeper-client");
+    test("early", async () => {
+      const locks = new Lockkeeper({ ttlMs: 300_000 });
+      await locks.request("early", () => jest.advanceTimersByTime(3_600_000));
+      await locks.close();
+    }, 60_000);`,
+  );
+  await run(tool("jest"), "early.test.js");
+});
+
 test("in Jest, a client passes over an endpoint that resets connections", async () => {
   write(
     "reset.test.js",

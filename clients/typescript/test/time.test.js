@@ -1,4 +1,4 @@
-import { moveWallClock } from "./wallclock.js"; // first: the client keeps the Date.now that it finds
+import { moveWallClock } from "./wallclock.js"; // before the client loads
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
