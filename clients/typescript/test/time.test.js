@@ -75,7 +75,7 @@ test("a suspension counts for maxHoldMs, and the lock is freed although the work
     await locks.lock("limit/1", { maxHoldMs: 100_000 }),
     await locks.lock("limit/2", { maxHoldMs: 100_000 }),
   ];
-  moveWallClock(100_000);
+  moveWallClock(101_000); // the wall clock has whole milliseconds
   assert.throws(checked.check, { cause: "max_hold" });
   await member.untilQueue("limit/2", []);
   await assert.rejects(forgotten.release(), { cause: "max_hold" });
