@@ -5,6 +5,7 @@ package conformance
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
@@ -59,20 +60,38 @@ func allOrNone(s *scene, c client) {
 	next.release()
 	s.awaitFree(l)
 
-	// One lock is lost before the client reads the grant. It may report that, or queue again.
-	l = several()
+	for _, taken := range []bool{false, true} {
+		loseOneBeforeGrant(d, several(), taken)
+		loseOneBeforeGrant(d, several().within(0), taken)
+	}
+	verify()
+}
+
+// loseOneBeforeGrant takes a lock from a request whose grant is lost with the connection. The repeated request may fail,
+// or get that lock again with a new token. With taken, a rival has the lock by then.
+func loseOneBeforeGrant(d *driver, l command, taken bool) {
 	granted := d.proxy.trap(answerTo(acquires(l)))
-	k = d.send(l)
+	k := d.send(l)
 	granted()
-	reconnect = d.proxy.disconnect()
-	s.force(l, s.queue(l).holders[0].Token)
+	reconnect := d.proxy.disconnect()
+	d.force(l, d.queue(l).holders[0].Token)
+	var r *rival
+	if taken {
+		r = d.rival(l)
+	}
+	repeated := time.Now()
 	reconnect()
+	if taken {
+		d.eventually("the member has the repeated request", func() bool {
+			return len(d.proxy.seen(func(p *packet) bool { return p.request != nil && acquires(l)(p.request) && p.arrived.After(repeated) })) > 0
+		})
+		r.release()
+	}
 	if k.next("held", "error").Event == "held" {
 		k.stillHeld()
 		k.release()
 	}
-	s.awaitFree(l)
-	verify()
+	d.awaitFree(l)
 }
 
 // oppositeOrders lets all clients ask for the same locks at once, each in both orders.
