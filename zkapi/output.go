@@ -93,28 +93,28 @@ func (c *conn) writeLoop() error {
 	}
 }
 
-// writeReplies writes the replies that the reader has produced. If another request has already arrived, its
-// reply can go out with these, so nothing is written yet. If a keepalive must be confirmed first, the writer's
-// goroutine waits for that and writes them. Otherwise the reader writes them itself, which saves a switch to the writer.
+// writeReplies writes the replies that the reader has produced, which saves a switch to the writer. If another
+// request has already arrived, its reply can go out with these, so nothing is written yet.
 func (c *conn) writeReplies() error {
-	switch {
-	case c.hasFullFrame():
+	if c.hasFullFrame() {
 		return nil
-	case c.recentlyConfirmed():
-		return c.writeOutput()
 	}
-	signal(c.wakeWriter)
-	return nil
+	return c.writeOutput()
 }
 
 // maxSpareOut is the size, in bytes, up to which an output buffer is kept for reuse.
 const maxSpareOut = 4 << 10
 
-// writeOutput writes c.out, unless another goroutine is writing; that goroutine then wakes the writer for the rest. An
-// error ends the connection. After the last bytes, the error is errLastReply.
+// writeOutput writes c.out, unless another goroutine is writing; that goroutine then wakes the writer for the rest. If
+// a keepalive must be confirmed first, it wakes the writer, which waits for that. An error ends the connection. After
+// the last bytes, the error is errLastReply.
 func (c *conn) writeOutput() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.recentlyConfirmed() { // under c.mu, so that no reply in c.out is newer than this check
+		signal(c.wakeWriter)
+		return nil
+	}
 	if c.writing {
 		return nil
 	}
