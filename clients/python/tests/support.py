@@ -81,11 +81,15 @@ class Member:
 
 
 class Relay:
-    """Forwards TCP connections to a member. While `open` is clear, it holds back all bytes."""
+    """Forwards TCP connections to a member.
+
+    While `open` is clear, it holds back all bytes. While `answering` is clear, it holds back the member's.
+    """
 
     def __init__(self, member):
-        self.open = threading.Event()
+        self.open, self.answering = threading.Event(), threading.Event()
         self.open.set()
+        self.answering.set()
         self._target = ("127.0.0.1", int(member.url.rpartition(":")[2]))
         self._listener = socket.create_server(("127.0.0.1", 0))
         self._sockets = []
@@ -98,12 +102,12 @@ class Relay:
             while True:
                 near, far = self._listener.accept()[0], socket.create_connection(self._target)
                 self._sockets += [near, far]
-                for pair in (near, far), (far, near):
-                    threading.Thread(target=self._copy, args=pair, daemon=True).start()
+                for route in (near, far, self.open), (far, near, self.answering):
+                    threading.Thread(target=self._copy, args=route, daemon=True).start()
 
-    def _copy(self, source, sink):
+    def _copy(self, source, sink, gate):
         with contextlib.suppress(OSError):
-            while (data := source.recv(1 << 16)) and self.open.wait():
+            while (data := source.recv(1 << 16)) and self.open.wait() and gate.wait():
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_WR)
 
@@ -121,5 +125,6 @@ class Relay:
         self._acceptor.join()
         self.cut()
         self.open.set()
+        self.answering.set()
         for each in [self._listener, *self._sockets]:
             each.close()

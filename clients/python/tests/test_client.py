@@ -322,6 +322,24 @@ def test_a_wait_outlasts_the_request_timeout(rival, member, name):
         wait.result(PATIENCE).release()
 
 
+def test_a_refused_repeat_of_lock_all_frees_the_locks_of_its_first_attempt(relay, rival, member, name):
+    first, second = f"{name}/a", f"{name}/b"
+    with lockkeeper.Client(relay.url, ttl=3600, request_timeout=3600) as client, ThreadPoolExecutor() as pool:
+        client.lock(name).release()  # opens the session
+        relay.answering.clear()
+        try:
+            attempt = pool.submit(client.lock_all, [first, second], timeout=0)
+            eventually(lambda: member.queue(first))
+            member.force_release(first)
+            other = rival.lock(first)
+            relay.cut()
+        finally:
+            relay.answering.set()
+        with other:
+            assert isinstance(attempt.exception(PATIENCE), Held)
+            eventually(lambda: member.queue(second) == [])
+
+
 def test_an_unconfirmed_release_continues(relay, member, name):
     with lockkeeper.Client(relay.url, ttl=300, request_timeout=1) as client:
         hold = client.lock(name, timeout=PATIENCE)
