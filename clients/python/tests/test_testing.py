@@ -99,6 +99,20 @@ def test_a_member_gets_its_flags_but_no_variables_and_leaves_nothing(data, monke
     assert data() == []
 
 
+def test_reading_the_log_does_not_damage_it():
+    def write_a_line(*_):
+        os.write(member._log.fileno(), b"later\n")  # the member shares this descriptor's offset
+
+    with Member() as member:
+        first = member.log()
+        sys.setprofile(write_a_line)
+        try:
+            member.log()
+        finally:
+            sys.setprofile(None)
+        assert member.log().startswith(first)
+
+
 @pytest.mark.parametrize(
     ("script", "flags", "message"),
     [

@@ -7,6 +7,7 @@ With pytest, the fixture `lockkeeper_member` starts one for each test.
 """
 
 import contextlib
+import mmap
 import os
 import re
 import subprocess
@@ -40,8 +41,9 @@ class Member:
         binary = os.fspath(binary or os.environ.get("LOCKKEEPER_BINARY") or "lockkeeper")
         self._binary = os.path.abspath(binary) if os.sep in binary else binary  # tests change directories
         self._env = {name: text for name, text in os.environ.items() if not name.startswith("LOCKKEEPER_")}
+        self._text = ""
         with contextlib.ExitStack() as stack:
-            self._log = stack.enter_context(tempfile.TemporaryFile("a+b"))  # a pipe would need a reader
+            self._log = stack.enter_context(tempfile.TemporaryFile())  # a pipe would need a reader
             self._process = self._start(flags)
             stack.callback(self._end)
             assert self._process.stdout
@@ -75,9 +77,10 @@ class Member:
 
     def log(self) -> str:
         """Return the member's log so far."""
-        if not self._log.closed:
-            self._log.seek(0)
-            self._text = self._log.read().decode(errors="replace")
+        if not self._log.closed and os.fstat(self._log.fileno()).st_size:
+            # A seek would also move the offset at which the member writes.
+            with mmap.mmap(self._log.fileno(), 0, access=mmap.ACCESS_READ) as content:
+                self._text = content.read().decode(errors="replace")
         return self._text
 
     def stop(self) -> None:
