@@ -15,7 +15,7 @@ import pytest
 from support import PATIENCE, eventually
 
 import lockkeeper
-from lockkeeper import Error, Held, Lost, Unavailable, _clock
+from lockkeeper import Error, Held, Lost, Unavailable, _clock, _connector, _stream
 
 
 def test_threads_exclude_each_other_and_get_growing_tokens(client, name):
@@ -296,6 +296,21 @@ def test_the_event_waits_by_the_clients_clock(client, monkeypatch, name):
         assert not hold.lost.wait(0.01)
 
 
+def test_a_rejection_waits_for_a_slower_endpoint(dead_endpoint, member, monkeypatch, name):
+    def dial(endpoint, identity):
+        if str(endpoint) == member.url:
+            rejected.wait()
+            return _stream.dial(endpoint, identity)
+        if next(rejections) == 2 * _connector.REJECTED_ROUNDS:
+            rejected.set()
+        raise lockkeeper.Unauthenticated("this member needs a secret", code="unauthenticated")
+
+    rejected, rejections = threading.Event(), itertools.count()
+    monkeypatch.setattr(_connector, "dial", dial)
+    with lockkeeper.Client([member.url, dead_endpoint], ttl=300) as client:
+        client.lock(name).release()
+
+
 def test_a_dead_endpoint_is_skipped(dead_endpoint, member, name):
     with lockkeeper.Client([dead_endpoint, member.socket]) as client, client.lock(name) as hold:
         assert member.queue(name)[0]["token"] == hold.token
@@ -322,21 +337,19 @@ def test_a_wait_outlasts_the_request_timeout(rival, member, name):
         wait.result(PATIENCE).release()
 
 
-def test_a_refused_repeat_of_lock_all_frees_the_locks_of_its_first_attempt(relay, rival, member, name):
+@pytest.mark.parametrize(("timeout", "error"), [(0, Held), (None, Lost)])
+def test_a_failed_repeat_of_lock_all_frees_its_other_locks(relay, rival, member, name, timeout, error):
     first, second = f"{name}/a", f"{name}/b"
-    with lockkeeper.Client(relay.url, ttl=3600, request_timeout=3600) as client, ThreadPoolExecutor() as pool:
+    with ThreadPoolExecutor() as pool, lockkeeper.Client(relay.url, ttl=3600, request_timeout=3600) as client:
         client.lock(name).release()  # opens the session
         relay.answering.clear()
-        try:
-            attempt = pool.submit(client.lock_all, [first, second], timeout=0)
-            eventually(lambda: member.queue(first))
-            member.force_release(first)
-            other = rival.lock(first)
+        attempt = pool.submit(client.lock_all, [first, second], timeout=timeout)
+        eventually(lambda: member.queue(first))
+        member.force_release(first)
+        with rival.lock(first):
             relay.cut()
-        finally:
             relay.answering.set()
-        with other:
-            assert isinstance(attempt.exception(PATIENCE), Held)
+            assert type(attempt.exception(PATIENCE)) is error
             eventually(lambda: member.queue(second) == [])
 
 

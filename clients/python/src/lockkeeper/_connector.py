@@ -146,7 +146,8 @@ class Connector:
         for endpoint, error in self._errors.items():
             if error.code in ("unauthenticated", "not_permitted"):
                 self._rejected_rounds += 1
-                if self._rejected_rounds >= REJECTED_ROUNDS:
+                all_failed = self._slow_until.keys() <= self._errors.keys()  # else a slower one may accept
+                if self._rejected_rounds >= REJECTED_ROUNDS and all_failed:
                     self._on_rejection(type(error)(f"{endpoint}: {error}", code=error.code))
                 return
         self._rejected_rounds = 0

@@ -106,7 +106,7 @@ class Contender:
             self._released = True
             self._engine.post(self._leave)
         elif self.is_active and not self._engine.forked:
-            message = f"unreleased hold of {self}; it lasts until the client closes"
+            message = f"unreleased hold of {self}; it stays held, so release it or use a with block"
             warnings.warn(message, ResourceWarning, stacklevel=3)
 
     def release(self) -> bool:
@@ -195,7 +195,7 @@ class Contender:
             self._send_release()
         elif answer.code in ("not_held", "no_ticket") and self._timeout != 0:  # the member has withdrawn it
             self._submit(self._request, self._on_acquire)
-        elif answer.code in ("hold_lost", "not_held"):
+        elif answer.code in ("hold_lost", "not_held", "request_ended"):  # the last: one of several is lost
             self.lose(answer.cause, answer.reason, answer.code)
         elif answer.code == "too_many_waits" and (self._has_waited or answer.field == "max-stream-waiting"):
             self._wait_later(call, answer)
