@@ -212,7 +212,7 @@ class Contender:
             self._submit(wait, self._on_acquire)
 
     def _wait_later(self, call: Call, answer: Frame) -> None:
-        """Repeat a wait in progress that has met a limit, or a new one that has met the limit of its own stream."""
+        """Repeat a wait in progress that has met a limit, or a new one that has met its stream's limit."""
         if not self._warned:
             self._warned = True
             log_in_background(logging.WARNING, f"{frame_error(str(self), answer)}; the wait continues")
