@@ -42,7 +42,8 @@ func (l *Locker) AcquireAll(ctx context.Context, names []string, r Request, wait
 
 // ReleaseAll releases a session's holds of several locks, in one commit if possible. Otherwise, for example
 // if one of them is lost or reentrant, it calls [Locker.Release] for each lock and returns the first error
-// at the end. Holds of one AcquireAll share one token, so r.Token selects them together.
+// at the end. Holds of one AcquireAll share one token, so r.Token selects them together. Only a lock that a
+// repeated request has taken again has another token.
 func (l *Locker) ReleaseAll(ctx context.Context, names []string, r Release) ([]ReleaseResult, error) {
 	names, err := l.sortedNames(names)
 	if err != nil {
