@@ -89,9 +89,8 @@ class LossTest extends Fixture {
         var client = new Lockkeeper(curator(relay.address(), SHORT));
         Hold hold = client.lock(name);
         Future<LockLostException> loss = lossOf(hold);
-        Future<Hold> waiter = enqueue(client());
         relay.cut(cut);
-        Hold next = waiter.get();
+        Hold next = client().lock(name);
         assertFalse(hold.isHeld());
         assertNotEquals(Reason.DELETED, loss.get().reason());
 
@@ -106,14 +105,13 @@ class LossTest extends Fixture {
         var curator = curator(member().zooKeeper(), 2 * SHORT);
         Hold hold = new Lockkeeper(curator).lock(name);
         Future<LockLostException> loss = lossOf(hold);
-        Future<Hold> waiter = enqueue(client());
         // While ZooKeeper's event thread is blocked, the hold gets no answers, but pings keep the session alive.
         var unblock = new CountDownLatch(1);
         closeLater((AutoCloseable) unblock::countDown);
         curator.checkExists().inBackground((client, event) -> unblock.await()).forPath("/");
         assertEquals(Reason.UNCONFIRMED, loss.get().reason());
         unblock.countDown();
-        waiter.get().check();
+        client().lock(name).check();
         assertEquals(Reason.UNCONFIRMED, assertThrows(LockLostException.class, hold::check).reason());
         awaitEvents(curator);
         assertEquals(hold.stat.getEphemeralOwner(), curator.getZookeeperClient().getZooKeeper().getSessionId());
