@@ -193,7 +193,7 @@ class Waiter implements Participant {
   #fail(answer: Frame): void {
     const name = nameOf(this.#request);
     const error =
-      answer.code === "hold_lost"
+      answer.code === "hold_lost" || answer.code === "request_ended" // an earlier attempt has lost one of its locks
         ? new LostError(name, answer.cause ?? "unknown", answer.reason)
         : memberError(JSON.stringify(name), answer);
     this.#takeWait()?.failed(error);

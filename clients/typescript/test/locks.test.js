@@ -200,21 +200,25 @@ test("if the release of several locks reports a loss, each is released on its ow
   assert.deepEqual([await locks.holders("each/a"), await locks.holders("each/b")], [[], []]);
 });
 
-test("a repeated lockAll that is refused releases the locks of its first attempt", async (t) => {
-  const relay = await startRelay(member);
-  const locks = newClient(t, relay, { ttlMs: 600_000, requestTimeoutMs: Infinity });
-  await locks.request("refused/open", () => undefined);
-  relay.keepBack();
-  const tried = locks.lockAll(["refused/a", "refused/b"], { ifAvailable: true, owner: "me" });
-  await member.untilQueue("refused/a", ["me"]);
-  await member.forceRelease("refused/a");
-  await newClient(t, member, { ttlMs: 600_000 }).lock("refused/a", { owner: "rival" });
-  relay.cut();
-  relay.deliver();
-  assert.equal(await tried, null);
-  await member.untilQueue("refused/b", []);
-  await member.untilQueue("refused/a", ["rival"]);
-});
+for (const ifAvailable of [true, false]) {
+  test(`a repeated lockAll that fails releases the locks of its first attempt, ifAvailable ${ifAvailable}`, async (t) => {
+    const [a, b] = [`refused/${ifAvailable}/a`, `refused/${ifAvailable}/b`];
+    const relay = await startRelay(member);
+    const locks = newClient(t, relay, { ttlMs: 600_000, requestTimeoutMs: Infinity });
+    await locks.request("refused/open", () => undefined);
+    relay.keepBack();
+    const tried = locks.lockAll([a, b], { ifAvailable, owner: "me" });
+    await member.untilQueue(a, ["me"]);
+    await member.forceRelease(a);
+    await newClient(t, member, { ttlMs: 600_000 }).lock(a, { owner: "rival" });
+    relay.cut();
+    relay.deliver();
+    if (ifAvailable) assert.equal(await tried, null);
+    else await assert.rejects(tried, LostError);
+    await member.untilQueue(b, []);
+    await member.untilQueue(a, ["rival"]);
+  });
+}
 
 test("lockAll queues again if the member has withdrawn its waiters", async (t) => {
   let requests = 0;
