@@ -87,27 +87,29 @@ func readLog(s *stream, each func(txn []byte, zxid, offset int64)) error {
 	return s.err
 }
 
-// LastZxid returns the zxid of the last transaction in a log, or 0 if it has none. limit is the largest size of a
-// transaction.
+// LastZxid returns the highest zxid in a log, or 0 if it has none. limit is the largest size of a transaction.
 func LastZxid(r io.Reader, limit int) (last int64, err error) {
-	err = readLog(newStream(r, limit), func(_ []byte, zxid, _ int64) { last = zxid })
+	err = readLog(newStream(r, limit), func(_ []byte, zxid, _ int64) { last = max(last, zxid) })
 	return last, err
 }
 
 // Replay applies the transactions of a log that follow the snapshot. Call it for each log, in their order. It rejects
 // a gap in the zxids. After an error, the state is unusable.
+//
+// A follower that synchronizes with a busy leader may log a run of transactions twice. Replay applies each once.
 func (st *State) Replay(r io.Reader) error {
 	s := newStream(r, st.limit)
 	return readLog(s, func(txn []byte, zxid, offset int64) {
 		startsEpoch := zxid>>32 > st.Zxid>>32 && uint32(zxid) == 1
 		switch {
-		case zxid <= st.snapshotZxid && st.Zxid == st.snapshotZxid:
+		case zxid <= st.snapshotZxid || zxid <= st.replayed[zxid>>32]:
 		case zxid != st.Zxid+1 && !startsEpoch:
 			s.failAt(offset, "zxid %#x follows %#x: a log is missing, truncated, or from another server", zxid, st.Zxid)
 		default:
 			if err := st.apply(txn); err != nil {
 				s.failAt(offset, "transaction %#x: %v", zxid, err)
 			}
+			st.replayed[zxid>>32] = zxid
 		}
 	})
 }

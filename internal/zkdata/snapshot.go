@@ -29,7 +29,7 @@ const (
 func ReadSnapshot(r io.Reader, zxid int64, limit int) (*State, error) {
 	st := &State{
 		Nodes: map[string]*Node{}, Sessions: map[int64]int32{}, Zxid: zxid, limit: limit, snapshotZxid: zxid,
-		owned: map[int64]map[string]struct{}{}, acls: map[string][]znode.ACL{},
+		replayed: map[int64]int64{}, owned: map[int64]map[string]struct{}{}, acls: map[string][]znode.ACL{},
 	}
 	s := decompress(newStream(r, limit))
 	s.sum = adler32.New()

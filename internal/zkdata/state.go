@@ -45,9 +45,10 @@ type State struct {
 	snapshotZxid int64 // the state includes all transactions up to this one
 	fuzzyZxid    int64 // the snapshot includes parts of the transactions up to this one
 
-	owned  map[int64]map[string]struct{} // paths of the ephemerals, by session
-	acls   map[string][]znode.ACL        // the ACLs in the logs, by their encoding
-	digest *uint64                       // of the tree after the last transaction, as ZooKeeper logged it; nil: none
+	replayed map[int64]int64               // the last replayed zxid of each epoch
+	owned    map[int64]map[string]struct{} // paths of the ephemerals, by session
+	acls     map[string][]znode.ACL        // the ACLs in the logs, by their encoding
+	digest   *uint64                       // of the tree after the last transaction, as ZooKeeper logged it; nil: none
 }
 
 // Kind returns the kind of a znode, and the time to live of a [znode.TTL] znode in milliseconds.

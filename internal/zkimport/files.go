@@ -63,6 +63,15 @@ func listServer(source Source) (s *server, err error) {
 	return s, nil
 }
 
+// logsAfter returns the logs that ZooKeeper reads to find the transactions after zxid.
+func (s *server) logsAfter(zxid int64) []file {
+	logs := s.logs
+	for len(logs) > 1 && logs[1].zxid <= zxid { // a log's name has its first zxid
+		logs = logs[1:]
+	}
+	return logs
+}
+
 // filesDir returns the subdirectory versionDir of dir if there is one, and otherwise dir.
 func filesDir(dir string) string {
 	if info, err := os.Stat(filepath.Join(dir, versionDir)); err == nil && info.IsDir() {

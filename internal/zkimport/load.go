@@ -135,19 +135,17 @@ func (s *server) isSame(other *server) bool {
 
 // findPosition sets the zxid and the epoch of a server without loading its tree.
 func (s *server) findPosition(ctx context.Context, o *Options) error {
-	for _, log := range slices.Backward(s.logs) {
-		err := o.read(ctx, log.path, func(r io.Reader) (err error) {
-			s.zxid, err = zkdata.LastZxid(r, o.MaxRecordBytes)
+	s.zxid = s.snapshots[len(s.snapshots)-1].zxid
+	for _, log := range s.logsAfter(s.zxid) { // the newest may only repeat a part of the one before it
+		err := o.read(ctx, log.path, func(r io.Reader) error {
+			last, err := zkdata.LastZxid(r, o.MaxRecordBytes)
+			s.zxid = max(s.zxid, last)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		if s.zxid != 0 {
-			break
-		}
 	}
-	s.zxid = max(s.zxid, s.snapshots[len(s.snapshots)-1].zxid)
 	s.currentEpoch = max(s.currentEpoch, s.zxid>>32)
 	return nil
 }
@@ -177,10 +175,8 @@ func (im *Import) load(ctx context.Context, s *server) error {
 }
 
 func (im *Import) replay(ctx context.Context, s *server) error {
-	st, logs := im.state, s.logs
-	for len(logs) > 1 && logs[1].zxid <= st.Zxid+1 { // a log's name has its first zxid
-		logs = logs[1:]
-	}
+	st := im.state
+	logs := s.logsAfter(st.Zxid)
 	for _, log := range logs {
 		if err := im.options.read(ctx, log.path, st.Replay); err != nil {
 			return err
