@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,12 +51,12 @@ func newImportZooKeeper(a *app) *cobra.Command {
 		Use:   "zookeeper DIR...",
 		Short: "Turn ZooKeeper's files into a snapshot",
 		Long: "Each DIR is the dataDir of a ZooKeeper server, or its subdirectory version-2. Stop all servers first, and\n" +
-			"give the directories of all, or at least of a majority. The import uses the most advanced one. It keeps\n" +
-			"znodes, sequence counters, sessions and ephemerals, and never changes ZooKeeper's files.\n\n" +
+			"give the directories of all. The import uses the most advanced one, and fails unless a majority has usable\n" +
+			"files. It keeps znodes, sequence counters, sessions and ephemerals, and never changes ZooKeeper's files.\n\n" +
 			"The snapshot appears only when it is complete. Existing files are not overwritten. Continue with\n" +
 			"'lockkeeper snapshot restore'.\n\n" +
 			"--check writes nothing, and exits with 1 if a part of the data will not work.",
-		Example: "  lockkeeper import zookeeper --check zk1/version-2\n" +
+		Example: "  lockkeeper import zookeeper --check zk1/version-2 zk2/version-2 zk3/version-2\n" +
 			"  lockkeeper import zookeeper zk1/version-2 zk2/version-2 zk3/version-2 --out locks.snapshot",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -68,6 +69,7 @@ func newImportZooKeeper(a *app) *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&cfg.out, "out", "", "the snapshot `file` to write")
 	flags.BoolVar(&cfg.check, "check", false, "write nothing, and report what will not work")
+	flags.BoolVar(&cfg.AcceptDataLoss, "accept-data-loss", false, "import from a minority of the servers, or a tree that fails its check; a lock may get a second holder")
 	flags.StringArrayVar(&cfg.logDirs, "data-log-dir", nil, "ZooKeeper's dataLogDir; give one `directory` for each DIR, in the same order (default: DIR)")
 	flags.Var(&cfg.recordBytes, "max-record-bytes", "maximum `size` of a transaction or a znode in the files")
 	flags.DurationVar(&cfg.MaxSessionTimeout, "zookeeper-max-session-timeout", members.ZooKeeper.MaxSessionTimeout, "the members' setting, to report sessions above it")
@@ -179,7 +181,7 @@ func (s *importSummary) print(w io.Writer, asJSON bool) error {
 	if s.File != "" {
 		fmt.Fprintf(table, "file:\t%s\n", s.File)
 	}
-	fmt.Fprintf(table, "ZooKeeper's snapshot:\t%s\n", s.Snapshot)
+	fmt.Fprintf(table, "ZooKeeper's snapshot:\t%s\n", cmp.Or(s.Snapshot, "none"))
 	fmt.Fprintf(table, "logs after it:\t%d\n", s.Logs)
 	fmt.Fprintf(table, "zk_znode_count:\t%d\n", s.Znodes)
 	fmt.Fprintf(table, "zk_ephemerals_count:\t%d\n", s.Ephemerals)

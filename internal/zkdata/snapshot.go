@@ -27,10 +27,7 @@ const (
 // ZooKeeper continues to apply transactions while it writes a snapshot. So the result is consistent only after
 // [State.Replay] of the later logs.
 func ReadSnapshot(r io.Reader, zxid int64, limit int) (*State, error) {
-	st := &State{
-		Nodes: map[string]*Node{}, Sessions: map[int64]int32{}, Zxid: zxid, limit: limit, snapshotZxid: zxid,
-		replayed: map[int64]int64{}, owned: map[int64]map[string]struct{}{}, acls: map[string][]znode.ACL{},
-	}
+	st := newState(zxid, limit)
 	s := decompress(newStream(r, limit))
 	s.sum = adler32.New()
 	s.header(snapshotMagic, "snapshot")
@@ -133,6 +130,7 @@ func (st *State) readTrailers(s *stream) {
 	if head, _ := s.in.Peek(digestBytes + sealBytes); len(head) == digestBytes+sealBytes {
 		st.readFuzzyZxid(s)
 		s.read(digestBytes - 8)
+		st.snapshotHasDigest = true
 		s.seal()
 	}
 	if !s.atEnd() {

@@ -5,11 +5,9 @@
 package zkdata
 
 import (
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"math"
-	"strings"
+	"slices"
 
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -20,7 +18,7 @@ const ConfigPath = "/zookeeper/config"
 // A Node is a znode as ZooKeeper stores it.
 type Node struct {
 	Data                []byte      // nil is null
-	ACL                 []znode.ACL // shared between nodes; nil: the snapshot lacks it
+	ACL                 []znode.ACL // shared between nodes; nil until [State.Finish]: the snapshot lacks it
 	Czxid, Mzxid, Pzxid int64
 	Ctime, Mtime        int64
 	Owner               int64 // a session's id, 0, or the mark of a container or a TTL znode: see [State.Kind]
@@ -40,6 +38,10 @@ type State struct {
 	Sessions map[int64]int32  // timeouts in milliseconds, by id
 	Zxid     int64            // of the last transaction
 	Time     int64            // of the last replayed transaction, in milliseconds since 1970; 0: none
+	LostACLs []string         // paths of the znodes whose ACL is in no file, in order; set by [State.Finish]
+
+	// MayLackLog is set if the replay has entered a new epoch. The zxids do not show whether the one before was complete.
+	MayLackLog bool
 
 	limit        int
 	snapshotZxid int64 // the state includes all transactions up to this one
@@ -49,6 +51,26 @@ type State struct {
 	owned    map[int64]map[string]struct{} // paths of the ephemerals, by session
 	acls     map[string][]znode.ACL        // the ACLs in the logs, by their encoding
 	digest   *uint64                       // of the tree after the last transaction, as ZooKeeper logged it; nil: none
+
+	snapshotHasDigest bool
+	counterIsStuck    bool // ZooKeeper has refused to wrap a parent's counter, but its logged digests assume that it did
+}
+
+// NewState returns the state of a server before its first transaction. ZooKeeper 3.4 writes no snapshot of it. limit is
+// the largest size of a transaction in [State.Replay].
+func NewState(limit int) *State {
+	st := newState(0, limit)
+	for _, path := range []string{"/", "/zookeeper", "/zookeeper/quota"} {
+		st.put(path, &Node{Data: []byte{}, ACL: znode.OpenACL})
+	}
+	return st
+}
+
+func newState(zxid int64, limit int) *State {
+	return &State{
+		Nodes: map[string]*Node{}, Sessions: map[int64]int32{}, Zxid: zxid, limit: limit, snapshotZxid: zxid,
+		replayed: map[int64]int64{}, owned: map[int64]map[string]struct{}{}, acls: map[string][]znode.ACL{},
+	}
 }
 
 // Kind returns the kind of a znode, and the time to live of a [znode.TTL] znode in milliseconds.
@@ -104,32 +126,10 @@ func (st *State) closeSession(id, zxid int64) {
 	delete(st.Sessions, id)
 }
 
-// DigestDiffers reports whether ZooKeeper has logged a checksum of its tree with the last transaction, and the replayed
-// tree has another one. Versions from 3.6 on log it. Call it before [State.Finish].
-func (st *State) DigestDiffers() bool {
-	if st.digest == nil {
-		return false
-	}
-	var sum uint64
-	var b []byte
-	for path, n := range st.Nodes {
-		if strings.HasPrefix(path, "/zookeeper/") {
-			continue
-		}
-		b = append(append(b[:0], strings.TrimSuffix(path, "/")...), n.Data...)
-		for _, v := range [...]int64{n.Czxid, n.Mzxid, n.Pzxid, n.Ctime, n.Mtime} {
-			b = binary.BigEndian.AppendUint64(b, uint64(v))
-		}
-		for _, v := range [...]int32{n.Version, n.Creates, n.Aversion} {
-			b = binary.BigEndian.AppendUint32(b, uint32(v))
-		}
-		sum += uint64(crc32.ChecksumIEEE(binary.BigEndian.AppendUint64(b, uint64(n.Owner))))
-	}
-	return sum != *st.digest
-}
-
 // Finish ends the replay. It deletes the ephemerals whose session has ended, as ZooKeeper does when it starts. It
 // returns an error if the znodes do not form a tree, which means that transactions are missing.
+//
+// ZooKeeper can lose the ACL of a znode, and then rejects all access to it. Such a znode gets an ACL that grants nothing.
 func (st *State) Finish() error {
 	if st.fuzzyZxid > st.Zxid {
 		return fmt.Errorf("the snapshot has changes up to zxid %#x, but the logs end at %#x: a log is missing or truncated", st.fuzzyZxid, st.Zxid)
@@ -141,7 +141,8 @@ func (st *State) Finish() error {
 	}
 	for path, n := range st.Nodes {
 		if n.ACL == nil {
-			return fmt.Errorf("neither the snapshot nor the logs have the ACL of %s", path)
+			n.ACL = []znode.ACL{{Scheme: "world", ID: "anyone"}}
+			st.LostACLs = append(st.LostACLs, path)
 		}
 		if path == "/" {
 			continue
@@ -154,5 +155,6 @@ func (st *State) Finish() error {
 			return fmt.Errorf("the parent of %s is ephemeral: a log is missing", path)
 		}
 	}
+	slices.Sort(st.LostACLs)
 	return nil
 }

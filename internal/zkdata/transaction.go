@@ -20,7 +20,10 @@ const (
 )
 
 // A header has the fields that all changes of a transaction share.
-type header struct{ session, zxid, time int64 }
+type header struct {
+	session, zxid, time int64
+	hasDigest           bool // set only for a multi; otherwise the digest follows the change
+}
 
 // apply applies a transaction. It keeps no reference to txn.
 func (st *State) apply(txn []byte) error {
@@ -29,7 +32,8 @@ func (st *State) apply(txn []byte) error {
 	r.Int() // the client's number for the request
 	h.zxid, h.time = r.Long(), r.Long()
 	var err error
-	switch op := jute.Op(r.Int()); op {
+	op := jute.Op(r.Int())
+	switch op {
 	case jute.OpCreateSession:
 		timeout := r.Int()
 		if h.session == 0 || timeout <= 0 {
@@ -46,7 +50,10 @@ func (st *State) apply(txn []byte) error {
 	if err = errors.Join(err, r.Err()); err != nil {
 		return err
 	}
-	st.Zxid, st.Time, st.digest = h.zxid, h.time, nil
+	if op != jute.OpError || h.zxid != st.Zxid+1 { // an error has no digest, but the one before it remains valid
+		st.digest = nil
+	}
+	st.Zxid, st.Time = h.zxid, h.time
 	if r.Len() == txnDigestBytes && r.Int() == digestVersion {
 		st.digest = new(uint64(r.Long()))
 	}
@@ -79,6 +86,7 @@ func (st *State) applyMulti(h header, r *jute.Reader) error {
 	if failed || r.Err() != nil {
 		return nil // the caller reports r.Err
 	}
+	h.hasDigest = r.Len() == txnDigestBytes
 	for range count {
 		op, body := jute.Op(changes.Int()), changes.Buffer()
 		change := jute.NewReader(body)
@@ -129,14 +137,34 @@ func (st *State) create(h header, op jute.Op, path string, body []byte, r *jute.
 	} else if op != jute.OpCreateTTL && r.Bool() {
 		n.Owner = h.session
 	}
-	creates := r.Int() // of the parent, after this create
+	creates := int32(nextCount)
+	if op != jute.OpCreate || r.Len() > 0 { // ZooKeeper before 3.4 logs no counter
+		creates = r.Int()
+	}
 	if op == jute.OpCreateTTL {
 		n.Owner = ttlOwner | r.Long()&znode.MaxTTL
 	}
-	if parent := st.parent(path); parent != nil && creates > parent.Creates {
-		parent.Creates, parent.Pzxid = creates, h.zxid
+	if parent := st.parent(path); parent != nil {
+		st.countCreate(parent, creates, h.zxid, h.hasDigest || r.Len() == txnDigestBytes)
 	}
 	st.put(path, n)
+}
+
+// nextCount stands for the parent's counter plus one.
+const nextCount = -1
+
+// countCreate raises the counter of a parent to creates. At the end of its range, the counter wraps up to ZooKeeper 3.5.
+// From 3.6, which also logs digests, it stays there.
+func (st *State) countCreate(parent *Node, creates int32, zxid int64, hasDigest bool) {
+	if creates == nextCount {
+		creates = parent.Creates + 1
+	}
+	switch isLater := creates-parent.Creates > 0; { // also across the end of the range
+	case isLater && hasDigest && creates < parent.Creates:
+		st.counterIsStuck = true
+	case isLater:
+		parent.Creates, parent.Pzxid = creates, zxid
+	}
 }
 
 // acl reads an ACL. Equal ACLs share their memory. r reads the end of body.

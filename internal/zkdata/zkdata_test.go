@@ -54,7 +54,7 @@ func load(snapshot []byte, zxid int64, logs ...sample) (*State, error) {
 	for i := 0; err == nil && i < len(logs); i++ {
 		err = st.Replay(bytes.NewReader(logs[i].data))
 	}
-	if err == nil && st.DigestDiffers() {
+	if err == nil && st.CheckDigest() == DigestDiffers {
 		err = errors.New("the digest differs")
 	}
 	if err == nil {

@@ -33,34 +33,41 @@ type server struct {
 	currentEpoch    int64  // of the last leader that it has synchronized with; 0: standalone
 	acceptedEpoch   int64  // the highest that a leader has proposed to it
 	zxid            int64  // of its last transaction
+	err             error  // the reason to skip the server; nil: its files are usable, as far as they were read
+	disputed        bool   // its tree differs from that of a skipped server, and either may be the right one
 }
 
-// listServer finds the files of a server.
+// listServer finds the files of a server. It fails only if it cannot list a directory; other faults are in server.err.
 func listServer(source Source) (s *server, err error) {
 	s = &server{Source: source, dir: filesDir(source.DataDir)}
 	if s.snapshots, err = listFiles(s.dir, "snapshot"); err != nil {
 		return nil, err
 	}
-	if len(s.snapshots) == 0 {
-		return nil, fmt.Errorf("%s has no snapshot: give ZooKeeper's dataDir or its %s, which has files such as snapshot.100000000", s.dir, versionDir)
-	}
 	logDir := filesDir(cmp.Or(source.LogDir, source.DataDir))
 	if s.logs, err = listFiles(logDir, "log"); err != nil {
-		return nil, err
-	}
-	if len(s.logs) == 0 {
-		return nil, fmt.Errorf("%s has no transaction log, such as log.100000001: give ZooKeeper's dataLogDir with --data-log-dir", logDir)
-	}
-	if s.currentEpoch, err = readNumber(filepath.Join(s.dir, "currentEpoch")); err != nil {
-		return nil, err
-	}
-	if s.acceptedEpoch, err = readNumber(filepath.Join(s.dir, "acceptedEpoch")); err != nil {
 		return nil, err
 	}
 	if id, _ := readNumber(filepath.Join(s.dir, "..", "myid")); id != 0 && filepath.Base(s.dir) == versionDir { // the import needs no id
 		s.id = strconv.FormatInt(id, 10)
 	}
+	var currentErr, acceptedErr error
+	s.currentEpoch, currentErr = readNumber(filepath.Join(s.dir, "currentEpoch"))
+	s.acceptedEpoch, acceptedErr = readNumber(filepath.Join(s.dir, "acceptedEpoch"))
+	switch {
+	case len(s.snapshots) == 0 && !s.mayStartEmpty():
+		s.err = fmt.Errorf("%s has no snapshot: give ZooKeeper's dataDir or its %s, which has files such as snapshot.100000000", s.dir, versionDir)
+	case len(s.logs) == 0: // the files of a server that has just joined look like a copy that lacks dataLogDir
+		s.err = fmt.Errorf("%s has no transaction log, such as log.100000001: give ZooKeeper's dataLogDir with --data-log-dir, or create an empty file log.0 if the server really has no log", logDir)
+	default:
+		s.err = cmp.Or(currentErr, acceptedErr)
+	}
 	return s, nil
+}
+
+// mayStartEmpty reports whether the logs can begin with the server's first transaction. In an ensemble, each epoch begins
+// like that, so the file currentEpoch must show that the directory is the one in which snapshots would be.
+func (s *server) mayStartEmpty() bool {
+	return len(s.logs) > 0 && uint32(s.logs[0].zxid) == 1 && s.logs[0].zxid>>32 <= s.currentEpoch
 }
 
 // logsAfter returns the logs that ZooKeeper reads to find the transactions after zxid.

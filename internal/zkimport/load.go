@@ -28,6 +28,9 @@ type Source struct {
 type Options struct {
 	MaxRecordBytes int // largest transaction, and largest value in a snapshot
 
+	// AcceptDataLoss lets [Load] succeed with a warning if the usable servers are no majority, or if no tree passes its check.
+	AcceptDataLoss bool
+
 	// The settings of the members that will serve the data. [Import.Problems] compares the data with them.
 	MaxSessionTimeout time.Duration
 	MaxDatabaseBytes  int64
@@ -46,7 +49,7 @@ func (o *Options) progress(step string, done, total int64) {
 // An Import has the data of the most advanced server.
 type Import struct {
 	DataDir  string   // of that server
-	Snapshot string   // the file that the data are based on
+	Snapshot string   // the file that the data are based on; empty: the server has only logs
 	Logs     int      // number of logs that were read after it
 	Epoch    int64    // the highest that any of the servers knows
 	Warnings []string // about the files; each is a reason to look before the members start
@@ -63,34 +66,84 @@ func (im *Import) warn(format string, args ...any) {
 }
 
 // Load reads the files of one or more servers of an ensemble. Every acknowledged transaction is on at least one server
-// of any majority, so Load uses the most advanced one, as ZooKeeper's election does. It fails if it finds that a server
-// still runs. It stops when ctx ends.
+// of any majority, so Load uses the most advanced one, as ZooKeeper's election does. It skips servers whose files are
+// unusable, and fails unless the others are a majority. It also fails if it finds that a server still runs. It stops when
+// ctx ends.
 func Load(ctx context.Context, sources []Source, o Options) (*Import, error) {
 	servers, err := listServers(ctx, sources, &o)
 	if err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(servers, func(a, b *server) int { return comparePositions(b, a) })
-	var failures []error
+	im := choose(ctx, servers, o)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	var skipped []error
 	for _, s := range servers {
-		if comparePositions(s, servers[0]) < 0 || ctx.Err() != nil {
-			break
+		if s.err != nil {
+			skipped = append(skipped, s.err)
 		}
-		im := &Import{DataDir: s.DataDir, options: o}
-		if err := im.load(ctx, s); err != nil {
-			failures = append(failures, err)
+	}
+	if im == nil {
+		return nil, errors.Join(skipped...)
+	}
+	for _, s := range servers {
+		im.Epoch = max(im.Epoch, s.currentEpoch, s.acceptedEpoch)
+		if s.err != nil {
+			im.warn("skipping %s: %v", s.DataDir, s.err)
+		}
+	}
+	if err := im.checkMajority(servers); err != nil {
+		if !o.AcceptDataLoss {
+			return nil, errors.Join(append(skipped, fmt.Errorf("%w: give the complete files of all servers, or %s", err, acceptRisk))...)
+		}
+		im.warn("%v", err)
+	}
+	return im, nil
+}
+
+// acceptRisk is the last remedy in errors that [Options.AcceptDataLoss] turns into warnings.
+const acceptRisk = "accept the risk with --accept-data-loss"
+
+// choose loads the first server whose tree passes its check, or returns nil. It sets the error of each server that it
+// rejects.
+func choose(ctx context.Context, servers []*server, o Options) *Import {
+	var fallback *Import
+	var fallbackServer *server
+	for _, s := range servers {
+		if s.err != nil {
 			continue
 		}
-		for _, err := range failures {
-			im.warn("%v; using %s, which has the same transactions", err, s.DataDir)
+		im := &Import{DataDir: s.DataDir, options: o}
+		if s.err = im.load(ctx, s); s.err != nil {
+			continue
 		}
-		for _, s := range servers {
-			im.Epoch = max(im.Epoch, s.currentEpoch, s.acceptedEpoch)
+		digest := im.state.CheckDigest()
+		if s.err = im.finish(); s.err != nil {
+			continue
 		}
-		im.checkMajority(servers)
-		return im, nil
+		var doubt error
+		switch digest {
+		case zkdata.DigestMatches:
+		case zkdata.DigestDiffers:
+			doubt = fmt.Errorf("%s: the tree does not match the digest that ZooKeeper logged with zxid %#x, so a log may be missing", s.DataDir, s.zxid)
+		case zkdata.NoDigest:
+			doubt = im.compare(ctx, s, servers)
+		}
+		if doubt == nil {
+			return im
+		}
+		s.err = fmt.Errorf("%w: copy all logs; if no server has more, %s", doubt, acceptRisk)
+		if o.AcceptDataLoss && fallback == nil {
+			im.warn("%v; compare with 'lockkeeper import verify'", doubt)
+			fallback, fallbackServer = im, s
+		}
 	}
-	return nil, cmp.Or(context.Cause(ctx), errors.Join(failures...))
+	if fallback != nil {
+		fallbackServer.err = nil
+	}
+	return fallback
 }
 
 // comparePositions orders servers as ZooKeeper's election does. The epoch comes first: a server that has missed an
@@ -109,17 +162,19 @@ func listServers(ctx context.Context, sources []Source, o *Options) (servers []*
 		if err != nil {
 			return nil, err
 		}
-		newest := s.logs[len(s.logs)-1].path
-		if pid := writerOf(newest); pid != "" {
-			return nil, fmt.Errorf("process %s has %s open for writing: stop ZooKeeper first, or rehearse with a copy of its files", pid, newest)
+		if len(s.logs) > 0 {
+			newest := s.logs[len(s.logs)-1].path
+			if pid := writerOf(newest); pid != "" {
+				return nil, fmt.Errorf("process %s has %s open for writing: stop ZooKeeper first, or rehearse with a copy of its files", pid, newest)
+			}
 		}
 		if i := slices.IndexFunc(servers, s.isSame); i >= 0 {
 			return nil, fmt.Errorf("%s and %s belong to the same server: give each server once", servers[i].DataDir, s.DataDir)
 		}
-		if err := s.findPosition(ctx, o); err != nil {
-			return nil, err
+		if s.err == nil {
+			s.err = s.findPosition(ctx, o)
 		}
-		if s.currentEpoch == 0 && len(sources) > 1 {
+		if s.err == nil && s.currentEpoch == 0 && len(sources) > 1 {
 			return nil, fmt.Errorf("%s belongs to a standalone server: give only that directory, or only those of one ensemble", s.DataDir)
 		}
 		servers = append(servers, s)
@@ -135,7 +190,9 @@ func (s *server) isSame(other *server) bool {
 
 // findPosition sets the zxid and the epoch of a server without loading its tree.
 func (s *server) findPosition(ctx context.Context, o *Options) error {
-	s.zxid = s.snapshots[len(s.snapshots)-1].zxid
+	if len(s.snapshots) > 0 {
+		s.zxid = s.snapshots[len(s.snapshots)-1].zxid
+	}
 	for _, log := range s.logsAfter(s.zxid) { // the newest may only repeat a part of the one before it
 		err := o.read(ctx, log.path, func(r io.Reader) error {
 			last, err := zkdata.LastZxid(r, o.MaxRecordBytes)
@@ -152,6 +209,13 @@ func (s *server) findPosition(ctx context.Context, o *Options) error {
 
 // load reads the newest valid snapshot of a server, and replays the logs after it.
 func (im *Import) load(ctx context.Context, s *server) error {
+	if len(s.snapshots) == 0 {
+		im.state = zkdata.NewState(im.options.MaxRecordBytes)
+		if first := s.logs[0].zxid >> 32; first > 1 {
+			im.warn("%s has no snapshot, and its logs begin in epoch %d: check that the copy has all of the server's files", s.DataDir, first)
+		}
+		return im.replay(ctx, s)
+	}
 	var skipped error // of the newest snapshot
 	for _, snapshot := range slices.Backward(s.snapshots) {
 		err := im.options.read(ctx, snapshot.path, func(r io.Reader) (err error) {
@@ -174,6 +238,7 @@ func (im *Import) load(ctx context.Context, s *server) error {
 	return skipped
 }
 
+// replay applies the logs of a server that follow the state.
 func (im *Import) replay(ctx context.Context, s *server) error {
 	st := im.state
 	logs := s.logsAfter(st.Zxid)
@@ -186,11 +251,12 @@ func (im *Import) replay(ctx context.Context, s *server) error {
 	if st.Zxid != s.zxid {
 		return fmt.Errorf("%s: the logs end at zxid %#x, but the server had reached %#x: a log is missing or truncated", s.DataDir, st.Zxid, s.zxid)
 	}
-	if st.DigestDiffers() {
-		im.warn("%s: the tree does not match the digest that ZooKeeper logged with zxid %#x; a log may be missing: compare with 'lockkeeper import verify'", s.DataDir, st.Zxid)
-	}
-	if err := st.Finish(); err != nil {
-		return fmt.Errorf("%s: %w", im.Snapshot, err)
+	return nil
+}
+
+func (im *Import) finish() error {
+	if err := im.state.Finish(); err != nil {
+		return fmt.Errorf("%s: %w", cmp.Or(im.Snapshot, im.DataDir), err)
 	}
 	return nil
 }

@@ -1,17 +1,14 @@
 package zkimport
 
 import (
-	"cmp"
 	"crypto/sha1" //nolint:gosec // only for the size of ZooKeeper's digests
 	"encoding/base64"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/zkdata"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -68,6 +65,9 @@ func (im *Import) Problems() []Problem {
 		for _, text := range texts {
 			affected[text] = append(affected[text], path)
 		}
+	}
+	if len(st.LostACLs) > 0 {
+		affected["ZooKeeper has lost the ACL of these znodes, so their new ACL grants nothing: after the move, delete them, or set their ACL as the super user"] = st.LostACLs
 	}
 	var list []Problem
 	for _, text := range slices.Sorted(maps.Keys(affected)) {
@@ -134,30 +134,4 @@ func aclProblems(acl []znode.ACL) (texts []string) {
 		}
 	}
 	return texts
-}
-
-// configLine matches a server in the data of [zkdata.ConfigPath].
-var configLine = regexp.MustCompile(`(?m)^server\.(\d+)=.*:(participant|observer)`)
-
-// checkMajority warns unless the servers are a majority of their ensemble. The files list the ensemble only if
-// ZooKeeper has written a snapshot since its first election.
-func (im *Import) checkMajority(servers []*server) {
-	if im.Epoch == 0 { // standalone
-		return
-	}
-	given, voters := len(servers), 0
-	for _, m := range configLine.FindAllSubmatch(cmp.Or(im.state.Nodes[zkdata.ConfigPath], &zkdata.Node{}).Data, -1) {
-		if string(m[2]) == "participant" {
-			voters++
-		} else if slices.ContainsFunc(servers, func(s *server) bool { return s.id == string(m[1]) }) {
-			given--
-		}
-	}
-	const risk = "acknowledged changes may be missing, and a lock may get a second holder: give the directories of all servers"
-	switch {
-	case voters > 0 && given <= voters/2:
-		im.warn("these are the files of %d of the ensemble's %d voting servers, which is no majority; %s", given, voters, risk)
-	case voters == 0 && given == 1:
-		im.warn("these are the files of only one server of an ensemble; %s", risk)
-	}
 }

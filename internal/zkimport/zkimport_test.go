@@ -100,14 +100,18 @@ func TestTheMostAdvancedServerIsUsed(t *testing.T) {
 		warning string
 	}{
 		"a lagging server":                       {[]Source{newServer(t, 1, 1, 1, three, a), newServer(t, 2, 1, 1, three, a, b)}, 1, 1, ""},
-		"proposals that a later leader dropped":  {[]Source{newServer(t, 1, 1, 1, a, b, c), newServer(t, 2, 1, 2, a)}, 1, 2, ""},
-		"one server of an unknown ensemble":      {[]Source{newServer(t, 1, 7, 7, a)}, 0, 7, "only one server"},
+		"proposals that a later leader dropped":  {[]Source{newServer(t, 1, 1, 1, three, a, b, c), newServer(t, 2, 1, 2, three, a)}, 1, 2, ""},
+		"one server of an unknown ensemble":      {[]Source{newServer(t, 1, 7, 7, a)}, 0, 7, "do not list the ensemble"},
 		"two of five":                            {[]Source{newServer(t, 1, 1, 1, five, a), newServer(t, 2, 1, 1, five)}, 0, 1, "2 of the ensemble's 5"},
 		"an observer is not part of a majority":  {[]Source{newServer(t, 1, 1, 1, observed), newServer(t, 4, 1, 1, observed)}, 0, 1, "1 of the ensemble's 3"},
 		"the only voter is its own majority too": {[]Source{newServer(t, 1, 1, 1, setConfig("participant"))}, 0, 1, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			im, err := Load(t.Context(), tc.servers, testOptions)
+			o := testOptions
+			if o.AcceptDataLoss = tc.warning != ""; o.AcceptDataLoss {
+				requireFailure(t, tc.servers, tc.warning, "--accept-data-loss")
+			}
+			im, err := Load(t.Context(), tc.servers, o)
 			must(t, err)
 			warnings := strings.Join(im.Warnings, "\n")
 			if im.DataDir != tc.servers[tc.used].DataDir || (warnings == "") != (tc.warning == "") || !strings.Contains(warnings, tc.warning) {
@@ -187,7 +191,7 @@ func TestProblemsNameTheirZnodes(t *testing.T) {
 		create(0, "/sasl", 0, sasl, sasl), create(0, "/large", 1<<20), create(0, "/sha256", 0, znode.ACL{Scheme: "digest", ID: "ann:" + strings.Repeat("x", 44)}),
 		txn{session: closed, op: jute.OpCloseSession}, // as before ZooKeeper 3.6, without its paths
 	)
-	im, err := Load(t.Context(), []Source{source}, testOptions)
+	im, err := Load(t.Context(), []Source{source}, riskyOptions())
 	must(t, err)
 	want := [][2]string{
 		{`"sasl"`, "/sasl"},
