@@ -2,6 +2,7 @@ package server
 
 import (
 	"os"
+	"slices"
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -26,7 +27,7 @@ func (c *Config) UnprotectedListeners() []string {
 	if OffLoopback(c.HTTPListen) {
 		list = append(list, "http")
 	}
-	if OffLoopback(c.ZooKeeperListen) {
+	if slices.ContainsFunc(c.zooKeeperAddresses(), OffLoopback) {
 		list = append(list, "zookeeper")
 	}
 	return list

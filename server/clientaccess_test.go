@@ -15,6 +15,8 @@ func TestUnprotectedListeners(t *testing.T) {
 		{"off", func(c *Config) { c.HTTPListen, c.ZooKeeperListen = Off, Off }, []string{}},
 		{"reachable", func(c *Config) { c.HTTPListen, c.ZooKeeperListen = ":7070", "192.0.2.1:2181" }, []string{"http", "zookeeper"}},
 		{"reachable, for ZooKeeper only", func(c *Config) { c.ZooKeeperListen = ":2181" }, []string{"zookeeper"}},
+		{"several addresses on loopback", func(c *Config) { c.ZooKeeperListen = "127.0.0.1:2181, [::1]:2281" }, []string{}},
+		{"a later address is reachable", func(c *Config) { c.ZooKeeperListen = "127.0.0.1:2181,:2281" }, []string{"zookeeper"}},
 		{"reachable, with a certificate", func(c *Config) {
 			c.HTTPListen, c.ZooKeeperListen, c.HTTPTLS = ":7070", ":2181", TLS{CertFile: "c", KeyFile: "k"}
 		}, []string{}},

@@ -38,7 +38,7 @@ import (
 const closeTimeout = 10 * time.Second
 
 // Addresses are the addresses on which a running member listens, with the actual ports. The address of a
-// disabled listener is empty.
+// disabled listener is empty. ZooKeeper is the first address of [Config.ZooKeeperListen].
 type Addresses struct {
 	HTTP, ZooKeeper, Client, Peer, Status string
 }
@@ -157,6 +157,7 @@ type member struct {
 	issuer        *issuer.Issuer     // nil: clients use no JWTs
 	console       *console.Files     // nil: off
 	httpListeners []httpapi.Listener // those that are open
+	zkListeners   []net.Listener     // those that are open
 
 	cancel context.CancelFunc // ends the health check and other background work, after the clients are drained
 	wg     sync.WaitGroup     // counts the member's goroutines
@@ -167,7 +168,8 @@ type member struct {
 
 // newMember returns a member that is not open.
 func newMember(cfg Config) *member {
-	m := &member{cfg: cfg, log: cfg.Logger, failed: make(chan error, 4), stuck: make(chan error, 1), closed: make(chan struct{})}
+	m := &member{cfg: cfg, log: cfg.Logger, stuck: make(chan error, 1), closed: make(chan struct{})}
+	m.failed = make(chan error, 3+len(cfg.zooKeeperAddresses()))
 	m.progress = stall.Watch{Log: m.log, Limit: cfg.stallLimit(), WhileStalled: m.disconnectClients}
 	limits := &m.cfg.Limits
 	m.store = store.New(store.Config{
@@ -223,12 +225,11 @@ func (m *member) open(ctx context.Context) error {
 	if err := m.listenHTTP(); err != nil {
 		return err
 	}
-	zkListener, err := m.listenZooKeeper()
-	if err != nil {
-		return errors.Join(err, m.closeHTTPListeners())
+	if err := m.listenZooKeeper(); err != nil {
+		return errors.Join(err, m.closeHTTPListeners(), m.closeZooKeeperListeners())
 	}
 	if err := m.openCore(ctx); err != nil {
-		return errors.Join(err, m.closeHTTPListeners(), closeListener(zkListener))
+		return errors.Join(err, m.closeHTTPListeners(), m.closeZooKeeperListeners())
 	}
 	m.wg.Go(func() { m.watchQuorum(backgroundCtx) })
 	m.wg.Go(func() { m.watchProgress(backgroundCtx) })
@@ -239,9 +240,9 @@ func (m *member) open(ctx context.Context) error {
 	if m.issuer != nil {
 		m.wg.Go(func() { m.issuer.Run(backgroundCtx) })
 	}
-	if zkListener != nil {
+	for _, l := range m.zkListeners {
 		m.wg.Go(func() {
-			if err := m.zk.Serve(zkListener); err != nil {
+			if err := m.zk.Serve(l); err != nil {
 				m.failed <- fmt.Errorf("ZooKeeper listener: %w", err)
 			}
 		})
@@ -271,33 +272,6 @@ func (m *member) reloadFiles(ctx context.Context) {
 			files.reload()
 		}
 	}
-}
-
-// listenZooKeeper opens the listener for ZooKeeper clients and creates their server. It returns nil if the
-// listener is disabled.
-func (m *member) listenZooKeeper() (net.Listener, error) {
-	if m.cfg.ZooKeeperListen == Off {
-		return nil, nil
-	}
-	l, err := net.Listen("tcp", m.cfg.ZooKeeperListen)
-	if err != nil {
-		return nil, fmt.Errorf("--zookeeper-listen: %w", err)
-	}
-	m.addresses.ZooKeeper = l.Addr().String()
-	cfg, err := m.zkConfig()
-	if err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	cfg.OnRecipeRead = m.mismatches.Read
-	m.zk = zkapi.New(cfg)
-	return l, nil
-}
-
-func closeListener(l net.Listener) error {
-	if l == nil {
-		return nil
-	}
-	return l.Close()
 }
 
 // openCore starts the quorum, the store and the APIs, but does not serve the HTTP and ZooKeeper listeners yet. It blocks

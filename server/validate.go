@@ -76,14 +76,19 @@ func (c *Config) validateListeners(bad addProblem) {
 		forMembers    bool   // other members dial it, so it needs a fixed port and, off loopback, TLS
 		advertise     string // the address that other members dial
 	}
+	listeners := []listener{{flag: "http-listen", address: c.HTTPListen}}
+	for _, address := range c.zooKeeperAddresses() {
+		if address == Off {
+			bad("zookeeper-listen", "%q has off in a list; give either addresses or off", c.ZooKeeperListen)
+		}
+		listeners = append(listeners, listener{flag: "zookeeper-listen", address: address})
+	}
 	seen := map[string]string{}
-	for _, l := range []listener{
-		{flag: "http-listen", address: c.HTTPListen},
-		{flag: "zookeeper-listen", address: c.ZooKeeperListen},
+	for _, l := range append(listeners, []listener{
 		{flag: "client-listen", address: c.ClientListen, forMembers: true, advertise: c.AdvertiseClient},
 		{flag: "peer-listen", address: c.PeerListen, forMembers: true, advertise: c.AdvertisePeer},
 		{flag: "status-listen", address: c.StatusListen},
-	} {
+	}...) {
 		if l.address == Off {
 			if l.forMembers {
 				bad(l.flag, "cannot be off, because other members use it; give host:port")

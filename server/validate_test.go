@@ -28,6 +28,11 @@ func TestValidateNamesTheFlagToChange(t *testing.T) {
 		flag   string // empty: the configuration stays valid
 	}{
 		{"client listeners off", func(c *Config) { c.HTTPListen, c.ZooKeeperListen = Off, Off }, ""},
+		{"several ZooKeeper addresses", func(c *Config) { c.ZooKeeperListen = "127.0.0.1:2181, 127.0.0.1:2281" }, ""},
+		{"a ZooKeeper address twice", func(c *Config) { c.ZooKeeperListen = "127.0.0.1:2181,127.0.0.1:2181" }, "zookeeper-listen"},
+		{"a port alone in a list", func(c *Config) { c.ZooKeeperListen = "127.0.0.1:2181,2281" }, "zookeeper-listen"},
+		{"off in a list", func(c *Config) { c.ZooKeeperListen = "127.0.0.1:2181,off" }, "zookeeper-listen"},
+		{"no ZooKeeper address", func(c *Config) { c.ZooKeeperListen = "" }, "zookeeper-listen"},
 		{"free port", func(c *Config) { c.HTTPListen = "127.0.0.1:0" }, ""},
 		{"all addresses", func(c *Config) { c.HTTPListen = ":7070" }, ""},
 		{"IPv6 loopback", func(c *Config) { c.ClientListen = "[::1]:2379" }, ""},

@@ -2,12 +2,15 @@ package server
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/defaults"
 	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -59,9 +62,6 @@ func DefaultZooKeeper() ZooKeeper {
 	}
 }
 
-// maxBufferLimit is the size of the largest request that always fits into a batch of the store.
-const maxBufferLimit = 4 << 20
-
 func (z *ZooKeeper) validate(bad addProblem) {
 	requirePositive(bad, "zookeeper-max-buffer-bytes", z.MaxBufferBytes)
 	requirePositive(bad, "zookeeper-max-outstanding", z.MaxOutstanding)
@@ -72,8 +72,8 @@ func (z *ZooKeeper) validate(bad addProblem) {
 	requirePositive(bad, "zookeeper-max-auth-bytes", cmp.Or(z.MaxAuthBytes, zkapi.DefaultMaxAuth))
 	requirePositive(bad, "zookeeper-max-watch-bytes", cmp.Or(z.MaxWatchBytes, zkapi.DefaultMaxWatches))
 	requirePositive(bad, "zookeeper-max-total-watch-bytes", cmp.Or(z.MaxTotalWatchBytes, zkapi.DefaultMaxAllWatches))
-	if z.MaxBufferBytes > maxBufferLimit {
-		bad("zookeeper-max-buffer-bytes", "%d is above the maximum of %d", z.MaxBufferBytes, maxBufferLimit)
+	if z.MaxBufferBytes > defaults.ZooKeeperBufferLimit {
+		bad("zookeeper-max-buffer-bytes", "%d is above the maximum of %d", z.MaxBufferBytes, defaults.ZooKeeperBufferLimit)
 	}
 	if z.MaxClientCnxns < 0 {
 		bad("zookeeper-max-client-cnxns", "must not be negative; use 0 for no limit")
@@ -101,6 +101,50 @@ func (z *ZooKeeper) superDigest() (string, error) {
 		return "", fmt.Errorf("--zookeeper-super-digest-file: %s must contain a user and the digest of user:password, as \"super:DIGEST\". DIGEST is the base64 of the SHA-1 of user:password", z.SuperDigestFile)
 	}
 	return digest, nil
+}
+
+// zooKeeperAddresses returns the addresses in ZooKeeperListen.
+func (c *Config) zooKeeperAddresses() (list []string) {
+	if c.ZooKeeperListen == Off {
+		return nil
+	}
+	for address := range strings.SplitSeq(c.ZooKeeperListen, ",") {
+		list = append(list, strings.TrimSpace(address))
+	}
+	return list
+}
+
+// listenZooKeeper opens the listeners for ZooKeeper clients, and creates their server unless there are none. After an
+// error, the caller closes the listeners.
+func (m *member) listenZooKeeper() error {
+	for _, address := range m.cfg.zooKeeperAddresses() {
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			return fmt.Errorf("--zookeeper-listen: %w", err)
+		}
+		m.zkListeners = append(m.zkListeners, l)
+	}
+	if len(m.zkListeners) == 0 {
+		return nil
+	}
+	m.addresses.ZooKeeper = m.zkListeners[0].Addr().String()
+	for _, l := range m.zkListeners[1:] {
+		m.log.Info("listening for ZooKeeper clients at a further address", "address", l.Addr().String())
+	}
+	cfg, err := m.zkConfig()
+	if err != nil {
+		return err
+	}
+	cfg.OnRecipeRead = m.mismatches.Read
+	m.zk = zkapi.New(cfg)
+	return nil
+}
+
+func (m *member) closeZooKeeperListeners() (err error) {
+	for _, l := range m.zkListeners {
+		err = errors.Join(err, l.Close())
+	}
+	return err
 }
 
 func (m *member) zkConfig() (zkapi.Config, error) {

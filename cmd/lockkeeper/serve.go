@@ -234,8 +234,11 @@ func listenerFlag(err error, cfg *server.Config) string {
 		if l.address == server.Off {
 			continue
 		}
-		if l.address == failed || sameAddress(l.address, failed) || (failed == "" && strings.Contains(err.Error(), l.address)) {
-			return "--" + l.flag + " " + l.address
+		for address := range strings.SplitSeq(l.address, ",") {
+			address = strings.TrimSpace(address)
+			if address == failed || sameAddress(address, failed) || (failed == "" && strings.Contains(err.Error(), address)) {
+				return "--" + l.flag + " " + address
+			}
 		}
 	}
 	if failed != "" {

@@ -48,7 +48,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.Name, "name", c.Name, "`name` of this member in its cluster")
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "`directory` for this member's data")
 	fs.StringVar(&c.HTTPListen, "http-listen", c.HTTPListen, "`address` of the REST API and streams, or off")
-	fs.StringVar(&c.ZooKeeperListen, "zookeeper-listen", c.ZooKeeperListen, "`address` for ZooKeeper clients, or off")
+	fs.StringVar(&c.ZooKeeperListen, "zookeeper-listen", c.ZooKeeperListen, "`addresses` for ZooKeeper clients, separated by commas, or off")
 	fs.StringVar(&c.ClientListen, "client-listen", c.ClientListen, "`address` where other members forward requests while this one leads")
 	fs.StringVar(&c.PeerListen, "peer-listen", c.PeerListen, "`address` for replication between members")
 	fs.StringVar(&c.StatusListen, "status-listen", c.StatusListen, "`address` that serves only /healthz, /readyz and /metrics, to every client, or off")
