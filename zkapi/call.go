@@ -53,7 +53,11 @@ func (c *conn) handleFrame(frame []byte) error {
 	if err != nil {
 		return err
 	}
+	if p.request.Op == jute.OpSASL {
+		c.warnSASL()
+	}
 	if c.mustLogIn(p.request.Op) {
+		c.server.warnNoAccounts()
 		return c.rejectUnauthenticated(p, body)
 	}
 	if !idle || kindOf(p.request.Op) != localCall {

@@ -74,12 +74,16 @@ func (c *conn) reportRejected(e *limitError) {
 // warnLimited logs a warning, at most once a minute for each address and limit.
 func (srv *Server) warnLimited(message, ip string, e *limitError) {
 	flag := limitFlags[e.limit]
-	srv.mu.Lock()
-	due := srv.limitWarnings.allow(flag + " " + ip)
-	srv.mu.Unlock()
-	if due {
+	if srv.mayWarn(flag + " " + ip) {
 		srv.log.Warn(message, "address", ip, "flag", "--"+flag, "limit", e.value) //nolint:sloglint // each caller passes a literal
 	}
+}
+
+// mayWarn reports whether a warning about a subject is due.
+func (srv *Server) mayWarn(subject string) bool {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	return srv.limitWarnings.allow(subject)
 }
 
 // Register adds the metrics of the ZooKeeper protocol to r. It panics if r already has them.

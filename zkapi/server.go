@@ -94,8 +94,12 @@ func New(cfg Config) *Server {
 }
 
 // Serve accepts connections from l until Drain or Close is called, and then closes l. After Drain, it
-// still waits for Close. It then returns nil. It returns an error only if something else closes l.
+// still waits for Close. It then returns nil. It returns an error only if something else closes l. It may run
+// for several listeners at once.
 func (srv *Server) Serve(l net.Listener) error {
+	if srv.hasImportedSessions() {
+		srv.warnNoAccounts()
+	}
 	ctx, cancel := context.WithCancel(srv.ctx)
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() { srv.sweep(ctx) })
