@@ -17,8 +17,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/zoocfg"
 	"github.com/lockkeeper/lockkeeper/internal/zkimport"
-	"github.com/lockkeeper/lockkeeper/server"
 )
 
 // shownZnodes is how many znodes a list in the output of the import commands has. Their JSON has all.
@@ -37,6 +37,7 @@ func newImport(a *app) *cobra.Command {
 // An importConfig has the flags of 'import zookeeper'.
 type importConfig struct {
 	zkimport.Options
+	members       importMembers
 	logDirs       []string
 	out           string
 	recordBytes   settings.Size
@@ -44,9 +45,7 @@ type importConfig struct {
 }
 
 func newImportZooKeeper(a *app) *cobra.Command {
-	members := server.DefaultConfig()
 	cfg := importConfig{recordBytes: zkimport.DefaultMaxRecordBytes}
-	cfg.MaxDatabaseBytes = members.Limits.MaxDatabaseBytes
 	cmd := &cobra.Command{
 		Use:   "zookeeper DIR...",
 		Short: "Turn ZooKeeper's files into a snapshot",
@@ -55,14 +54,15 @@ func newImportZooKeeper(a *app) *cobra.Command {
 			"files. It keeps znodes, sequence counters, sessions and ephemerals, and never changes ZooKeeper's files.\n\n" +
 			"The snapshot appears only when it is complete. Existing files are not overwritten. Continue with\n" +
 			"'lockkeeper snapshot restore'.\n\n" +
-			"--check writes nothing, and exits with 1 if a part of the data will not work.",
-		Example: "  lockkeeper import zookeeper --check zk1/version-2 zk2/version-2 zk3/version-2\n" +
+			"--check writes nothing, and exits with 1 if a part of the data will not work. The command prints the\n" +
+			"shortest session timeout: the whole switch must take less.",
+		Example: "  lockkeeper import zookeeper --check zk1/version-2 zk2/version-2 zk3/version-2 --zoo-cfg zoo.cfg\n" +
 			"  lockkeeper import zookeeper zk1/version-2 zk2/version-2 zk3/version-2 --out locks.snapshot",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return fmt.Errorf("name ZooKeeper's dataDir: %s --check /var/lib/zookeeper", cmd.CommandPath())
 			}
-			return cfg.validate(len(args))
+			return errors.Join(cfg.validate(len(args)), cfg.members.load(cmd.Flags(), &cfg.Options))
 		},
 		RunE: func(cmd *cobra.Command, dirs []string) error { return cfg.run(cmd.Context(), a, dirs) },
 	}
@@ -72,9 +72,7 @@ func newImportZooKeeper(a *app) *cobra.Command {
 	flags.BoolVar(&cfg.AcceptDataLoss, "accept-data-loss", false, "import from a minority of the servers, or a tree that fails its check; a lock may get a second holder")
 	flags.StringArrayVar(&cfg.logDirs, "data-log-dir", nil, "ZooKeeper's dataLogDir; give one `directory` for each DIR, in the same order (default: DIR)")
 	flags.Var(&cfg.recordBytes, "max-record-bytes", "maximum `size` of a transaction or a znode in the files")
-	flags.DurationVar(&cfg.MaxSessionTimeout, "zookeeper-max-session-timeout", members.ZooKeeper.MaxSessionTimeout, "the members' setting, to report sessions above it")
-	flags.IntVar(&cfg.MaxBufferBytes, "zookeeper-max-buffer-bytes", members.ZooKeeper.MaxBufferBytes, "the members' setting in `bytes`, to report znodes above it")
-	flags.Var((*settings.Size)(&cfg.MaxDatabaseBytes), "max-database-bytes", "the members' setting, to report data above this `size`")
+	cfg.members.bind(flags)
 	flags.BoolVar(&cfg.asJSON, "json", false, "print JSON")
 	return cmd
 }
@@ -87,8 +85,6 @@ func (c *importConfig) validate(dirs int) error {
 		return errors.New("name the snapshot file with --out locks.snapshot, or rehearse with --check")
 	case len(c.logDirs) != 0 && len(c.logDirs) != dirs:
 		return fmt.Errorf("--data-log-dir: is given %d times for %d servers; give it once for each, in the same order", len(c.logDirs), dirs)
-	case c.MaxSessionTimeout <= 0 || c.MaxBufferBytes <= 0 || c.MaxDatabaseBytes <= 0:
-		return errors.New("--zookeeper-max-session-timeout, --zookeeper-max-buffer-bytes and --max-database-bytes must be above 0")
 	}
 	return checkRecordBytes(c.recordBytes)
 }
@@ -111,6 +107,9 @@ type importSummary struct {
 	Epoch    int64              `json:"epoch"`
 	Warnings []string           `json:"warnings,omitempty"`
 	Problems []zkimport.Problem `json:"problems,omitempty"`
+
+	ShortestTimeout string           `json:"shortest_session_timeout,omitempty"` // such as "30s"; empty: no sessions
+	Settings        []zoocfg.Setting `json:"settings,omitempty"`
 }
 
 func (c *importConfig) run(ctx context.Context, a *app, dirs []string) error {
@@ -130,6 +129,7 @@ func (c *importConfig) run(ctx context.Context, a *app, dirs []string) error {
 	if err != nil {
 		return err
 	}
+	im.Warnings = append(im.Warnings, c.members.zooCfg.Warnings...)
 	for _, warning := range im.Warnings {
 		_, _ = fmt.Fprintln(a.stderr, "lockkeeper: warning:", terminal.Escaped(warning)) // the import also runs without standard error
 	}
@@ -141,6 +141,10 @@ func (c *importConfig) run(ctx context.Context, a *app, dirs []string) error {
 	s := importSummary{
 		File: c.out, DataDir: im.DataDir, Snapshot: im.Snapshot, Logs: im.Logs, Counts: im.Counts(),
 		Zxid: fmt.Sprintf("%#x", im.Zxid()), Epoch: im.Epoch, Warnings: im.Warnings, Problems: im.Problems(),
+		Settings: c.members.zooCfg.Settings,
+	}
+	if timeout := im.ShortestTimeout(); timeout > 0 {
+		s.ShortestTimeout = timeout.String()
 	}
 	if err := s.print(a.stdout, c.asJSON); err != nil || !c.check || len(s.Problems) == 0 {
 		return err
@@ -189,10 +193,14 @@ func (s *importSummary) print(w io.Writer, asJSON bool) error {
 	fmt.Fprintf(table, "last zxid:\t%s\n", s.Zxid)
 	fmt.Fprintf(table, "epoch:\t%d\n", s.Epoch)
 	fmt.Fprintf(table, "problems:\t%d\n", len(s.Problems))
+	if s.ShortestTimeout != "" {
+		fmt.Fprintf(table, "\nshortest session timeout: %s (the whole switch must take less)\n", s.ShortestTimeout)
+	}
 	for _, p := range s.Problems {
 		fmt.Fprintf(table, "\n%s\n", terminal.Escaped(p.Text))
 		printZnodes(table, len(p.Znodes), func(i int) string { return p.Znodes[i] })
 	}
+	printSettings(table, s.Settings)
 	return table.Flush()
 }
 

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/server"
@@ -40,5 +42,14 @@ func TestErrorsOfOtherFilesDoNotNameTheDataDirectory(t *testing.T) {
 	missing := &fs.PathError{Op: "open", Path: cfg.DataDir + "/http.key", Err: fs.ErrNotExist}
 	if got := startError(fmt.Errorf("--http-key-file: %w", missing), &cfg).Error(); !strings.HasPrefix(got, "--http-key-file: ") {
 		t.Errorf("the error is %q", got)
+	}
+}
+
+func TestListenErrorNamesOneOfSeveralAddresses(t *testing.T) {
+	cfg := server.DefaultConfig()
+	cfg.ZooKeeperListen = "127.0.0.1:2181, 127.0.0.1:2281"
+	err := &net.OpError{Op: "listen", Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 2281}, Err: syscall.EADDRINUSE}
+	if got := startError(err, &cfg).Error(); !strings.HasPrefix(got, "--zookeeper-listen 127.0.0.1:2281 is in use") {
+		t.Errorf("the error is %q; want the flag and the second address", got)
 	}
 }

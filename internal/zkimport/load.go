@@ -35,6 +35,9 @@ type Options struct {
 	MaxSessionTimeout time.Duration
 	MaxDatabaseBytes  int64
 	MaxBufferBytes    int
+	ClientCerts       bool // the members verify the certificates of clients
+
+	SkipACL bool // ZooKeeper has ignored ACLs
 
 	// Progress is called often during the long steps. done and total have the same unit. It may be nil.
 	Progress func(step string, done, total int64)

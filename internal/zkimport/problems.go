@@ -9,6 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/defaults"
+	"github.com/lockkeeper/lockkeeper/internal/zkdata"
+	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -19,6 +22,9 @@ const maxEpoch = int64(replication.MaxEpoch) - 2*store.RestoreEpochs - 1
 
 // lowEpochs is the number of remaining epochs below which an import reports them: a hundred restores.
 const lowEpochs = 100 * store.RestoreEpochs
+
+// setDataBytes is the size of a setData request without its path and data.
+const setDataBytes = 20
 
 // A Problem is a part of the data that will not work as it did in ZooKeeper.
 type Problem struct {
@@ -44,6 +50,14 @@ func (im *Import) Counts() Counts {
 	return c
 }
 
+// ShortestTimeout returns the shortest timeout of a session, or 0 if there are no sessions.
+func (im *Import) ShortestTimeout() time.Duration {
+	if len(im.state.Sessions) == 0 {
+		return 0
+	}
+	return time.Duration(slices.Min(slices.Collect(maps.Values(im.state.Sessions)))) * time.Millisecond
+}
+
 // Problems returns the parts of the data that will not work on members with the settings in [Options].
 func (im *Import) Problems() []Problem {
 	o, st := &im.options, im.state
@@ -55,11 +69,17 @@ func (im *Import) Problems() []Problem {
 	size := int64(len(st.Sessions)) * znode.StoredSize("", nil, nil)
 	for path, n := range st.Nodes {
 		size += znode.StoredSize(path, n.Data, n.ACL)
-		texts := aclProblems(n.ACL)
+		texts := o.aclProblems(n.ACL)
+		if o.SkipACL && path != zkdata.ConfigPath && !isOpen(n.ACL) {
+			texts = append(texts, "ZooKeeper has skipACL=yes, but members enforce ACLs: before the move, set these to world:anyone:cdrwa, or make sure that their clients log in")
+		}
 		if text := sessionProblem[n.Owner]; text != "" {
 			texts = append(texts, text)
 		}
-		if len(n.Data) > o.MaxBufferBytes {
+		switch request := setDataBytes + len(path) + len(n.Data); {
+		case request > defaults.ZooKeeperBufferLimit:
+			texts = append(texts, fmt.Sprintf("data above %d bytes can be read, but not written again, with any setting: split them before the move", defaults.ZooKeeperBufferLimit))
+		case request > o.MaxBufferBytes:
 			texts = append(texts, fmt.Sprintf("data above %d bytes can be read, but not written again: raise --zookeeper-max-buffer-bytes", o.MaxBufferBytes))
 		}
 		for _, text := range texts {
@@ -94,12 +114,14 @@ func (im *Import) checkEpoch() error {
 
 // sessionProblems returns the text of each session's problem, if it has one.
 func (im *Import) sessionProblems() map[int64]string {
-	var negative, long []int64
+	var negative, long, tooLong []int64
 	var longest time.Duration
 	for id, ms := range im.state.Sessions {
 		switch timeout := time.Duration(ms) * time.Millisecond; {
 		case id < 0:
 			negative = append(negative, id)
+		case timeout > lease.MaxTTL:
+			tooLong = append(tooLong, id)
 		case timeout > im.options.MaxSessionTimeout:
 			long, longest = append(long, id), max(longest, timeout)
 		}
@@ -113,15 +135,34 @@ func (im *Import) sessionProblems() map[int64]string {
 	for _, id := range long {
 		texts[id] = text
 	}
+	text = fmt.Sprintf("sessions with a timeout above %v (%d) get a shorter one when they reconnect: set --zookeeper-max-session-timeout to its maximum, %[1]v, and lower the clients' timeout to that", lease.MaxTTL, len(tooLong))
+	for _, id := range tooLong {
+		texts[id] = text
+	}
 	return texts
 }
 
+// isOpen reports whether an ACL allows everything to every client.
+func isOpen(acl []znode.ACL) bool {
+	var perms znode.Perm
+	for _, a := range acl {
+		if a.Scheme == "world" && a.ID == "anyone" {
+			perms |= a.Perms
+		}
+	}
+	return perms&znode.PermAll == znode.PermAll
+}
+
 // aclProblems returns a text for each kind of entry that no client of Lockkeeper can match as it did in ZooKeeper.
-func aclProblems(acl []znode.ACL) (texts []string) {
+func (o *Options) aclProblems(acl []znode.ACL) (texts []string) {
 	for _, a := range acl {
 		var text string
 		switch a.Scheme {
-		case "world", "ip", "x509":
+		case "world", "ip":
+		case "x509":
+			if !o.ClientCerts {
+				text = "ACLs of the scheme x509 grant nothing unless members verify the certificates of clients: set --http-cert-file, --http-key-file, --http-ca-file and --anonymous user"
+			}
 		case "digest":
 			if _, hash, _ := strings.Cut(a.ID, ":"); len(hash) > base64.StdEncoding.EncodedLen(sha1.Size) {
 				text = "digest ACLs with another algorithm than SHA-1 grant nothing: set them again with SHA-1 before the move"

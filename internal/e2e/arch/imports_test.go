@@ -15,7 +15,7 @@ var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkverify", "internal/smallfile",
-		cli + "atomicfile",
+		cli + "atomicfile", cli + "zoocfg",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -30,6 +30,7 @@ var allowedImports = map[string][]string{
 	},
 	cli + "settings": {"server", "internal/suggest", "internal/smallfile"},
 	cli + "terminal": {},
+	cli + "zoocfg":   {"internal/defaults", "internal/smallfile", "lease", "zkapi"},
 
 	"server": {
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
@@ -82,7 +83,7 @@ var allowedImports = map[string][]string{
 	"internal/barrierdata": {},
 
 	"internal/zkdata":   {"zkapi/jute", "znode"},
-	"internal/zkimport": {"internal/zkdata", "quorum", "store", "store/record", "store/replication", "znode"},
+	"internal/zkimport": {"internal/defaults", "internal/zkdata", "lease", "quorum", "store", "store/record", "store/replication", "znode"},
 	"internal/zkverify": {"internal/zkdata", "internal/zkimport", "quorum", "store", "store/replication", "zkapi/jute", "znode"},
 
 	"internal/clock":      {},

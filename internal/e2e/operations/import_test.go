@@ -126,6 +126,9 @@ func TestImportVerifyOverTLS(t *testing.T) {
 	c.MustRun(t, "snapshot", "restore", file("imported"), "--name", m.Name, "--data-dir", m.DataDir, "--peer-listen", m.Peer, "--tls-dir", file("m1"))
 	m.AddFlags("--tls-dir", file("m1"))
 	m.Restart(t)
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the log names the setting that imported clients need", func() bool {
+		return strings.Contains(m.Log(t), "--anonymous user")
+	})
 	clustertest.EventuallyEvery(t, 100*time.Millisecond, clustertest.WaitTimeout, "the account is created", func() bool {
 		return c.Run(t, "account", "create", "checker", "--role", "viewer", "--names", "*", "--certificate", "CN=checker",
 			"--endpoints", "unix:"+filepath.Join(m.DataDir, "admin.sock")).Code == 0
@@ -147,4 +150,9 @@ func TestImportVerifyOverTLS(t *testing.T) {
 			t.Errorf("%s: verify = %+v; want exit code %d and %q", tt.name, r, tt.code, tt.text)
 		}
 	}
+
+	m.Stop(t)
+	m.AddFlags("--anonymous", "user")
+	m.Restart(t)
+	c.MustRun(t, "import", "verify", file("imported"), "--zookeeper", m.ZooKeeper, "--digest-file", file("logins"))
 }
