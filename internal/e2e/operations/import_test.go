@@ -154,5 +154,7 @@ func TestImportVerifyOverTLS(t *testing.T) {
 	m.Stop(t)
 	m.AddFlags("--anonymous", "user")
 	m.Restart(t)
-	c.MustRun(t, "import", "verify", file("imported"), "--zookeeper", m.ZooKeeper, "--digest-file", file("logins"))
+	clustertest.EventuallyEvery(t, 100*time.Millisecond, clustertest.WaitTimeout, "a client without an account reads all znodes", func() bool {
+		return c.Run(t, "import", "verify", file("imported"), "--zookeeper", m.ZooKeeper, "--digest-file", file("logins")).Code == 0
+	})
 }
