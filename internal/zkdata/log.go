@@ -106,7 +106,9 @@ func (st *State) Replay(r io.Reader) error {
 		case zxid != st.Zxid+1 && !startsEpoch:
 			s.failAt(offset, "zxid %#x follows %#x: a log is missing, truncated, or from another server", zxid, st.Zxid)
 		default:
-			st.MayLackLog = st.MayLackLog || startsEpoch && zxid>>32 > 1
+			if startsEpoch && (st.Zxid != 0 || zxid>>32 > 1) { // nothing precedes the first epoch of a new ensemble
+				st.MayLackLog = true
+			}
 			if err := st.apply(txn); err != nil {
 				s.failAt(offset, "transaction %#x: %v", zxid, err)
 			}

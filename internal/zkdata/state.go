@@ -140,7 +140,7 @@ func (st *State) Finish() error {
 		}
 	}
 	for path, n := range st.Nodes {
-		if n.ACL == nil {
+		if n.ACL == nil && path != ConfigPath { // no import keeps the configuration
 			n.ACL = []znode.ACL{{Scheme: "world", ID: "anyone"}}
 			st.LostACLs = append(st.LostACLs, path)
 		}

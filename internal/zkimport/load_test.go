@@ -44,7 +44,8 @@ func (h history) server(t *testing.T, id int, logs ...[]int64) Source {
 
 func TestRepeatedTransactionsAreAppliedOnce(t *testing.T) {
 	const a, b, c, d = epoch1 + 1, epoch1 + 2, epoch1 + 3, epoch2 + 1
-	h := history{a: setConfig("participant"), b: create(0, "/b", 0), c: {op: jute.OpDelete, body: jute.AppendText(nil, "/b")}, d: create(0, "/d", 0)}
+	remove := txn{op: jute.OpDelete, body: jute.AppendText(nil, "/b")}
+	h := history{a: setConfig("participant"), b: create(0, "/b", 0), c: remove, d: create(0, "/d", 0)}
 	load := func(logs ...[]int64) (*Import, error) {
 		return Load(t.Context(), []Source{h.server(t, 1, logs...)}, testOptions)
 	}
@@ -230,7 +231,7 @@ func TestALostACLGrantsNothing(t *testing.T) {
 	for _, n := range []struct {
 		path string
 		acl  int64
-	}{{"", -1}, {"/zookeeper", -1}, {"/lost", 99}} {
+	}{{"", -1}, {"/zookeeper", -1}, {"/zookeeper/config", 98}, {"/lost", 99}} {
 		snapshot = append(jute.AppendLong(jute.AppendText(jute.AppendText(snapshot, n.path), ""), n.acl), make([]byte, 60)...)
 	}
 	snapshot = jute.AppendText(snapshot, "/")
