@@ -144,8 +144,8 @@ func (m *member) registration() record.Registration {
 		}
 		r.HTTP = []string{address}
 	}
-	for _, l := range m.zkListeners {
-		r.ZooKeeper = append(r.ZooKeeper, m.cfg.dialableAddress(l.Addr().String()))
+	if m.addresses.ZooKeeper != "" {
+		r.ZooKeeper = []string{m.cfg.dialableAddress(m.addresses.ZooKeeper)}
 	}
 	return r
 }

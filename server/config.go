@@ -29,7 +29,7 @@ type Config struct {
 	DataDir string // --data-dir: the directory of all the member's data; created if missing
 
 	HTTPListen      string // --http-listen: host:port of the HTTP API, or "off"; port 0 picks a free one
-	ZooKeeperListen string // --zookeeper-listen: host:port for ZooKeeper clients, several separated by commas, or "off"; port 0 picks a free one
+	ZooKeeperListen string // --zookeeper-listen: host:port for ZooKeeper clients, or several with commas, or "off"; port 0 picks a free one
 	ClientListen    string // --client-listen: host:port for other members, which join and forward requests here; not for clients
 	PeerListen      string // --peer-listen: host:port for raft traffic
 	StatusListen    string // --status-listen: host:port that serves only /healthz, /readyz and /metrics and requires no account, or "off"; port 0 picks a free one

@@ -225,7 +225,7 @@ func (m *member) open(ctx context.Context) error {
 	if err := m.listenHTTP(); err != nil {
 		return err
 	}
-	if err := m.listenZooKeeper(); err != nil {
+	if err := m.listenZooKeeper(backgroundCtx); err != nil {
 		return errors.Join(err, m.closeHTTPListeners(), m.closeZooKeeperListeners())
 	}
 	if err := m.openCore(ctx); err != nil {

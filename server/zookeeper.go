@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -116,9 +117,9 @@ func (c *Config) zooKeeperAddresses() (list []string) {
 
 // listenZooKeeper opens the listeners for ZooKeeper clients, and creates their server unless there are none. After an
 // error, the caller closes the listeners.
-func (m *member) listenZooKeeper() error {
+func (m *member) listenZooKeeper(ctx context.Context) error {
 	for _, address := range m.cfg.zooKeeperAddresses() {
-		l, err := net.Listen("tcp", address)
+		l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 		if err != nil {
 			return fmt.Errorf("--zookeeper-listen: %w", err)
 		}

@@ -97,7 +97,7 @@ func New(cfg Config) *Server {
 // still waits for Close. It then returns nil. It returns an error only if something else closes l. It may run
 // for several listeners at once.
 func (srv *Server) Serve(l net.Listener) error {
-	if srv.hasImportedSessions() {
+	if srv.cfg.Policy.RequireAccount && srv.hasImportedSessions() {
 		srv.warnNoAccounts()
 	}
 	ctx, cancel := context.WithCancel(srv.ctx)

@@ -22,19 +22,23 @@ func TestServeAcceptsTheSettingsThatCheckPrints(t *testing.T) {
 		"maxClientCnxns=0\njute.maxbuffer=9000000\nenforceQuota=true\n4lw.commands.whitelist=*\n"+
 		"ssl.keyStore.password=hunter2\nDigestAuthenticationProvider.superDigest=super:hunter2\n")
 	var check, warnings, serve bytes.Buffer
-	args := []string{"import", "zookeeper", "--check", "../../internal/zkdata/testdata/3.8-plain", "--zoo-cfg", zooCfg, "--zookeeper-max-buffer-bytes", "2000000"}
+	const files = "../../internal/zkdata/testdata/3.8-plain"
+	args := []string{"import", "zookeeper", "--check", files, "--zoo-cfg", zooCfg, "--zookeeper-max-buffer-bytes", "2000000"}
 	if err := run(t.Context(), args, nil, &check, &warnings); err != nil {
 		t.Fatalf("%v\n%s", err, &check)
 	}
-	if all := check.String() + warnings.String(); strings.Contains(all, "hunter2") || !strings.Contains(all, "warning: maxSessionTimeout is 2h") {
+	all := check.String() + warnings.String()
+	if strings.Contains(all, "hunter2") || !strings.Contains(all, "warning: maxSessionTimeout is 2h") {
 		t.Errorf("the output has a password, or lacks a warning:\n%s", all)
 	}
 	_, lines, _ := strings.Cut(check.String(), "--config':\n")
-	if err := run(t.Context(), []string{"serve", "--print-config", "--config", write("member.yaml", lines)}, nil, &serve, io.Discard); err != nil {
+	args = []string{"serve", "--print-config", "--config", write("member.yaml", lines)}
+	if err := run(t.Context(), args, nil, &serve, io.Discard); err != nil {
 		t.Fatalf("serve rejects the settings: %v\n%s", err, lines)
 	}
 	for _, want := range []string{
-		"zookeeper-listen: '[::1]:2181,0.0.0.0:2281'", "zookeeper-min-session-timeout: 2s", "zookeeper-max-session-timeout: 1h0m0s", "anonymous: user",
+		"zookeeper-listen: '[::1]:2181,0.0.0.0:2281'", "zookeeper-min-session-timeout: 2s", "zookeeper-max-session-timeout: 1h0m0s",
+		"anonymous: user",
 		"zookeeper-max-client-cnxns: 0", "zookeeper-max-buffer-bytes: 2000000", "zookeeper-enforce-quota: true", "zookeeper-4lw-whitelist: '*'",
 	} {
 		if !strings.Contains(serve.String(), "\n"+want+"\n") {
