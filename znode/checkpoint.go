@@ -2,6 +2,7 @@ package znode
 
 import (
 	"iter"
+	"maps"
 	"slices"
 )
 
@@ -223,6 +224,22 @@ func (c *Checkpoint) Next(w TableWriter) bool {
 		write(w)
 	}
 	return ok
+}
+
+// WriteDiff begins a checkpoint and passes all its keys to w. It passes the znodes in the order of their paths.
+func (t *Tree) WriteDiff(w TableWriter) {
+	t.BeginCheckpoint()
+	paths := slices.AppendSeq(make([]string, 0, len(t.diff.nodes.older)), maps.Keys(t.diff.nodes.older))
+	slices.Sort(paths)
+	for _, path := range paths {
+		writeNode(w, path, t.savedNode(path))
+	}
+	for id := range t.diff.sessions.older {
+		w.WriteSession(id, t.diff.sessions.read(id))
+	}
+	for name := range t.diff.fences.older {
+		w.WriteFence(name, t.diff.fences.read(name))
+	}
 }
 
 func writeNode(w TableWriter, path string, n savedNode) {

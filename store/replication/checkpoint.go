@@ -213,10 +213,8 @@ func (r *Replica) CompleteTable() []quorum.Op {
 		return nil
 	}
 	r.tree.ForgetClients()
-	r.tree.BeginCheckpoint()
-	var ops tableOps
-	for keys := r.tree.Checkpoint(); keys.Next(&ops); {
-	}
+	var ops restoreOps
+	r.tree.WriteDiff(&ops)
 	ops.delete(record.MarkerKey)
-	return ops.ops
+	return append(ops.counters.ops, ops.ops...)
 }

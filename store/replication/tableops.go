@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"slices"
+
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -63,5 +65,36 @@ func (t *tableOps) WriteFence(name string, token int64) {
 		t.delete(record.FenceKey(name))
 	} else {
 		t.put(record.FenceKey(name), record.AppendFence(t.values, token))
+	}
+}
+
+// A restoreOps is a tableOps for millions of keys. It keeps the keys of counters apart, so that znodes in the order of
+// their paths result in sorted keys.
+type restoreOps struct {
+	tableOps
+	counters tableOps
+}
+
+// WriteNode writes or deletes the key of a znode.
+func (t *restoreOps) WriteNode(path string, c *znode.Content) {
+	t.makeRoom()
+	t.tableOps.WriteNode(path, c)
+}
+
+// WriteCounters writes or deletes the key of a znode's child counters.
+func (t *restoreOps) WriteCounters(path string, c *znode.Counters) {
+	t.counters.makeRoom()
+	t.counters.WriteCounters(path, c)
+}
+
+// makeRoom saves most of the copying that append would do, which grows a large slice by only a quarter. Afterwards, size
+// is too low.
+func (t *tableOps) makeRoom() {
+	const chunk, spare = 1 << 20, 4 << 10
+	if len(t.values) > chunk-spare {
+		t.values = make([]byte, 0, chunk)
+	}
+	if len(t.ops) == cap(t.ops) {
+		t.ops = slices.Grow(t.ops, len(t.ops))
 	}
 }
