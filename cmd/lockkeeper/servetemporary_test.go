@@ -20,10 +20,14 @@ func TestTemporaryMemberEndsWithItsStarter(t *testing.T) {
 		name, script string
 		end          func(shell *exec.Cmd, input io.Closer) error
 	}{
-		{"the parent is killed", "lockkeeper serve --temporary </dev/null & wait",
-			func(shell *exec.Cmd, _ io.Closer) error { return shell.Process.Kill() }},
-		{"the input closes, and a wrapper lives on", "lockkeeper serve --temporary; true",
-			func(_ *exec.Cmd, input io.Closer) error { return input.Close() }},
+		{
+			"the parent is killed", "lockkeeper serve --temporary </dev/null & wait",
+			func(shell *exec.Cmd, _ io.Closer) error { return shell.Process.Kill() },
+		},
+		{
+			"the input closes, and a wrapper lives on", "lockkeeper serve --temporary; true",
+			func(_ *exec.Cmd, input io.Closer) error { return input.Close() },
+		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
