@@ -31,7 +31,7 @@
 //	zk-fan                       one watch event for 10,000 clients
 //	zk-three                     zk-locks with three members
 //	zk-idle                      15,000 idle ZooKeeper connections; 6 minutes
-//	zk-import                    the import of 100,000 and 1,000,000 znodes, and ZooKeeper's own start; 1 minute
+//	zk-import                    import, restore and start of 100,000 and 1,000,000 znodes, and ZooKeeper's start; 3 minutes
 //	zk-switch                    the move of three ZooKeeper servers with Curator holders; 1 minute
 //	recipes                      read locks, a semaphore and elections with the Go SDK, compared with Curator
 //	                             and Apache ZooKeeper; 5 minutes

@@ -21,15 +21,22 @@ const (
 	linearGoal               = 1.25               // cost of a znode in the large tree, divided by that in the small one
 )
 
-// An importCost has the medians of the measurements with one set of files.
+// An importCost has the measurements with one set of files.
 type importCost struct {
-	znodes               int
-	ours, apache         time.Duration
-	ourPeak, apachePeak  int64 // resident memory
-	snapshotBytes, bytes int64 // of our snapshot, and of the paths and data
+	znodes                                 int
+	imports, restores, starts, all, apache series
+	ourPeak, apachePeak                    int64 // resident memory of the import, and of ZooKeeper
+	snapshotBytes, bytes                   int64 // of our snapshot, and of the paths and data
 }
 
-// zkImport measures the import of a standalone server's files, and ZooKeeper's own start with the same files.
+// addTime adds a round of one operation to s.
+func addTime(s *series, took time.Duration) { s.rounds = append(s.rounds, result{ops: 1, wall: took}) }
+
+// medianTime returns the median time of the rounds that addTime has added.
+func medianTime(s series) time.Duration { return toDuration(s.median(nsPerOp)) }
+
+// zkImport measures the import of a standalone server's files, the restore and the start of one member, and ZooKeeper's
+// own start with the same files.
 func (b *bench) zkImport(ctx context.Context) error {
 	if err := b.buildBinary(ctx); err != nil {
 		return err
@@ -42,26 +49,46 @@ func (b *bench) zkImport(ctx context.Context) error {
 			return err
 		}
 		costs = append(costs, c)
-		rows = append(rows, fmt.Sprintf("  %s\t%s\t%s\t%s\t%s\t%s\t%s", formatNumber(float64(c.znodes)), formatMiB(c.bytes),
-			formatDuration(c.ours), formatMiB(c.ourPeak), formatMiB(c.snapshotBytes), formatDuration(c.apache), formatMiB(c.apachePeak)))
+		row := fmt.Sprintf("  %s\t%s\t%s", formatNumber(float64(c.znodes)), formatMiB(c.bytes), formatMiB(c.snapshotBytes))
+		for _, s := range []series{c.imports, c.restores, c.starts, c.all, c.apache} {
+			row += "\t" + formatDuration(medianTime(s))
+		}
+		rows = append(rows, row+"\t"+formatMiB(c.ourPeak)+"\t"+formatMiB(c.apachePeak))
 	}
-	b.out.section("zk-import: lockkeeper import zookeeper, and Apache ZooKeeper's start until it serves; the files are in the page cache")
-	b.out.table("  znodes\tpaths and data\timport\tpeak memory\tsnapshot\tZooKeeper's start\tpeak memory", rows...)
-	small, large := costs[0], costs[1]
-	growth := float64(large.znodes) / float64(small.znodes)
-	b.out.addGoal(goal{
-		name: "zk-import: time, large tree", ours: formatDuration(large.ours), baseline: "ZooKeeper's start: " + formatDuration(large.apache),
-		got: large.ours.Seconds() / large.apache.Seconds(), want: 2, atMost: true,
-	})
-	b.out.addGoal(goal{
-		name: "zk-import: time for each znode", ours: formatDuration(large.ours), baseline: "small tree: " + formatDuration(small.ours),
-		got: large.ours.Seconds() / small.ours.Seconds() / growth, want: linearGoal, atMost: true,
-	})
+	b.out.section("zk-import: import, restore and start of one member until a session opens, and Apache ZooKeeper's start until it serves; the files are in the page cache")
+	b.out.table("  znodes\tpaths and data\tsnapshot\timport\trestore\tstart\tall three\tZooKeeper's start\tpeak memory of the import\tof ZooKeeper", rows...)
+	b.addImportGoals(costs[0], costs[1])
+	return nil
+}
+
+func (b *bench) addImportGoals(small, large importCost) {
+	growth, apache := float64(large.znodes)/float64(small.znodes), medianTime(large.apache)
+	for _, step := range []struct {
+		name         string
+		small, large time.Duration
+		most         float64 // divided by ZooKeeper's start; 0: no goal
+	}{
+		{"import", medianTime(small.imports), medianTime(large.imports), 2},
+		{"restore", medianTime(small.restores), medianTime(large.restores), 0},
+		{"start", medianTime(small.starts), medianTime(large.starts), 1.5},
+		{"all three", medianTime(small.all), medianTime(large.all), 4},
+	} {
+		name, ours := "zk-import: "+step.name, formatDuration(step.large)
+		if step.most != 0 {
+			b.out.addGoal(goal{
+				name: name + ", large tree", ours: ours, baseline: "ZooKeeper's start: " + formatDuration(apache),
+				got: step.large.Seconds() / apache.Seconds(), want: step.most, atMost: true,
+			})
+		}
+		b.out.addGoal(goal{
+			name: name + ", time for each znode", ours: ours, baseline: "small tree: " + formatDuration(step.small),
+			got: step.large.Seconds() / step.small.Seconds() / growth, want: linearGoal, atMost: true,
+		})
+	}
 	b.out.addGoal(goal{
 		name: "zk-import: memory for each znode", ours: formatMiB(large.ourPeak), baseline: "small tree: " + formatMiB(small.ourPeak),
 		got: float64(large.ourPeak) / float64(small.ourPeak) / growth, want: linearGoal, atMost: true,
 	})
-	return nil
 }
 
 func (b *bench) measureImport(ctx context.Context, znodes int) (c importCost, err error) {
@@ -78,29 +105,79 @@ func (b *bench) measureImport(ctx context.Context, znodes int) (c importCost, er
 	if _, _, err := timeApacheStart(ctx, dir, address); err != nil { // this start writes the snapshot that the rounds read
 		return c, err
 	}
-	var ours, theirs series
 	for round := range min(b.rounds, importRounds) {
-		file := b.newDir("snapshot")
-		begin := time.Now()
-		peak, err := b.runBinary(ctx, "import", "zookeeper", dir, "--out", file)
-		if err != nil {
+		if err := b.importAndStart(ctx, dir, &c); err != nil {
 			return c, err
 		}
-		ours.rounds, c.ourPeak = append(ours.rounds, result{ops: 1, wall: time.Since(begin)}), max(c.ourPeak, peak)
-		info, err := os.Stat(file)
-		if err = errors.Join(err, os.Remove(file)); err != nil {
-			return c, err
-		}
-		c.snapshotBytes = info.Size()
 		took, peak, err := timeApacheStart(ctx, dir, address)
 		if err != nil {
 			return c, err
 		}
-		theirs.rounds, c.apachePeak = append(theirs.rounds, result{ops: 1, wall: took}), max(c.apachePeak, peak)
-		b.logf("zk-import, %d znodes, round %d: import %s, ZooKeeper's start %s", znodes, round+1, formatDuration(ours.rounds[round].wall), formatDuration(took))
+		addTime(&c.apache, took)
+		c.apachePeak = max(c.apachePeak, peak)
+		b.logf("zk-import, %d znodes, round %d: import, restore and start %s, ZooKeeper's start %s", znodes, round+1, formatDuration(c.all.rounds[round].wall), formatDuration(took))
 	}
-	c.ours, c.apache = toDuration(ours.median(nsPerOp)), toDuration(theirs.median(nsPerOp))
 	return c, nil
+}
+
+// importAndStart adds one round to c: it imports ZooKeeper's directory, restores a member, and starts it.
+func (b *bench) importAndStart(ctx context.Context, zooKeeperDir string, c *importCost) (err error) {
+	file, dir := b.newDir("snapshot"), b.newDir("lockkeeper")
+	defer func() { err = errors.Join(err, os.RemoveAll(file), os.RemoveAll(dir)) }()
+	configs, err := memberConfigs("member", dir, 1)
+	if err != nil {
+		return err
+	}
+	cfg := configs[0]
+	cfg.ServeZooKeeper = true
+
+	begin := time.Now()
+	peak, err := b.runBinary(ctx, "import", "zookeeper", zooKeeperDir, "--out", file)
+	if err != nil {
+		return err
+	}
+	imported := time.Now()
+	if err := b.restoreMember(ctx, file, cfg); err != nil {
+		return err
+	}
+	restored := time.Now()
+	member, _, err := startMember(ctx, b.binary, cfg)
+	if member != nil {
+		defer func() { err = errors.Join(err, member.stop()) }()
+	}
+	if err != nil {
+		return err
+	}
+	conn, err := openZKConn(ctx, cfg.zooKeeper())
+	if err != nil {
+		return err
+	}
+	started := time.Now()
+	closeZKConns([]*zkConn{conn})
+
+	addTime(&c.imports, imported.Sub(begin))
+	addTime(&c.restores, restored.Sub(imported))
+	addTime(&c.starts, started.Sub(restored))
+	addTime(&c.all, started.Sub(begin))
+	info, err := os.Stat(file)
+	if err != nil {
+		return err
+	}
+	c.snapshotBytes, c.ourPeak = info.Size(), max(c.ourPeak, peak)
+	return nil
+}
+
+// restoreMember creates a member's data directory from a snapshot.
+func (b *bench) restoreMember(ctx context.Context, file string, cfg childConfig) error {
+	args := []string{
+		"snapshot", "restore", file, "--name", cfg.Name, "--data-dir", filepath.Join(cfg.Dir, "data"),
+		"--peer-listen", fmt.Sprintf("127.0.0.1:%d", cfg.Ports.Peer),
+	}
+	if cfg.Cluster != "" {
+		args = append(args, "--initial-cluster", cfg.Cluster)
+	}
+	_, err := b.runBinary(ctx, args...)
+	return err
 }
 
 // apacheDirs returns the data directories of Apache ZooKeeper's servers.

@@ -131,9 +131,7 @@ func (b *bench) restoreMembers(ctx context.Context, ours *system, file string, a
 		configs[i].ServeZooKeeper, configs[i].Ports.ZooKeeper = true, int(netip.MustParseAddrPort(address).Port())
 	}
 	_, err = ours.start(configs, func(cfg childConfig) (runningServer, string, error) {
-		_, err := b.runBinary(ctx, "snapshot", "restore", file, "--name", cfg.Name, "--data-dir", filepath.Join(cfg.Dir, "data"),
-			"--peer-listen", fmt.Sprintf("127.0.0.1:%d", cfg.Ports.Peer), "--initial-cluster", cfg.Cluster)
-		if err != nil {
+		if err := b.restoreMember(ctx, file, cfg); err != nil {
 			return nil, "", err
 		}
 		return startMember(ctx, b.binary, cfg)
