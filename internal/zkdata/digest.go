@@ -14,7 +14,7 @@ type DigestResult int
 
 // The results of [State.CheckDigest].
 const (
-	NoDigest DigestResult = iota // ZooKeeper is older than 3.6, or its digests are switched off
+	NoDigest DigestResult = iota // ZooKeeper is older than 3.6, its digests are switched off, or they cannot decide
 	DigestMatches
 	DigestDiffers
 )
@@ -27,6 +27,11 @@ func (st *State) CheckDigest() DigestResult {
 	}
 	if st.digest == nil {
 		return NoDigest
+	}
+	for id, paths := range st.owned { // the digest covers no sessions, and Finish would delete these ephemerals
+		if st.MayLackLog && len(paths) > 0 && st.Sessions[id] == 0 {
+			return NoDigest
+		}
 	}
 	// ZooKeeper encodes paths in Java's default charset, which the files do not name: try UTF-8, ASCII and Latin-1.
 	for _, highest := range []rune{unicode.MaxRune, unicode.MaxASCII, unicode.MaxLatin1} {

@@ -2,6 +2,7 @@ package zkdata
 
 import (
 	"hash/adler32"
+	"hash/crc32"
 	"io"
 
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
@@ -101,8 +102,11 @@ func (st *State) Replay(r io.Reader) error {
 	s := newStream(r, st.limit)
 	return readLog(s, func(txn []byte, zxid, offset int64) {
 		startsEpoch := zxid>>32 > st.Zxid>>32 && uint32(zxid) == 1
-		switch {
-		case zxid <= st.snapshotZxid || zxid <= st.replayed[zxid>>32]:
+		sum := crc32.ChecksumIEEE(txn[:txnHeader]) // the header has the session, its request's number and the time
+		switch first, isRepeated := st.replayed[zxid]; {
+		case zxid <= st.snapshotZxid || isRepeated && sum == first:
+		case isRepeated:
+			s.failAt(offset, "two different transactions have the zxid %#x: a log is from another ensemble", zxid)
 		case zxid != st.Zxid+1 && !startsEpoch:
 			s.failAt(offset, "zxid %#x follows %#x: a log is missing, truncated, or from another server", zxid, st.Zxid)
 		default:
@@ -112,7 +116,7 @@ func (st *State) Replay(r io.Reader) error {
 			if err := st.apply(txn); err != nil {
 				s.failAt(offset, "transaction %#x: %v", zxid, err)
 			}
-			st.replayed[zxid>>32] = zxid
+			st.replayed[zxid] = sum
 		}
 	})
 }

@@ -47,7 +47,7 @@ type State struct {
 	snapshotZxid int64 // the state includes all transactions up to this one
 	fuzzyZxid    int64 // the snapshot includes parts of the transactions up to this one
 
-	replayed map[int64]int64               // the last replayed zxid of each epoch
+	replayed map[int64]uint32              // checksums of the headers of the replayed transactions, by zxid
 	owned    map[int64]map[string]struct{} // paths of the ephemerals, by session
 	acls     map[string][]znode.ACL        // the ACLs in the logs, by their encoding
 	digest   *uint64                       // of the tree after the last transaction, as ZooKeeper logged it; nil: none
@@ -69,7 +69,7 @@ func NewState(limit int) *State {
 func newState(zxid int64, limit int) *State {
 	return &State{
 		Nodes: map[string]*Node{}, Sessions: map[int64]int32{}, Zxid: zxid, limit: limit, snapshotZxid: zxid,
-		replayed: map[int64]int64{}, owned: map[int64]map[string]struct{}{}, acls: map[string][]znode.ACL{},
+		replayed: map[int64]uint32{}, owned: map[int64]map[string]struct{}{}, acls: map[string][]znode.ACL{},
 	}
 }
 
