@@ -125,6 +125,7 @@ func (c *importConfig) run(ctx context.Context, a *app, dirs []string) error {
 		}
 	}
 	c.MaxRecordBytes, c.Progress = int(c.recordBytes), newProgress(a.stderr)
+	c.Ensemble = c.members.zooCfg.Ensemble
 	im, err := zkimport.Load(ctx, sources, c.Options)
 	if err != nil {
 		return err

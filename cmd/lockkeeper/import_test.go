@@ -52,3 +52,23 @@ func TestImportWritesOnlyCompleteSnapshots(t *testing.T) {
 		}
 	}
 }
+
+func TestImportNeedsAMajorityOfTheServersInZooCfg(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("../../internal/zkdata/testdata/3.8-plain/version-2")); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{"currentEpoch": "1", "zoo.cfg": "clientPort=2181\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var output bytes.Buffer
+	args := []string{"import", "zookeeper", "--check", dir, "--zoo-cfg", filepath.Join(dir, "zoo.cfg")}
+	if err := run(t.Context(), args, nil, &output, &output); err == nil || !strings.Contains(err.Error(), "1 of the ensemble's 3") {
+		t.Errorf("the error is %v; want no majority", err)
+	}
+	if err := run(t.Context(), append(args, "--accept-data-loss"), nil, &output, &output); err != nil || !strings.Contains(output.String(), "no majority") {
+		t.Errorf("with --accept-data-loss: %v, and the output %q; want a warning", err, &output)
+	}
+}

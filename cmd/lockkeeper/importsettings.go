@@ -26,7 +26,7 @@ func (m *importMembers) bind(flags *pflag.FlagSet) {
 	m.serve, m.serveFlags = newServeConfig(), pflag.NewFlagSet("", pflag.ContinueOnError)
 	m.serve.bind(m.serveFlags)
 	z := &m.serve.ZooKeeper
-	flags.StringVar(&m.zooCfgFile, "zoo-cfg", "", "ZooKeeper's configuration `file`: print the matching settings for the members, and check the data against them")
+	flags.StringVar(&m.zooCfgFile, "zoo-cfg", "", "ZooKeeper's configuration `file`: print the matching settings for the members, check the data against them, and require a majority of its servers")
 	flags.DurationVar(&z.MinSessionTimeout, "zookeeper-min-session-timeout", z.MinSessionTimeout, "the members' setting, which must not be above the maximum")
 	flags.DurationVar(&z.MaxSessionTimeout, "zookeeper-max-session-timeout", z.MaxSessionTimeout, "the members' setting, to report sessions above it")
 	flags.IntVar(&z.MaxBufferBytes, "zookeeper-max-buffer-bytes", z.MaxBufferBytes, "the members' setting in `bytes`, to report znodes above it")

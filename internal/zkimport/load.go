@@ -28,8 +28,12 @@ type Source struct {
 type Options struct {
 	MaxRecordBytes int // largest transaction, and largest value in a snapshot
 
-	// AcceptDataLoss lets [Load] succeed with a warning if the usable servers are no majority, or if no tree passes its check.
+	// AcceptDataLoss lets [Load] succeed with a warning if the usable servers are no majority. It then uses the most
+	// advanced tree that it can read, even if that fails its check.
 	AcceptDataLoss bool
+
+	// Ensemble has the servers and groups of zoo.cfg, in lines such as "server.1=zk1.example.com:2888:3888". It may be empty.
+	Ensemble string
 
 	// The settings of the members that will serve the data. [Import.Problems] compares the data with them.
 	MaxSessionTimeout time.Duration
@@ -135,6 +139,10 @@ func choose(ctx context.Context, servers []*server, o Options) *Import {
 			doubt = im.compare(ctx, s, servers)
 		}
 		if doubt == nil {
+			trial := *im // keeps the warnings of the check out of im
+			if fallback != nil && comparePositions(s, fallbackServer) < 0 && trial.checkMajority(servers) != nil {
+				break // the tree of a minority may be arbitrarily old
+			}
 			return im
 		}
 		s.err = fmt.Errorf("%w: copy all logs; if no server has more, %s", doubt, acceptRisk)

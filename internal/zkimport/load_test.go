@@ -47,7 +47,7 @@ func TestRepeatedTransactionsAreAppliedOnce(t *testing.T) {
 	remove := txn{op: jute.OpDelete, body: jute.AppendText(nil, "/b")}
 	h := history{a: setConfig("participant"), b: create(0, "/b", 0), c: remove, d: create(0, "/d", 0)}
 	load := func(logs ...[]int64) (*Import, error) {
-		return Load(t.Context(), []Source{h.server(t, 1, logs...)}, testOptions)
+		return Load(t.Context(), []Source{h.server(t, 1, logs...)}, riskyOptions()) // nothing confirms the tree
 	}
 	im, err := load([]int64{a, b, c, d})
 	must(t, err)
@@ -66,6 +66,9 @@ func TestRepeatedTransactionsAreAppliedOnce(t *testing.T) {
 	if _, err := load([]int64{a, b, d, c}); err == nil || !strings.Contains(err.Error(), "0x100000003 follows 0x200000001") {
 		t.Errorf("a late transaction that is no repetition: %v", err)
 	}
+	foreign, err := os.ReadFile(filepath.Join(history{b: openSession(7, 4000)}.server(t, 1, []int64{b}).DataDir, versionDir, "log.100000002"))
+	must(t, err)
+	requireFailure(t, []Source{withFile(t, h.server(t, 1, []int64{a, b}), "log.100000002", foreign)}, "two different transactions")
 }
 
 func riskyOptions() Options {
@@ -119,13 +122,16 @@ func counted(x txn, creates int32) txn {
 }
 
 // withDigest appends the digest of a tree in which the root has the given empty children, by the zxids of their creates.
-func withDigest(x txn, children map[int64]string) txn {
+func withDigest(x txn, children map[int64]string) txn { return withOwnedDigest(x, children, nil) }
+
+// withOwnedDigest is withDigest for a tree with ephemerals. owners has their sessions, by path.
+func withOwnedDigest(x txn, children map[int64]string, owners map[string]int64) txn {
 	hash := func(path string, zxid, pzxid int64, creates int) int64 {
 		b := []byte(path)
 		for _, v := range []int64{zxid, zxid, pzxid, min(zxid, 1), min(zxid, 1)} {
 			b = jute.AppendLong(b, v)
 		}
-		return int64(crc32.ChecksumIEEE(append(jute.AppendInt(jute.AppendInt(b, 0), int32(creates)), make([]byte, 12)...)))
+		return int64(crc32.ChecksumIEEE(jute.AppendLong(jute.AppendInt(jute.AppendInt(jute.AppendInt(b, 0), int32(creates)), 0), owners[path])))
 	}
 	var sum, last int64
 	for zxid, path := range children {
@@ -150,7 +156,7 @@ func TestAnIncompleteCopyIsNotUsed(t *testing.T) {
 		requireImport(t, []Source{incomplete(1), complete(2), complete(3)}, testOptions, "/holder", "differ in /holder")
 		requireImport(t, []Source{incomplete(1), lagging(2), lagging(3)}, testOptions, "/holder", "differ in /holder")
 		requireImport(t, []Source{complete(1), incomplete(2), lagging(3)}, testOptions, "/holder", "differ in /holder")
-		requireImport(t, []Source{complete(1), h.server(t, 2, []int64{a}), old}, testOptions, "/holder", "neither a digest nor another server")
+		requireFailure(t, []Source{incomplete(1), without(t, complete(2), "snapshot.0", "log.100000001"), old}, "no digest shows", "--accept-data-loss")
 		requireFailure(t, []Source{incomplete(1), complete(2), old}, "no other server confirms", "no majority")
 		requireFailure(t, []Source{complete(1), incomplete(2), old}, "no other server confirms", "no majority")
 	})
@@ -161,7 +167,48 @@ func TestAnIncompleteCopyIsNotUsed(t *testing.T) {
 		all := []Source{incomplete(1), incomplete(2), incomplete(3)}
 		requireFailure(t, all, "does not match the digest", "--accept-data-loss")
 		requireImport(t, all, riskyOptions(), "/c", "does not match the digest")
+		requireImport(t, []Source{incomplete(1), incomplete(2), old}, riskyOptions(), "/c", "does not match the digest")
+		requireImport(t, []Source{incomplete(1), lagging(2), old}, riskyOptions(), "/holder", "does not match the digest")
 	})
+}
+
+func TestTheDigestDoesNotVouchForSessions(t *testing.T) {
+	const a, session, holder, owner = epoch1 + 1, epoch1 + 2, epoch2 + 1, 7
+	h := history{a: create(0, "/a", 0), session: openSession(owner, 4000)}
+	h[holder] = withOwnedDigest(counted(create(owner, "/holder", 0), 2), map[int64]string{a: "/a", holder: "/holder"}, map[string]int64{"/holder": owner})
+	complete := func(id int) Source { return h.server(t, id, []int64{a}, []int64{session}, []int64{holder}) }
+	incomplete := without(t, complete(1), "log.100000002")
+	requireImport(t, []Source{complete(2), incomplete, complete(3)}, testOptions, "/holder", "") // the digest matches
+	requireImport(t, []Source{incomplete, complete(2), complete(3)}, testOptions, "/holder", "differ in /holder")
+}
+
+func TestZooCfgListsTheEnsemble(t *testing.T) {
+	const voter, observer = "zk.example.com:2888:3888", "zk.example.com:2888:3888:observer"
+	a, three := create(0, "/a", 0), setConfig("participant", "participant", "participant")
+	for name, tc := range map[string]struct {
+		listed []string
+		first  txn
+		given  []int
+		want   string
+	}{
+		"three of seven":            {slices.Repeat([]string{voter}, 7), a, []int{1, 2, 3}, "3 of the ensemble's 7"},
+		"two of three":              {[]string{voter, voter, voter}, a, []int{1, 2}, ""},
+		"observers do not count":    {[]string{voter, voter, voter, observer, observer}, a, []int{1, 4, 5}, "1 of the ensemble's 3"},
+		"the files list too few":    {slices.Repeat([]string{voter}, 5), three, []int{1, 2}, "2 of the ensemble's 5"},
+		"the zoo.cfg lists too few": {[]string{voter}, three, []int{1}, "1 of the ensemble's 3"},
+	} {
+		o := testOptions
+		for i, address := range tc.listed {
+			o.Ensemble += fmt.Sprintf("server.%d=%s\n", i+1, address)
+		}
+		var sources []Source
+		for _, id := range tc.given {
+			sources = append(sources, newServer(t, id, 1, 1, tc.first))
+		}
+		if _, err := Load(t.Context(), sources, o); (err == nil) != (tc.want == "") || !strings.Contains(fmt.Sprint(err), tc.want) {
+			t.Errorf("%s: the error is %v; want %q", name, err, tc.want)
+		}
+	}
 }
 
 func TestTheDigestMayUseAnotherCharset(t *testing.T) {

@@ -1,17 +1,17 @@
 package zkimport
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/lockkeeper/lockkeeper/internal/zkdata"
 )
 
 // compare checks the tree of s, which has no digest, against those of the other servers that have synchronized with the
-// same leader. It returns an error if one of them has another tree and none has the same.
+// same leader. Unless one of them has the same tree, it returns an error if one has another, or if s may lack a log.
 func (im *Import) compare(ctx context.Context, s *server, servers []*server) error {
 	differing := map[*server]error{}
 	var difference error
@@ -45,40 +45,50 @@ func (im *Import) compare(ctx context.Context, s *server, servers []*server) err
 	case s.disputed:
 		return fmt.Errorf("%s: no other server confirms the tree, so a log may be missing", s.DataDir)
 	case im.state.MayLackLog:
-		im.warn("%s: neither a digest nor another server shows that the logs of earlier epochs are complete: check that the copy has all logs", s.DataDir)
+		return fmt.Errorf("%s: no other server confirms the tree, and no digest shows that the logs of earlier epochs are complete", s.DataDir)
 	}
 	return nil
 }
 
-// configLine matches a server in the data of [zkdata.ConfigPath].
-var configLine = regexp.MustCompile(`(?m)^server\.(\d+)=.*:(participant|observer)`)
+// configLine matches a server in the data of [zkdata.ConfigPath] and in [Options.Ensemble].
+var configLine = regexp.MustCompile(`(?m)^server\.(\d+)=(?:.*:(?i:(observer)))?`)
 
-// smallestEnsemble is the fewest directories that count as a whole ensemble if the files do not list it.
+// smallestEnsemble is the fewest directories that count as a whole ensemble if nothing lists it.
 const smallestEnsemble = 3
 
 // checkMajority returns an error unless the usable servers are a majority of the voters. The files list the ensemble only
-// from ZooKeeper 3.5 on, and only if it has written a snapshot since its first election. Otherwise the given servers
-// count as the ensemble.
+// from ZooKeeper 3.5 on, and only if it has written a snapshot since its first election. Either that list or the one in
+// zoo.cfg may be outdated, so both apply. Without a list, the given servers count as the ensemble.
 func (im *Import) checkMajority(servers []*server) error {
-	const risk = "acknowledged changes may be missing, and a lock may get a second holder"
 	if im.Epoch == 0 && len(servers) == 1 { // standalone
 		return nil
 	}
-	config := cmp.Or(im.state.Nodes[zkdata.ConfigPath], &zkdata.Node{}).Data
+	stored := string(cmp.Or(im.state.Nodes[zkdata.ConfigPath], &zkdata.Node{}).Data)
+	if given := im.options.Ensemble; configLine.MatchString(given) {
+		if err := im.checkVoters(servers, given); err != nil || !configLine.MatchString(stored) {
+			return err
+		}
+	}
+	return im.checkVoters(servers, stored)
+}
+
+// checkVoters returns an error unless the usable servers are a majority of the voters in config.
+func (im *Import) checkVoters(servers []*server, config string) error {
+	const risk = "acknowledged changes may be missing, and a lock may get a second holder"
 	roles := map[string]string{} // by id
-	for _, m := range configLine.FindAllSubmatch(config, -1) {
-		roles[string(m[1])] = string(m[2])
+	for _, m := range configLine.FindAllStringSubmatch(config, -1) {
+		roles[m[1]] = cmp.Or(strings.ToLower(m[2]), "participant")
 	}
 	usable, voters := countVoters(servers, roles)
 	switch {
 	case len(roles) == 0 && voters < smallestEnsemble:
-		return fmt.Errorf("the files do not list the ensemble, and fewer than %d servers may be a minority of it; %s", smallestEnsemble, risk)
+		return fmt.Errorf("the files do not list the ensemble (--zoo-cfg can), and fewer than %d servers may be a minority of it; %s", smallestEnsemble, risk)
 	case usable <= voters/2:
 		return fmt.Errorf("%d of the ensemble's %d voting servers have usable files, which is no majority; %s", usable, voters, risk)
-	case usable < voters && bytes.Contains(config, []byte("group.")):
+	case usable < voters && strings.Contains("\n"+config, "\ngroup."):
 		return fmt.Errorf("the ensemble has groups with weights, so %d of its %d voting servers may be no majority; %s", usable, voters, risk)
 	case usable < voters && len(roles) == 0:
-		im.warn("the files do not list the ensemble: the %d usable servers are a majority only if it has at most %d voting servers", usable, 2*usable-1)
+		im.warn("the files do not list the ensemble (--zoo-cfg can): the %d usable servers are a majority only if it has at most %d voting servers", usable, 2*usable-1)
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ func TestTheMostAdvancedServerIsUsed(t *testing.T) {
 	}{
 		"a lagging server":                       {[]Source{newServer(t, 1, 1, 1, three, a), newServer(t, 2, 1, 1, three, a, b)}, 1, 1, ""},
 		"proposals that a later leader dropped":  {[]Source{newServer(t, 1, 1, 1, three, a, b, c), newServer(t, 2, 1, 2, three, a)}, 1, 2, ""},
-		"one server of an unknown ensemble":      {[]Source{newServer(t, 1, 7, 7, a)}, 0, 7, "do not list the ensemble"},
+		"one server of an unknown ensemble":      {[]Source{newServer(t, 1, 1, 7, a)}, 0, 7, "do not list the ensemble"},
 		"two of five":                            {[]Source{newServer(t, 1, 1, 1, five, a), newServer(t, 2, 1, 1, five)}, 0, 1, "2 of the ensemble's 5"},
 		"an observer is not part of a majority":  {[]Source{newServer(t, 1, 1, 1, observed), newServer(t, 4, 1, 1, observed)}, 0, 1, "1 of the ensemble's 3"},
 		"the only voter is its own majority too": {[]Source{newServer(t, 1, 1, 1, setConfig("participant"))}, 0, 1, ""},

@@ -32,6 +32,7 @@ type Setting struct {
 // A Config describes members that serve the clients of a ZooKeeper server. It contains no password or digest.
 type Config struct {
 	Settings []Setting
+	Ensemble string   // the keys server.N and group.N, in lines such as "server.1=zk1.example.com:2888:3888"
 	Warnings []string // about behaviour that no setting reproduces
 	SkipACL  bool     // ZooKeeper ignores ACLs
 }
@@ -52,6 +53,12 @@ func Read(file string) (Config, error) {
 	t := &translation{properties: properties}
 	if err := t.addDynamicFile(filepath.Dir(file)); err != nil {
 		return Config{}, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(t.properties)) {
+		if strings.HasPrefix(key, "server.") || strings.HasPrefix(key, "group.") {
+			value, _, _ := strings.Cut(t.properties[key].value, ";") // the address for clients follows
+			t.Ensemble += key + "=" + value + "\n"
+		}
 	}
 	t.translateListeners(file)
 	t.translateLimits()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -23,7 +24,7 @@ func translate(t *testing.T, text string) string {
 
 func TestSpellingsOfOneFileHaveTheSameSettings(t *testing.T) {
 	const plain = "tickTime=2000\nclientPort=2181\nmaxClientCnxns=0\n"
-	const want = "{[{zookeeper-listen 0.0.0.0:2181 } {zookeeper-min-session-timeout 4s } {zookeeper-max-session-timeout 40s } {zookeeper-max-client-cnxns 0 }] [] false} <nil>"
+	const want = "{[{zookeeper-listen 0.0.0.0:2181 } {zookeeper-min-session-timeout 4s } {zookeeper-max-session-timeout 40s } {zookeeper-max-client-cnxns 0 }]  [] false} <nil>"
 	for name, text := range map[string]string{
 		"plain":                       plain,
 		"CRLF":                        strings.ReplaceAll(plain, "\n", "\r\n"),
@@ -43,7 +44,7 @@ func TestSpellingsOfOneFileHaveTheSameSettings(t *testing.T) {
 		"-1 selects the default":      plain + "maxSessionTimeout=-1\n",
 		"the port is in server lines": strings.ReplaceAll(plain, "clientPort=2181", "server.1=a:2888:3888;2181\nserver.2=b:2888:3888:observer;0.0.0.0:2181"),
 	} {
-		if got := translate(t, text); got != want {
+		if got := regexp.MustCompile(`server\..*\n`).ReplaceAllString(translate(t, text), ""); got != want {
 			t.Errorf("%s: got %s; want %s", name, got, want)
 		}
 	}
@@ -58,6 +59,7 @@ func TestTranslationNamesSettingsAndNeverSecrets(t *testing.T) {
 		{port + "client.portUnification=true\n", "{anonymous user "},
 		{"server.1=a:1:2;192.0.2.1:2181\nserver.2=b:1:2;[::1]:2182\n", "192.0.2.1:2181 for server.1; server.2 needs [::1]:2182}"},
 		{"dynamicConfigFile=/elsewhere/zoo.cfg.dynamic.1\nsecureClientPort=2281\n", "0.0.0.0:2191,0.0.0.0:2281"},
+		{port + "server.2=b:1:2:observer\ngroup.1=1\ndynamicConfigFile=zoo.cfg.dynamic.1\n", "group.1=1\nserver.1=a:2888:3888:participant\nserver.2=b:1:2:observer\n"},
 		{port + "maxSessionTimeout=7200000\n", "{zookeeper-max-session-timeout 1h0m0s }"},
 		{port + "tickTime=200\n", "minSessionTimeout is 400ms, but the nearest timeout that members accept is 2s"},
 		{port + "jute.maxbuffer=0xa00000\n", "{zookeeper-max-buffer-bytes 4194304 }"},
