@@ -96,6 +96,11 @@ func checkImport(t *testing.T, apache zktest.Ensemble, seed uint64) {
 	}
 }
 
+// superLogin returns the request after which no ACL restricts a connection.
+func superLogin() jute.Request {
+	return jute.Request{Xid: jute.XidAuth, Operation: jute.Operation{Op: jute.OpAuth, Data: []byte("super:test")}, Scheme: "digest"}
+}
+
 func mustCall(t *testing.T, c *zktest.Conn, q jute.Request) jute.Reply {
 	t.Helper()
 	r, err := c.Call(q)
@@ -174,7 +179,7 @@ func inspectImport(t *testing.T, ours *clustertest.Cluster, file, address string
 		t.Fatalf("continue the session: %v", err)
 	}
 	defer c.Close()
-	mustCall(t, c, jute.Request{Xid: jute.XidAuth, Operation: jute.Operation{Op: jute.OpAuth, Data: []byte("super:test")}, Scheme: "digest"})
+	mustCall(t, c, superLogin())
 	logins := filepath.Join(t.TempDir(), "logins")
 	if err := os.WriteFile(logins, []byte("super:test\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -182,6 +187,24 @@ func inspectImport(t *testing.T, ours *clustertest.Cluster, file, address string
 	verify := []string{"import", "verify", file, "--zookeeper", address, "--digest-file", logins, "--timeout", "1m"}
 	ours.MustRun(t, verify...)
 
+	tree := readTree(t, c)
+	for path, n := range tree {
+		if n.Stat.Cversion != 0 {
+			next := jute.Operation{Op: jute.OpCreate, Path: znode.Join(path, "next-"), ACL: znode.OpenACL, Flags: jute.FlagSequential}
+			n.Next = mustCall(t, c, jute.Request{Operation: next}).Path
+		}
+	}
+	// On ZooKeeper, the new znodes show that the snapshot is outdated. On Lockkeeper, they are the clients' own changes.
+	isOurs := address == ours.Members[0].ZooKeeper
+	if r := ours.Run(t, verify...); (r.Code == 0) != isOurs || !isOurs && !strings.Contains(r.Out, "is missing in the snapshot") {
+		t.Errorf("import verify after changes on %s = %+v", address, r)
+	}
+	return tree
+}
+
+// readTree returns all znodes except /zookeeper/config, which the import leaves empty. It does not set Next.
+func readTree(t *testing.T, c *zktest.Conn) map[string]*importedZnode {
+	t.Helper()
 	tree := map[string]*importedZnode{}
 	for paths := []string{"/"}; len(paths) > 0; paths = paths[1:] {
 		path := paths[0]
@@ -198,17 +221,6 @@ func inspectImport(t *testing.T, ours *clustertest.Cluster, file, address string
 				paths = append(paths, znode.Join(path, name))
 			}
 		}
-	}
-	for path, n := range tree {
-		if n.Stat.Cversion != 0 {
-			next := jute.Operation{Op: jute.OpCreate, Path: znode.Join(path, "next-"), ACL: znode.OpenACL, Flags: jute.FlagSequential}
-			n.Next = mustCall(t, c, jute.Request{Operation: next}).Path
-		}
-	}
-	// On ZooKeeper, the new znodes show that the snapshot is outdated. On Lockkeeper, they are the clients' own changes.
-	isOurs := address == ours.Members[0].ZooKeeper
-	if r := ours.Run(t, verify...); (r.Code == 0) != isOurs || !isOurs && !strings.Contains(r.Out, "is missing in the snapshot") {
-		t.Errorf("import verify after changes on %s = %+v", address, r)
 	}
 	return tree
 }

@@ -95,10 +95,13 @@ func (e Ensemble) Start(tb testing.TB) {
 }
 
 // Kill sends SIGKILL to the running servers at the same time, and waits until they have exited.
-func (e Ensemble) Kill() {
+func (e Ensemble) Kill() { e.Stop(syscall.SIGKILL) }
+
+// Stop is like Kill, with another signal.
+func (e Ensemble) Stop(signal os.Signal) {
 	for _, s := range e {
 		if s.cmd != nil {
-			_ = s.cmd.Process.Kill() // it may have exited
+			_ = s.cmd.Process.Signal(signal) // it may have exited
 		}
 	}
 	for _, s := range e {
@@ -164,8 +167,12 @@ func (s *ApacheServer) start(tb testing.TB) {
 		}
 	})
 	// A client that connects during the start can prevent the server from ever serving. ZKAuditProvider logs at
-	// the end of the start.
-	waitFor(tb, "Apache ZooKeeper has started", func() bool { return strings.Contains(out.String(), "ZKAuditProvider") })
+	// the end of the start. Version 3.4 does not have it, and begins an election then.
+	started := "ZKAuditProvider"
+	if strings.Contains(s.ClassPath, "zookeeper-3.4.") {
+		started = "LOOKING"
+	}
+	waitFor(tb, "Apache ZooKeeper has started", func() bool { return strings.Contains(out.String(), started) })
 }
 
 // waitServing waits until a server opens sessions.

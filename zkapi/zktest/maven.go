@@ -18,14 +18,20 @@ import (
 
 const mavenTimeout = 4 * time.Minute // for the first download
 
-//go:embed testdata/zookeeper39.xml
-var server39 []byte
+//go:embed testdata/zookeeper.xml
+var serverPOM string
 
 // ClassPath39 returns the class path of the server of Apache ZooKeeper 3.9.
 func ClassPath39(tb testing.TB) string {
 	tb.Helper()
+	return ClassPath(tb, "3.9.3")
+}
+
+// ClassPath returns the class path of the server of a release of Apache ZooKeeper, such as "3.6.3".
+func ClassPath(tb testing.TB, release string) string {
+	tb.Helper()
 	skiptest.RequirePrograms(tb, "java", "mvn")
-	return MavenClassPath(tb, "zookeeper39-server", server39)
+	return MavenClassPath(tb, "zookeeper-"+release, []byte(strings.ReplaceAll(serverPOM, "@release@", release)))
 }
 
 // MavenClassPath returns the class path of a project, which Maven downloads once into its own repository.
