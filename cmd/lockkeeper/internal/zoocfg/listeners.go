@@ -26,8 +26,8 @@ func (l listeners) String() string {
 
 func (t *translation) translateListeners(file string) {
 	own, note := listeners{t.staticAddress("clientPort"), t.staticAddress("secureClientPort")}, ""
-	if own.plain == "" {
-		own, note = t.serverListeners(own.secure)
+	if host, _, _ := net.SplitHostPort(own.plain); host == "" || net.ParseIP(host).IsUnspecified() {
+		own, note = t.serverListeners(own) // ZooKeeper prefers the address in server.N
 	}
 	if own.String() == "" && len(t.errs) == 0 {
 		t.errs = append(t.errs, fmt.Errorf("%s has no port for clients: neither clientPort, secureClientPort nor server.N=…;PORT; give the zoo.cfg of a server", file))
@@ -63,8 +63,10 @@ func (t *translation) staticAddress(portKey string) string {
 }
 
 // serverListeners returns the addresses after the semicolons of the first server.N, and a note with those of the
-// servers that differ. secure is the address of secureClientPort.
-func (t *translation) serverListeners(secure string) (first listeners, note string) {
+// servers that differ. static has the addresses of clientPort and secureClientPort, which apply if server.N has none.
+// With a clientPort, only the servers with that port count.
+func (t *translation) serverListeners(static listeners) (first listeners, note string) {
+	_, port, _ := net.SplitHostPort(static.plain) // empty without a clientPort
 	var firstKey string
 	var others []string
 	for _, key := range slices.Sorted(maps.Keys(t.properties)) {
@@ -72,9 +74,9 @@ func (t *translation) serverListeners(secure string) (first listeners, note stri
 			continue
 		}
 		parts := strings.Split(t.properties[key].value+";;", ";")
-		l := listeners{t.address(key, parts[1]), cmp.Or(t.address(key, parts[2]), secure)}
+		l := listeners{t.address(key, parts[1]), cmp.Or(t.address(key, parts[2]), static.secure)}
 		switch {
-		case l.String() == "":
+		case l.String() == "", port != "" && !strings.HasSuffix(l.plain, ":"+port):
 		case firstKey == "":
 			first, firstKey = l, key
 		case l != first:
@@ -84,7 +86,7 @@ func (t *translation) serverListeners(secure string) (first listeners, note stri
 	if len(others) > 0 {
 		note = "for " + firstKey + "; " + strings.Join(others, "; ")
 	}
-	return cmp.Or(first, listeners{secure: secure}), note
+	return cmp.Or(first, static), note
 }
 
 // address returns "host:port" for that text or a port alone, which are in the value of key. It is empty if text is.
