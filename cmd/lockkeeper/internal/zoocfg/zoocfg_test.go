@@ -63,7 +63,10 @@ func TestTranslationNamesSettingsAndNeverSecrets(t *testing.T) {
 		{port + "clientPortAddress=192.0.2.2\nserver.1=a:1:2;192.0.2.1:2181\n", "{zookeeper-listen 192.0.2.2:2181 }"},
 		{port + "secureClientPort=2281\nserver.1=a:1:2\n", "{zookeeper-listen 0.0.0.0:2181,0.0.0.0:2281 }"},
 		{"dynamicConfigFile=/elsewhere/zoo.cfg.dynamic.1\nsecureClientPort=2281\n", "0.0.0.0:2191,0.0.0.0:2281"},
-		{port + "server.2=b:1:2:observer\ngroup.1=1\ndynamicConfigFile=zoo.cfg.dynamic.1\n", "group.1=1\nserver.1=a:2888:3888:participant\nserver.2=b:1:2:observer\n"},
+		{
+			port + "server.2=b:1:2:observer\ngroup.1=1\ndynamicConfigFile=zoo.cfg.dynamic.1\n",
+			"group.1=1\nserver.1=a:2888:3888:participant\nserver.2=b:1:2:observer\n",
+		},
 		{port + "maxSessionTimeout=7200000\n", "{zookeeper-max-session-timeout 1h0m0s }"},
 		{port + "tickTime=200\n", "minSessionTimeout is 400ms, but the nearest timeout that members accept is 2s"},
 		{port + "jute.maxbuffer=0xa00000\n", "{zookeeper-max-buffer-bytes 4194304 }"},
