@@ -58,7 +58,8 @@ func TestImportNeedsAMajorityOfTheServersInZooCfg(t *testing.T) {
 	if err := os.CopyFS(dir, os.DirFS("../../internal/zkdata/testdata/3.8-plain/version-2")); err != nil {
 		t.Fatal(err)
 	}
-	for name, text := range map[string]string{"currentEpoch": "1", "zoo.cfg": "clientPort=2181\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"} {
+	const zooCfg = "clientPort=2181\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"
+	for name, text := range map[string]string{"currentEpoch": "1", "zoo.cfg": zooCfg} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +69,8 @@ func TestImportNeedsAMajorityOfTheServersInZooCfg(t *testing.T) {
 	if err := run(t.Context(), args, nil, &output, &output); err == nil || !strings.Contains(err.Error(), "1 of the ensemble's 3") {
 		t.Errorf("the error is %v; want no majority", err)
 	}
-	if err := run(t.Context(), append(args, "--accept-data-loss"), nil, &output, &output); err != nil || !strings.Contains(output.String(), "no majority") {
+	args = append(args, "--accept-data-loss")
+	if err := run(t.Context(), args, nil, &output, &output); err != nil || !strings.Contains(output.String(), "no majority") {
 		t.Errorf("with --accept-data-loss: %v, and the output %q; want a warning", err, &output)
 	}
 }

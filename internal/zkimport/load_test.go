@@ -156,7 +156,8 @@ func TestAnIncompleteCopyIsNotUsed(t *testing.T) {
 		requireImport(t, []Source{incomplete(1), complete(2), complete(3)}, testOptions, "/holder", "differ in /holder")
 		requireImport(t, []Source{incomplete(1), lagging(2), lagging(3)}, testOptions, "/holder", "differ in /holder")
 		requireImport(t, []Source{complete(1), incomplete(2), lagging(3)}, testOptions, "/holder", "differ in /holder")
-		requireFailure(t, []Source{incomplete(1), without(t, complete(2), "snapshot.0", "log.100000001"), old}, "no digest shows", "--accept-data-loss")
+		unusable := without(t, complete(2), "snapshot.0", "log.100000001")
+		requireFailure(t, []Source{incomplete(1), unusable, old}, "no digest shows", "--accept-data-loss")
 		requireFailure(t, []Source{incomplete(1), complete(2), old}, "no other server confirms", "no majority")
 		requireFailure(t, []Source{complete(1), incomplete(2), old}, "no other server confirms", "no majority")
 	})
@@ -175,7 +176,8 @@ func TestAnIncompleteCopyIsNotUsed(t *testing.T) {
 func TestTheDigestDoesNotVouchForSessions(t *testing.T) {
 	const a, session, holder, owner = epoch1 + 1, epoch1 + 2, epoch2 + 1, 7
 	h := history{a: create(0, "/a", 0), session: openSession(owner, 4000)}
-	h[holder] = withOwnedDigest(counted(create(owner, "/holder", 0), 2), map[int64]string{a: "/a", holder: "/holder"}, map[string]int64{"/holder": owner})
+	children, owners := map[int64]string{a: "/a", holder: "/holder"}, map[string]int64{"/holder": owner}
+	h[holder] = withOwnedDigest(counted(create(owner, "/holder", 0), 2), children, owners)
 	complete := func(id int) Source { return h.server(t, id, []int64{a}, []int64{session}, []int64{holder}) }
 	incomplete := without(t, complete(1), "log.100000002")
 	requireImport(t, []Source{complete(2), incomplete, complete(3)}, testOptions, "/holder", "") // the digest matches
