@@ -56,7 +56,8 @@ func (b *bench) zkImport(ctx context.Context) error {
 		rows = append(rows, row+"\t"+formatMiB(c.ourPeak)+"\t"+formatMiB(c.apachePeak))
 	}
 	b.out.section("zk-import: import, restore and start of one member until a session opens, and Apache ZooKeeper's start until it serves; the files are in the page cache")
-	b.out.table("  znodes\tpaths and data\tsnapshot\timport\trestore\tstart\tall three\tZooKeeper's start\tpeak memory of the import\tof ZooKeeper", rows...)
+	b.out.table("  znodes\tpaths and data\tsnapshot\timport\trestore\tstart\tall three\tZooKeeper's start\t"+
+		"peak memory of the import\tof ZooKeeper", rows...)
 	b.addImportGoals(costs[0], costs[1])
 	return nil
 }

@@ -128,7 +128,9 @@ func readRecords(t *testing.T, path string) (records [][2]string) {
 
 // FuzzSplitKeyValue checks that splitKeyValue accepts the same records as etcd, and finds the same key and value.
 func FuzzSplitKeyValue(f *testing.F) {
-	record, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte("key"), Value: []byte("value"), CreateRevision: 2, ModRevision: 1 << 40, Version: 3, Lease: 4})
+	record, err := proto.Marshal(&mvccpb.KeyValue{
+		Key: []byte("key"), Value: []byte("value"), CreateRevision: 2, ModRevision: 1 << 40, Version: 3, Lease: 4,
+	})
 	if err != nil {
 		f.Fatal(err)
 	}

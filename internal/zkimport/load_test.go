@@ -157,7 +157,8 @@ func TestAnIncompleteCopyIsNotUsed(t *testing.T) {
 		requireImport(t, []Source{incomplete(1), lagging(2), lagging(3)}, testOptions, "/holder", "differ in /holder")
 		requireImport(t, []Source{complete(1), incomplete(2), lagging(3)}, testOptions, "/holder", "differ in /holder")
 		unusable := without(t, complete(2), "snapshot.0", "log.100000001")
-		requireFailure(t, []Source{incomplete(1), unusable, old}, "no digest shows", "--accept-data-loss")
+		requireFailure(t, []Source{incomplete(1), unusable, old},
+			"no digest shows", "--accept-data-loss")
 		requireFailure(t, []Source{incomplete(1), complete(2), old}, "no other server confirms", "no majority")
 		requireFailure(t, []Source{complete(1), incomplete(2), old}, "no other server confirms", "no majority")
 	})

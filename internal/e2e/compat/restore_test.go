@@ -23,7 +23,8 @@ import (
 func TestReleaseRestoresTheSameData(t *testing.T) {
 	forReleases(t, []string{buildtest.Third}, func(t *testing.T, r *buildtest.Version) {
 		imported := filepath.Join(t.TempDir(), "imported")
-		clustertest.NewCluster(clustertest.NewMember(t, "unused")).MustRun(t, "import", "zookeeper", "../../zkdata/testdata/3.9-gz", "--out", imported)
+		unused := clustertest.NewCluster(clustertest.NewMember(t, "unused"))
+		unused.MustRun(t, "import", "zookeeper", "../../zkdata/testdata/3.9-gz", "--out", imported)
 		c := restoreWithBoth(t, r, imported)
 
 		// The snapshot of this cluster has the imported keys in its table, and all later changes in its log.
@@ -67,7 +68,8 @@ func restoreWithBoth(t *testing.T, r *buildtest.Version, snapshot string) *clust
 	founders := fmt.Sprintf("old=http://%s,now=http://%s", old.Peer, now.Peer)
 	for m, binary := range map[*clustertest.Member]string{old: r.Binary, now: clustertest.Binary(t)} {
 		m.SetBinary(binary)
-		result := c.RunBinary(t, binary, "snapshot", "restore", snapshot, "--name", m.Name, "--data-dir", m.DataDir, "--peer-listen", m.Peer, "--initial-cluster", founders)
+		result := c.RunBinary(t, binary, "snapshot", "restore", snapshot,
+			"--name", m.Name, "--data-dir", m.DataDir, "--peer-listen", m.Peer, "--initial-cluster", founders)
 		if result.Code != 0 {
 			t.Fatalf("restore the member %q: %s%s", m.Name, result.Out, result.Err)
 		}
