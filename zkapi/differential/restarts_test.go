@@ -32,11 +32,10 @@ const (
 	writesPerStep = 300 // acknowledged after each stop and each start of a server
 	stepTimeout   = 3 * time.Minute
 
-	// No session expires during the test, and a server that stalls stays in the ensemble.
-	patientSettings = "minSessionTimeout=1800000\nmaxSessionTimeout=1800000\ninitLimit=30\nsyncLimit=30\n"
-
-	// By default, a server whose votes were lost pauses for up to a minute before it repeats them.
-	briskElections = "zookeeper.fastleader.maxNotificationInterval=2000"
+	// No session expires during the test, and a server that stalls stays in the ensemble. initLimit is short, because
+	// a new leader can take a follower's acknowledgement of a missed transaction for that of its own leadership. It then
+	// waits for initLimit, and only the next election succeeds.
+	patientSettings = "minSessionTimeout=1800000\nmaxSessionTimeout=1800000\ninitLimit=6\nsyncLimit=30\n"
 )
 
 // TestImportAfterRestartsUnderLoad restarts and kills the servers of an ensemble while clients write, and then kills
@@ -81,7 +80,6 @@ func serverProperties(snapCount int, sendsTransactions bool) []string {
 	}
 	return []string{
 		fmt.Sprint("zookeeper.snapCount=", snapCount), fmt.Sprint("zookeeper.snapshotSizeFactor=", factor), "zookeeper.preAllocSize=64",
-		briskElections,
 	}
 }
 
@@ -191,7 +189,7 @@ func (e *busyEnsemble) checkImport(t *testing.T, indexes []int, voters int, ackn
 	var originals, copies zktest.Ensemble
 	all := zktest.NewEnsemble(t, voters)
 	for _, i := range indexes {
-		all[i].ClassPath, all[i].Settings, all[i].Properties = e.servers[i].ClassPath, patientSettings, []string{briskElections}
+		all[i].ClassPath, all[i].Settings = e.servers[i].ClassPath, patientSettings
 		copyFiles(t, all[i].DataDir, e.servers[i].DataDir)
 		originals, copies = append(originals, e.servers[i]), append(copies, all[i])
 	}
