@@ -61,7 +61,7 @@ type Frame struct {
 	Waiters         int64  // number of waiters, including those that did not fit
 	Code            string // see docs/stream.md
 	Message         string
-	Field           string // bad_request: the wrong field
+	Field           string // bad_request: the wrong field; too_many_waits: "max-stream-waiting" if that is the limit
 	Fix             string // bad_request, not_permitted: what to do instead
 	Highest         int64  // stale_token: the highest token seen
 	RetryMS         int64  // above 0: the same request may succeed after this time
