@@ -25,6 +25,7 @@ const (
 type importCost struct {
 	znodes                                 int
 	imports, restores, starts, all, apache series
+	followerStarts                         series
 	ourPeak, apachePeak                    int64 // resident memory of the import, and of ZooKeeper
 	snapshotBytes, bytes                   int64 // of our snapshot, and of the paths and data
 }
@@ -35,8 +36,8 @@ func addTime(s *series, took time.Duration) { s.rounds = append(s.rounds, result
 // medianTime returns the median time of the rounds that addTime has added.
 func medianTime(s series) time.Duration { return toDuration(s.median(nsPerOp)) }
 
-// zkImport measures the import of a standalone server's files, the restore and the start of one member, and ZooKeeper's
-// own start with the same files.
+// zkImport measures the import of a standalone server's files, the restore and the start of one member, the start of a
+// follower, and ZooKeeper's own start with the same files.
 func (b *bench) zkImport(ctx context.Context) error {
 	if err := b.buildBinary(ctx); err != nil {
 		return err
@@ -50,13 +51,13 @@ func (b *bench) zkImport(ctx context.Context) error {
 		}
 		costs = append(costs, c)
 		row := fmt.Sprintf("  %s\t%s\t%s", formatNumber(float64(c.znodes)), formatMiB(c.bytes), formatMiB(c.snapshotBytes))
-		for _, s := range []series{c.imports, c.restores, c.starts, c.all, c.apache} {
+		for _, s := range []series{c.imports, c.restores, c.starts, c.all, c.followerStarts, c.apache} {
 			row += "\t" + formatDuration(medianTime(s))
 		}
 		rows = append(rows, row+"\t"+formatMiB(c.ourPeak)+"\t"+formatMiB(c.apachePeak))
 	}
 	b.out.section("zk-import: import, restore and start of one member until a session opens, and Apache ZooKeeper's start until it serves; the files are in the page cache")
-	b.out.table("  znodes\tpaths and data\tsnapshot\timport\trestore\tstart\tall three\tZooKeeper's start\t"+
+	b.out.table("  znodes\tpaths and data\tsnapshot\timport\trestore\tstart\tall three\ta follower's start\tZooKeeper's start\t"+
 		"peak memory of the import\tof ZooKeeper", rows...)
 	b.addImportGoals(costs[0], costs[1])
 	return nil
@@ -72,6 +73,7 @@ func (b *bench) addImportGoals(small, large importCost) {
 		{"import", medianTime(small.imports), medianTime(large.imports), 2},
 		{"restore", medianTime(small.restores), medianTime(large.restores), 0},
 		{"start", medianTime(small.starts), medianTime(large.starts), 1.5},
+		{"a follower's start", medianTime(small.followerStarts), medianTime(large.followerStarts), 1.5},
 		{"all three", medianTime(small.all), medianTime(large.all), 4},
 	} {
 		name, ours := "zk-import: "+step.name, formatDuration(step.large)
@@ -107,7 +109,11 @@ func (b *bench) measureImport(ctx context.Context, znodes int) (c importCost, er
 		return c, err
 	}
 	for round := range min(b.rounds, importRounds) {
-		if err := b.importAndStart(ctx, dir, &c); err != nil {
+		file := b.newDir("snapshot")
+		if err := b.importAndStart(ctx, dir, file, &c); err != nil {
+			return c, err
+		}
+		if err := errors.Join(b.restartFollower(ctx, file, &c), os.Remove(file)); err != nil {
 			return c, err
 		}
 		took, peak, err := timeApacheStart(ctx, dir, address)
@@ -121,10 +127,10 @@ func (b *bench) measureImport(ctx context.Context, znodes int) (c importCost, er
 	return c, nil
 }
 
-// importAndStart adds one round to c: it imports ZooKeeper's directory, restores a member, and starts it.
-func (b *bench) importAndStart(ctx context.Context, zooKeeperDir string, c *importCost) (err error) {
-	file, dir := b.newDir("snapshot"), b.newDir("lockkeeper")
-	defer func() { err = errors.Join(err, os.RemoveAll(file), os.RemoveAll(dir)) }()
+// importAndStart adds one round to c: it imports ZooKeeper's directory into file, restores a member, and starts it.
+func (b *bench) importAndStart(ctx context.Context, zooKeeperDir, file string, c *importCost) (err error) {
+	dir := b.newDir("lockkeeper")
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	configs, err := memberConfigs("member", dir, 1)
 	if err != nil {
 		return err
@@ -142,19 +148,12 @@ func (b *bench) importAndStart(ctx context.Context, zooKeeperDir string, c *impo
 		return err
 	}
 	restored := time.Now()
-	member, _, err := startMember(ctx, b.binary, cfg)
-	if member != nil {
-		defer func() { err = errors.Join(err, member.stop()) }()
-	}
-	if err != nil {
-		return err
-	}
-	conn, err := openZKConn(ctx, cfg.zooKeeper())
+	member, err := b.startUntilSession(ctx, cfg)
 	if err != nil {
 		return err
 	}
 	started := time.Now()
-	closeZKConns([]*zkConn{conn})
+	defer func() { err = errors.Join(err, member.stop()) }()
 
 	addTime(&c.imports, imported.Sub(begin))
 	addTime(&c.restores, restored.Sub(imported))
@@ -166,6 +165,64 @@ func (b *bench) importAndStart(ctx context.Context, zooKeeperDir string, c *impo
 	}
 	c.snapshotBytes, c.ourPeak = info.Size(), max(c.ourPeak, peak)
 	return nil
+}
+
+// restartFollower adds one round to c: it restores three members from a snapshot, and restarts one. That member compares
+// its data with the others' before it serves.
+func (b *bench) restartFollower(ctx context.Context, file string, c *importCost) (err error) {
+	dir, cluster := b.newDir("lockkeeper"), &system{}
+	defer func() { err = errors.Join(err, cluster.close(), os.RemoveAll(dir)) }()
+	configs, err := memberConfigs("member", dir, 3)
+	if err != nil {
+		return err
+	}
+	for i := range configs {
+		configs[i].ServeZooKeeper = true
+	}
+	if err := b.restoreCluster(ctx, cluster, file, configs); err != nil {
+		return err
+	}
+	first := cluster.servers[0]
+	cluster.servers = cluster.servers[1:]
+	if err := first.stop(); err != nil {
+		return err
+	}
+	begin := time.Now()
+	member, err := b.startUntilSession(ctx, configs[0])
+	if err != nil {
+		return err
+	}
+	addTime(&c.followerStarts, time.Since(begin))
+	cluster.servers = append(cluster.servers, member)
+	return nil
+}
+
+// startUntilSession starts a member, and returns when a ZooKeeper session has opened there. The caller must stop it.
+func (b *bench) startUntilSession(ctx context.Context, cfg childConfig) (runningServer, error) {
+	member, _, err := startMember(ctx, b.binary, cfg)
+	if member == nil {
+		return nil, err
+	}
+	var conn *zkConn
+	if err == nil {
+		conn, err = openZKConn(ctx, cfg.zooKeeper())
+	}
+	if err != nil {
+		return nil, errors.Join(err, member.stop())
+	}
+	closeZKConns([]*zkConn{conn})
+	return member, nil
+}
+
+// restoreCluster restores and starts the members of a cluster, all at the same time.
+func (b *bench) restoreCluster(ctx context.Context, cluster *system, file string, configs []childConfig) error {
+	_, err := cluster.start(configs, func(cfg childConfig) (runningServer, string, error) {
+		if err := b.restoreMember(ctx, file, cfg); err != nil {
+			return nil, "", err
+		}
+		return startMember(ctx, b.binary, cfg)
+	})
+	return err
 }
 
 // restoreMember creates a member's data directory from a snapshot.

@@ -5,7 +5,7 @@ import "testing"
 func TestImportAndSwitchReportTheirGoals(t *testing.T) {
 	requireJava(t)
 	report := runScaledScenario(t, "zk-import,zk-switch", "0.002")
-	for _, step := range []string{"import", "start", "all three"} {
+	for _, step := range []string{"import", "start", "a follower's start", "all three"} {
 		checkGoal(t, report, "zk-import: "+step+", large tree", "ZooKeeper's start")
 	}
 	checkGoal(t, report, "zk-import: restore, time for each znode", "small tree")

@@ -130,11 +130,5 @@ func (b *bench) restoreMembers(ctx context.Context, ours *system, file string, a
 	for i, address := range addresses {
 		configs[i].ServeZooKeeper, configs[i].Ports.ZooKeeper = true, int(netip.MustParseAddrPort(address).Port())
 	}
-	_, err = ours.start(configs, func(cfg childConfig) (runningServer, string, error) {
-		if err := b.restoreMember(ctx, file, cfg); err != nil {
-			return nil, "", err
-		}
-		return startMember(ctx, b.binary, cfg)
-	})
-	return err
+	return b.restoreCluster(ctx, ours, file, configs)
 }
