@@ -3,8 +3,10 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 )
 
@@ -34,22 +36,31 @@ func (s *Store) awaitTrust(watch *quorum.Watch, unconfirmed bool) (*quorum.Watch
 
 // comparisonCoversTree applies the log up to the current revision, and reports whether the comparison has included all
 // keys from which the tree was loaded. It omits compacted values that were overwritten since. In storage format 1
-// every batch overwrites some, in later formats only a checkpoint.
+// every batch overwrites some, in later formats only a checkpoint. A restored member starts in format 1.
 func (s *Store) comparisonCoversTree(watch *quorum.Watch) bool {
 	if watch.DatabaseReplaced() {
 		return false // the member has compared the leader's copy, not the database from which it loaded the tree
 	}
 	table, current := s.replica.Position().TableRev, s.q.Revision()
-	covered := func() bool {
-		return s.q.CompactedRevision() == 0 || table != 0 && s.replica.Position().TableRev == table
-	}
+	overwritten := false
+	covered := func() bool { return !overwritten || s.q.CompactedRevision() == 0 }
 	for s.Revision() < current && covered() {
 		list, err := watch.NextBatch(s.ctx, nil)
 		if err != nil || s.applyRevisions(list) != nil {
 			return false
 		}
+		checkpointed := table != 0 && s.replica.Position().TableRev != table
+		overwritten = overwritten || checkpointed || slices.ContainsFunc(list, writesTable)
 	}
 	return covered()
+}
+
+// writesTable reports whether a revision writes the key of a znode, of its counters, of a session or of a fence.
+func writesTable(r quorum.Revision) bool {
+	return slices.ContainsFunc(r.Events, func(e quorum.Event) bool {
+		kind, _, _ := record.ParseKey(e.Key)
+		return kind == record.NodeKind || kind == record.CountersKind || kind == record.SessionKind || kind == record.FenceKind
+	})
 }
 
 // waitTrusted waits until the store trusts the tree, for at most [quorum.SilentAfter].

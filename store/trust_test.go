@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -169,4 +170,70 @@ func TestTreeIsLoadedAgainFromAReceivedDatabase(t *testing.T) {
 	if text, _ := dataAt(late, "/a"); text != "sound value" {
 		t.Errorf("the member serves %q; want the value of the other members", text)
 	}
+}
+
+// A restored member loads a table that the restore has compacted. Then the others start, in storage format 1.
+func TestRestoredTreeIsLoadedAgainOnlyAfterAWrite(t *testing.T) {
+	t.Parallel()
+	for name, writes := range map[string]bool{"after a write": true, "not after a takeover": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var configs []quorum.Config
+			members := membertest.Start(t, 3, func(c *membertest.Config) { configs = append(configs, c.Quorum) })
+			late, others := members[0], members[1:]
+			mustDo(t, late, create("/a"))
+			epoch := restoreAll(t, members, configs)
+			var loads atomic.Int64
+			afterLoad := func() {
+				if loads.Add(1) > 1 {
+					return
+				}
+				membertest.RestartAll(t, others)
+				quorumtest.Eventually(t, "the takeover", func() bool { return others[0].Store.Epoch() > epoch })
+				if writes {
+					mustDo(t, others[0], set("/a", "new"))
+				}
+				written := others[0].Store.Revision()
+				quorumtest.Eventually(t, "the member has the writes", func() bool { return late.Quorum.Revision() >= written })
+			}
+			late.Restart(func(c *membertest.Config) {
+				c.Quorum.Election = 50 * time.Second // so that the other members win all elections
+				c.Observers = []store.Observer{onRebuilt(afterLoad)}
+			})
+			awaitServing(t, late)
+			membertest.CheckSameTrees(t, members...)
+			if n := loads.Load(); (n > 1) != writes {
+				t.Errorf("the member has loaded its tree %d times", n)
+			}
+		})
+	}
+}
+
+// restoreAll closes the members, and replaces their data by a snapshot of the first. It returns the raised epoch.
+func restoreAll(t *testing.T, members []*membertest.Member, configs []quorum.Config) (epoch uint64) {
+	t.Helper()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	var snapshot bytes.Buffer
+	_, err := members[0].Quorum.Snapshot(t.Context(), &snapshot)
+	check(err)
+	from := quorum.RestoreOptions{Snapshot: filepath.Join(t.TempDir(), "snapshot")}
+	check(os.WriteFile(from.Snapshot, snapshot.Bytes(), 0o600))
+	file, err := quorum.OpenSnapshot(t.Context(), from.Snapshot)
+	check(err)
+	summary, err := store.Summarize(t.Context(), file)
+	check(errors.Join(err, file.Close()))
+	from.Ops, epoch, err = summary.RestoreOps(1)
+	check(err)
+	for i, m := range members {
+		m.Close()
+		check(os.RemoveAll(configs[i].DataDir))
+		_, err := quorum.Restore(t.Context(), configs[i], from)
+		check(err)
+	}
+	return epoch
 }
