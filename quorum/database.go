@@ -16,7 +16,6 @@ import (
 
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
@@ -103,7 +102,8 @@ func checkRevision(key, value []byte) error {
 	if !bytes.Equal(key, mvcc.BucketKeyToBytes(mvcc.BytesToBucketKey(key), mvcc.NewRevBytes())) {
 		return fmt.Errorf("malformed revision %.40x", key)
 	}
-	return proto.Unmarshal(value, &mvccpb.KeyValue{})
+	_, _, err := splitKeyValue(value)
+	return err
 }
 
 // checkMember returns an error unless the record of a member has its id and valid addresses.
