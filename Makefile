@@ -14,7 +14,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 # There are only two kinds of builds: release builds, and builds with the race detector, which needs cgo. With
 # -trimpath, all directories and targets share the build cache.
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
-build check lint fuzz: export CGO_ENABLED := 0
+build check lint fuzz stress: export CGO_ENABLED := 0
 
 # Compilers and linkers are faster if they collect less garbage. See also scripts/go-test.sh.
 build check lint: export GOGC := 200
@@ -24,6 +24,7 @@ GOFUMPT     := $(GO) run mvdan.cc/gofumpt@v0.12.0
 STATICCHECK := $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOLANGCI    := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 NFPM        := $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.0
+STRESS      := $(GO) run golang.org/x/tools/cmd/stress@v0.54.0
 TSC         := npx --yes --prefer-offline --package typescript@5.9.3 tsc
 
 # How long each fuzz target runs, as a number of inputs (20000x) or a time (1m). Empty: a second or two.
@@ -122,6 +123,19 @@ modules: build # the tests of the separate modules
 		race=; [ $$module != internal/e2e/fencesql ] || race=-race; \
 		(cd $$module && $(GO_TEST) $$race -p $(PARALLEL) ./...) || failed=1; \
 	done; exit $$failed
+
+# "make stress" repeats all tests of the test files that differ from HEAD. SINCE, a commit, selects the test functions that
+# differ from that commit instead. TESTS, a regular expression, selects tests by name, also unchanged ones. PACKAGES
+# limits the search ("./lock ./internal/..."). Each test runs RUNS times with one processor, and RUNS times with several.
+SINCE    ?=
+TESTS    ?=
+PACKAGES ?=
+RUNS     ?= 10
+
+.PHONY: stress
+stress: build ## repeat the tests of changed files under load, or those that SINCE, TESTS and PACKAGES select
+	@SINCE='$(SINCE)' TESTS='$(value TESTS)' PACKAGES='$(PACKAGES)' RUNS='$(RUNS)' CORES='$(CORES)' PARALLEL='$(PARALLEL)' \
+		SUITES='$(SUITES)' MODULES='$(MODULES)' LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' scripts/stress.sh $(STRESS)
 
 .PHONY: python
 python: build ## check and test the Python client: ruff, mypy and pytest
