@@ -31,9 +31,9 @@ func TestAnnouncedShutdownClosesConnectionsAfterTheirNextResponse(t *testing.T) 
 	}
 }
 
-// While a server closes, a request on an open connection gets a response. Idle connections do not delay the
-// close.
-func TestCloseAnswersRequestsOnOpenConnections(t *testing.T) {
+// While a server closes, a request on an open connection gets a response if it arrives within drainGrace. Idle
+// connections do not delay the close.
+func TestTimedCloseAnswersRequestsOnOpenConnections(t *testing.T) {
 	s, addr := serve(t, newFixture())
 	used, unused := dial(t, addr), dial(t, addr)
 	fmt.Fprint(used, "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n")

@@ -34,7 +34,7 @@ func TestGrantedTTL(t *testing.T) {
 		if s.Session.TTL != c.want {
 			t.Errorf("requested TTL %v, granted %v; want %v", c.ask, s.Session.TTL, c.want)
 		}
-		if d := s.Deadline.Sub(before); d < c.want-50*time.Millisecond || d > c.want+2*time.Second {
+		if d := s.Deadline.Sub(before); d < c.want-50*time.Millisecond || time.Until(s.Deadline) > c.want {
 			t.Errorf("the deadline is %v after the opening; want about %v", d, c.want)
 		}
 	}
@@ -93,12 +93,13 @@ func TestSessions(t *testing.T) {
 	t.Run("keepalive at every member", func(t *testing.T) {
 		s := open(t, a, lease.Options{})
 		for _, m := range members {
+			before := time.Now()
 			result, err := m.Sessions.KeepAlive(patient(t), s.Session.ID, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if d := time.Until(result.Deadline); d < lease.DefaultTTL-5*time.Second || d > lease.DefaultTTL {
-				t.Errorf("the deadline is in %v after a keepalive at %s", d, m.Name())
+			if d := result.Deadline.Sub(before); d < lease.DefaultTTL-time.Second || time.Until(result.Deadline) > lease.DefaultTTL {
+				t.Errorf("the deadline is %v after the start of a keepalive at %s", d, m.Name())
 			}
 		}
 	})
@@ -143,13 +144,9 @@ func TestSessions(t *testing.T) {
 			if err := <-done; err != nil && !errors.Is(err, lease.ErrLost) {
 				t.Fatalf("KeepAlive = %v", err)
 			}
-			// A caller that expects a keepalive of an ended session gets the loss, too.
-			begun := time.Now()
-			_, err := a.Sessions.ExpectKeepAlive(id).Wait(patient(t))
+			// A caller that expects a keepalive of an ended session gets the loss, too, without any wait.
+			_, err := a.Sessions.ExpectKeepAlive(id).Wait(membertest.Context(t, 0))
 			wantLost(t, err, id, lease.Closed)
-			if took := time.Since(begun); took > time.Second {
-				t.Fatalf("the loss was reported after %v", took)
-			}
 		}
 	})
 	t.Run("moves", func(t *testing.T) {

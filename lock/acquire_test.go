@@ -16,6 +16,21 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
+func TestTimedWaitEndsOnTime(t *testing.T) {
+	m := membertest.StartOne(t)
+	const wait = 100 * time.Millisecond
+	s := session(t, m)
+	acquire(t, m, lock.Request{Name: "a", Session: session(t, m)})
+	for _, r := range []lock.Request{{Name: "a"}, {Name: "a", Session: s}, {Name: "a", Session: s, RequestID: "r"}} {
+		begun := time.Now()
+		_, err := m.Locks.Acquire(patient(t), r, wait)
+		is(t, "after the wait", err, lock.ErrHeld)
+		if took := time.Since(begun); took > wait+time.Second {
+			t.Errorf("a wait of %v took %v", wait, took)
+		}
+	}
+}
+
 func TestAcquire(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
@@ -30,7 +45,7 @@ func TestAcquire(t *testing.T) {
 		if !h.OneShot || h.TTL != 10*time.Second || h.Session == 0 || h.Revision == 0 || h.Position != 0 {
 			t.Errorf("hold %+v", h)
 		}
-		if d := h.Deadline.Sub(before); d < 9*time.Second || d > 11*time.Second {
+		if d := h.Deadline.Sub(before); d < 9*time.Second || time.Until(h.Deadline) > r.TTL {
 			t.Errorf("deadline in %v", d)
 		}
 		q := queue(t, m, "orders/42")
@@ -67,7 +82,7 @@ func TestAcquire(t *testing.T) {
 			begun := time.Now()
 			_, err := m.Locks.Acquire(patient(t), r, 100*time.Millisecond)
 			is(t, "after the wait", err, lock.ErrHeld)
-			if took := time.Since(begun); took < 100*time.Millisecond || took > 5*time.Second {
+			if took := time.Since(begun); took < 100*time.Millisecond {
 				t.Errorf("waited %v", took)
 			}
 			if n := queue(t, m, "deadline").Total; n != 1 {

@@ -16,6 +16,18 @@ import (
 // session has expired.
 func TestLockDelayAfterExpiry(t *testing.T) {
 	t.Parallel()
+	checkLockDelay(t)
+}
+
+func TestTimedLockDelayEndsOnTime(t *testing.T) {
+	if late := checkLockDelay(t); late > time.Second {
+		t.Errorf("the waiter got the lock %v after the end of the lock-delay", late)
+	}
+}
+
+// checkLockDelay lets a holder with a lock-delay expire. It returns how long after the lock-delay the waiter got the lock.
+func checkLockDelay(t *testing.T) (late time.Duration) {
+	t.Helper()
 	m := membertest.StartOne(t)
 	const delay = 1500 * time.Millisecond
 	s, err := m.Sessions.Open(patient(t), lease.Options{TTL: lease.MinTTL})
@@ -51,12 +63,14 @@ func TestLockDelayAfterExpiry(t *testing.T) {
 	if _, err := m.Locks.Await(patient(t), h.Ticket, 0); !errors.Is(err, lock.ErrHoldLost) {
 		t.Errorf("ticket of the expired hold: %v", err)
 	}
-	if lasted := next(lock.EventAcquired, waiter.Token).Sub(lostAt); lasted < delay || lasted > delay+time.Second {
+	lasted := next(lock.EventAcquired, waiter.Token).Sub(lostAt)
+	if lasted < delay {
 		t.Errorf("lock-delay lasted %v; want %v", lasted, delay)
 	}
 	if got, err := m.Locks.Await(patient(t), waiter.Ticket, forever); err != nil || got.State != lock.Held {
 		t.Errorf("the waiter: %+v, %v", got, err)
 	}
+	return lasted - delay
 }
 
 // TestForcedReleaseEndsLockDelay releases a lock by force during its lock-delay.

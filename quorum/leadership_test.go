@@ -50,9 +50,9 @@ func TestTransferLeadershipWithoutOtherVoter(t *testing.T) {
 	}
 }
 
-// TestTransferLeadershipSkipsDeadMembers transfers leadership while one of the other members is
+// TestTimedTransferLeadershipSkipsDeadMembers transfers leadership while one of the other members is
 // down. A transfer to a dead member would block proposals for 600 ms.
-func TestTransferLeadershipSkipsDeadMembers(t *testing.T) {
+func TestTimedTransferLeadershipSkipsDeadMembers(t *testing.T) {
 	members := quorumtest.StartThree(t)
 	leader := quorumtest.WaitLeader(t, members[:]...)
 	var others []*quorum.Member
@@ -85,7 +85,7 @@ func TestCloseTransfersLeadership(t *testing.T) {
 			others = append(others, m)
 		}
 	}
-	closePromptly(t, leader)
+	quorumtest.Close(t, leader)
 	if next := quorumtest.WaitLeader(t, others...); next.Status().Term > term+1 {
 		t.Errorf("term changed from %d to %d; want one leadership transfer", term, next.Status().Term)
 	}

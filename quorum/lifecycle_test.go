@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -103,37 +106,67 @@ func (w *warnings) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// closeLimit is how long a close may take on a busy machine. Etcd alone takes seven seconds if a
-// stream is open or the quorum is lost.
-const closeLimit = 3 * time.Second
-
-func closePromptly(t *testing.T, m *quorum.Member) {
-	t.Helper()
-	start := time.Now()
-	quorumtest.Close(t, m)
-	if took := time.Since(start); took > closeLimit {
-		t.Errorf("close took %v; want at most %v", took, closeLimit)
+// TestTimedCloseIsPrompt closes a member in the states that delay etcd. Etcd alone takes seven seconds if a stream is
+// open or the quorum is lost.
+func TestTimedCloseIsPrompt(t *testing.T) {
+	const limit = 3 * time.Second
+	for name, start := range map[string]func(*testing.T) *quorum.Member{
+		"the member has never had a quorum": startWithoutQuorum,
+		"the member leads": func(t *testing.T) *quorum.Member {
+			members := quorumtest.StartThree(t)
+			return quorumtest.WaitLeader(t, members[:]...)
+		},
+		"the leader has lost its quorum": func(t *testing.T) *quorum.Member {
+			leader, _ := startTxnWithoutQuorum(t)
+			return leader
+		},
+		"a stream is open": startWithOpenStream,
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := start(t)
+			begun := time.Now()
+			quorumtest.Close(t, m)
+			if took := time.Since(begun); took > limit {
+				t.Errorf("close took %v; want at most %v", took, limit)
+			}
+		})
 	}
 }
 
-func TestCloseWithoutQuorum(t *testing.T) {
+// startWithOpenStream starts a single member, and opens a stream on its client listener.
+func startWithOpenStream(t *testing.T) *quorum.Member {
+	t.Helper()
+	cfg := quorumtest.Config(t, "m1")
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	conn, err := grpc.NewClient(strings.TrimPrefix(cfg.ClientURL, "http://"), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	stream, err := healthpb.NewHealthClient(conn).Watch(t.Context(), &healthpb.HealthCheckRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := stream.Recv(); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// startWithoutQuorum restarts one member of a stopped cluster of three.
+func startWithoutQuorum(t *testing.T) *quorum.Member {
+	t.Helper()
 	configs := quorumtest.Configs(t, 3)
 	for _, m := range quorumtest.StartAll(t, configs...) {
 		quorumtest.Close(t, m)
 	}
-	m := quorumtest.Start(t, configs[0])
-	select {
-	case <-m.Ready():
-		t.Error("the member is ready without a quorum")
-	default:
-	}
-	if m.Leader() != 0 || m.IsLeader() {
-		t.Errorf("without a quorum, Leader = %x; want none", m.Leader())
-	}
-	closePromptly(t, m)
+	return quorumtest.Start(t, configs[0])
 }
 
-func TestCloseAfterLosingQuorum(t *testing.T) {
+// startTxnWithoutQuorum isolates the leader of a new cluster, and starts a transaction there.
+func startTxnWithoutQuorum(t *testing.T) (*quorum.Member, <-chan error) {
+	t.Helper()
 	members := quorumtest.StartThree(t)
 	leader := quorumtest.WaitLeader(t, members[:]...)
 	partition(leader, members[:])
@@ -142,7 +175,25 @@ func TestCloseAfterLosingQuorum(t *testing.T) {
 		_, err := leader.Txn(t.Context(), quorum.Txn{Ops: []quorum.Op{{Key: "a"}}})
 		result <- err
 	}()
-	closePromptly(t, leader)
+	return leader, result
+}
+
+func TestCloseWithoutQuorum(t *testing.T) {
+	m := startWithoutQuorum(t)
+	select {
+	case <-m.Ready():
+		t.Error("the member is ready without a quorum")
+	default:
+	}
+	if m.Leader() != 0 || m.IsLeader() {
+		t.Errorf("without a quorum, Leader = %x; want none", m.Leader())
+	}
+	quorumtest.Close(t, m)
+}
+
+func TestCloseAfterLosingQuorum(t *testing.T) {
+	leader, result := startTxnWithoutQuorum(t)
+	quorumtest.Close(t, leader)
 	if err := <-result; !errors.Is(err, quorum.ErrUnknown) && !errors.Is(err, quorum.ErrDropped) {
 		t.Errorf("running Txn = %v; want ErrUnknown, or ErrDropped if the leadership transfer came first", err)
 	}
@@ -190,7 +241,7 @@ func TestCloseEndsRunningCalls(t *testing.T) {
 		ended <- "KeepKey"
 	}()
 	quorumtest.Eventually(t, "some compactions", func() bool { return m.CompactedRevision() > 500 })
-	closePromptly(t, m)
+	quorumtest.Close(t, m)
 	for range cap(ended) {
 		select {
 		case <-ended:

@@ -69,7 +69,7 @@ func TestTLS(t *testing.T) {
 	if err := check(anonymous); err == nil {
 		t.Error("health without a certificate succeeded; want an error")
 	}
-	closePromptly(t, first)
+	quorumtest.Close(t, first)
 }
 
 // A member closes a connection whose source address is not in the certificate. The other member explains that.

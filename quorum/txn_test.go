@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	etcderrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -95,10 +96,10 @@ func TestTxnWithoutQuorumHasUnknownOutcome(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	stop := errors.New("enough")
 	time.AfterFunc(50*time.Millisecond, func() { cancel(stop) })
-	start := time.Now()
 	_, err := leader.Txn(ctx, op)
-	if !errors.Is(err, quorum.ErrUnknown) || !errors.Is(err, stop) || time.Since(start) > time.Second {
-		t.Errorf("Txn without quorum = %v after %v; want ErrUnknown and the context's cause at once", err, time.Since(start))
+	canceled := errors.Is(err, etcderrors.ErrCanceled) || errors.Is(err, context.Canceled) // and not ended by etcd's own timeout
+	if !errors.Is(err, quorum.ErrUnknown) || !errors.Is(err, stop) || !canceled {
+		t.Errorf("Txn without quorum = %v; want ErrUnknown, the context's cause and a canceled request", err)
 	}
 	if err := leader.ReadIndex(ctx); !errors.Is(err, stop) {
 		t.Errorf("ReadIndex without quorum = %v; want the context's cause", err)

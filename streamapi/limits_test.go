@@ -58,7 +58,17 @@ func TestStreamRejectsRequestsAboveItsLimits(t *testing.T) {
 	eventually(t, func() bool { return p.mustOK(wire.Frame{Kind: wire.Queue, Name: "held"}).Total == 2 })
 }
 
-func TestExcessRequestsAreRejectedAtOnce(t *testing.T) {
+func TestExcessRequestsAreRejectedAtOnce(t *testing.T) { sendExcessRequests(t) }
+
+func TestTimedExcessRequestsDoNotDelayOtherStreams(t *testing.T) {
+	if took := sendExcessRequests(t); took > 5*time.Second {
+		t.Errorf("an acquire on another stream took %v; want at most 5s", took)
+	}
+}
+
+// sendExcessRequests floods one stream and checks its answers. It returns the duration of an acquire on another stream.
+func sendExcessRequests(t *testing.T) time.Duration {
+	t.Helper()
 	m := membertest.StartOne(t)
 	_, url := serve(t, m, streamapi.Limits{})
 	other, s2 := dialWithSession(t, url)
@@ -83,9 +93,10 @@ func TestExcessRequestsAreRejectedAtOnce(t *testing.T) {
 		}
 	}
 	t.Logf("%d acquired, %d rejected; an acquire on another stream took %v", done, rejected, took)
-	if done < 1024 || took > 5*time.Second {
-		t.Errorf("%d acquired, want at least 1024; an acquire on another stream took %v, want at most 5 s", done, took)
+	if done < 1024 {
+		t.Errorf("%d acquired; want at least 1024", done)
 	}
+	return took
 }
 
 func TestStreamClosesWhenItsClientDoesNotRead(t *testing.T) {

@@ -128,7 +128,7 @@ func TestSignalsReachTheGroup(t *testing.T) {
 	nextReport(t, g, Gone)
 }
 
-func TestOverdueGroupEndsBeforeTheDeadline(t *testing.T) {
+func TestTimedOverdueGroupEndsBeforeTheDeadline(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	c := shellCommand(`trap '' TERM; sh -c "trap '' TERM; echo \$\$ > $1/inner; while :; do sleep 1; done" & echo $$ > "$1"/outer; wait; while :; do sleep 1; done`, dir)
@@ -253,7 +253,7 @@ func runCaller(dir string) {
 	}
 }
 
-func TestCommandEndsWhenTheCallerDiesOrStops(t *testing.T) {
+func TestTimedCommandEndsWhenTheCallerDiesOrStops(t *testing.T) {
 	for name, sig := range map[string]syscall.Signal{"killed": syscall.SIGKILL, "stopped": syscall.SIGSTOP} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -39,6 +39,19 @@ func TestCutOffClientKeepsItsLockOnlyWithinItsTTL(t *testing.T) {
 	})
 }
 
+func TestTimedLockOfACutOffClientPassesOnAfterItsTTL(t *testing.T) {
+	runParallel(t, lightLoad)
+	const ttl = 3 * time.Second
+	network := clustertest.NewNetwork(t, 4)
+	c := clustertest.Start(t, 3, clustertest.Options{Network: network})
+	x := newIsolatedClient(t, c, network, network.Members[3], ttl)
+	epoch := currentEpoch(t, c)
+	took := x.checkLongCut(t)
+	if took > ttl+expiryMargin && currentEpoch(t, c) == epoch { // a takeover restarts the TTL of all sessions
+		t.Errorf("the lock passed on %v after the cut; want at most %v", took, ttl+expiryMargin)
+	}
+}
+
 // checkShortCut isolates the client for less than its TTL.
 func (x *isolatedClient) checkShortCut(t *testing.T, cut time.Duration) {
 	renewed := x.hold.Deadline()
@@ -76,9 +89,8 @@ func (x *isolatedClient) checkShortCut(t *testing.T, cut time.Duration) {
 	t.Logf("states of the hold: %v", x.recordedStates())
 }
 
-// checkLongCut isolates the client until another client has its lock.
-func (x *isolatedClient) checkLongCut(t *testing.T) {
-	epoch := currentEpoch(t, x.cluster)
+// checkLongCut isolates the client until another client has its lock, and returns how long that took.
+func (x *isolatedClient) checkLongCut(t *testing.T) time.Duration {
 	x.network.Disconnect(t, x.namespace)
 	start := time.Now()
 	g := x.waitNextHolder(t)
@@ -87,9 +99,6 @@ func (x *isolatedClient) checkLongCut(t *testing.T) {
 		x.waitHoldEnd(t).Sub(start), took, x.ttl, x.recordedStates())
 	if g.overlaps {
 		t.Error("the next client got the lock before the first treated it as lost")
-	}
-	if took > x.ttl+expiryMargin && currentEpoch(t, x.cluster) == epoch { // a takeover restarts the TTL of all sessions
-		t.Errorf("the lock passed on %v after the cut; want at most %v", took, x.ttl+expiryMargin)
 	}
 	fence := t.Name() + "/fence"
 	if err := x.outside.Fence(fence).Check(t.Context(), g.hold.Token()); err != nil {
@@ -109,6 +118,7 @@ func (x *isolatedClient) checkLongCut(t *testing.T) {
 	if err != nil || again.Token() <= g.hold.Token() {
 		t.Errorf("the client's new lock is %+v, %v; want a token above %d", again, err, g.hold.Token())
 	}
+	return took
 }
 
 // currentEpoch returns the cluster's epoch. Each takeover increases it.
@@ -124,7 +134,6 @@ func currentEpoch(t *testing.T, c *clustertest.Cluster) int64 {
 // An isolatedClient is a client that holds a lock and can be isolated, while another client waits for the
 // lock.
 type isolatedClient struct {
-	cluster   *clustertest.Cluster
 	network   *clustertest.Network
 	namespace *clustertest.Namespace // of the client that can be isolated
 	ttl       time.Duration
@@ -151,7 +160,7 @@ type grant struct {
 func newIsolatedClient(t *testing.T, c *clustertest.Cluster, network *clustertest.Network, namespace *clustertest.Namespace, ttl time.Duration) *isolatedClient {
 	t.Helper()
 	x := &isolatedClient{
-		cluster: c, network: network, namespace: namespace, ttl: ttl,
+		network: network, namespace: namespace, ttl: ttl,
 		granted: make(chan grant, 1), ended: make(chan time.Time, 1),
 	}
 	from := func(ns *clustertest.Namespace) sdk.Option {

@@ -47,9 +47,9 @@ func TestHolderChild(t *testing.T) {
 	}
 }
 
-// TestLockOfAKilledHolderPassesOnAfterItsTTL kills a holder's process. Its lock must pass on after its TTL,
+// TestTimedLockOfAKilledHolderPassesOnAfterItsTTL kills a holder's process. Its lock must pass on after its TTL,
 // and at most 1.5 s later.
-func TestLockOfAKilledHolderPassesOnAfterItsTTL(t *testing.T) {
+func TestTimedLockOfAKilledHolderPassesOnAfterItsTTL(t *testing.T) {
 	runParallel(t, lightLoad)
 	const ttl = 3 * time.Second
 	c := clustertest.Start(t, 3, clustertest.Options{})
@@ -131,10 +131,23 @@ func isOpen(c <-chan struct{}) bool {
 }
 
 // TestPausedHolderLearnsThatItsLockIsLost pauses lock holders until others hold their locks, and resumes
-// them. The locks must pass on in time. Each holder must learn from its very first check, whichever it uses,
-// that its lock is lost. Its old token must be rejected.
+// them. Each holder must learn from its very first check, whichever it uses, that its lock is lost. Its old
+// token must be rejected.
 func TestPausedHolderLearnsThatItsLockIsLost(t *testing.T) {
 	runParallel(t, lightLoad)
+	pauseHolders(t)
+}
+
+func TestTimedLockOfAPausedHolderPassesOnAfterItsTTL(t *testing.T) {
+	runParallel(t, lightLoad)
+	if took := pauseHolders(t); took > pausedTTL+expiryMargin {
+		t.Errorf("the last lock passed on %v after the pause; want at most %v", took, pausedTTL+expiryMargin)
+	}
+}
+
+// pauseHolders pauses a holder for each of holdChecks, and returns the time until the last lock passed on.
+func pauseHolders(t *testing.T) time.Duration {
+	t.Helper()
 	c := clustertest.Start(t, 1, clustertest.Options{})
 	holders := map[string]*childtest.Child{}
 	tokens := map[string]sdk.Token{}
@@ -168,9 +181,6 @@ func TestPausedHolderLearnsThatItsLockIsLost(t *testing.T) {
 	}
 	took := time.Since(paused)
 	t.Logf("the last lock passed on %v after the holders were paused (TTL %v)", took, pausedTTL)
-	if took > pausedTTL+expiryMargin {
-		t.Errorf("the last lock passed on %v after the pause; want at most %v", took, pausedTTL+expiryMargin)
-	}
 	for _, k := range holders {
 		k.Release(t) // it notices this after SIGCONT
 		k.Signal(t, syscall.SIGCONT)
@@ -178,6 +188,7 @@ func TestPausedHolderLearnsThatItsLockIsLost(t *testing.T) {
 	for _, k := range holders {
 		k.Wait(t)
 	}
+	return took
 }
 
 // TestPausedHolderChild is a helper process and no test of its own. It acquires a lock and is paused. When it

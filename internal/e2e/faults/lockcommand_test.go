@@ -142,9 +142,9 @@ func waitGone(t *testing.T, pids ...string) time.Time {
 	return time.Now()
 }
 
-// TestKilledLockCommandTakesItsProcessesWithIt kills "lockkeeper lock". Its command must end too, before the
+// TestTimedKilledLockCommandTakesItsProcessesWithIt kills "lockkeeper lock". Its command must end too, before the
 // lock passes on.
-func TestKilledLockCommandTakesItsProcessesWithIt(t *testing.T) {
+func TestTimedKilledLockCommandTakesItsProcessesWithIt(t *testing.T) {
 	runParallel(t, lightLoad)
 	c := clustertest.Start(t, 1, clustertest.Options{})
 	w := runLock(t, c, "killed", stubbornScript, "--ttl", "3s")
@@ -179,7 +179,7 @@ func TestPausedLockCommandEndsItsProcessesBeforeTheNextHolderStarts(t *testing.T
 	w.checkExit(t, 113)
 }
 
-func TestLockCommandWithoutServiceEndsItsProcessesWithinTheTTL(t *testing.T) {
+func TestTimedLockCommandWithoutServiceEndsItsProcessesWithinTheTTL(t *testing.T) {
 	runParallel(t, lightLoad)
 	c := clustertest.Start(t, 1, clustertest.Options{})
 	const ttl = 4 * time.Second
@@ -200,7 +200,7 @@ func TestLockCommandWithoutServiceEndsItsProcessesWithinTheTTL(t *testing.T) {
 	c.Members[0].Resume(t)
 }
 
-func TestForcedReleaseEndsTheCommandAfterItsGracePeriod(t *testing.T) {
+func TestTimedForcedReleaseEndsTheCommandAfterItsGracePeriod(t *testing.T) {
 	runParallel(t, lightLoad)
 	c := clustertest.Start(t, 1, clustertest.Options{})
 	w := runLock(t, c, "forced", stubbornScript, "--grace", "1s")

@@ -44,7 +44,7 @@ func TestTimedRollingRestart(t *testing.T) {
 // reports that it is not ready, and closes connections after each response. A second signal ends the delay.
 func TestDrainDelay(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--drain-delay", "1m"}})
+	c := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--drain-delay", "1h"}})
 	m := c.Members[0]
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
@@ -68,11 +68,7 @@ func TestDrainDelay(t *testing.T) {
 	if _, err := io.Copy(io.Discard, resp.Body); err != nil || resp.StatusCode != http.StatusOK || !resp.Close {
 		t.Errorf("a request during the delay returns %d, connection closed %v, %v; want 200 and a closed connection", resp.StatusCode, resp.Close, err)
 	}
-	begun := time.Now()
-	m.Stop(t)
-	if took := time.Since(begun); took > 20*time.Second {
-		t.Errorf("the member took %v to stop after a second signal; want less than 20s", took)
-	}
+	m.Stop(t) // fails unless this second signal ends the delay
 }
 
 func readEpoch(t *testing.T, c *clustertest.Cluster) int64 {
