@@ -18,6 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -145,7 +146,7 @@ func requestOverStream(t *testing.T, a *API, f wire.Frame) wire.Frame {
 	t.Helper()
 	server := httptest.NewServer(a.Handler())
 	defer server.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	conn, _, err := websocket.Dial(ctx, server.URL+wire.Path, &websocket.DialOptions{HTTPClient: http.DefaultClient, Subprotocols: []string{wire.Subprotocol}})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -19,7 +20,11 @@ func TestDisconnectRemovesTheParticipant(t *testing.T) {
 	a, m := newMemberAPI(t)
 	s := httptest.NewServer(a.Handler())
 	defer s.Close()
-	id := membertest.OpenSession(t, m)
+	opened, err := m.Sessions.Open(t.Context(), lease.Options{TTL: time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	id := opened.Session.ID
 	participants := func() int {
 		g, err := m.Barriers.DoubleBarrier(t.Context(), "meet", 10, lock.Read{Linearizable: true})
 		if err != nil {
@@ -35,9 +40,9 @@ func TestDisconnectRemovesTheParticipant(t *testing.T) {
 		return len(list)
 	}
 	for _, body := range []string{
-		`{"count":2,"wait":"1m","ttl":"1m"}`, // opens a new session
-		`{"count":2,"wait":"1m","session":"` + lease.FormatID(id) + `"}`,
-		`{"count":2,"wait":"1m","session":"` + lease.FormatID(id) + `","id":"mine"}`,
+		`{"count":2,"wait":"1h","ttl":"1h"}`, // opens a new session
+		`{"count":2,"wait":"1h","session":"` + lease.FormatID(id) + `"}`,
+		`{"count":2,"wait":"1h","session":"` + lease.FormatID(id) + `","id":"mine"}`,
 	} {
 		ctx, disconnect := context.WithCancel(t.Context())
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.URL+"/v1/double-barriers/meet/enter", strings.NewReader(body))

@@ -46,15 +46,15 @@ func dial(t *testing.T, addr string) *net.TCPConn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(poll.Timeout))
 	return conn.(*net.TCPConn)
 }
 
-// eventually waits until ok returns true. After 10 seconds it fails the test; condition describes what
+// eventually waits until ok returns true. After poll.Timeout it fails the test; condition describes what
 // should have happened.
 func eventually(t *testing.T, condition string, ok func() bool) {
 	t.Helper()
-	poll.Require(t, 2*time.Millisecond, 10*time.Second, condition, ok)
+	poll.Require(t, 2*time.Millisecond, poll.Timeout, condition, ok)
 }
 
 // readStatus reads a response from conn. It returns the status and whether the server closes the

@@ -245,7 +245,7 @@ func TestFullQueueAcceptsRequestsOfItsContenders(t *testing.T) {
 func TestWaitEndsWithItsSession(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
-	acquire(t, m, lock.Request{Name: "w", TTL: time.Minute})
+	acquire(t, m, lock.Request{Name: "w", TTL: time.Hour})
 	for i, end := range []struct {
 		ttl   time.Duration
 		cause lease.Cause
@@ -255,8 +255,7 @@ func TestWaitEndsWithItsSession(t *testing.T) {
 			t.Fatal(err)
 		}
 		id := s.Session.ID
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
+		ctx := patient(t)
 		got := make(chan error, 2)
 		go func() {
 			_, err := m.Locks.Acquire(ctx, lock.Request{Name: "w", Session: id}, forever)

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 func TestBadEndpointErrorSaysWhatToWrite(t *testing.T) {
@@ -96,7 +98,7 @@ func TestDialErrorSaysWhatAnsweredAtTheEndpoint(t *testing.T) {
 		"HTTP with TLS in the URL":            {"https" + strings.TrimPrefix(plain.URL, "http"), "the member speaks HTTP and not HTTPS; write " + plain.URL},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 			defer cancel()
 			client, err := (&config{}).httpClient([]string{tt.endpoint})
 			if err != nil {

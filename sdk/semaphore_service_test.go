@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 func TestForcedReleaseTakesThePermitsOfOneHold(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	c := client("host-7")
 	defer c.Close(ctx)
@@ -44,7 +44,7 @@ func TestForcedReleaseTakesThePermitsOfOneHold(t *testing.T) {
 }
 
 func TestCancelledAcquireLeavesTheQueue(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	c := client("host-7")
 	defer c.Close(ctx)

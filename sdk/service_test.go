@@ -3,15 +3,16 @@ package sdk_test
 import (
 	"context"
 	"testing"
-	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // Files named *_service_test.go test the client against the member that TestMain starts.
 
-// testContext returns a context that ends with the test, or after 30 seconds.
+// testContext returns a context that ends with the test, or after poll.Timeout.
 func testContext(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

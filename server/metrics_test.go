@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
 )
@@ -20,7 +20,7 @@ import (
 func TestEveryMetricExistsFromTheStart(t *testing.T) {
 	t.Parallel()
 	s := sdktest.Start(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	base := s.Endpoints()[0]
 	send := func(method, path, body string) string {

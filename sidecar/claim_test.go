@@ -100,7 +100,7 @@ func TestHookIsKilledWithItsGroupAfterTheTimeout(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := testName(t, "l")
-	line := fmt.Sprintf(`(trap '' TERM; echo $$ > %s/child; while :; do sleep 0.05; date +%%s%%N > %s/beat; done) & wait; sleep 100`, dir, dir)
+	line := fmt.Sprintf(`(trap '' TERM; echo $$ > %s/child; while :; do sleep 0.05; date +%%s%%N > %s/beat; done) & wait; sleep 600`, dir, dir)
 	gain := script(line)
 	gain.Timeout = 300 * time.Millisecond
 	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: n, OnGain: gain}))
@@ -246,7 +246,7 @@ func TestLockIsReleasedWhenTheApplicationDiesDuringTheHook(t *testing.T) {
 	t.Parallel()
 	n := testName(t, "l")
 	dir := t.TempDir()
-	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: n, OnGain: script("touch " + filepath.Join(dir, "gained") + "; sleep 100")}), func(c *Config) { c.App.Watch = WatchConnection })
+	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: n, OnGain: script("touch " + filepath.Join(dir, "gained") + "; sleep 600")}), func(c *Config) { c.App.Watch = WatchConnection })
 	for range 20 {
 		l := openStream(t, r.appURL+"/app")
 		eventually(t, "the lock is granted", func() bool { return holderToken(t, n) != 0 })

@@ -15,10 +15,10 @@ func TestHookEndsWhenAnEmbeddingProgramWithAGuardIsKilled(t *testing.T) {
 	t.Parallel()
 	const fileVariable, memberVariable = "TEST_JOB_FILE", "TEST_MEMBER"
 	if file := os.Getenv(fileVariable); file != "" { // this process is the embedding program
-		gain := script(fmt.Sprintf(`timeout 60 sh -c 'echo $$ > %s; exec sleep 60'; true`, file))
+		gain := script(fmt.Sprintf(`timeout 600 sh -c 'echo $$ > %s; exec sleep 600'; true`, file))
 		gain.Timeout = time.Hour
 		cfg := DefaultConfig()
-		cfg.Endpoints, cfg.Listen, cfg.App.Watch, cfg.TTL = []string{os.Getenv(memberVariable)}, Off, WatchAlways, time.Minute
+		cfg.Endpoints, cfg.Listen, cfg.App.Watch, cfg.TTL = []string{os.Getenv(memberVariable)}, Off, WatchAlways, time.Hour
 		cfg.Claims = []Claim{{Kind: Lock, Name: testName(t, fmt.Sprint(os.Getpid())), OnGain: gain}}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*testTimeout)
 		defer cancel()

@@ -52,7 +52,7 @@ func TestMain(m *testing.M) {
 }
 
 // testTimeout limits every wait in these tests.
-const testTimeout = 20 * time.Second
+const testTimeout = poll.Timeout
 
 // A testSidecar is a sidecar that runs in the test process.
 type testSidecar struct {

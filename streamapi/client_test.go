@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // A testClient is the client of one stream. It finds answers by their ids, and keeps pushes in order.
@@ -30,7 +31,7 @@ type testClient struct {
 
 func dial(tb testing.TB, url string) *testClient {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Timeout)
 	defer cancel()
 	conn, _, err := websocket.Dial(ctx, url, &websocket.DialOptions{Subprotocols: []string{wire.Subprotocol}})
 	if err != nil {
@@ -150,8 +151,8 @@ func (p *testClient) await(c <-chan wire.Frame) wire.Frame {
 			p.tb.Fatalf("the stream ended early: %v", p.connErr())
 		}
 		return a
-	case <-time.After(20 * time.Second):
-		p.tb.Fatal("no answer within 20 s")
+	case <-time.After(poll.Timeout):
+		p.tb.Fatalf("no answer within %v", poll.Timeout)
 	}
 	return wire.Frame{}
 }
@@ -186,7 +187,7 @@ func (p *testClient) mustFail(f wire.Frame, code string) wire.Frame {
 // waitPush waits for the next push of a kind, and drops others.
 func (p *testClient) waitPush(kind wire.Kind) wire.Frame {
 	p.tb.Helper()
-	timeout := time.After(20 * time.Second)
+	timeout := time.After(poll.Timeout)
 	for {
 		select {
 		case f, ok := <-p.pushes:
@@ -197,7 +198,7 @@ func (p *testClient) waitPush(kind wire.Kind) wire.Frame {
 				return f
 			}
 		case <-timeout:
-			p.tb.Fatalf("no push of kind %d within 20 s", kind)
+			p.tb.Fatalf("no push of kind %d within %v", kind, poll.Timeout)
 		}
 	}
 }

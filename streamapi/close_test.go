@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/streamapi"
 )
 
@@ -125,7 +126,7 @@ func TestCloseNotifiesClientsAndEndsWaits(t *testing.T) {
 	p.waitPush(wire.Waiting)
 	_, answer := p.send(wire.Frame{Kind: wire.Subscribe, Name: "a"})
 	p.await(answer)
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Timeout)
 	defer cancel()
 	closed := make(chan error, 1)
 	go func() { closed <- srv.Close(ctx) }()

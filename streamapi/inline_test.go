@@ -44,7 +44,7 @@ func (c slowCluster) awaitQueue(name string, n int) {
 
 func TestRequestsThatEndDuringTheirCommitAreWithdrawn(t *testing.T) {
 	c := startSlowCluster(t)
-	_, url := serve(t, c.follower, streamapi.Limits{RequestTimeout: time.Minute})
+	_, url := serve(t, c.follower, streamapi.Limits{RequestTimeout: time.Hour})
 	_, impatientURL := serve(t, c.follower, streamapi.Limits{RequestTimeout: 2 * time.Second})
 	p, s := c.dial(url)
 	gone, goneSession := c.dial(url)
@@ -91,7 +91,7 @@ func TestAcquiresOfFreeLocksNeedNoGoroutine(t *testing.T) {
 	c := startSlowCluster(t)
 	var inFlight atomic.Int64
 	_, url := serveConfig(t, c.follower, func(cfg *streamapi.Config) {
-		cfg.InFlight, cfg.Limits.RequestTimeout = streamapi.Slots{Count: &inFlight, Limit: 2 * n}, time.Minute
+		cfg.InFlight, cfg.Limits.RequestTimeout = streamapi.Slots{Count: &inFlight, Limit: 2 * n}, time.Hour
 	})
 	p, s := c.dial(url)
 	membertest.Isolate(c.follower)
@@ -117,7 +117,7 @@ func TestAFloodLeavesOtherStreamsTheirPartAndAllKeepAlives(t *testing.T) {
 	c := startSlowCluster(t)
 	var inFlight atomic.Int64
 	_, url := serveConfig(t, c.follower, func(cfg *streamapi.Config) {
-		cfg.InFlight, cfg.Limits = streamapi.Slots{Count: &inFlight, Limit: limit}, streamapi.Limits{MaxInFlight: limit, RequestTimeout: time.Minute}
+		cfg.InFlight, cfg.Limits = streamapi.Slots{Count: &inFlight, Limit: limit}, streamapi.Limits{MaxInFlight: limit, RequestTimeout: time.Hour}
 	})
 	flood, floodSession := c.dial(url)
 	other, otherSession := c.dial(url)

@@ -158,5 +158,5 @@ var anyConnection znode.Owner
 // eventually waits until ok returns true.
 func eventually(tb testing.TB, ok func() bool) {
 	tb.Helper()
-	poll.Require(tb, 10*time.Millisecond, 20*time.Second, "the condition is met", ok)
+	poll.Require(tb, 10*time.Millisecond, poll.Timeout, "the condition is met", ok)
 }

@@ -253,7 +253,7 @@ func TestOneRequestKeepsManySessionsAlive(t *testing.T) {
 		<-time.After(time.Second)
 	}
 	for _, id := range ids[:10] {
-		if _, err := m.Sessions.Close(membertest.Context(t, 10*time.Second), lease.ID(id), anyConnection); err != nil {
+		if _, err := m.Sessions.Close(membertest.StepContext(t), lease.ID(id), anyConnection); err != nil {
 			t.Fatal(err)
 		}
 	}

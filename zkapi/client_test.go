@@ -9,13 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // testTimeout is how long a test waits for anything. It only ends tests that hang: it is no requirement on
 // speed.
-const testTimeout = time.Minute
+const testTimeout = poll.Timeout
 
 // longTimeout is the longest session timeout, in milliseconds. These clients send no pings, so sessions
 // need it to survive pauses of the machine.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
@@ -34,7 +35,7 @@ func startServe(t *testing.T) (endpoint string, member *exec.Cmd) {
 		_ = member.Process.Kill()
 		_ = member.Wait()
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	poll := time.NewTicker(50 * time.Millisecond)
 	defer poll.Stop()
@@ -109,7 +110,7 @@ func (p *terminalProcess) mode(t *testing.T) *unix.Termios {
 // waitFor reads the output until text appears, after the text of the previous call.
 func (p *terminalProcess) waitFor(t *testing.T, text string) {
 	t.Helper()
-	if err := p.keyboard.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+	if err := p.keyboard.SetReadDeadline(time.Now().Add(poll.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	for part := make([]byte, 4096); ; {

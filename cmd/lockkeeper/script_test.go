@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // TestMain makes this test binary available to the scripts as the programs "lockkeeper" and "rest".
@@ -83,8 +84,8 @@ func waitFile(ts *testscript.TestScript, neg bool, args []string) {
 	text := strings.Join(args[1:], "")
 	deadline := time.NewTimer(30 * time.Second)
 	defer deadline.Stop()
-	poll := time.NewTicker(50 * time.Millisecond)
-	defer poll.Stop()
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
 	for {
 		if content, err := os.ReadFile(ts.MkAbs(args[0])); err == nil && strings.Contains(string(content), text) {
 			return
@@ -92,7 +93,7 @@ func waitFile(ts *testscript.TestScript, neg bool, args []string) {
 		select {
 		case <-deadline.C:
 			ts.Fatalf("waitfile %v: not found in time", args)
-		case <-poll.C:
+		case <-tick.C:
 		}
 	}
 }
@@ -103,7 +104,7 @@ func waitReady(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: waitready URL [TEXT]")
 	}
 	text := strings.Join(args[1:], "")
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Timeout)
 	defer cancel()
 	poll := time.NewTicker(50 * time.Millisecond)
 	defer poll.Stop()
@@ -177,7 +178,7 @@ func printResponse(out io.Writer, args []string) error {
 	if len(args) < 2 || len(args) > 3 {
 		return fmt.Errorf("got the arguments %q; give METHOD URL [BODY]", args)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Timeout)
 	defer cancel()
 	status, answer, err := request(ctx, args[0], args[1], strings.Join(args[2:], ""))
 	if err != nil {

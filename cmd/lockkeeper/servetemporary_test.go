@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // A shell stands for the test process. The members run side by side, so each needs ports of its own.
@@ -62,7 +64,7 @@ func TestTemporaryMemberEndsWithItsStarter(t *testing.T) {
 			if err := tc.end(shell, input); err != nil {
 				t.Fatal(err)
 			}
-			_ = output.(*os.File).SetReadDeadline(time.Now().Add(time.Minute))
+			_ = output.(*os.File).SetReadDeadline(time.Now().Add(poll.Timeout))
 			if _, err := io.Copy(io.Discard, output); err != nil {
 				t.Fatalf("the member has not ended: %v", err)
 			}

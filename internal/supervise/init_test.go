@@ -167,7 +167,7 @@ func TestInitReapsOrphans(t *testing.T) {
 
 func TestWorkerDiesWithInit(t *testing.T) {
 	t.Parallel()
-	p := startInit(t, `echo $$ > ready; exec sleep 60`)
+	p := startInit(t, `echo $$ > ready; exec sleep 600`)
 	worker := waitForFile(t, p.dir+"/ready")[0]
 	if err := p.Process.Kill(); err != nil {
 		t.Fatal(err)

@@ -16,15 +16,16 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
-const testTimeout = 20 * time.Second
+const testTimeout = poll.Timeout
 
-// shellCommand returns a Command that runs a shell script and has a minute until its deadline.
+// shellCommand returns a Command that runs a shell script and has an hour until its deadline.
 func shellCommand(script string, args ...string) Command {
 	return Command{
 		Path: "/bin/sh", Args: append([]string{"sh", "-c", script, "sh"}, args...), Env: os.Environ(),
-		Deadline: clock.Boot() + time.Minute, Grace: 10 * time.Second, Margin: 100 * time.Millisecond,
+		Deadline: clock.Boot() + time.Hour, Grace: 10 * time.Second, Margin: 100 * time.Millisecond,
 	}
 }
 
@@ -168,7 +169,7 @@ func TestStoppedCommandEndsBeforeTheDeadline(t *testing.T) {
 
 func TestProcessesLeftBehindAreEnded(t *testing.T) {
 	dir := t.TempDir()
-	g := start(t, shellCommand(`sh -c "echo \$\$ > $1/inner; sleep 60" & while ! [ -s "$1"/inner ]; do sleep 0.01; done; exit 4`, dir))
+	g := start(t, shellCommand(`sh -c "echo \$\$ > $1/inner; sleep 600" & while ! [ -s "$1"/inner ]; do sleep 0.01; done; exit 4`, dir))
 	nextReport(t, g, Started)
 	if r := nextReport(t, g, Exited); r.Code != 4 {
 		t.Errorf("report = %+v; want code 4", r)

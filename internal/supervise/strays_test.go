@@ -229,7 +229,7 @@ func TestCloseKillsStraysButNoOlderChildAfterTheGuardIsKilled(t *testing.T) {
 func TestVisitDescendants(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	p := startInit(t, `(setsid sh -c 'echo $$ > `+dir+`/daemon; exec sleep 60' &); sh -c 'echo $$ > `+dir+`/child; exec sleep 60'; true`)
+	p := startInit(t, `(setsid sh -c 'echo $$ > `+dir+`/daemon; exec sleep 600' &); sh -c 'echo $$ > `+dir+`/child; exec sleep 600'; true`)
 	want := []string{waitForFile(t, dir+"/daemon")[0], waitForFile(t, dir+"/child")[0]}
 	found := map[string]process{}
 	visitDescendants(p.Process.Pid, func(p process) { found[strconv.Itoa(p.pid)] = p })

@@ -51,7 +51,7 @@ func TestScenarios(t *testing.T) {
 		{"26 a hold survives among many readers", manyReaders},
 		{"27 holds survive at a lagging member", laggingMember},
 		{"28 a release, downgrade or hand-over is no loss", eachClient(changingHolds)},
-		{"29 a killed waiter leaves the queue", eachClient(killedWaiter(patience()))},
+		{"29 a killed waiter leaves the queue", eachClient(killedWaiter(time.Minute))}, // its lock-delay
 		{"30 a withdrawn waiter queues again", eachClient(absentWaiter)},
 		{"31 a waiter outlasts the restart of its member", restartedMember},
 		{"32 a failed call leaves nothing", failedCalls},

@@ -32,7 +32,7 @@ func patience() time.Duration {
 	if os.Getenv(mutantVariable) != "" {
 		return 4 * shortTTL // the test is meant to fail
 	}
-	return time.Minute
+	return clustertest.WaitTimeout
 }
 
 // A scene is a test with its cluster and the clients under test. It reads and changes the true state over REST.

@@ -21,7 +21,6 @@ import (
 // storage_full until space is free again, without a restart.
 func TestFullDiskRejectsOnlyWhatNeedsSpace(t *testing.T) {
 	runParallel(t, lightLoad)
-	const timeout = 10 * time.Second
 	disk := clustertest.MountSmallDisk(t, "400m")
 	c := clustertest.Start(t, 1, clustertest.Options{DataDir: disk, Flags: []string{"--min-free-disk", "100MiB"}})
 	m := c.Members[0]
@@ -49,7 +48,7 @@ func TestFullDiskRejectsOnlyWhatNeedsSpace(t *testing.T) {
 	filler := filepath.Join(disk, "filler")
 	clustertest.FillDisk(t, filler, 50<<20)
 	full := time.Now()
-	clustertest.Eventually(t, timeout, "an acquire is rejected", func() bool {
+	clustertest.Eventually(t, clustertest.WaitTimeout, "an acquire is rejected", func() bool {
 		h, err := client.Acquire(ctx, "disk/new", clustertest.Acquire{TTL: time.Minute})
 		if err == nil {
 			_, err = client.Release(ctx, "disk/new", h.Session, h.Token)
@@ -98,7 +97,7 @@ func TestFullDiskRejectsOnlyWhatNeedsSpace(t *testing.T) {
 	if err := client.CloseSession(ctx, session.Session); err != nil {
 		t.Errorf("a close on a full disk: %v", err)
 	}
-	clustertest.Eventually(t, timeout, "a silent session has expired on the full disk", func() bool {
+	clustertest.Eventually(t, clustertest.WaitTimeout, "a silent session has expired on the full disk", func() bool {
 		_, err := client.Session(ctx, silent.Session)
 		return clustertest.ErrorCode(err) == "session_lost"
 	})
@@ -108,7 +107,7 @@ func TestFullDiskRejectsOnlyWhatNeedsSpace(t *testing.T) {
 		t.Fatal(err)
 	}
 	freed := time.Now()
-	clustertest.Eventually(t, timeout, "an acquire succeeds again", func() bool {
+	clustertest.Eventually(t, clustertest.WaitTimeout, "an acquire succeeds again", func() bool {
 		h, err := client.Acquire(ctx, "disk/new", clustertest.Acquire{TTL: time.Minute})
 		if err == nil && h.Token <= waiter.Token {
 			t.Errorf("token %d was given after %d", h.Token, waiter.Token)

@@ -6,16 +6,16 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib" // registers the driver "pgx"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/postgrestest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // testTimeout limits each wait of a test.
-const testTimeout = time.Minute
+const testTimeout = poll.Timeout
 
 // shared is the PostgreSQL server that all tests use. The first test that needs it starts it.
 var shared struct {

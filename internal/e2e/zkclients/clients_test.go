@@ -15,9 +15,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
 )
@@ -56,7 +56,7 @@ func connectString(c *clustertest.Cluster) string {
 }
 
 // waitTimeout bounds each wait for an event.
-const waitTimeout = 2 * time.Minute
+const waitTimeout = poll.Timeout
 
 // dialSDK opens an SDK client, which is closed when the test ends.
 func dialSDK(ctx context.Context, t *testing.T, endpoints ...string) *sdk.Client {

@@ -13,10 +13,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // waitTimeout is how long a test waits for a message or for the end of its child before it fails.
-const waitTimeout = time.Minute
+const waitTimeout = poll.Timeout
 
 // messagePrefix begins the output lines that are messages to the parent. All other lines go to the test's log.
 const messagePrefix = "says "

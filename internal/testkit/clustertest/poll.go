@@ -13,7 +13,7 @@ import (
 
 // WaitTimeout is how long the functions of this package wait before they fail the test. It only ends tests
 // that hang: a test that measures the speed of the service needs a limit of its own.
-const WaitTimeout = 2 * time.Minute
+const WaitTimeout = poll.Timeout
 
 const pollInterval = 20 * time.Millisecond
 

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // testTimeout limits each check in these tests.
-const testTimeout = 20 * time.Second
+const testTimeout = poll.Timeout
 
 // newCall returns a call from start to end. An end of 0 means that the call has no answer.
 func newCall(start, end time.Duration, in input, out output) *Call {

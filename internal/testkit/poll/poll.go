@@ -7,6 +7,10 @@ import (
 	"time"
 )
 
+// Timeout is how long a test waits for an event that must happen. It only ends tests that hang, and is no requirement
+// on speed. If a TTL or another timer could cause the same event, the test must make that timer longer than Timeout.
+const Timeout = 2 * time.Minute
+
 // Until calls done at once and then at each interval, until it returns true or ctx ends. It reports whether done
 // returned true.
 func Until(ctx context.Context, interval time.Duration, done func() bool) bool {

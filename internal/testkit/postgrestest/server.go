@@ -15,10 +15,12 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // timeout limits the start and the stop of a server.
-const timeout = time.Minute
+const timeout = poll.Timeout
 
 // ErrMissing means that PostgreSQL is not installed.
 var ErrMissing = errors.New("PostgreSQL is not installed; install Debian's package postgresql")

@@ -20,7 +20,7 @@ import (
 )
 
 // WaitTimeout is how long the helpers wait before they fail the test.
-const WaitTimeout = 2 * time.Minute
+const WaitTimeout = poll.Timeout
 
 // Config returns the configuration of a single member, with a heartbeat of 50 ms and an election
 // timeout of 500 ms. Tests may change it before Start.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 func TestChangeWithoutAnAnswerIsUncertain(t *testing.T) {
@@ -68,7 +68,7 @@ func TestOnlyReadsAreRepeatedAtABusyMember(t *testing.T) {
 			fakemember.Answer(`{}`)(w, r)
 		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	c := newTestClient(t, endpoint)
 	if err := c.Do(ctx, http.MethodPost, "/v1/defrag", nil, nil, new(json.RawMessage)); err == nil || requests.Load() != 1 {
