@@ -7,10 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // AcquireAll acquires several locks or none, and returns the holds sorted by name. One commit adds the request to
@@ -68,39 +66,19 @@ func (l *Locker) ReleaseAll(ctx context.Context, names []string, r Release) ([]R
 
 // releaseTogether tries to release all locks in one commit. It returns false if that is not possible.
 func (l *Locker) releaseTogether(ctx context.Context, names []string, r *Release) ([]ReleaseResult, bool, error) {
-	owner, err := l.sessions.Owner(ctx, r.Session, r.Generation)
-	if err != nil {
+	if _, err := l.sessions.Owner(ctx, r.Session, r.Generation); err != nil {
 		return nil, false, err
 	}
-	request := &znode.Request{Session: r.Session, Owner: owner}
-	var results []ReleaseResult
-	tracked, caller := l.store.SupportsAttempts(), acquire.CallerOf(ctx)
-	err = l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
-		request.Ops, results = request.Ops[:0], results[:0]
-		for _, name := range names {
-			one := newRelease(attempt.Lock, "/"+name, r)
-			one.Tracked, one.Caller = tracked, &caller
-			ops := one.Next(t).Ops
-			if one.Path == "" {
-				return false // Find then syncs the tree and tries again
-			}
-			if len(ops) == 0 || ops[0].Kind != znode.OpDelete || one.Foreign {
-				break // only Release reports a loss, closes a one-shot session, and counts the acquires of a reentrant hold
-			}
-			request.Ops = append(request.Ops, ops...)
-			results = append(results, ReleaseResult{Name: name, Token: Token(one.Token)})
-		}
-		return true
-	})
-	if err != nil || len(results) < len(names) {
+	joint := &attempt.JointRelease{Parts: make([]attempt.Release, len(names))}
+	for i, name := range names {
+		joint.Parts[i] = newRelease(attempt.Lock, "/"+name, r)
+	}
+	if state, err := l.core.ReleaseJointly(ctx, joint, r.Generation); state != attempt.Done {
 		return nil, false, err
 	}
-	out, err := l.store.Do(ctx, request)
-	if err != nil || out.Code != znode.OK {
-		return nil, false, err
-	}
-	for i := range results {
-		results[i].Revision = out.Revision
+	results := make([]ReleaseResult, len(names))
+	for i, name := range names {
+		results[i] = ReleaseResult{Name: name, Token: Token(joint.Tokens[i]), Revision: joint.Revision}
 	}
 	return results, true, nil
 }

@@ -40,8 +40,31 @@ func (c *Core) Release(ctx context.Context, r *Release) (attempt.State, error) {
 	if err := r.first.end(ctx, r.Outcome, nil); err != nil {
 		return 0, err
 	}
+	return c.runRelease(ctx, r, r.Generation, func() attempt.Step { return c.nextStep(&r.first, r.look) })
+}
+
+// ReleaseJointly runs a release of several locks, and returns Done or Separately. generation is as in an [Acquisition].
+func (c *Core) ReleaseJointly(ctx context.Context, r *attempt.JointRelease, generation int64) (attempt.State, error) {
+	tracked, caller := c.store.SupportsAttempts(), CallerOf(ctx)
+	for i := range r.Parts {
+		r.Parts[i].Tracked, r.Parts[i].Caller = tracked, &caller
+	}
+	return c.runRelease(ctx, r, generation, func() (step attempt.Step) {
+		c.store.View(func(t *znode.Tree, _ int64) { step = r.Next(t) })
+		return step
+	})
+}
+
+// A releaseMachine is an [attempt.Release] or an [attempt.JointRelease].
+type releaseMachine interface {
+	Synced()
+	Outcome(*znode.Outcome)
+}
+
+// runRelease runs the steps that next returns for r, until r has a verdict.
+func (c *Core) runRelease(ctx context.Context, r releaseMachine, generation int64, next func() attempt.Step) (attempt.State, error) {
 	for {
-		step := c.nextStep(&r.first, r.look)
+		step := next()
 		if step.State == attempt.Sync {
 			if err := c.store.Sync(ctx); err != nil {
 				return 0, err
@@ -52,7 +75,7 @@ func (c *Core) Release(ctx context.Context, r *Release) (attempt.State, error) {
 		if len(step.Ops) == 0 {
 			return step.State, nil
 		}
-		request, err := c.request(ctx, step, r.Generation)
+		request, err := c.request(ctx, step, generation)
 		if err != nil {
 			return 0, err
 		}

@@ -2,6 +2,7 @@ package attempt_test
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
@@ -59,6 +60,7 @@ type request struct {
 	pinned   bool                // an enqueue or a wait has returned the ticket
 	holds    []attempt.Contender // that the client believes to have
 	releases []attempt.Release   // the selectors that remain to be released
+	jointly  bool                // the client sends all of them in one request
 	over     bool                // the client was refused, or its release was answered
 }
 
@@ -248,6 +250,7 @@ func (r *request) giveUp() {
 		c.UUID, c.Entry = "", ""
 		r.releases = append(r.releases, attempt.Release{Contender: c, RequestID: r.id, RequestUUID: uuidFor(r.id)})
 	}
+	r.jointly = len(r.dirs) > 1 && r.w.chance(70)
 }
 
 // changeHold downgrades a writer, or gives a leader a new value.
@@ -268,16 +271,8 @@ func (r *request) changeHold() {
 // beginRelease chooses how the client releases its holds.
 func (r *request) beginRelease() {
 	w, hold := r.w, r.holds[0]
+	hasOtherToken := func(h attempt.Contender) bool { return h.Token != hold.Token }
 	switch {
-	case w.wholeRequests:
-		var ops []znode.Op
-		for _, h := range r.holds {
-			ops = append(ops, znode.Op{Kind: znode.OpDelete, Path: h.Path, Czxid: h.Token, Version: -1})
-		}
-		r.holds = nil
-		w.commit(r.session, ops, nil)
-		r.finish()
-		return
 	case r.handsOver && w.chance(50):
 		if n, ok := w.tree.Get(hold.Dir); ok && n.QueueLen() > 1 {
 			r.holds = nil
@@ -288,7 +283,7 @@ func (r *request) beginRelease() {
 			}
 		}
 		r.giveUp()
-	case r.kind != attempt.Participant && (r.reentrant || w.chance(30)):
+	case r.kind != attempt.Participant && (r.reentrant || !w.wholeRequests && w.chance(30)):
 		if r.enqueues {
 			r.releases = []attempt.Release{{Contender: hold, ByTicket: true}}
 		} else {
@@ -299,6 +294,7 @@ func (r *request) beginRelease() {
 			c.UUID = ""
 			r.releases = append(r.releases, attempt.Release{Contender: c, WithToken: r.holds[i].Token})
 		}
+		r.jointly = len(r.dirs) > 1 && !slices.ContainsFunc(r.holds, hasOtherToken) && (w.wholeRequests || w.chance(70))
 		if w.leavesWithoutToken {
 			r.releases[0].WithToken = 0
 		}
@@ -309,8 +305,12 @@ func (r *request) beginRelease() {
 	r.release()
 }
 
-// release sends the next attempt to release one lock. The client stops using that lock first.
+// release sends the next attempt to release one lock, or all of them. The client stops using these locks first.
 func (r *request) release() {
+	if r.jointly {
+		r.releaseJointly()
+		return
+	}
 	w, m := r.w, r.releases[0]
 	if len(r.holds) == len(r.releases) {
 		r.holds = r.holds[1:]
@@ -323,4 +323,29 @@ func (r *request) release() {
 		}
 	}
 	w.network = append(w.network, r.pending)
+}
+
+// releaseJointly sends the next attempt to release all locks. A proxy may deliver it twice.
+func (r *request) releaseJointly() {
+	r.holds = nil
+	r.pending = r.newJointRelease()
+	if r.w.chance(20) {
+		r.newJointRelease().closes = r.w.delay()
+	}
+}
+
+func (r *request) newJointRelease() *call {
+	w, joint := r.w, &attempt.JointRelease{Parts: slices.Clone(r.releases)}
+	c := &call{name: "a joint release of request " + r.id, joint: joint, arrives: w.delay()}
+	c.start = func(tracked bool) {
+		for i := range joint.Parts {
+			joint.Parts[i].Tracked, joint.Parts[i].Rules = tracked, w.rules
+		}
+	}
+	c.answer = func(attempt.State) {
+		r.pending, r.releases = nil, nil
+		r.finish()
+	}
+	w.network = append(w.network, c)
+	return c
 }

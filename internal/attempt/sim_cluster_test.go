@@ -71,11 +71,13 @@ type message struct {
 	from *call
 }
 
-// A call is one arrival of a request at a member. It has one of the two machines.
+// A call is one arrival of a request at a member. It has one of the three machines.
 type call struct {
 	name    string
 	acquire *attempt.Acquire
 	release *attempt.Release
+	joint   *attempt.JointRelease
+	rest    []attempt.Release // the parts of a joint release that run after release
 	start   func(tracked bool)
 	answer  func(attempt.State) // gets the verdict, unless the connection is closed
 	resumes bool                // acquire waits with a ticket
@@ -84,6 +86,27 @@ type call struct {
 
 	inFlight, callerGone, finished bool
 	syncTo                         int // length of the log that a Sync waits for; 0: none
+}
+
+// A machine is the state machine of a call.
+type machine interface {
+	Next(*znode.Tree) attempt.Step
+	Outcome(*znode.Outcome)
+}
+
+func (c *call) machine() machine {
+	switch {
+	case c.acquire != nil:
+		return c.acquire
+	case c.joint != nil:
+		return c.joint
+	}
+	return c.release
+}
+
+// releaseSeparately lets the call continue with the first of parts, as package lock does.
+func (c *call) releaseSeparately(parts []attempt.Release) {
+	c.joint, c.release, c.rest, c.syncTo = nil, &parts[0], parts[1:], 0
 }
 
 func (w *world) logf(format string, args ...any) {
@@ -200,11 +223,8 @@ func (w *world) apply(m *member) {
 	}
 	m.applied++
 	if c := e.from; c != nil && c.inFlight && slices.Contains(m.calls, c) {
-		if c.inFlight = false; c.acquire != nil {
-			c.acquire.Outcome(&e.outcome)
-		} else {
-			c.release.Outcome(&e.outcome)
-		}
+		c.inFlight = false
+		c.machine().Outcome(&e.outcome)
 	}
 }
 
@@ -216,21 +236,23 @@ func (w *world) advance(m *member, c *call) {
 	if c.inFlight || c.finished || m.applied < c.syncTo {
 		return
 	}
-	var step attempt.Step
-	if c.acquire != nil {
-		step = c.acquire.Next(m.tree)
-	} else {
-		if c.syncTo != 0 {
-			c.release.Synced()
-		}
-		step = c.release.Next(m.tree)
+	if release, ok := c.machine().(interface{ Synced() }); ok && c.syncTo != 0 {
+		release.Synced()
 	}
+	step := c.machine().Next(m.tree)
 	switch {
 	case len(step.Ops) > 0:
 		w.logf("%s sends %d operations, the last of kind %d", c.name, len(step.Ops), step.Ops[len(step.Ops)-1].Kind)
 		c.inFlight, m.outbox = true, append(m.outbox, message{step, c})
 	case step.State == attempt.Sync:
 		c.syncTo = len(w.log)
+	case step.State == attempt.Separately:
+		w.logf("%s continues lock by lock", c.name)
+		w.checkJoint(c.joint, step.State)
+		c.releaseSeparately(c.joint.Parts)
+	case len(c.rest) > 0:
+		w.checkAnswer(c, step.State)
+		c.releaseSeparately(c.rest)
 	case step.State == attempt.Waiting && !c.acquire.Ticket:
 		if w.quiet || w.chance(w.odds.timeUp) && m.applied < len(w.log) { // an old tree is the hard case
 			w.logf("%s: the time is up", c.name)
@@ -245,7 +267,7 @@ func (w *world) advance(m *member, c *call) {
 		if c.closes == 0 {
 			c.answer(step.State)
 		}
-		if c.release != nil || step.State == attempt.Granted || step.State == attempt.Waiting {
+		if c.acquire == nil || step.State == attempt.Granted || step.State == attempt.Waiting {
 			c.finished = true
 		} else {
 			w.abandon(c)
@@ -295,7 +317,7 @@ func (w *world) loseOutcomes(m *member) {
 	for _, c := range m.calls {
 		switch {
 		case !c.inFlight:
-		case c.release != nil:
+		case c.acquire == nil:
 			c.finished = true
 		case !c.callerGone:
 			c.acquire.OutcomeUnknown()

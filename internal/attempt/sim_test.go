@@ -50,6 +50,7 @@ const (
 	falseRelease = "a release is answered, but has not happened"
 	backAgain    = "a request that is over has a znode"
 	cycle        = "requests for several locks wait for each other"
+	splitRelease = "a release of several locks takes several commits"
 )
 
 // run simulates a scenario until all is quiet, or until the first violation.
@@ -151,6 +152,8 @@ func (w *world) checkAnswer(c *call, state attempt.State) {
 		return token != 0 && x.Exists(w.tree) && x.Token == token
 	}
 	switch {
+	case c.joint != nil:
+		w.checkJoint(c.joint, state)
 	case c.release != nil && c.release.Force:
 	case c.release != nil:
 		x := c.release.Contender
@@ -165,6 +168,26 @@ func (w *world) checkAnswer(c *call, state attempt.State) {
 		if c.acquire.Rejection.Code != znode.ErrInUse { // else the client has a ticket for the same request, and keeps that place
 			w.fail("%s: %s", falseRefusal, c.acquire.Parts[0].Path)
 		}
+	}
+}
+
+// checkJoint checks the verdict of a joint release: Done has released all locks, and Separately needs a reason.
+func (w *world) checkJoint(r *attempt.JointRelease, state attempt.State) {
+	held := 0
+	for i, part := range r.Parts {
+		token := part.WithToken
+		if state == attempt.Done {
+			token = r.Tokens[i]
+		}
+		if token != 0 && part.Find(w.tree, "", token) != nil {
+			held++
+		}
+	}
+	switch {
+	case state == attempt.Done && held > 0:
+		w.fail("%s: tokens %v", falseRelease, r.Tokens)
+	case state == attempt.Separately && held == len(r.Parts):
+		w.fail("%s: token %d", splitRelease, r.Parts[0].WithToken)
 	}
 }
 

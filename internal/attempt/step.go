@@ -1,6 +1,6 @@
 // Package attempt has the decisions of an acquire and of a release, for locks, elections, semaphores and double
-// barriers. [Acquire] and [Release] are state machines without I/O: they read a member's tree, and name the next
-// request to the leader or the answer to the client. Package acquire runs them, and a simulation tests them.
+// barriers. [Acquire], [Release] and [JointRelease] are state machines without I/O: they read a member's tree, and name
+// the next request to the leader or the answer to the client. Package acquire runs them, and a simulation tests them.
 //
 // An attempt is one arrival of a request at a member. A client that repeats a request makes several attempts. They can
 // reach the log in any order, and any member's tree can be old. So each request to the leader carries the conditions
@@ -41,4 +41,5 @@ const (
 	OtherMode                            // an earlier attempt has asked for another mode of the lock
 	TooDeep                              // a reentrant hold has too many acquires
 	Done                                 // the release has happened, or the clean-up is complete
+	Separately // a [JointRelease] has released nothing: run each of its parts
 )
