@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
@@ -48,65 +47,40 @@ func (t turns) take(ctx context.Context, class class) chan struct{} {
 }
 
 // admit counts the call as in flight, unless its route's class has no such limit.
-func (c *call) admit() (err error) {
+func (c *call) admit() error {
 	switch c.route.class {
 	case renewal, exempt:
 		return nil
 	case ordinary: // priority requests are not limited by account
-		if c.accountSlot, err = c.takeShare(c.api.service.Shares.InFlight); err != nil {
+		if err := c.takeSlot(share.Pool{Shares: c.api.service.Shares.InFlight}); err != nil {
 			return err
 		}
 	}
-	if c.turn = c.api.turns.take(c.r.Context(), c.route.class); c.turn == nil {
+	c.turn = c.api.turns.take(c.r.Context(), c.route.class)
+	if c.turn == nil {
 		return store.ErrBusy
 	}
-	c.slot = &c.api.inFlight
-	c.slot.Add(1)
+	c.api.inFlight.Add(1)
 	return nil
 }
 
-// takeShare counts the call in the share of the client's account.
-func (c *call) takeShare(shares *share.Limit) (share.Slot, error) {
-	if shares == nil {
-		return share.Slot{}, nil
-	}
-	return shares.Take(access.AccountOf(c.r.Context()))
-}
-
-// takeSlot moves the call from its previous counter to counter, and returns true. If counter has reached limit,
-// takeSlot changes nothing and returns false.
-func (c *call) takeSlot(counter *atomic.Int64, limit int64) bool {
-	if counter.Add(1) > limit {
-		counter.Add(-1)
-		return false
-	}
-	c.freeSlot()
-	c.slot = counter
-	return true
-}
-
-// takeSharedSlot is takeSlot for a limit of which each account has a share. It returns errFull if the limit is reached,
-// and an error that matches errFull if the share is.
-func (c *call) takeSharedSlot(counter *atomic.Int64, limit int64, shares *share.Limit, errFull error) error {
-	slot, err := c.takeShare(shares)
-	if err != nil {
+// takeSlot counts the call in p, and no longer as in flight or in another pool. If it fails, it changes nothing.
+func (c *call) takeSlot(p share.Pool) error {
+	if err := c.slot.MoveTo(p, access.AccountOf(c.r.Context())); err != nil {
 		return err
 	}
-	if !c.takeSlot(counter, limit) {
-		slot.Release()
-		return errFull
-	}
-	c.accountSlot = slot
+	c.endTurn()
 	return nil
 }
 
 func (c *call) freeSlot() {
-	c.accountSlot.Release()
-	if c.slot != nil {
-		c.slot.Add(-1)
-		c.slot = nil
-	}
+	c.slot.Release()
+	c.endTurn()
+}
+
+func (c *call) endTurn() {
 	if c.turn != nil {
+		c.api.inFlight.Add(-1)
 		<-c.turn
 		c.turn = nil
 	}

@@ -34,9 +34,8 @@ type call struct {
 	in           input         // the request's fields and parameters
 	body         []byte        // the complete request body
 	out          jsonWriter    // the response body
-	slot         *atomic.Int64 // the counter in which this call is counted, such as api.inFlight; nil: none
+	slot share.Slot // in the limit of waits, for example, or only in its account's share of the turns
 	turn         chan struct{} // the channel of api.turns in which this call has a token; nil: none
-	accountSlot  share.Slot    // the part of slot in the share of the client's account
 	sentStatus   int           // the response status; 0: nothing has been sent
 	sentRevision int64         // the revision in the response
 	sentToken    lock.Token    // the token of the hold or release in the response
@@ -183,13 +182,13 @@ func (c *call) takeWaitSlot() error {
 	return c.takeWaitOrStreamSlot(&c.api.waiting, c.api.limits.MaxWaiting, c.api.service.Shares.Waiting, errTooManyWaits)
 }
 
-// takeWaitOrStreamSlot is takeSharedSlot for waits and streams. It returns errFull if the limit is reached, and an error
+// takeWaitOrStreamSlot is takeSlot for waits and streams. It returns errFull if the limit is reached, and an error
 // if the server is closing.
 func (c *call) takeWaitOrStreamSlot(counter *atomic.Int64, limit int, shares *share.Limit, errFull error) error {
 	if c.api.shutdown.Err() != nil {
 		return store.ErrClosed
 	}
-	return c.takeSharedSlot(counter, int64(limit), shares, errFull)
+	return c.takeSlot(share.Pool{Count: counter, Max: int64(limit), Shares: shares, ErrFull: errFull})
 }
 
 // contextUntilShutdown returns a copy of ctx that also ends when the server closes, or with [API.Disconnect]. endContext

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/store"
 )
 
@@ -102,8 +103,9 @@ func (c *call) diagnose() error {
 		return err
 	case c.api.cfg.Maintenance == nil:
 		return errUnknownRoute
-	case !c.takeSlot(&c.api.diagnoses, 1):
-		return fmt.Errorf("another diagnosis runs at this member: %w", store.ErrBusy) // two would distort each other's disk measurements
+	}
+	if err := c.takeSlot(share.Pool{Count: &c.api.diagnoses, Max: 1, ErrFull: store.ErrBusy}); err != nil {
+		return fmt.Errorf("another diagnosis runs at this member: %w", err) // two would distort each other's disk measurements
 	}
 	d, err := c.api.cfg.Maintenance.Diagnose(c.requestContext())
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/store"
 )
 
@@ -24,8 +25,9 @@ func (c *call) snapshot() error {
 		return errUnknownRoute
 	case c.api.shutdown.Err() != nil:
 		return store.ErrClosed
-	case !c.takeSlot(&c.api.snapshots, maxSnapshots):
-		return fmt.Errorf("this member already sends %d snapshots: %w", maxSnapshots, store.ErrBusy)
+	}
+	if err := c.takeSlot(share.Pool{Count: &c.api.snapshots, Max: maxSnapshots, ErrFull: store.ErrBusy}); err != nil {
+		return fmt.Errorf("this member already sends %d snapshots: %w", maxSnapshots, err)
 	}
 	revision := c.api.cfg.Revision()
 	if c.r.Method == http.MethodHead {

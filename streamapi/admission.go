@@ -17,24 +17,6 @@ type Slots struct {
 	Limit int64
 }
 
-// acquire takes a slot unless limit slots are in use, and reports whether it took one.
-func (s *Slots) acquire(limit int64) bool {
-	if s.Count == nil {
-		return true
-	}
-	if s.Count.Add(1) > limit {
-		s.Count.Add(-1)
-		return false
-	}
-	return true
-}
-
-func (s *Slots) release() {
-	if s.Count != nil {
-		s.Count.Add(-1)
-	}
-}
-
 // sureSlots is how many keepalives of a stream may be in progress whatever the load. A stream is also sure of at least as
 // many other requests.
 const sureSlots = 4
@@ -59,19 +41,11 @@ func (s *stream) admitLocked(j *job) error {
 			return err
 		}
 	}
-	slots := &s.server.cfg.InFlight
-	limit, shares := slots.Limit-slots.Limit/api.PriorityDivisor, s.server.cfg.Service.Shares.InFlight
-	equalPart := max(sureSlots, limit/max(1, s.server.numStreams.Load()))
-	if handlers[kind].Priority {
-		limit, shares = slots.Limit, nil
-	}
-	if renews || int64(inProgress) < equalPart { // other streams may have more than their part, so the total can exceed the limit
-		limit = math.MaxInt64
-	}
-	if err := j.takeSlot(slots, limit, shares, store.ErrBusy); err != nil {
+	if err := j.slot.MoveTo(s.server.inFlightPool(kind, renews, inProgress), s.account); err != nil {
 		return err
 	}
-	if j.renews = renews; renews {
+	j.renews = renews
+	if renews {
 		s.renewals++
 	}
 	if !s.gotHello { // the handler of HELLO would be too late for an OPEN in the same message
@@ -80,26 +54,24 @@ func (s *stream) admitLocked(j *job) error {
 	return nil
 }
 
-// takeSlot moves the job from its previous slot to one of slots, unless limit of them are in use, and counts it in the
-// share of the client's account. If it fails, it changes nothing, and returns errFull or the share's error.
-func (j *job) takeSlot(slots *Slots, limit int64, shares *share.Limit, errFull error) error {
-	slot, err := shares.Take(j.stream.account)
-	if err != nil {
-		return err
+// inFlightPool returns the limits for a new request of a stream that has inProgress others. renews says that the request
+// is one of the stream's sure keepalives.
+func (srv *Server) inFlightPool(kind wire.Kind, renews bool, inProgress int) share.Pool {
+	slots := srv.cfg.InFlight
+	common := slots.Limit - slots.Limit/api.PriorityDivisor
+	pool := share.Pool{Count: slots.Count, Max: common, Shares: srv.cfg.Service.Shares.InFlight, ErrFull: store.ErrBusy}
+	if handlers[kind].Priority {
+		pool.Max, pool.Shares = slots.Limit, nil
 	}
-	if !slots.acquire(limit) {
-		slot.Release()
-		return errFull
+	equalPart := max(sureSlots, common/max(1, srv.numStreams.Load()))
+	if renews || int64(inProgress) < equalPart { // other streams may have more than their part, so the total can exceed the limit
+		pool.Max = math.MaxInt64
 	}
-	j.releaseSlot()
-	j.slot, j.accountSlot = slots, slot
-	return nil
+	return pool
 }
 
-func (j *job) releaseSlot() {
-	if j.slot != nil {
-		j.slot.release()
-		j.accountSlot.Release()
-		j.slot = nil
-	}
+// waitingPool returns the limits for a request that begins to wait.
+func (srv *Server) waitingPool() share.Pool {
+	slots := srv.cfg.Waiting
+	return share.Pool{Count: slots.Count, Max: slots.Limit, Shares: srv.cfg.Service.Shares.Waiting, ErrFull: errTooManyWaits}
 }

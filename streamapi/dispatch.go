@@ -95,7 +95,7 @@ func (s *stream) finishLocked(j *job) {
 	if j.renews {
 		s.renewals--
 	}
-	j.releaseSlot()
+	j.slot.Release()
 	s.recheckAnswerLocked(j)
 	s.pauseTransientLocked(j)
 	s.audit(j)

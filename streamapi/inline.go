@@ -91,7 +91,7 @@ func (s *stream) unparkLocked(j *job) {
 		s.enqueueJobLocked(j)
 	case j.committed:
 		j.parked = false
-		j.releaseSlot() // a client that does not read blocks the writer, and must not use up the slots of all streams
+		j.slot.Release() // a client that does not read blocks the writer, and must not use up the slots of all streams
 		s.committed = append(s.committed, j)
 		s.wakeWriterLocked()
 	}

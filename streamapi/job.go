@@ -24,8 +24,7 @@ type job struct {
 	hasLargeSlot bool          // it occupies one of the stream's largeSlots
 
 	// The stream's mutex guards these.
-	accountSlot      share.Slot // the part of slot in the share of the client's account
-	slot             *Slots     // the limit, shared with other APIs, that counts this request; nil: none
+	slot             share.Slot // in Config.InFlight or Config.Waiting
 	parked           bool       // no goroutine has the job; see inlineHandler
 	committed        bool       // the first request of begun has its answer
 	renews           bool       // the request counts in the stream's renewals
@@ -117,6 +116,6 @@ func (s *stream) freeLocked(j *job) {
 	j.request.Reset()
 	j.answer.Reset()
 	j.in, j.begun, j.committed = api.Request{}, nil, false
-	j.renews, j.waiting, j.ticket, j.lockName, j.reportedPosition, j.slot = false, false, "", "", -1, nil
+	j.renews, j.waiting, j.ticket, j.lockName, j.reportedPosition = false, false, "", "", -1
 	s.freeJobs = append(s.freeJobs, j)
 }

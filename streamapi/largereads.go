@@ -42,7 +42,7 @@ func (s *stream) answerList(j *job, limit int, build func() error) error {
 // that limit, which the APIs share.
 func (s *stream) acquireLargeSlot(j *job) error {
 	s.mu.Lock()
-	j.releaseSlot()
+	j.slot.Release()
 	s.mu.Unlock()
 	select {
 	case s.largeSlots <- struct{}{}:

@@ -37,7 +37,7 @@ func (s *stream) startWait(j *job, ticket, name string) bool {
 	case s.waitCount >= s.server.limits.MaxWaiting:
 		j.cancel(errTooManyStreamWaits)
 	default:
-		if err := j.takeSlot(&s.server.cfg.Waiting, s.server.cfg.Waiting.Limit, s.server.cfg.Service.Shares.Waiting, errTooManyWaits); err != nil {
+		if err := j.slot.MoveTo(s.server.waitingPool(), s.account); err != nil {
 			j.cancel(err)
 			return false
 		}

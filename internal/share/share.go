@@ -104,7 +104,7 @@ func (l *Limit) Take(account string) (Slot, error) {
 		return Slot{}, err
 	}
 	l.used[account]++
-	return Slot{l, account}, nil
+	return Slot{limit: l, account: account}, nil
 }
 
 // Check returns an [*Error] if n more units would exceed the account's share.
@@ -126,20 +126,6 @@ func (l *Limit) Add(account string, n int64) {
 	defer l.mu.Unlock()
 	if l.used[account] += n; l.used[account] == 0 {
 		delete(l.used, account)
-	}
-}
-
-// A Slot is one unit of a [Limit]. The zero Slot is empty.
-type Slot struct {
-	limit   *Limit
-	account string
-}
-
-// Release returns the unit and empties the slot.
-func (s *Slot) Release() {
-	if s.limit != nil {
-		s.limit.Add(s.account, -1)
-		*s = Slot{}
 	}
 }
 

@@ -3,6 +3,7 @@ package share_test
 import (
 	"errors"
 	"math"
+	"sync/atomic"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/share"
@@ -48,4 +49,31 @@ func TestLimit(t *testing.T) {
 	slot.Release()
 	take("a", nil)
 	take("a", full)
+}
+
+func TestSlotMovesOnlyIfThePoolAndTheShareHaveRoom(t *testing.T) {
+	errFull, errShare := errors.New("full"), errors.New("share")
+	newPool := func() share.Pool {
+		return share.Pool{Count: new(atomic.Int64), Max: 2, Shares: share.New(share.Rule{Share: 50, Max: 2, Kind: errShare}), ErrFull: errFull}
+	}
+	from, to := newPool(), newPool()
+	move := func(s *share.Slot, p share.Pool, account string, want error, wantFrom, wantTo int64) {
+		t.Helper()
+		err := s.MoveTo(p, account)
+		if !errors.Is(err, want) || from.Count.Load() != wantFrom || to.Count.Load() != wantTo {
+			t.Fatalf("%q: %v, with %d and %d slots; want %v, %d and %d", account, err, from.Count.Load(), to.Count.Load(), want, wantFrom, wantTo)
+		}
+	}
+	var a1, a2, b, c share.Slot
+	move(&a1, from, "a", nil, 1, 0)
+	move(&a2, from, "a", errShare, 1, 0)
+	move(&a1, to, "a", nil, 0, 1)
+	move(&a2, from, "a", nil, 1, 1)
+	move(&a2, to, "a", errShare, 1, 1)
+	move(&b, to, "b", nil, 1, 2)
+	move(&c, to, "c", errFull, 1, 2)
+	b.Release()
+	b.Release()
+	move(&c, to, "c", nil, 1, 2) // the rejection has left nothing in the share of c
+	move(&a2, share.Pool{}, "a", nil, 0, 2)
 }
