@@ -1,11 +1,9 @@
 package lock
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -89,47 +87,16 @@ type FencePage struct {
 	Revision int64
 }
 
-// fencesPerView is the number of fences that ListFences reads while it keeps the tree from changing.
-const fencesPerView = 1000
-
 // ListFences returns up to limit fences whose names begin with prefix and are greater than after. It leaves out the names
 // for which mayRead returns false. It first waits until this member's data is as recent as fresh requires.
 func (l *Locker) ListFences(ctx context.Context, prefix, after string, limit int, mayRead func(name string) bool, fresh store.Read) (FencePage, error) {
-	if err := l.store.WaitFresh(ctx, fresh); err != nil {
+	found, err := l.findUses(ctx, Query{Kinds: []Kind{KindFence}, Prefix: prefix, After: after, Limit: limit, MayRead: mayRead}, fresh)
+	if err != nil {
 		return FencePage{}, err
 	}
-	var page FencePage
-	for ctx.Err() == nil {
-		part, revision := l.readFences(prefix, after, fencesPerView)
-		page.Revision = cmp.Or(page.Revision, revision)
-		for _, f := range part {
-			switch {
-			case !mayRead(f.Name):
-			case len(page.Fences) < max(limit, 1):
-				page.Fences = append(page.Fences, f)
-			default:
-				page.Next = page.Fences[len(page.Fences)-1].Name
-				return page, nil
-			}
-		}
-		if len(part) < fencesPerView {
-			return page, nil
-		}
-		after = part[len(part)-1].Name
+	page := FencePage{Next: found.next, Revision: found.revision}
+	for _, u := range found.uses {
+		page.Fences = append(page.Fences, Fence{Name: u.Name, Token: u.Highest, Revision: found.revision})
 	}
-	return FencePage{}, store.ErrBusy
-}
-
-// readFences returns the first limit fences whose names begin with prefix and are greater than after.
-func (l *Locker) readFences(prefix, after string, limit int) (list []Fence, revision int64) {
-	l.store.View(func(t *znode.Tree, at int64) {
-		revision = at
-		for name, token := range t.FencesFrom(max(prefix, after+"\x00")) {
-			if !strings.HasPrefix(name, prefix) || len(list) == limit {
-				break
-			}
-			list = append(list, Fence{Name: name, Token: Token(token), Revision: at})
-		}
-	})
-	return list, revision
+	return page, nil
 }

@@ -86,35 +86,54 @@ const workPerRest = 2 * time.Millisecond
 // Search returns the names in use that match q. It reads the tree in short steps, so the result is no snapshot: it
 // has every name that matches during the whole search. The error is [store.ErrBusy] if ctx ends before the search does.
 func (l *Locker) Search(ctx context.Context, q Query, fresh store.Read) (SearchPage, error) {
-	if err := l.store.WaitFresh(ctx, fresh); err != nil {
+	found, err := l.findUses(ctx, q, fresh)
+	if err != nil {
 		return SearchPage{}, err
 	}
-	q.Limit, q.Contains, q.Owner = max(q.Limit, 1), strings.ToLower(q.Contains), strings.ToLower(q.Owner)
-	s := &search{Query: q, locker: l, rested: time.Now()}
-	page := SearchPage{Revision: l.store.Revision()}
-	for _, src := range s.sources() {
-		uses, err := s.scan(ctx, src)
-		if err != nil {
-			return SearchPage{}, err
-		}
-		page.Uses = append(page.Uses, uses...)
-	}
-	slices.SortStableFunc(page.Uses, func(a, b Use) int { return cmp.Compare(a.Name, b.Name) })
-	page.truncate(q.Limit)
-	for i := range page.Uses {
-		page.Uses[i].decode()
+	page := SearchPage{Uses: slices.Grow([]Use(nil), len(found.uses)), Next: found.next, Revision: found.revision}
+	for _, u := range found.uses {
+		u.decode()
+		page.Uses = append(page.Uses, *u)
 	}
 	return page, nil
 }
 
+// A rawPage is a [SearchPage] whose contenders are not decoded yet.
+type rawPage struct {
+	uses     []*Use
+	next     string
+	revision int64
+}
+
+// findUses is [Locker.Search] without the decoding of contenders.
+func (l *Locker) findUses(ctx context.Context, q Query, fresh store.Read) (rawPage, error) {
+	if err := l.store.WaitFresh(ctx, fresh); err != nil {
+		return rawPage{}, err
+	}
+	q.Limit, q.Contains, q.Owner = max(q.Limit, 1), strings.ToLower(q.Contains), strings.ToLower(q.Owner)
+	s := &search{Query: q, locker: l, rested: time.Now()}
+	page := rawPage{revision: l.store.Revision()}
+	for _, src := range s.sources() {
+		uses, err := s.scan(ctx, src)
+		if err != nil {
+			return rawPage{}, err
+		}
+		page.uses = append(page.uses, uses...)
+	}
+	slices.SortStableFunc(page.uses, func(a, b *Use) int { return cmp.Compare(a.Name, b.Name) })
+	page.truncate(q.Limit)
+	return page, nil
+}
+
 // truncate keeps the uses of the first limit names.
-func (p *SearchPage) truncate(limit int) {
-	for i := 1; i < len(p.Uses); i++ {
-		if p.Uses[i].Name == p.Uses[i-1].Name {
+func (p *rawPage) truncate(limit int) {
+	for i := 1; i < len(p.uses); i++ {
+		if p.uses[i].Name == p.uses[i-1].Name {
 			continue
 		}
-		if limit--; limit == 0 {
-			p.Uses, p.Next = p.Uses[:i], p.Uses[i-1].Name
+		limit--
+		if limit == 0 {
+			p.uses, p.next = p.uses[:i], p.uses[i-1].Name
 		}
 	}
 }
@@ -149,7 +168,7 @@ type source struct {
 }
 
 // scan returns the matching uses of a source. It stops at one more than the limit, which shows that a page follows.
-func (s *search) scan(ctx context.Context, src source) (found []Use, err error) {
+func (s *search) scan(ctx context.Context, src source) (found []*Use, err error) {
 	for after := s.After; ; {
 		paths := []string{"/" + s.Name}
 		switch {
@@ -164,7 +183,7 @@ func (s *search) scan(ctx context.Context, src source) (found []Use, err error) 
 		after = lockName(paths[len(paths)-1])
 		paths = slices.DeleteFunc(paths, func(path string) bool { return !s.MatchesName(lockName(path)) })
 		for len(paths) > 0 {
-			var uses []Use
+			var uses []*Use
 			uses, paths = s.step(src, paths)
 			for i := range uses {
 				if s.MayRead != nil && !s.MayRead(uses[i].Name) {
@@ -194,14 +213,16 @@ func (s *search) rest(ctx context.Context) {
 	s.rested = time.Now()
 }
 
-// step describes paths until it has examined znodesPerStep znodes. It returns the other paths, too.
-func (s *search) step(src source, paths []string) (uses []Use, others []string) {
+// step describes paths until it has examined znodesPerStep znodes, or has more uses than the limit. It returns the other
+// paths, too.
+func (s *search) step(src source, paths []string) (uses []*Use, others []string) {
 	s.locker.store.View(func(t *znode.Tree, _ int64) {
 		var u Use
-		for s.examined = 0; len(paths) > 0 && s.examined < znodesPerStep; paths = paths[1:] {
+		for s.examined = 0; len(paths) > 0 && s.examined < znodesPerStep && len(uses) <= s.Limit; paths = paths[1:] {
 			s.examined++
-			if u = (Use{Name: lockName(paths[0])}); src.describe(t, paths[0], &u) {
-				uses = append(uses, u)
+			u = Use{Name: lockName(paths[0])}
+			if src.describe(t, paths[0], &u) {
+				uses = append(uses, new(u))
 			}
 		}
 	})

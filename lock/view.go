@@ -143,31 +143,22 @@ func (l *Locker) readQueue(t *znode.Tree, q *Queue, dir string, limit int) (list
 
 // List returns the locks and elections that are held, or in their lock-delay, and whose names start with prefix. They are
 // sorted by name. List leaves out the names up to and including after, and returns at most limit locks.
+// It reads the tree like [Locker.Search], so the result is no snapshot.
 func (l *Locker) List(ctx context.Context, prefix, after string, limit int, fresh store.Read) (Page, error) {
-	if err := l.store.WaitFresh(ctx, fresh); err != nil {
+	found, err := l.findUses(ctx, Query{Kinds: []Kind{KindLock, KindElection}, Prefix: prefix, After: after, Limit: limit}, fresh)
+	if err != nil {
 		return Page{}, err
 	}
-	var page Page
-	var snapshots [][]contenderSnapshot // the first contender of each lock
-	l.store.View(func(t *znode.Tree, revision int64) {
-		page.Revision = revision
-		for _, dir := range l.listPaths(prefix, after, limit+1) {
-			if len(page.Locks) == limit {
-				page.Next = page.Locks[limit-1].Name
-				break
-			}
-			q := Queue{Name: lockName(dir), Revision: revision}
-			snapshots = append(snapshots, l.readQueue(t, &q, dir, 1))
-			page.Locks = append(page.Locks, q)
-		}
-	})
-	for i := range page.Locks {
-		page.Locks[i].Contenders = contenders(snapshots[i])
+	page := Page{Next: found.next, Revision: found.revision}
+	for _, u := range found.uses {
+		// Unlike Search, and like Queue, List shows a candidate's bare value as its owner.
+		u.Queue.Contenders, u.Queue.Revision = contenders(u.first), found.revision
+		page.Locks = append(page.Locks, u.Queue)
 	}
 	return page, nil
 }
 
-// listPaths returns the paths of at most limit locks with contenders, for List.
+// listPaths returns the paths of at most limit locks with contenders.
 func (l *Locker) listPaths(prefix, after string, limit int) []string {
 	return l.pathsIn(l.heldLocks, prefix, after, limit)
 }
