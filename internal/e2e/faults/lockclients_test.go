@@ -16,6 +16,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clienttest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -26,7 +27,7 @@ type lockClient struct {
 	name     string // the client's name in the journal
 	lock     string // the lock's name
 	ttl      time.Duration
-	journal  *journal
+	journal  *clienttest.Journal
 	stop     chan struct{} // closed to stop the client
 	throttle *throttle     // prolongs each hold, which slows down all clients of the lock
 }
@@ -47,7 +48,7 @@ func (x *lockClient) run(use func(work func(identify func() (znode string, token
 
 // work records a hold. The function identify returns the holder's znode and token.
 func (x *lockClient) work(identify func() (znode string, token int64, err error)) error {
-	x.journal.record("enter", x.name)
+	x.journal.Record("enter", x.name)
 	znode, token, err := identify()
 	if err != nil {
 		return fmt.Errorf("get the holder's znode and token: %w", err)
@@ -56,9 +57,9 @@ func (x *lockClient) work(identify func() (znode string, token int64, err error)
 	if err != nil {
 		return err
 	}
-	x.journal.record("holds", x.name, number, token)
+	x.journal.Record("holds", x.name, number, token)
 	x.throttle.pause(context.Background(), 60*time.Millisecond)
-	x.journal.record("leave", x.name)
+	x.journal.Record("leave", x.name)
 	return nil
 }
 

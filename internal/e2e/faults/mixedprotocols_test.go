@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clienttest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -18,7 +19,7 @@ import (
 // A sharedLock is a lock whose clients use different protocols.
 type sharedLock struct {
 	name     string
-	journal  *journal
+	journal  *clienttest.Journal
 	throttle throttle
 	stop     chan struct{}               // closed to stop the clients in this process
 	wg       sync.WaitGroup              // counts the clients in this process
@@ -30,7 +31,10 @@ type sharedLock struct {
 const maxClients = 16
 
 func newSharedLock(t *testing.T, name string) *sharedLock {
-	return &sharedLock{name: name, journal: newJournal(t), stop: make(chan struct{}), errs: make(chan error, maxClients), programs: map[string]*childtest.Child{}}
+	return &sharedLock{
+		name: name, journal: clienttest.NewJournal(t), stop: make(chan struct{}), errs: make(chan error, maxClients),
+		programs: map[string]*childtest.Child{},
+	}
 }
 
 // runClient starts a client in this process.
@@ -42,7 +46,7 @@ func (l *sharedLock) runClient(name string, ttl time.Duration, run func(*lockCli
 // runProgram starts a client in another language as a child process.
 func (l *sharedLock) runProgram(t *testing.T, name string, ttl time.Duration, c *clustertest.Cluster, command []string, extraArgs ...string) {
 	t.Helper()
-	args := []string{strings.Join(zkServers(c.Members), ","), strconv.FormatInt(ttl.Milliseconds(), 10), "/" + l.name, name, l.journal.path}
+	args := []string{strings.Join(zkServers(c.Members), ","), strconv.FormatInt(ttl.Milliseconds(), 10), "/" + l.name, name, l.journal.Path()}
 	l.programs[name] = startProgram(t, command, append(args, extraArgs...)...)
 }
 
@@ -54,7 +58,7 @@ func (l *sharedLock) killHolder(t *testing.T, name string) {
 	k.Send(t, "stay")
 	k.Scan(t, "stays")
 	k.Kill()
-	l.journal.record("killed", name)
+	l.journal.Record("killed", name)
 }
 
 // stopAll stops all clients. A client that hangs or has had an error fails the test.
@@ -123,7 +127,7 @@ func TestClientsOfAllProtocolsShareOneLock(t *testing.T) {
 		}
 		for range 3 { // each client gets about two turns at full speed
 			for _, l := range locks {
-				l.journal.waitProgress(t)
+				l.journal.WaitProgress(t)
 			}
 		}
 	}
@@ -145,7 +149,7 @@ func TestClientsOfAllProtocolsShareOneLock(t *testing.T) {
 		}
 		killed := time.Now()
 		for _, l := range locks {
-			l.journal.waitProgress(t)
+			l.journal.WaitProgress(t)
 			t.Logf("%s had new holders %v after the kill of %s", l.name, time.Since(killed), fault)
 		}
 		if killedMember != nil {
@@ -166,7 +170,7 @@ func TestClientsOfAllProtocolsShareOneLock(t *testing.T) {
 	reader := c.Client(clustertest.ClientOptions{})
 	defer reader.Close()
 	for _, l := range locks {
-		holds, err := l.journal.check()
+		holds, err := l.journal.Check()
 		if err != nil {
 			t.Errorf("%s: %v", l.name, err)
 		}

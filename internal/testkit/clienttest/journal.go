@@ -3,100 +3,125 @@
 package clienttest
 
 import (
-	"bufio"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// sharedLock is the lock that all clients acquire in turn.
-const sharedLock = "clients/shared"
+// A Journal is a file in which the clients of a lock record their holds, whatever process they run in. Each line is
+// appended in one write, so the order of the lines is the order of the events, without any clock.
+//
+//	enter NAME                 the client has the lock
+//	holds NAME [NUMBER] TOKEN  its token, and the number of its queue entry if the client knows it
+//	leave NAME                 it is about to release the lock
+//	killed NAME                the test has killed it
+type Journal struct{ file *os.File }
 
-// A journal is a file in which the holders of the shared lock record their holds, whatever process they run
-// in. A holder appends "enter" and "holds" with the token after it has acquired the lock, and "leave" before
-// it releases it. Each line is appended in one write, so the order of the lines is the order of the events.
-type journal struct {
-	path string
-	file *os.File
-}
-
-func newJournal(t *testing.T) *journal {
+// NewJournal creates an empty journal, which is removed after the test.
+func NewJournal(t *testing.T) *Journal {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "journal")
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o600)
+	file, err := os.OpenFile(filepath.Join(t.TempDir(), "journal"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = file.Close() })
-	return &journal{path, file}
+	return &Journal{file}
 }
 
-// record appends the lines for one hold. It ignores errors: check or waitProgress notices missing lines.
-func (j *journal) record(client string, token int64) {
-	_, _ = fmt.Fprintln(j.file, "enter", client)
-	_, _ = fmt.Fprintln(j.file, "holds", client, token)
-	_, _ = fmt.Fprintln(j.file, "leave", client)
+// Path returns the file's path, for clients in other processes.
+func (j *Journal) Path() string { return j.file.Name() }
+
+// Record appends a line. Check or WaitProgress notices a failed write, because a line is missing.
+func (j *Journal) Record(verb, name string, numbers ...any) {
+	_, _ = fmt.Fprintln(j.file, append([]any{verb, name}, numbers...)...)
 }
 
-// waitProgress waits until each of the clients has held the lock three more times.
-func (j *journal) waitProgress(t *testing.T, clients ...string) {
+// WaitProgress waits until the lock has had several more holds, and each of the given clients has had three.
+func (j *Journal) WaitProgress(t *testing.T, clients ...string) {
 	t.Helper()
-	info, err := j.file.Stat()
-	if err != nil {
-		t.Fatal(err)
-	}
-	from := info.Size()
-	clustertest.Eventually(t, clustertest.WaitTimeout, strings.Join(clients, ", ")+" hold the lock again", func() bool {
-		text, err := os.ReadFile(j.path)
+	const progress = 500 // bytes, about ten holds
+	read := func() string {
+		text, err := os.ReadFile(j.Path())
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, client := range clients {
-			if strings.Count(string(text[from:]), "leave "+client) < 3 {
-				return t.Failed() // a failed test need not wait
-			}
-		}
-		return true
+		return string(text)
+	}
+	from := len(read())
+	clustertest.Eventually(t, clustertest.WaitTimeout, fmt.Sprint("the lock has passed on several times ", clients), func() bool {
+		text := read()[from:]
+		isBehind := func(client string) bool { return strings.Count(text, "leave "+client+"\n") < 3 }
+		return len(text) > progress && !slices.ContainsFunc(clients, isBehind) || t.Failed() // a failed test need not wait
 	})
 }
 
-// check fails the test if the lock ever had two holders or a token did not grow.
-func (j *journal) check(t *testing.T) {
-	t.Helper()
-	file, err := os.Open(j.path)
+// Check returns an error if the lock ever had two holders, passed on against the order of the queue, or got a token
+// that did not grow. It also returns the number of holds of each client. Call it after all clients have stopped.
+func (j *Journal) Check() (holds map[string]int, err error) {
+	text, err := os.ReadFile(j.Path())
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	defer file.Close()
-	holder, last, count := "", int64(0), map[string]int{}
-	lines := bufio.NewScanner(file)
-	for lines.Scan() {
-		var verb, client string
-		var token int64
-		if n, err := fmt.Sscan(lines.Text(), &verb, &client, &token); n < 2 {
-			t.Fatalf("%q: %v", lines.Text(), err)
-		}
-		switch {
-		case verb == "enter" && holder != "":
-			t.Errorf("%s has acquired the lock while %s holds it", client, holder)
-		case verb != "enter" && holder != client:
-			t.Errorf("%s records %q while %q holds the lock", client, verb, holder)
-		case verb == "holds" && token <= last:
-			t.Errorf("%s got token %d after token %d", client, token, last)
-		}
-		switch verb {
-		case "enter":
-			holder = client
-		case "holds":
-			last = token
-			count[client]++
-		case "leave":
-			holder = ""
+	s := lockState{number: -1, holds: map[string]int{}}
+	n := 0
+	for line := range strings.Lines(string(text)) {
+		n++
+		if err := s.apply(strings.Fields(line)); err != nil {
+			return s.holds, fmt.Errorf("line %d, %q: %w", n, line, err)
 		}
 	}
-	t.Logf("holds of the shared lock by client: %v", count)
+	if s.holder != "" {
+		return s.holds, fmt.Errorf("%s never released the lock", s.holder)
+	}
+	return s.holds, nil
+}
+
+// A lockState is the state of a lock after some lines of its journal.
+type lockState struct {
+	holder        string // empty: none
+	number, token int64  // the last ones
+	holds         map[string]int
+}
+
+// apply checks the fields of the next line, and updates the state.
+func (s *lockState) apply(fields []string) error {
+	if len(fields) < 2 {
+		return errUnexpectedLine
+	}
+	switch verb, name := fields[0], fields[1]; {
+	case verb == "enter" && s.holder == "":
+		s.holder = name
+	case verb == "enter", name != s.holder:
+		return fmt.Errorf("the holder is %q", s.holder)
+	case verb == "leave", verb == "killed":
+		s.holder = ""
+	case verb == "holds" && len(fields) == 3:
+		s.holds[name]++
+		return raise(&s.token, "token", fields[2])
+	case verb == "holds" && len(fields) == 4:
+		s.holds[name]++
+		return errors.Join(raise(&s.number, "queue number", fields[2]), raise(&s.token, "token", fields[3]))
+	default:
+		return errUnexpectedLine
+	}
+	return nil
+}
+
+var errUnexpectedLine = errors.New("unexpected line")
+
+// raise sets *last to the number in text, which must be greater.
+func raise(last *int64, subject, text string) error {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n <= *last {
+		return fmt.Errorf("the %s %s is not greater than %d", subject, text, *last)
+	}
+	*last = n
+	return nil
 }

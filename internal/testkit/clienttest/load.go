@@ -27,6 +27,9 @@ import (
 // TTL is the TTL of the clients' sessions.
 const TTL = 6 * time.Second
 
+// sharedLock is the lock that all clients acquire in turn.
+const sharedLock = "clients/shared"
+
 //go:embed CuratorClient.java
 var curatorSource []byte
 
@@ -37,7 +40,7 @@ var curatorSource []byte
 //  3. the name of a lock that no other client uses
 //  4. the name of the lock that all clients share
 //  5. the name of a lock to hold until the end
-//  6. the path of the shared lock's journal, where it records its holds under Name
+//  6. the path of the shared lock's [Journal], where it records its holds under Name
 //
 // When the program holds the lock of argument 5, it sends "ready TOKEN" (see [childtest.SendToParent]). When its
 // standard input ends, it stops and sends "held CYCLES LONGEST-CYCLE-IN-MS RECONNECTS". It exits with an error if it
@@ -51,7 +54,7 @@ type Program struct {
 
 // A Load is a set of running clients. Use it only from the test's own goroutine.
 type Load struct {
-	journal  *journal
+	journal  *Journal
 	pacer    *pacer
 	clients  []string // names in the journal: "stream" (the SDK), "rest" and those of the programs
 	cancel   context.CancelFunc
@@ -66,7 +69,7 @@ type Load struct {
 func Start(t *testing.T, c *clustertest.Cluster, programs ...Program) *Load {
 	t.Helper()
 	programs = append([]Program{curator(t)}, programs...)
-	l := &Load{journal: newJournal(t), pacer: newPacer(), clients: []string{"stream", "rest"}}
+	l := &Load{journal: NewJournal(t), pacer: newPacer(), clients: []string{"stream", "rest"}}
 	for _, p := range programs {
 		l.programs = append(l.programs, l.startProgram(t, c, p))
 		l.clients = append(l.clients, p.Name)
@@ -90,7 +93,7 @@ func Start(t *testing.T, c *clustertest.Cluster, programs ...Program) *Load {
 func (l *Load) WaitProgress(t *testing.T) {
 	t.Helper()
 	l.pacer.burst(clustertest.WaitTimeout)
-	l.journal.waitProgress(t, l.clients...)
+	l.journal.WaitProgress(t, l.clients...)
 	l.pacer.burst(burstTime)
 }
 
@@ -110,7 +113,11 @@ func (l *Load) Finish(t *testing.T) {
 	l.sdk.check(t)
 	l.rest.check(t)
 	l.queue.check(t)
-	l.journal.check(t)
+	holds, err := l.journal.Check()
+	if err != nil {
+		t.Errorf("%s: %v", sharedLock, err)
+	}
+	t.Logf("holds of the shared lock by client: %v", holds)
 }
 
 // stopClients stops the SDK and REST clients that acquire and release locks all the time, and waits for them. The
@@ -122,7 +129,9 @@ func (l *Load) stopClients() {
 
 // useSharedLock is the work of a client that holds the shared lock.
 func (l *Load) useSharedLock(client string, token int64) {
-	l.journal.record(client, token)
+	l.journal.Record("enter", client)
+	l.journal.Record("holds", client, token)
+	l.journal.Record("leave", client)
 	l.pacer.pause(holdPause)
 }
 
@@ -150,7 +159,7 @@ func (l *Load) startProgram(t *testing.T, c *clustertest.Cluster, p Program) *ch
 		}
 	}
 	args := append(p.Command[1:len(p.Command):len(p.Command)], strings.Join(endpoints, ","), fmt.Sprint(TTL.Milliseconds()),
-		prefix+"clients/"+p.Name, prefix+sharedLock, prefix+"held/"+p.Name, l.journal.path)
+		prefix+"clients/"+p.Name, prefix+sharedLock, prefix+"held/"+p.Name, l.journal.Path())
 	// Not the context of the test: it ends before the test's cleanups, which may still need the child.
 	return childtest.Start(t, exec.CommandContext(context.Background(), p.Command[0], args...))
 }
