@@ -103,9 +103,8 @@ func (e *Elections) Proclaim(ctx context.Context, p Proclamation) (lock.ReleaseR
 	if candidatePath == "" {
 		return lock.ReleaseResult{}, e.notLeaderError(p.Name, p.Session, p.Token)
 	}
-	if data == nil { // a ZooKeeper client's value is all of its data
-		data = []byte(p.Value)
-	} else if data, err = lock.ReplaceCandidateValue(data, p.Value); err != nil {
+	data, err = withValue(data, p.Value)
+	if err != nil {
 		return lock.ReleaseResult{}, err
 	}
 	out, err := e.store.Do(ctx, &znode.Request{Session: p.Session, Owner: owner, Ops: []znode.Op{
@@ -123,6 +122,14 @@ func (e *Elections) Proclaim(ctx context.Context, p Proclamation) (lock.ReleaseR
 		return lock.ReleaseResult{}, e.notLeaderError(p.Name, p.Session, token)
 	}
 	return lock.ReleaseResult{}, e.codeError(out.Code, p.Session)
+}
+
+// withValue returns a candidate's data with a new value. ownData is the result of [attempt.OwnData].
+func withValue(ownData []byte, value string) ([]byte, error) {
+	if ownData == nil { // a ZooKeeper client's value is all of its data
+		return []byte(value), nil
+	}
+	return lock.ReplaceCandidateValue(ownData, value)
 }
 
 // checkLeaderCall validates the name and the session of a call that only a leader may make. It returns the

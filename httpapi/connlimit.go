@@ -59,8 +59,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if l.open.Add(1) > int64(s.api.limits.MaxConns) && !l.closeIdle() {
-			l.open.Add(-1)
+		if !l.admit() {
 			s.rejectConn(conn, l.TLS != nil)
 			continue
 		}
@@ -74,13 +73,20 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	}
 }
 
-// closeIdle closes the connection that has been idle longest, and reports whether there was one.
-func (l *limitedListener) closeIdle() bool {
-	closed := l.idle.CloseOldest()
-	if closed {
-		l.server.api.metrics.evictedConns.Inc()
+// admit counts a new connection as open. Above the limit, it closes the connection that has been idle longest. If there
+// is none, it counts nothing and returns false.
+func (l *limitedListener) admit() bool {
+	open := l.open.Add(1)
+	if open <= int64(l.server.api.limits.MaxConns) {
+		return true
 	}
-	return closed
+	evicted := l.idle.CloseOldest()
+	if evicted {
+		l.server.api.metrics.evictedConns.Inc()
+	} else {
+		l.open.Add(-1)
+	}
+	return evicted
 }
 
 // rejectConn sends the rejection and closes conn. It does not block. If the client expects TLS, it closes conn without

@@ -1,12 +1,9 @@
 package lock
 
 import (
-	"context"
 	"slices"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -63,30 +60,4 @@ func (o *ownTokens) lacks(h HoldID) bool {
 		}
 	}
 	return !o.found[h]
-}
-
-// QueueEntry is [Locker.Queue] for the one holder or waiter that has the token. The result's Total is 1, or 0 if there
-// is none.
-func (l *Locker) QueueEntry(ctx context.Context, name string, token Token, fresh store.Read) (Queue, error) {
-	dir, err := Path(name)
-	if err != nil {
-		return Queue{}, err
-	}
-	if err := l.store.WaitFresh(ctx, fresh); err != nil {
-		return Queue{}, err
-	}
-	q := Queue{Name: name}
-	var found []contenderSnapshot
-	l.store.View(func(t *znode.Tree, revision int64) {
-		q.Revision = revision
-		queue, ok := t.Get(dir)
-		if !ok {
-			return
-		}
-		if n, ok := queue.QueueEntryByCzxid(int64(token)); ok {
-			found = append(found, l.snapshot(t, n, positionOf(attempt.Lock, n)))
-		}
-	})
-	q.Contenders, q.Total = contenders(found), len(found)
-	return q, nil
 }

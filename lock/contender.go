@@ -96,10 +96,11 @@ func (l *Locker) currentHold(c *attempt.Contender) (Hold, error) {
 		return Hold{}, l.goneError(c)
 	}
 	h.Contender = p.contender()
-	if p.permits == 0 {
+	switch {
+	case p.permits != 0:
+	case p.isZooKeeper:
 		h.Count = 1
-	}
-	if p.permits == 0 && !p.isZooKeeper {
+	default:
 		h.Count = max(1, len(attempt.Entries(p.data)))
 	}
 	h.Ticket = ticketOf(c)

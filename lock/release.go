@@ -73,10 +73,11 @@ func (r *releasing) look(t *znode.Tree) attempt.Step {
 		r.WithToken = int64(r.locker.currentToken(holdKey{Token(r.WithToken), r.Dir}))
 	}
 	step := r.Next(t)
-	if len(step.Ops) > 0 {
-		r.from = nil
+	if len(step.Ops) == 0 {
+		return step
 	}
-	if (r.Force || r.Foreign) && len(step.Ops) > 0 {
+	r.from = nil
+	if r.Force || r.Foreign {
 		if n, ok := t.Get(r.Path); ok {
 			r.from = new(Describe(t, n))
 		}

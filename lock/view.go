@@ -103,6 +103,33 @@ func contenders(snapshots []contenderSnapshot) []Contender {
 
 // Queue returns a lock's holder and waiters, at most limit of them. The queue of a free lock is empty.
 func (l *Locker) Queue(ctx context.Context, name string, limit int, fresh store.Read) (Queue, error) {
+	return l.viewQueue(ctx, name, fresh, func(t *znode.Tree, q *Queue, dir string) []contenderSnapshot {
+		return l.readQueue(t, q, dir, limit)
+	})
+}
+
+// QueueEntry is [Locker.Queue] for the one holder or waiter that has the token. The result's Total is 1, or 0 if there
+// is none.
+func (l *Locker) QueueEntry(ctx context.Context, name string, token Token, fresh store.Read) (Queue, error) {
+	return l.viewQueue(ctx, name, fresh, func(t *znode.Tree, q *Queue, dir string) []contenderSnapshot {
+		queue, ok := t.Get(dir)
+		if !ok {
+			return nil
+		}
+		n, ok := queue.QueueEntryByCzxid(int64(token))
+		if !ok {
+			return nil
+		}
+		q.Total = 1
+		return []contenderSnapshot{l.snapshot(t, n, positionOf(attempt.Lock, n))}
+	})
+}
+
+// A queueReader returns contenders of the lock at dir, and sets the totals of q. It runs while the tree is locked.
+type queueReader func(t *znode.Tree, q *Queue, dir string) []contenderSnapshot
+
+// viewQueue returns the part of a lock's queue that read selects.
+func (l *Locker) viewQueue(ctx context.Context, name string, fresh store.Read, read queueReader) (Queue, error) {
 	dir, err := Path(name)
 	if err != nil {
 		return Queue{}, err
@@ -114,7 +141,7 @@ func (l *Locker) Queue(ctx context.Context, name string, limit int, fresh store.
 	var snapshots []contenderSnapshot
 	l.store.View(func(t *znode.Tree, revision int64) {
 		q.Revision = revision
-		snapshots = l.readQueue(t, &q, dir, limit)
+		snapshots = read(t, &q, dir)
 	})
 	q.Contenders = contenders(snapshots)
 	return q, nil

@@ -227,7 +227,8 @@ func inheritRequest(wait *znode.Attempt, n *znode.Node) {
 		if o.Key == 0 || o.Reentrant != wait.Reentrant || o.Reentrant && o.Key != wait.Key {
 			continue
 		}
-		if wait.Key = o.Key; o.Number > 0 {
+		wait.Key = o.Key
+		if o.Number > 0 {
 			wait.Number = max(wait.Number, o.Number, 2)
 		}
 	}

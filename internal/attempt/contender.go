@@ -202,3 +202,16 @@ const (
 	closeIfEmpty = 0
 	failIfOpen   = -1
 )
+
+// IsObject reports whether the data of a REST or stream client's znode is a JSON object that a member has written.
+// Other data is a candidate's value, which never begins with "{".
+func IsObject(data []byte) bool { return len(data) > 0 && data[0] == '{' }
+
+// OwnData returns the data of an ephemeral znode, or nil if a ZooKeeper client has created it. That client's data can
+// look like a member's, but means nothing to Lockkeeper.
+func OwnData(t *znode.Tree, n *znode.Node) []byte {
+	if s, ok := t.Session(n.Owner()); ok && s.FromZooKeeper() {
+		return nil
+	}
+	return n.Data()
+}

@@ -7,8 +7,6 @@ import (
 	"hash/fnv"
 	"slices"
 	"strings"
-
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A reentrant hold is one znode for a session and an owner. Its data is a JSON object whose field "entries" has one
@@ -33,19 +31,6 @@ func IsEntry(text string) bool {
 func EntryBase(entry string) string {
 	base, _, _ := strings.Cut(entry, "+")
 	return base
-}
-
-// IsObject reports whether the data of a REST or stream client's znode is a JSON object that a member has written.
-// Other data is a candidate's value, which never begins with "{".
-func IsObject(data []byte) bool { return len(data) > 0 && data[0] == '{' }
-
-// OwnData returns the data of an ephemeral znode, or nil if a ZooKeeper client has created it. That client's data can
-// look like a member's, but means nothing to Lockkeeper.
-func OwnData(t *znode.Tree, n *znode.Node) []byte {
-	if s, ok := t.Session(n.Owner()); ok && s.FromZooKeeper() {
-		return nil
-	}
-	return n.Data()
 }
 
 // Entries returns the entries in a znode's data. A znode that is not reentrant has none.
