@@ -62,24 +62,3 @@ func (srv *Server) hasImportedSessions() (found bool) {
 	})
 	return found
 }
-
-// warnNoAccounts logs, at most once a minute, that no client can take or release a lock because each needs an account
-// and there is none. That is the state after an import, for a member with a certificate.
-func (srv *Server) warnNoAccounts() {
-	if p := &srv.cfg.Policy; !p.RequireAccount || p.Anonymous >= znode.User || !srv.mayWarn("accounts") {
-		return
-	}
-	var accounts int
-	srv.cfg.Store.View(func(t *znode.Tree, _ int64) { accounts = len(t.Accounts()) })
-	if accounts == 0 {
-		srv.log.Warn("ZooKeeper clients get NoAuth, because they need an account and there is none; after a move from ZooKeeper, start the members with --anonymous user")
-	}
-}
-
-// warnSASL logs that a client has asked for SASL, at most once a minute for all clients together.
-func (c *conn) warnSASL() {
-	if c.server.mayWarn("sasl") {
-		c.server.log.Warn("a ZooKeeper client asks for SASL, which is not supported; start it with -Dzookeeper.sasl.client=false, or remove the section Client from its JAAS file",
-			"address", c.ip)
-	}
-}

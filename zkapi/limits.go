@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -79,13 +78,6 @@ func (srv *Server) warnLimited(message, ip string, e *limitError) {
 	}
 }
 
-// mayWarn reports whether a warning about a subject is due.
-func (srv *Server) mayWarn(subject string) bool {
-	srv.mu.Lock()
-	defer srv.mu.Unlock()
-	return srv.limitWarnings.allow(subject)
-}
-
 // Register adds the metrics of the ZooKeeper protocol to r. It panics if r already has them.
 func (srv *Server) Register(r prometheus.Registerer) {
 	for i := range srv.limitCounts {
@@ -102,28 +94,6 @@ func (srv *Server) Register(r prometheus.Registerer) {
 			ConstLabels: prometheus.Labels{"flag": limitFlags[i]},
 		}, func() float64 { return float64(srv.rejectedCounts[i].Load()) }))
 	}
-}
-
-const (
-	warnInterval = time.Minute // between two warnings about the same subject
-	maxWarnKeys  = 1000        // subjects to remember; a warnLimiter that has this many forgets them all
-)
-
-// A warnLimiter limits repeated warnings about one subject, such as a quota or a client's address. It maps
-// subjects to the time of their last warning. It is not safe for concurrent use.
-type warnLimiter map[string]time.Time
-
-// allow reports whether a warning about key may be logged now, and records that it is.
-func (w warnLimiter) allow(key string) bool {
-	now := time.Now()
-	if last, ok := w[key]; ok && now.Sub(last) < warnInterval {
-		return false
-	}
-	if len(w) >= maxWarnKeys {
-		clear(w)
-	}
-	w[key] = now
-	return true
 }
 
 // A quotaLog logs exceeded quotas. It is not safe for concurrent use.
