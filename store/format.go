@@ -108,9 +108,7 @@ func (s *Store) replaceOldLeaders() {
 		}
 		if reason := s.CheckMember(leader); reason != nil {
 			s.log.Warn("taking leadership from a member that cannot read the data", "leader", fmt.Sprintf("%016x", leader), "err", reason)
-			if err := s.q.TransferLeadershipTo(s.ctx, s.self); err != nil {
-				s.log.Debug("leadership transfer failed", "err", err)
-			}
+			s.requestLeadership(s.ctx)
 		}
 	}
 }

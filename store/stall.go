@@ -58,15 +58,20 @@ func (s *Store) replaceStalledLeaders() {
 	}
 }
 
-// takeLeadership asks raft to make this member the leader, and reports the stalled one unless a third member has won.
+// takeLeadership replaces a stalled leader, and reports it unless a third member has won.
 func (s *Store) takeLeadership(leader uint64, waited time.Duration) {
 	name := s.memberName(leader)
 	s.log.Warn("taking leadership from a leader that commits nothing", "leader", name, "waited", waited)
-	if err := s.q.TransferLeadershipTo(s.ctx, s.self); err != nil {
-		s.log.Debug("leadership transfer failed", "err", err)
-	}
+	s.requestLeadership(s.ctx)
 	if now := s.q.Leader(); s.parts.OnLeaderStall != nil && (now == s.self || now == leader || now == 0) { // 0: the election still runs
 		s.parts.OnLeaderStall(name)
+	}
+}
+
+// requestLeadership asks raft to make this member the leader. It only logs a failure.
+func (s *Store) requestLeadership(ctx context.Context) {
+	if err := s.q.TransferLeadershipTo(ctx, s.self); err != nil {
+		s.log.Debug("leadership transfer failed", "err", err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -157,19 +159,83 @@ func TestTreeIsLoadedAgainFromAReceivedDatabase(t *testing.T) {
 	}
 	late.Restart(func(c *membertest.Config) {
 		c.Observers = []store.Observer{onRebuilt(sync.OnceFunc(func() { membertest.RestartAll(t, others) }))}
-		path := filepath.Join(c.Quorum.DataDir, "member", "snap", "db")
-		data, err := os.ReadFile(path)
-		if err == nil {
-			err = os.WriteFile(path, bytes.ReplaceAll(data, []byte("sound value"), []byte("wrong value")), 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		replaceInDatabase(t, c.Quorum.DataDir, []byte("sound value"), []byte("wrong value"))
 	})
 	awaitServing(t, late)
 	if text, _ := dataAt(late, "/a"); text != "sound value" {
 		t.Errorf("the member serves %q; want the value of the other members", text)
 	}
+}
+
+// replaceInDatabase damages the database of a closed member.
+func replaceInDatabase(t *testing.T, dataDir string, sound, wrong []byte) {
+	t.Helper()
+	path := filepath.Join(dataDir, "member", "snap", "db")
+	data, err := os.ReadFile(path)
+	if err == nil {
+		err = os.WriteFile(path, bytes.ReplaceAll(data, sound, wrong), 0o600)
+	}
+	if err != nil || !bytes.Contains(data, sound) {
+		t.Fatalf("cannot replace %q: %v", sound, err)
+	}
+}
+
+// A member loads a compacted guard with a damaged zxid. A takeover has overwritten it, so the comparison omits it.
+func TestTreeDoesNotKeepTheZxidOfADamagedGuard(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3, func(c *membertest.Config) {
+		c.Quorum.CompactEvery, c.Quorum.KeepRevisions = 20*time.Millisecond, 1
+	})
+	late := membertest.WaitFollower(t, members...)
+	others := slices.DeleteFunc(slices.Clone(members), func(m *membertest.Member) bool { return m == late })
+	mustDo(t, late, create("/a"))
+	var guard record.Guard
+	quorumtest.Eventually(t, "a compaction includes the guard", func() bool {
+		var revision int64
+		guard, revision = storedGuard(t, late)
+		return late.Quorum.CompactedRevision() >= revision
+	})
+	late.Close()
+	membertest.RestartAll(t, others)
+	quorumtest.Eventually(t, "a takeover", func() bool { return others[0].Store.Epoch() > guard.Epoch })
+	for _, m := range others {
+		m.Close()
+	}
+	damaged := guard
+	damaged.Zxid += 4 << 32
+	late.Restart(func(c *membertest.Config) {
+		c.Quorum.Election = 50 * time.Second // so that the other members win all elections
+		c.Observers = []store.Observer{onRebuilt(sync.OnceFunc(func() { membertest.RestartAll(t, others) }))}
+		replaceInDatabase(t, c.Quorum.DataDir, record.AppendGuard(nil, guard), record.AppendGuard(nil, damaged))
+	})
+	awaitServing(t, late)
+	out := mustDo(t, late, create("/b"))
+	late.Store.View(func(tree *znode.Tree, _ int64) {
+		if tree.Zxid() == damaged.Zxid {
+			t.Errorf("the tree has the damaged zxid %#x after a write with %#x", tree.Zxid(), out.Zxid)
+		}
+	})
+}
+
+// storedGuard returns the guard in a member's database, and the revision that has written it.
+func storedGuard(t *testing.T, m *membertest.Member) (guard record.Guard, revision int64) {
+	t.Helper()
+	watch, err := m.Quorum.Watch(t.Context(), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer watch.Close()
+	_, err = m.Quorum.History(t.Context(), watch, func(at int64, e quorum.Event) (err error) {
+		if e.Key == record.GuardKey {
+			revision = at
+			guard, err = record.DecodeGuard(e.Value)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return guard, revision
 }
 
 // A restored member loads a table that the restore has compacted. Then the others start, in storage format 1.
