@@ -15,36 +15,31 @@ import (
 // etcd's revisions. For unconfirmed, see awaitTrust.
 func (s *Store) applyLoop(watch *quorum.Watch, unconfirmed bool) {
 	watch, err := s.awaitTrust(watch, unconfirmed)
-	if later := laterFormat(err); later != nil {
-		s.failed <- later
-	}
-	if err != nil {
-		return
-	}
-	defer func() { watch.Close() }()
-	var spare []quorum.Revision
-	for {
-		list, err := watch.NextBatch(s.ctx, spare)
-		if err == nil {
-			err = s.applyRevisions(list)
-		}
+	for err == nil {
+		cause := s.applyUntilError(watch)
+		watch.Close()
 		if s.ctx.Err() != nil {
 			return
 		}
-		if err != nil {
-			watch.Close()
-			next, err := s.reload(err)
-			if later := laterFormat(err); later != nil {
-				s.failed <- later
-			}
-			if err != nil {
-				return // the store has failed or is closed
-			}
-			watch, spare = next, nil
-			continue
-		}
-		spare = list
+		watch, err = s.reload(cause)
 	}
+	if later := laterFormat(err); later != nil { // after any other error, the store is closed or the quorum has stopped
+		s.failed <- later
+	}
+}
+
+// applyUntilError applies the revisions of a watch until it ends, a revision cannot be applied, or the store closes.
+func (s *Store) applyUntilError(watch *quorum.Watch) (err error) {
+	var list []quorum.Revision
+	for s.ctx.Err() == nil {
+		if list, err = watch.NextBatch(s.ctx, list); err != nil {
+			return err
+		}
+		if err := s.applyRevisions(list); err != nil {
+			return err
+		}
+	}
+	return ErrClosed
 }
 
 // applyRevisions applies revisions to the tree. After each one, it answers the requests whose outcomes
