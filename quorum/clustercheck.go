@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -137,8 +136,7 @@ func formatMembers(members []*membership.Member) string {
 // ones. It returns no members if the first start ended before etcd had stored them, or if the
 // database cannot be opened: etcd then repairs the database or reports the error.
 func (r *resolvedConfig) storedMembers() (members []*membership.Member, removed int, err error) {
-	path := filepath.Join(r.DataDir, memberDir, "snap", "db")
-	db, err := bbolt.Open(path, 0o400, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
+	db, err := bbolt.Open(r.databasePath(), 0o400, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
 		r.Logger.Debug("cannot read the members in the data directory; the cluster is not checked", "err", err)
 		return nil, 0, nil

@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,9 +26,6 @@ const (
 	unconfirmedAfter = 5 * time.Second       // CompareData logs its failed rounds after this time; see also mayShareData
 	giveWayInterval  = 2 * time.Second       // see giveWayLoop
 )
-
-// storedHashTimeout limits the request for a hash that members have stored, so that a silent one delays no transfer for long.
-const storedHashTimeout = 3 * time.Second
 
 // trustFile makes the next start skip the comparison. An operator creates it if only members with different data are left.
 const trustFile = "TRUST"
@@ -123,8 +119,10 @@ func (m *Member) compareOnce(ctx context.Context, askLeader bool) error {
 	if m.evaluateHashes(own, others) {
 		return m.Err()
 	}
-	if n := count[own.Hash]; n <= len(members)/2 && (!askLeader || !mostFrequent(own.Hash, count)) || n < 2 {
-		return fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, n, len(members), revision)
+	agreeing := count[own.Hash]
+	prevails := agreeing > len(members)/2 || askLeader && mostFrequent(own.Hash, count)
+	if agreeing < 2 || !prevails {
+		return fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, agreeing, len(members), revision)
 	}
 	return m.checkComplete(ctx, slices.Min(reached))
 }
@@ -198,66 +196,6 @@ func (m *Member) compareAtStart() error {
 		return nil
 	}
 	return m.CompareData(m.ctx)
-}
-
-// mayShareData returns nil if this member may send its database to a member that is far behind. A copy of damaged data
-// would confirm the original, so the member must be ready, and no member may dispute its hash of a recent compaction. To
-// hash the whole database again would pause the cluster's writes.
-//
-// But the member cannot become ready if the cluster has no quorum without the receiver. If that is so after
-// unconfirmedAfter, it is enough that no member disputes its current hash.
-func (m *Member) mayShareData() error {
-	ready := false
-	select {
-	case <-m.ready:
-		ready = true
-	case <-m.ctx.Done():
-	case <-time.After(unconfirmedAfter):
-	}
-	if err := m.beginCall(); err != nil {
-		return err
-	}
-	defer m.endCall()
-	if ready {
-		if own, ok := m.hashToCompare(); ok {
-			return m.checkUndisputed(own, storedHashTimeout)
-		}
-		return m.Err()
-	}
-	if !m.IsLeader() || m.hasQuorum() {
-		return errUnconfirmed
-	}
-	if _, err := os.Stat(filepath.Join(m.cfg.DataDir, trustFile)); err == nil {
-		return nil
-	}
-	own, _, err := m.server.KV().HashStorage().HashByRev(m.Revision())
-	if err != nil {
-		return err
-	}
-	return m.checkUndisputed(own, compareTimeout)
-}
-
-// checkUndisputed returns nil unless another hash is at least as frequent as own among the members that answer.
-func (m *Member) checkUndisputed(own mvcc.KeyValueHash, timeout time.Duration) error {
-	others, err := m.fetchHashes(own, timeout)
-	if err != nil {
-		return err
-	}
-	count := map[uint32]int{own.Hash: 1}
-	for _, hash := range others {
-		count[hash]++
-	}
-	if m.evaluateHashes(own, others) || !mostFrequent(own.Hash, count) {
-		return errUnconfirmed
-	}
-	return cmp.Or(m.Err(), context.Cause(m.ctx)) // Close makes fetchHashes omit members
-}
-
-// hasQuorum reports whether a read index succeeds within an election timeout. It needs a commit in the leader's term.
-func (m *Member) hasQuorum() bool {
-	ctx, cancel := context.WithTimeout(m.ctx, m.cfg.Election)
-	defer cancel()
-	return m.ReadIndex(ctx) == nil
 }
 
 // giveWayLoop transfers leadership whenever this member has led for a while without being ready. Raft elects a member

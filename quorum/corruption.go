@@ -42,6 +42,11 @@ func (r *resolvedConfig) checkDifferFile() error {
 	return ErrDataDiffers
 }
 
+// writeDifferFile creates differFile with the reason as its text.
+func (r *resolvedConfig) writeDifferFile(reason error) error {
+	return os.WriteFile(filepath.Join(r.DataDir, differFile), []byte(reason.Error()+"\n"), 0o600)
+}
+
 // compareLoop compares this member's data with that of the other members every CompareEvery.
 func (m *Member) compareLoop() {
 	checked := int64(0) // newest revision at which all members were compared
@@ -134,7 +139,7 @@ func (m *Member) evaluateHashes(own mvcc.KeyValueHash, others map[uint64]uint32)
 			continue
 		}
 		err := fmt.Errorf("%w: a majority differs at revision %d", ErrDataDiffers, own.Revision)
-		if werr := os.WriteFile(filepath.Join(m.cfg.DataDir, differFile), []byte(err.Error()+"\n"), 0o600); werr != nil {
+		if werr := m.cfg.writeDifferFile(err); werr != nil {
 			m.log.Error("cannot mark the data directory", "err", werr)
 		}
 		m.exit.setCause(err)

@@ -3,14 +3,11 @@ package quorum
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/server/v3/storage/wal"
-	"go.uber.org/zap/zapcore"
 
 	"github.com/lockkeeper/lockkeeper/internal/damage"
 )
@@ -42,7 +39,7 @@ func (r *resolvedConfig) checkFiles() error {
 	case !r.initialized():
 		return nil
 	}
-	log, err := readLog(filepath.Join(r.DataDir, memberDir, "wal"))
+	log, err := readLog(r.logDir())
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
@@ -63,6 +60,8 @@ func (r *resolvedConfig) checkFiles() error {
 	}
 	return nil
 }
+
+func (r *resolvedConfig) logDir() string { return filepath.Join(r.DataDir, memberDir, "wal") }
 
 // A logSummary describes the write-ahead log. Etcd applies the entries after snapshot again at its start.
 type logSummary struct{ snapshot, last uint64 }
@@ -92,29 +91,4 @@ func recoverAsError(err *error) {
 	if p := recover(); p != nil {
 		*err = fmt.Errorf("%v", p)
 	}
-}
-
-// A raftPanicHook stops the member instead of the process when raft finds that its log contradicts the leader's.
-type raftPanicHook struct {
-	cfg  *resolvedConfig
-	exit *exitState
-}
-
-// lostEntriesPrefix starts raft's message if the leader knows that this member has acknowledged more entries than it has.
-const lostEntriesPrefix = "tocommit("
-
-func (h raftPanicHook) OnWrite(entry *zapcore.CheckedEntry, fields []zapcore.Field) {
-	if entry.LoggerName != "raft" { // etcd must not commit a half-applied entry
-		zapcore.WriteThenPanic.OnWrite(entry, fields)
-	}
-	err := fmt.Errorf("raft: %s", entry.Message)
-	if strings.HasPrefix(entry.Message, lostEntriesPrefix) {
-		// The next leader would not know, and this member's vote could elect a member that lacks the entries, too.
-		err = fmt.Errorf("%w: its log has lost entries, or is an older copy", ErrDataDiffers)
-		err = errors.Join(err, os.WriteFile(filepath.Join(h.cfg.DataDir, differFile), []byte(err.Error()+"\n"), 0o600))
-	} else {
-		err = h.cfg.unreadable(err)
-	}
-	h.exit.setCause(err)
-	runtime.Goexit()
 }

@@ -35,11 +35,11 @@ func (r *resolvedConfig) discardUnusedLog() error {
 		return nil
 	}
 	dir := filepath.Join(r.DataDir, memberDir)
-	log, discarded := filepath.Join(dir, "wal"), filepath.Join(dir, "wal.tmp") // etcd removes wal.tmp when it creates a log
+	discarded := filepath.Join(dir, "wal.tmp") // etcd removes wal.tmp when it creates a log
 	if err := errors.Join(os.RemoveAll(filepath.Join(dir, "snap")), os.RemoveAll(discarded)); err != nil {
 		return fmt.Errorf("remove the data of an interrupted first start: %w", err)
 	}
-	return os.Rename(log, discarded) // in one step, because this start can be interrupted, too
+	return os.Rename(r.logDir(), discarded) // in one step, because this start can be interrupted, too
 }
 
 // neverSavedState reports whether the log has no term and the database no members. With members, such a log is damaged.
@@ -50,7 +50,7 @@ func (r *resolvedConfig) neverSavedState() bool {
 	if members, _, err := r.storedMembers(); err != nil || len(members) > 0 {
 		return false
 	}
-	state, err := wal.Verify(nil, filepath.Join(r.DataDir, memberDir, "wal"), &walpb.Snapshot{})
+	state, err := wal.Verify(nil, r.logDir(), &walpb.Snapshot{})
 	return err == nil && state.GetTerm() == 0
 }
 

@@ -14,15 +14,9 @@ import (
 // member with such a disk is of no use to the quorum.
 const muteElections = 2
 
-// MuteWhileDiskBlocks syncs one small file. If that blocks, the member drops raft's messages, in both directions, until
-// an election timeout after the disk has answered. Raft tolerates lost messages. Calls must not overlap.
-func (m *Member) MuteWhileDiskBlocks(ctx context.Context) {
-	once, cancel := context.WithCancel(ctx)
-	cancel()
-	m.muteWhileBlocked(ctx, func() { _, _, _ = m.MeasureDisk(once) }) // a disk that returns an error is not blocked
-}
-
-func (m *Member) muteWhileBlocked(ctx context.Context, write func()) {
+// MuteWhileBlocked calls write, which must wait for the disk. If that blocks, the member drops raft's messages, in both
+// directions, until an election timeout after write has returned. Raft tolerates lost messages. Calls must not overlap.
+func (m *Member) MuteWhileBlocked(ctx context.Context, write func()) {
 	written := make(chan struct{})
 	go func() { // both cases below wait for it
 		defer close(written)

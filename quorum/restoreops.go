@@ -14,9 +14,6 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// tombstoneMark follows the revision in the database key of a deletion.
-const tombstoneMark = 't'
-
 // applyOps appends ops to the restored database at path as one revision, and returns the database's revision. It writes
 // the same records as etcd, but without etcd's index of all keys, which takes seconds to build.
 func applyOps(path string, ops []Op) (revision int64, err error) {

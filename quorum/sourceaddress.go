@@ -35,7 +35,8 @@ func (e *hangUpError) Unwrap() error { return e.err }
 func sendToPeer(transport *http.Transport, req *http.Request) (*http.Response, error) {
 	var source net.Addr // of a new connection whose handshake this member has completed
 	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
-		if source = nil; !info.Reused {
+		source = nil
+		if !info.Reused {
 			source = info.Conn.LocalAddr()
 		}
 	}}

@@ -78,7 +78,7 @@ func TestMemberTakesNoHeartbeatsWhileItsDiskBlocks(t *testing.T) {
 	defer thaw()
 	go func() {
 		defer close(ended)
-		quorum.MuteWhileBlocked(t.Context(), sick.Quorum, func() { <-thawed })
+		sick.Quorum.MuteWhileBlocked(t.Context(), func() { <-thawed })
 	}()
 	quorumtest.Eventually(t, "the blocked member misses its leader", func() bool { return sick.Quorum.Leader() == 0 })
 	membertest.OpenSession(t, members[(slices.Index(members, sick)+1)%len(members)])

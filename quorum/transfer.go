@@ -60,10 +60,12 @@ func (m *Member) superviseTransfers() {
 func pipelineTransport(server *etcdserver.EtcdServer) *http.Transport {
 	v := reflect.ValueOf(server)
 	for _, field := range []string{"r", "transport", "pipelineRt"} {
-		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+		v = reflect.Indirect(v)
+		if v.Kind() != reflect.Struct {
 			return nil
 		}
-		if v = v.FieldByName(field); v.Kind() == reflect.Interface {
+		v = v.FieldByName(field)
+		if v.Kind() == reflect.Interface {
 			v = v.Elem()
 		}
 	}

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -35,6 +36,31 @@ func (h fatalHook) OnWrite(entry *zapcore.CheckedEntry, fields []zapcore.Field) 
 		if cause, ok := f.Interface.(error); ok && f.Type == zapcore.ErrorType {
 			err = fmt.Errorf("etcd: %s: %w", entry.Message, cause)
 		}
+	}
+	h.exit.setCause(err)
+	runtime.Goexit()
+}
+
+// A raftPanicHook stops the member instead of the process when raft finds that its log contradicts the leader's.
+type raftPanicHook struct {
+	cfg  *resolvedConfig
+	exit *exitState
+}
+
+// lostEntriesPrefix starts raft's message if the leader knows that this member has acknowledged more entries than it has.
+const lostEntriesPrefix = "tocommit("
+
+func (h raftPanicHook) OnWrite(entry *zapcore.CheckedEntry, fields []zapcore.Field) {
+	if entry.LoggerName != "raft" { // etcd must not commit a half-applied entry
+		zapcore.WriteThenPanic.OnWrite(entry, fields)
+	}
+	err := fmt.Errorf("raft: %s", entry.Message)
+	if strings.HasPrefix(entry.Message, lostEntriesPrefix) {
+		// The next leader would not know, and this member's vote could elect a member that lacks the entries, too.
+		err = fmt.Errorf("%w: its log has lost entries, or is an older copy", ErrDataDiffers)
+		err = errors.Join(err, h.cfg.writeDifferFile(err))
+	} else {
+		err = h.cfg.unreadable(err)
 	}
 	h.exit.setCause(err)
 	runtime.Goexit()
@@ -144,7 +170,8 @@ func (c *zapCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 		return c.writeMismatch(e, fields)
 	}
 	if e.Level == zapcore.WarnLevel && c.noise.isNoise(&e, fields) {
-		if e.Level = zapcore.InfoLevel; !c.enabled(e.Level) {
+		e.Level = zapcore.InfoLevel
+		if !c.enabled(e.Level) {
 			return nil
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi"
-	"github.com/lockkeeper/lockkeeper/internal/stall"
 )
 
 // A maintenance implements [httpapi.Maintenance].
@@ -38,9 +37,6 @@ const (
 
 // Diagnose measures this member's disk and its round trips to the other members.
 func (m maintenance) Diagnose(ctx context.Context) (httpapi.Diagnosis, error) {
-	if m.progress.Stalled() {
-		return httpapi.Diagnosis{}, stall.ErrStalled
-	}
 	d := httpapi.Diagnosis{
 		Member: m.cfg.Name, MemberID: hex(m.quorum.ID()), Version: m.cfg.Version,
 		Heartbeat: httpapi.Duration(m.cfg.Heartbeat), Election: httpapi.Duration(m.cfg.Election),

@@ -283,13 +283,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 	go m.watchCrash() // returns when run returns
 	m.addresses.Client, m.addresses.Peer = m.cfg.ClientListen, m.cfg.PeerListen
 	if err := m.store.Open(ctx, m.storeParts()); err != nil {
-		if cause := m.quorum.Err(); cause != nil {
-			return fmt.Errorf("quorum: %w", cause)
-		}
-		if _, later := errors.AsType[*record.FormatError](err); !later && ctx.Err() == nil && !errors.Is(err, quorum.ErrStopped) {
-			err = damage.Explain(err, m.cfg.DataDir, m.cfg.Name)
-		}
-		return fmt.Errorf("store: %w", err)
+		return m.explainStoreError(ctx, err)
 	}
 
 	metrics := prometheus.NewRegistry()
@@ -316,6 +310,17 @@ func (m *member) openCore(ctx context.Context) (err error) {
 		Member: m.quorum.ID(), Cluster: m.clusterID, Endpoints: m.endpoints, Commands: m.adminCommands(), Console: m.console,
 	})
 	return err
+}
+
+// explainStoreError returns the reason why the store did not open. Without another cause, the data may be damaged.
+func (m *member) explainStoreError(ctx context.Context, err error) error {
+	if cause := m.quorum.Err(); cause != nil {
+		return fmt.Errorf("quorum: %w", cause)
+	}
+	if _, later := errors.AsType[*record.FormatError](err); !later && ctx.Err() == nil && !errors.Is(err, quorum.ErrStopped) {
+		err = damage.Explain(err, m.cfg.DataDir, m.cfg.Name)
+	}
+	return fmt.Errorf("store: %w", err)
 }
 
 // close closes the parts that are open: the HTTP and ZooKeeper listeners first, the quorum last.

@@ -31,7 +31,7 @@ func (m *member) watchProgress(ctx context.Context) {
 func (m *member) muteBlockedRaft(ctx context.Context) {
 	for clock.Sleep(ctx, healthInterval) {
 		if m.progress.Stalled() {
-			m.quorum.MuteWhileDiskBlocks(ctx)
+			m.quorum.MuteWhileBlocked(ctx, func() { m.syncOneFile(ctx) })
 		}
 	}
 }
@@ -45,9 +45,13 @@ func (m *member) waitForTree(ctx context.Context) {
 // waitForDisk syncs one small file if the quorum does not answer. Raft handles no message while it waits for the disk, so
 // a blocked disk looks like a lost quorum.
 func (m *member) waitForDisk(ctx context.Context) {
-	if m.quorumAnswers.Load() {
-		return
+	if !m.quorumAnswers.Load() {
+		m.syncOneFile(ctx)
 	}
+}
+
+// syncOneFile returns when the disk has answered one small write.
+func (m *member) syncOneFile(ctx context.Context) {
 	once, cancel := context.WithCancel(ctx)
 	cancel()
 	_, _, _ = m.quorum.MeasureDisk(once) // a disk that returns an error is not blocked
