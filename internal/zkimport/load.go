@@ -113,56 +113,6 @@ func Load(ctx context.Context, sources []Source, o Options) (*Import, error) {
 // acceptRisk is the last remedy in errors that [Options.AcceptDataLoss] turns into warnings.
 const acceptRisk = "accept the risk with --accept-data-loss"
 
-// choose loads the first server whose tree passes its check, or returns nil. It sets the error of each server that it
-// rejects.
-func choose(ctx context.Context, servers []*server, o Options) *Import {
-	var fallback *Import
-	var fallbackServer *server
-	for _, s := range servers {
-		if s.err != nil {
-			continue
-		}
-		im := &Import{DataDir: s.DataDir, options: o}
-		if s.err = im.load(ctx, s); s.err != nil {
-			continue
-		}
-		digest := im.state.CheckDigest()
-		if s.err = im.finish(); s.err != nil {
-			continue
-		}
-		var doubt error
-		switch digest {
-		case zkdata.DigestMatches:
-		case zkdata.DigestDiffers:
-			doubt = fmt.Errorf("%s: the tree does not match the digest that ZooKeeper logged with zxid %#x, so a log may be missing", s.DataDir, s.zxid)
-		case zkdata.NoDigest:
-			doubt = im.compare(ctx, s, servers)
-		}
-		if doubt == nil {
-			trial := *im // keeps the warnings of the check out of im
-			if fallback != nil && comparePositions(s, fallbackServer) < 0 && trial.checkMajority(servers) != nil {
-				break // the tree of a minority may be arbitrarily old
-			}
-			return im
-		}
-		s.err = fmt.Errorf("%w: copy all logs; if no server has more, %s", doubt, acceptRisk)
-		if o.AcceptDataLoss && fallback == nil {
-			im.warn("%v; compare with 'lockkeeper import verify'", doubt)
-			fallback, fallbackServer = im, s
-		}
-	}
-	if fallback != nil {
-		fallbackServer.err = nil
-	}
-	return fallback
-}
-
-// comparePositions orders servers as ZooKeeper's election does. The epoch comes first: a server that has missed an
-// election may have transactions with higher zxids that the later leader has dropped.
-func comparePositions(a, b *server) int {
-	return cmp.Or(cmp.Compare(a.currentEpoch, b.currentEpoch), cmp.Compare(a.zxid, b.zxid))
-}
-
 // listServers finds the files and the position of each server.
 func listServers(ctx context.Context, sources []Source, o *Options) (servers []*server, err error) {
 	if len(sources) == 0 {

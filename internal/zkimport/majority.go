@@ -2,53 +2,12 @@ package zkimport
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"regexp"
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/internal/zkdata"
 )
-
-// compare checks the tree of s, which has no digest, against those of the other servers that have synchronized with the
-// same leader. Unless one of them has the same tree, it returns an error if one has another, or if s may lack a log.
-func (im *Import) compare(ctx context.Context, s *server, servers []*server) error {
-	differing := map[*server]error{}
-	var difference error
-	for _, other := range servers {
-		if other == s || other.err != nil || other.currentEpoch != s.currentEpoch {
-			continue
-		}
-		second := &Import{DataDir: other.DataDir, options: im.options}
-		if other.err = second.load(ctx, other); other.err != nil {
-			continue
-		}
-		if other.zxid < s.zxid && second.replay(ctx, s) != nil { // it lags further than the logs of s reach back
-			continue
-		}
-		where := "the parent of a znode"
-		if second.finish() == nil {
-			where = im.state.Difference(second.state)
-		}
-		if where == "" {
-			for outvoted, err := range differing {
-				outvoted.err = err
-			}
-			return nil
-		}
-		difference = fmt.Errorf("%s and %s differ in %s", s.DataDir, other.DataDir, where)
-		differing[other], other.disputed = difference, true
-	}
-	switch {
-	case difference != nil:
-		return fmt.Errorf("%s: no other server confirms the tree (%w), so a log may be missing", s.DataDir, difference)
-	case s.disputed:
-		return fmt.Errorf("%s: no other server confirms the tree, so a log may be missing", s.DataDir)
-	case im.state.MayLackLog:
-		return fmt.Errorf("%s: no other server confirms the tree, and no digest shows that the logs of earlier epochs are complete", s.DataDir)
-	}
-	return nil
-}
 
 // configLine matches a server in the data of [zkdata.ConfigPath] and in [Options.Ensemble].
 var configLine = regexp.MustCompile(`(?m)^server\.(\d+)=(?:.*:(?i:(observer)))?`)
