@@ -97,7 +97,8 @@ func (t *Tree) applyCreated(c *Change, e *Effect) bool {
 	}
 	var owner *Session
 	if c.Owner != 0 {
-		if owner, _ = t.Session(c.Owner); owner == nil {
+		owner, _ = t.Session(c.Owner)
+		if owner == nil {
 			return false
 		}
 	}

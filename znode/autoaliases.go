@@ -88,7 +88,8 @@ func (b *Batch) entriesToAlias(dir *batchNode, seq int64, need aliasNeed, toExcl
 	needsExclusive := toExclusive && dir.queueLen > dir.numShared
 	toRead := dir.queueLen
 	for path, key := range b.queueBefore(dir, seq) {
-		if toRead--; toRead < 0 {
+		toRead--
+		if toRead < 0 {
 			break
 		}
 		if !key.native {

@@ -31,7 +31,8 @@ func (b *Batch) insertNode(parent *batchNode, path string, content Content) *bat
 			parent.numShared++
 		}
 		owner, _ := b.Session(n.Owner)
-		if n.native = isNative(n.Kind, owner); n.native {
+		n.native = isNative(n.Kind, owner)
+		if n.native {
 			parent.numNative++
 		}
 		b.addNewEntry(parent, n)

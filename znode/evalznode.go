@@ -153,7 +153,8 @@ func (b *Batch) create(op *Op) Code {
 		return code
 	}
 	if behind := b.addAliasesAhead(parent, path, op); behind != path {
-		if path = behind; b.find(path) != nil {
+		path = behind
+		if b.find(path) != nil {
 			return ErrNodeExists
 		}
 	}

@@ -60,7 +60,8 @@ func (d *Detector) Changed(t *znode.Tree, _ int64, c *znode.Change, e *znode.Eff
 	}
 	own := recipeOf(t, e.Node)
 	for n, i := e.Node, 0; !own.native && i < maxAhead; i++ {
-		if n = e.Parent.PreviousInQueue(n); n == nil {
+		n = e.Parent.PreviousInQueue(n)
+		if n == nil {
 			return
 		}
 		other := recipeOf(t, n)

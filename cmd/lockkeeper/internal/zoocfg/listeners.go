@@ -91,7 +91,8 @@ func (t *translation) serverListeners(static listeners) (first listeners, note s
 
 // address returns "host:port" for that text or a port alone, which are in the value of key. It is empty if text is.
 func (t *translation) address(key, text string) string {
-	if text = strings.TrimSpace(text); text == "" {
+	text = strings.TrimSpace(text)
+	if text == "" {
 		return ""
 	}
 	if !strings.Contains(text, ":") {
