@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/smallfile"
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
 )
 
 // An appMonitor detects whether the application is present.
@@ -287,7 +288,7 @@ func (m *appMonitor) noteFirst(id processID) {
 // isStale reports whether the process is younger than its PID file, as after a reboot. A file that has changed while the
 // sidecar runs is never stale, even if its time comes from a wrong clock.
 func (m *appMonitor) isStale(id processID) bool {
-	start, known := processStart(id.pid)
+	start, known := supervise.StartTime(id.pid)
 	return known && id.written != 0 && id == m.first && start > m.writtenBy
 }
 

@@ -3,9 +3,6 @@ package sidecar
 import (
 	"context"
 	"os"
-	"strconv"
-	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -54,19 +51,3 @@ func pidfdReadable(fd uintptr) bool {
 }
 
 func (w *processWatch) close() { _ = w.file.Close() }
-
-// processStart returns when a process started, as the time since the machine started.
-func processStart(pid int) (start time.Duration, known bool) {
-	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	if err != nil {
-		return 0, false
-	}
-	const startField, tick = 19, time.Second / 100 // see proc_pid_stat(5); fields are counted after the program's name
-	text := string(stat)
-	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
-	if len(fields) <= startField {
-		return 0, false
-	}
-	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
-	return time.Duration(ticks) * tick, err == nil
-}

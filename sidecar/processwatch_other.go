@@ -37,6 +37,3 @@ func (w *processWatch) exited() bool {
 }
 
 func (w *processWatch) close() { _ = w.process.Release() }
-
-// processStart reports that the start of a process is not known.
-func processStart(int) (start time.Duration, known bool) { return 0, false }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -127,22 +126,4 @@ func exitError(r Report) error {
 		return fmt.Errorf("exit status %d", r.Code)
 	}
 	return nil
-}
-
-// FindDescendants returns a function that kills the present descendants of a process, and theirs. It is for programs
-// without a guard, and misses the processes whose parent has already ended.
-func FindDescendants(pid int) (kill func()) {
-	var found []process
-	collect := func(p process) { found = append(found, p) }
-	visitDescendants(pid, collect)
-	return func() {
-		for _, p := range found { // not those that collect adds meanwhile
-			if now, ok := readProcess(p.pid); ok && now.start == p.start {
-				visitDescendants(p.pid, collect)
-			}
-		}
-		for _, p := range found {
-			p.signal(syscall.SIGKILL)
-		}
-	}
 }

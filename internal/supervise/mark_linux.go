@@ -44,8 +44,7 @@ func (m Mark) Kill() {
 
 // isOn reports whether p has the mark. It does not read the environment of a process that is older than the mark.
 func (m Mark) isOn(p process) bool {
-	const tick = time.Second / 100 // see proc_pid_stat(5)
-	if start, err := strconv.ParseInt(p.start, 10, 64); err != nil || time.Duration(start+1)*tick < m.created {
+	if start, known := p.startTime(); !known || start+clockTick < m.created {
 		return false
 	}
 	environ, _ := os.ReadFile("/proc/" + strconv.Itoa(p.pid) + "/environ") // fails for a zombie or another user's process

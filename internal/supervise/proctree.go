@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -21,6 +22,9 @@ func setSubreaper(on bool) {
 	}
 	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, value, 0, 0, 0)
 }
+
+// clockTick is the unit of a process's start time: see proc_pid_stat(5).
+const clockTick = time.Second / 100
 
 // A process is an entry of /proc.
 type process struct {
@@ -50,6 +54,22 @@ func readProcess(pid int) (process, bool) {
 	return p, errs == [2]error{}
 }
 
+// startTime returns when p started, as the time since the machine started and rounded down to a clockTick.
+func (p process) startTime() (start time.Duration, known bool) {
+	ticks, err := strconv.ParseInt(p.start, 10, 64)
+	return time.Duration(ticks) * clockTick, err == nil
+}
+
+// StartTime returns when a process started, as the time since the machine started. That is not known if the process
+// does not exist, or if /proc hides it.
+func StartTime(pid int) (start time.Duration, known bool) {
+	p, ok := readProcess(pid)
+	if !ok {
+		return 0, false
+	}
+	return p.startTime()
+}
+
 // visitDescendants calls visit for all descendants of a process, parents first. That includes zombies,
 // because a process with threads is shown as a zombie before all its threads have ended. Processes that start
 // or become orphans in the meantime may be missing.
@@ -70,6 +90,24 @@ func visitDescendants(pid int, visit func(process)) {
 			}
 		}
 		level = found
+	}
+}
+
+// FindDescendants returns a function that kills the present descendants of a process, and theirs. It is for programs
+// without a guard, and misses the processes whose parent has already ended.
+func FindDescendants(pid int) (kill func()) {
+	var found []process
+	collect := func(p process) { found = append(found, p) }
+	visitDescendants(pid, collect)
+	return func() {
+		for _, p := range found { // not those that collect adds meanwhile
+			if now, ok := readProcess(p.pid); ok && now.start == p.start {
+				visitDescendants(p.pid, collect)
+			}
+		}
+		for _, p := range found {
+			p.signal(syscall.SIGKILL)
+		}
 	}
 }
 
