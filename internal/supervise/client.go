@@ -130,7 +130,8 @@ func (g *Guard) Reports() <-chan Report { return g.reports }
 // so that the command's processes become its children if the guard dies.
 func (g *Guard) Run(c Command) error {
 	setSubreaper(true)
-	g.subreaper, g.unrelated = true, findChildren()(os.Getpid())
+	g.subreaper = true
+	g.unrelated = findChildren()(os.Getpid())
 	return g.run(&c)
 }
 
@@ -212,10 +213,8 @@ func (g *Guard) killOrphans() bool {
 	poll := time.Tick(pollInterval)
 	for {
 		// The group needs its own signal if the kernel has refused to make this process a subreaper.
-		if pgid := int(g.pgid.Load()); pgid != 0 && errors.Is(unix.Kill(-pgid, unix.SIGKILL), unix.ESRCH) {
-			g.pgid.Store(0) // the kernel may reuse the number
-		}
-		orphans := slices.DeleteFunc(findChildren()(os.Getpid()), func(pid int) bool { return !g.subreaper || slices.Contains(g.unrelated, pid) })
+		g.killGroup()
+		orphans := g.orphans()
 		if len(orphans) == 0 && g.pgid.Load() == 0 {
 			return true
 		}
@@ -230,4 +229,24 @@ func (g *Guard) killOrphans() bool {
 			return false
 		}
 	}
+}
+
+// killGroup kills the command's own process group, and forgets the group if it is empty.
+func (g *Guard) killGroup() {
+	pgid := int(g.pgid.Load())
+	if pgid == 0 {
+		return
+	}
+	if err := unix.Kill(-pgid, unix.SIGKILL); errors.Is(err, unix.ESRCH) {
+		g.pgid.Store(0) // the kernel may reuse the number
+	}
+}
+
+// orphans returns the children that this process has got as a subreaper.
+func (g *Guard) orphans() []int {
+	if !g.subreaper {
+		return nil
+	}
+	children := findChildren()(os.Getpid())
+	return slices.DeleteFunc(children, func(pid int) bool { return slices.Contains(g.unrelated, pid) })
 }

@@ -48,7 +48,9 @@ func (g *guard) readCalls(dec *gob.Decoder, shared *sharedGroup) {
 		if err := dec.Decode(&c); err != nil {
 			return
 		}
-		c.toGroup = c.Signal != 0 && shared.received(c.Signal)
+		if c.Signal != 0 {
+			c.toGroup = shared.received(c.Signal)
+		}
 		select {
 		case g.calls <- c:
 		case <-g.done:

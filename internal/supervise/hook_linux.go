@@ -102,7 +102,9 @@ func (r *hookRun) watch(ctx context.Context, c *Command) (result error) {
 				_ = r.guard.Extend(deadline) // fails if the guard has died; Reports is then closed
 			}
 		case <-cancelled:
-			cancelled, cause, limit = nil, context.Cause(ctx), clock.Boot()
+			cancelled = nil
+			cause = context.Cause(ctx)
+			limit = clock.Boot()
 			_ = r.guard.Stop()
 		}
 	}
