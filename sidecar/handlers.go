@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/lockkeeper/lockkeeper/internal/probe"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -63,9 +63,7 @@ func (s *sidecar) isUnknownHost(host string) bool {
 // commonRoutes returns the routes that both --listen and --status-listen serve. --status-listen serves only these.
 func (s *sidecar) commonRoutes() *http.ServeMux {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, map[string]string{"status": "alive"})
-	})
+	mux.HandleFunc("GET /healthz", probe.Alive)
 	mux.HandleFunc("GET /readyz", s.serveReady)
 	mux.HandleFunc("GET /leader", s.claimHandler(Election, false))
 	mux.HandleFunc("GET /leader/token", s.claimHandler(Election, true))
@@ -80,14 +78,7 @@ func (s *sidecar) commonRoutes() *http.ServeMux {
 
 // serveReady reports whether the sidecar can forward requests now.
 func (s *sidecar) serveReady(w http.ResponseWriter, _ *http.Request) {
-	switch {
-	case s.stopping.Load():
-		writeJSON(w, http.StatusServiceUnavailable, map[string]string{"status": "stopping", "reason": "the sidecar is stopping"})
-	case s.connectedMember() == "":
-		writeJSON(w, http.StatusServiceUnavailable, map[string]string{"status": "unreachable", "reason": "no member can be reached"})
-	default:
-		writeJSON(w, http.StatusOK, map[string]string{"status": "ready"})
-	}
+	probe.Ready(w, s.stopping.Load(), s.connectedMember() != "")
 }
 
 // claimHandler returns a handler that answers 200 while the sidecar provably holds a claim (a configured lock
@@ -111,22 +102,11 @@ func (s *sidecar) claimHandler(kind Kind, tokenOnly bool) http.HandlerFunc {
 			refuse(w, http.StatusNotFound, "no_claim", fmt.Sprintf("the sidecar has %d matching %ss", len(found), kind), fix)
 			return
 		}
-		claim := found[0]
-		hold := claim.currentHold()
-		var deadline time.Time
-		if hold != nil {
-			deadline = hold.Deadline()
+		state := probe.Hold{Kind: string(kind), Name: found[0].Name}
+		if hold := found[0].currentHold(); hold != nil {
+			state.Token, state.Deadline = int64(hold.Token()), hold.Deadline()
 		}
-		if deadline.IsZero() { // not held, or the hold has just ended
-			writeJSON(w, http.StatusServiceUnavailable, map[string]any{string(kind): claim.Name, "held": false})
-			return
-		}
-		if tokenOnly {
-			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-			_, _ = fmt.Fprintln(w, strconv.FormatInt(int64(hold.Token()), 10))
-			return
-		}
-		writeJSON(w, http.StatusOK, map[string]any{string(kind): claim.Name, "held": true, "token": int64(hold.Token()), "deadline": deadline.UTC().Format(timeLayout)})
+		state.Write(w, tokenOnly)
 	}
 }
 

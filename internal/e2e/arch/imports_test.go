@@ -26,7 +26,7 @@ var allowedImports = map[string][]string{
 	cli + "restclient": {"internal/memberhttp", cli + "atomicfile", cli + "exit"},
 	cli + "runner": {
 		"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime",
-		"internal/logqueue", "internal/idleconn",
+		"internal/logqueue", "internal/idleconn", "internal/probe",
 	},
 	cli + "settings": {"server", "internal/suggest", "internal/smallfile"},
 	cli + "terminal": {},
@@ -55,7 +55,7 @@ var allowedImports = map[string][]string{
 	"zkapi/jute": {"znode"},
 	"sidecar": {
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
-		"internal/supervise", "znode", "internal/redact", "internal/smallfile",
+		"internal/supervise", "znode", "internal/redact", "internal/smallfile", "internal/probe",
 	},
 	"sdk":               {"httpapi/wire", "internal/job", "internal/memberhttp", "internal/version"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
@@ -99,6 +99,7 @@ var allowedImports = map[string][]string{
 	"internal/mismatch":   {"lease", "lock", "notice", "znode"},
 	"internal/pemcopy":    {},
 	"internal/pemfile":    {"internal/smallfile"},
+	"internal/probe":      {},
 	"internal/smallfile":  {},
 	"internal/operation":  {"access", "znode"},
 	"internal/rule":       {},

@@ -4,7 +4,6 @@ package runner
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"log"
@@ -15,13 +14,14 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/probe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 // maxStatusConns limits the connections to --status-listen, so that they cannot use up the files that renewals need.
 const maxStatusConns = 64
 
-// A status is the state that gate mode serves on --status-listen. Its routes and answers are those of package sidecar.
+// A status is the state that gate mode serves on --status-listen. Its routes are those of package sidecar.
 type status struct {
 	client   atomic.Pointer[sdk.Client] // nil until a member has answered
 	running  atomic.Pointer[grant]      // the hold, while the command runs and is not being ended; otherwise nil
@@ -54,9 +54,7 @@ func (s *status) listen(ctx context.Context, cfg *Config) (stop func(), err erro
 
 func (s *status) routes(cfg *Config) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeStatus(w, http.StatusOK, map[string]any{"status": "alive"})
-	})
+	mux.HandleFunc("GET /healthz", probe.Alive)
 	mux.HandleFunc("GET /readyz", s.serveReady)
 	path := "/held"
 	if cfg.Elect != nil {
@@ -68,14 +66,8 @@ func (s *status) routes(cfg *Config) http.Handler {
 }
 
 func (s *status) serveReady(w http.ResponseWriter, _ *http.Request) {
-	switch client := s.client.Load(); {
-	case s.stopping.Load():
-		writeStatus(w, http.StatusServiceUnavailable, map[string]any{"status": "stopping", "reason": "the sidecar is stopping"})
-	case client == nil || client.Endpoint() == "":
-		writeStatus(w, http.StatusServiceUnavailable, map[string]any{"status": "unreachable", "reason": "no member can be reached"})
-	default:
-		writeStatus(w, http.StatusOK, map[string]any{"status": "ready"})
-	}
+	client := s.client.Load()
+	probe.Ready(w, s.stopping.Load(), client != nil && client.Endpoint() != "")
 }
 
 // holdHandler returns a handler that answers 200 while the command runs under its lock, and else 503. With tokenOnly, the
@@ -88,26 +80,12 @@ func (s *status) holdHandler(cfg *Config, tokenOnly bool) http.HandlerFunc {
 			http.NotFound(w, r)
 			return
 		}
-		var token int64
-		var deadline time.Time // zero after a loss
+		state := probe.Hold{Kind: kind, Name: cfg.Name}
 		if hold := s.running.Load(); hold != nil {
-			token, deadline = int64((*hold).Token()), (*hold).Deadline()
+			state.Token, state.Deadline = int64((*hold).Token()), (*hold).Deadline()
 		}
-		switch {
-		case deadline.IsZero():
-			writeStatus(w, http.StatusServiceUnavailable, map[string]any{kind: cfg.Name, "held": false})
-		case tokenOnly:
-			_, _ = fmt.Fprintln(w, token)
-		default:
-			writeStatus(w, http.StatusOK, map[string]any{kind: cfg.Name, "held": true, "token": token, "deadline": deadline.UTC()})
-		}
+		state.Write(w, tokenOnly)
 	}
-}
-
-func writeStatus(w http.ResponseWriter, code int, fields map[string]any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(fields) // a client that has disconnected needs no response
 }
 
 // publishStatus copies the watcher's state to the status.

@@ -1,0 +1,53 @@
+// Package probe writes the responses to the probes of 'lockkeeper sidecar', which are the same with and without gate mode.
+package probe
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// Alive answers GET /healthz.
+func Alive(w http.ResponseWriter, _ *http.Request) {
+	write(w, http.StatusOK, map[string]any{"status": "alive"})
+}
+
+// Ready answers GET /readyz.
+func Ready(w http.ResponseWriter, stopping, connected bool) {
+	switch {
+	case stopping:
+		write(w, http.StatusServiceUnavailable, map[string]any{"status": "stopping", "reason": "the sidecar is stopping"})
+	case !connected:
+		write(w, http.StatusServiceUnavailable, map[string]any{"status": "unreachable", "reason": "no member can be reached"})
+	default:
+		write(w, http.StatusOK, map[string]any{"status": "ready"})
+	}
+}
+
+// A Hold is the state of a lock or an election.
+type Hold struct {
+	Kind     string // "lock" or "election"
+	Name     string
+	Token    int64
+	Deadline time.Time // zero unless the sidecar holds it
+}
+
+// Write answers GET /held or GET /leader, with 200 or 503. With tokenOnly, the body of 200 is the fencing token as text.
+func (h Hold) Write(w http.ResponseWriter, tokenOnly bool) {
+	switch {
+	case h.Deadline.IsZero():
+		write(w, http.StatusServiceUnavailable, map[string]any{h.Kind: h.Name, "held": false})
+	case tokenOnly:
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		_, _ = fmt.Fprintln(w, h.Token)
+	default:
+		write(w, http.StatusOK, map[string]any{h.Kind: h.Name, "held": true, "token": h.Token, "deadline": h.Deadline.UTC()})
+	}
+}
+
+func write(w http.ResponseWriter, status int, fields map[string]any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(fields) // a client that has disconnected needs no response
+}
