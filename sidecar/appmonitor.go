@@ -223,7 +223,8 @@ func (m *appMonitor) readProcessID() (id processID, err error) {
 	}
 	id.written = info.ModTime().UnixNano()
 	line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n") // PostgreSQL writes further lines
-	if id.pid, err = strconv.Atoi(strings.TrimSpace(line)); err != nil || id.pid <= 0 {
+	id.pid, err = strconv.Atoi(strings.TrimSpace(line))
+	if err != nil || id.pid <= 0 {
 		return id, fmt.Errorf("%s does not contain a process id as its first line", m.app.PIDFile)
 	}
 	return id, nil

@@ -70,9 +70,12 @@ var (
 	repeatableActions = []string{"keepalive", "proclaim", "enter", "leave", "wait", "check"}
 )
 
+// actionOf returns the last segment of a path.
+func actionOf(path string) string { return path[strings.LastIndexByte(path, '/')+1:] }
+
 // mayRelease reports whether a request may end a hold.
 func mayRelease(method, path string) bool {
-	action := path[strings.LastIndexByte(path, '/')+1:]
+	action := actionOf(path)
 	return method == http.MethodDelete || method == http.MethodPost && (action == "handover" || slices.Contains(releaseActions, action))
 }
 
@@ -84,7 +87,7 @@ func mayRelease(method, path string) bool {
 // If one thread waits for a lock that another holds, the member would reject the request as a deadlock. So addDefaults
 // asks the member to report deadlocks instead of rejecting requests, as the SDK does.
 func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(name string) int64) {
-	dir, action := path[:strings.LastIndexByte(path, '/')], path[strings.LastIndexByte(path, '/')+1:]
+	dir, action := path[:strings.LastIndexByte(path, '/')], actionOf(path)
 	acquires := slices.Contains(acquireActions, action)
 	p.repeatable = p.repeatable || acquires
 	add := map[string]any{"session": session}
@@ -130,7 +133,7 @@ func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(nam
 // release could end a hold that the application still uses: the next one, or an outer acquire of a reentrant one.
 // reentrant says whether the application has used reentrant locks.
 func (p *proxyRequest) namesOneAcquire(reentrant bool) bool {
-	isRelease := slices.Contains(releaseActions, p.path[strings.LastIndexByte(p.path, '/')+1:])
+	isRelease := slices.Contains(releaseActions, actionOf(p.path))
 	return isRelease && (p.has("request_id") || p.has("token") && !reentrant)
 }
 
