@@ -5,21 +5,15 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"log"
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
-	"github.com/lockkeeper/lockkeeper/internal/logqueue"
-	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
 // version can be set by the linker: -ldflags "-X main.version=v1.2.3". If it is empty, [readBuild] uses the version of
@@ -41,55 +35,4 @@ func main() {
 	a.finish(err)
 	runner.RaiseInterrupt(err)
 	os.Exit(exit.Code(err))
-}
-
-// newApp returns the state for one command line. environ is the whole environment, so that unknown variables can be
-// detected.
-func newApp(args, environ []string, stdout, stderr io.Writer) *app {
-	a := &app{args: args, environ: environ, stdout: stdout, stderr: stderr}
-	a.messages = logqueue.New(stderr, a.reportDropped)
-	a.readyOut = logqueue.New(stdout, func(uint64) {}) // its only line always fits
-	return a
-}
-
-// keepSignalsIgnored ignores SIGINT again if the caller had it ignored, so that the user's command inherits that. A
-// shell ignores SIGINT and SIGQUIT together, for a script's background jobs. Go's runtime does not reveal whether
-// SIGQUIT was ignored, so SIGQUIT follows SIGINT.
-func (a *app) keepSignalsIgnored() {
-	if a.interruptIgnored {
-		signal.Ignore(os.Interrupt, syscall.SIGQUIT)
-	}
-}
-
-// finish prints the command's error, and gives queued lines a limited time to be written.
-func (a *app) finish(err error) {
-	if err != nil && !errors.Is(err, exit.ErrSilent) {
-		out := a.stderr
-		if a.unattended {
-			out = a.messages
-		}
-		fmt.Fprintln(out, "lockkeeper:", redact.Text(err.Error()))
-	}
-	deadline := time.Now().Add(logqueue.ExitTimeout)
-	a.messages.Flush(time.Until(deadline))
-	a.readyOut.Flush(time.Until(deadline))
-}
-
-// run runs the command line until it is done or ctx ends.
-func (a *app) run(ctx context.Context) error {
-	root := newRoot(a)
-	root.SetArgs(a.args)
-	root.SetOut(a.stdout)
-	root.SetErr(redact.Writer{W: a.stderr})
-	cmd, err := root.ExecuteContextC(ctx)
-	if err == nil {
-		return nil
-	}
-	if _, coded := errors.AsType[*exit.Error](err); !a.accepted && !coded { // cobra rejected a flag or an argument; the command set no exit code
-		return &exit.UsageError{Command: cmd.CommandPath(), Err: err}
-	}
-	if usage, ok := errors.AsType[*exit.UsageError](err); ok && usage.Command == "" {
-		usage.Command = cmd.CommandPath()
-	}
-	return err
 }

@@ -2,11 +2,8 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -15,20 +12,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
-
-// An app is the state that all commands of one process share.
-type app struct {
-	args, environ  []string
-	stdout, stderr io.Writer
-	accepted       bool // cobra accepted the flags and arguments
-
-	interruptIgnored bool // the process was started with SIGINT ignored
-
-	messages   *logqueue.Queue             // writes to stderr without blocking
-	readyOut   *logqueue.Queue             // writes the ready line to stdout, which is often the same pipe as stderr
-	unattended bool                        // the command grants or holds locks, so all its lines go through messages
-	directLog  atomic.Pointer[slog.Logger] // reports dropped lines in the log's format, past the queue; nil: the command has no log
-}
 
 // The groups of commands in 'lockkeeper --help'.
 const (

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/internal/logqueue"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
+)
+
+// An app is the state that all commands of one process share.
+type app struct {
+	args, environ  []string
+	stdout, stderr io.Writer
+	accepted       bool // cobra accepted the flags and arguments
+
+	interruptIgnored bool // the process was started with SIGINT ignored
+
+	messages   *logqueue.Queue             // writes to stderr without blocking
+	readyOut   *logqueue.Queue             // writes the ready line to stdout, which is often the same pipe as stderr
+	unattended bool                        // the command grants or holds locks, so all its lines go through messages
+	directLog  atomic.Pointer[slog.Logger] // reports dropped lines in the log's format, past the queue; nil: the command has no log
+}
+
+// newApp returns the state for one command line. environ is the whole environment, so that unknown variables can be
+// detected.
+func newApp(args, environ []string, stdout, stderr io.Writer) *app {
+	a := &app{args: args, environ: environ, stdout: stdout, stderr: stderr}
+	a.messages = logqueue.New(stderr, a.reportDropped)
+	a.readyOut = logqueue.New(stdout, func(uint64) {}) // its only line always fits
+	return a
+}
+
+// keepSignalsIgnored ignores SIGINT again if the caller had it ignored, so that the user's command inherits that. A
+// shell ignores SIGINT and SIGQUIT together, for a script's background jobs. Go's runtime does not reveal whether
+// SIGQUIT was ignored, so SIGQUIT follows SIGINT.
+func (a *app) keepSignalsIgnored() {
+	if a.interruptIgnored {
+		signal.Ignore(os.Interrupt, syscall.SIGQUIT)
+	}
+}
+
+// finish prints the command's error, and gives queued lines a limited time to be written.
+func (a *app) finish(err error) {
+	if err != nil && !errors.Is(err, exit.ErrSilent) {
+		out := a.stderr
+		if a.unattended {
+			out = a.messages
+		}
+		fmt.Fprintln(out, "lockkeeper:", redact.Text(err.Error()))
+	}
+	deadline := time.Now().Add(logqueue.ExitTimeout)
+	a.messages.Flush(time.Until(deadline))
+	a.readyOut.Flush(time.Until(deadline))
+}
+
+// run runs the command line until it is done or ctx ends.
+func (a *app) run(ctx context.Context) error {
+	root := newRoot(a)
+	root.SetArgs(a.args)
+	root.SetOut(a.stdout)
+	root.SetErr(redact.Writer{W: a.stderr})
+	cmd, err := root.ExecuteContextC(ctx)
+	if err == nil {
+		return nil
+	}
+	if _, coded := errors.AsType[*exit.Error](err); !a.accepted && !coded { // cobra rejected a flag or an argument; the command set no exit code
+		return &exit.UsageError{Command: cmd.CommandPath(), Err: err}
+	}
+	if usage, ok := errors.AsType[*exit.UsageError](err); ok && usage.Command == "" {
+		usage.Command = cmd.CommandPath()
+	}
+	return err
+}
