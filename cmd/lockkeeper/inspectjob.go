@@ -35,8 +35,11 @@ func (l *lockView) addJob(ctx context.Context, c *restclient.Client, raw json.Ra
 			return latest.Holder.Token, nil
 		},
 	}.Status()
+	if l.Job == nil {
+		return raw
+	}
 	encoded, err := json.Marshal(l.Job)
-	if l.Job == nil || err != nil {
+	if err != nil {
 		return raw
 	}
 	return withField(raw, "job", encoded)

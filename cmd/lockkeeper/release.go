@@ -97,11 +97,20 @@ func newRelease(a *app) *cobra.Command {
 		if err := c.Do(ctx, http.MethodPost, restclient.RoutePath(collection, name, "release"), nil, request, &done); err != nil {
 			return err
 		}
-		if done.From = from; from == nil { // only now, because the token may have been wrong
+		done.From = from
+		if from == nil { // only now, because the token may have been wrong
 			fmt.Fprintf(a.stderr, "lockkeeper: warning: the client with token %d may still be working; the member's list was too long to include it, so its last keepalive is not known\n", done.Token)
 		}
-		if done.SessionClosed, err = r.closeOrWarn(ctx, a, c, from); err != nil {
-			return err
+		switch {
+		case from == nil || from.Session == "": // the session is not known
+		case r.closeSession: // only now, because the release has shown that the client still had the hold
+			if err := closeReleasedSession(ctx, c, from.Session); err != nil {
+				return err
+			}
+			done.SessionClosed = true
+		case from.Protocol == "zookeeper" && from.Position == 0:
+			fmt.Fprintf(a.stderr, "lockkeeper: warning: %s is a ZooKeeper client: it does not notice the release, and continues as the "+
+				"holder until its session ends. To close the session, run '%s', or next time add --close-session\n", from.who(), closeCommand(from.Session))
 		}
 		if cfg.json {
 			return terminal.WriteJSON(a.stdout, done)
@@ -115,31 +124,24 @@ func newRelease(a *app) *cobra.Command {
 	})
 }
 
-// closeOrWarn closes the session of the released client, with --close-session. Without it, it warns about a ZooKeeper holder.
-// It follows the release, whose token has shown that the client still had the hold.
-func (r *releaseOptions) closeOrWarn(ctx context.Context, a *app, c *restclient.Client, from *queueEntry) (closed bool, err error) {
-	if from == nil || from.Session == "" {
-		return false, nil
+// closeReleasedSession closes the session of a client whose hold was released. A session that has ended already is no error.
+func closeReleasedSession(ctx context.Context, c *restclient.Client, session string) error {
+	path := restclient.RoutePath("sessions", session, "")
+	err := c.Do(ctx, http.MethodDelete, path, nil, nil, &struct{}{})
+	if err == nil || exit.Code(err) == exit.NotFound {
+		return nil
 	}
-	command := "lockkeeper sessions close " + terminal.Printable(from.Session) + " --force"
-	if !r.closeSession {
-		if from.Protocol == "zookeeper" && from.Position == 0 {
-			fmt.Fprintf(a.stderr, "lockkeeper: warning: %s is a ZooKeeper client: it does not notice the release, and continues as the "+
-				"holder until its session ends. To close the session, run '%s', or next time add --close-session\n", from.who(), command)
-		}
-		return false, nil
-	}
-	path := restclient.RoutePath("sessions", from.Session, "")
-	err = c.Do(ctx, http.MethodDelete, path, nil, nil, &struct{}{})
 	if exit.Code(err) == exit.Uncertain {
 		if _, readErr := c.Get(ctx, path, restclient.Linearizable(), &struct{}{}); exit.Code(readErr) == exit.NotFound {
-			return true, nil
+			return nil
 		}
 	}
-	if err != nil && exit.Code(err) != exit.NotFound { // not found: the session has ended already
-		return false, fmt.Errorf("the hold is released, but its session may be open; run '%s': %w", command, err)
-	}
-	return true, nil
+	return fmt.Errorf("the hold is released, but its session may be open; run '%s': %w", closeCommand(session), err)
+}
+
+// closeCommand returns the command line that closes a session.
+func closeCommand(session string) string {
+	return "lockkeeper sessions close " + terminal.Printable(session) + " --force"
 }
 
 // findHold returns the hold to release: the current one or, with --token, the one with that token. It returns

@@ -43,10 +43,12 @@ func New(endpoints []string, files memberhttp.Files, proxy func(*http.Request) (
 	if err != nil {
 		return nil, err
 	}
-	endpoints, users := slices.Clone(endpoints), map[string]*url.Userinfo{}
+	endpoints = slices.Clone(endpoints)
+	users := map[string]*url.Userinfo{}
 	for i, endpoint := range endpoints {
 		if u, err := url.Parse(endpoint); err == nil && u.User != nil {
-			users[u.Host], u.User = u.User, nil
+			users[u.Host] = u.User
+			u.User = nil
 			endpoints[i] = u.String()
 		}
 	}
@@ -107,7 +109,8 @@ func (c *Client) Do(ctx context.Context, method, path string, query url.Values, 
 		if IsFinal(err) && !uncertain {
 			return err
 		}
-		errs, uncertain = append(errs, WithEndpoint(endpoint, err)), uncertain || maybeDone
+		errs = append(errs, WithEndpoint(endpoint, err))
+		uncertain = uncertain || maybeDone
 		if IsFinal(err) || ctx.Err() != nil {
 			break
 		}
