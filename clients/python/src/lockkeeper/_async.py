@@ -125,7 +125,8 @@ class AsyncObservation(BaseObservation):
             changed = observer.changed
             if observer.closed:
                 raise StopAsyncIteration
-            if leadership := observer.poll():
+            leadership = observer.poll()
+            if leadership:
                 return leadership
             await changed.wait_async()
 

@@ -61,9 +61,13 @@ class Connector:
 
     def attempt(self, patience: float) -> None:
         """Try the next endpoint. One whose attempt continues is skipped, for `patience` per endpoint."""
-        self._patience, now = patience, _clock.now()
+        self._patience = patience
+        now = _clock.now()
         self.next_at = now + HEDGE_DELAY
-        if self._running >= MAX_ATTEMPTS or not (endpoint := self._next_endpoint(now)):
+        if self._running >= MAX_ATTEMPTS:
+            return
+        endpoint = self._next_endpoint(now)
+        if not endpoint:
             return
         self._slow_until[endpoint] = now + patience * len(self._cluster.endpoints)
         warnings, self._warnings = self._warnings, []

@@ -156,8 +156,8 @@ class Contender:
             self._enqueue()
 
     def _submit(self, request: Frame, on_answer: Callable[[Frame], None]) -> Call:
-        self._call = call = self._engine.calls.submit(Call(request, on_answer, self._on_waiting))
-        return call
+        self._call = self._engine.calls.submit(Call(request, on_answer, self._on_waiting))
+        return self._call
 
     def _enqueue(self) -> None:
         if self._engine.closing:
@@ -216,7 +216,8 @@ class Contender:
         if not self._warned:
             self._warned = True
             log_in_background(logging.WARNING, f"{frame_error(str(self), answer)}; the wait continues")
-        self._call, call.in_doubt = call, True
+        self._call = call
+        call.in_doubt = True
         self._engine.calls.delay(call, _clock.now() + (answer.retry_ms / 1000 or RETRY_PAUSE))
 
     def _tokens_in(self, grant: Frame) -> dict[str, int]:

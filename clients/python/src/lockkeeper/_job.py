@@ -40,14 +40,15 @@ class Job(Contender):
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
         """Surround the work. Afterwards the engine records the result, and only then releases the lock."""
-        self._began, result = True, "failed"
+        self._began = True
+        result = "failed"
         try:
             yield
             result = "succeeded"
         finally:
-            self._engine.post(
-                functools.partial(self._end, self._result_of_loss() if self.is_lost() else result)
-            )
+            if self.is_lost():
+                result = self._result_of_loss()
+            self._engine.post(functools.partial(self._end, result))
             if self._engine.forked:
                 self.ended.set()
 
@@ -92,7 +93,8 @@ class Job(Contender):
     def _follow(self, steps: Steps, answer: Frame | None = None) -> None:
         """Send the requests of the steps in turn. The end of the wait or of the session stops them."""
         self._call = None
-        if request := _advance(steps, answer):
+        request = _advance(steps, answer)
+        if request:
             self._submit(request, functools.partial(self._follow, steps))
 
     def _check(self) -> Steps:
@@ -150,7 +152,8 @@ class Job(Contender):
 
     def _follow_last_steps(self, answer: Frame | None = None) -> None:
         assert self._last_steps
-        if not self._engine.closing and (request := _advance(self._last_steps, answer)):
+        request = None if self._engine.closing else _advance(self._last_steps, answer)
+        if request:
             self._last_call = self._engine.calls.submit(
                 Call(request, self._follow_last_steps, sessionless=True)
             )

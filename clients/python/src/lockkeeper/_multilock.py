@@ -30,6 +30,8 @@ class MultiLock(Contender):
             in_doubt = answer.kind == Kind.ERROR and (self.token or answer.code in ("not_held", "hold_lost"))
             self._unconfirmed = list(self._request.names) if in_doubt else []
         if self._unconfirmed:
-            self._submit(self._release_request(self._unconfirmed.pop()), self._on_release).in_doubt = True
+            name = self._unconfirmed.pop()
+            call = self._submit(self._release_request(name), self._on_release)
+            call.in_doubt = True
         else:
             self._finish()

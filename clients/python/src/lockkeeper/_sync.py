@@ -103,7 +103,8 @@ class Observation(BaseObservation):
             changed = observer.changed
             if observer.closed:
                 raise StopIteration
-            if leadership := observer.poll():
+            leadership = observer.poll()
+            if leadership:
                 return leadership
             changed.wait()
 
@@ -395,7 +396,9 @@ def _reject_generator(result: object) -> None:
 
 def _watch(hold: Hold, on_lost: OnLost) -> None:
     """Call `on_lost` after a loss. The thread must not keep the hold from becoming garbage."""
-    contender, original, stand_in = hold._contender, weakref.ref(hold), object.__new__(Hold)
+    contender = hold._contender
+    original = weakref.ref(hold)
+    stand_in = object.__new__(Hold)
     stand_in.__dict__ = hold.__dict__
 
     def watch() -> None:
