@@ -101,7 +101,8 @@ export class Holder implements Entry, Participant {
   ask(request: Frame): Promise<Frame> {
     return new Promise((resolve, reject) => {
       this.check();
-      (this.#pending ??= new Set()).add(reject);
+      this.#pending ??= new Set();
+      this.#pending.add(reject);
       this.#session.call(request, (answer) => {
         this.#pending?.delete(reject);
         resolve(answer);
@@ -113,7 +114,7 @@ export class Holder implements Entry, Participant {
   release(after?: Promise<void>): Promise<void> {
     if (this.#released) return this.#released;
     this.stopped(); // a loss before this call counts
-    return (this.#released ??= this.#startRelease(after)); // a listener of that loss may have released the hold
+    return this.#released ?? this.#startRelease(after); // a listener of that loss may have released the hold
   }
 
   /** Like release, but does not repeat a loss that check has thrown: `await using` would wrap both in a SuppressedError. */

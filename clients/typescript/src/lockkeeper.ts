@@ -141,7 +141,8 @@ export class Lockkeeper implements AsyncDisposable {
       let holder: Holder | undefined;
       let stopListening: (() => void) | undefined;
       try {
-        const term = (holder = (await this.#acquire(request, options)) as Holder);
+        const term = (await this.#acquire(request, options)) as Holder;
+        holder = term;
         stopListening = signal && onAbort(signal, () => term.interrupt(signal.reason));
         if (signal?.aborted) term.interrupt(signal.reason);
         const result = await run(term, () => work(handOut(term)));

@@ -27,8 +27,12 @@ export async function* observe(
     for (;;) {
       signal?.throwIfAborted();
       const current = observation.current();
-      if (current && !(last && isSame(current, last))) yield (last = current);
-      else await observation.changed();
+      if (current && !(last && isSame(current, last))) {
+        last = current;
+        yield current;
+      } else {
+        await observation.changed();
+      }
     }
   } finally {
     stopListening?.();

@@ -32,7 +32,8 @@ export function sendRelease(
     const unanswered = new Set(names);
     for (const name of names) {
       sendRelease(session, { name, requestId }, token, () => {
-        if (unanswered.delete(name) && unanswered.size === 0) finish();
+        const isFirstAnswer = unanswered.delete(name);
+        if (isFirstAnswer && unanswered.size === 0) finish();
       });
     }
   });

@@ -4,7 +4,8 @@ const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 /** Calls callback when the signal aborts, and returns a function that prevents that. */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   const waiting = callbacks.get(signal) ?? new Set();
-  callbacks.set(signal, waiting.add(callback));
+  waiting.add(callback);
+  callbacks.set(signal, waiting);
   signal.addEventListener("abort", notify); // a signal ignores a listener that it has already
   return () => {
     waiting.delete(callback);
