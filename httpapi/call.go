@@ -34,7 +34,7 @@ type call struct {
 	in           input         // the request's fields and parameters
 	body         []byte        // the complete request body
 	out          jsonWriter    // the response body
-	slot share.Slot // in the limit of waits, for example, or only in its account's share of the turns
+	slot         share.Slot    // in the limit of waits, for example, or only in its account's share of the turns
 	turn         chan struct{} // the channel of api.turns in which this call has a token; nil: none
 	sentStatus   int           // the response status; 0: nothing has been sent
 	sentRevision int64         // the revision in the response

@@ -31,15 +31,15 @@ const (
 
 // The states without operations.
 const (
-	Sync      State = iota + CleanUp + 1 // the tree may be old: let it catch up, and call [Release.Synced]
-	Waiting                              // the request waits in a queue: call Next again when that may have changed
-	Granted                              // the client may be given its hold
-	Refused                              // the time is up, and no attempt is left that could get a hold
-	Uncertain                            // the time is up, but another attempt may get the hold
-	Rejected                             // the leader has rejected the request
-	Gone                                 // the request's znode does not exist, or no longer
-	OtherMode                            // an earlier attempt has asked for another mode of the lock
-	TooDeep                              // a reentrant hold has too many acquires
-	Done                                 // the release has happened, or the clean-up is complete
-	Separately // a [JointRelease] has released nothing: run each of its parts
+	Sync       State = iota + CleanUp + 1 // the tree may be old: let it catch up, and call [Release.Synced]
+	Waiting                               // the request waits in a queue: call Next again when that may have changed
+	Granted                               // the client may be given its hold
+	Refused                               // the time is up, and no attempt is left that could get a hold
+	Uncertain                             // the time is up, but another attempt may get the hold
+	Rejected                              // the leader has rejected the request
+	Gone                                  // the request's znode does not exist, or no longer
+	OtherMode                             // an earlier attempt has asked for another mode of the lock
+	TooDeep                               // a reentrant hold has too many acquires
+	Done                                  // the release has happened, or the clean-up is complete
+	Separately                            // a [JointRelease] has released nothing: run each of its parts
 )
