@@ -30,10 +30,15 @@ export function temporaryDir() {
   return dir;
 }
 
+// The ports that freeAddress has tried. A port looks free until its member has started.
+const triedPorts = new Set();
+
 /** Returns an unused address. Its port is above those of the Go tests, and below those of outgoing connections. */
 async function freeAddress() {
   for (;;) {
     const port = randomInt(30_000, 32_768);
+    if (triedPorts.has(port)) continue;
+    triedPorts.add(port);
     const server = createServer().listen(port, "127.0.0.1");
     const free = await once(server, "listening").then(
       () => true,
