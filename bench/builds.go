@@ -27,12 +27,12 @@ func (b *bench) builds(ctx context.Context) error {
 		return err
 	}
 	return b.compareBuilds(ctx, func() (*system, error) {
-		s, err := startLockkeeperForZK(ctx, b, 1)
+		s, err := startLockkeeperForZK(ctx, b)
 		if err != nil {
 			return nil, err
 		}
 		return s.system, nil
-	}, newZKLocksComparison("builds, zk-locks", zkWorkers))
+	}, newZKLocksComparison("builds, zk-locks"))
 }
 
 // compareBuilds calls start with each binary as b.binary, and runs the comparisons.

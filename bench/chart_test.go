@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/xml"
 	"slices"
 	"strings"
@@ -8,13 +9,16 @@ import (
 )
 
 func TestChartDrawsTheRatesOfAReport(t *testing.T) {
-	const report = `| goal | Lockkeeper | baseline | result | wanted | |
-| locks: cycles | 12,000/s | 4,000/s by <etcd> & friends | 3× | at least 4× | MISSED |
-| single: time of a cycle | 1.32ms | 797µs by two bare etcd transactions | 1.658× | at most 1.7× | MET |
-| overload, rest-1: cycles | 2,417/s | 5,089/s by the peak load | 0.4842× | at least 0.8× | MISSED |
-`
+	r := newReport("a machine", 1)
+	r.addRatio("locks: cycles", rounds("ours", 12_000), rounds("<etcd> & friends", 4000), perSecond, formatRate)
+	r.addRatio("single: time of a cycle", rounds("ours", 500), rounds("etcd", 1000), nsPerOp, formatNs)
+	r.addRatio("overload, rest-1: cycles", rounds("the flood", 2417), rounds("the peak load", 5089), perSecond, formatRate)
+	var report bytes.Buffer
+	if err := r.write(&report); err != nil {
+		t.Fatal(err)
+	}
 	var out strings.Builder
-	if err := run(t.Context(), []string{"-chart"}, strings.NewReader(report), &out, t.Output()); err != nil {
+	if err := run(t.Context(), []string{"-chart"}, &report, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
 	var svg struct {

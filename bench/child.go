@@ -5,18 +5,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net"
-	"net/http"
 	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/gin-gonic/gin"
 
 	"github.com/lockkeeper/lockkeeper/server"
 )
@@ -28,8 +23,8 @@ import (
 
 // A childConfig is the value of -child, as JSON.
 type childConfig struct {
-	// Kind is "member", "etcd", "empty" for an HTTP server with an empty handler, "echo" for a TCP server that
-	// sends everything back, "sessions" for a client that keeps sessions alive, or "bystanders".
+	// Kind is "member", "etcd", "echo" for a TCP server that sends everything back, "sessions" for a client that
+	// keeps sessions alive, or "bystanders".
 	Kind string
 
 	Name           string   // of a member or an etcd server; empty: a member is called memberName
@@ -88,8 +83,6 @@ func runChild(ctx context.Context, text string, stdin io.Reader, stdout io.Write
 		err = runSessionHolder(ctx, cfg, ready)
 	case "bystanders":
 		err = runBystanders(ctx, cfg, ready, stdout)
-	case "empty":
-		err = runEmptyHandler(ctx, ready)
 	case "echo":
 		err = runEcho(ctx, ready)
 	default:
@@ -134,26 +127,6 @@ func (c *childConfig) initialCluster() map[string]string {
 		m[name] = url
 	}
 	return m
-}
-
-// runEmptyHandler runs an HTTP server with the same libraries as a member, whose only route returns 200 and
-// no body.
-func runEmptyHandler(ctx context.Context, ready func(string)) error {
-	gin.SetMode(gin.ReleaseMode)
-	e := gin.New()
-	e.POST("/*path", func(g *gin.Context) { g.Status(http.StatusOK) })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return err
-	}
-	s := &http.Server{Handler: e}
-	stop := context.AfterFunc(ctx, func() { _ = s.Close() })
-	defer stop()
-	ready(l.Addr().String())
-	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return err
-	}
-	return nil
 }
 
 // serveCommands answers the parent's commands until stdin ends.

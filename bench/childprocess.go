@@ -18,10 +18,9 @@ import (
 
 // A childProcess is the parent's handle of a child. Its methods may be called concurrently.
 type childProcess struct {
-	address     string        // that it listens on; of a client: the member's
-	startupTime time.Duration // from the start of the process until it reported that it is ready
-	cmd         *exec.Cmd
-	stdin       io.WriteCloser
+	address string // that it listens on; of a client: the member's
+	cmd     *exec.Cmd
+	stdin   io.WriteCloser
 
 	mu    sync.Mutex // held from a command until its answer
 	lines *bufio.Scanner
@@ -49,14 +48,12 @@ func startChild(ctx context.Context, cfg childConfig) (*childProcess, error) {
 		return nil, err
 	}
 	p.lines = bufio.NewScanner(stdout)
-	start := time.Now()
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
 	}
 	if !p.lines.Scan() {
 		return nil, errors.Join(fmt.Errorf("%s exited before it was ready", cfg.Kind), p.stop())
 	}
-	p.startupTime = time.Since(start)
 	address, ok := strings.CutPrefix(p.lines.Text(), "ready ")
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("%s printed %q instead of its address", cfg.Kind, p.lines.Text()), p.stop())

@@ -26,9 +26,6 @@ type clientLanguage struct {
 	// shortRetry is a shorter pause than the peer's default between two attempts to get a held lock.
 	shortRetry time.Duration
 
-	// cpuGoal adds the goal that the client needs at most the peer's CPU time for a cycle.
-	cpuGoal bool
-
 	// command installs what the worker program needs, and returns its command line. root is the checkout.
 	command func(ctx context.Context, root string) ([]string, error)
 }
@@ -109,8 +106,8 @@ func (b *bench) compareClients(ctx context.Context, l clientLanguage) (err error
 	}
 	c.report(b, peer.system, eager.system, ours.system)
 	c.reportWaits(b, peer.system, eager.system, ours.system)
-	c.addRateGoal(b, ours.system, peer.system, 2)
-	c.addRateGoal(b, ours.system, eager.system, 2)
+	c.compareRates(b, ours.system, peer.system)
+	c.compareRates(b, ours.system, eager.system)
 
 	c = &comparison{name: l.name + ", locks", workers: clientOwnWorkers, duration: roundTime}
 	c.title = fmt.Sprintf("%s: %d workers in one process, each with its own lock; latency is that of a cycle", c.name, c.workers)
@@ -118,11 +115,8 @@ func (b *bench) compareClients(ctx context.Context, l clientLanguage) (err error
 		return err
 	}
 	c.report(b, peer.system, ours.system)
-	c.addRateGoal(b, ours.system, peer.system, 1)
-	if l.cpuGoal {
-		g := goal{name: c.name + ": the client's CPU time for a cycle", want: 1, atMost: true}
-		b.out.addRatioGoal(g, &ours.series, &peer.series, callerCPUNsPerOp, formatNs)
-	}
+	c.compareRates(b, ours.system, peer.system)
+	b.out.addRatio(c.name+": the client's CPU time for a cycle", &ours.series, &peer.series, callerCPUNsPerOp, formatNs)
 	return nil
 }
 

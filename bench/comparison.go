@@ -19,13 +19,12 @@ const (
 // A comparison measures several systems with the same work: workers that acquire and release locks. An acquire
 // and its release are a cycle.
 type comparison struct {
-	name     string // for log messages, profiles and goals
+	name     string // for log messages, profiles and ratios
 	title    string // heading in the report
 	workers  int
 	hot      bool // all workers use one lock; otherwise each has its own
 	latency  latencyKind
 	duration time.Duration
-	unitName string // what the goals count; empty: hand-overs of a hot lock, otherwise cycles
 }
 
 // lockNames returns the lock name of each worker.
@@ -107,34 +106,26 @@ func (c *comparison) report(b *bench, systems ...*system) {
 	}
 }
 
-// addRateGoal adds the goal that our rate is at least want times that of the other system.
-func (c *comparison) addRateGoal(b *bench, ours, other *system, want float64) {
-	b.out.addRatioGoal(goal{name: c.goalName(ours) + c.goalUnit(), want: want}, &ours.series, &other.series, perSecond, formatRate)
+// compareRates reports our rate, divided by that of the other system.
+func (c *comparison) compareRates(b *bench, ours, other *system) {
+	unit := "cycles"
+	if c.hot {
+		unit = "hand-overs"
+	}
+	b.out.addRatio(c.ratioName(ours, unit), &ours.series, &other.series, perSecond, formatRate)
 }
 
-// addTimeGoal adds the goal that our cycle takes at most want times as long as that of the other system.
-func (c *comparison) addTimeGoal(b *bench, ours, other *system, want float64) {
-	g := goal{name: c.goalName(ours) + ": time of a cycle", want: want, atMost: true}
-	b.out.addRatioGoal(g, &ours.series, &other.series, nsPerOp, formatNs)
+// compareTimes reports the time of our cycle, divided by that of the other system.
+func (c *comparison) compareTimes(b *bench, ours, other *system) {
+	b.out.addRatio(c.ratioName(ours, "time of a cycle"), &ours.series, &other.series, nsPerOp, formatNs)
 }
 
-// goalName returns the beginning of the names of a system's goals.
-func (c *comparison) goalName(ours *system) string {
+// ratioName returns the name of a ratio in the report, for example "locks, a connection for each: cycles".
+func (c *comparison) ratioName(ours *system, figure string) string {
 	if ours.setup == "" {
-		return c.name
+		return c.name + ": " + figure
 	}
-	return c.name + ", " + ours.setup
-}
-
-// goalUnit returns what a goal of this comparison counts, as the end of the goal's name.
-func (c *comparison) goalUnit() string {
-	switch {
-	case c.unitName != "":
-		return ": " + c.unitName
-	case c.hot:
-		return ": hand-overs"
-	}
-	return ": cycles"
+	return c.name + ", " + ours.setup + ": " + figure
 }
 
 // scaleTime multiplies d by the value of the flag -scale.

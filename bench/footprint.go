@@ -92,13 +92,5 @@ func (b *bench) measureFootprint(ctx context.Context, member *program, address, 
 	b.out.section(fmt.Sprintf("footprint: %s cycles by %d workers with a lock each; %s cycles/s, %s of the member's CPU time each",
 		formatNumber(float64(all.ops)), lockWorkers, formatNumber(all.rate()), formatDuration(all.cpuPerOp())))
 	b.out.table("  \tresident memory\twithout mapped files\tdisk", empty.row("new member"), last.row("after the cycles"), most.row("highest"))
-	b.out.addGoal(goal{
-		name: "footprint: memory", ours: fmt.Sprintf("%.0f MiB, highest %.0f", last.memory, most.memory),
-		got: last.memory, want: 150, atMost: true, unit: " MiB",
-	})
-	b.out.addGoal(goal{
-		name: "footprint: disk", ours: fmt.Sprintf("%.0f MiB, highest %.0f", last.disk, most.disk),
-		got: last.disk, want: 100, atMost: true, unit: " MiB",
-	})
 	return nil
 }

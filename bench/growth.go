@@ -66,10 +66,7 @@ func (b *bench) growthBySessions(ctx context.Context) (err error) {
 	b.out.section(fmt.Sprintf("growth: a pair is an acquire and its release; %d callers in the member's process; CPU is that of the whole process", growthCallers))
 	b.out.addResults(list...)
 	first, last := list[0].median(cpuNsPerOp), list[len(list)-1].median(cpuNsPerOp)
-	b.out.addGoal(goal{
-		name: "CPU of an acquire and its release, with 100 times as many sessions and locks", ours: formatDuration(toDuration(last)), baseline: formatDuration(toDuration(first)) + " with the fewest sessions",
-		got: last / first, want: 1.5, atMost: true, unit: "×",
-	})
+	b.out.note("CPU time of a pair with the most sessions, divided by that with the fewest: %.2f", last/first)
 	return nil
 }
 
@@ -137,7 +134,7 @@ type soakSample struct {
 }
 
 // growthOverTime runs five million pairs at full speed, and measures the disk and memory use meanwhile. Memory use
-// falls with each garbage collection, and disk use when etcd deletes old logs. So the goals compare the peaks of
+// falls with each garbage collection, and disk use when etcd deletes old logs. So the report compares the peaks of
 // the first and the last quarter.
 func (b *bench) growthOverTime(ctx context.Context) (err error) {
 	dir := filepath.Join(b.dir, "soak")
@@ -220,14 +217,8 @@ func (b *bench) reportSoak(s *soakRun, l *result) {
 	b.out.table("  pairs\ttime\tdisk\tresident memory", rows...)
 	quarter := len(s.samples) / 4
 	first, last := peak(s.samples[:quarter]), peak(s.samples[len(s.samples)-quarter:])
-	b.out.note("peaks of the first and the last quarter: disk %s, %s; resident memory %s, %s", formatMiB(first.disk), formatMiB(last.disk), formatMiB(first.resident), formatMiB(last.resident))
-	for _, g := range []struct {
-		what        string
-		first, last int64
-	}{{"disk use", first.disk, last.disk}, {"resident memory", first.resident, last.resident}} {
-		b.out.addGoal(goal{
-			name: fmt.Sprintf("peak %s in the last quarter of %s pairs", g.what, formatNumber(float64(s.total))), ours: formatMiB(g.last), baseline: formatMiB(g.first) + " in the first quarter",
-			got: float64(g.last) / float64(max(g.first, 1)), want: 1.5, atMost: true, unit: "×",
-		})
-	}
+	b.out.note("peak disk use: %s in the first quarter, %s in the last; ratio %.2f",
+		formatMiB(first.disk), formatMiB(last.disk), float64(last.disk)/float64(first.disk))
+	b.out.note("peak resident memory: %s in the first quarter, %s in the last; ratio %.2f",
+		formatMiB(first.resident), formatMiB(last.resident), float64(last.resident)/float64(first.resident))
 }

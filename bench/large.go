@@ -14,12 +14,11 @@ import (
 )
 
 const (
-	queueStreams       = 16                     // connections that the sessions of the long queue share
-	queueWait          = 5 * time.Second        // how long the complete queue waits before the first release
-	pageSize           = 1000                   // sessions on a page of the list
-	sessionLocks       = 100_000                // locks of the session that is closed
-	sessionLockCallers = 256                    // concurrent acquires of the session with many locks
-	maxPause           = 100 * time.Millisecond // goal: longest cycle of another client while that session closes
+	queueStreams       = 16              // connections that the sessions of the long queue share
+	queueWait          = 5 * time.Second // how long the complete queue waits before the first release
+	pageSize           = 1000            // sessions on a page of the list
+	sessionLocks       = 100_000         // locks of the session that is closed
+	sessionLockCallers = 256             // concurrent acquires of the session with many locks
 )
 
 // large measures work that grows with a size: a long queue, a long list of sessions, and the close of a
@@ -52,10 +51,7 @@ func (b *bench) large(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("close a session with %d locks: %w", n, err)
 	}
-	b.out.addGoal(goal{
-		name: "large: longest cycle of another client", ours: formatDuration(paused), baseline: fmt.Sprintf("while a session with %s locks closes", formatNumber(float64(n))),
-		got: paused.Seconds() * 1000, want: maxPause.Seconds() * 1000, atMost: true, unit: " ms",
-	})
+	b.out.note("the longest cycle of another client meanwhile: %s", formatDuration(paused))
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 const (
 	memberName   = "bench1"
 	startTimeout = time.Minute // limits the start of a server, and also its stop
+	smallBytes   = 32          // data of a small znode
 )
 
 // A localServer adapts a localMember to runningServer, so that it can take part in a comparison. Its CPU time
@@ -30,7 +31,6 @@ func (h localServer) stop() error      { return h.close() }
 // A localMember is a member in this process, without listeners for clients: a quorum of one that syncs each
 // write to disk. The fields store, sessions and locks are nil unless the store is open.
 type localMember struct {
-	ports           ports
 	quorum          *quorum.Member
 	store           *store.Store
 	sessions        *lease.Sessions
@@ -66,7 +66,7 @@ func openQuorum(ctx context.Context, dir string) (*localMember, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &localMember{ports: p, ballast: make([]byte, ballastBytes)}
+	c := &localMember{ballast: make([]byte, ballastBytes)}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	c.quorum, err = quorum.Start(ctx, quorum.Config{
@@ -115,18 +115,11 @@ func (c *localMember) openStore(ctx context.Context) (err error) {
 	return c.store.Barrier(ctx)
 }
 
-// closeStore closes the store, sessions and locks, and drops them for the garbage collector. The quorum stays
-// open.
-func (c *localMember) closeStore() {
+func (c *localMember) close() error {
 	if c.store != nil {
 		c.locks.Close()
 		c.store.Close()
 	}
-	c.store, c.sessions, c.locks = nil, nil, nil
-}
-
-func (c *localMember) close() error {
-	c.closeStore()
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	return c.quorum.Close(ctx)
@@ -142,4 +135,9 @@ func (c *localMember) do(ctx context.Context, r *znode.Request) error {
 		return out.Code
 	}
 	return nil
+}
+
+// createRequest returns a request that creates a znode.
+func createRequest(path string, data []byte) *znode.Request {
+	return &znode.Request{Ops: []znode.Op{{Kind: znode.OpCreate, Path: path, Data: data, ACL: znode.OpenACL}}}
 }

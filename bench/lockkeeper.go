@@ -148,8 +148,7 @@ func (b *bench) profilesMembers(configs []childConfig) bool {
 	return b.profile != "" && len(configs[0].Args) == 0
 }
 
-// startMember starts the binary and waits until it is ready. It returns its HTTP address, which is a URL if
-// the member has a certificate.
+// startMember starts the binary and waits until it is ready. It returns its HTTP address.
 func startMember(ctx context.Context, binary string, cfg childConfig) (runningServer, string, error) {
 	args := []string{
 		"serve", "--log-level", "error", "--name", cfg.Name, "--data-dir", filepath.Join(cfg.Dir, "data"),

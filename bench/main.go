@@ -1,47 +1,30 @@
-// Bench measures Lockkeeper against its performance goals. Baselines come from the same run on
-// the same machine: bare etcd transactions, an empty HTTP handler, etcd's own locks, Redis, Apache ZooKeeper,
-// or Lockkeeper itself earlier in the run. Bench prints tables, then each goal as a line of Markdown with MET
-// or MISSED. A missed goal does not fail the run.
+// Bench measures Lockkeeper, and prints figures and ratios. Baselines come from the same run on the same machine:
+// bare etcd transactions, etcd's own locks, Redis, Apache ZooKeeper, or Lockkeeper itself at another load or size.
 //
 //	go run . -run all -rounds 5
 //	go run . -run main -rounds 3   # the scenarios in mainScenarios; 11 minutes
 //
 // The scenarios, with their duration for five rounds:
 //
-//	store, rest, growth, start   creates, the REST API, growing data, start-up time; some minutes each
-//	storage                      pauses during a checkpoint, recovery after a kill; 1 minute
-//	footprint                    memory and disk during a million cycles; 1 minute
-//	locks                        256 workers with a lock each, compared with etcd and Redis; 2 minutes
-//	hot                          64 workers that want the same lock, compared with etcd and Redis; 2 minutes
-//	single                       one worker, compared with two bare etcd transactions; 2 minutes
-//	overload                     32,000 workers flood one member and three, over each protocol, beside nine
-//	                             clients with a TTL of 2 s; 1 minute for each of the six cases in -floods
-//	protected                    one member with TLS and accounts, and one without; 1 minute
-//	sessions                     sessions that stay alive, come and go, or expire; 9 minutes
-//	holders                      a member's CPU time for 10,000 idle sessions with a lock each; 2 minutes
-//	deadlock                     workers that hold two locks, with and without deadlock detection; 1 minute
-//	multi                        one worker that takes ten locks together, compared with one lock; 1 minute
-//	three                        the scenarios locks and hot, with three members each; 3 minutes
-//	zk-locks                     go-zookeeper's Lock on distinct paths. Each scenario from zk-locks to
-//	                             zk-three is compared with Apache ZooKeeper and takes 1 to 4 minutes
-//	zk-sessions                  the same with 1 and with 256 sessions, instead of 64
-//	zk-hot                       zk-locks on one path
-//	zk-ops                       creates, deletes and reads
-//	zk-curator                   Curator's InterProcessMutex
-//	zk-fan                       one watch event for 10,000 clients
-//	zk-three                     zk-locks with three members
-//	zk-idle                      15,000 idle ZooKeeper connections; 6 minutes
-//	zk-import                    import, restore and start of 100,000 and 1,000,000 znodes, and ZooKeeper's start; 3 minutes
-//	zk-switch                    the move of three ZooKeeper servers with Curator holders; 1 minute
-//	recipes                      read locks, a semaphore and elections with the Go SDK, compared with Curator
-//	                             and Apache ZooKeeper; 5 minutes
-//	python                       the Python client, compared with redis-py's Lock; 4 minutes
-//	typescript                   the TypeScript client, compared with redlock; 4 minutes
-//	sidecar                      memory and CPU of a sidecar with ten locks and an election; 4 minutes
-//	large                        a long queue, a long list, a session with 100,000 locks; 3 minutes
-//	search                       a search by owner among 100,000 locks, and acquires beside it; 30 seconds
-//	builds                       locks, hot, single and zk-locks, compared with the lockkeeper binaries in
-//	                             -others; 1 minute for each binary
+//	growth       the cost of a cycle beside 1,000 to 100,000 locks, and memory and disk during five million cycles; some minutes
+//	storage      pauses during a checkpoint, recovery after a kill; 1 minute
+//	footprint    memory and disk during a million cycles; 1 minute
+//	locks        256 workers with a lock each, compared with etcd and Redis; 2 minutes
+//	hot          64 workers that want the same lock, compared with etcd and Redis; 2 minutes
+//	single       one worker, compared with two bare etcd transactions; 2 minutes
+//	overload     32,000 workers flood one member and three, over each protocol, beside nine clients with a TTL of 2 s;
+//	             1 minute for each of the six cases in -floods
+//	sessions     sessions that stay alive, come and go, or expire; 9 minutes
+//	holders      a member's CPU time for 10,000 idle sessions with a lock each; 2 minutes
+//	three        the scenarios locks and hot, with three members each; 3 minutes
+//	zk-locks     go-zookeeper's Lock on distinct paths, compared with Apache ZooKeeper; 1 minute
+//	zk-import    import, restore and start of 100,000 and 1,000,000 znodes, and ZooKeeper's start; 3 minutes
+//	zk-switch    the move of three ZooKeeper servers with Curator holders; 1 minute
+//	python       the Python client, compared with redis-py's Lock; 4 minutes
+//	typescript   the TypeScript client, compared with redlock; 4 minutes
+//	large        a long queue, a long list, a session with 100,000 locks; 3 minutes
+//	search       a search by owner among 100,000 locks, and acquires beside it; 30 seconds
+//	builds       locks, hot, single and zk-locks, compared with the lockkeeper binaries in -others; 1 minute for each binary
 //
 // Rates depend on the machine and its load. The CPU time of an operation, printed beside each rate, hardly
 // does.
@@ -91,36 +74,21 @@ var scenarios = []struct {
 	name string
 	run  func(*bench, context.Context) error
 }{
-	{"store", (*bench).store},
-	{"rest", (*bench).rest},
 	{"growth", (*bench).growth},
-	{"start", (*bench).start},
 	{"storage", (*bench).storage},
 	{"footprint", (*bench).footprint},
 	{"locks", (*bench).locks},
 	{"hot", (*bench).hot},
 	{"single", (*bench).single},
 	{"overload", (*bench).overload},
-	{"protected", (*bench).protected},
 	{"sessions", (*bench).sessions},
 	{"holders", (*bench).holders},
-	{"deadlock", (*bench).deadlock},
-	{"multi", (*bench).multi},
 	{"three", (*bench).three},
 	{"zk-locks", (*bench).zkLocks},
-	{"zk-sessions", (*bench).zkSessions},
-	{"zk-hot", (*bench).zkHot},
-	{"zk-ops", (*bench).zkOps},
-	{"zk-curator", (*bench).zkCurator},
-	{"zk-fan", (*bench).zkFan},
-	{"zk-idle", (*bench).zkIdle},
-	{"zk-three", (*bench).zkThree},
 	{"zk-import", (*bench).zkImport},
 	{"zk-switch", (*bench).zkSwitch},
-	{"recipes", (*bench).recipes},
 	{"python", (*bench).python},
 	{"typescript", (*bench).typescript},
-	{"sidecar", (*bench).sidecar},
 	{"large", (*bench).large},
 	{"search", (*bench).search},
 	{"builds", (*bench).builds},
@@ -139,7 +107,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.Float64Var(&b.scale, "scale", 1, "factor for all counts and durations; below 1, use it only for the scenario builds, or to check that the scenarios run")
 	flags.StringVar(&b.dir, "dir", "out", "directory for data, which is removed at the end; must be on a real disk")
 	flags.StringVar(&b.profile, "profile", "", "directory for CPU and allocation profiles; empty: no profiles")
-	flags.StringVar(&b.binary, "lockkeeper", "", "lockkeeper binary to measure; empty: build it from the checkout. store, rest, growth, start, sessions and zk-idle ignore it")
+	flags.StringVar(&b.binary, "lockkeeper", "", "lockkeeper binary to measure; empty: build it from the checkout. growth and sessions ignore it")
 	flags.StringVar(&b.others, "others", "", "for the scenario builds: other lockkeeper binaries, separated by commas")
 	flags.StringVar(&floods, "floods", "all", "for the scenario overload: protocols with cluster sizes, such as stream-1,rest-3,zookeeper-3, or all")
 	flags.StringVar(&child, "child", "", "internal: run as a server process with this JSON configuration")

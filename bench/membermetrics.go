@@ -33,17 +33,6 @@ func readMetrics(ctx context.Context, address string, names ...string) ([]float6
 	return values, lines.Err()
 }
 
-// requestsPerBatch returns the average number of requests in the batches that a member has proposed since an
-// earlier call. before has the counters that the earlier call returned as now; zeros mean since the start.
-func requestsPerBatch(ctx context.Context, address string, before [2]float64) (perBatch float64, now [2]float64, err error) {
-	v, err := readMetrics(ctx, address, "lockkeeper_store_batches_total", "lockkeeper_store_requests_total")
-	if err != nil {
-		return 0, before, err
-	}
-	now = [2]float64(v)
-	return (now[1] - before[1]) / max(1, now[0]-before[0]), now, nil
-}
-
 // activeSessions returns the number of sessions that a member reports.
 func activeSessions(ctx context.Context, address string) (int, error) {
 	v, err := readMetrics(ctx, address, "lockkeeper_lease_active")

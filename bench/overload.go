@@ -193,13 +193,7 @@ func (b *bench) reportOverload(c overloadCase, r *overloadResult) {
 	for _, n := range r.lostInCluster {
 		lostInCluster += n
 	}
-	b.out.addGoal(goal{
-		name: name + ": locks lost", ours: fmt.Sprintf("%d by the clients' reports, %d in the cluster", lost, lostInCluster),
-		baseline: fmt.Sprintf("of %d", len(r.bystanders)), got: float64(max(lost, lostInCluster)), atMost: true,
-	})
-	b.out.addGoal(goal{
-		name: name + ": p99 of the slowest bystanders", ours: formatDuration(p99),
-		got: p99.Seconds(), want: 1, atMost: true, unit: " s",
-	})
-	b.out.addRatioGoal(goal{name: name + ": cycles", want: 0.8}, &r.flood, &r.peak, perSecond, formatRate)
+	b.out.note("locks lost: %d of %d by the clients' reports, %d in the cluster", lost, len(r.bystanders), lostInCluster)
+	b.out.note("p99 of the slowest protocol's bystanders: %s", formatDuration(p99))
+	b.out.addRatio(name+": cycles", &r.flood, &r.peak, perSecond, formatRate)
 }

@@ -27,7 +27,7 @@ const (
 const (
 	// redisConns is the number of connections. With one for each worker, Redis is twice as fast as with
 	// go-redis' default.
-	redisConns = manyCallers
+	redisConns = lockWorkers
 
 	// redisTTL is how long Redis keeps a lock that is not released.
 	redisTTL = 30 * time.Second

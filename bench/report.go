@@ -12,39 +12,7 @@ import (
 type report struct {
 	machine string
 	text    strings.Builder
-	goals   []goal
-}
-
-// A goal is a performance goal and its result.
-type goal struct {
-	name     string
-	ours     string  // our figure, for people
-	baseline string  // the figure it is compared with, for people
-	got      float64 // the value that is compared with want, often the ratio of ours to baseline
-	want     float64 // limit for got
-	atMost   bool    // want is an upper limit, not a lower one
-	unit     string  // of got and want
-}
-
-func (g *goal) met() bool {
-	if g.atMost {
-		return g.got <= g.want
-	}
-	return g.got >= g.want
-}
-
-func (g *goal) bound() string {
-	if g.atMost {
-		return fmt.Sprintf("at most %.4g%s", g.want, g.unit)
-	}
-	return fmt.Sprintf("at least %.4g%s", g.want, g.unit)
-}
-
-func (g *goal) verdict() string {
-	if g.met() {
-		return "MET"
-	}
-	return "MISSED"
+	ratios  []string // rows of the last table
 }
 
 func newReport(machine string, scale float64) *report {
@@ -83,29 +51,22 @@ func (r *report) addResults(list ...*series) {
 	r.table("  \tper second\tCPU each\tp50\tp99\tp99.9\tmax", rows...)
 }
 
-// addGoal adds a goal, and a note with its result.
-func (r *report) addGoal(g goal) {
-	r.goals = append(r.goals, g)
-	r.note("%s: %.4g%s, goal %s: %s", g.name, g.got, g.unit, g.bound(), g.verdict())
-}
-
-// addRatioGoal adds a goal for a figure of ours, divided by that of the baseline. Its result is the median of the rounds'
-// ratios. g needs only its name and limit.
-func (r *report) addRatioGoal(g goal, ours, baseline *series, figure func(*result) float64, format func(float64) string) {
+// addRatio compares a figure of ours with that of the baseline, in a note and in the last table. The ratio is the median
+// of the rounds' ratios.
+func (r *report) addRatio(name string, ours, baseline *series, figure func(*result) float64, format func(float64) string) {
 	ratios := ratiosOf(ours, baseline, figure)
-	g.ours, g.baseline = format(ours.median(figure)), format(baseline.median(figure))+" by "+baseline.name
-	g.got, g.unit = ratios.median(), "×"
-	r.goals = append(r.goals, g)
-	r.note("%s: %s, %s; ratio %v, goal %s: %s", g.name, g.ours, g.baseline, ratios, g.bound(), g.verdict())
+	our, their := format(ours.median(figure)), format(baseline.median(figure))+" by "+baseline.name
+	r.note("%s: %s, %s; ratio %v", name, our, their, ratios)
+	r.ratios = append(r.ratios, fmt.Sprintf("| %s | %s | %s | %.4g |\n", name, our, their, ratios.median()))
 }
 
-// write prints the report, followed by all goals as a Markdown table.
+// write prints the report, followed by the ratios of addRatio as a Markdown table. drawChart reads that table.
 func (r *report) write(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString(r.text.String())
-	b.WriteString("\n| goal | Lockkeeper | baseline | result | wanted | |\n| --- | --- | --- | --- | --- | --- |\n")
-	for _, g := range r.goals {
-		fmt.Fprintf(&b, "| %s | %s | %s | %.4g%s | %s | %s |\n", g.name, g.ours, g.baseline, g.got, g.unit, g.bound(), g.verdict())
+	if len(r.ratios) > 0 {
+		b.WriteString("\n| comparison | Lockkeeper | baseline | ratio |\n| --- | --- | --- | --- |\n")
+		b.WriteString(strings.Join(r.ratios, ""))
 	}
 	fmt.Fprintf(&b, "\nMeasured on %s.\n", r.machine)
 	_, err := io.WriteString(w, b.String())

@@ -122,18 +122,6 @@ func (r ratios) String() string {
 	return fmt.Sprintf("%.2f (quartiles %.2f to %.2f, all rounds %.2f to %.2f)", r.median(), quantile(r, 0.25), quantile(r, 0.75), r[0], r[len(r)-1])
 }
 
-func (s *series) lowest(f func(*result) float64) float64 {
-	least := f(&s.rounds[0])
-	for i := range s.rounds {
-		least = min(least, f(&s.rounds[i]))
-	}
-	return least
-}
-
-func (s *series) highest(f func(*result) float64) float64 {
-	return -s.lowest(func(l *result) float64 { return -f(l) })
-}
-
 // latency returns the latencies of all rounds in one histogram.
 func (s *series) latency() *result {
 	all := &result{latency: newHistogram()}

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
@@ -20,12 +19,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// runScenario runs a scenario at a tenth of its size and returns the report.
-func runScenario(t *testing.T, name string) string {
-	t.Helper()
-	return runScaledScenario(t, name, "0.1")
-}
-
+// runScaledScenario runs one round of some scenarios, and returns the report.
 func runScaledScenario(t *testing.T, name, scale string, flags ...string) string {
 	t.Helper()
 	if testing.Short() {
@@ -53,48 +47,36 @@ func TestMembersWithFlagsRunTheBinary(t *testing.T) {
 	}
 }
 
-func TestMultiReportsItsGoal(t *testing.T) {
-	report := runScenario(t, "multi")
-	checkGoal(t, report, "multi: time of a cycle", "one lock")
-}
-
-func TestOverloadReportsItsGoals(t *testing.T) {
-	report := runScaledScenario(t, "overload", "0.02", "-floods", "stream-3,rest-1,zookeeper-1")
+func TestOverloadReportsTheFloodAndTheBystanders(t *testing.T) {
 	for _, name := range []string{"stream-3", "rest-1", "zookeeper-1"} {
-		checkGoal(t, report, "overload, "+name+": locks lost", "of 9")
-		checkGoal(t, report, "overload, "+name+": p99 of the slowest bystanders", "")
-		checkGoal(t, report, "overload, "+name+": cycles", "the peak load")
+		t.Run(name, func(t *testing.T) {
+			report := runScaledScenario(t, "overload", "0.02", "-floods", name)
+			checkRatio(t, report, "overload, "+name+": cycles", "the peak load")
+			checkFigures(t, report, `locks lost: \d of 9 by the clients' reports, \d in the cluster`)
+			checkFigures(t, report, "p99 of the slowest protocol's bystanders: #")
+		})
 	}
 }
 
-func TestFootprintReportsItsGoals(t *testing.T) {
+func TestFootprintReportsMemoryAndDisk(t *testing.T) {
 	report := runScaledScenario(t, "footprint", "0.01")
-	checkGoal(t, report, "footprint: memory", "highest")
-	checkGoal(t, report, "footprint: disk", "highest")
+	after := checkFigures(t, report, "after the cycles # MiB # MiB # MiB")
+	highest := checkFigures(t, report, "highest # MiB # MiB # MiB")
+	for i := range after {
+		if after[i] > highest[i] {
+			t.Errorf("the last figures %v exceed the highest, %v", after, highest)
+		}
+	}
+	checkFigures(t, report, "start after SIGKILL: #")
 }
 
 func TestComparisonsWithRedisHaveEqualConnections(t *testing.T) {
 	skiptest.RequirePrograms(t, "redis-server")
 	report := runScaledScenario(t, "locks,hot", "0.02")
-	checkGoal(t, report, "locks: cycles", "redsync, "+oneConnection)
-	checkGoal(t, report, "locks, "+ownConnections+": cycles", "Redis with redsync")
-	checkGoal(t, report, "locks, "+noWait+": cycles", "etcd")
-	checkGoal(t, report, "hot: hand-overs", "redsync, "+fastRetry)
-}
-
-func TestRatioIsTheMedianOfTheRounds(t *testing.T) {
-	rounds := func(ops ...int) *series {
-		s := &series{}
-		for _, n := range ops {
-			s.rounds = append(s.rounds, result{ops: n, wall: time.Second})
-		}
-		return s
-	}
-	// The ratio of the two medians would be 3.
-	got := ratiosOf(rounds(100, 300, 400), rounds(100, 50, 200), perSecond).String()
-	if want := "2.00 (quartiles 1.50 to 4.00, all rounds 1.00 to 6.00)"; got != want {
-		t.Errorf("ratios = %s; want %s", got, want)
-	}
+	checkRatio(t, report, "locks: cycles", "Redis with redsync, "+oneConnection)
+	checkRatio(t, report, "locks, "+ownConnections+": cycles", "Redis with redsync")
+	checkRatio(t, report, "locks, "+noWait+": cycles", "etcd's concurrency.Mutex")
+	checkRatio(t, report, "hot: hand-overs", "Redis with redsync, "+fastRetry)
 }
 
 func TestBuildsComparesBinaries(t *testing.T) {
@@ -119,29 +101,24 @@ func TestHoldersReportsTheMembersCPU(t *testing.T) {
 	}
 }
 
-func TestLargeReportsItsGoal(t *testing.T) {
+func TestLargeReportsThePauseOfAnotherClient(t *testing.T) {
 	report := runScaledScenario(t, "large", "0.01")
-	checkGoal(t, report, "large: longest cycle of another client", "locks closes")
+	checkFigures(t, report, "the close of a session with 1,024 locks took #")
+	checkFigures(t, report, "the longest cycle of another client meanwhile: #")
 }
 
-func TestSearchReportsItsGoals(t *testing.T) {
+func TestSearchReportsItsTimeAndTheAcquiresBesideIt(t *testing.T) {
 	report := runScaledScenario(t, "search", "0.01")
-	checkGoal(t, report, "search: longest search by owner", "locks")
-	checkGoal(t, report, "search: delay of the longest acquire", "without searches")
-}
-
-func TestStorageReportsItsGoals(t *testing.T) {
-	report := runScenario(t, "storage")
-	checkGoal(t, report, "recovery after SIGKILL at full load", "")
-	if !strings.Contains(report, "longest pause during a checkpoint") {
-		t.Errorf("the report has no pause:\n%s", report)
+	if f := checkFigures(t, report, "search by owner # # #"); f[1] > f[2] {
+		t.Errorf("the median search is longer than the longest:\n%s", report)
 	}
+	checkFigures(t, report, `longest acquire: \S+ beside the searches, \S+ without them`)
 }
 
-func TestSidecarReportsItsGoals(t *testing.T) {
-	report := runScaledScenario(t, "sidecar", "0.02")
-	checkGoal(t, report, "sidecar: memory", "anonymous")
-	checkGoal(t, report, "sidecar: CPU", "of a core")
+func TestStorageReportsPausesAndRecovery(t *testing.T) {
+	report := runScaledScenario(t, "storage", "0.1")
+	checkFigures(t, report, `checkpoint of 10,240 changed znodes: \[#.*; during it: \[#`)
+	checkFigures(t, report, "ready again after #")
 }
 
 // requireJava prepares a test whose scenario runs Java programs.
@@ -154,22 +131,8 @@ func requireJava(t *testing.T) {
 	t.Setenv("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC") // saves CPU time; the figures do not matter
 }
 
-func TestRecipesReportTheirGoals(t *testing.T) {
+func TestZKLocksIsComparedWithApacheZooKeeper(t *testing.T) {
 	requireJava(t)
-	report := runScaledScenario(t, "recipes", "0.02")
-	checkGoal(t, report, "recipes, read: cycles", "Curator's read and Apache ZooKeeper")
-	checkGoal(t, report, "recipes, semaphore: cycles", "Curator's semaphore and Apache ZooKeeper")
-	checkGoal(t, report, "recipes, election: terms", "Apache ZooKeeper")
-	checkGoal(t, report, "recipes, elections: terms", "Apache ZooKeeper")
-}
-
-// checkGoal checks that the report's Markdown table has the goal with its baseline and a result.
-func checkGoal(t *testing.T, report, goal, baseline string) {
-	t.Helper()
-	for line := range strings.Lines(report) {
-		if strings.HasPrefix(line, "| "+goal+" |") && strings.Contains(line, baseline) && (strings.Contains(line, "MET") || strings.Contains(line, "MISSED")) {
-			return
-		}
-	}
-	t.Errorf("the report has no goal %q with the baseline %q:\n%s", goal, baseline, report)
+	report := runScaledScenario(t, "zk-locks", "0.05")
+	checkRatio(t, report, "zk-locks: cycles", "Apache ZooKeeper")
 }

@@ -17,9 +17,6 @@ const (
 	searchLocks   = 100_000
 	searchCallers = 250 // concurrent acquires; each caller is one host
 	searchWindow  = time.Second
-
-	maxSearchTime  = time.Second           // goal: longest search
-	maxSearchDelay = 20 * time.Millisecond // goal: how much longer the longest acquire is beside searches
 )
 
 // search measures a search by owner among many locks, and how long it delays the acquires of another client.
@@ -85,14 +82,8 @@ func (b *bench) search(ctx context.Context) (err error) {
 	b.out.section("search: GET /v1/names?owner=… " + among + ", while another client acquires and releases a lock")
 	b.out.table("  \tsearches\tmedian\tlongest",
 		fmt.Sprintf("  search by owner\t%d\t%s\t%s", len(searches), formatDuration(searches[len(searches)/2]), formatDuration(longest)))
-	b.out.addGoal(goal{
-		name: "search: longest search by owner", ours: formatDuration(longest), baseline: among,
-		got: longest.Seconds() * 1000, want: maxSearchTime.Seconds() * 1000, atMost: true, unit: " ms",
-	})
-	b.out.addGoal(goal{
-		name: "search: delay of the longest acquire", ours: formatDuration(beside), baseline: formatDuration(alone) + " without searches",
-		got: max(beside-alone, 0).Seconds() * 1000, want: maxSearchDelay.Seconds() * 1000, atMost: true, unit: " ms",
-	})
+	b.out.note("the other client's longest acquire: %s beside the searches, %s without them; the searches add %s",
+		formatDuration(beside), formatDuration(alone), formatDuration(max(beside-alone, 0)))
 	return nil
 }
 

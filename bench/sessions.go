@@ -128,18 +128,7 @@ func (b *bench) reportKept(k *keepResult) {
 		each(k.after.Resident-k.before.Resident), each((k.after.Resident-k.after.Mapped)-(k.before.Resident-k.before.Mapped)),
 		each(k.after.Heap-k.before.Heap), each(k.full.Resident-k.before.Resident))
 	b.out.note("CPU of the member: %.2f%% of a core without sessions, %.2f%% with sessions", 100*k.idle, 100*k.busy)
-	b.out.addGoal(goal{
-		name: "sessions lost", ours: fmt.Sprint(k.lost), baseline: formatNumber(float64(k.sessions)) + " kept alive",
-		got: float64(k.lost), want: 0, atMost: true,
-	})
-	b.out.addGoal(goal{
-		name: "memory of a session", ours: formatMiB(k.after.Resident), baseline: formatMiB(k.before.Resident) + " without sessions",
-		got: each(k.after.Resident-k.before.Resident) / 1024, want: 1.5, atMost: true, unit: " KiB",
-	})
-	b.out.addGoal(goal{
-		name: "CPU to keep sessions alive", ours: fmt.Sprintf("%.2f%%", 100*k.busy), baseline: fmt.Sprintf("%.2f%% without sessions", 100*k.idle),
-		got: 100 * (k.busy - k.idle), want: 15, atMost: true, unit: "% of a core",
-	})
+	b.out.note("sessions lost: %d", k.lost)
 }
 
 func usageRow(name string, u *processUsage) string {
@@ -151,7 +140,6 @@ const (
 	churnRate       = 5_000  // sessions opened and closed per second
 	churnTime       = time.Minute
 	churnWorkers    = 1_000 // enough for the rate if opening and closing a session takes up to 200 ms
-	churnMinRatio   = 0.99  // goal: the achieved rate, relative to churnRate; below 1, because the last sessions close after churnTime
 )
 
 // churnSessions opens and closes sessions at a steady rate, while 10,000 others are kept alive. Each session
@@ -210,14 +198,8 @@ func (b *bench) reportChurn(l *result, background, lost int, opening, closing *r
 		formatNumber(float64(background)), formatNumber(churnRate), formatDuration(l.wall)))
 	b.out.table("  \tp50\tp99\tp99.9\tmax", latencyRow("open, from its scheduled start", opening), latencyRow("close", closing))
 	b.out.note("CPU of the member: %s for each session opened and closed, %.0f%% of a core", formatDuration(l.cpuPerOp()), 100*l.cpu.Seconds()/l.wall.Seconds())
-	b.out.addGoal(goal{
-		name: "sessions opened and closed per second", ours: formatNumber(l.rate()) + "/s", baseline: formatNumber(churnRate) + "/s requested",
-		got: l.rate() / churnRate, want: churnMinRatio, unit: "×",
-	})
-	b.out.addGoal(goal{
-		name: "background sessions lost", ours: fmt.Sprint(lost), baseline: formatNumber(float64(background)) + " kept alive",
-		got: float64(lost), want: 0, atMost: true,
-	})
+	b.out.note("opened and closed: %s", formatRate(l.rate()))
+	b.out.note("background sessions lost: %d", lost)
 }
 
 func latencyRow(name string, l *result) string {
@@ -227,7 +209,6 @@ func latencyRow(name string, l *result) string {
 const (
 	expireCount         = 20_000
 	expireStreams       = 20
-	expireMaxDelay      = 3 * time.Second        // goal: how long after the TTL the last session may expire
 	expireCheckInterval = 100 * time.Millisecond // between two counts of the sessions
 )
 
@@ -267,10 +248,6 @@ func (b *bench) expireSessions(ctx context.Context, m *childProcess) error {
 	if left > 0 {
 		b.out.note("%d had not expired when the measurement ended, so the time of the last one is unknown", left)
 	}
-	b.out.addGoal(goal{
-		name: "all sessions of a killed client expired", ours: formatDuration(last), baseline: sessionTTL.String() + ", the TTL",
-		got: (last - sessionTTL).Seconds(), want: expireMaxDelay.Seconds(), atMost: true, unit: " s after the TTL",
-	})
 	return nil
 }
 

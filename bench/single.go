@@ -38,8 +38,8 @@ func (b *bench) single(ctx context.Context) error {
 		b.out.note("the bare transactions run in the worker's process, so their CPU includes the worker's; the other systems are reached over loopback")
 		least := floor.median(nsPerOp) + echo.median(nsPerOp)
 		b.out.note("the transactions and round trips together take %v; Lockkeeper takes %.2f times that", toDuration(least), ours.median(nsPerOp)/least)
-		c.addTimeGoal(b, ours, floor, 1.7)
-		c.addTimeGoal(b, oursNoWait, floor, 1)
+		c.compareTimes(b, ours, floor)
+		c.compareTimes(b, oursNoWait, floor)
 		return nil
 	})
 }

@@ -17,9 +17,7 @@ const (
 	checkpointAfter   = 10 * time.Second // long enough to create changedNodes first, except on a busy machine
 	maxDelayFactor    = 16               // a busy machine may need up to this many times checkpointAfter
 	checkpointWatched = 10 * time.Second // from the start of the checkpoint; it needs a few seconds
-	checkpointGoal    = 20 * time.Millisecond
 	recoveryLoad      = 5 * time.Second
-	recoveryGoal      = 3 * time.Second
 	pausesShown       = 3 // longest pauses in the report
 )
 
@@ -60,8 +58,8 @@ func (b *bench) checkpointPauseAfter(ctx context.Context, after time.Duration) (
 	if err := c.openStore(ctx); err != nil {
 		return err
 	}
-	n := b.scaleOps(changedNodes, manyCallers)
-	if _, err := runOps(ctx, manyCallers, n, ownCPU, func(ctx context.Context, caller, i int) error {
+	n := b.scaleOps(changedNodes, lockWorkers)
+	if _, err := runOps(ctx, lockWorkers, n, ownCPU, func(ctx context.Context, caller, i int) error {
 		r := createRequest(fmt.Sprintf("/checkpoint/%03d/%06d", caller, i), make([]byte, smallBytes))
 		r.Ops[0].Parents = true
 		return c.do(ctx, r)
@@ -96,10 +94,6 @@ func (b *bench) checkpointPauseAfter(ctx context.Context, after time.Duration) (
 	}
 	b.out.section("storage: one caller creates and deletes a znode in a loop")
 	b.out.note("longest times before a checkpoint of %s changed znodes: %v; during it: %v", formatNumber(float64(n)), before, during)
-	b.out.addGoal(goal{
-		name: fmt.Sprintf("longest pause during a checkpoint of %s changed znodes", formatNumber(float64(n))), ours: formatDuration(during[0]),
-		got: float64(during[0]) / float64(time.Millisecond), want: float64(checkpointGoal) / float64(time.Millisecond), atMost: true, unit: " ms",
-	})
 	return nil
 }
 
@@ -155,8 +149,6 @@ func (b *bench) recovery(ctx context.Context) error {
 	}
 	took := time.Since(begin)
 	b.out.section(fmt.Sprintf("storage: a member is killed after %s of acquires and releases by %d workers, and started again", b.scaleTime(recoveryLoad), lockWorkers))
-	b.out.addGoal(goal{
-		name: "recovery after SIGKILL at full load", ours: formatDuration(took), got: took.Seconds(), want: recoveryGoal.Seconds(), atMost: true, unit: " s",
-	})
+	b.out.note("ready again after %s", formatDuration(took))
 	return server.stop()
 }

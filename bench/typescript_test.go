@@ -9,7 +9,7 @@ import (
 func TestTypeScriptIsComparedWithRedlock(t *testing.T) {
 	skiptest.RequirePrograms(t, "redis-server", "node", "npm")
 	report := runScaledScenario(t, "typescript", "0.05")
-	checkGoal(t, report, "typescript, hot: hand-overs", "redlock, retry after 1ms")
-	checkGoal(t, report, "typescript, locks: cycles", "redlock")
-	checkGoal(t, report, "typescript, locks: the client's CPU time for a cycle", "redlock")
+	checkRatio(t, report, "typescript, hot: hand-overs", "Redis with redlock, retry after 1ms")
+	checkRatio(t, report, "typescript, locks: cycles", "Redis with redlock")
+	checkFigures(t, report, "typescript, locks: the client's CPU time for a cycle: #, # by Redis with redlock")
 }

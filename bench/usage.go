@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime/metrics"
 	"strconv"
@@ -74,6 +76,40 @@ func ownMemory() (all, mapped int64) {
 	pages, _ := strconv.ParseInt(part[1], 10, 64)
 	shared, _ := strconv.ParseInt(part[2], 10, 64)
 	return pages * int64(os.Getpagesize()), shared * int64(os.Getpagesize())
+}
+
+// processMemory returns the resident memory of a process in MiB, and how much of it belongs to no file.
+func processMemory(pid int) (all, anonymous float64, err error) {
+	text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "status"))
+	if err != nil {
+		return 0, 0, err
+	}
+	for line := range strings.Lines(string(text)) {
+		f := strings.Fields(line)
+		if len(f) < 2 {
+			continue
+		}
+		kib, _ := strconv.ParseFloat(f[1], 64)
+		switch f[0] {
+		case "VmRSS:":
+			all = kib / 1024
+		case "RssAnon:":
+			anonymous = kib / 1024
+		}
+	}
+	if all == 0 {
+		return 0, 0, fmt.Errorf("/proc/%d/status has no VmRSS", pid)
+	}
+	return all, anonymous, nil
+}
+
+// peakMemory returns the most resident memory that an ended process has had, in bytes. Linux reports at least the peak
+// of this process, so run the scenario without others.
+func peakMemory(cmd *exec.Cmd) int64 {
+	if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
+		return usage.Maxrss << 10
+	}
+	return 0
 }
 
 // diskUsage returns the bytes that the files below dir occupy on disk.

@@ -8,48 +8,15 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
 
-// A zkConn is a minimal ZooKeeper client with one session. It needs much less memory than a real client, so
-// that one process can have thousands.
+// A zkConn is a minimal ZooKeeper client with one session. It sends no pings, and does not reconnect.
 type zkConn struct {
 	conn net.Conn
 	in   *bufio.Reader
-	ping []byte
-}
-
-// openZKConns opens n sessions. It opens 64 at a time, so that it does not overload the server.
-func openZKConns(ctx context.Context, address string, n int) (_ []*zkConn, err error) {
-	const opening = 64
-	list, errs := make([]*zkConn, n), make([]error, opening)
-	var next atomic.Int64
-	var wg sync.WaitGroup
-	for k := range opening {
-		wg.Go(func() {
-			for i := int(next.Add(1)) - 1; i < n && errs[k] == nil; i = int(next.Add(1)) - 1 {
-				list[i], errs[k] = openZKConn(ctx, address)
-			}
-		})
-	}
-	wg.Wait()
-	if err := errors.Join(errs...); err != nil {
-		closeZKConns(list)
-		return nil, err
-	}
-	return list, nil
-}
-
-func closeZKConns(list []*zkConn) {
-	for _, c := range list {
-		if c != nil {
-			_ = c.conn.Close()
-		}
-	}
 }
 
 func openZKConn(ctx context.Context, address string) (*zkConn, error) {
@@ -58,7 +25,6 @@ func openZKConn(ctx context.Context, address string) (*zkConn, error) {
 		return nil, err
 	}
 	c := &zkConn{conn: conn, in: bufio.NewReaderSize(conn, 256)}
-	c.ping = (&jute.Request{Xid: jute.XidPing, Operation: jute.Operation{Op: jute.OpPing}}).Append(nil)
 	hello := jute.ConnectRequest{Timeout: int32(zkTimeout.Milliseconds()), HasReadOnly: true}
 	_ = conn.SetDeadline(time.Now().Add(startTimeout))
 	if _, err := conn.Write(hello.Append(nil)); err != nil {
@@ -77,6 +43,8 @@ func openZKConn(ctx context.Context, address string) (*zkConn, error) {
 	}
 	return c, conn.SetDeadline(time.Time{})
 }
+
+func (c *zkConn) close() { _ = c.conn.Close() }
 
 // readFrame reads the next frame without its length prefix.
 func (c *zkConn) readFrame() ([]byte, error) {

@@ -5,20 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"syscall"
 	"time"
-
-	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 const (
 	importSmall, importLarge = 100_000, 1_000_000 // znodes
 	importRounds             = 3                  // at most, because each takes long
 	importDirectory          = 1000               // znodes in a directory, and in a multi
-	linearGoal               = 1.25               // cost of a znode in the large tree, divided by that in the small one
 )
 
 // An importCost has the measurements with one set of files.
@@ -59,39 +53,26 @@ func (b *bench) zkImport(ctx context.Context) error {
 	b.out.section("zk-import: import, restore and start of one member until a session opens, and Apache ZooKeeper's start until it serves; the files are in the page cache")
 	b.out.table("  znodes\tpaths and data\tsnapshot\timport\trestore\tstart\tall three\ta follower's start\tZooKeeper's start\t"+
 		"peak memory of the import\tof ZooKeeper", rows...)
-	b.addImportGoals(costs[0], costs[1])
+	b.reportImportRatios(costs[0], costs[1])
 	return nil
 }
 
-func (b *bench) addImportGoals(small, large importCost) {
-	growth, apache := float64(large.znodes)/float64(small.znodes), medianTime(large.apache)
-	for _, step := range []struct {
-		name         string
-		small, large time.Duration
-		most         float64 // divided by ZooKeeper's start; 0: no goal
-	}{
-		{"import", medianTime(small.imports), medianTime(large.imports), 2},
-		{"restore", medianTime(small.restores), medianTime(large.restores), 0},
-		{"start", medianTime(small.starts), medianTime(large.starts), 1.5},
-		{"a follower's start", medianTime(small.followerStarts), medianTime(large.followerStarts), 1.5},
-		{"all three", medianTime(small.all), medianTime(large.all), 4},
-	} {
-		name, ours := "zk-import: "+step.name, formatDuration(step.large)
-		if step.most != 0 {
-			b.out.addGoal(goal{
-				name: name + ", large tree", ours: ours, baseline: "ZooKeeper's start: " + formatDuration(apache),
-				got: step.large.Seconds() / apache.Seconds(), want: step.most, atMost: true,
-			})
-		}
-		b.out.addGoal(goal{
-			name: name + ", time for each znode", ours: ours, baseline: "small tree: " + formatDuration(step.small),
-			got: step.large.Seconds() / step.small.Seconds() / growth, want: linearGoal, atMost: true,
-		})
+// reportImportRatios compares each step with ZooKeeper's start, and the cost of a znode in the two trees.
+func (b *bench) reportImportRatios(small, large importCost) {
+	growth := float64(large.znodes) / float64(small.znodes)
+	row := func(step string, inSmall, inLarge series) string {
+		took := inLarge.median(nsPerOp)
+		return fmt.Sprintf("  %s\t%.2f\t%.2f", step, took/large.apache.median(nsPerOp), took/inSmall.median(nsPerOp)/growth)
 	}
-	b.out.addGoal(goal{
-		name: "zk-import: memory for each znode", ours: formatMiB(large.ourPeak), baseline: "small tree: " + formatMiB(small.ourPeak),
-		got: float64(large.ourPeak) / float64(small.ourPeak) / growth, want: linearGoal, atMost: true,
-	})
+	b.out.section("zk-import: ratios of the large tree's figures; if the last column is above 1, the cost grows faster than the tree")
+	b.out.table("  \tto ZooKeeper's start\tfor each znode, to the small tree",
+		row("import", small.imports, large.imports),
+		row("restore", small.restores, large.restores),
+		row("start", small.starts, large.starts),
+		row("all three", small.all, large.all),
+		row("a follower's start", small.followerStarts, large.followerStarts),
+		fmt.Sprintf("  peak memory of the import\t%.2f\t%.2f",
+			float64(large.ourPeak)/float64(large.apachePeak), float64(large.ourPeak)/float64(small.ourPeak)/growth))
 }
 
 func (b *bench) measureImport(ctx context.Context, znodes int) (c importCost, err error) {
@@ -210,69 +191,8 @@ func (b *bench) startUntilSession(ctx context.Context, cfg childConfig) (running
 	if err != nil {
 		return nil, errors.Join(err, member.stop())
 	}
-	closeZKConns([]*zkConn{conn})
+	conn.close()
 	return member, nil
-}
-
-// restoreCluster restores and starts the members of a cluster, all at the same time.
-func (b *bench) restoreCluster(ctx context.Context, cluster *system, file string, configs []childConfig) error {
-	_, err := cluster.start(configs, func(cfg childConfig) (runningServer, string, error) {
-		if err := b.restoreMember(ctx, file, cfg); err != nil {
-			return nil, "", err
-		}
-		return startMember(ctx, b.binary, cfg)
-	})
-	return err
-}
-
-// restoreMember creates a member's data directory from a snapshot.
-func (b *bench) restoreMember(ctx context.Context, file string, cfg childConfig) error {
-	args := []string{
-		"snapshot", "restore", file, "--name", cfg.Name, "--data-dir", filepath.Join(cfg.Dir, "data"),
-		"--peer-listen", fmt.Sprintf("127.0.0.1:%d", cfg.Ports.Peer),
-	}
-	if cfg.Cluster != "" {
-		args = append(args, "--initial-cluster", cfg.Cluster)
-	}
-	_, err := b.runBinary(ctx, args...)
-	return err
-}
-
-// apacheDirs returns the data directories of Apache ZooKeeper's servers.
-func apacheDirs(s *zkSystem) (dirs []string) {
-	for _, server := range s.servers {
-		if p, ok := server.(*program); ok {
-			dirs = append(dirs, filepath.Dir(p.log))
-		}
-	}
-	return dirs
-}
-
-// fillZooKeeper creates n znodes like those of the scenario start, and returns the size of their paths and data.
-func fillZooKeeper(ctx context.Context, address string, n int) (bytes int64, err error) {
-	c, err := openZKConn(ctx, address)
-	if err != nil {
-		return 0, err
-	}
-	defer closeZKConns([]*zkConn{c})
-	data := make([]byte, smallBytes)
-	for first := 0; first < n && ctx.Err() == nil; first += importDirectory {
-		dir := fmt.Sprintf("/imported-directory-%05d", first/importDirectory)
-		q := jute.Request{Operation: jute.Operation{Op: jute.OpMulti}, Ops: []jute.Operation{{Op: jute.OpCreate, Path: dir, ACL: znode.OpenACL}}}
-		for i := 1; i < importDirectory; i++ {
-			path := fmt.Sprintf("%s/znode-%012d", dir, first+i)
-			q.Ops, bytes = append(q.Ops, jute.Operation{Op: jute.OpCreate, Path: path, Data: data, ACL: znode.OpenACL}), bytes+int64(len(path)+len(data))
-		}
-		r, err := c.request(q)
-		if err != nil {
-			return 0, err
-		}
-		if r.Results[0].Op == jute.OpError {
-			return 0, fmt.Errorf("ZooKeeper has rejected the znodes of %s", dir)
-		}
-	}
-	_, err = c.request(jute.Request{Operation: jute.Operation{Op: jute.OpCloseSession}})
-	return bytes, errors.Join(err, context.Cause(ctx))
 }
 
 // timeApacheStart starts a standalone server again, and stops it when it serves.
@@ -290,22 +210,4 @@ func timeApacheStart(ctx context.Context, dir, address string) (took time.Durati
 	took = time.Since(begin)
 	err = errors.Join(err, p.stop())
 	return took, peakMemory(p.cmd), err
-}
-
-// runBinary runs a command of the lockkeeper binary, and returns its peak memory.
-func (b *bench) runBinary(ctx context.Context, args ...string) (peak int64, err error) {
-	cmd := exec.CommandContext(ctx, b.binary, args...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("lockkeeper %v: %w: %s", args, err, out)
-	}
-	return peakMemory(cmd), nil
-}
-
-// peakMemory returns the most resident memory that an ended process has had, in bytes. Linux reports at least the peak
-// of this process, so run the scenario without others.
-func peakMemory(cmd *exec.Cmd) int64 {
-	if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-		return usage.Maxrss << 10
-	}
-	return 0
 }

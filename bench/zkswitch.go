@@ -12,10 +12,7 @@ import (
 	"time"
 )
 
-const (
-	switchHolders = 8
-	switchGoal    = 10 * time.Second
-)
+const switchHolders = 8
 
 //go:embed testdata/Holders.java
 var holdersSource []byte
@@ -49,9 +46,8 @@ func (b *bench) zkSwitch(ctx context.Context) error {
 	b.out.section(fmt.Sprintf("zk-switch: three servers on this machine, %s znodes, %d Curator holders with sessions of %v; times since ZooKeeper's SIGTERM",
 		formatNumber(float64(znodes)), switchHolders, zkTimeout))
 	b.out.table("  round\tstopped\timported\trestored and ready\tfirst reconnect\tlast reconnect", rows...)
-	took := toDuration(last.median(nsPerOp))
-	b.out.addGoal(goal{name: "zk-switch: from ZooKeeper's stop to the last reconnect", ours: formatDuration(took), got: took.Seconds(), want: switchGoal.Seconds(), atMost: true, unit: " s"})
-	b.out.addGoal(goal{name: "zk-switch: lost sessions", ours: fmt.Sprintf("%d of %d", lost, switchHolders*len(rows)), got: float64(lost), atMost: true})
+	b.out.note("from ZooKeeper's stop to the last reconnect: %s in the median round", formatDuration(medianTime(last)))
+	b.out.note("sessions lost: %d of %d", lost, switchHolders*len(rows))
 	return nil
 }
 

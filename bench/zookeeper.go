@@ -19,10 +19,9 @@ type zkSystem struct {
 	addresses []string
 }
 
-// withZKSystems starts Apache ZooKeeper and Lockkeeper with the given number of members each, and warms
-// ZooKeeper up. Then it calls f, and stops both.
-func (b *bench) withZKSystems(ctx context.Context, members int, f func(ours, apache *zkSystem) error) (err error) {
-	apache, err := startApacheZooKeeper(ctx, b, members)
+// withZKSystems starts one Apache ZooKeeper and one member, and warms ZooKeeper up. Then it calls f, and stops both.
+func (b *bench) withZKSystems(ctx context.Context, f func(ours, apache *zkSystem) error) (err error) {
+	apache, err := startApacheZooKeeper(ctx, b, 1)
 	if err != nil {
 		return err
 	}
@@ -30,7 +29,7 @@ func (b *bench) withZKSystems(ctx context.Context, members int, f func(ours, apa
 	if err := b.warmUpJava(ctx, apache); err != nil {
 		return fmt.Errorf("warm up %s: %w", apache.name, err)
 	}
-	ours, err := startLockkeeperForZK(ctx, b, members)
+	ours, err := startLockkeeperForZK(ctx, b)
 	if err != nil {
 		return err
 	}
@@ -57,21 +56,19 @@ func (b *bench) warmUpJava(ctx context.Context, apache *zkSystem) error {
 	return err
 }
 
-// startLockkeeperForZK starts a Lockkeeper cluster that accepts ZooKeeper clients.
-func startLockkeeperForZK(ctx context.Context, b *bench, members int) (*zkSystem, error) {
+// startLockkeeperForZK starts a member that accepts ZooKeeper clients.
+func startLockkeeperForZK(ctx context.Context, b *bench) (*zkSystem, error) {
 	s := &zkSystem{system: &system{series: series{name: "Lockkeeper"}}}
-	configs, err := memberConfigs("member", b.newDir("lockkeeper"), members)
+	configs, err := memberConfigs("member", b.newDir("lockkeeper"), 1)
 	if err != nil {
 		return nil, err
 	}
-	for i := range configs {
-		configs[i].ServeZooKeeper = true
-		s.addresses = append(s.addresses, configs[i].zooKeeper())
-	}
+	configs[0].ServeZooKeeper = true
+	s.addresses = []string{configs[0].zooKeeper()}
 	if _, err := s.startMembers(ctx, b, configs); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	s.mutexes = zkMutexes(s.addresses, newZKLock)
+	s.mutexes = zkMutexes(s.addresses)
 	return s, nil
 }
 
@@ -154,7 +151,7 @@ func startApacheZooKeeper(ctx context.Context, b *bench, members int) (_ *zkSyst
 		}
 	}
 	s.version, err = apacheVersion(ctx, s.addresses[0])
-	s.mutexes = zkMutexes(s.addresses, newZKLock)
+	s.mutexes = zkMutexes(s.addresses)
 	return s, err
 }
 
