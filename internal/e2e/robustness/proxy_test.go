@@ -85,7 +85,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var delay time.Duration
 	var timeout <-chan time.Time
 	open := keepOpen()
-	// A copy of a first attempt that arrives after the release is a new request. See docs/guarantees.md.
+	// A copy of a first attempt that arrives after the release is a new request. See docs/retries.md.
 	mayCopy := !bytes.Contains(body, []byte(`"attempt":1,`))
 	switch target := p.target.Load(); {
 	case r.Method == http.MethodGet:
