@@ -124,9 +124,11 @@ func flagsIn(text string) (names []string) {
 
 func TestFlagsInRunbookExist(t *testing.T) {
 	flags := allFlags()
-	for _, name := range []string{"runbook.md", "operations.md"} {
-		// Remove commands of other programs.
-		text := regexp.MustCompile("`(systemctl|journalctl|buildah|kubectl|openssl|curl|zkCli) [^`]*`").ReplaceAllString(docs(t)[name], "")
+	// Commands of other programs: in a sentence, or in a block, where a backslash continues the line.
+	const programs = "(systemctl|journalctl|buildah|kubectl|openssl|curl|zkCli) "
+	otherPrograms := regexp.MustCompile("`" + programs + "[^`]*`|(?m)^" + programs + `(.*\\\n)*.*`)
+	for _, name := range []string{"runbook.md", "operations.md", "members.md", "backup.md", "capacity.md", "monitoring.md", "security.md"} {
+		text := otherPrograms.ReplaceAllString(docs(t)[name], "")
 		for _, flag := range flagsIn(text) {
 			if !flags[flag] {
 				t.Errorf("docs/%s has the flag --%s, which does not exist", name, flag)
@@ -191,7 +193,7 @@ func anchor(heading string) string {
 	return kept
 }
 
-// Links between the documents must have a target, and operations.md must link to each section of the runbook.
+// Links between the documents must have a target, and the runbook's index must link to each of its sections.
 func TestLinksInDocs(t *testing.T) {
 	texts := docs(t)
 	heading := regexp.MustCompile(`(?m)^#{1,4} (.+)$`)
@@ -214,9 +216,11 @@ func TestLinksInDocs(t *testing.T) {
 			}
 		}
 	}
+	_, index, _ := strings.Cut(texts["runbook.md"], "\n## Index\n")
+	index, _, _ = strings.Cut(index, "\n## ")
 	for _, m := range regexp.MustCompile(`(?m)^### (.+)$`).FindAllStringSubmatch(texts["runbook.md"], -1) {
-		if !strings.Contains(texts["operations.md"], "](runbook.md#"+anchor(m[1])+")") {
-			t.Errorf("docs/operations.md has no link to %q of the runbook", m[1])
+		if !strings.Contains(index, "](#"+anchor(m[1])+")") {
+			t.Errorf("the index of docs/runbook.md has no link to %q", m[1])
 		}
 	}
 }

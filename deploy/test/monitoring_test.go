@@ -94,7 +94,7 @@ func TestMonitoringUsesExportedMetrics(t *testing.T) {
 
 	metrics := exportedMetrics(t)
 	name := regexp.MustCompile(`\b(lockkeeper|etcd)_[a-z_]+`)
-	for _, doc := range []string{"runbook.md", "operations.md"} {
+	for _, doc := range []string{"runbook.md", "operations.md", "capacity.md", "monitoring.md"} {
 		text, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", doc))
 		if err != nil {
 			t.Fatal(err)
