@@ -66,34 +66,6 @@ func newCall(s *Session, f wire.Frame) *call {
 	return k
 }
 
-// acquires reports whether the call may create a waiter or a hold, which must not be left behind.
-func (k *call) acquires() bool {
-	switch k.frame.Kind {
-	case wire.Acquire, wire.AcquireAll, wire.AcquirePermits, wire.Enqueue, wire.EnqueuePermits, wire.Enter, wire.Campaign:
-		return true
-	}
-	return false
-}
-
-// enqueues reports whether the answer is a ticket, even if the lock is held at once.
-func (k *call) enqueues() bool {
-	return k.frame.Kind == wire.Enqueue || k.frame.Kind == wire.EnqueuePermits
-}
-
-func (k *call) mayReturnHold() bool {
-	return k.acquires() || k.frame.Kind == wire.Await
-}
-
-// releases reports whether the call releases something. Such a call continues after its caller has stopped
-// waiting.
-func (k *call) releases() bool {
-	switch k.frame.Kind {
-	case wire.Release, wire.ReleaseAll, wire.ReleasePermits, wire.Leave, wire.Exit, wire.Close:
-		return true
-	}
-	return false
-}
-
 // names returns the locks or other objects that the call is about.
 func (k *call) names() []string {
 	if len(k.frame.Names) > 0 {
@@ -104,15 +76,6 @@ func (k *call) names() []string {
 
 // hadNoEffect reports whether a failed call is known to have had no effect.
 func (k *call) hadNoEffect() bool { return !k.maybeDone && (k.answered || k.sends == 0) }
-
-// mayBlock reports whether the member may answer late, because the call waits for other clients.
-func (k *call) mayBlock() bool {
-	switch k.frame.Kind {
-	case wire.Acquire, wire.AcquireAll, wire.AcquirePermits, wire.Await, wire.AwaitBarrier, wire.Enter, wire.Exit, wire.Campaign:
-		return k.step != enqueuing
-	}
-	return false
-}
 
 // requestID returns an id by which the service recognises a repeated request. Other clients cannot guess
 // it.

@@ -46,14 +46,11 @@ func (c *Client) releaseAbandonedLocked(k *call) {
 // undoAcquireLocked releases, in the background, whatever a finished call may have acquired. The service finds
 // the hold or waiter by the call's request id or, for an ENTER, the participant by its id.
 func (c *Client) undoAcquireLocked(k *call) {
-	f := wire.Frame{Kind: wire.Release, Name: k.frame.Name, RequestID: k.frame.RequestID}
-	switch k.frame.Kind {
-	case wire.AcquirePermits, wire.EnqueuePermits:
-		f.Kind = wire.ReleasePermits
-	case wire.AcquireAll:
-		f.Kind, f.Names = wire.ReleaseAll, k.frame.Names
-	case wire.Enter:
-		f = wire.Frame{Kind: wire.Exit, Name: k.frame.Name, Participant: k.frame.Participant}
+	f := wire.Frame{Kind: requestKinds[k.frame.Kind].undo, Name: k.frame.Name, Names: k.frame.Names}
+	if f.Kind == wire.Exit {
+		f.Participant = k.frame.Participant
+	} else {
+		f.RequestID = k.frame.RequestID
 	}
 	c.cleanUpLocked(k.session, f, 0)
 }

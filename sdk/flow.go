@@ -18,10 +18,10 @@ const (
 )
 
 func rankOf(kind wire.Kind) rank {
-	switch kind {
-	case wire.Touch, wire.Open, wire.Attach:
+	switch {
+	case hasAny(kind, renews):
 		return rankRenewal
-	case wire.Release, wire.ReleaseAll, wire.ReleasePermits, wire.Leave, wire.Exit, wire.Close, wire.Await:
+	case hasAny(kind, releases|awaitsGrant):
 		return rankRelease
 	}
 	return rankOther

@@ -25,7 +25,7 @@ const (
 
 // firstStep returns the step with which a request begins. The stream has no ENQUEUE for several locks or a campaign.
 func firstStep(f *wire.Frame) step {
-	if f.WaitMS != 0 && (f.Kind == wire.Acquire || f.Kind == wire.AcquirePermits) {
+	if f.WaitMS != 0 && requestKinds[f.Kind].enqueue != 0 {
 		return enqueuing
 	}
 	return single
@@ -33,15 +33,13 @@ func firstStep(f *wire.Frame) step {
 
 // kind returns the kind of the request of the call's current step.
 func (k *call) kind() wire.Kind {
-	switch {
-	case k.step == awaiting:
+	switch k.step {
+	case enqueuing:
+		return requestKinds[k.frame.Kind].enqueue
+	case awaiting:
 		return wire.Await
-	case k.step != enqueuing:
-		return k.frame.Kind
-	case k.frame.Kind == wire.AcquirePermits:
-		return wire.EnqueuePermits
 	}
-	return wire.Enqueue
+	return k.frame.Kind
 }
 
 // queueOn passes the request of the call's current step to [stream.queueFrame].
