@@ -168,16 +168,6 @@ func (c *Client) wallClockTime(at time.Duration) time.Time {
 	return time.Now().Add(at - c.cfg.clock())
 }
 
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 func (c *Client) failAllLocked(cause error) {
 	for _, s := range c.sessions {
 		c.endSessionLocked(s, cause)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/internal/version"
 )
@@ -77,7 +78,7 @@ func (c *Client) backOff(ctx context.Context, failures int) bool {
 	for ; failures > 0 && pause < c.cfg.redialMax; failures-- {
 		pause = min(2*pause, c.cfg.redialMax)
 	}
-	return sleep(ctx, pause/2+rand.N(pause/2+1))
+	return clock.Sleep(ctx, pause/2+rand.N(pause/2+1))
 }
 
 // serveStream runs the stream's reader and writer until the stream fails.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // Locker returns the lock called name as a [sync.Locker], for code that requires one. Prefer a [Mutex]: a
@@ -24,7 +26,7 @@ func (l *locker) Lock() {
 		switch {
 		case err == nil:
 			return
-		case isFinal(err) || !sleep(l.mutex.client.ctx, lockerRetryDelay):
+		case isFinal(err) || !clock.Sleep(l.mutex.client.ctx, lockerRetryDelay):
 			panic(err) //nolint:forbidigo // see Locker
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 )
 
@@ -62,7 +63,7 @@ func newConfig(opts []Option) (*config, error) {
 		redialMax:      DefaultRedialMax,
 		requestTimeout: DefaultRequestTimeout,
 		eventBuffer:    DefaultEventBuffer,
-		clock:          newClock(),
+		clock:          clock.New(),
 	}
 	for _, o := range opts {
 		o(c)

@@ -1,19 +1,16 @@
 package clock
 
 import (
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
+	"unsafe"
 )
 
-// Boot returns the time since the machine started, including time spent suspended. Go's monotonic clock
-// stops during a suspend, so a suspended lock holder would not notice that its TTL has passed.
-// Boot is safe for concurrent use.
-func Boot() time.Duration {
-	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
-		// Never happens: Linux has this clock since 2.6.39, and older kernels cannot run this program.
-		return time.Duration(time.Now().UnixNano())
-	}
-	return time.Duration(ts.Nano())
+const clockBoottime = 7 // CLOCK_BOOTTIME of clock_gettime(2), since Linux 2.6.39
+
+// readBootClock returns the time since the machine started, including suspended time.
+func readBootClock() (d time.Duration, ok bool) {
+	var ts syscall.Timespec
+	_, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&ts)), 0)
+	return time.Duration(ts.Nano()), errno == 0
 }

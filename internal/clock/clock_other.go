@@ -4,6 +4,5 @@ package clock
 
 import "time"
 
-// Boot returns the wall clock's time since 1970, because systems other than Linux have no common clock that
-// counts suspended time. It jumps when the wall clock is set. Boot is safe for concurrent use.
-func Boot() time.Duration { return time.Duration(time.Now().UnixNano()) }
+// readBootClock fails, because systems other than Linux have no common clock that counts suspended time.
+func readBootClock() (d time.Duration, ok bool) { return 0, false }

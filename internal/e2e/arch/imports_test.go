@@ -57,7 +57,7 @@ var allowedImports = map[string][]string{
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
 		"internal/supervise", "znode", "internal/redact", "internal/smallfile", "internal/probe",
 	},
-	"sdk":               {"httpapi/wire", "internal/job", "internal/memberhttp", "internal/version"},
+	"sdk":               {"httpapi/wire", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
 	"sdk/fence":         {"sdk"}, // for tokens and errors
 	"election":          {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
 	"lock":              {"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock", "internal/lifetime"},
@@ -216,9 +216,9 @@ func TestSDKHasOneDependency(t *testing.T) {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"):
 		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/version"}, p.name()):
-		case slices.Contains([]string{"internal/job", "internal/pemfile", "internal/redact", "internal/smallfile"}, p.name()):
+		case slices.Contains([]string{"internal/clock", "internal/job", "internal/pemfile", "internal/redact", "internal/smallfile"}, p.name()):
 		default:
-			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/job, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
+			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/clock, internal/job, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
 		}
 	}
 }
