@@ -262,10 +262,16 @@ func TestWaitEndsWithItsSession(t *testing.T) {
 		}()
 		waitForQueueLength(t, m, "w", 2)
 		ticket := enqueue(t, m, lock.Request{Name: "w", Session: id, RequestID: fmt.Sprint(i)}).Ticket
+		waits := make(chan struct{})
 		go func() {
-			_, err := m.Locks.Await(ctx, ticket, forever)
+			_, err := m.Locks.AwaitNotify(ctx, ticket, forever, func(string) { close(waits) })
 			got <- err
 		}()
+		select {
+		case <-waits: // a ticket whose session has ended before is only unknown
+		case err := <-got:
+			t.Fatalf("a wait has ended too early: %v", err)
+		}
 		if end.cause == lease.Closed {
 			if _, err := m.Sessions.Close(patient(t), id, znode.Owner{}); err != nil {
 				t.Fatal(err)
