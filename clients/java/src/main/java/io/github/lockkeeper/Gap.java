@@ -48,8 +48,12 @@ final class Gap {
 
     private boolean blocks(Session.Znode value) {
         String text = value == null || value.data() == null ? "" : new String(value.data(), UTF_8).strip();
-        if (!text.matches("\\d{1,18}")) {
+        if (text.isEmpty()) {
             return false;
+        }
+        if (!text.matches("-?\\d{1,18}")) { // the data of another program, which a new gap would overwrite
+            throw new LockkeeperException(
+                    path + " is not a time in milliseconds; delete that value, or give the job another name", null);
         }
         long notBefore = Long.parseLong(text);
         long written = value.stat().getMtime();

@@ -55,7 +55,8 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
      * Returns nothing if the lock is held, if an earlier run's {@code lockAtLeastFor} has not passed, or if the thread
      * is interrupted.
      *
-     * @throws LockkeeperException if the cluster rejects a request, or does not answer in time
+     * @throws LockkeeperException if the cluster rejects a request or does not answer in time, or if the value
+     *     {@code NAME/not-before} is not a time
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration job) {

@@ -101,6 +101,17 @@ class ShedLockTest extends Fixture {
     }
 
     @Test
+    void aValueThatIsNotATimeStopsTheJobAndStays() throws Exception {
+        String path = "/" + name + "/not-before";
+        curator().create().creatingParentsIfNeeded().forPath(path, "tomorrow".getBytes(UTF_8));
+        LockProvider provider = provider();
+        var error = assertThrows(LockkeeperException.class, () -> provider.lock(job(name, HOUR)));
+        assertTrue(error.getMessage().contains("not a time"), error.getMessage());
+        assertEquals("tomorrow", new String(curator().getData().forPath(path), UTF_8));
+        awaitContenders(0);
+    }
+
+    @Test
     void aGapIsWrittenAlthoughItsAnswerIsLost() throws Exception {
         Relay relay = relay();
         var provider = new LockkeeperLockProvider(new Lockkeeper(curator(relay.address(), LONG)));
