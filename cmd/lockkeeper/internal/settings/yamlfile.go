@@ -2,7 +2,6 @@ package settings
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
@@ -214,13 +212,6 @@ func (e *expansion) mapping(n *yaml.Node) (map[string]any, error) {
 	return values, nil
 }
 
-// Byte-order marks.
-var (
-	markUTF8    = []byte{0xEF, 0xBB, 0xBF}
-	markUTF16LE = []byte{0xFF, 0xFE}
-	markUTF16BE = []byte{0xFE, 0xFF}
-)
-
 // readText reads a text file in UTF-8, or in UTF-16 with a byte-order mark, and returns it in UTF-8 without
 // the mark. Other encodings are errors.
 func readText(file string) ([]byte, error) {
@@ -228,14 +219,8 @@ func readText(file string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch {
-	case bytes.HasPrefix(text, markUTF8):
-		text = text[len(markUTF8):]
-	case bytes.HasPrefix(text, markUTF16LE):
-		text = fromUTF16(text[len(markUTF16LE):], binary.LittleEndian)
-	case bytes.HasPrefix(text, markUTF16BE):
-		text = fromUTF16(text[len(markUTF16BE):], binary.BigEndian)
-	case bytes.IndexByte(text, 0) >= 0:
+	text, hasMark := smallfile.CutMark(text)
+	if !hasMark && bytes.IndexByte(text, 0) >= 0 {
 		return nil, errors.New("is not UTF-8 text; save it as UTF-8")
 	}
 	for at := 0; at < len(text); {
@@ -246,13 +231,4 @@ func readText(file string) ([]byte, error) {
 		at += size
 	}
 	return text, nil
-}
-
-// fromUTF16 converts UTF-16 to UTF-8. It drops an odd last byte.
-func fromUTF16(text []byte, order binary.ByteOrder) []byte {
-	units := make([]uint16, len(text)/2)
-	for i := range units {
-		units[i] = order.Uint16(text[2*i:])
-	}
-	return []byte(string(utf16.Decode(units)))
 }

@@ -1,13 +1,10 @@
 package zoocfg
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 )
@@ -33,7 +30,8 @@ func readProperties(file string) (map[string]property, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := decode(content)
+	content, _ = smallfile.CutMark(content)
+	text := string(content) // the keys and values that matter are ASCII, so Latin-1 needs no conversion
 	if strings.Contains(text, "\x00") {
 		return nil, fmt.Errorf("%s is not a text file in UTF-8 or Latin-1", file)
 	}
@@ -58,25 +56,6 @@ func readProperties(file string) (map[string]property, error) {
 		entry.Reset()
 	}
 	return properties, nil
-}
-
-// decode returns the text of a file without its byte-order mark. The keys and values that matter are ASCII, so Latin-1
-// needs no conversion.
-func decode(content []byte) string {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(content, []byte{0xFF, 0xFE}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(content, []byte{0xFE, 0xFF}):
-		order = binary.BigEndian
-	default:
-		return strings.TrimPrefix(string(content), "\uFEFF")
-	}
-	var units []uint16
-	for rest := content[2:]; len(rest) >= 2; rest = rest[2:] {
-		units = append(units, order.Uint16(rest))
-	}
-	return string(utf16.Decode(units))
 }
 
 // unescape replaces the escapes in a key or a value, and trims it.
