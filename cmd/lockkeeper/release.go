@@ -73,55 +73,62 @@ func newRelease(a *app) *cobra.Command {
 		case cmd.Flags().Changed("token") && r.token <= 0:
 			return &exit.UsageError{Err: errors.New("--token: must be greater than 0; 'lockkeeper inspect NAME' shows tokens")}
 		}
-		name, collection := lockName(args[0]), "locks"
-		find := r.findHold
-		if r.semaphore {
-			find, collection = r.findPermits, "semaphores"
-		}
-		from, err := find(ctx, c, name)
+		done, err := r.release(ctx, a, c, lockName(args[0]))
 		if err != nil {
 			return err
-		}
-		if from == nil && r.closeSession {
-			return exit.With(exit.NotFound, fmt.Errorf("--close-session: the member lists no client with token %d; nothing was released", r.token))
-		}
-		// The token limits the request to this hold, which makes it safe to repeat.
-		request := releaseRequest{Force: true, Token: r.token, Reason: r.reason}
-		if from != nil {
-			request.Token = from.Token
-		}
-		if from != nil && from.Position == 0 && from.Session != "" {
-			warnIfAlive(ctx, a, c, from.Session)
-		}
-		var done releaseResult
-		if err := c.Do(ctx, http.MethodPost, restclient.RoutePath(collection, name, "release"), nil, request, &done); err != nil {
-			return err
-		}
-		done.From = from
-		if from == nil { // only now, because the token may have been wrong
-			fmt.Fprintf(a.stderr, "lockkeeper: warning: the client with token %d may still be working; the member's list was too long to include it, so its last keepalive is not known\n", done.Token)
-		}
-		switch {
-		case from == nil || from.Session == "": // the session is not known
-		case r.closeSession: // only now, because the release has shown that the client still had the hold
-			if err := closeReleasedSession(ctx, c, from.Session); err != nil {
-				return err
-			}
-			done.SessionClosed = true
-		case from.Protocol == "zookeeper" && from.Position == 0:
-			fmt.Fprintf(a.stderr, "lockkeeper: warning: %s is a ZooKeeper client: it does not notice the release, and continues as the "+
-				"holder until its session ends. To close the session, run '%s', or next time add --close-session\n", from.who(), closeCommand(from.Session))
 		}
 		if cfg.json {
 			return terminal.WriteJSON(a.stdout, done)
 		}
 		text := done.text(r.semaphore, time.Now())
 		if done.SessionClosed {
-			text += "\nsession " + terminal.Printable(from.Session) + " closed"
+			text += "\nsession " + terminal.Printable(done.From.Session) + " closed"
 		}
 		_, err = fmt.Fprintln(a.stdout, text)
 		return err
 	})
+}
+
+// release takes the hold from its client, and closes that client's session if --close-session is set. It prints warnings.
+func (r *releaseOptions) release(ctx context.Context, a *app, c *restclient.Client, name string) (*releaseResult, error) {
+	find, collection := r.findHold, "locks"
+	if r.semaphore {
+		find, collection = r.findPermits, "semaphores"
+	}
+	from, err := find(ctx, c, name)
+	if err != nil {
+		return nil, err
+	}
+	if from == nil && r.closeSession {
+		return nil, exit.With(exit.NotFound, fmt.Errorf("--close-session: the member lists no client with token %d; nothing was released", r.token))
+	}
+	// The token limits the request to this hold, which makes it safe to repeat.
+	request := releaseRequest{Force: true, Token: r.token, Reason: r.reason}
+	if from != nil {
+		request.Token = from.Token
+	}
+	if from != nil && from.Position == 0 && from.Session != "" {
+		warnIfAlive(ctx, a, c, from.Session)
+	}
+	var done releaseResult
+	if err := c.Do(ctx, http.MethodPost, restclient.RoutePath(collection, name, "release"), nil, request, &done); err != nil {
+		return nil, err
+	}
+	done.From = from
+	switch {
+	case from == nil: // only now, because the token may have been wrong
+		fmt.Fprintf(a.stderr, "lockkeeper: warning: the client with token %d may still be working; the member's list was too long to include it, so its last keepalive is not known\n", done.Token)
+	case from.Session == "": // the session is not known
+	case r.closeSession: // only now, because the release has shown that the client still had the hold
+		if err := closeReleasedSession(ctx, c, from.Session); err != nil {
+			return nil, err
+		}
+		done.SessionClosed = true
+	case from.Protocol == "zookeeper" && from.Position == 0:
+		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s is a ZooKeeper client: it does not notice the release, and continues as the "+
+			"holder until its session ends. To close the session, run '%s', or next time add --close-session\n", from.who(), closeCommand(from.Session))
+	}
+	return &done, nil
 }
 
 // closeReleasedSession closes the session of a client whose hold was released. A session that has ended already is no error.
