@@ -5,6 +5,7 @@
 package zkdata
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -157,4 +158,27 @@ func (st *State) Finish() error {
 	}
 	slices.Sort(st.LostACLs)
 	return nil
+}
+
+// Difference names a session or a znode in which two finished states differ, or returns "" if they agree. It ignores
+// pzxids and lost ACLs, in which healthy servers can differ.
+func (st *State) Difference(other *State) string {
+	for _, pair := range [][2]*State{{st, other}, {other, st}} {
+		for path, n := range pair[0].Nodes {
+			if !isInternal(path) && !n.agrees(pair[1].Nodes[path]) {
+				return path
+			}
+		}
+		for id := range pair[0].Sessions {
+			if pair[1].Sessions[id] == 0 {
+				return fmt.Sprintf("session %#x", uint64(id))
+			}
+		}
+	}
+	return ""
+}
+
+func (n *Node) agrees(other *Node) bool {
+	return other != nil && n.Czxid == other.Czxid && n.Mzxid == other.Mzxid && n.Owner == other.Owner &&
+		n.Version == other.Version && n.Aversion == other.Aversion && n.Creates == other.Creates && bytes.Equal(n.Data, other.Data)
 }
