@@ -139,7 +139,8 @@ func (b *Barriers) checkCount(e *participation) error {
 			if c.Path() == e.path || !c.IsParticipant() {
 				continue
 			}
-			if others = barrierdata.Count(attempt.OwnData(t, c)); others != 0 {
+			others = barrierdata.Count(attempt.OwnData(t, c))
+			if others != 0 {
 				return
 			}
 			if checked++; checked == maxCountChecks {

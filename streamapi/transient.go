@@ -28,13 +28,17 @@ func isTransient(f *wire.Frame) bool { return f.Transient && f.RequestID != "" }
 // its ENQUEUE, after an error that the client may retry, or because the stream has ended.
 func (s *stream) pauseTransientLocked(j *job) {
 	f, answer := &j.request, &j.answer
+	if !isTransient(f) {
+		return
+	}
 	goesOn := answer.Kind == wire.OK && answer.State == wire.Waits || answer.Kind == wire.Error && answer.RetryMS > 0
-	switch {
-	case !isTransient(f):
-	case !s.ended && (!goesOn || len(s.paused) >= s.server.limits.MaxWaiting):
-	case f.Kind == wire.Await:
+	isFull := len(s.paused) >= s.server.limits.MaxWaiting
+	if !s.ended && (!goesOn || isFull) {
+		return
+	}
+	if f.Kind == wire.Await {
 		s.paused[f.RequestID] = pausedWait{lock.TicketSession(f.Ticket), lock.TicketName(f.Ticket), f.Ticket}
-	default:
+	} else {
 		s.paused[f.RequestID] = pausedWait{lease.ID(f.Session), f.Name, answer.Ticket}
 	}
 }

@@ -22,8 +22,8 @@ const (
 // the number of bytes that the database uses in file.
 //
 // Bbolt trusts the numbers in a page, also in its own check. A wrong one makes it read outside its mapping of the
-// file, loop without end, or hide keys. CheckPages does not notice a page that
-// looks empty, or an outdated page in place of the right one.
+// file, loop without end, or hide keys. CheckPages does not notice a page that looks empty, or an outdated page in
+// place of the right one.
 func CheckPages(file io.ReaderAt, size int64, pageSize int, root uint64) error {
 	if _, err := file.ReadAt(make([]byte, 1), size-1); err != nil {
 		return fmt.Errorf("the file must have at least %d bytes: %w", size, err)
