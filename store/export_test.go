@@ -6,6 +6,9 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
+// CrowdPerProcessor is the number of goroutines for each processor above which the window shrinks.
+const CrowdPerProcessor = crowdPerProcessor
+
 // LeaveZxids skips the zxids of the current epoch until only left remain. It returns false if this
 // member does not serve as leader or has a batch in flight.
 func (s *Store) LeaveZxids(left int64) bool {

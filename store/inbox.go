@@ -23,7 +23,7 @@ type inbox struct {
 	list      []*replication.Pending // those that fit into the window, in the order of arrival
 	backlog   backlog                // the others
 	forwarded int                    // number of requests that the forwarder had after the last take
-	window    int                    // see adaptWindow
+	window    int                    // see Store.adaptWindow
 	limit     int                    // Config.MaxInFlight
 	closed    bool
 }
@@ -66,16 +66,40 @@ const (
 	minWindow         = 48
 )
 
-// adaptWindow sets the window to size, or less if this process has very many goroutines, as with thousands of REST
-// requests in progress. A garbage collection then takes long, and each goroutine that runs during it must first do a part
-// of that work. Keepalives would wait until all goroutines that a full window wakes have done so.
-func (b *inbox) adaptWindow(size int) {
-	if runtime.NumGoroutine() > crowdPerProcessor*runtime.GOMAXPROCS(0) {
-		size = min(size, max(size/5, minWindow))
+// windowFor returns size, or less if the process has very many goroutines, as with thousands of REST requests in
+// progress. A garbage collection then takes long, and each goroutine that runs during it must first do a part of that
+// work. Keepalives would wait until all goroutines that a full window wakes have done so.
+func windowFor(size, goroutines, processors int) int {
+	if goroutines > crowdPerProcessor*processors {
+		return min(size, max(size/5, minWindow))
 	}
+	return size
+}
+
+// adaptWindow adapts the window to the number of goroutines in this process, and logs a change.
+func (s *Store) adaptWindow() {
+	goroutines := runtime.NumGoroutine()
+	size := min(windowFor(s.cfg.Window, goroutines, runtime.GOMAXPROCS(0)), s.cfg.MaxInFlight)
+	previous := s.inbox.windowSize()
+	if size == previous {
+		return
+	}
+	s.inbox.setWindow(size)
+	s.log.Info("commit window changed", "window", size, "previous", previous, "goroutines", goroutines)
+}
+
+// windowSize returns the number of requests that fit into the window.
+func (b *inbox) windowSize() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.window = min(size, b.limit)
+	return b.window
+}
+
+// setWindow sets the number of requests that fit into the window.
+func (b *inbox) setWindow(size int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.window = size
 }
 
 // withdraw removes a request from the backlog, and reports whether it was there.

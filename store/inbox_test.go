@@ -1,30 +1,20 @@
 package store
 
-import (
-	"runtime"
-	"sync"
-	"testing"
-)
+import "testing"
 
-func TestWindowShrinksWhileTheProcessIsCrowded(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	b := inbox{limit: DefaultMaxInFlight}
-	check := func(size, want int) {
-		t.Helper()
-		if b.adaptWindow(size); b.window != want {
-			t.Errorf("with %d goroutines, a window of %d becomes %d; want %d", runtime.NumGoroutine(), size, b.window, want)
+func TestWindowDependsOnTheGoroutinesOfEachProcessor(t *testing.T) {
+	for _, c := range []struct {
+		name                               string
+		size, goroutines, processors, want int
+	}{
+		{"a process at the limit has the whole window", 1000, 5000, 2, 1000},
+		{"a crowded process has a fifth", 1000, 5001, 2, 200},
+		{"more processors raise the limit", 1000, 5001, 3, 1000},
+		{"a small window shrinks to the minimum", 100, 5001, 2, minWindow},
+		{"a window below the minimum does not grow", 2, 5001, 2, 2},
+	} {
+		if got := windowFor(c.size, c.goroutines, c.processors); got != c.want {
+			t.Errorf("%s: the window of %d becomes %d; want %d", c.name, c.size, got, c.want)
 		}
 	}
-	check(1000, 1000)
-
-	var crowd sync.WaitGroup
-	leave := make(chan struct{})
-	for range crowdPerProcessor {
-		crowd.Go(func() { <-leave })
-	}
-	check(1000, 200)
-	check(100, minWindow)
-	check(2, 2)
-	close(leave)
-	crowd.Wait()
 }

@@ -61,6 +61,9 @@ func (s *Store) Register(r prometheus.Registerer) {
 	gauge("lockkeeper_store_backlog_requests", "Requests that wait at this member, because more arrive than the leader commits.", func() float64 {
 		return float64(s.inbox.backlogLen())
 	})
+	gauge("lockkeeper_store_commit_window_requests", "Requests that this member now passes to the leader at a time; at most --commit-window.", func() float64 {
+		return float64(s.inbox.windowSize())
+	})
 	gauge("lockkeeper_store_free_disk_bytes", "Free space on the disk of --data-dir; NaN if it is not known.", func() float64 {
 		free, err := s.q.FreeDisk()
 		if err != nil {

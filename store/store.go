@@ -130,7 +130,7 @@ func New(cfg Config) *Store {
 		trusted:       make(chan struct{}),
 	}
 	s.inbox.limit = cfg.MaxInFlight
-	s.inbox.adaptWindow(cfg.Window)
+	s.inbox.window = min(cfg.Window, cfg.MaxInFlight)
 	s.Stats.init()
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s

@@ -6,14 +6,14 @@ import (
 
 // tickLoop passes the time and the current leadership to the writer, at least every 100 ms. The writer
 // reads no clock, and etcd does not report every change of leadership. tickLoop also sends keepalives
-// that are due, and checks the disk once a second.
+// that are due, adapts the window, and checks the disk once a second.
 func (s *Store) tickLoop() {
 	tick := time.Tick(min(tickInterval, s.cfg.KeepAliveInterval))
 	disk := time.Tick(time.Second)
 	for {
 		select {
 		case <-tick:
-			s.inbox.adaptWindow(s.cfg.Window)
+			s.adaptWindow()
 			s.tick()
 		case <-disk:
 			s.checkStorage()
