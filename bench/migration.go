@@ -26,7 +26,8 @@ func fillZooKeeper(ctx context.Context, address string, n int) (bytes int64, err
 		q := jute.Request{Operation: jute.Operation{Op: jute.OpMulti}, Ops: []jute.Operation{{Op: jute.OpCreate, Path: dir, ACL: znode.OpenACL}}}
 		for i := 1; i < importDirectory; i++ {
 			path := fmt.Sprintf("%s/znode-%012d", dir, first+i)
-			q.Ops, bytes = append(q.Ops, jute.Operation{Op: jute.OpCreate, Path: path, Data: data, ACL: znode.OpenACL}), bytes+int64(len(path)+len(data))
+			q.Ops = append(q.Ops, jute.Operation{Op: jute.OpCreate, Path: path, Data: data, ACL: znode.OpenACL})
+			bytes += int64(len(path) + len(data))
 		}
 		r, err := c.request(q)
 		if err != nil {
