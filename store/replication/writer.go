@@ -178,10 +178,7 @@ func (w *Writer) SetLeading(now time.Duration, leading bool) {
 // Tick does the work that is due: for example, it closes overdue sessions, or takes over after this member
 // has become the leader.
 func (w *Writer) Tick(now time.Duration) {
-	if w.serving && now-w.lastTick > maxTickGap {
-		// This process was paused and could not receive keepalives.
-		w.tracker.Shift(now-w.lastTick, now)
-	}
+	w.discountPause(now)
 	if w.lastTick = now; w.serving {
 		w.tracker.CheckLate(now)
 	}
@@ -192,11 +189,21 @@ func (w *Writer) Tick(now time.Duration) {
 	w.step(now)
 }
 
+// discountPause keeps a long gap since the last tick from counting against the sessions' TTLs. This process was paused
+// and could not receive keepalives, or its clock has jumped. Any event can be the first one after the gap.
+func (w *Writer) discountPause(now time.Duration) {
+	if w.serving && now-w.lastTick > maxTickGap {
+		w.tracker.Shift(now-w.lastTick, now)
+		w.lastTick = now
+	}
+}
+
 // step takes over if it must, and evaluates requests if it can.
 func (w *Writer) step(now time.Duration) {
 	if !w.leading {
 		return
 	}
+	w.discountPause(now)
 	w.confirmByReadIndex()
 	if txn := w.newestTxn(); txn != nil && txn.takeover {
 		w.finishTakeover(now, txn)
