@@ -18,7 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 )
 
-// docs returns the texts of docs/*.md and README.md, by file name.
+// docs returns the texts of docs/*.md and README.md, by their paths from docs.
 func docs(t *testing.T) map[string]string {
 	t.Helper()
 	texts := map[string]string{}
@@ -26,12 +26,12 @@ func docs(t *testing.T) map[string]string {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("docs: %q, %v", files, err)
 	}
-	for _, file := range append(files, filepath.Join("..", "..", "README.md")) {
+	for _, file := range append(files, "../../docs/../README.md") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		texts[filepath.Base(file)] = string(text)
+		texts[strings.TrimPrefix(filepath.ToSlash(file), "../../docs/")] = string(text)
 	}
 	return texts
 }
