@@ -2,6 +2,7 @@ package replication
 
 import (
 	"slices"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -23,6 +24,33 @@ func (w *world) reopen(n *simMember) {
 		w.request(n, &znode.Request{Ops: []znode.Op{{Kind: znode.OpCloseSession, Session: session}}}, ignore)
 	}
 	w.request(n, &znode.Request{Ops: []znode.Op{{Kind: znode.OpOpenSession, Session: session}}}, ignore)
+}
+
+// reopenedBeforeItsDeadline: a batch closes reopenedSession and opens it again. That batch is committed, but not applied,
+// when the old deadline passes and the leader evaluates the next batch.
+func reopenedBeforeItsDeadline(w *world) {
+	x := w.members[0]
+	only := map[*simMember]bool{x: true}
+	request := func(kind znode.OpKind) {
+		op := znode.Op{Kind: kind, Session: znode.Session{ID: reopenedSession, TTL: simTTL}}
+		w.request(x, &znode.Request{Ops: []znode.Op{op}}, func(znode.Outcome, error) {})
+	}
+	request(znode.OpOpenSession)
+	w.runFor20ms(w.members, x)
+	w.keepAliveFor(x, simTTL+250*time.Millisecond, nil)
+
+	request(znode.OpCloseSession)
+	request(znode.OpOpenSession)
+	w.sendForward(x)
+	w.deliverAll(only)
+	for range len(w.proposals) {
+		w.decideProposal(0, stepCommit)
+	}
+	w.deliverOutcome(x)
+	w.advanceTime(400 * time.Millisecond)
+	w.submit(x)
+	w.sendForward(x)
+	w.deliverAll(only)
 }
 
 // checkDeadlines checks that a leader has a deadline for each session in its tree. While a batch is in flight,

@@ -61,7 +61,7 @@ var ruleCases = []struct {
 	{name: "expiry is reported before the close is committed", rules: rule.All.Without(rule.ReportExpiryAfterCommit), profile: sessionProfile},
 	{name: "a deadline uses an old TTL", scene: longerTTL, want: "two holders", rules: rule.All.Without(rule.UseNewTTL), profile: sessionProfile},
 	{name: "the deadlines of a batch's closed sessions are removed last", want: "deadlines", rules: rule.All.Without(rule.TrackSessionsInOrder), profile: reopenProfile},
-	{name: "a session that is opened again inherits its deadline", want: "before its TTL", rules: rule.All.Without(rule.RenewReopenedSessions), profile: reopenProfile},
+	{name: "a session that is opened again inherits its deadline", scene: reopenedBeforeItsDeadline, want: "before its TTL", rules: rule.All.Without(rule.RenewReopenedSessions), profile: reopenProfile},
 	{name: "a late request shortens the TTL", scene: lateRaise, want: "two holders", rules: rule.All.Without(rule.OnlyRaiseTTL), profile: sessionProfile},
 	{name: "no grace", scene: lateReply, want: "two holders", rules: rule.All.Without(rule.AddGrace), profile: sessionProfile},
 	{name: "ZooKeeper: replies are written without a recent keepalive", scene: zkDeposed, want: "two holders", rules: rule.All.Without(rule.HoldReplies), profile: sessionProfile},

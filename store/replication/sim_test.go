@@ -17,7 +17,7 @@ import (
 var (
 	simSeed   = flag.Uint64("sim.seed", 1, "first seed of the simulation")
 	simSearch = flag.Int("sim.search", 20000, "maximum number of runs until a disabled rule causes an accident")
-	simRuns   = flag.Int("sim.runs", 1008, "number of runs with all rules in force") // six for each pair of a profile and a scene
+	simRuns   = flag.Int("sim.runs", 1056, "number of runs with all rules in force") // six for each pair of a profile and a scene
 	simShrink = flag.Bool("sim.shrink", false, "shorten the accidents of disabled rules, and log their steps")
 
 	errSimUnknown = errors.New("outcome unknown")
@@ -105,7 +105,7 @@ func simulate(t *testing.T, part int) {
 var scenes = []scene{
 	nil, restHolds, zkHolds, deposed, zkDeposed, deposedReading, deposedCommitting, slowTakeover, closing, closeNotCommitted, queuedAtTakeover,
 	lateReply, restLateConfirm, zkLateConfirm, deposedIdle, deposedBehind, longerTTL, silentHolder, grantsLeftOver,
-	leadingAgain, lateRaise,
+	leadingAgain, lateRaise, reopenedBeforeItsDeadline,
 }
 
 // sessionProfile has more steps that affect sessions.
