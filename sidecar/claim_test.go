@@ -246,7 +246,8 @@ func TestLockIsReleasedWhenTheApplicationDiesDuringTheHook(t *testing.T) {
 	t.Parallel()
 	n := testName(t, "l")
 	dir := t.TempDir()
-	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: n, OnGain: script("touch " + filepath.Join(dir, "gained") + "; sleep 600")}), func(c *Config) { c.App.Watch = WatchConnection })
+	gain := script("touch " + filepath.Join(dir, "gained") + "; sleep 600")
+	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: n, OnGain: gain}), func(c *Config) { c.App.Watch = WatchConnection })
 	for range 20 {
 		l := openStream(t, r.appURL+"/app")
 		eventually(t, "the lock is granted", func() bool { return holderToken(t, n) != 0 })

@@ -68,7 +68,9 @@ func (s *sidecar) undoUntilDone(run *appRun, p *proxyRequest, onSuccess func([]b
 // undoUntilAnswered sends the undo request until the original request is answered. It cancels the original one
 // after releaseTimeout. Sending the undo request once is not enough: a member that has not yet received the
 // original one finds nothing to undo.
-func (s *sidecar) undoUntilAnswered(run *appRun, p *proxyRequest, done <-chan forwardResult, cancel context.CancelCauseFunc, onSuccess func([]byte)) forwardResult {
+func (s *sidecar) undoUntilAnswered(
+	run *appRun, p *proxyRequest, done <-chan forwardResult, cancel context.CancelCauseFunc, onSuccess func([]byte),
+) forwardResult {
 	defer time.AfterFunc(releaseTimeout, func() { cancel(errNoMember) }).Stop()
 	for delay := firstUndoDelay; ; delay = min(2*delay, time.Second) {
 		s.undo(run, p, onSuccess)

@@ -117,7 +117,8 @@ func TestAFloodLeavesOtherStreamsTheirPartAndAllKeepAlives(t *testing.T) {
 	c := startSlowCluster(t)
 	var inFlight atomic.Int64
 	_, url := serveConfig(t, c.follower, func(cfg *streamapi.Config) {
-		cfg.InFlight, cfg.Limits = streamapi.Slots{Count: &inFlight, Limit: limit}, streamapi.Limits{MaxInFlight: limit, RequestTimeout: time.Hour}
+		cfg.InFlight = streamapi.Slots{Count: &inFlight, Limit: limit}
+		cfg.Limits = streamapi.Limits{MaxInFlight: limit, RequestTimeout: time.Hour}
 	})
 	flood, floodSession := c.dial(url)
 	other, otherSession := c.dial(url)

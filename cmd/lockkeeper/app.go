@@ -73,7 +73,7 @@ func (a *app) run(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	if _, coded := errors.AsType[*exit.Error](err); !a.accepted && !coded { // cobra rejected a flag or an argument; the command set no exit code
+	if _, coded := errors.AsType[*exit.Error](err); !a.accepted && !coded { // cobra rejected a flag or an argument
 		return &exit.UsageError{Command: cmd.CommandPath(), Err: err}
 	}
 	if usage, ok := errors.AsType[*exit.UsageError](err); ok && usage.Command == "" {
