@@ -38,13 +38,13 @@ func TestMetricAndLogShowEachChangeOfTheWindow(t *testing.T) {
 	}
 	checkMetric(whole)
 
-	var crowd sync.WaitGroup
+	var goroutines sync.WaitGroup
 	leave := make(chan struct{})
 	dismiss := sync.OnceFunc(func() { close(leave) })
-	defer crowd.Wait()
+	defer goroutines.Wait()
 	defer dismiss()
 	for range store.CrowdPerProcessor {
-		crowd.Go(func() { <-leave })
+		goroutines.Go(func() { <-leave })
 	}
 	awaitChange(whole, shrunk)
 	checkMetric(shrunk)
