@@ -94,7 +94,7 @@ func (h *Hold) Orphan() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if h.end(annotate("lock", h.name, errOrphaned)) {
-		h.phase.Store(phaseReleased)
+		h.enterPhase(phaseReleased)
 		delete(h.session.holds, h.key())
 		h.notifyState()
 	}

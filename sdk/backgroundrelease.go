@@ -23,7 +23,7 @@ func (c *Client) releaseInBackgroundLocked(holds []*Hold) {
 	k.onFinish = func(_ *wire.Frame, err error) { c.handleReleasedLocked(k, err) }
 	c.releaseCount++
 	for _, h := range holds {
-		h.phase.CompareAndSwap(phaseHeld, phaseReleasing)
+		h.enterPhase(phaseReleasing)
 		h.notifyState()
 		c.releasing[h.name] = append(c.releasing[h.name], k)
 	}
@@ -57,7 +57,7 @@ func (c *Client) handleReleasedLocked(k *call, err error) {
 		if !errors.Is(err, ErrClosed) && !isPostponed(err) {
 			c.forgetHoldLocked(h)
 		}
-		h.phase.CompareAndSwap(phaseReleasing, outcome)
+		h.enterPhase(outcome)
 		h.notifyState()
 	}
 }

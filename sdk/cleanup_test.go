@@ -120,6 +120,18 @@ func TestReleaseIsRepeatedUntilTheAccountHasItsRightsAgain(t *testing.T) {
 	})
 }
 
+func TestLostHoldStaysLostIfItsSessionIsClosedWhileItsReleaseIsPostponed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		h := lock(t, f.client(t).Mutex("x"))
+		rejectOneRelease(f)
+		wantError(t, "Unlock", h.Unlock(t.Context()), ErrNotPermitted)
+		wantState(t, h, Lost)
+		wantError(t, "Close", h.Session().Close(t.Context()), nil)
+		wantState(t, h, Lost)
+	})
+}
+
 func TestRejectedForcedReleaseIsNotRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)

@@ -46,6 +46,18 @@ const (
 	phaseLost // the hold was lost, or its session ended, before the release was confirmed
 )
 
+// enterPhase makes every change of the hold's phase, and reports whether the change was allowed. phaseReleased and
+// phaseLost are final. The caller then calls notifyState.
+func (h *Hold) enterPhase(next int32) bool {
+	switch next {
+	case phaseReleasing:
+		return h.phase.CompareAndSwap(phaseHeld, next)
+	case phaseReleased: // Orphan and the close of a session skip phaseReleasing
+		return h.phase.CompareAndSwap(phaseHeld, next) || h.phase.CompareAndSwap(phaseReleasing, next)
+	}
+	return h.phase.CompareAndSwap(phaseReleasing, next)
+}
+
 // Name returns the lock's name.
 func (h *Hold) Name() string { return h.name }
 

@@ -179,7 +179,7 @@ func (m *MultiHold) Unlock(ctx context.Context) error {
 	for _, h := range m.holds {
 		h.markProgramDone()
 		h.end(annotate("lock", h.name, ErrReleased))
-		h.phase.CompareAndSwap(phaseHeld, phaseReleasing)
+		h.enterPhase(phaseReleasing)
 		h.notifyState()
 	}
 	err := m.client.submit(k)

@@ -8,11 +8,15 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
+// Unlock and Release send the same request, but interpret the answer differently. Unlock has a caller: a rejection is an
+// error and a lost hold, and after the caller has stopped waiting, the outcome is left to the next Unlock. Release has none:
+// it records each answer, and only a reported loss makes the hold lost. TestOutcomesOfARelease lists all differences.
+
 // release asks the service to release the lock, and waits for the answer. The caller has already canceled the
 // hold's context, so that the program's work stops first.
 func (c *Client) release(ctx context.Context, h *Hold) error {
 	k := newReleaseCall(h)
-	repeated := !h.phase.CompareAndSwap(phaseHeld, phaseReleasing)
+	repeated := !h.enterPhase(phaseReleasing)
 	h.notifyState()
 	err := c.submit(k)
 	if err == nil {
@@ -60,7 +64,7 @@ func (c *Client) finishRelease(h *Hold, err error, repeated bool) error {
 	if err != nil {
 		outcome = phaseLost
 	}
-	h.phase.CompareAndSwap(phaseReleasing, outcome) // no effect if the session has ended since: that state is final
+	h.enterPhase(outcome) // no effect if the session has ended since: that state is final
 	// A postponed release continues in the background.
 	if !isPostponed(err) {
 		c.mu.Lock()

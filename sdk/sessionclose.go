@@ -27,7 +27,7 @@ func (c *Client) endSessionLocked(s *Session, cause error) {
 	}
 	for _, h := range s.holds {
 		h.end(h.holdCause(s.endCause()))
-		h.phase.CompareAndSwap(phaseReleasing, phaseLost)
+		h.enterPhase(phaseLost)
 		h.notifyState()
 		s.cleanup.holds = append(s.cleanup.holds, h)
 	}
@@ -102,7 +102,7 @@ func closeResult(err error) error {
 // endClosedSessionLocked ends a session that Close has closed, with its holds and calls. err is the result of Close.
 func (c *Client) endClosedSessionLocked(s *Session, err error) {
 	for _, h := range s.holds {
-		h.phase.Store(phaseReleased) // after an error as well: the program has given up these holds
+		h.enterPhase(phaseReleased) // after an error as well: the program has given up these holds
 	}
 	if err == nil {
 		err = s.endCause()

@@ -129,7 +129,7 @@ func (t *Term) HandOver(ctx context.Context, candidate Token) error {
 	if err := h.Err(); err != nil && isLoss(err) {
 		return annotate("hand over", h.name, err)
 	}
-	if !h.phase.CompareAndSwap(phaseHeld, phaseReleasing) {
+	if !h.enterPhase(phaseReleasing) {
 		return annotate("hand over", h.name, ErrNotHeld)
 	}
 	h.end(annotate("lock", h.name, ErrReleased))
