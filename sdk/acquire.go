@@ -24,7 +24,8 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 			s = m.client.Session()
 		}
 		k := newCall(s, f)
-		k.cfg, k.step, k.accepted = m.cfg, firstStep(&f), accepted
+		k.cfg, k.accepted = m.cfg, accepted
+		k.step = firstStep(&f)
 		k.frame.Transient = k.step == enqueuing
 		send := m.client.requestHold
 		if m.cfg.reentrant && f.Kind == wire.Acquire {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -78,6 +79,13 @@ func (c *Client) finishAdoptionLocked(k *call) {
 	var err error
 	k.hold, err = c.newHoldLocked(k, k.adopts)
 	c.finishLocked(k, err)
+}
+
+// failAdoptionsLocked ends the running calls of Adopt for a hold that has ended.
+func (c *Client) failAdoptionsLocked(s *Session, lost *LostError) {
+	for _, k := range slices.Clone(s.adoptions[holdKey{lost.Name, lost.Token}]) {
+		c.finishLocked(k, lost)
+	}
 }
 
 // errOrphaned is the cause of the end of a hold that the client no longer watches, but has not released.

@@ -61,7 +61,8 @@ func (c *Client) cleanUpLocked(s *Session, f wire.Frame, delay time.Duration) {
 		return
 	}
 	k := newCall(s, f)
-	k.abandoned, k.withdraws, k.onFinish = true, true, func(*wire.Frame, error) {}
+	k.abandoned, k.withdraws = true, true
+	k.onFinish = func(*wire.Frame, error) {}
 	c.startAfterLocked(k, delay)
 }
 

@@ -72,17 +72,17 @@ func (c *Client) handleEndedHoldsLocked(ended []wire.HoldID) {
 // verifyHoldsLocked compares the client's holds with those in the answer to an attach. A lock may have been
 // taken away while there was no stream to report it.
 func (c *Client) verifyHoldsLocked(s *Session, answer *wire.Frame) {
-	reported := min(len(answer.Names), len(answer.Contenders)) // members of older versions send no names
-	held := make(map[holdKey]bool, reported)
-	for i, name := range answer.Names[:reported] {
-		held[holdKey{name, Token(answer.Contenders[i].Token)}] = true
+	listed := listedHolds(answer)
+	held := make(map[holdKey]bool, len(listed))
+	for _, key := range listed {
+		held[key] = true
 	}
 	s.confirmed = s.attached
 	for key, h := range s.holds {
 		if held[key] || h.endCause() != nil {
 			continue
 		}
-		if int(answer.Total) > reported { // the answer does not list all holds
+		if int(answer.Total) > len(listed) { // the answer does not list all holds
 			c.verifyHoldLocked(h)
 		} else {
 			c.endHoldLocked(h, h.missingError())
@@ -121,9 +121,4 @@ func (h *Hold) mayBeIn(answer *wire.Frame) bool {
 	waits := func(x wire.Contender) bool { return x.State == wire.Waits }
 	isCut := h.permits == 0 && int64(len(list)) < answer.Total && !slices.ContainsFunc(list, waits)
 	return isCut || slices.ContainsFunc(list, isHold)
-}
-
-// missingError returns the loss of a hold that the service no longer has, for an unknown reason.
-func (h *Hold) missingError() *LostError {
-	return &LostError{Name: h.name, Token: h.token, Session: h.session.ID(), Cause: CauseUnknown}
 }

@@ -98,7 +98,8 @@ func (c *Client) serveStream(st *stream) {
 // connect dials until a member answers, beginning with the endpoint whose index is at. It returns the stream
 // and the index of its endpoint, or nil if the client ends first.
 func (c *Client) connect(at int) (*stream, int) {
-	rejections, began, warned := 0, c.cfg.clock(), false
+	began := c.cfg.clock()
+	rejections, warned := 0, false
 	for failures := 0; ; failures++ {
 		if st, i := c.dialRound(at); st != nil {
 			return st, i

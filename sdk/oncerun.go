@@ -51,7 +51,7 @@ func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
 	}
 	_, _ = r.data(job.LastRun).Put(ctx, r.record.Encode(), IfHeld(hold))
 	if err := cmp.Or(context.Cause(ctx), hold.Err()); err != nil {
-		if r.finishWithTimeout(ctx, RunNotStarted) != nil {
+		if finishErr := r.finishWithTimeout(ctx, RunNotStarted); finishErr != nil {
 			err = fmt.Errorf("%w: %w", ErrUncertain, err)
 		}
 		_ = hold.unlockWithTimeout(ctx) // without an answer, the release continues in the background

@@ -218,7 +218,7 @@ func (c *Client) handleOKLocked(k *call, f *wire.Frame) {
 		c.handleEnqueuedLocked(k, f.Ticket)
 		return
 	case !k.abandoned && k.cfg != nil && f.State == wire.Held && !k.enqueues():
-		c.finishLocked(k, c.handleGrantLocked(k, f))
+		c.handleGrantLocked(k, f)
 		return
 	}
 	if !k.releases() { // callers of releases need only the error
@@ -226,21 +226,6 @@ func (c *Client) handleOKLocked(k *call, f *wire.Frame) {
 		k.answer = &answer
 	}
 	c.finishLocked(k, nil)
-}
-
-// handleGrantLocked sets k.hold, or returns why the hold has ended.
-func (c *Client) handleGrantLocked(k *call, f *wire.Frame) (err error) {
-	if k.ticket != nil {
-		if k.hold, err = k.ticket.resultLocked(); k.hold != nil || err != nil {
-			return err
-		}
-	}
-	h := &Hold{name: k.frame.Name, token: Token(f.Token), since: timeFromMillis(f.SinceMS), permits: int(f.Permits)}
-	k.hold, err = c.newHoldLocked(k, h)
-	if k.ticket != nil && err == nil {
-		k.ticket.hold = k.hold
-	}
-	return err
 }
 
 // handleWaitingLocked reports the progress of a wait. Only the latest report is kept.

@@ -1,0 +1,80 @@
+package sdk
+
+import (
+	"slices"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+// handleHoldLostLocked handles a member's report of a loss, which may arrive before the grant of its hold.
+func (c *Client) handleHoldLostLocked(f *wire.Frame) {
+	s := c.byID[SessionID(f.Session)]
+	if s == nil {
+		return
+	}
+	lost := lostErrorFromFrame(f)
+	known := c.handleLossLocked(s, lost)
+	if !known && s.pendingAcquires > 0 && len(s.earlyLosses) < maxEarlyReports {
+		s.earlyLosses[holdKey{lost.Name, lost.Token}] = lost
+	}
+}
+
+// handleWithdrawnLocked handles the answer to a release by a ticket or a request id. The program may have adopted the
+// hold that it has ended.
+func (c *Client) handleWithdrawnLocked(s *Session, answer *wire.Frame) {
+	for _, key := range append(listedHolds(answer), holdKey{answer.Name, Token(answer.Token)}) {
+		c.handleLossLocked(s, s.missingError(key))
+	}
+}
+
+// listedHolds returns the holds that an answer lists with their names. Members of older versions send no names.
+func listedHolds(answer *wire.Frame) []holdKey {
+	keys := make([]holdKey, min(len(answer.Names), len(answer.Contenders)))
+	for i := range keys {
+		keys[i] = holdKey{answer.Names[i], Token(answer.Contenders[i].Token)}
+	}
+	return keys
+}
+
+// handleLossLocked ends the hold that lost names, and reports whether the client had it.
+func (c *Client) handleLossLocked(s *Session, lost *LostError) bool {
+	c.failAdoptionsLocked(s, lost)
+	h := s.holds[holdKey{lost.Name, lost.Token}]
+	if h != nil {
+		c.endHoldLocked(h, lost)
+	}
+	return h != nil
+}
+
+func (c *Client) endHoldLocked(h *Hold, cause error) {
+	c.forgetHoldLocked(h)
+	if h.end(cause) {
+		c.cfg.log.Warn("lock lost", "lock", h.name, "token", int64(h.token), "session", h.session.ID(), "err", cause)
+	}
+	h.notifyState()
+}
+
+// forgetHoldLocked removes a hold whose end the service has confirmed or reported. A call that is running may still
+// get an answer from before that end, and must not return the hold.
+func (c *Client) forgetHoldLocked(h *Hold) {
+	s, key := h.session, h.key()
+	delete(s.holds, key)
+	if len(s.adoptions[key]) > 0 {
+		c.failAdoptionsLocked(s, h.missingError())
+	}
+	if !h.adopted { // its acquire has returned, and its ticket knows it
+		return
+	}
+	for _, k := range c.calls {
+		if k.session == s && k.mayReturnHold() && slices.Contains(k.names(), h.name) {
+			k.ended = append(k.ended, key)
+		}
+	}
+}
+
+// missingError returns the loss of a hold that the service no longer has, for an unknown reason.
+func (s *Session) missingError(key holdKey) *LostError {
+	return &LostError{Name: key.name, Token: key.token, Session: s.ID(), Cause: CauseUnknown}
+}
+
+func (h *Hold) missingError() *LostError { return h.session.missingError(h.key()) }
