@@ -15,6 +15,13 @@ const DefaultHoldTimesKept = 1 << 14
 // holdTimeDivisor gives the newest hold a weight of a quarter in its lock's mean and mean deviation.
 const holdTimeDivisor = 4
 
+// A hold is overdue if it has lasted longer than the lock's mean plus overdueDeviations mean deviations, and longer than
+// minOverdue. The minimum allows for short pauses, and for a difference between this member's clock and the leader's.
+const (
+	overdueDeviations = 4
+	minOverdue        = 10 * time.Second
+)
+
 // holdTimes keeps the exponentially weighted mean and mean deviation of each lock's recent hold times, by the clock of the
 // quorum's leader. TCP computes its retransmission timeout from the same averages (RFC 6298). holdTimes is a hash
 // table of fixed size without collision handling: if two locks have the same index, the later one takes over the
@@ -76,6 +83,12 @@ func (p *holdTimes) expectedWait(dir string, turns int) time.Duration {
 		return longest
 	}
 	return max(time.Duration(turns)*mean, time.Millisecond).Round(time.Millisecond)
+}
+
+// isOverdue reports whether a hold has lasted so long that the lock's earlier holds do not predict its end.
+func (p *holdTimes) isOverdue(dir string, held time.Duration) bool {
+	usual := p.usual(dir)
+	return held > minOverdue && (held-usual.Mean)/overdueDeviations > usual.Deviation
 }
 
 // queueTurns counts the turns in a queue. A turn is one exclusive hold, or the holds of consecutive readers, which
@@ -144,15 +157,24 @@ func (l *Locker) ExpectedWait(ticket string) (d time.Duration) {
 	}
 	l.store.View(func(t *znode.Tree, _ int64) {
 		if n, ok := a.Locate(t); ok && n.IsWaiting() {
-			d = l.expectedWait(n.Parent().Path(), turnsAhead(n))
+			d = l.expectedWait(n.Parent(), turnsAhead(n))
 		}
 	})
 	return d
 }
 
-// expectedWait locks l.mu and calls [holdTimes.expectedWait].
-func (l *Locker) expectedWait(dir string, turns int) time.Duration {
+// expectedWait is [holdTimes.expectedWait] for the lock at dir. It returns 0 during a lock-delay, and while the current
+// hold is overdue. Call it only inside [store.Store.View].
+func (l *Locker) expectedWait(dir *znode.Node, turns int) time.Duration {
+	holder := dir.QueueHead()
+	if holder == nil || holder.Kind() == znode.TTL {
+		return 0
+	}
+	held := time.Since(fromMillis(l.holdStart(holder)))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.holdTimes.expectedWait(dir, turns)
+	if l.holdTimes.isOverdue(dir.Path(), held) {
+		return 0
+	}
+	return l.holdTimes.expectedWait(dir.Path(), turns)
 }

@@ -31,6 +31,30 @@ func TestExpectedWaitFromHoldTimes(t *testing.T) {
 	expects("after a reset", "/b", 1, 0)
 }
 
+func TestNoExpectedWaitBehindAnOverdueHolder(t *testing.T) {
+	for _, tt := range []struct {
+		name              string
+		usual, held, want time.Duration
+	}{
+		{"a hold that has just begun", time.Hour, 0, time.Hour},
+		{"a hold within four deviations", time.Hour, 2 * time.Hour, time.Hour}, // the first deviation is half of the hold
+		{"a hold beyond four deviations", time.Hour, 3*time.Hour + time.Minute, 0},
+		{"a short pause of a quick lock's holder", time.Millisecond, time.Second, time.Millisecond},
+		{"a quick lock's holder that hangs", time.Millisecond, time.Minute, 0},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newScanFixture(t)
+			f.at = time.Now().Add(-tt.usual - tt.held)
+			f.holdOften("a", tt.usual)
+			f.joinNow("a", 2, exclusiveInfix, contenderData{})
+			waiter := f.joinNow("a", 3, exclusiveInfix, contenderData{})
+			if got := f.l.snapshotWaiter(f.tree, waiter, 1, 1).expectedWait; got != tt.want {
+				t.Errorf("the expected wait is %v; want %v", got, tt.want)
+			}
+		})
+	}
+}
+
 // TestMeanDeviation checks the averages against RFC 6298, with a quarter as the weight of the newest hold in both.
 func TestMeanDeviation(t *testing.T) {
 	p := newHoldTimes(1)

@@ -105,9 +105,14 @@ func TestLongestHoldLeavesOutTheLockDelay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	earlier := acquire(t, m, lock.Request{Name: "delayed"})
+	release(t, m, lock.Release{Name: "delayed", Session: earlier.Session, Token: earlier.Token})
 	acquire(t, m, lock.Request{Name: "delayed", Session: s.Session.ID, LockDelay: time.Minute})
 	enqueue(t, m, lock.Request{Name: "delayed"})
 	quorumtest.Eventually(t, "the lock-delay has started", func() bool { return queue(t, m, "delayed").Contenders[0].State == lock.Delayed })
+	if d := queue(t, m, "delayed").Contenders[1].ExpectedWait; d != 0 {
+		t.Errorf("the expected wait is %v; want none, because the hold times do not include the lock-delay", d)
+	}
 	for order, want := range map[lock.Order]int{lock.LongestHold: 0, lock.LongestWait: 1, lock.LongestQueue: 1} {
 		if list, _, err := m.Locks.Longest(patient(t), order, "", 10, nil, lock.Read{}); err != nil || len(list) != want {
 			t.Errorf("Longest(%s) = %+v, %v; want %d locks", order, list, err, want)

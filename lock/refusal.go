@@ -60,18 +60,18 @@ func (l *Locker) heldErrorFromOutcome(name string, out *znode.Outcome) error {
 		Token: Token(r.Stat.Czxid), Session: lease.ID(r.Stat.EphemeralOwner), State: Held,
 		Enqueued: fromMillis(r.Stat.Ctime), Since: fromMillis(r.Stat.Ctime), Znode: r.Path,
 	}
-	turns := 1
 	l.store.View(func(t *znode.Tree, _ int64) {
-		n, ok := t.Get(r.Path)
-		if !ok || n.Czxid() != r.Stat.Czxid {
+		dir, ok := t.Get("/" + name)
+		if !ok {
 			return
 		}
-		e.Holder = l.DescribeHolder(t, n)
-		if dir, ok := t.Get("/" + name); ok {
+		turns := 1
+		if n, ok := t.Get(r.Path); ok && n.Czxid() == r.Stat.Czxid {
+			e.Holder = l.DescribeHolder(t, n)
 			e.Position, turns = dir.QueueLen(), turnsBefore(dir, dir.QueueLen())
 		}
+		e.ExpectedWait = l.expectedWait(dir, turns)
 	})
-	e.ExpectedWait = l.expectedWait("/"+name, turns)
 	return e
 }
 
@@ -82,11 +82,11 @@ func (l *Locker) waitingError(a *acquisition) error {
 		return l.permitsError(a)
 	}
 	e := &HeldError{Name: nameOf(c)}
-	turns := 0
 	l.store.View(func(t *znode.Tree, revision int64) {
 		e.Revision = revision
 		if n, ok := t.Get(c.Path); ok {
-			e.Position, turns = positionOf(c.Kind, n), turnsAhead(n)
+			e.Position = positionOf(c.Kind, n)
+			e.ExpectedWait = l.expectedWait(n.Parent(), turnsAhead(n))
 		}
 		for first := range c.All(t) {
 			if first.Path() != c.Path {
@@ -95,7 +95,6 @@ func (l *Locker) waitingError(a *acquisition) error {
 			return
 		}
 	})
-	e.ExpectedWait = l.expectedWait(c.Dir, turns)
 	return e
 }
 

@@ -88,7 +88,7 @@ func (l *Locker) DescribeHolder(t *znode.Tree, n *znode.Node) Contender {
 func (l *Locker) snapshotWaiter(t *znode.Tree, n *znode.Node, position, turns int) contenderSnapshot {
 	p := l.snapshot(t, n, position)
 	if position > 0 && n.Parent() != nil {
-		p.expectedWait = l.expectedWait(n.Parent().Path(), turns)
+		p.expectedWait = l.expectedWait(n.Parent(), turns)
 	}
 	return p
 }

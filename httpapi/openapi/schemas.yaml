@@ -18,7 +18,7 @@ components:
     Names: {type: array, items: {$ref: "#/components/schemas/Name"}, minItems: 1, maxItems: 100, uniqueItems: true}
     Count: {type: integer, minimum: 1, description: Number of releases that a reentrant hold needs.}
     DeadlockMode: {type: string, enum: ["", refuse, report], description: "Handling of a wait that would close a cycle of waits. The default is a setting of the member."}
-    Expected: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Expected wait, estimated from the lock's recent holds. Absent if there are none."}
+    Expected: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Expected wait, estimated from the lock's recent holds. Absent if there are none, during a lock-delay, and once the holder has exceeded the usual time."}
     ElectionCompat: {type: string, enum: ["", all, latch], description: "With all, kazoo clients wait even while a member of version 0.3.0 or earlier leads. latch is compatible with Curator's LeaderLatch instead of its LeaderSelector."}
     Value: {type: string, description: Value that the leader publishes.}
     Priority: {type: integer, minimum: 0, maximum: 1000000, default: 0, description: A leader with a lower priority is asked to hand over.}
