@@ -32,6 +32,9 @@ const locksPerView = 1000
 // Longest returns the locks with the longest waits, holds or queues, the longest first: at most limit of those whose
 // names start with prefix. It leaves out the names for which mayRead returns false, unless mayRead is nil. fresh says
 // how recent the data must be. The error is [store.ErrBusy] if ctx ends before all locks are examined.
+//
+// The longest waits and holds leave out elections, and locks that are held for an application's whole life. Their
+// holders and standbys stay for weeks, and would hide a lock that is stuck.
 func (l *Locker) Longest(ctx context.Context, order Order, prefix string, limit int, mayRead func(name string) bool, fresh store.Read) (list []Summary, revision int64, err error) {
 	if err := l.store.WaitFresh(ctx, fresh); err != nil {
 		return nil, 0, err
@@ -74,7 +77,7 @@ func (l *Locker) rankLocks(order Order, prefix, after string) (found []rankedLoc
 func (l *Locker) rankAll(t *znode.Tree, order Order, dirs []string) (found []rankedLock) {
 	for _, dir := range dirs {
 		if n, ok := t.Get(dir); ok {
-			if rank, ok := l.rank(order, n); ok {
+			if rank, ok := l.rank(t, order, n); ok {
 				found = append(found, rankedLock{dir, rank})
 			}
 		}
@@ -83,15 +86,16 @@ func (l *Locker) rankAll(t *znode.Tree, order Order, dirs []string) (found []ran
 }
 
 // rank returns a number that is lower for longer waits, holds or queues. ok is false if the lock at dir has no
-// rank, because it lacks the waiter or holder that the order compares.
-func (l *Locker) rank(order Order, dir *znode.Node) (rank int64, ok bool) {
+// rank, because it lacks the waiter or holder that the order compares, or because its hold is open-ended.
+func (l *Locker) rank(t *znode.Tree, order Order, dir *znode.Node) (rank int64, ok bool) {
 	switch order {
 	case LongestWait:
-		if first := dir.FirstWaiter(); first != nil {
+		if first := dir.FirstWaiter(); first != nil && !isOpenEnded(t, dir.QueueHead()) {
 			return first.Stat().Ctime, true
 		}
 	case LongestHold:
-		if first := dir.QueueHead(); first != nil && first.Kind() != znode.TTL { // a TTL znode is an expired holder in its lock-delay
+		// A TTL znode is an expired holder in its lock-delay.
+		if first := dir.QueueHead(); first != nil && first.Kind() != znode.TTL && !isOpenEnded(t, first) {
 			return l.holdStart(first), true
 		}
 	case LongestQueue:

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -64,9 +65,9 @@ func TestLongestComparesWaitsHoldsAndQueues(t *testing.T) {
 		mayRead func(string) bool
 		want    string
 	}{
-		{lock.LongestWait, "", 10, nil, "z/first y/readers x/election"},
-		{lock.LongestWait, "", 2, nil, "z/first y/readers"},
-		{lock.LongestWait, "x/", 2, nil, "x/election"},
+		{lock.LongestWait, "", 10, nil, "z/first y/readers"},
+		{lock.LongestWait, "", 1, nil, "z/first"},
+		{lock.LongestWait, "y/", 2, nil, "y/readers"},
 		{lock.LongestQueue, "", 10, nil, "x/election y/readers z/first"},
 		{lock.LongestQueue, "", 1, nil, "x/election"},
 		{lock.LongestHold, "", 2, nil, "many/0000 many/0001"},
@@ -82,7 +83,7 @@ func TestLongestComparesWaitsHoldsAndQueues(t *testing.T) {
 		}
 	}
 	list := longest(lock.LongestWait, "", 10, nil)
-	first, readers, election := list[0], list[1], list[2]
+	first, readers, election := list[0], list[1], longest(lock.LongestQueue, "x/", 1, nil)[0]
 	if w := first.FirstWaiter; first.Total != 2 || first.Contenders[0].Owner != "a" || w.Owner != "b" || w.State != lock.Waiting || w.Position != 1 {
 		t.Errorf("z/first = %+v", first)
 	}
@@ -94,6 +95,32 @@ func TestLongestComparesWaitsHoldsAndQueues(t *testing.T) {
 	}
 	if held := longest(lock.LongestHold, "many/", 1000, nil); len(held) != 1000 || held[0].FirstWaiter.Token != 0 {
 		t.Errorf("%d locks; the first is %+v", len(held), held[0])
+	}
+}
+
+func TestLongestWaitsAndHoldsLeaveOutStandbys(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	requests := []lock.Request{
+		{Name: "election/value", Candidacy: &lock.Candidacy{Value: "a1"}},
+		{Name: "election/priority", Candidacy: &lock.Candidacy{Priority: 1}},
+		{Name: "election/owner", Owner: "ann", Protocol: "rest", Candidacy: &lock.Candidacy{}},
+		{Name: "election/latch", Compat: lock.CompatLatch, Candidacy: &lock.Candidacy{}},
+		{Name: "gate", Metadata: lifetime.Application()},
+		{Name: "stuck", Metadata: map[string]string{"lifetime": "request"}},
+	}
+	for _, r := range requests {
+		enqueue(t, m, r)
+		enqueue(t, m, r)
+	}
+	for _, order := range []lock.Order{lock.LongestWait, lock.LongestHold} {
+		list, _, err := m.Locks.Longest(patient(t), order, "", 1, nil, lock.Read{})
+		if err != nil || len(list) != 1 || list[0].Name != "stuck" {
+			t.Errorf("Longest(%s) = %+v, %v; want the lock stuck", order, list, err)
+		}
+	}
+	if list, _, err := m.Locks.Longest(patient(t), lock.LongestQueue, "", 10, nil, lock.Read{}); err != nil || len(list) != len(requests) {
+		t.Errorf("the longest queues are %+v, %v; want all %d", list, err, len(requests))
 	}
 }
 

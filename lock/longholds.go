@@ -3,9 +3,9 @@ package lock
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/notice"
@@ -86,14 +86,13 @@ func (s *LongScan) examine(dirs []string, now, clockSet time.Time) {
 		delete(s.found, dir)
 	}
 	for i := range candidates {
-		if long := candidates[i].describe(); long != (longLock{}) && len(s.found) < maxLongLocks {
-			s.found[candidates[i].dir] = long
+		if len(s.found) < maxLongLocks {
+			s.found[candidates[i].dir] = candidates[i].describe()
 		}
 	}
 }
 
-// A longCandidate is a lock with a long hold or wait. It is not reported if its holder's data shows that the lock
-// is an election.
+// A longCandidate is a lock with a long hold or wait.
 type longCandidate struct {
 	dir     string
 	usual   notice.Usual
@@ -114,8 +113,8 @@ func (l *Locker) longCandidate(t *znode.Tree, dir string, now, clockSet int64) (
 		return c, false
 	}
 	holder := n.QueueHead()
-	if holder == nil || holder.Owner() == 0 || strings.Contains(holder.Name(), latchInfix) {
-		return c, false // free, in its lock-delay, or an election
+	if holder == nil || holder.Owner() == 0 {
+		return c, false // free, or in its lock-delay
 	}
 	l.mu.Lock()
 	since, known := l.heldSince[holder.Path()] // not known after this member has rebuilt its tree
@@ -134,7 +133,19 @@ func (l *Locker) longCandidate(t *znode.Tree, dir string, now, clockSet int64) (
 		}
 	}
 	c.holder = l.snapshot(t, holder, 0)
-	return c, true
+	return c, !isOpenEnded(t, holder)
+}
+
+// isOpenEnded reports whether a hold may last for weeks: it is the term of an election's leader, or lasts for an
+// application's whole life.
+func isOpenEnded(t *znode.Tree, holder *znode.Node) bool {
+	if isCandidate(t, holder) {
+		return true
+	}
+	if !lifetime.MayBeIn(holder.Data()) {
+		return false // most locks need no JSON parser
+	}
+	return lifetime.IsApplication(decodeContenderData(attempt.OwnData(t, holder)).Metadata)
 }
 
 // findLongWait reports whether the first waiter of the lock n has waited long for the holder, and describes the wait.
@@ -156,13 +167,9 @@ func (l *Locker) findLongWait(t *znode.Tree, n *znode.Node, since, now int64, c 
 	return true
 }
 
-// describe returns the long hold or wait, or the zero longLock if the lock belongs to an election, or is held for an
-// application's whole life: such a hold may last for weeks.
+// describe returns the long hold or wait.
 func (c *longCandidate) describe() longLock {
 	holder := c.holder.contender()
-	if !c.holder.isZooKeeper && (holder.Value != "" || holder.Priority != 0 || lifetime.IsApplication(holder.Metadata)) {
-		return longLock{}
-	}
 	if c.waited == 0 {
 		return longLock{hold: &notice.Hold{
 			Name: lockName(c.dir), Session: lease.FormatID(holder.Session), Owner: holder.Owner,

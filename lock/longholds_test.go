@@ -114,6 +114,13 @@ func TestHoldForAnApplicationsLifeIsNeverLong(t *testing.T) {
 	f.expect("after an hour", time.Hour)
 }
 
+func TestTermOfACandidateWithoutAValueIsNeverLong(t *testing.T) {
+	f := newScanFixture(t)
+	f.holdOften("a", slices.Repeat([]time.Duration{time.Second}, 9)...)
+	f.joinNow("a", 2, exclusiveInfix, contenderData{Owner: "ann", Election: true})
+	f.expect("after an hour", time.Hour)
+}
+
 // The holds of b take between nothing and 100 minutes, so a hold is long only after hours, but a wait earlier.
 func TestLongWaitsAreFound(t *testing.T) {
 	f := newScanFixture(t)

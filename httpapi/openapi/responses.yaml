@@ -49,7 +49,7 @@
     LockOrder:
       name: order
       in: query
-      description: "waiting: the locks whose first waiter has waited longest. held: those held longest. queue: those with the most waiters. Cannot be combined with after."
+      description: "waiting: the locks whose first waiter has waited longest. held: those held longest. Both leave out elections, and holds with the metadata lifetime=application. queue: those with the most waiters. Cannot be combined with after."
       schema: {type: string, enum: [waiting, held, queue]}
     AfterName:
       name: after

@@ -1,6 +1,8 @@
 // Package lifetime marks holds that last as long as an application runs. Members do not report them as too long.
 package lifetime
 
+import "bytes"
+
 // The entry in a hold's metadata.
 const key, value = "lifetime", "application"
 
@@ -9,3 +11,6 @@ func Application() map[string]string { return map[string]string{key: value} }
 
 // IsApplication reports whether metadata marks such a hold.
 func IsApplication(metadata map[string]string) bool { return metadata[key] == value }
+
+// MayBeIn reports whether a hold's JSON data may have the mark. It is much faster than decoding the data.
+func MayBeIn(data []byte) bool { return bytes.Contains(data, []byte(`"`+key+`":"`+value+`"`)) }
