@@ -63,6 +63,18 @@ func TestLocksAreListedByWaitHoldOrQueue(t *testing.T) {
 	}
 }
 
+func TestListOfLocksHasTheValueOfALeader(t *testing.T) {
+	a, m := newMemberAPI(t)
+	if _, err := m.Locks.Enqueue(t.Context(), lock.Request{Name: "cron", Candidacy: &lock.Candidacy{Value: "a1", Priority: 1}}); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{"/v1/locks", "/v1/locks?contains=cron", "/v1/locks/cron"} {
+		if body := do(t, a, "GET", path, "").Body.String(); !strings.Contains(body, `"value":"a1"`) {
+			t.Errorf("%s: %s; want the value, because the leader has no owner", path, body)
+		}
+	}
+}
+
 func TestLongestWaitsNameNoForbiddenLocks(t *testing.T) {
 	s, m := newAccountServer(t)
 	secret := s.newAccount("billing", `{"role":"viewer","names":["b"]}`)

@@ -47,6 +47,9 @@ func (o *jsonWriter) releaseFields(d *lock.ReleaseResult) {
 func (o *jsonWriter) contender(c *lock.Contender) {
 	o.open()
 	o.contenderFields(c)
+	if c.Session != 0 && c.Protocol != "zookeeper" { // a ZooKeeper client's value is any data, of up to a megabyte
+		o.optStr("value", c.Value)
+	}
 	o.close()
 }
 

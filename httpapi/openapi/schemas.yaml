@@ -149,6 +149,7 @@ components:
         ahead: {type: integer, minimum: 1, description: "The same as position. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         owner: {type: string}
+        value: {$ref: "#/components/schemas/Value", description: "Value of an election's candidate. Absent for ZooKeeper clients."}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
         protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
