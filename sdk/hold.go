@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -111,25 +112,17 @@ func (h *Hold) Deadline() time.Time {
 
 // State returns the state of the hold. Like the context, it reports a loss at once when a paused program resumes.
 func (h *Hold) State() State {
-	err := h.Err()
-	if err != nil && isLoss(err) {
-		return Lost
-	}
-	switch h.phase.Load() {
-	case phaseReleasing:
-		return Uncertain
-	case phaseReleased:
-		return Released
-	case phaseLost:
-		return Lost
-	}
-	switch {
-	case err != nil:
-		return Released
-	case h.session.renewalOverdue():
+	switch err, phase := h.Err(), h.phase.Load(); {
+	case err == nil && h.session.renewalOverdue():
 		return Jeopardy
+	case err == nil:
+		return Held
+	case isLoss(err), phase == phaseLost:
+		return Lost
+	case phase == phaseReleasing, phase == phaseHeld && errors.Is(err, errReleaseBegun):
+		return Uncertain
 	}
-	return Held
+	return Released
 }
 
 // Unlock ends the hold's context with [ErrReleased] and releases the lock. It blocks until the service
@@ -147,7 +140,7 @@ func (h *Hold) Unlock(ctx context.Context) error {
 	if err := h.Err(); err != nil && isLoss(err) {
 		return annotate("unlock", h.name, err)
 	}
-	h.end(annotate("lock", h.name, ErrReleased))
+	h.endForRelease()
 	if p := h.phase.Load(); p == phaseReleased || p == phaseLost || h.isOrphaned() {
 		return annotate("unlock", h.name, ErrNotHeld)
 	}
@@ -170,7 +163,7 @@ func (h *Hold) Release() error {
 		return nil
 	}
 	h.endIfOverdue()
-	if h.end(annotate("lock", h.name, ErrReleased)) {
+	if h.endForRelease() {
 		h.session.client.releaseInBackground(h)
 		return nil
 	}
@@ -179,6 +172,12 @@ func (h *Hold) Release() error {
 	}
 	return annotate("release", h.name, ErrNotHeld)
 }
+
+// errReleaseBegun is the cause of the end of a hold whose state is Uncertain until its release has an outcome.
+var errReleaseBegun = fmt.Errorf("%w", ErrReleased)
+
+// endForRelease ends the hold before the program's release is sent. It returns false if the hold had ended before.
+func (h *Hold) endForRelease() bool { return h.end(annotate("lock", h.name, errReleaseBegun)) }
 
 // exit counts a call of Unlock or Release. It returns true if a reentrant lock stays held for its other callers.
 func (h *Hold) exit() bool {

@@ -178,7 +178,7 @@ func (m *MultiHold) Unlock(ctx context.Context) error {
 	k := newReleaseCall(m.holds...)
 	for _, h := range m.holds {
 		h.markProgramDone()
-		h.end(annotate("lock", h.name, ErrReleased))
+		h.endForRelease()
 		h.enterPhase(phaseReleasing)
 		h.notifyState()
 	}
@@ -210,7 +210,7 @@ func (m *MultiHold) Release() error {
 	}
 	for _, h := range m.holds {
 		h.markProgramDone()
-		h.end(annotate("lock", h.name, ErrReleased))
+		h.endForRelease()
 	}
 	m.client.releaseInBackground(m.holds...)
 	return nil

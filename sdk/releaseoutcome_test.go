@@ -213,3 +213,19 @@ func sentinelsOf(err error) string {
 	}
 	return cmp.Or(strings.Join(names, "+"), err.Error())
 }
+
+// OnState stops at the state Released, and would miss a loss that the answer reports.
+func TestAHoldIsUncertainFromTheStartOfItsRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newReleaseScene(t, answerOK)
+		h := s.takeOne()
+		s.client.mu.Lock() // stops Release between the end of the hold and its request
+		go func() { _ = h.Release() }()
+		<-h.Context().Done()
+		state := h.State()
+		s.client.mu.Unlock()
+		if state != Uncertain {
+			t.Errorf("the state is %v; want uncertain", state)
+		}
+	})
+}

@@ -132,7 +132,7 @@ func (t *Term) HandOver(ctx context.Context, candidate Token) error {
 	if !h.enterPhase(phaseReleasing) {
 		return annotate("hand over", h.name, ErrNotHeld)
 	}
-	h.end(annotate("lock", h.name, ErrReleased))
+	h.endForRelease()
 	h.notifyState()
 	return annotate("hand over", h.name, h.session.client.handOver(ctx, h, candidate))
 }
