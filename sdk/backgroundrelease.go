@@ -19,7 +19,6 @@ func (c *Client) releaseInBackground(holds ...*Hold) {
 
 func (c *Client) releaseInBackgroundLocked(holds []*Hold) {
 	k := newReleaseCall(holds...)
-	k.released = holds
 	k.onFinish = func(_ *wire.Frame, err error) { c.handleReleasedLocked(k, err) }
 	c.releaseCount++
 	for _, h := range holds {

@@ -20,7 +20,7 @@ type call struct {
 	frame       wire.Frame      // as it is sent, unless step says otherwise
 	session     *Session        // must be attached before the call is sent; nil: none
 	cfg         *lockConfig     // options of the lock that the call requests; nil: it requests none
-	released    []*Hold         // the holds of a background release; nil: the call is none
+	released    []*Hold         // the holds that the call releases; nil: none
 	ticket      *Ticket         // the ticket whose position the call updates; nil: the call is not from Ticket.Wait
 	adopts      *Hold           // the hold that Adopt asks for; nil: the call is not from Adopt
 	withdraws   bool            // a release without a Hold, such as one by a ticket or a request id
@@ -357,6 +357,9 @@ func (c *Client) abandon(k *call) bool {
 	}
 	k.abandoned = true
 	k.onFinish = func(*wire.Frame, error) {}
+	if k.released != nil {
+		k.onFinish = func(_ *wire.Frame, err error) { c.handleLateReleaseLocked(k, err) }
+	}
 	if k.releases() {
 		k.frame.WaitMS = 0 // if an EXIT is sent again, it does not wait for the other participants
 	}

@@ -22,6 +22,7 @@ type Hold struct {
 	since            time.Time
 	maxHoldEnd       time.Duration  // when WithMaxHold ends the hold, by the client's clock; 0: never
 	phase            atomic.Int32   // how far the release has come: phaseHeld to phaseLost
+	lateResult       *error         // of a release whose Unlock has not waited; nil: none; guarded by Client.mu
 	programDone      atomic.Bool    // the program has finished with the hold, lost or not
 	stateChanged     chan struct{}  // wakes watch when the state may have changed; nil: watch does not run
 	permits          int            // of a semaphore; 0: the hold is a lock
@@ -142,7 +143,7 @@ func (h *Hold) Unlock(ctx context.Context) error {
 	}
 	h.endForRelease()
 	if p := h.phase.Load(); p == phaseReleased || p == phaseLost || h.isOrphaned() {
-		return annotate("unlock", h.name, ErrNotHeld)
+		return annotate("unlock", h.name, h.session.client.takeLateResult(h))
 	}
 	return annotate("unlock", h.name, h.session.client.release(ctx, h))
 }

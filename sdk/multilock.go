@@ -189,11 +189,24 @@ func (m *MultiHold) Unlock(ctx context.Context) error {
 		}
 		err = k.err
 	}
-	if err != nil {
-		return m.unlockEach(ctx) // finds out which locks the error is about
+	if err != nil && !isSessionEnd(err) {
+		return m.explainFailure(ctx, k, err)
 	}
+	var errs []error
 	for _, h := range m.holds {
-		_ = m.client.finishRelease(h, nil, true) // the service has confirmed the release
+		errs = append(errs, annotate("unlock", h.name, m.client.finishRelease(h, k, err, false)))
+	}
+	return errors.Join(errs...)
+}
+
+// explainFailure finds out which locks the error of the release k is about, by releasing each of them again.
+func (m *MultiHold) explainFailure(ctx context.Context, k *call, err error) error {
+	if each := m.unlockEach(ctx); each != nil {
+		return each
+	}
+	// A repeated release counts ErrNotHeld as a success, so only the first answer shows that a lock was gone.
+	if errors.Is(err, ErrLost) || errors.Is(err, ErrNotHeld) && k.sends == 1 {
+		return fmt.Errorf("unlock: %w", err)
 	}
 	return nil
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // Unlock and Release send the same request, but interpret the answer differently. Unlock has a caller: a rejection is an
-// error and a lost hold, and after the caller has stopped waiting, the outcome is left to the next Unlock. Release has none:
-// it records each answer, and only a reported loss makes the hold lost. TestOutcomesOfARelease lists all differences.
+// error and a lost hold, and after the caller has stopped waiting, the next Unlock returns the result. Release has none: only a
+// reported loss makes the hold lost. TestOutcomesOfARelease lists all differences.
 
 // release asks the service to release the lock, and waits for the answer. The caller has already canceled the
 // hold's context, so that the program's work stops first.
@@ -25,17 +25,14 @@ func (c *Client) release(ctx context.Context, h *Hold) error {
 		}
 		err = k.err
 	}
-	err = c.finishRelease(h, err, repeated || k.sends > 1)
-	if errors.Is(err, ErrSessionLost) && (repeated || !k.hadNoEffect()) {
-		err = fmt.Errorf("%w: %w", ErrUncertain, err) // the lock may have been released before the session was lost
-	}
-	return err
+	return c.finishRelease(h, k, err, repeated)
 }
 
 // newReleaseCall returns a call that releases one hold, or the holds of a MultiLock, which share a token.
 func newReleaseCall(holds ...*Hold) *call {
 	h := holds[0]
 	k := newCall(h.session, wire.Frame{Kind: wire.Release, Name: h.name, Token: int64(h.token)})
+	k.released = holds
 	switch {
 	case len(holds) > 1:
 		k.frame.Kind, k.frame.Name = wire.ReleaseAll, ""
@@ -48,9 +45,22 @@ func newReleaseCall(holds ...*Hold) *call {
 	return k
 }
 
-// finishRelease records the result of a release and returns the error for the caller. repeated means that the
-// release may have been sent before. ErrNotHeld then means that the earlier attempt succeeded.
-func (c *Client) finishRelease(h *Hold, err error, repeated bool) error {
+// finishRelease records that the call k has ended with err, and returns the error for the caller. repeated means that an
+// earlier call may have released the hold.
+func (c *Client) finishRelease(h *Hold, k *call, err error, repeated bool) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h.lateResult = nil
+	err = c.recordReleaseLocked(h, err, repeated || k.sends > 1)
+	if errors.Is(err, ErrSessionLost) && (repeated || !k.hadNoEffect()) {
+		return fmt.Errorf("%w: %w", ErrUncertain, err) // the lock may have been released before the session was lost
+	}
+	return err
+}
+
+// recordReleaseLocked moves the hold to the phase that err shows, and returns the result of the release. repeated means
+// that the release may have been sent before. ErrNotHeld then means that the earlier attempt succeeded.
+func (c *Client) recordReleaseLocked(h *Hold, err error, repeated bool) error {
 	if repeated && errors.Is(err, ErrNotHeld) {
 		err = nil
 	}
@@ -67,46 +77,36 @@ func (c *Client) finishRelease(h *Hold, err error, repeated bool) error {
 	h.enterPhase(outcome) // no effect if the session has ended since: that state is final
 	// A postponed release continues in the background.
 	if !isPostponed(err) {
-		c.mu.Lock()
 		c.forgetHoldLocked(h)
-		c.mu.Unlock()
 	}
 	h.notifyState()
 	return err
 }
 
-// ForceRelease takes the lock called name away from the holder with this token, or removes the waiter with
-// this token from the queue. Token 0 means the current holder: ForceRelease first reads its token, so that a
-// client that gets the lock meanwhile keeps it. The former holder learns the reason, but it may still be working:
-// only a resource that rejects stale tokens is safe. The error matches [ErrNotHeld] if there is nothing to release.
-// ForceRelease blocks until the service has answered or ctx ends. If ctx has no deadline, [WithRequestTimeout]
-// applies. If the release gets no answer, the error matches [ErrUncertain]: the lock may have been released.
-func (c *Client) ForceRelease(ctx context.Context, name string, token Token, reason string) error {
-	return annotate("force the release of", name, c.forceRelease(ctx, name, token, reason))
+// handleLateReleaseLocked records an answer that has arrived after Unlock has returned, and keeps the result for the next
+// Unlock. The program need not call that, and the hold would otherwise stay in the session.
+func (c *Client) handleLateReleaseLocked(k *call, err error) {
+	if isSessionEnd(err) || err != nil && len(k.released) > 1 { // the error does not show the outcome for a lock
+		return
+	}
+	for _, h := range k.released {
+		if h.phase.Load() == phaseReleasing {
+			h.lateResult = new(c.recordReleaseLocked(h, err, true)) // a later Unlock may have overtaken k
+		}
+	}
 }
 
-func (c *Client) forceRelease(ctx context.Context, name string, token Token, reason string) error {
-	if token == 0 {
-		answer, err := c.query(ctx, wire.Frame{Kind: wire.Queue, Name: name, Limit: 1})
-		if err != nil {
-			return err
-		}
-		if len(answer.Contenders) == 0 {
-			return ErrNotHeld
-		}
-		token = Token(answer.Contenders[0].Token) // of the holder, or of a former one in its lock-delay
+// takeLateResult returns the result of handleLateReleaseLocked once, and otherwise ErrNotHeld.
+func (c *Client) takeLateResult(h *Hold) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	result := h.lateResult
+	h.lateResult = nil
+	if result == nil {
+		return ErrNotHeld
 	}
-	return c.sendForcedRelease(ctx, wire.Frame{Kind: wire.Release, Name: name, Token: int64(token), Reason: reason})
+	return *result
 }
 
-// sendForcedRelease sends a release of a hold of any session. The request f must have the hold's token: without one,
-// a repeated request would take the lock from the next holder.
-func (c *Client) sendForcedRelease(ctx context.Context, f wire.Frame) error {
-	f.Force = true
-	k := newCall(nil, f)
-	_, err := c.roundTripWithTimeout(ctx, k)
-	if errors.Is(err, ErrNotHeld) && k.maybeDone {
-		return nil // an earlier attempt succeeded
-	}
-	return markUncertain(ctx, err)
-}
+// isSessionEnd reports whether a call has failed because its session or the client has ended.
+func isSessionEnd(err error) bool { return matchesAny(err, ErrSessionLost, ErrReleased, ErrClosed) }

@@ -16,7 +16,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "the member has no such hold", answers: []string{wire.CodeNotHeld},
 		want: outcomes{
-			"NotHeld, lost, NotHeld", "nil, released, NotHeld",
+			"NotHeld, lost, NotHeld", "NotHeld, released, NotHeld",
 			"nil, released, NotHeld", "nil, released, NotHeld",
 			"NotHeld, lost, NotHeld",
 		},
@@ -30,9 +30,17 @@ var releaseCases = []releaseCase{
 		},
 	},
 	{
+		name: "only the first answer reports the loss of the hold", answers: []string{wire.CodeHoldLost, wire.CodeNotHeld},
+		want: outcomes{
+			"Lost, lost, NotHeld", "Lost, released, NotHeld",
+			"nil, lost, NotHeld", "nil, released, NotHeld",
+			"Lost, lost, NotHeld",
+		},
+	},
+	{
 		name: "the answer reports the loss of the session", answers: []string{wire.CodeSessionLost},
 		want: outcomes{
-			"Lost+SessionLost, lost, NotHeld", "NotHeld, lost, NotHeld",
+			"Lost+SessionLost, lost, NotHeld", "Lost+SessionLost, lost, NotHeld",
 			"nil, lost, NotHeld", "nil, lost, NotHeld",
 			"Lost+SessionLost, lost, NotHeld",
 		},
@@ -88,7 +96,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "the session is lost after an unknown outcome", answers: []string{wire.CodeUncertain, wire.CodeSessionLost},
 		want: outcomes{
-			"Uncertain+Lost+SessionLost, lost, NotHeld", "NotHeld, lost, NotHeld",
+			"Uncertain+Lost+SessionLost, lost, NotHeld", "Uncertain+Lost+SessionLost, lost, NotHeld",
 			"nil, lost, NotHeld", "nil, lost, NotHeld",
 			"Uncertain+Lost+SessionLost, lost, NotHeld",
 		},
@@ -120,7 +128,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "the confirmation comes too late", answers: []string{answerNone, wire.CodeNotHeld}, after: answerLate(answerOK),
 		want: outcomes{
-			"Uncertain+Timeout, uncertain, nil", "Uncertain+Timeout, uncertain, nil",
+			"Uncertain+Timeout, released, nil", "Uncertain+Timeout, released, nil",
 			"nil, released, NotHeld", "nil, released, NotHeld",
 			"Uncertain+Timeout, released, NotHeld",
 		},
@@ -128,7 +136,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "a late answer finds no hold", answers: []string{answerNone, wire.CodeNotHeld}, after: answerLate(wire.CodeNotHeld),
 		want: outcomes{
-			"Uncertain+Timeout, uncertain, nil", "Uncertain+Timeout, uncertain, nil",
+			"Uncertain+Timeout, released, nil", "Uncertain+Timeout, uncertain, nil",
 			"nil, released, NotHeld", "nil, released, NotHeld",
 			"Uncertain+Timeout, released, NotHeld",
 		},
@@ -136,7 +144,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "a late answer reports the loss", answers: []string{answerNone, wire.CodeHoldLost}, after: answerLate(wire.CodeHoldLost),
 		want: outcomes{
-			"Uncertain+Timeout, uncertain, Lost", "Uncertain+Timeout, uncertain, Lost",
+			"Uncertain+Timeout, lost, Lost", "Uncertain+Timeout, uncertain, Lost",
 			"nil, lost, NotHeld", "nil, lost, NotHeld",
 			"Uncertain+Timeout, lost, NotHeld",
 		},
@@ -144,7 +152,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "a late answer denies the right", answers: []string{answerNone, wire.CodeNotPermitted}, after: answerLate(wire.CodeNotPermitted),
 		want: outcomes{
-			"Uncertain+Timeout, uncertain, NotPermitted", "Uncertain+Timeout, uncertain, NotPermitted",
+			"Uncertain+Timeout, lost, NotPermitted", "Uncertain+Timeout, uncertain, NotPermitted",
 			"nil, released, NotHeld", "nil, released, NotHeld",
 			"Uncertain+Timeout, released, NotHeld",
 		},
@@ -160,7 +168,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "the session is lost during the wait", answers: []string{answerNone}, during: loseSession,
 		want: outcomes{
-			"Uncertain+Lost+SessionLost, lost, NotHeld", "NotHeld, lost, NotHeld",
+			"Uncertain+Lost+SessionLost, lost, NotHeld", "Uncertain+Lost+SessionLost, lost, NotHeld",
 			"nil, lost, NotHeld", "nil, lost, NotHeld",
 			"Uncertain+Lost+SessionLost, lost, NotHeld",
 		},
@@ -176,7 +184,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "the session is closed during the wait", answers: []string{answerNone}, during: closeSession,
 		want: outcomes{
-			"nil, released, NotHeld", "NotHeld, released, NotHeld",
+			"nil, released, NotHeld", "nil, released, NotHeld",
 			"nil, released, NotHeld", "nil, released, NotHeld",
 			"Uncertain+Released, released, NotHeld",
 		},
@@ -192,7 +200,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "the client is closed during the wait", answers: []string{answerNone}, during: closeClient,
 		want: outcomes{
-			"nil, released, NotHeld", "NotHeld, released, NotHeld",
+			"nil, released, NotHeld", "nil, released, NotHeld",
 			"nil, released, NotHeld", "nil, released, NotHeld",
 			"Uncertain+Released, released, NotHeld",
 		},
@@ -200,7 +208,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "the client stops before its session is closed", answers: []string{answerNone}, during: stopClient,
 		want: outcomes{
-			"Uncertain+Closed, lost, NotHeld", "NotHeld, lost, NotHeld",
+			"Uncertain+Closed, lost, NotHeld", "Uncertain+Closed, lost, NotHeld",
 			"nil, lost, NotHeld", "nil, lost, NotHeld",
 			"Uncertain+Closed, lost, NotHeld",
 		},

@@ -229,3 +229,24 @@ func TestAHoldIsUncertainFromTheStartOfItsRelease(t *testing.T) {
 		}
 	})
 }
+
+func TestUnlockWithAnEndedContextLeavesNothingInTheSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newReleaseScene(t, answerNone)
+		h := s.takeOne()
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		wantError(t, "Unlock", h.Unlock(ctx), ErrUncertain)
+		synctest.Wait()
+		answerLate(answerOK)(s)
+		synctest.Wait()
+		s.client.mu.Lock()
+		left := len(h.session.holds)
+		s.client.mu.Unlock()
+		if left != 0 {
+			t.Errorf("the session has %d holds; want none", left)
+		}
+		wantError(t, "the second Unlock", h.Unlock(t.Context()), nil)
+		wantError(t, "the third Unlock", h.Unlock(t.Context()), ErrNotHeld)
+	})
+}

@@ -153,7 +153,9 @@ func (c *Client) handOver(ctx context.Context, h *Hold, candidate Token) error {
 		c.releaseInBackground(h) // the error may be the result of an earlier attempt that succeeded
 		return fmt.Errorf("%w: %w", ErrUncertain, k.err)
 	case k.err == nil, errors.Is(k.err, ErrLost), errors.Is(k.err, ErrNotHeld):
-		return c.finishRelease(h, k.err, false)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.recordReleaseLocked(h, k.err, false)
 	}
 	return errors.Join(k.err, c.release(ctx, h)) // the service rejected the hand-over, so the leader resigns
 }
