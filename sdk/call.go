@@ -41,7 +41,6 @@ type call struct {
 	inFlight  bool          // sent over the current stream, and not answered
 	queued    bool          // waits at the member, for example for a lock, and does not count towards the member's limit of requests in flight
 	accepted  bool          // a member has let it wait, or it continues a subscription; see outlastsLimit
-	warned    bool          // the client has logged that it meets a limit
 	delayed   bool          // waits until retryAt
 	finished  bool          // has its result
 	abandoned bool          // no caller waits for the result; whatever the call acquires is released

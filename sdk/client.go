@@ -39,6 +39,7 @@ type Client struct {
 	defaultSession *Session                     // nil until it is first needed
 	subscriptions  map[uint64]*subscriptionBase // by the id of their current request
 	dialFailures   map[string]error             // the last error of each endpoint
+	limitWarnAt    map[string]time.Duration     // by error code, when the client may warn of that limit again, by its clock
 	raisedTTL      time.Duration                // the longest TTL that a session has reached with WithTTLMax; new sessions start with it
 	nextCheck      time.Duration                // when keepAliveLoop must run again, by the client's clock; 0: no session is open
 	slowAnswer     time.Duration                // how long members have recently needed for a renewal; see noteAnswerTime
@@ -80,6 +81,7 @@ func Dial(ctx context.Context, endpoints []string, opts ...Option) (*Client, err
 		wakeKeepAlive: make(chan struct{}, 1), connected: make(chan struct{}), rejected: make(chan error, 1), calls: map[uint64]*call{},
 		sessions: map[uint64]*Session{}, byID: map[SessionID]*Session{}, subscriptions: map[uint64]*subscriptionBase{},
 		dialFailures: map[string]error{}, releasing: map[string][]*call{},
+		limitWarnAt: map[string]time.Duration{},
 	}
 	c.wg.Go(c.connectLoop)
 	c.wg.Go(c.keepAliveLoop)

@@ -1,8 +1,12 @@
 package sdk
 
 import (
+	"bytes"
 	"context"
+	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -154,5 +158,27 @@ func TestLockQueuesAgainIfItsWaiterIsGoneAfterAReconnect(t *testing.T) {
 		wantContenders(t, f, "x", 2)
 		releaseNow(t, h)
 		wantError(t, "Lock", <-result, nil)
+	})
+}
+
+func TestWaitsAtALimitShareOneWarningAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		f.reject = func(r *wire.Frame) *wire.Frame {
+			if r.Kind == wire.Enqueue {
+				return &wire.Frame{Code: wire.CodeTooManyWaits, Field: "max-stream-waiting"}
+			}
+			return nil
+		}
+		var log bytes.Buffer
+		c := f.client(t, func(c *config) { c.waitLog = slog.New(slog.NewTextHandler(&log, nil)) })
+		for i := range 10 {
+			startLock(t.Context(), c.Mutex(fmt.Sprint("x", i)))
+		}
+		time.Sleep(limitWarnInterval * 3 / 2)
+		synctest.Wait()
+		if got := strings.Count(log.String(), wire.CodeTooManyWaits); got != 2 {
+			t.Errorf("the log has %d warnings; want 2\n%s", got, &log)
+		}
 	})
 }

@@ -17,6 +17,8 @@ const (
 
 	releaseRetryDelay = time.Second // after an internal error, each of which the member logs
 	limitRetryDelay   = time.Second // while the member has no room for a wait or a subscription
+
+	limitWarnInterval = time.Minute // between two warnings about a limit, which thousands of calls can meet at once
 )
 
 // readLoop handles the messages of the member until the stream fails.
@@ -130,7 +132,7 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 		}
 		c.retryLaterLocked(k, retryDelay(f, k))
 	case k.outlastsLimit(err, f.Field):
-		c.retryAtLimitLocked(k, err)
+		c.retryAtLimitLocked(k, f.Code, err)
 	case errors.Is(err, ErrInternal) && k.releases() && k.session != nil: // the keepalives would keep the lock for ever
 		k.maybeDone = true
 		c.retryLaterLocked(k, releaseRetryDelay)
@@ -162,9 +164,9 @@ func (k *call) outlastsLimit(err error, limit string) bool {
 	return (k.accepted || limit == "max-stream-waiting") && !k.abandoned && matchesAny(err, ErrTooManyWaits, ErrTooManyStreams)
 }
 
-func (c *Client) retryAtLimitLocked(k *call, err error) {
-	if !k.warned {
-		k.warned = true
+func (c *Client) retryAtLimitLocked(k *call, code string, err error) {
+	if now := c.cfg.clock(); now >= c.limitWarnAt[code] {
+		c.limitWarnAt[code] = now + limitWarnInterval
 		c.cfg.waitLog.Warn("the member has no room for a call in progress, retrying", "name", k.names()[0], "err", err)
 	}
 	c.retryLaterLocked(k, limitRetryDelay/2+rand.N(limitRetryDelay/2))

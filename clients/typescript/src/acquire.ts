@@ -41,7 +41,6 @@ export function acquire(client: Client, request: Request, { timeoutMs, signal, m
       cluster,
       maxHoldMs,
       accepted: false,
-      warned: false,
       granted(holder) {
         stopWaiting();
         resolve(holder);
@@ -84,7 +83,6 @@ interface Wait {
   readonly maxHoldMs: number | undefined;
   /** A member has let the call wait. From then on, a member's limit does not end it. */
   accepted: boolean;
-  warned: boolean;
   granted(holder: Holder): void;
   failed(error: unknown): void;
   /** The session has ended, and with it the place in the queue. */
@@ -162,9 +160,7 @@ class Waiter implements Participant {
     } else if (answer.code === "too_many_waits" && (wait.accepted || answer.field === "max-stream-waiting")) {
       this.#queued = true;
       this.#repeat(this.#call.request, this.#session.retryDelayMs(answer));
-      if (wait.warned) return;
-      wait.warned = true;
-      wait.cluster.warn(
+      wait.cluster.warnOfLimit(
         `${JSON.stringify(nameOf(this.#request))}: the member has no room for the wait (too_many_waits); the client keeps trying`,
       );
     } else if (answer.kind === Kind.ERROR) {

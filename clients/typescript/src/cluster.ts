@@ -50,6 +50,7 @@ export class Cluster {
   readonly #logger: Logger;
   #preferred = 0; // index of the endpoint to dial first
   #warnAt?: number; // set during an outage
+  #limitWarningAt = -Infinity; // the earliest time of the next one
   #id?: string;
   #connectedAt = -Infinity; // of the latest connection
   #firstPauseMs = 0; // before the first attempt of connections
@@ -90,7 +91,8 @@ export class Cluster {
         const connection = await this.#dialFirst(round, dialer.timeoutMs());
         if (!connection) break;
         const { endpoint } = connection;
-        const index = (this.#preferred = this.#endpoints.indexOf(endpoint));
+        const index = this.#endpoints.indexOf(endpoint);
+        this.#preferred = index;
         const connectedAt = now();
         this.#connectedAt = connectedAt;
         try {
@@ -121,6 +123,13 @@ export class Cluster {
     } catch {
       // The program's logger must not stop the keepalives.
     }
+  }
+
+  /** Warns that a member has no room for a wait, unless it has done so recently. Thousands of waits can meet a limit at once. */
+  warnOfLimit(message: string): void {
+    if (now() < this.#limitWarningAt) return;
+    this.#limitWarningAt = now() + WARNING_INTERVAL_MS;
+    this.warn(message);
   }
 
   /** Notes whether calls or holds lack a member at present, and warns if that lasts. */

@@ -488,3 +488,12 @@ test("a rejected release reports its error, and is repeated in the background", 
   permitted = true;
   await member.untilQueue("rejected", []);
 });
+
+test("waits at a limit share one warning", async (t) => {
+  const warnings = [];
+  const locks = newClient(t, member, { logger: { warn: (message) => warnings.push(message) } });
+  const hold = await locks.lock("crowded");
+  await Promise.allSettled(Array.from({ length: 40 }, () => locks.lock("crowded", { timeoutMs: 3000 })));
+  await hold.release();
+  assert.equal(warnings.filter((message) => message.includes("too_many_waits")).length, 1);
+});

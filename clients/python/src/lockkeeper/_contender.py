@@ -1,6 +1,5 @@
 """One acquire, from its request until its release."""
 
-import logging
 import math
 import threading
 import warnings
@@ -11,7 +10,6 @@ from ._calls import Call
 from ._core import Core
 from ._errors import Error, Held, Lost, frame_error
 from ._latch import Latch
-from ._log import log_in_background
 from ._session import RETRY_PAUSE, Session
 from ._wire import HELD, WAITS, Frame, Kind
 
@@ -50,7 +48,7 @@ class Contender:
         self._released = False  # by the program
         self._leaving = False  # the engine has begun the release
         self._verifying: tuple[str, ...] = ()  # the names whose request of `not_listed` is unanswered
-        self._has_waited = self._warned = False  # a member has let it wait; a later one has not
+        self._has_waited = False  # a member has let it wait
         self._blocker = Frame()  # the last frame that has named a holder
 
     def __str__(self) -> str:
@@ -213,9 +211,7 @@ class Contender:
 
     def _wait_later(self, call: Call, answer: Frame) -> None:
         """Repeat a wait in progress that has met a limit, or a new one that has met its stream's limit."""
-        if not self._warned:
-            self._warned = True
-            log_in_background(logging.WARNING, f"{frame_error(str(self), answer)}; the wait continues")
+        self._engine.warn_of_limit(f"{frame_error(str(self), answer)}; the wait continues")
         self._call = call
         call.in_doubt = True
         self._engine.calls.delay(call, _clock.now() + (answer.retry_ms / 1000 or RETRY_PAUSE))

@@ -34,6 +34,7 @@ MIN_PAUSE = 1.0  # if the thread wakes later than this, the process was paused
 EXIT_TIMEOUT = 2.0  # for closing the sessions when the program exits
 LINGER = 10.0  # how long a stream without a session stays open after a read
 PING_INTERVAL = 5.0  # on a stream without a session; a member closes a silent one
+LIMIT_WARNING_INTERVAL = 60.0  # thousands of waits can meet a member's limit at once
 
 _TRY_ELSEWHERE = ("uncertain", "unavailable", "shutting_down")
 
@@ -70,6 +71,7 @@ class Engine:
         self._renewal: Call | None = None
         self._renewal_sent = self._paused = self._wake_at = self._linger_until = self._ping_at = 0.0
         self._stop_at = math.inf
+        self._limit_warning_at = -math.inf
         self._inbox: deque[Callable[[], None]] = deque()
         self._sleeping = False
         self._bell, self._ear = socket.socketpair()
@@ -125,6 +127,13 @@ class Engine:
     def keep_stream(self) -> None:
         """Keep the stream for the next read, even without a session."""
         self._linger_until = _clock.now() + LINGER
+
+    def warn_of_limit(self, message: str) -> None:
+        """Log that a member has no room for a wait, unless that was logged recently."""
+        now = _clock.now()
+        if now >= self._limit_warning_at:
+            self._limit_warning_at = now + LIMIT_WARNING_INTERVAL
+            log_in_background(logging.WARNING, message)
 
     def _close_if_unused(self, session: Session) -> None:
         """Close an expired session, which the members may still have, once no work depends on it."""
