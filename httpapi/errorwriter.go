@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/behind"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -89,6 +90,9 @@ func (o *jsonWriter) errorFields(err error) (revision int64) {
 	}
 	if e, ok := errors.AsType[*fixError](err); ok {
 		o.str("fix", redact.Text(e.fix))
+	}
+	if errors.Is(err, behind.ErrRevision) {
+		o.str("fix", "check that min_revision is from a response of this cluster; if it is, this member is slow or has no quorum, so ask another")
 	}
 	if e, ok := errors.AsType[*access.DeniedError](err); ok {
 		o.optStr("account", e.Account)

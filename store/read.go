@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/lockkeeper/lockkeeper/internal/behind"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -49,10 +50,14 @@ func (s *Store) WaitFresh(ctx context.Context, r Read) error {
 			return err
 		}
 	}
-	if r.MinRevision > 0 {
-		return s.WaitRevision(ctx, r.MinRevision)
+	if r.MinRevision <= 0 {
+		return nil
 	}
-	return nil
+	err := s.WaitRevision(ctx, r.MinRevision)
+	if errors.Is(err, ErrUnavailable) {
+		return &behind.RevisionError{Revision: r.MinRevision, Err: err}
+	}
+	return err
 }
 
 // Find calls look with the tree, as View does. If look returns false, Find calls it again after a Sync,

@@ -24,7 +24,7 @@
     MinRevision:
       name: min_revision
       in: query
-      description: "Wait until this member has applied this revision, for example that of an earlier response."
+      description: "Wait until this member has applied this revision, for example that of an earlier response. If it has not within its --request-timeout, the code is unavailable."
       schema: {$ref: "#/components/schemas/Revision"}
     Limit:
       name: limit
