@@ -9,6 +9,8 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -110,6 +112,17 @@ func sessionArg(cmd *cobra.Command, args []string) error {
 	return oneArg("name the session", exampleSession)(cmd, args)
 }
 
+// sessionID returns the id that arg names. It converts the spelling of ZooKeeper's tools and logs, which has 0x and no
+// leading zeros.
+func sessionID(arg string) string {
+	digits, prefixed := strings.CutPrefix(arg, "0x")
+	id, err := strconv.ParseUint(digits, 16, 63)
+	if !prefixed || err != nil {
+		return arg
+	}
+	return fmt.Sprintf("%016x", id)
+}
+
 // sessionHolds is the response of GET /v1/sessions/{id}/holds.
 type sessionHolds struct {
 	Holds []struct {
@@ -123,19 +136,21 @@ type sessionHolds struct {
 
 func newSessionsShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "show ID",
-		Short:   "Show a session's client, last keepalive, holds and waits",
-		Long:    "Show shows where a session's client runs, whether it is alive, and its holds and waits.\nExit code 3: the session has ended.",
+		Use:   "show ID",
+		Short: "Show a session's client, last keepalive, holds and waits",
+		Long: "Show shows where a session's client runs, whether it is alive, and its holds and waits.\n" +
+			"ID may begin with 0x, as in the logs of ZooKeeper clients. Exit code 3: the session has ended.",
 		Example: "  lockkeeper sessions show " + exampleSession,
 		Args:    sessionArg,
 	}
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
-		raw, s, err := getSession(ctx, c, args[0])
+		id := sessionID(args[0])
+		raw, s, err := getSession(ctx, c, id)
 		if err != nil {
 			return err
 		}
 		var holds sessionHolds
-		rawHolds, err := c.Get(ctx, restclient.RoutePath("sessions", args[0], "holds"), nil, &holds)
+		rawHolds, err := c.Get(ctx, restclient.RoutePath("sessions", id, "holds"), nil, &holds)
 		if err != nil {
 			return err
 		}
@@ -185,15 +200,16 @@ func newSessionsClose(a *app) *cobra.Command {
 		if !force {
 			return &exit.UsageError{Err: errors.New("close takes all locks from a client that may still be working; confirm with --force")}
 		}
-		warnIfAlive(ctx, a, c, args[0])
+		id := sessionID(args[0])
+		warnIfAlive(ctx, a, c, id)
 		var raw json.RawMessage
-		if err := c.Do(ctx, http.MethodDelete, restclient.RoutePath("sessions", args[0], ""), nil, nil, &raw); err != nil {
+		if err := c.Do(ctx, http.MethodDelete, restclient.RoutePath("sessions", id, ""), nil, nil, &raw); err != nil {
 			return err
 		}
 		if cfg.json {
 			return terminal.WriteJSON(a.stdout, raw)
 		}
-		_, err := fmt.Fprintf(a.stdout, "session %s closed\n", args[0])
+		_, err := fmt.Fprintf(a.stdout, "session %s closed\n", id)
 		return err
 	})
 }
