@@ -29,6 +29,7 @@ type app struct {
 	readyOut   *logqueue.Queue             // writes the ready line to stdout, which is often the same pipe as stderr
 	unattended bool                        // the command grants or holds locks, so all its lines go through messages
 	directLog  atomic.Pointer[slog.Logger] // reports dropped lines in the log's format, past the queue; nil: the command has no log
+	log        *logConfig                  // of a member or sidecar, as far as its settings are loaded; nil: another command
 }
 
 // newApp returns the state for one command line. environ is the whole environment, so that unknown variables can be
@@ -56,11 +57,21 @@ func (a *app) finish(err error) {
 		if a.unattended {
 			out = a.messages
 		}
-		fmt.Fprintln(out, "lockkeeper:", redact.Text(err.Error()))
+		a.printError(out, err)
 	}
 	deadline := time.Now().Add(logqueue.ExitTimeout)
 	a.messages.Flush(time.Until(deadline))
 	a.readyOut.Flush(time.Until(deadline))
+}
+
+// printError prints the error that ends the command. In a JSON log, it is one more entry.
+func (a *app) printError(w io.Writer, err error) {
+	text := redact.Text(err.Error())
+	if a.log != nil && a.log.format == "json" {
+		slog.New(a.logHandler(*a.log, w, slog.LevelError)).Error("exiting", "err", text, "exit-code", exit.Code(err))
+		return
+	}
+	fmt.Fprintln(w, "lockkeeper:", text)
 }
 
 // run runs the command line until it is done or ctx ends.

@@ -46,6 +46,9 @@ func newServe(a *app) *cobra.Command {
 			"  lockkeeper serve --config lockkeeper.yaml --print-config",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !cfg.print {
+				a.log = &cfg.log
+			}
 			origins, err := cfg.load(cmd.Flags(), a.environ)
 			if err != nil {
 				return &exit.UsageError{Err: err}

@@ -42,6 +42,9 @@ func newSidecar(a *app) *cobra.Command {
 			if len(args) > 0 || cmd.ArgsLenAtDash() >= 0 {
 				return cfg.gate.run(cmd, a, cfg, args)
 			}
+			if !cfg.print {
+				a.log = &cfg.log
+			}
 			if err := cfg.load(cmd.Flags(), a.environ); err != nil {
 				return &exit.UsageError{Err: err}
 			}
