@@ -94,7 +94,8 @@ func newInspect(a *app) *cobra.Command {
 		Long: "Inspect shows who holds a lock, since when and why, and who waits for it, with the expected wait.\n" +
 			"For a job of 'lockkeeper once', it also shows the last run.\n" +
 			"If the lock is free, it shows the semaphore, barrier or double barrier NAME, if there is one. Further\n" +
-			"uses of the name follow, such as its fence. Exit code 3: there is no holder, closed barrier or participant.",
+			"uses of the name follow, such as its fence. Exit code 3: there is no holder, closed barrier or participant.\n\n" +
+			"Without a quorum, it exits with 5, and shows one member's state, which may be outdated, on standard error.",
 		Example: "  lockkeeper inspect orders/42\n" +
 			"  lockkeeper inspect orders/42 --json | jq -r .holder.owner",
 		Args:              oneArg("name the lock", "orders/42"),
@@ -102,14 +103,13 @@ func newInspect(a *app) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&blockers, "blockers", false, "also show what the holder itself waits for, who holds that, and so on")
 	cmd.Flags().BoolVar(&asSemaphore, "semaphore", false, "show the semaphore NAME, even if there is a lock of that name")
-	return clientCommand(a, cmd, inspectAnyKind(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
-		name := lockName(args[0])
+	inspectHolders := func(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, name string) error {
 		if asSemaphore {
 			raw, s, err := getSemaphore(ctx, c, name)
 			if err != nil {
 				return err
 			}
-			return showSemaphore(ctx, a, cfg, c, raw, s)
+			return showSemaphore(ctx, w, cfg, c, raw, s)
 		}
 		raw, l, err := getLock(ctx, c, name)
 		if err != nil {
@@ -121,7 +121,7 @@ func newInspect(a *app) *cobra.Command {
 				return err
 			}
 			if s.Limit > 0 || s.InUse > 0 {
-				return showSemaphore(ctx, a, cfg, c, raw, s)
+				return showSemaphore(ctx, w, cfg, c, raw, s)
 			}
 		}
 		raw = l.addSessions(ctx, c, raw)
@@ -135,19 +135,20 @@ func newInspect(a *app) *cobra.Command {
 		}
 		switch {
 		case cfg.json && blockers:
-			err = terminal.WriteJSON(a.stdout, map[string]json.RawMessage{"lock": raw, "blockers": rawChain})
+			err = terminal.WriteJSON(w, map[string]json.RawMessage{"lock": raw, "blockers": rawChain})
 		case cfg.json:
-			err = terminal.WriteJSON(a.stdout, raw)
+			err = terminal.WriteJSON(w, raw)
 		default:
-			if err = printLock(a.stdout, l, time.Now()); err == nil && chain != nil && len(chain.Chain) > 0 {
-				err = chain.print(a.stdout, time.Now())
+			if err = printLock(w, l, time.Now()); err == nil && chain != nil && len(chain.Chain) > 0 {
+				err = chain.print(w, time.Now())
 			}
 		}
 		if err == nil && l.Holder == nil {
 			return exit.With(exit.NotFound, exit.ErrSilent)
 		}
 		return err
-	}))
+	}
+	return clientCommand(a, cmd, withLastKnownState(a, inspectAnyKind(cmd, inspectHolders)))
 }
 
 // expectedText formats the field expected_wait.
@@ -237,12 +238,12 @@ type semaphoreView struct {
 }
 
 // showSemaphore prints a semaphore. It returns an error with exit code 3 if no permits are in use.
-func showSemaphore(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, raw json.RawMessage, s *semaphoreView) (err error) {
+func showSemaphore(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, raw json.RawMessage, s *semaphoreView) (err error) {
 	raw = withSessions(raw, addSessions(ctx, c, s.Holders))
 	if cfg.json {
-		err = terminal.WriteJSON(a.stdout, raw)
+		err = terminal.WriteJSON(w, raw)
 	} else {
-		err = printSemaphore(a.stdout, s, time.Now())
+		err = printSemaphore(w, s, time.Now())
 	}
 	if err == nil && s.InUse == 0 {
 		return exit.With(exit.NotFound, exit.ErrSilent)

@@ -18,12 +18,11 @@ import (
 
 // inspectAnyKind extends inspectHolders, which shows a lock or a semaphore, to all kinds of names. The text of a name
 // with several uses ends with one line for each further use.
-func inspectAnyKind(a *app, cmd *cobra.Command, inspectHolders clientRun) clientRun {
-	return func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
+func inspectAnyKind(cmd *cobra.Command, inspectHolders inspectRun) inspectRun {
+	return func(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, name string) error {
 		if cmd.Flags().Changed("blockers") || cmd.Flags().Changed("semaphore") {
-			return inspectHolders(ctx, cfg, c, args)
+			return inspectHolders(ctx, w, cfg, c, name)
 		}
-		name := lockName(args[0])
 		uses, err := getUses(ctx, c, name)
 		if err != nil {
 			return err
@@ -38,20 +37,20 @@ func inspectAnyKind(a *app, cmd *cobra.Command, inspectHolders clientRun) client
 		}
 		switch {
 		case shown("barrier"):
-			err = showBarrier(ctx, a, cfg, c, name)
+			err = showBarrier(ctx, w, cfg, c, name)
 		case shown("double_barrier"):
-			err = showDoubleBarrier(ctx, a, cfg, c, name)
+			err = showDoubleBarrier(ctx, w, cfg, c, name)
 		default:
 			_ = shown("lock") || shown("semaphore") // an election keeps its line, which has the leader's value
-			err = inspectHolders(ctx, cfg, c, args)
+			err = inspectHolders(ctx, w, cfg, c, name)
 		}
 		if cfg.json || err != nil && !errors.Is(err, exit.ErrSilent) {
 			return err
 		}
 		if unlisted && err != nil {
-			printIfZnode(ctx, a.stdout, c, name)
+			printIfZnode(ctx, w, c, name)
 		}
-		if printErr := printUses(a.stdout, uses); printErr != nil {
+		if printErr := printUses(w, uses); printErr != nil {
 			return printErr
 		}
 		return err
@@ -92,16 +91,16 @@ func printIfZnode(ctx context.Context, w io.Writer, c *restclient.Client, name s
 	}
 }
 
-func showBarrier(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, name string) error {
+func showBarrier(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, name string) error {
 	var b barrierState
 	raw, err := c.Get(ctx, restclient.RoutePath("barriers", name, ""), restclient.Linearizable(), &b)
 	switch {
 	case err != nil:
 		return err
 	case cfg.json:
-		return terminal.WriteJSON(a.stdout, raw)
+		return terminal.WriteJSON(w, raw)
 	}
-	table := terminal.NewTable(a.stdout)
+	table := terminal.NewTable(w)
 	fmt.Fprintf(table, "barrier:\t%s\nstate:\t%s\n", terminal.Printable(b.Name), terminal.Printable(b.State))
 	if !b.Since.IsZero() { // else it was opened just now
 		fmt.Fprintf(table, "closed by:\t%s\n", terminal.Printable(b.Owner))
@@ -118,7 +117,7 @@ type doubleBarrierView struct {
 	Participants []queueEntry `json:"participants"`
 }
 
-func showDoubleBarrier(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, name string) error {
+func showDoubleBarrier(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, name string) error {
 	var b doubleBarrierView
 	raw, err := c.Get(ctx, restclient.RoutePath("double-barriers", name, ""), restclient.Linearizable(), &b)
 	if err != nil {
@@ -126,9 +125,9 @@ func showDoubleBarrier(ctx context.Context, a *app, cfg *clientConfig, c *restcl
 	}
 	sessions := addSessions(ctx, c, b.Participants)
 	if cfg.json {
-		return terminal.WriteJSON(a.stdout, withSessions(raw, sessions))
+		return terminal.WriteJSON(w, withSessions(raw, sessions))
 	}
-	table := terminal.NewTable(a.stdout)
+	table := terminal.NewTable(w)
 	fmt.Fprintf(table, "double barrier:\t%s\nstate:\t%s\n", terminal.Printable(name), terminal.Printable(b.State))
 	fmt.Fprintf(table, "participants:\t%s\n\nPARTICIPANT\tSINCE\tSESSION\tPROTOCOL\tID\tADDRESS\tKEEPALIVE\n", participantsText(b.Total, b.Count))
 	for i := range b.Participants {

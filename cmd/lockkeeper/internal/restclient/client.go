@@ -33,6 +33,7 @@ type Client struct {
 	http      *http.Client
 	proxy     func(*http.Request) (*url.URL, error) // returns nil for a direct connection
 	header    http.Header                           // see WithHeader
+	local     bool                                  // see Local
 }
 
 // New returns a client that uses the CAs and credentials in files. proxy is like [http.Transport].Proxy.
@@ -67,6 +68,13 @@ func (c *Client) WithHeader(name, value string) *Client {
 	return &with
 }
 
+// Local returns a client whose reads are never [Linearizable]. They need no quorum, and may return old data.
+func (c *Client) Local() *Client {
+	local := *c
+	local.local = true
+	return &local
+}
+
 // Do sends a request to the first member that can answer it, and decodes the response into result, which
 // may be a *json.RawMessage. The members share the time that ctx has left, so that a silent one does not
 // use it up. If a member rejects the request, the error is a [*ProblemError]. But if an earlier member may have made
@@ -81,6 +89,10 @@ func (c *Client) Do(ctx context.Context, method, path string, query url.Values, 
 		if encoded, err = json.Marshal(body); err != nil {
 			return fmt.Errorf("encode the request: %w", err)
 		}
+	}
+	if c.local {
+		query = maps.Clone(query)
+		query.Del("consistency")
 	}
 	if len(query) > 0 {
 		path += "?" + query.Encode()
