@@ -14,7 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
-// TestJavaClient39 runs ZooKeeper's Java client 3.9 with the setting in the docs, at an address that has a reverse name.
+// TestJavaClient39 runs ZooKeeper's Java client 3.9 with its default settings, at an address that has a reverse name.
 func TestJavaClient39(t *testing.T) {
 	skiptest.RequirePrograms(t, "java", "mvn")
 	t.Parallel()
@@ -27,7 +27,7 @@ func TestJavaClient39(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), kafkaStepTimeout)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djdk.net.hosts.file="+hosts,
-		"-Dzookeeper.sasl.client=false", "-cp", path, "testdata/zookeeper39/Client.java", m.ZooKeeper).CombinedOutput()
+		"-cp", path, "testdata/zookeeper39/Client.java", m.ZooKeeper).CombinedOutput()
 	if err != nil || !regexp.MustCompile(`(?m)^3\.9\..* has used /java39/x-lock-0000000000$`).Match(out) {
 		t.Errorf("the client: %v\n%s", err, out)
 	}

@@ -21,7 +21,6 @@ import org.springframework.scheduling.annotation.EnableScheduling;
 public class Application {
     /** Runs the replica until it gets a signal. */
     public static void main(String[] args) {
-        System.setProperty("zookeeper.sasl.client", "false"); // Lockkeeper has no SASL
         SpringApplication.run(Application.class, args);
     }
 
