@@ -216,7 +216,7 @@ func (l *Locker) Rebuilt(t *znode.Tree, revision int64) {
 			l.permits.add(n)
 		}
 	}
-	l.events.tree = t
+	l.events.tree, l.ended.tree = t, t
 	l.events.reset(revision, t.Zxid() == 0)
 	for _, sub := range l.subscribers {
 		sub.Rebuilt()

@@ -2,17 +2,22 @@ package lock
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-const maxEndedHolds = 1 << 16
+const (
+	maxEndedHolds = 1 << 16
+	maxLookBack   = 1 << 10 // how many of a session's ended holds of one lock tokenOfRequest reads while the apply loop waits
+)
 
 // endedHolds remembers how recent holds and waits have ended, to answer repeated releases and to explain
 // why a hold is lost. It forgets the oldest first. The Locker's mutex guards it.
 type endedHolds struct {
+	tree          *znode.Tree
 	byKey         map[holdKey]*endedHold
 	lastBySession map[sessionLock]Token // token of the session's hold or waiter that ended last
 	order         []holdKey             // keys of byKey; once it has maxEndedHolds elements, it is a ring
@@ -34,6 +39,9 @@ type sessionLock struct {
 
 type endedHold struct {
 	sessionLock
+	previous       Token    // of the session's contender of this lock that had ended before; 0: none
+	uuid           string   // in the znode's name
+	entries        []string // the acquires that a reentrant hold had at its end
 	released       bool     // by its own session
 	cause          string   // as in a [HoldLostError]
 	reason         string   // as in a [HoldLostError]
@@ -44,11 +52,11 @@ type endedHold struct {
 
 func (e *endedHolds) add(n *znode.Node, session lease.ID, kind EventKind, cause, reason string) {
 	dir, _ := znode.Split(n.Path())
-	e.addKey(holdKey{Token(n.Czxid()), dir}, session, kind, cause, reason)
+	e.addKey(holdKey{Token(n.Czxid()), dir}, n, session, kind, cause, reason)
 }
 
 // addKey is add for permits, whose key is not always their znode's token and directory.
-func (e *endedHolds) addKey(hold holdKey, session lease.ID, kind EventKind, cause, reason string) {
+func (e *endedHolds) addKey(hold holdKey, n *znode.Node, session lease.ID, kind EventKind, cause, reason string) {
 	if e.byKey == nil {
 		e.byKey, e.lastBySession = map[holdKey]*endedHold{}, map[sessionLock]Token{}
 	}
@@ -66,8 +74,28 @@ func (e *endedHolds) addKey(hold holdKey, session lease.ID, kind EventKind, caus
 		e.next = (e.next + 1) % maxEndedHolds
 	}
 	h := &endedHold{sessionLock: sessionLock{session, hold.dir}, released: kind == EventReleased, cause: cause, reason: reason}
+	h.previous = e.lastBySession[h.sessionLock]
+	h.uuid, h.entries = attempt.UUIDOf(n.Path()), attempt.Entries(attempt.OwnData(e.tree, n))
 	e.byKey[hold] = h
 	e.lastBySession[h.sessionLock] = hold.token
+}
+
+// tokenOfRequest returns the token of the ended contender that r selects by its request id, or 0 if it finds none.
+func (e *endedHolds) tokenOfRequest(r *attempt.Release) Token {
+	own := attempt.EntryFor(r.RequestID)
+	isOwn := func(entry string) bool { return attempt.EntryBase(entry) == own }
+	token := e.lastBySession[sessionLock{r.Session, r.Dir}]
+	for range maxLookBack {
+		h := e.byKey[holdKey{token, r.Dir}]
+		if h == nil {
+			break
+		}
+		if h.uuid == r.RequestUUID || slices.ContainsFunc(h.entries, isOwn) {
+			return token
+		}
+		token = h.previous
+	}
+	return 0
 }
 
 // current returns the key that a contender has now. Each hand-over of an election gives the contender a new
@@ -118,6 +146,17 @@ func (l *Locker) endOf(c *attempt.Contender, token Token) (Token, error) {
 	return token, l.endError(nameOf(c), holdKey{token, c.Dir})
 }
 
+// endOfSelected is endOf for a release. With token 0 and a request id, it selects only the contender of that request.
+func (l *Locker) endOfSelected(r *attempt.Release, token Token) (Token, error) {
+	if token != 0 || r.RequestID == "" {
+		return l.endOf(&r.Contender, token)
+	}
+	l.mu.Lock()
+	token = l.ended.tokenOfRequest(r)
+	l.mu.Unlock()
+	return token, l.endError(nameOf(&r.Contender), holdKey{token, r.Dir})
+}
+
 // notHeldError returns the reason why the session does not hold the lock; see endOf.
 func (l *Locker) notHeldError(c *attempt.Contender, token Token) error {
 	if _, err := l.endOf(c, token); err != nil {
@@ -130,7 +169,7 @@ func (l *Locker) notHeldError(c *attempt.Contender, token Token) error {
 // was lost, or never existed.
 func (l *Locker) repeatedRelease(r *attempt.Release, token Token) (ReleaseResult, error) {
 	c := &r.Contender
-	token, err := l.endOf(c, token)
+	token, err := l.endOfSelected(r, token)
 	if lost, ok := errors.AsType[*HoldLostError](err); err == nil || r.Foreign && ok && lost.Reason == attempt.ForeignNote {
 		return ReleaseResult{Name: nameOf(c), Token: token, Revision: l.store.Revision(), Repeated: true}, nil
 	}

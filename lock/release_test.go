@@ -147,6 +147,54 @@ func TestRelease(t *testing.T) {
 	})
 }
 
+func TestReleaseByRequestIDReportsOnlyItsOwnRequest(t *testing.T) {
+	t.Parallel()
+	m := membertest.Start(t, 1)[0]
+	takePermit := func(ctx context.Context, r lock.Request, wait time.Duration) (lock.Hold, error) {
+		return m.Locks.AcquirePermits(ctx, lock.PermitRequest{Request: r, Limit: 1}, wait)
+	}
+	for _, c := range []struct {
+		name      string
+		reentrant bool
+		acquire   func(context.Context, lock.Request, time.Duration) (lock.Hold, error)
+		release   func(context.Context, lock.Release) (lock.ReleaseResult, error)
+	}{
+		{"lock", false, m.Locks.Acquire, m.Locks.Release},
+		{"reentrant", true, m.Locks.Acquire, m.Locks.Release},
+		{"semaphore", false, takePermit, m.Locks.ReleasePermits},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s, tokens := session(t, m), map[string]lock.Token{}
+			for _, id := range []string{"lost", "earlier", "last"} {
+				h, err := c.acquire(patient(t), lock.Request{Name: c.name, Session: s, RequestID: id, Reentrant: c.reentrant}, 0)
+				if err != nil {
+					t.Fatal(err)
+				}
+				tokens[id] = h.Token
+				end := lock.Release{Name: c.name, Session: s, RequestID: id}
+				if id == "lost" {
+					end = lock.Release{Name: c.name, Force: true, Token: h.Token, Reason: "maintenance"}
+				}
+				if _, err := c.release(patient(t), end); err != nil {
+					t.Fatal(err)
+				}
+			}
+			releaseBy := func(id string) (lock.ReleaseResult, error) {
+				return c.release(patient(t), lock.Release{Name: c.name, Session: s, RequestID: id})
+			}
+			for _, id := range []string{"earlier", "last"} {
+				if d, err := releaseBy(id); err != nil || !d.Repeated || d.Token != tokens[id] {
+					t.Errorf("second release of %q = %+v, %v; want it repeated, with token %d", id, d, err, tokens[id])
+				}
+			}
+			_, err := releaseBy("lost")
+			wantHoldLost(t, err, tokens["lost"], "forced", "maintenance")
+			_, err = releaseBy("never")
+			is(t, "release of a request that has never arrived", err, lock.ErrNotHeld)
+		})
+	}
+}
+
 func TestRepeatedRequestFindsItsContender(t *testing.T) {
 	t.Parallel()
 	members := membertest.Start(t, 3)

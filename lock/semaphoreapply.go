@@ -163,10 +163,10 @@ func (l *Locker) permitHoldEnded(semaphore string, revision int64, c *znode.Chan
 	kind, cause := howEnded(c, n.Owner())
 	if s.waiterToken != 0 {
 		delete(l.permits.byWaiter, holdKey{s.waiterToken, semaphoreKeyDir(semaphore)})
-		l.ended.addKey(holdKey{s.waiterToken, semaphoreKeyDir(semaphore)}, n.Owner(), kind, cause, c.Note)
+		l.ended.addKey(holdKey{s.waiterToken, semaphoreKeyDir(semaphore)}, n, n.Owner(), kind, cause, c.Note)
 	}
 	// Record the hold's own token last: a repeated release without a token finds the session's latest record.
-	l.ended.addKey(holdKey{Token(n.Czxid()), semaphoreKeyDir(semaphore)}, n.Owner(), kind, cause, c.Note)
+	l.ended.addKey(holdKey{Token(n.Czxid()), semaphoreKeyDir(semaphore)}, n, n.Owner(), kind, cause, c.Note)
 	l.Stats.observeHold(time.Duration(c.Time-n.Stat().Ctime) * time.Millisecond)
 	if kind == EventLost {
 		l.Stats.countLost(cause)
@@ -190,7 +190,7 @@ func (l *Locker) permitWaiterChanged(t *znode.Tree, semaphore string, revision i
 	hold := l.permits.holds[permitHoldKey{Token(c.Zxid), znode.Join(znode.SemaphoreLeases(semaphore), "_c_"+id)}]
 	if hold == nil { // it has left the queue without permits
 		kind, cause := howEnded(c, n.Owner())
-		l.ended.addKey(holdKey{Token(n.Czxid()), semaphoreKeyDir(semaphore)}, n.Owner(), kind, cause, c.Note)
+		l.ended.addKey(holdKey{Token(n.Czxid()), semaphoreKeyDir(semaphore)}, n, n.Owner(), kind, cause, c.Note)
 		l.permitEvent(semaphore, revision, EventLeft, n, c, cause)
 	} else {
 		l.Stats.observeWait(time.Duration(c.Time-n.Stat().Ctime) * time.Millisecond)
