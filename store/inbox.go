@@ -1,7 +1,6 @@
 package store
 
 import (
-	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -57,35 +56,6 @@ func (b *inbox) take(forwarded int, spare []*replication.Pending) []*replication
 	}
 	b.list, b.forwarded = spare[:0], forwarded+len(list)
 	return list
-}
-
-// A process with more than crowdPerProcessor goroutines for each processor has a fifth of its window, but at least
-// minWindow.
-const (
-	crowdPerProcessor = 2500
-	minWindow         = 48
-)
-
-// windowFor returns size, or less if the process has very many goroutines, as with thousands of REST requests in
-// progress. A garbage collection then takes long, and each goroutine that runs during it must first do a part of that
-// work. Keepalives would wait until all goroutines that a full window wakes have done so.
-func windowFor(size, goroutines, processors int) int {
-	if goroutines > crowdPerProcessor*processors {
-		return min(size, max(size/5, minWindow))
-	}
-	return size
-}
-
-// adaptWindow adapts the window to the number of goroutines in this process, and logs a change.
-func (s *Store) adaptWindow() {
-	goroutines := runtime.NumGoroutine()
-	size := min(windowFor(s.cfg.Window, goroutines, runtime.GOMAXPROCS(0)), s.cfg.MaxInFlight)
-	previous := s.inbox.windowSize()
-	if size == previous {
-		return
-	}
-	s.inbox.setWindow(size)
-	s.log.Info("commit window changed", "window", size, "previous", previous, "goroutines", goroutines)
 }
 
 // windowSize returns the number of requests that fit into the window.

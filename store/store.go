@@ -93,6 +93,7 @@ type Store struct {
 	leaderAnswered atomic.Int64                    // when the leader last answered, by clock.Boot; 0: never
 	leaderConn     atomic.Pointer[grpc.ClientConn] // carries the forwarding stream to another member; nil: there is none
 	lowDisk        bool                            // the disk had less free space than cfg.MinFreeDisk; only tickLoop uses it
+	crowded        bool                            // see adaptWindow; only tickLoop uses it
 	Stats          Stats
 
 	mu             sync.Mutex          // guards the fields below; see the lock order above
@@ -113,7 +114,7 @@ type Store struct {
 	spareRequests  []*replication.Pending                  // reused by the inbox
 	answers        []*Call                                 // whose callers do not know of the answer yet
 
-	foundersDeadline time.Duration // see awaitsFounders; by clock.Boot; 0: this member has not led a new cluster
+	foundersDeadline time.Duration // see awaitsFounders; by clock.Boot; 0: this member has not led yet
 }
 
 // New returns a store that is not open. Until it is, only RegisterForwarding, Close and the methods of
