@@ -19,14 +19,7 @@ var errBehind = errors.New("this member has not caught up with the quorum yet")
 
 // CaughtUp reports whether the tree has reached the revision that the quorum had when the tree was
 // loaded, and has the cluster's id.
-func (s *Store) CaughtUp() bool {
-	select {
-	case <-s.catchUp.reached():
-		return true
-	default:
-		return false
-	}
-}
+func (s *Store) CaughtUp() bool { return isClosed(s.catchUp.reached()) }
 
 // catchUpTimeout is how long a request waits for a member to catch up. After that, its client should
 // try another member.

@@ -38,9 +38,6 @@ func (s *Store) awaitsFounders(now time.Duration) bool {
 	if s.writer.Leading() || s.Identity().ID != 0 {
 		return false
 	}
-	if s.foundersDeadline == 0 {
-		s.foundersDeadline = now + foundersTimeout
-	}
 	registrations := s.replica.Registrations()
 	return now < s.foundersDeadline && slices.ContainsFunc(s.q.Members(), func(m quorum.MemberInfo) bool {
 		_, registered := registrations[m.ID]
