@@ -42,14 +42,9 @@ func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
 		return nil, err
 	}
 	r := &Run{hold: hold, granted: m.client.cfg.clock()}
-	// The record decides nothing, so the job also runs without it.
 	host, _ := os.Hostname()
-	last, _ := r.data(job.LastRun).Get(ctx)
-	r.record = job.Record{
-		Token: int64(hold.token), Host: host, StartMS: hold.since.UnixMilli(), NotBeforeMS: hold.endOfGap(gap),
-		LastSuccessMS: job.ParseRecord(last.Data).LastSuccessMS,
-	}
-	_, _ = r.data(job.LastRun).Put(ctx, r.record.Encode(), IfHeld(hold))
+	r.record = job.Record{Token: int64(hold.token), Host: host, StartMS: hold.since.UnixMilli(), NotBeforeMS: hold.endOfGap(gap)}
+	r.recordStart(ctx)
 	if err := cmp.Or(context.Cause(ctx), hold.Err()); err != nil {
 		if finishErr := r.finishWithTimeout(ctx, RunNotStarted); finishErr != nil {
 			err = fmt.Errorf("%w: %w", ErrUncertain, err)
@@ -58,6 +53,18 @@ func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
 		return nil, annotate("start job", m.name, err)
 	}
 	return r, nil
+}
+
+// recordStart replaces the record of the last run, and takes over its last success. The record decides nothing, so the
+// job also runs without it.
+func (r *Run) recordStart(ctx context.Context) {
+	data := r.data(job.LastRun)
+	last, err := data.Get(ctx)
+	if err != nil && !matchesAny(err, ErrNoValue, ErrTooLarge) { // data that is too large to read is no record
+		return // a write would erase the last success
+	}
+	r.record.LastSuccessMS = job.ParseRecord(last.Data).LastSuccessMS
+	_, _ = data.Put(ctx, r.record.Encode(), IfHeld(r.hold))
 }
 
 // Hold returns the run's hold of the job's lock.
