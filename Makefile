@@ -176,7 +176,7 @@ holds-rules: # show that "holds" finds errors: take out the rules that keep both
 	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestMissingRulesAreFound$$' -v -count=1 -timeout 0
 
 .PHONY: readme
-readme: ## run the commands in README.md
+readme: ## run the commands and programs in README.md and docs/tour.md
 	@scripts/check-readme.sh
 
 .PHONY: vuln

@@ -1,15 +1,21 @@
 #!/usr/bin/env bash
-# Runs the commands of README.md as a reader would, in a temporary directory. If the machine allows it, they
-# also run in their own network namespace, where the default ports are free.
+# Runs the commands and programs of README.md and docs/tour.md as a reader would, in a temporary directory. If the
+# machine allows it, they also run in their own network namespace, where the default ports are free.
 #
-# Blocks fenced as "sh" run in order and must succeed. Blocks fenced as "sh background" continue to run: this
-# script waits until their members are ready, and stops them where the text says "press Ctrl-C", or at the
-# end. Blocks fenced as "go FILE" are written to that file. Other blocks are ignored.
+# The blocks run in order and must succeed. A block's fence says how it runs:
+#
+#   sh                   to its end
+#   sh background        until the text says "press Ctrl-C", or to the end; the script waits until its members are ready
+#   sh holder            in the background, until a later block kills it; the script waits until it prints
+#   sh waiter            in the background; it must wait until the next block has run, and then print a higher token
+#   go, python, ts, java as a program that prints its token; scripts/readme has the code around the fragments
 set -euo pipefail
 repo=$(cd "$(dirname "$0")/.." && pwd)
 
-if [ -z "${LK_README_INSIDE:-}" ]; then
-	export LK_README_INSIDE=yes
+if [ -z "${LK_README_PYTHON:-}" ]; then
+	"$repo"/clients/typescript/setup.sh # these two may need the network
+	LK_README_PYTHON=$("$repo"/scripts/python-env.sh)
+	export LK_README_PYTHON
 	if unshare --net true 2>/dev/null && command -v ip >/dev/null; then
 		exec unshare --net "$0" # needs root
 	fi
@@ -18,15 +24,16 @@ fi
 if [ "$(ip -o link show up 2>/dev/null | grep -c LOOPBACK || true)" = 0 ]; then
 	ip link set lo up 2>/dev/null || true
 fi
-unset LK_README_INSIDE
 
 work=$(mktemp -d)
-ln -s "$repo"/* "$repo"/.git "$work"/
-# The commands create these files anew.
-rm -f "$work"/bin "$work"/lockkeeper-data* "$work"/hold.json "$work"/example
-cd "$work"
-: >background.log
-set -m # each background command gets a process group, so that stop_all also stops the child of "go run"
+mkdir -p "$work"/{checkout,tmp,node_modules}
+ln -s "$repo"/clients/typescript "$work"/node_modules/lockkeeper-client
+cd "$work"/checkout
+ln -s "$repo"/* "$repo"/.git .
+rm -f bin lockkeeper-data # "make run" creates these anew
+export TMPDIR=$work/tmp
+: >"$work"/members.log
+set -m # each background command gets a process group, so that stop_all also stops the children of make
 
 stop_all() {
 	local pid
@@ -37,67 +44,99 @@ stop_all() {
 }
 trap 'stop_all; rm -rf "$work"' EXIT
 
-curl() { command curl --silent --show-error --fail-with-body --max-time 30 "$@"; }
+fail() {
+	echo "check-readme: $1" >&2
+	tail -n 30 "$work"/*.log >&2
+	exit 1
+}
 
-started=0
-await_members() { # await_members TEXT: waits until all members that TEXT starts have printed that they are ready
-	local tries=0
-	started=$((started + $(grep -c -e 'lockkeeper serve' -e '^make run' <<<"$1" || true)))
-	until [ "$(grep -c '^lockkeeper ready' background.log || true)" -ge "$started" ]; do
-		tries=$((tries + 1))
-		if [ "$tries" -ge 6000 ] || [ -z "$(jobs -r)" ]; then # "make run" may have to compile everything
-			echo "check-readme: not all members got ready" >&2
-			cat background.log >&2
-			return 1
-		fi
+curl() { command curl --silent --show-error --fail-with-body --max-time 60 "$@"; }
+
+# await WHAT COMMAND… repeats the command until it succeeds. "make run" may have to compile everything.
+await() {
+	local end=$((SECONDS + 1200))
+	until "${@:2}"; do
+		[ $SECONDS -lt $end ] && [ -n "$(jobs -r)" ] || fail "waited in vain for $1"
 		sleep 0.1
 	done
 }
 
-blocks=0 kind='' block='' path=''
+members=0
+members_are_ready() { [ "$(grep -c '^lockkeeper ready' "$work"/members.log)" -ge $members ]; }
+waiter_waits() { bin/lockkeeper inspect report --json | jq -e '.waiters | length == 1' >/dev/null; }
+token_of() { grep -soP 'token \K[0-9]+' "$work/$1.log"; }
+
+# around FILE TEXT prints the file from scripts/readme, with the text in place of the line that says FRAGMENT.
+around() { sed -e '/FRAGMENT/{r /dev/stdin' -e 'd}' "$repo/scripts/readme/$1" <<<"$2"; }
+
+run_program() { # run_program LANGUAGE TEXT
+	local jars
+	case $1 in
+	go) around main.go.in "$2" >"$work"/main.go && CGO_ENABLED=0 go run "$work"/main.go ;;
+	python) "$LK_README_PYTHON" -c "$2" ;;
+	ts) echo "$2" >"$work"/main.mjs && node "$work"/main.mjs ;;
+	java)
+		jars=$(printf '/usr/share/java/%s.jar:' curator-{client,framework,recipes} zookeeper{,-jute} guava failureaccess netty-all slf4j-{api,nop})
+		around Main.java.in "$2" >"$work"/Main.java &&
+			javac -cp "$jars" -sourcepath clients/java/src/main/java -d "$work"/classes "$work"/Main.java &&
+			java -cp "$jars$work"/classes Main
+		;;
+	esac
+}
+
+waiter=''
+run_block() { # run_block FENCE TEXT
+	printf '%s' "$2" | sed "s/^/  $1: /"
+	case $1 in
+	sh)
+		eval "$2"
+		echo
+		[ -z "$waiter" ] || check_takeover
+		;;
+	'sh background')
+		case $2 in
+		*'&'*) eval "$2" >>"$work"/members.log 2>&1 ;;
+		*) eval "$2" >>"$work"/members.log 2>&1 & ;;
+		esac
+		members=$((members + $(grep -c -e 'lockkeeper serve' -e '^make run' <<<"$2")))
+		await 'the members' members_are_ready
+		;;
+	'sh holder')
+		eval "$2" >"$work"/holder.log 2>&1
+		await 'the holder' token_of holder
+		;;
+	'sh waiter')
+		waiter=$(eval "$2" >"$work"/waiter.log 2>&1 & echo $!) # as in another terminal: $! remains the holder
+		await 'the waiter' waiter_waits
+		;;
+	go | python | ts | java) run_program "$1" "$2" | grep 'is ours, with token [0-9]' ;;
+	*) fail "unknown kind of block: $1" ;;
+	esac
+}
+
+check_takeover() {
+	await 'the takeover' token_of waiter
+	[ "$(token_of waiter)" -gt "$(token_of holder)" ] || fail "the waiter's token is not higher"
+	waiter=''
+}
+
+files=$(ls -A)
+fence='' blocks=0
 while IFS= read -r line <&3; do
-	case $kind in
-	'')
+	if [ -z "$fence" ]; then
 		case $line in
 		*'press Ctrl-C'*) stop_all ;;
-		'```sh background') kind=background block='' ;;
-		'```sh') kind=foreground block='' ;;
-		'```go '*) kind=program path=${line#*' '} block='' ;;
-		'```'?*) kind=other ;;
+		'```'?*) fence=${line#'```'} block='' ;;
 		esac
-		continue
-		;;
-	esac
-	if [ "$line" != '```' ]; then
+	elif [ "$line" = '```' ]; then
+		run_block "$fence" "$block"
+		fence='' blocks=$((blocks + 1))
+	else
 		block+=$line$'\n'
-		continue
 	fi
-	case $kind in
-	foreground)
-		printf '%s' "$block" | sed 's/^/  $ /'
-		eval "$block"
-		echo
-		blocks=$((blocks + 1))
-		;;
-	background)
-		printf '%s' "$block" | sed 's/^/  & /'
-		case $block in
-		*'&'*) eval "$block" >>background.log 2>&1 ;;
-		*) eval "$block" >>background.log 2>&1 & ;;
-		esac
-		await_members "$block"
-		blocks=$((blocks + 1))
-		;;
-	program)
-		mkdir -p "$(dirname "$path")"
-		printf '%s' "$block" >"$path"
-		echo "  + $path"
-		;;
-	esac
-	kind=''
-done 3<"$repo"/README.md
-# The README's keepalive and release have succeeded, so this line gives a held lock.
-printed=$(grep '^curl ' background.log) && grep -qF -- "$printed | tee hold.json" "$repo"/README.md ||
-	{ echo "check-readme: the README's first lock differs from the line that 'make run' prints: $printed" >&2; exit 1; }
-[ "$blocks" -gt 0 ] || { echo "check-readme: README.md has no commands to run" >&2; exit 1; }
+done 3< <(cat "$repo"/README.md "$repo"/docs/tour.md)
+
+[ $blocks -gt 0 ] || fail 'README.md has no commands to run'
+stray=$(ls -A | grep -vxF -e "$files" -e bin -e lockkeeper-data || true; ls -A "$TMPDIR")
+[ -z "$stray" ] || fail "the commands have left files behind: $stray"
 echo "check-readme: $blocks blocks ran"
