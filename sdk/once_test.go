@@ -2,13 +2,11 @@ package sdk
 
 import (
 	"context"
-	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/job"
 )
 
 // serveData makes the fake members store values. They date grants and writes by the bubble's clock plus *offset.
@@ -94,38 +92,5 @@ func TestOnceDoesNotCountARunThatIsCancelledBeforeItBegins(t *testing.T) {
 		if _, queued := f.queue("job"); ran || queued != 0 || gap != "0" {
 			t.Errorf("ran = %v, %d clients have the lock, and the gap ends at %q; want false, 0 and 0", ran, queued, gap)
 		}
-	})
-}
-
-func TestOnceKeepsTheLastSuccessIfItCannotReadTheRecord(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFakeCluster(fakeTTL)
-		serveData(f, new(time.Duration))
-		serve, readFails, lastSuccess := f.afterRequest, false, int64(0)
-		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
-			switch {
-			case r.Name != "job/last-run":
-			case r.Kind == wire.PutValue:
-				lastSuccess = job.ParseRecord(r.Data).LastSuccessMS
-			case readFails:
-				readFails = false
-				s.sendLocked(&wire.Frame{Kind: wire.Error, ID: r.ID, Code: wire.CodeInternal})
-				return false
-			}
-			return serve(s, r)
-		}
-		c, succeeded := f.client(t), time.Now().UnixMilli()
-		if ran, err := c.Once(t.Context(), "job", time.Second, func(context.Context, Token) error { return nil }); !ran || err != nil {
-			t.Fatalf("the first Once = %v, %v; want true, nil", ran, err)
-		}
-		time.Sleep(2 * time.Second)
-		f.locked(func() { readFails = true })
-		_, err := c.Once(t.Context(), "job", time.Second, func(context.Context, Token) error { return os.ErrInvalid })
-		wantError(t, "the second Once", err, os.ErrInvalid)
-		f.locked(func() {
-			if lastSuccess != succeeded {
-				t.Errorf("the last success is at %d; want %d", lastSuccess, succeeded)
-			}
-		})
 	})
 }

@@ -15,6 +15,9 @@ const CLOCK_SKEW_MS = 300_000;
 // The time for the steps after the work.
 const END_TIMEOUT_MS = 5000;
 
+// Errors of a read that show that there is no record.
+const NO_RECORD = new Set<string | undefined>(["no_value", "body_too_large"]);
+
 type Result = "succeeded" | "failed" | "hung" | "lost" | "not_started";
 
 /** The value NAME/last-run. All clients share its format. */
@@ -95,6 +98,7 @@ export class Run {
 
   async #recordStart(): Promise<void> {
     const last = await this.#holder.ask(get(this.#name, "last-run"));
+    if (last.kind === Kind.ERROR && !NO_RECORD.has(last.code)) return; // a write would erase the last success
     this.#record.last_success_ms = numberIn(last, "last_success_ms");
     await this.#holder.ask(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(this.#record))));
   }

@@ -285,7 +285,24 @@ func unrecordedJob(s *scene, c client) {
 		finish(k)
 	}
 
+	// A client that cannot read the record must not erase its last success.
+	const success = `{"last_success_ms":1}`
 	j := job(time.Hour)
+	values := s.valuesOf(j)
+	values.put("last-run", success)
+	stop := d.proxy.filter(func(k *packet) bool {
+		if answerTo(frames(wire.GetValue))(k) && k.request.Name == j.Name+"/last-run" {
+			k.Frame = wire.Frame{Kind: wire.Error, ID: k.ID, Code: wire.CodeInternal, Message: "injected"}
+		}
+		return false
+	})
+	finish(d.hold(j))
+	stop()
+	if got := string(values.get("last-run")); got != success {
+		s.t.Errorf("%s has replaced a record that it could not read by %s", c.name, got)
+	}
+
+	j = job(time.Hour)
 	d.proxy.filter(func(k *packet) bool {
 		if k.request != nil && strings.HasPrefix(k.request.Name, j.Name+"/last-") {
 			k.Frame = wire.Frame{Kind: wire.Error, ID: k.ID, Code: wire.CodeNotPermitted, Message: "injected"}

@@ -18,6 +18,7 @@ from ._wire import Frame, Kind
 ANY_VERSION = -1
 CLOCK_SKEW_MS = 300_000  # by which a new leader's clock may be behind
 END_TIMEOUT = 5.0  # seconds for the steps after the work
+NO_RECORD = ("no_value", "body_too_large")  # errors of a read that show that there is no record
 
 Steps = Generator[Frame, Frame, None]  # yields requests, and gets their answers
 
@@ -136,6 +137,8 @@ class Job(Contender):
         host = socket.gethostname()
         self._record = {"token": self.token, "host": host, "start_ms": now_ms, "not_before_ms": not_before}
         last = yield self._get("last-run")
+        if last.kind == Kind.ERROR and last.code not in NO_RECORD:
+            return  # a write would erase the last success
         if success := _number_in(last, "last_success_ms"):
             self._record["last_success_ms"] = success
         yield self._if_held(self._put("last-run", _to_json(self._record)))
