@@ -14,13 +14,8 @@ date=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
-mkdir "$context/data"
-CGO_ENABLED=0 GOOS= GOARCH= GOFLAGS= go -C deploy/image/roots run -trimpath . >"$context/ca-certificates.crt"
-scripts/licences.sh --image >"$context/third-party-licences.txt"
 for arch in ${ARCHES:-amd64 arm64}; do
-	mkdir "$context/$arch"
-	CGO_ENABLED=0 GOOS=linux GOARCH=$arch GOFLAGS= go build -trimpath -buildvcs=false \
-		-ldflags "-s -w -buildid= -X main.version=$version" -o "$context/$arch/lockkeeper" ./cmd/lockkeeper
+	scripts/image-files.sh "$arch" "$version" "$context/$arch/files"
 done
 
 $buildah rmi "$image" >/dev/null 2>&1 || true # from an earlier build
@@ -29,5 +24,6 @@ for arch in ${ARCHES:-amd64 arm64}; do
 	# The OCI format, because Docker's format contains random names, which would change the image's id.
 	$buildah build --quiet --isolation chroot --format oci --no-cache --identity-label=false --platform "linux/$arch" \
 		--timestamp "$date" --build-arg "VERSION=$version" --build-arg "REVISION=$revision" \
-		--manifest "$image" --file deploy/image/Containerfile "$context" | sed "s/^/linux\/$arch /"
+		--pull-never --build-context "compiled=$context/$arch" \
+		--manifest "$image" --file Dockerfile "$context/$arch" | sed "s/^/linux\/$arch /"
 done

@@ -1,6 +1,6 @@
 # Three members on one machine, for trials. A failure of the machine or its disk stops all of them.
 #
-#   make image && docker compose -f deploy/compose/compose.yaml up
+#   docker compose -f deploy/compose/compose.yaml up
 #
 # REST listens on 127.0.0.1:7070, 7071 and 7072, and ZooKeeper on 2181, 2182 and 2183. Members use plain text
 # between each other. Do not attach other containers to this file's network: they could change all data.
@@ -8,7 +8,7 @@ name: lockkeeper
 
 x-member: &member
   image: ${LOCKKEEPER_IMAGE:-lockkeeper:latest}
-  pull_policy: never # "make image" builds it
+  pull_policy: never # the service "a" builds it if it is missing
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -32,6 +32,10 @@ x-environment: &environment
 services:
   a:
     <<: *member
+    # Only one service builds the image. Builds that run at once and have the same tag can fail.
+    build:
+      context: ../..
+      args: [GO_IMAGE, GOPROXY] # from your environment, if they are set
     environment:
       <<: *environment
       LOCKKEEPER_NAME: a

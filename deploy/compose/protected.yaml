@@ -1,7 +1,7 @@
 # Three members on one machine, for trials, which serve clients over TLS, and only those with an account. A failure
 # of the machine or its disk stops all of them.
 #
-#   make image && docker compose -f deploy/compose/protected.yaml up
+#   docker compose -f deploy/compose/protected.yaml up
 #
 # REST listens on 127.0.0.1:7070, 7071 and 7072, and ZooKeeper on 2181, 2182 and 2183. docs/security.md describes
 # how clients connect.
@@ -9,7 +9,7 @@ name: lockkeeper-protected
 
 x-program: &program
   image: ${LOCKKEEPER_IMAGE:-lockkeeper:latest}
-  pull_policy: never # "make image" builds it
+  pull_policy: never # the service "certificates" builds it if it is missing
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -55,6 +55,10 @@ services:
   #   docker compose -f deploy/compose/protected.yaml run --rm certificates cert renew /data
   certificates:
     <<: *program
+    # Only one service builds the image. Builds that run at once and have the same tag can fail.
+    build:
+      context: ../..
+      args: [GO_IMAGE, GOPROXY] # from your environment, if they are set
     command: [cert, create, /data, --member, "members=a,b,c"]
     network_mode: none
     volumes:

@@ -1,13 +1,13 @@
 # Two copies of an application. Each has a sidecar, and the sidecars elect one of them as leader.
 #
-#   make image && docker compose -f deploy/compose/compose.yaml -f deploy/compose/sidecar.yaml up
+#   docker compose -f deploy/compose/compose.yaml -f deploy/compose/sidecar.yaml up
 #
 # The application is a shell script. It serves /healthz for its sidecar, and prints every two seconds whether
 # it leads, and its fencing token. If you stop the leader's application or its sidecar, the other copy leads.
 # For trials only: the applications share the members' network, so they could change all data.
 x-sidecar: &sidecar
   image: ${LOCKKEEPER_IMAGE:-lockkeeper:latest}
-  pull_policy: never # "make image" builds it
+  pull_policy: never # compose.yaml builds it if it is missing
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

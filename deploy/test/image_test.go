@@ -40,13 +40,13 @@ func TestImage(t *testing.T) {
 	t.Parallel()
 	p := newPodman(t)
 	t.Run("reproducible", func(t *testing.T) {
-		if second := p.build(t, "lockkeeper:second"); second != p.image {
+		if second := p.build(t, "lockkeeper:second", testVersion); second != p.image {
 			t.Errorf("two builds of the image differ: %q and %q", p.image, second)
 		}
 	})
 	for name, test := range map[string]func(*testing.T, *podman){
 		"content": testImageContent, "member": testMemberContainer, "sidecar": testSidecarContainers, "gate": testGateContainers,
-		"kubernetes": testChartInKubernetes,
+		"kubernetes": testChartInKubernetes, "source": testImageFromSource,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -68,7 +68,7 @@ func testImageContent(t *testing.T, p *podman) {
 		t.Fatal(err)
 	}
 	image, config := images[0], images[0].Config
-	if config.User != "65532:65532" || image.Architecture != runtime.GOARCH || config.Labels["org.opencontainers.image.version"] != "v0.0.0-test" {
+	if config.User != "65532:65532" || image.Architecture != runtime.GOARCH || config.Labels["org.opencontainers.image.version"] != testVersion {
 		t.Errorf("wrong user, architecture or version in the image: %+v", image)
 	}
 	if got := slices.Concat(config.Entrypoint, config.Cmd); !slices.Equal(got, []string{"/lockkeeper", "serve"}) {
@@ -84,7 +84,7 @@ func testImageContent(t *testing.T, p *podman) {
 	if got := p.run(t, "exec", "content", "/busybox", "cat", "/usr/share/doc/lockkeeper/third-party-licences.txt"); !strings.Contains(got, "x509roots") {
 		t.Error("the image lacks the licence of the root CAs' module")
 	}
-	if got := p.run(t, "exec", "content", "/lockkeeper", "version"); !strings.HasPrefix(got, "lockkeeper v0.0.0-test ") {
+	if got := p.run(t, "exec", "content", "/lockkeeper", "version"); !strings.HasPrefix(got, "lockkeeper "+testVersion+" ") {
 		t.Errorf("the binary's version is %q", got)
 	}
 }

@@ -41,6 +41,7 @@ func TestManifestsRunMembers(t *testing.T) {
 // A composeFile lists the fields that compose.yaml and protected.yaml may use. Others are treated as mistakes.
 type composeFile struct {
 	Name        string                    `json:"name"`
+	Include     []string                  `json:"include"`
 	Program     any                       `json:"x-program"`
 	Member      any                       `json:"x-member"`
 	Environment any                       `json:"x-environment"`
@@ -51,6 +52,7 @@ type composeFile struct {
 
 type composeService struct {
 	Image       string            `json:"image"`
+	Build       *composeBuild     `json:"build"`
 	PullPolicy  string            `json:"pull_policy"`
 	Restart     string            `json:"restart"`
 	ReadOnly    bool              `json:"read_only"`
@@ -64,6 +66,11 @@ type composeService struct {
 	Command     []string          `json:"command"`
 	NetworkMode string            `json:"network_mode"`
 	DependsOn   any               `json:"depends_on"`
+}
+
+type composeBuild struct {
+	Context string   `json:"context"`
+	Args    []string `json:"args"`
 }
 
 // A composeVolume is in the long syntax, because Compose takes "a:/data" for a Windows path.

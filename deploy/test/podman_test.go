@@ -24,6 +24,9 @@ import (
 // patience is how long the tests of containers wait for a state.
 const patience = 3 * time.Minute
 
+// testVersion is the version of the image that most tests run.
+const testVersion = "v0.0.0-test"
+
 // A podman runs containers of the locally built image. It has its own storage and control group, and pulls nothing.
 type podman struct {
 	dir   string // contains the storage
@@ -59,7 +62,7 @@ func newPodman(t *testing.T) *podman {
 			t.Error(err)
 		}
 	})
-	p.image = p.build(t, "lockkeeper:latest")
+	p.image = p.build(t, "lockkeeper:latest", testVersion)
 	return p
 }
 
@@ -67,10 +70,10 @@ func (p *podman) storageFlags() []string {
 	return []string{"--storage-driver=vfs", "--root=" + p.dir + "/root", "--runroot=" + p.dir + "/run"}
 }
 
-// build builds the image for this machine and returns its id.
-func (p *podman) build(t *testing.T, name string) string {
+// build builds the image for this machine and returns its id. An empty version means that of the source tree.
+func (p *podman) build(t *testing.T, name, version string) string {
 	t.Helper()
-	env := []string{"ARCHES=" + runtime.GOARCH, "VERSION=v0.0.0-test", "BUILDAH=buildah " + strings.Join(p.storageFlags(), " ")}
+	env := []string{"ARCHES=" + runtime.GOARCH, "VERSION=" + version, "BUILDAH=buildah " + strings.Join(p.storageFlags(), " ")}
 	out := runProgram(t, env, "scripts/build-image.sh", name)
 	id, ok := strings.CutPrefix(out, "linux/"+runtime.GOARCH+" ")
 	if !ok {
@@ -151,11 +154,16 @@ func withBusybox(t *testing.T) []string {
 	t.Helper()
 	path, _ := exec.LookPath("busybox") // newPodman has found it
 	flags := []string{"--volume=" + path + ":/busybox:ro"}
-	libraries, _ := output("ldd", path) // fails for a static binary
-	for _, library := range regexp.MustCompile(`/\S+`).FindAllString(libraries, -1) {
+	for _, library := range librariesOf(path) {
 		flags = append(flags, "--volume="+library+":"+library+":ro")
 	}
 	return flags
+}
+
+// librariesOf returns the paths of a program's shared libraries.
+func librariesOf(program string) []string {
+	libraries, _ := output("ldd", program) // fails for a static binary
+	return regexp.MustCompile(`/\S+`).FindAllString(libraries, -1)
 }
 
 // output runs a program in the repository's root and returns its trimmed standard output. The error contains its

@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Builds the files of the container image: scripts/image-files.sh ARCH VERSION DIRECTORY. The Dockerfile copies
+# DIRECTORY/root to /, and the empty DIRECTORY/data to /data.
+set -euo pipefail
+usage='usage: scripts/image-files.sh ARCH VERSION DIRECTORY'
+arch=${1:?$usage} version=${2:?$usage} files=${3:?$usage}
+
+umask 022 # the image's user does not own the files
+mkdir -p "$files"/{data,root/etc/ssl/certs,root/usr/share/doc/lockkeeper}
+root=$(cd "$files/root" && pwd)
+cd "$(dirname "$0")/.."
+
+export CGO_ENABLED=0 GOOS= GOARCH= GOFLAGS=
+GOOS=linux GOARCH=$arch go build -trimpath -buildvcs=false \
+	-ldflags "-s -w -buildid= -X main.version=$version" -o "$root/lockkeeper" ./cmd/lockkeeper
+# For public issuers of JWTs, and for members and webhooks with certificates of public CAs.
+go -C deploy/image/roots run -trimpath . >"$root/etc/ssl/certs/ca-certificates.crt"
+scripts/licences.sh --image >"$root/usr/share/doc/lockkeeper/third-party-licences.txt"
