@@ -26,11 +26,13 @@ mkdir "$work/completion"
 "$work/lockkeeper" completion fish >"$work/completion/lockkeeper.fish"
 "$work/lockkeeper" man "$work/man"
 
-# The manual. A link to a file that only the source tree has becomes plain text.
+# The manual. A link to a file that only the source tree has becomes plain text. So does a link to a section of the
+# source tree's README, because the packages have their own.
 mkdir "$work/doc"
-cp -r README.md CHANGELOG.md SECURITY.md docs "$work/doc"
+cp -r deploy/package/README.md CHANGELOG.md SECURITY.md docs "$work/doc"
 scripts/licences.sh >"$work/doc/third-party-licences.txt"
-find "$work/doc" -name '*.md' -execdir perl -pi -e 's/\[([^][]*)\]\((?![a-z]+:)([^)#]+)[^)]*\)/-e $2 ? $& : $1/ge' {} +
+README=$(realpath "$work/doc/README.md") find "$work/doc" -name '*.md' -execdir perl -MCwd=realpath -pi -e '
+	s/\[([^][]*)\]\((?![a-z]+:)([^)#]+)(#[^)]*)?\)/!-e $2 || $3 && realpath($2) eq $ENV{README} ? $1 : $&/ge' {} +
 chmod -R go=rX,u+rw "$work/doc"
 
 debian=$(scripts/debian-version.sh "$version" "$epoch")

@@ -4,7 +4,6 @@ package deploy
 
 import (
 	"bufio"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -38,8 +37,10 @@ func TestGoInstallFromAGitURL(t *testing.T) {
 // checkInstalled checks that a program has this tree's version, and runs a command under a lock in an empty directory.
 func checkInstalled(t *testing.T, program string) {
 	t.Helper()
-	if got := runProgram(t, nil, program, "version"); !strings.HasPrefix(got, "lockkeeper "+version.Number+" ") {
-		t.Errorf("%s version printed %q; want %s", program, got, version.Number)
+	printed := runProgram(t, nil, program, "version")
+	t.Logf("%s: %s", program, printed)
+	if !strings.HasPrefix(printed, "lockkeeper "+version.Number+" ") {
+		t.Errorf("%s version printed %q; want %s", program, printed, version.Number)
 	}
 	ports := freeport.Ports(t, 3)
 	address := func(i int) string { return "127.0.0.1:" + strconv.Itoa(ports[i]) }
@@ -65,39 +66,13 @@ func checkInstalled(t *testing.T, program string) {
 	}
 }
 
-// checkManual checks that an installed manual has the licences, and the target of each link.
-func checkManual(t *testing.T, dir string) {
-	t.Helper()
-	licences, err := os.ReadFile(filepath.Join(dir, "third-party-licences.txt"))
-	for _, want := range []string{"======== Go: ", "======== web-console: ", "======== go.etcd.io/etcd/server/v3@", "Apache License"} {
-		if !strings.Contains(string(licences), want) {
-			t.Errorf("the licences in %s lack %q: %v", dir, want, err)
-		}
-	}
-	link := regexp.MustCompile(`\]\(([^)#:]+)[)#]`)
-	err = fs.WalkDir(os.DirFS(dir), ".", func(page string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(page) != ".md" {
-			return err
-		}
-		text, err := os.ReadFile(filepath.Join(dir, page))
-		for _, found := range link.FindAllSubmatch(text, -1) {
-			if _, err := os.Stat(filepath.Join(dir, filepath.Dir(page), string(found[1]))); err != nil {
-				t.Errorf("%s has a dead link: %v", page, err)
-			}
-		}
-		return err
-	})
-	if err != nil {
-		t.Error(err)
-	}
-}
-
 // TestAllPartsHaveOneVersion compares the versions that other files state with that of the Go code.
 func TestAllPartsHaveOneVersion(t *testing.T) {
 	t.Parallel()
 	number := strings.TrimPrefix(version.Number, "v")
 	for file, want := range map[string]string{
 		"CHANGELOG.md":                              "\n## " + number,
+		"Dockerfile":                                "\nARG VERSION=" + version.Number + "\n",
 		"deploy/helm/Chart.yaml":                    "\nappVersion: " + version.Number + "\n",
 		"clients/java/pom.xml":                      "\n  <version>" + number + "</version>\n",
 		"clients/typescript/package.json":           `"version": "` + number + `"`,

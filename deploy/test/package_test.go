@@ -99,6 +99,8 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 	runProgram(t, nil, "tar", "-xzf", filepath.Join(dir, top+".tar.gz"), "-C", into)
 	checkInstalled(t, filepath.Join(into, top, "lockkeeper"))
 	checkManual(t, filepath.Join(into, top))
+	checkReadmeFiles(t, filepath.Join(into, top), into)
+	t.Run("readme", func(t *testing.T) { testReadmeCommands(t, filepath.Join(into, top)) })
 }
 
 // TestPackageVersionsSortByAge checks with dpkg that the versions of later builds are higher.
