@@ -84,6 +84,27 @@ func TestElectionNamesCandidatesByTheirValues(t *testing.T) {
 	}
 }
 
+// TestElectionOffersNoHandOver checks that the only way to end a term is the forced release, which warns and asks for a reason.
+func TestElectionOffersNoHandOver(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	for _, value := range []string{"ann", "bob"} {
+		send(t, client, "POST", "/v1/elections/scheduler/enqueue?ttl=30m&value="+value, nil)
+	}
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/election/scheduler"))
+	p.wait("1 candidate waits")
+	buttons := evaluate[string](p, `[...document.querySelectorAll("main button")].map(b => b.innerText).join(" ")`)
+	if want := "End the term… Remove…"; buttons != want {
+		t.Errorf("the buttons are %q; want %q", buttons, want)
+	}
+	p.click("End the term")
+	p.wait("The holder may still be running", "bob gets it next")
+	p.fill("reason", "OPS-7"+kb.Enter)
+	p.wait("bob has led", "released by force (OPS-7)")
+}
+
 // TestDialogPromisesNoGrantWhileOthersHold releases one of two holders of a semaphore, whose waiter needs both permits.
 func TestDialogPromisesNoGrantWhileOthersHold(t *testing.T) {
 	t.Parallel()

@@ -96,7 +96,7 @@ func TestForceReleaseOffersToCloseAZooKeeperSession(t *testing.T) {
 			t.Fatal(err)
 		}
 		enqueue(t, client, name, "ann")
-		p.wait("A hand-over is impossible while a ZooKeeper client leads")
+		p.wait("1 candidate waits")
 		p.click("End the term")
 		p.waitMatch("dialog", "A ZooKeeper client does not notice this. It continues as the leader until its session ends")
 		if closes {
