@@ -160,6 +160,8 @@ func TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown(t *testing.T) {
 	}
 	p.waitMatch("main dl", `address\s+127\.0\.0\.1:\d+\s+keepalive\s+unknown\. [^\n]*leader`)
 	p.wait("but the member's data may be older", "The holder may still be running. Its last keepalive is not known.")
+	// The member cannot tell stopped members from a partition, whose other side continues.
+	p.waitMatch(".trouble", `(?s)this member cannot grant.*If the others have a quorum, they still expire sessions`)
 }
 
 // TestChartsShowHoldsWaitsAndLosses compares the overview's totals and the lock's time line with a known sequence.
