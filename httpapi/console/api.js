@@ -36,7 +36,6 @@ export class ApiError extends Error {
     this.status = status
     this.code = problem.code || ''
     this.fix = problem.fix || ''
-    this.problem = problem
   }
 }
 

@@ -71,8 +71,9 @@ const Unknown = () => html`<${Heading} title="Not found" /><p>There is no such v
 
 function Navigation({ view, s }) {
   const items = [['', 'Overview'], ['locks', 'In use'], ['members', 'Members'], may('admin') && !s.me?.open && ['accounts', 'Accounts']].filter(Boolean)
+  const current = Object.hasOwn(lists, view) || needsName.includes(view) ? 'locks' : view
   return html`<nav aria-label="Views">${items.map(([name, text]) =>
-    html`<a key=${name} href=${link(name)} aria-current=${name === (Object.hasOwn(lists, view) ? 'locks' : view) ? 'page' : undefined}>${text}</a>`)}</nav>`
+    html`<a key=${name} href=${link(name)} aria-current=${name === current ? 'true' : undefined}>${text}</a>`)}</nav>`
 }
 
 function Search({ text }) {

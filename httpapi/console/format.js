@@ -61,7 +61,7 @@ export function bytes(n) {
 }
 
 /** Returns the display name of a protocol, such as "REST" for "rest". */
-export const protocol = name => ({ rest: 'REST', stream: 'stream', zookeeper: 'ZooKeeper' })[name] || name || 'unknown'
+export const protocol = name => ({ rest: 'REST', stream: 'stream', zookeeper: 'ZooKeeper' })[name] || name || '–'
 
 // Names keep their slashes in addresses, so that people can read them.
 const encodeName = name => name.split('/').map(encodeURIComponent).join('/')

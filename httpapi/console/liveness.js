@@ -2,8 +2,8 @@
 import { get } from './api.js'
 import { duration, protocol, seconds } from './format.js'
 import { useLoad } from './live.js'
-import { Details, html } from './parts.js'
-import { may } from './service.js'
+import { Details, html, Who } from './parts.js'
+import { may, service } from './service.js'
 
 /** Keepalives cause no events, so views that show them load the session this often. In milliseconds. */
 export const livenessInterval = 2000
@@ -16,12 +16,25 @@ const lateAfter = session => (session.ttl_ms ?? 1000 * seconds(session.ttl)) / 2
 
 const isLate = session => (session.keepalive_age_ms ?? session.silent_ms) > lateAfter(session)
 
+const lateBadge = html` <span class="badge warn">late</span>`
+
+/**
+ * A client in a list, marked if a notice reports its keepalives as late. A notice about several sessions has only one id,
+ * and the names that they hold. holds is the name that the client holds, if any.
+ */
+export function Listed({ client, holds, inSentence }) {
+  if (!client) return 'nobody'
+  const concerns = n => n.session === client.session || n.names?.includes(holds) && Date.parse(client.since) < Date.parse(n.since)
+  const late = service.get().notices.some(n => n.kind === 'keepalive_late' && !n.ended && concerns(n))
+  return html`<${Who} client=${client} inSentence=${inSentence} />${late && lateBadge}`
+}
+
 const unknown = reason => html`<span class="quiet">unknown. <bdi>${reason.replace(/^./, first => first.toUpperCase())}</bdi></span>`
 
 /** Returns the age of the last keepalive. It does not count up between loads, because a newer keepalive may have arrived. */
 function keepalive(session) {
   const { keepalive_age_ms: age, silent_ms: silent } = session
-  const late = isLate(session) && html` <span class="badge warn">late</span>`
+  const late = isLate(session) && lateBadge
   if (age !== undefined) return html`<strong>${precise(age)} ago</strong>${late}`
   if (silent !== undefined) return html`<strong>none for at least ${precise(silent)}</strong>${late} <bdi class="quiet">${session.keepalive_unknown}</bdi>`
   return unknown(session.keepalive_unknown || 'This member does not report keepalives.')

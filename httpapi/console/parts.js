@@ -19,8 +19,8 @@ export function Age({ since }) {
 /** A time of the API by the local clock. */
 export const Clock = ({ time }) => time ? html`<time datetime=${time} title=${time}>${clock(time)}</time>` : '–'
 
-/** Lets lines break between the parts of a name or owner, such as "orders/42" or "ann@a1". */
-const breakable = text => text.split(/(?<=\/)(?!\/)|(?=@)/).flatMap((part, i) => i ? [h('wbr', null), part] : part)
+/** Lets lines break between the parts of a name or owner, such as "orders/42" or "ann@a1.example.com". */
+export const breakable = text => text.split(/(?<=\/)(?!\/)|(?=@|:\w|\.[a-z])/).flatMap((part, i) => i ? [h('wbr', null), part] : part)
 
 /** Returns a client's owner. Many candidates of elections have only a value. */
 const ownerOf = client => client?.owner?.trim() ? client.owner : client?.value?.trim()
@@ -60,11 +60,11 @@ export const labelsRow = session => ['labels', pairs(Object.entries(session?.lab
 /** The details of a client. liveness has the rows about its session. brief leaves out rows that a decision does not need. */
 export function Details({ client, session, liveness, brief }) {
   const rows = [
-    ['owner', client.owner && html`<bdi>${client.owner}</bdi>`],
+    ['owner', client.owner !== client.value && client.owner && html`<bdi>${client.owner}</bdi>`],
     ['reason', client.reason && html`<bdi>${client.reason}</bdi>`],
     ['since', html`<${Clock} time=${client.since || client.enqueued} />, for <${Age} since=${client.since || client.enqueued} />`],
     ...liveness,
-    ['protocol', !session?.protocol && protocol(client.door)],
+    ['protocol', !session?.protocol && client.door && protocol(client.door)],
     ['value', client.value && html`<bdi>${client.value}</bdi>`],
     ['priority', client.priority],
     ['permits', client.permits],
@@ -102,7 +102,7 @@ export function Table({ items, total, noun, isPart = items.length < total, capti
   if (!rows.length) return empty ? html`<p class="quiet">${empty}</p>` : null
   return html`<div class="scroll"><table>
     <caption class=${!isPart && 'heard'}>${caption}</caption>
-    <thead><tr>${head.map(([text, kind]) => html`<th key=${text} scope="col" class=${kind}>${text}</th>`)}</tr></thead>
+    <thead><tr>${head.map(([text, kind]) => html`<th key=${text} scope="col" class=${kind}>${text || html`<span class="heard">Actions</span>`}</th>`)}</tr></thead>
     <tbody ref=${body} onFocusOut=${event => event.currentTarget.contains(event.relatedTarget) || draw({})}>
       ${rows.map(({ key, item, gone }) => html`<tr key=${key} class=${gone && 'gone'}>${row(item).map((cell, i) =>
         i === 0 ? html`<th key=${i} scope="row" class=${head[i][1]}>${cell}</th>` : html`<td key=${i} class=${head[i][1]}>${cell}</td>`)}</tr>`)}

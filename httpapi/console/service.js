@@ -139,7 +139,7 @@ export function State() {
 /** A list of notices. */
 export function Notices({ list }) {
   useSecond()
-  return html`<ul class="notices">${list.map(n => html`<li key=${n.kind + n.member + (n.session || '') + n.since} class=${n.ended ? 'ended' : isOfMember(n) ? 'member' : ''}>
+  return html`<ul class="notices">${list.map(n => html`<li key=${n.kind + n.member + (n.session || '') + n.since} class=${n.ended && 'ended'}>
     <p><strong><bdi>${n.text}</bdi></strong></p>
     ${n.fix && html`<p><bdi>${n.fix}</bdi></p>`}
     <p class="quiet">${n.ended ? `Ended ${duration(age(n.ended))} ago` : `For ${duration(age(n.since))}`}${n.member && `, at member ${n.member}`}

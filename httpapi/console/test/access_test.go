@@ -101,6 +101,7 @@ func TestLoginShowsWhatTheRoleAllows(t *testing.T) {
 			p.fill("note", "only the note changes")
 			p.click("Save")
 			p.wait("limited was changed", "orders, my team/stock", "only the note changes")
+			p.checkAccounts()
 		}
 		if stored := evaluate[string](p, `JSON.stringify(localStorage) + document.cookie`); strings.Contains(stored, "lk_") {
 			t.Errorf("scripts can read the secret in %s", stored)
@@ -109,6 +110,47 @@ func TestLoginShowsWhatTheRoleAllows(t *testing.T) {
 		p.wait("This member serves only clients with an account.")
 	}
 }
+
+// checkAccounts adds an admin without names, whose name and note are long, and checks the page of the accounts.
+func (p *tab) checkAccounts() {
+	p.Helper()
+	p.click("New account")
+	p.fill("name", "warehouse-inventory-synchronization")
+	p.run(chromedp.Evaluate(`document.querySelector("[name=role]").value = "admin"`, nil))
+	p.fill("note", "The service account of the nightly reconciliation in all European warehouses"+kb.Enter)
+	p.waitMatch("tbody tr:last-child", `(?s)^warehouse.*admin\s+all names`)
+	for _, width := range []int64{360, 800, 1200} {
+		p.run(chromedp.EmulateViewport(width, 900))
+		for _, fault := range evaluate[[]string](p, layoutFaults) {
+			p.Errorf("the accounts at %d pixels: %s", width, fault)
+		}
+		if words := evaluate[[]string](p, brokenWords); len(words) > 0 {
+			p.Errorf("the accounts at %d pixels: lines break within %q", width, words)
+		}
+	}
+}
+
+// brokenWords returns the words in tables that have a line break within them.
+const brokenWords = `[...document.querySelectorAll("tbody *")].flatMap(e => [...e.childNodes]).filter(n => n instanceof Text)
+	.flatMap(text => [...text.data.matchAll(/\w+/g)].filter(word => {
+		const range = new Range()
+		range.setStart(text, word.index)
+		range.setEnd(text, word.index + word[0].length)
+		return range.getClientRects().length > 1
+	}).map(word => word[0]))`
+
+// layoutFaults returns what is wrong with the tables, the labels and the tabs of a view.
+const layoutFaults = `(() => {
+	const all = selector => [...document.querySelectorAll(selector)]
+	return [
+		...all(".scroll").filter(s => s.scrollWidth > s.clientWidth).map(() => "a table is cut off"),
+		...all("table").filter(t => t.offsetWidth < t.parentElement.clientWidth - 1).map(() => "a table is narrower than its section"),
+		...all("thead th").filter(h => !h.textContent).map(() => "a column has no header"),
+		...all("button[aria-label]").filter(b => !b.ariaLabel.startsWith(b.innerText.replace("…", "")))
+			.map(b => "a label does not begin with its button's text: " + b.ariaLabel),
+		...all(".top [aria-current]").length === 1 || document.querySelector("h1").innerText === "Not found" ? [] : ["no tab is active"],
+	]
+})()`
 
 // press presses a key until the element with the focus has a name that begins with the given one.
 func (p *tab) press(key, name string) {
@@ -246,7 +288,11 @@ func TestEveryViewIsAccessible(t *testing.T) {
 		if width := evaluate[int](p, `document.documentElement.scrollWidth`); width > 360 {
 			t.Errorf("%s is %d pixels wide on a telephone of 360", tt.hash, width)
 		}
+		onPhone := evaluate[[]string](p, layoutFaults)
 		p.run(chromedp.EmulateViewport(1200, 900))
+		if onDesktop := evaluate[[]string](p, layoutFaults); len(onPhone)+len(onDesktop) > 0 {
+			t.Errorf("%s on a telephone: %q; on a desktop: %q", tt.hash, onPhone, onDesktop)
+		}
 		for _, scheme := range []string{"light", "dark"} {
 			p.run(emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}))
 			for _, text := range evaluate[[]string](p, lowContrast) {

@@ -84,6 +84,27 @@ func TestElectionNamesCandidatesByTheirValues(t *testing.T) {
 	}
 }
 
+// TestElectionShowsEachValueOnce shows a candidate with only a value, whose protocol is not recorded, and one with an owner.
+func TestElectionShowsEachValueOnce(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	for _, query := range []string{"value=a1:80", "value=b2:80", "value=c3:80&owner=eve"} {
+		send(t, client, "POST", "/v1/elections/scheduler/enqueue?ttl=30m&"+query, nil)
+	}
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/election/scheduler"))
+	p.waitMatch("tbody", `^b2:80\s[\dms\s]+Remove…\s+eve\s+c3:80\s[\dms\s]+Remove…\s*$`)
+	p.goTo("#/lock/scheduler")
+	p.waitMatch("main dl", `protocol\s+REST`)
+	if text := p.text(); strings.Contains(text, "unknown") {
+		t.Errorf("the page shows an unknown protocol:\n%s", text)
+	}
+	if rows := evaluate[string](p, `document.querySelector("main dl").innerText`); strings.Count(rows, "a1:80") != 1 {
+		t.Errorf("the leader's value is repeated:\n%s", rows)
+	}
+}
+
 // TestElectionOffersNoHandOver checks that the only way to end a term is the forced release, which warns and asks for a reason.
 func TestElectionOffersNoHandOver(t *testing.T) {
 	t.Parallel()

@@ -3,6 +3,7 @@
 package consoletest
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -20,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/notice"
 )
 
 // send sends a request that must succeed.
@@ -142,6 +144,44 @@ func TestDialogFollowsTheKeepalives(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.waitMatch("dialog", `keepalive\s+unknown\. The session has ended`)
+}
+
+// TestListsMarkLateHolders gives the page notices about one late session, and about several on one host. A real notice lasts
+// only for a third of a TTL.
+func TestListsMarkLateHolders(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	ann := enqueue(t, client, "a", "ann")
+	bob := enqueue(t, client, "b", "bob")
+	enqueue(t, client, "c", "eve")
+	joe := enqueue(t, client, "d", "joe")
+	since := time.Now().Add(time.Second)
+	notices := []notice.Notice{
+		{Kind: notice.KeepAliveLate, Since: since, Session: ann.Session},
+		{Kind: notice.KeepAliveLate, Since: since, Session: bob.Session, Names: []string{"b", "c"}},
+		{Kind: notice.KeepAliveLate, Since: since, Session: joe.Session, Ended: since},
+		{Kind: notice.KeepAliveLate, Since: since.Add(-time.Hour), Session: "0000000000000001", Names: []string{"d"}}, // an earlier holder
+		{Kind: notice.HoldLong, Since: since, Session: joe.Session},
+	}
+	target, err := url.Parse(c.Members[0].URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	routes := http.NewServeMux()
+	routes.Handle("/", httputil.NewSingleHostReverseProxy(target))
+	routes.HandleFunc("/v1/notices", func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(map[string]any{"notices": notices}) // the page may be gone
+	})
+	proxy := httptest.NewServer(routes)
+	t.Cleanup(proxy.Close) // after the browser has closed its stream
+	p := open(t, startBrowser(t), proxy.URL+"/console/#/members")
+	p.wait("1 of 1 voter")
+	for _, hash := range []string{"#/", "#/locks", "#/names"} {
+		p.goTo(hash)
+		p.waitMatch("tbody", `(?s)ann late.*bob late.*eve late.*joe[\s\dms]*$`)
+	}
 }
 
 // TestHolderWithoutAQuorumSaysWhyTheKeepaliveIsUnknown stops the two other members while a follower shows a holder.

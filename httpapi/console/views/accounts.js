@@ -1,9 +1,9 @@
 // The accounts, for admins.
 import { useState } from '../vendor/hooks.js'
 import { ApiError, get, request } from '../api.js'
-import { age, count, day, duration } from '../format.js'
+import { age, day, duration } from '../format.js'
 import { useLoad } from '../live.js'
-import { Heading, html, Loading, Table } from '../parts.js'
+import { breakable, Heading, html, Loading, Table } from '../parts.js'
 import { Action, Dialog } from '../actions.js'
 
 const roles = { viewer: 'reads', user: 'also takes locks', operator: 'also releases by force', admin: 'everything' }
@@ -11,7 +11,20 @@ const roles = { viewer: 'reads', user: 'also takes locks', operator: 'also relea
 const textOf = names => (names || []).join(', ')
 const listOf = text => text.split(',').map(name => name.trim()).filter(Boolean) // names may contain spaces
 
-const expiry = s => s.expires ? (age(s.expires) > 0 ? 'expired' : `until ${day(s.expires)}${age(s.expires) > -14 * 86400 ? `, ${duration(-age(s.expires))} left` : ''}`) : 'never expires'
+function expiry({ expires }) {
+  if (!expires) return 'never expires'
+  const left = -age(expires)
+  return left < 0 ? 'expired' : left < 14 * 86400 ? `${duration(left)} left` : `until ${day(expires)}`
+}
+
+const hasAllNames = account => account.role === 'admin' || account.names?.includes('*')
+
+const credentialsOf = ({ secrets = [], certificates = [], claims = [], required_claims: required }) => [
+  ...secrets.map(s => `secret ${s.id}, ${expiry(s)}`),
+  ...certificates.map(c => `certificate ${c}`),
+  ...claims.map(c => `claim ${c}`),
+  ...required ? [`claims ${required.join(' and ')}`] : [],
+]
 
 export function Accounts() {
   const [dialog, setDialog] = useState()
@@ -48,6 +61,8 @@ export function Accounts() {
     await loaded.reload()
     return `${dialog.account.account} was removed. Its sessions expire.`
   }
+  const button = (account, kind, text, preposition = '') =>
+    html`<${Action} needs="admin" label=${`${text}${preposition} ${account.account}`} onClick=${() => setDialog({ kind, account })}>${text}…<//>`
   const a = dialog?.account
   return html`
     <${Heading} title="Accounts" action=${accounts && html`<${Action} needs="admin" onClick=${() => setDialog({ kind: 'edit' })}>New account…<//>`} />
@@ -56,15 +71,12 @@ export function Accounts() {
       <p><code>${secret.text}</code></p>
       <p class="buttons"><button type="button" onClick=${() => navigator.clipboard?.writeText(secret.text)}>Copy</button>
       <button type="button" onClick=${() => setSecret(undefined)}>Hide</button></p></section>`}
-    ${accounts && html`<${Table} caption=${count(accounts.length, 'account')} items=${accounts} keyOf=${x => x.account} empty="There are no accounts."
-      head=${[['Account'], ['Role', 'clock'], ['Names'], ['Secrets', 'wide'], ['Note', 'wide'], ['']]}
-      row=${x => [html`<bdi>${x.account}</bdi>`, x.role, textOf(x.names) || '–',
-        [...(x.secrets || []).map(s => html`<div key=${s.id}><code>${s.id}</code> ${expiry(s)}</div>`), ...(x.certificates || []).map(c => html`<div key=${c}>certificate ${c}</div>`), ...(x.claims || []).map(c => html`<div key=${c}>claim ${c}</div>`),
-          x.required_claims && html`<div key="required">claims ${x.required_claims.join(' and ')}</div>`],
-        html`<bdi>${x.note}</bdi>`, html`<span class="buttons">
-          <${Action} needs="admin" label=${`Change ${x.account}`} onClick=${() => setDialog({ kind: 'edit', account: x })}>Change…<//>
-          <${Action} needs="admin" label=${`New secret for ${x.account}`} onClick=${() => setDialog({ kind: 'secret', account: x })}>New secret…<//>
-          <${Action} needs="admin" label=${`Remove ${x.account}`} onClick=${() => setDialog({ kind: 'remove', account: x })}>Remove…<//></span>`]} />`}
+    ${accounts && html`<section class="accounts"><${Table} total=${accounts.length} noun="account" items=${accounts} keyOf=${x => x.account} empty="There are no accounts."
+      head=${[['Account'], ['Role and names'], ['Credentials'], ['']]}
+      row=${x => [html`<strong><bdi>${x.account}</bdi></strong><div class="quiet"><bdi>${x.note}</bdi></div>`,
+        html`<span class="badge">${x.role}</span> <bdi>${hasAllNames(x) ? 'all names' : breakable(textOf(x.names))}</bdi>`,
+        credentialsOf(x).map(text => html`<div key=${text}><bdi>${breakable(text)}</bdi></div>`),
+        html`<span class="buttons">${button(x, 'edit', 'Change')}${button(x, 'secret', 'New secret', ' for')}${button(x, 'remove', 'Remove')}</span>`]} /></section>`}
     ${dialog?.kind === 'edit' && html`<${Dialog} title=${a ? `Change ${a.account}` : 'New account'} button=${a ? 'Save' : 'Create'} submit=${save} close=${close}>
       ${a ? html`<input type="hidden" name="name" value=${a.account} />` : html`<label>Name <input name="name" required maxlength="100" autocomplete="off" autofocus /></label>`}
       <label>Role <select name="role">${Object.entries(roles).map(([role, text]) => html`<option key=${role} value=${role} selected=${role === (a?.role || 'user')}>${role}: ${text}</option>`)}</select></label>

@@ -1,11 +1,14 @@
 // An election: the leader, and the candidates.
 import { useState } from '../vendor/hooks.js'
-import { count, link, protocol } from '../format.js'
+import { count, link } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, html, Loading, NameHeading, nameOf, Table, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
-import { Client } from '../liveness.js'
+import { Client, Listed } from '../liveness.js'
 import { History, loadQueue } from './lock.js'
+
+/** The value of a candidate, unless it is already its name. */
+const valueOf = ({ owner, value }) => owner?.trim() && value && value !== owner && html`<div class="quiet"><bdi class="who">${value}</bdi></div>`
 
 export function Election({ name }) {
   const [releasing, setReleasing] = useState()
@@ -25,8 +28,8 @@ export function Election({ name }) {
       ${leader && html`<section><h2>Leader</h2><${Client} client=${leader} /></section>`}
       <section><h2>Candidates</h2>
         <${Table} total=${waiting} noun="waiting candidate" items=${election.candidates} keyOf=${c => c.token} empty="No candidate waits."
-          head=${[['Candidate'], ['Value', 'wide'], ['Waits for', 'time wide'], ['Priority', 'time'], ['Protocol', 'wide'], ['']]}
-          row=${c => [html`<${Who} client=${c} />`, html`<bdi class="who">${c.value || '–'}</bdi>`, html`<${Age} since=${c.enqueued} />`, c.priority || 0, protocol(c.door),
+          head=${[['Candidate'], ['Waits for', 'time wide'], ['Priority', 'time'], ['']]}
+          row=${c => [html`<${Listed} client=${c} />${valueOf(c)}`, html`<${Age} since=${c.enqueued} />`, c.priority || 0,
             html`<${Action} label=${`Remove ${nameOf(c)} from the queue`} onClick=${() => setReleasing(c)}>Remove…<//>`]} />
       </section>
       <${History} history=${history} />

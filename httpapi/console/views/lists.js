@@ -2,15 +2,18 @@
 import { get } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Heading, html, Loading, LockLink, Table, Who } from '../parts.js'
+import { Age, Heading, html, Loading, LockLink, Table } from '../parts.js'
+import { Listed } from '../liveness.js'
 import { readsAllNames, service } from '../service.js'
 
 const pageSize = 100
 
 const orders = { '': 'By name', waiting: 'Longest waits', held: 'Longest holds', queue: 'Longest queues' }
 
-const who = (client, none = 'nobody') => client ? html`<${Who} client=${client} />` : none
-const named = client => html`<${Who} inSentence client=${client} />`
+export const leftOut = 'The longest waits and holds leave out elections, and locks that an application holds as long as it runs.'
+
+const who = (client, holds) => html`<${Listed} client=${client} holds=${holds} />`
+const named = (client, holds) => html`<${Listed} inSentence client=${client} holds=${holds} />`
 const age = since => html`<${Age} since=${since} />`
 const participants = b => `${number(b.total)}${b.count ? ` of ${number(b.count)}` : ''}`
 
@@ -19,8 +22,8 @@ export const viewOf = kind => ({ double_barrier: 'barrier', fence: 'lock' })[kin
 
 /** The state of an entry of /v1/names, in a few words. */
 const states = {
-  lock: l => html`${l.holder ? html`${l.state === 'resting' ? 'lock-delay after' : 'held by'} ${named(l.holder)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
-  election: e => e.leader ? html`led by ${named(e.leader)}` : 'no leader',
+  lock: l => html`${l.holder ? html`${l.state === 'resting' ? 'lock-delay after' : 'held by'} ${named(l.holder, l.name)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
+  election: e => e.leader ? html`led by ${named(e.leader, e.name)}` : 'no leader',
   semaphore: s => `${number(s.in_use)} of ${count(s.limit, 'permit')} in use${s.waiting ? ` (${number(s.waiting)} waiting)` : ''}`,
   barrier: b => html`closed${b.owner && html` by ${named(b)}`}`,
   double_barrier: b => `${b.state}, ${participants(b)} entered`,
@@ -35,7 +38,7 @@ export const lists = {
   locks: {
     title: 'Locks', noun: 'lock', kind: 'lock', head: [['Held by'], ['Held for', 'time'], ['Waiting', 'time']],
     note: 'Elections are in this list, too: they use the same queues.',
-    cells: l => [who(l.holder), age(l.holder?.since), number(l.waiting)],
+    cells: l => [who(l.holder, l.name), age(l.holder?.since), number(l.waiting)],
   },
   semaphores: {
     title: 'Semaphores', noun: 'semaphore', kind: 'semaphore', head: [['Permits in use', 'time'], ['Holders', 'time wide'], ['Waiting', 'time']],
@@ -44,7 +47,7 @@ export const lists = {
   elections: {
     title: 'Elections', noun: 'election', kind: 'election', head: [['Leader'], ['Leads for', 'time'], ['Waiting', 'time']],
     note: 'An election that a ZooKeeper client leads appears under Locks, unless it uses Curator’s LeaderLatch.',
-    cells: e => [who(e.leader), age(e.leader?.since), number(e.total - (e.leader ? 1 : 0))],
+    cells: e => [who(e.leader, e.name), age(e.leader?.since), number(e.total - (e.leader ? 1 : 0))],
   },
   barriers: {
     title: 'Barriers', noun: 'closed barrier', kind: 'barrier', polls: true, head: [['Closed by'], ['Closed for', 'time']],
@@ -102,6 +105,7 @@ export function List({ view, name: prefix, query }) {
   const field = (label, name, value, example) => html`<label>${label} <input name=${name} defaultValue=${value} autocomplete="off" autocapitalize="off" spellcheck=${false} placeholder=${example} /></label>`
   const isLimited = !!service.use().me && !readsAllNames()
   const isCut = loaded.data?.more // a sorted list has no next page
+  const leavesOut = order === 'waiting' || order === 'held'
   const filtered = prefix || contains || owner
   return html`
     <${Heading} title=${prefix || list.title}>${list.title}${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//>
@@ -119,11 +123,11 @@ export function List({ view, name: prefix, query }) {
     ${loaded.data && html`
       <${Entries} list=${list} items=${items} order=${order}
         caption=${html`${isCut && 'The first '}${count(items.length, list.noun)}${after && html`, after <bdi>${after}</bdi>`}${next ? '; more on the next page' : ''}`}
-        empty=${after ? 'This page is empty.' : filtered ? `No ${list.kind ? list.noun : 'name'} matches.` : order === 'waiting' ? 'Nobody waits for a lock.' : `There is no ${list.kind ? list.noun : 'name'} in use.`} />
+        empty=${after ? 'This page is empty.' : filtered ? `No ${list.kind ? list.noun : 'name'} matches.` : leavesOut ? 'None.' : `There is no ${list.kind ? list.noun : 'name'} in use.`} />
       <p class="buttons pages">
         ${after && html`<a href=${here()}>First page</a>`}
         ${isCut && limit < 1000 && html`<a href=${here({ limit: '1000' })}>Show more</a>`}
         ${next && html`<a href=${here({ after: next })}>Next page</a>`}
       </p>
-      <p class="quiet">${isLimited && 'The list has only the names that your account may read. '}${list.note}</p>`}`
+      <p class="quiet">${isLimited && 'The list has only the names that your account may read. '}${leavesOut ? leftOut : list.note}</p>`}`
 }

@@ -5,7 +5,7 @@ import { age, count, duration, link, protocol, seconds } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
 import { Age, Clock, html, Loading, LockLink, NameHeading, nameOf, Rows, Table, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
-import { Client } from '../liveness.js'
+import { Client, Listed } from '../liveness.js'
 import { Notices, service } from '../service.js'
 import { Timeline } from '../timeline.js'
 
@@ -26,7 +26,7 @@ async function load(name, limit) {
 }
 
 /** Returns the views of a semaphore or barrier with the same name. */
-export async function sameName(name) {
+async function sameName(name) {
   const quietly = kind => get(pathOf(kind, name)).catch(() => ({}))
   const [semaphore, barrier, double] = await Promise.all([quietly('semaphores'), quietly('barriers'), quietly('double-barriers')])
   return [semaphore.limit && 'semaphore', (barrier.state === 'closed' || double.total > 0) && 'barrier'].filter(Boolean)
@@ -58,7 +58,7 @@ export function Lock({ name }) {
         ${holder && html`<section><h2>Holder</h2><${Client} client=${holder} /></section>`}
         <section class="queue">
           <${Timeline} loadedAt=${loaded.at} history=${history} contenders=${[...lock.holders || (holder ? [holder] : []), ...lock.waiters.slice(0, firstRows)]} />
-          ${lock.holders && html`<${Readers} list=${lock.holders} release=${setReleasing} />`}
+          ${lock.holders && html`<h2>Readers</h2><${Holders} total=${lock.holders.length} list=${lock.holders} release=${setReleasing} />`}
           <${Queue} total=${lock.waiting} list=${lock.waiters} limit=${limit} setLimit=${setLimit} release=${setReleasing} />
         </section>
         <${History} history=${history} />
@@ -103,19 +103,21 @@ export function Chain({ blockers }) {
   ${blockers.cycle && html`<p class="problem">✕ This is a deadlock: they wait for each other. Stop one of these programs, or release one of these locks.</p>`}`
 }
 
-const Readers = ({ list, release }) => html`<h2>Readers</h2><${Table} caption="Readers that hold it together" items=${list} keyOf=${c => c.token}
-  head=${[['Reader'], ['Held for', 'time'], ['Protocol', 'wide'], ['']]}
-  row=${c => [html`<${Who} client=${c} />`, html`<${Age} since=${c.since} />`, protocol(c.door),
-    html`<${Action} label=${`Release the hold of ${nameOf(c)}`} onClick=${() => release(c)}>Release…<//>`]} />`
+/** The readers of a lock, or the holders of permits. */
+export const Holders = ({ total, list, release, permits }) => html`<${Table} total=${total} noun="holder" items=${list} keyOf=${c => c.token} empty="All permits are free."
+  head=${[['Holder'], ['Held for', 'time'], ...permits ? [['Permits', 'time']] : [], ['Protocol', 'word wide'], ['']]}
+  row=${c => [html`<${Listed} client=${c} />`, html`<${Age} since=${c.since} />`, ...permits ? [c.permits || 1] : [], protocol(c.door),
+    html`<${Action} label=${`Release the ${permits ? 'permits' : 'hold'} of ${nameOf(c)}`} onClick=${() => release(c)}>Release…<//>`]} />`
 
 /** The clients that wait, in order. */
 export function Queue({ total, list, limit, setLimit, release, permits }) {
   const more = limit < mostRows && list.length < total
-  const head = [['Waiting client'], ['Waits for', 'time'], ['Expected', 'time wide'], permits && ['Permits', 'time'], ['Protocol', 'wide'], ['']].filter(Boolean)
+  const head = [['Waiting client'], ['Waits for', 'time'], permits ? ['Permits', 'time'] : ['Expected', 'time wide'], ['Protocol', 'word wide'], ['']]
+  const expected = c => c.expected_wait ? `${duration(Math.ceil(seconds(c.expected_wait)))} more` : '–'
   return html`<h2>Queue</h2>
     <${Table} total=${total} noun="waiting client" items=${list} keyOf=${c => c.token} head=${head} empty="Nobody waits."
-      row=${c => [html`<span class="queued"><span class="position">${c.position}</span> <span><${Who} client=${c} />${c.mode === 'read' && ' (read)'}</span></span>`, html`<${Age} since=${c.enqueued} />`,
-        c.expected_wait ? `${duration(Math.ceil(seconds(c.expected_wait)))} more` : '–', ...(permits ? [c.permits || 1] : []), protocol(c.door),
+      row=${c => [html`<span class="queued"><span class="position">${c.position}</span> <span><${Listed} client=${c} />${c.mode === 'read' && ' (read)'}</span></span>`, html`<${Age} since=${c.enqueued} />`,
+        permits ? c.permits || 1 : expected(c), protocol(c.door),
         html`<${Action} label=${`Remove ${nameOf(c)} from the queue`} onClick=${() => release(c)}>Remove…<//>`]} />
     ${list.length < total && html`<p>${more ? html`<button type="button" onClick=${() => setLimit(limit === firstRows ? 250 : mostRows)}>Show more</button>` : 'The API lists no more.'}</p>`}`
 }

@@ -30,7 +30,7 @@ export function Members() {
       <${Table} caption="Members of the cluster" items=${members} keyOf=${m => m.id} head=${[['Member'], ['State'], ['Version', 'wide'], ['Address', 'wide'], ['']]}
         row=${m => [html`<bdi>${m.name || m.id}</bdi>${m.name === s.status?.member && html` <span class="quiet">this one</span>`}`, stateOf(m), m.version || '–',
           m.addresses?.http ? html`<a href=${pageOf(m)}>${m.addresses.http}</a>` : '–',
-          html`<${Action} needs="admin" label=${`Make ${m.name} the leader`} off=${m.leader && 'It leads already' || m.learner && 'It has no vote yet' || !m.online && 'It is offline'} onClick=${() => setLeader(m)}>Make leader…<//>`]} />
+          html`<${Action} needs="admin" label=${`Make leader: ${m.name}`} off=${m.leader && 'It leads already' || m.learner && 'It has no vote yet' || !m.online && 'It is offline'} onClick=${() => setLeader(m)}>Make leader…<//>`]} />
       <${Notices} list=${s.notices.filter(isOfMember)} />
       <${Measurements} />`}
     ${leader && html`<${Dialog} title="Move the leadership" button="Make it the leader" submit=${lead} close=${() => setLeader(undefined)}>
@@ -58,10 +58,10 @@ function Measurements() {
     <p><button type="button" onClick=${measure}>${state.busy ? 'Measuring…' : 'Measure'}</button> <span class="quiet">its disk and its connections, in a second or two</span></p>
     ${state.error && html`<${Problem} error=${state.error} />`}
     <div aria-live="polite">${d && html`<dl>
-      ${row('write to disk', `${ms(d.fsync_median)}, at most ${ms(d.fsync_worst)}`, seconds(d.fsync_median) > 0.01)}
+      ${row('disk write', `${ms(d.fsync_median)}, at most ${ms(d.fsync_worst)}`, seconds(d.fsync_median) > 0.01)}
       ${d.free_disk >= 0 && row('free disk', bytes(d.free_disk), d.free_disk < d.min_free_disk)}
       ${row('database', `${bytes(d.data_bytes)} of data, ${bytes(d.max_database_bytes)} allowed`, d.data_bytes > 0.8 * d.max_database_bytes)}
-      ${row('revisions behind', d.lag, d.lag > 1000)}
+      ${row('behind by', count(d.lag, 'revision'), d.lag > 1000)}
       ${d.peers.map(p => row(`to ${p.name || p.id}`, p.answers ? `${ms(p.round_trip)} round trip` : 'no answer', !p.answers || seconds(p.round_trip) > seconds(d.election) / 10))}
     </dl>`}</div>
   </section>`

@@ -2,12 +2,16 @@
 import { get } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Heading, html, Loading, LockLink, Table, useAnnounced, Who } from '../parts.js'
+import { Age, Heading, html, Loading, LockLink, Table, useAnnounced } from '../parts.js'
+import { Listed } from '../liveness.js'
 import { Rates } from '../rates.js'
 import { isOfMember, knowsMembers, Notices, readsAllNames, service, verdict } from '../service.js'
+import { leftOut } from './lists.js'
 import { Chain } from './lock.js'
 
 const rows = 10
+
+const holder = lock => html`<${Listed} client=${lock.holder} holds=${lock.name} />`
 
 async function load() {
   const [waiting, held, deadlocks] = await Promise.all([
@@ -35,18 +39,19 @@ export function Overview() {
     <${Loading} ...${loaded} />
     ${loaded.data && html`
       <section><h2>Longest waits</h2>
-        <${Table} caption="Locks with the client that has waited longest" items=${waiting} keyOf=${l => l.name} empty="Nobody waits for a lock."
-          head=${[['Lock'], ['Longest wait', 'time'], ['Waiting client', 'wide'], ['Waiting', 'time wide'], ['Held by']]}
-          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${Age} since=${l.first_waiter?.enqueued} />`, html`<${Who} client=${l.first_waiter} />`,
-            number(l.waiting), l.holder ? html`<${Who} client=${l.holder} />` : 'nobody']} />
+        <${Table} caption="Locks with the client that has waited longest" items=${waiting} keyOf=${l => l.name} empty="None."
+          head=${[['Lock'], ['Longest wait', 'time'], ['Held by'], ['First waiter', 'wide'], ['Waiting', 'time wide']]}
+          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${Age} since=${l.first_waiter?.enqueued} />`, holder(l),
+            html`<${Listed} client=${l.first_waiter} />`, number(l.waiting)]} />
         ${waiting.length === rows && html`<p><a href=${link('locks', '', { order: 'waiting' })}>Show more</a></p>`}
       </section>
       <section><h2>Longest holds</h2>
-        <${Table} caption="Locks that have had the same holder longest" items=${held} keyOf=${l => l.name} empty="No lock is held."
+        <${Table} caption="Locks that have had the same holder longest" items=${held} keyOf=${l => l.name} empty="None."
           head=${[['Lock'], ['Held for', 'time'], ['Held by'], ['Waiting', 'time']]}
-          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${Age} since=${l.holder?.since} />`, html`<${Who} client=${l.holder} />`, number(l.waiting)]} />
+          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${Age} since=${l.holder?.since} />`, holder(l), number(l.waiting)]} />
         ${held.length === rows && html`<p><a href=${link('locks', '', { order: 'held' })}>Show more</a></p>`}
-      </section>`}`
+      </section>
+      <p class="quiet">${leftOut}</p>`}`
 }
 
 /** The state of the service, and its size. */

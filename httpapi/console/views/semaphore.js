@@ -1,11 +1,11 @@
 // A semaphore: its permits, who has them, and who waits.
 import { useState } from '../vendor/hooks.js'
 import { pathOf, request } from '../api.js'
-import { count, number, protocol } from '../format.js'
+import { count, number } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, html, Loading, NameHeading, nameOf, Table, Who } from '../parts.js'
+import { Age, html, Loading, NameHeading } from '../parts.js'
 import { Action, Dialog, ForceRelease } from '../actions.js'
-import { History, loadQueue, Queue } from './lock.js'
+import { History, Holders, loadQueue, Queue } from './lock.js'
 
 export function Semaphore({ name }) {
   const [limit, setLimit] = useState(50)
@@ -27,12 +27,7 @@ export function Semaphore({ name }) {
       <p class="summary">${semaphore.limit
         ? html`<strong>${number(semaphore.in_use)} of ${count(semaphore.limit, 'permit')}</strong> in use by ${count(semaphore.holding, 'client')}. <strong>${count(semaphore.waiting, 'client waits', 'clients wait')}</strong>${semaphore.waiters[0] && html`, the first for <strong><${Age} since=${semaphore.waiters[0].enqueued} /></strong>`}.`
         : 'There is no such semaphore: it has no limit yet.'}</p>
-      <section><h2>Holders</h2>
-        <${Table} total=${semaphore.holding} noun="holder" items=${semaphore.holders} keyOf=${c => c.token} empty="All permits are free."
-          head=${[['Holder'], ['Held for', 'time'], ['Permits', 'time'], ['Protocol', 'wide'], ['']]}
-          row=${c => [html`<${Who} client=${c} />`, html`<${Age} since=${c.since} />`, c.permits || 1, protocol(c.door),
-            html`<${Action} label=${`Release the permits of ${nameOf(c)}`} onClick=${() => setReleasing(c)}>Release…<//>`]} />
-      </section>
+      <section><h2>Holders</h2><${Holders} permits total=${semaphore.holding} list=${semaphore.holders} release=${setReleasing} /></section>
       <section><${Queue} permits total=${semaphore.waiting} list=${semaphore.waiters} limit=${limit} setLimit=${setLimit} release=${setReleasing} /></section>
       <${History} history=${history} />`}
     ${releasing && html`<${ForceRelease} kind="semaphores" name=${name} client=${releasing} next=${semaphore.waiters[0]} reload=${loaded.reload} close=${() => setReleasing(undefined)} />`}
