@@ -238,7 +238,9 @@ type semaphoreView struct {
 }
 
 // showSemaphore prints a semaphore. It returns an error with exit code 3 if no permits are in use.
-func showSemaphore(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, raw json.RawMessage, s *semaphoreView) (err error) {
+func showSemaphore(
+	ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, raw json.RawMessage, s *semaphoreView,
+) (err error) {
 	raw = withSessions(raw, addSessions(ctx, c, s.Holders))
 	if cfg.json {
 		err = terminal.WriteJSON(w, raw)

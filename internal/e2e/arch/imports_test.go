@@ -57,10 +57,13 @@ var allowedImports = map[string][]string{
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
 		"internal/supervise", "znode", "internal/redact", "internal/smallfile", "internal/probe",
 	},
-	"sdk":              {"httpapi/wire", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
-	"sdk/fence":        {"sdk"}, // for tokens and errors
-	"election":         {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
-	"lock":             {"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode", "internal/clock", "internal/lifetime"},
+	"sdk":       {"httpapi/wire", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
+	"sdk/fence": {"sdk"}, // for tokens and errors
+	"election":  {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
+	"lock": {
+		"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode",
+		"internal/clock", "internal/lifetime",
+	},
 	"lock/deadlock":    {"znode"},
 	"internal/acquire": {"access", "internal/attempt", "lease", "store", "znode", "internal/clock", "internal/rule"},
 	"internal/attempt": {"znode", "internal/rule"},
