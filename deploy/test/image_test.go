@@ -68,7 +68,8 @@ func testImageContent(t *testing.T, p *podman) {
 		t.Fatal(err)
 	}
 	image, config := images[0], images[0].Config
-	if config.User != "65532:65532" || image.Architecture != runtime.GOARCH || config.Labels["org.opencontainers.image.version"] != testVersion {
+	label := config.Labels["org.opencontainers.image.version"]
+	if config.User != "65532:65532" || image.Architecture != runtime.GOARCH || label != testVersion {
 		t.Errorf("wrong user, architecture or version in the image: %+v", image)
 	}
 	if got := slices.Concat(config.Entrypoint, config.Cmd); !slices.Equal(got, []string{"/lockkeeper", "serve"}) {

@@ -51,7 +51,8 @@ func testImageFromSource(t *testing.T, p *podman) {
 		t.Errorf("the binary's version is %q; want %s", printed, version.Number)
 	}
 	waitFor(t, "the member is ready", func() bool { return strings.Contains(p.logs("source"), "lockkeeper ready") })
-	got := p.run(t, "exec", "source", "/lockkeeper", "lock", "nightly", "--timeout=1m", "--", "/busybox", "sh", "-c", "echo token $LOCKKEEPER_TOKEN")
+	got := p.run(t, "exec", "source", "/lockkeeper", "lock", "nightly", "--timeout=1m", "--",
+		"/busybox", "sh", "-c", "echo token $LOCKKEEPER_TOKEN")
 	if !regexp.MustCompile(`token \d+`).MatchString(got) {
 		t.Errorf("the command under the lock printed %q; want its token", got)
 	}
@@ -125,7 +126,8 @@ func importGoImage(t *testing.T, p *podman) string {
 func describeImage(t *testing.T, p *podman, image string) string {
 	t.Helper()
 	lines := []string{p.run(t, "image", "inspect", "--format={{.Os}}/{{.Architecture}} {{json .Config}}", image)}
-	container, path := p.run(t, "create", "--pull=never", "--network=none", "--image-volume=ignore", image), filepath.Join(t.TempDir(), "image.tar")
+	container := p.run(t, "create", "--pull=never", "--network=none", "--image-volume=ignore", image)
+	path := filepath.Join(t.TempDir(), "image.tar")
 	p.run(t, "export", "--output="+path, container)
 	file, err := os.Open(path)
 	if err != nil {
