@@ -22,12 +22,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
-
-// python is Debian's Python, for which its package installs kazoo.
-const python = "/usr/bin/python3"
 
 var update = flag.Bool("update", false, "take the pictures of the documentation again")
 
@@ -48,10 +44,7 @@ func TestScreenshots(t *testing.T) {
 		return err == nil && queue.Holder != nil
 	})
 	enqueue(t, client, "orders/42", "billing@a1")
-	if exec.CommandContext(t.Context(), python, "-c", "import kazoo").Run() != nil {
-		skiptest.SkipMissing(t, "kazoo (python3-kazoo)")
-	}
-	defer start(t, exec.CommandContext(t.Context(), python, "-B", "testdata/wait.py", m.ZooKeeper, "/orders/42", "export@e5"))()
+	enqueue(t, client, "orders/42", "export@e5")
 	goClient, err := sdk.Dial(t.Context(), c.Endpoints(), sdk.WithOwner("stock@b2"))
 	if err != nil {
 		t.Fatal(err)
