@@ -75,6 +75,8 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 		if lost, ok := errors.AsType[*LostError](err); ok {
 			// A session that cannot be attached is lost with all its holds.
 			c.handleSessionLostLocked(s, &LostError{Session: s.ID(), Whole: true, Cause: lost.Cause})
+		} else if k.maybeDone {
+			c.abandonSessionLocked(s, err)
 		} else {
 			c.endSessionLocked(s, err)
 		}
@@ -99,7 +101,7 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 	s.phase, s.attached = sessionAttached, c.cfg.clock()
 	c.renewLocked(s, sent)
 	if err := s.endCause(); err != nil && isLoss(err) { // the answer came after the deadline
-		c.endSessionLocked(s, err)
+		c.abandonSessionLocked(s, err)
 		return
 	}
 	if k.frame.Kind == wire.Attach {

@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -92,4 +93,57 @@ func TestSessionIsLostWhenAnotherProgramAttachesIt(t *testing.T) {
 			}
 		})
 	})
+}
+
+// A keepalive renews all sessions of its stream, so a lost session that stayed attached would keep its locks for ever.
+func TestSessionThatIsLostDuringItsAttachIsNotRenewed(t *testing.T) {
+	for name, tt := range map[string]struct {
+		delay   time.Duration // of each answer, in which the client's process is paused
+		answers []wire.Frame  // to attaches that take effect
+	}{
+		"the answer comes after the deadline": {fakeTTL, []wire.Frame{{Kind: wire.OK, TTLMS: fakeTTL.Milliseconds()}}},
+		"an error follows an uncertain answer": {0, []wire.Frame{
+			{Kind: wire.Error, Code: wire.CodeUncertain}, {Kind: wire.Error, Code: wire.CodeNotPermitted},
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, paused := newFakeCluster(fakeTTL), new(atomic.Int64)
+				c := f.client(t, func(cfg *config) {
+					clock := cfg.clock
+					cfg.clock = func() time.Duration { return clock() + time.Duration(paused.Load()) }
+				})
+				s := lock(t, c.Mutex("x")).Session()
+				attaches := make(chan uint64, len(tt.answers))
+				f.locked(func() {
+					f.afterRequest = func(_ *fakeStream, r *wire.Frame) bool {
+						if r.Kind == wire.Attach {
+							attaches <- r.ID
+						}
+						return r.Kind != wire.Attach
+					}
+				})
+				f.cut()
+				var stream *fakeStream
+				for _, answer := range tt.answers {
+					answer.ID = <-attaches
+					synctest.Wait()
+					paused.Add(int64(tt.delay))
+					f.locked(func() {
+						stream = f.sessions[uint64(s.ID())]
+						stream.sendLocked(&answer)
+					})
+				}
+				time.Sleep(time.Minute)
+				if s.Err() == nil {
+					t.Fatal("the session lives; want it lost")
+				}
+				select {
+				case <-stream.closed:
+				default:
+					t.Error("the lost session is still attached to an open stream")
+				}
+			})
+		})
+	}
 }

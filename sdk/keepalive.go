@@ -100,15 +100,11 @@ func (c *Client) expireLocked(now time.Duration, next *time.Duration) (shortestT
 		}
 		s.checkClock()
 		if cause := s.endCause(); cause != nil && isLoss(cause) {
-			c.endSessionLocked(s, cause)
-			// Further keepalives of this stream would extend the session at the service.
-			if c.stream != nil {
-				c.stream.fail(errSessionExpired)
-			}
+			c.abandonSessionLocked(s, cause)
 			continue
 		} else if cause != nil && int64(now) >= s.deadline.Load() {
 			// The session was closed, but the service did not confirm it in time.
-			c.endSessionLocked(s, fmt.Errorf("%w: the close of session %s was not confirmed within its TTL", ErrUncertain, s.ID()))
+			c.abandonSessionLocked(s, fmt.Errorf("%w: the close of session %s was not confirmed within its TTL", ErrUncertain, s.ID()))
 			continue
 		}
 		if ttl := s.TTL(); shortestTTL == 0 || ttl < shortestTTL {

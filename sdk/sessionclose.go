@@ -41,6 +41,15 @@ func (c *Client) endSessionLocked(s *Session, cause error) {
 	c.closeLostSessionLocked(s)
 }
 
+// abandonSessionLocked ends a session that may still be attached to the stream. It also gives up that stream, whose
+// keepalives would renew the session and keep its locks for ever.
+func (c *Client) abandonSessionLocked(s *Session, cause error) {
+	c.endSessionLocked(s, cause)
+	if c.stream != nil {
+		c.stream.fail(errSessionExpired)
+	}
+}
+
 // discardSession closes a new session whose OpenSession call has ended before the session was open. It does
 // not wait for the answer.
 func (c *Client) discardSession(s *Session) {
