@@ -13,13 +13,13 @@ import (
 func (c *Client) failLocked(k *call, err error) {
 	c.finishLocked(k, err)
 	switch {
+	case k.frame.Kind == wire.Close: // also that of a lost session, which the client may have attached again
+		if c.stream != nil && !matchesAny(err, ErrSessionMoved, ErrSessionLost) {
+			c.stream.fail(errCloseFailed)
+		}
 	case k.session == nil: // for example a forced release
 	case k.acquires() && (k.sends > 1 || !isRefusal(err)):
 		c.undoAcquireLocked(k)
-	case k.frame.Kind == wire.Close:
-		if c.stream != nil {
-			c.stream.fail(errCloseFailed)
-		}
 	case k.releases() && isPostponed(err):
 		again := k.frame
 		again.WaitMS = 0

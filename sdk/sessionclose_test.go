@@ -77,6 +77,46 @@ func TestClientClosesItsLostSessionAfterUnansweredAttaches(t *testing.T) {
 	})
 }
 
+func TestLostSessionIsNotRenewedIfItsCloseFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		h := lock(t, c.Mutex("x"))
+		f.locked(func() {
+			f.afterRequest = func(_ *fakeStream, r *wire.Frame) bool { return r.Kind == wire.Hello }
+		})
+		f.cut()
+		<-h.Lost()
+		wantError(t, "Unlock", h.Unlock(t.Context()), ErrLost)
+
+		var attachedTo *fakeStream
+		codes := []string{wire.CodeSessionMoved, wire.CodeInternal} // after the first, the client attaches the session again
+		f.locked(func() {
+			f.afterRequest = nil
+			f.reject = func(r *wire.Frame) *wire.Frame {
+				if r.Kind != wire.Close || len(codes) == 0 {
+					return nil
+				}
+				answer := &wire.Frame{Code: codes[0]}
+				codes, attachedTo = codes[1:], f.sessions[r.Session]
+				return answer
+			}
+		})
+		lock(t, c.Mutex("y"))
+		time.Sleep(time.Minute)
+		f.locked(func() {
+			if len(codes) > 0 {
+				t.Fatal("the client has not closed the session twice")
+			}
+			select {
+			case <-attachedTo.closed:
+			default:
+				t.Error("the lost session is still attached to an open stream")
+			}
+		})
+	})
+}
+
 func TestLostSessionStaysOpenWhenAnotherProgramAttachedIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)
