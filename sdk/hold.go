@@ -23,6 +23,7 @@ type Hold struct {
 	maxHoldEnd       time.Duration  // when WithMaxHold ends the hold, by the client's clock; 0: never
 	phase            atomic.Int32   // how far the release has come: phaseHeld to phaseLost
 	lateResult       *error         // of a release whose Unlock has not waited; nil: none; guarded by Client.mu
+	unlockedAgain    atomic.Bool    // a later Unlock has sent its own release, which may have overtaken the first
 	programDone      atomic.Bool    // the program has finished with the hold, lost or not
 	stateChanged     chan struct{}  // wakes watch when the state may have changed; nil: watch does not run
 	permits          int            // of a semaphore; 0: the hold is a lock

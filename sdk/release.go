@@ -17,6 +17,9 @@ import (
 func (c *Client) release(ctx context.Context, h *Hold) error {
 	k := newReleaseCall(h)
 	repeated := !h.enterPhase(phaseReleasing)
+	if repeated {
+		h.unlockedAgain.Store(true)
+	}
 	h.notifyState()
 	err := c.submit(k)
 	if err == nil {
@@ -91,7 +94,7 @@ func (c *Client) handleLateReleaseLocked(k *call, err error) {
 	}
 	for _, h := range k.released {
 		if h.phase.Load() == phaseReleasing {
-			h.lateResult = new(c.recordReleaseLocked(h, err, true)) // a later Unlock may have overtaken k
+			h.lateResult = new(c.recordReleaseLocked(h, err, k.sends > 1 || h.unlockedAgain.Load()))
 		}
 	}
 }

@@ -136,7 +136,7 @@ var releaseCases = []releaseCase{
 	{
 		name: "a late answer finds no hold", answers: []string{answerNone, wire.CodeNotHeld}, after: answerLate(wire.CodeNotHeld),
 		want: outcomes{
-			"Uncertain+Timeout, released, nil", "Uncertain+Timeout, uncertain, nil",
+			"Uncertain+Timeout, lost, NotHeld", "Uncertain+Timeout, uncertain, nil",
 			"nil, released, NotHeld", "nil, released, NotHeld",
 			"Uncertain+Timeout, released, NotHeld",
 		},

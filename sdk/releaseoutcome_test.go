@@ -250,3 +250,18 @@ func TestUnlockWithAnEndedContextLeavesNothingInTheSession(t *testing.T) {
 		wantError(t, "the third Unlock", h.Unlock(t.Context()), ErrNotHeld)
 	})
 }
+
+func TestAHoldIsNotLostIfItsSecondUnlockOvertakesTheFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newReleaseScene(t, answerNone)
+		h := s.takeOne()
+		for range 2 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			wantError(t, "Unlock", h.Unlock(ctx), ErrUncertain)
+			cancel()
+		}
+		answerLate(wire.CodeNotHeld)(s)
+		synctest.Wait()
+		wantState(t, h, Released)
+	})
+}
