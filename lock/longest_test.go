@@ -128,12 +128,12 @@ func TestLongestWaitsAndHoldsLeaveOutStandbys(t *testing.T) {
 func TestLongestHoldLeavesOutTheLockDelay(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
+	earlier := acquire(t, m, lock.Request{Name: "delayed"})
+	release(t, m, lock.Release{Name: "delayed", Session: earlier.Session, Token: earlier.Token})
 	s, err := m.Sessions.Open(patient(t), lease.Options{TTL: lease.MinTTL})
 	if err != nil {
 		t.Fatal(err)
 	}
-	earlier := acquire(t, m, lock.Request{Name: "delayed"})
-	release(t, m, lock.Release{Name: "delayed", Session: earlier.Session, Token: earlier.Token})
 	acquire(t, m, lock.Request{Name: "delayed", Session: s.Session.ID, LockDelay: time.Minute})
 	enqueue(t, m, lock.Request{Name: "delayed"})
 	quorumtest.Eventually(t, "the lock-delay has started", func() bool { return queue(t, m, "delayed").Contenders[0].State == lock.Delayed })
