@@ -204,6 +204,10 @@ func (m *MultiHold) explainFailure(ctx context.Context, k *call, err error) erro
 	if each := m.unlockEach(ctx); each != nil {
 		return each
 	}
+	// A repeated acquire can get one of the locks anew, with a later token. The error is then about k's token.
+	if slices.ContainsFunc(m.holds, func(h *Hold) bool { return int64(h.token) != k.frame.Token }) {
+		return nil
+	}
 	// A repeated release counts ErrNotHeld as a success, so only the first answer shows that a lock was gone.
 	if errors.Is(err, ErrLost) || errors.Is(err, ErrNotHeld) && k.sends == 1 {
 		return fmt.Errorf("unlock: %w", err)
