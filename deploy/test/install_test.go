@@ -46,15 +46,7 @@ func checkInstalled(t *testing.T, program string) {
 	address := func(i int) string { return "127.0.0.1:" + strconv.Itoa(ports[i]) }
 	member := exec.CommandContext(t.Context(), program, "serve", "--http-listen", address(0), "--client-listen", address(1), "--peer-listen", address(2), "--zookeeper-listen", "off")
 	member.Dir = t.TempDir()
-	out, err := member.StdoutPipe()
-	if err == nil {
-		err = member.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _, _ = member.Process.Kill(), member.Wait() }()
-	ready, _ := bufio.NewReader(out).ReadString('\n')
+	ready := startForFirstLine(t, member)
 	url := regexp.MustCompile(` http=(\S+)`).FindStringSubmatch(ready)
 	if url == nil {
 		t.Fatalf("serve printed %q; want its addresses", ready)
@@ -82,4 +74,19 @@ func TestAllPartsHaveOneVersion(t *testing.T) {
 			t.Errorf("%s lacks %q: %v", file, want, err)
 		}
 	}
+}
+
+// startForFirstLine starts a member, which runs until the test ends, and returns the first line that it prints.
+func startForFirstLine(t *testing.T, member *exec.Cmd) string {
+	t.Helper()
+	out, err := member.StdoutPipe()
+	if err == nil {
+		err = member.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = member.Process.Kill(), member.Wait() })
+	line, _ := bufio.NewReader(out).ReadString('\n')
+	return line
 }

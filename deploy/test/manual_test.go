@@ -3,7 +3,6 @@
 package deploy
 
 import (
-	"bufio"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -105,15 +104,7 @@ func testReadmeCommands(t *testing.T, tarball string) {
 	}
 
 	member := terminal("exec " + blocks[1])
-	out, err := member.StdoutPipe()
-	if err == nil {
-		err = member.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _, _ = member.Process.Kill(), member.Wait() }()
-	if ready, _ := bufio.NewReader(out).ReadString('\n'); !strings.HasPrefix(ready, "lockkeeper ready") {
+	if ready := startForFirstLine(t, member); !strings.HasPrefix(ready, "lockkeeper ready") {
 		t.Fatalf("%s printed %q; want that the member is ready", blocks[1], ready)
 	}
 	got, err := terminal(strings.Join(blocks[2:], "")).CombinedOutput()
