@@ -56,11 +56,12 @@ func TestTickets(t *testing.T) {
 		s := session(t, a)
 		acquire(t, a, lock.Request{Name: "l"})
 		w := enqueue(t, a, lock.Request{Name: "l", Session: s})
-		waited := make(chan error, 1)
+		waits, waited := make(chan string, 1), make(chan error, 1)
 		go func() {
-			_, err := a.Locks.Await(patient(t), w.Ticket, forever)
+			_, err := a.Locks.AwaitNotify(patient(t), w.Ticket, forever, func(ticket string) { waits <- ticket })
 			waited <- err
 		}()
+		membertest.Receive(t, "the start of the wait", waits)
 		if _, err := b.Locks.Leave(patient(t), w.Ticket); err != nil {
 			t.Fatal(err)
 		}
