@@ -245,15 +245,8 @@ func TestWaitEndsWithItsSession(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
 	acquire(t, m, lock.Request{Name: "w", TTL: time.Hour})
-	for i, end := range []struct {
-		ttl   time.Duration
-		cause lease.Cause
-	}{{lease.MinTTL, lease.Expired}, {time.Minute, lease.Closed}} {
-		s, err := m.Sessions.Open(patient(t), lease.Options{TTL: end.ttl})
-		if err != nil {
-			t.Fatal(err)
-		}
-		id := s.Session.ID
+	for i, cause := range []lease.Cause{lease.Expired, lease.Closed} {
+		id := session(t, m)
 		ctx := patient(t)
 		got := make(chan error, 2)
 		go func() {
@@ -272,16 +265,16 @@ func TestWaitEndsWithItsSession(t *testing.T) {
 		case err := <-got:
 			t.Fatalf("a wait has ended too early: %v", err)
 		}
-		if end.cause == lease.Closed {
-			if _, err := m.Sessions.Close(patient(t), id, znode.Owner{}); err != nil {
-				t.Fatal(err)
-			}
+		if cause == lease.Expired {
+			expireSoon(t, m, id)
+		} else if _, err := m.Sessions.Close(patient(t), id, znode.Owner{}); err != nil {
+			t.Fatal(err)
 		}
 		for range 2 {
 			err := <-got
 			e, ok := errors.AsType[*lease.LostError](err)
-			if !ok || e.Cause != end.cause || e.ID != id {
-				t.Errorf("waiter of an ended session: %v; want cause %s", err, end.cause)
+			if !ok || e.Cause != cause || e.ID != id {
+				t.Errorf("waiter of an ended session: %v; want cause %s", err, cause)
 			}
 		}
 		waitForQueueLength(t, m, "w", 1)

@@ -30,11 +30,8 @@ func checkLockDelay(t *testing.T) (late time.Duration) {
 	t.Helper()
 	m := membertest.StartOne(t)
 	const delay = 1500 * time.Millisecond
-	s, err := m.Sessions.Open(patient(t), lease.Options{TTL: lease.MinTTL})
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := acquire(t, m, lock.Request{Name: "delayed", Session: s.Session.ID, LockDelay: delay})
+	s := session(t, m)
+	h := acquire(t, m, lock.Request{Name: "delayed", Session: s, LockDelay: delay})
 	events, err := m.Locks.Subscribe("delayed", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -50,6 +47,7 @@ func checkLockDelay(t *testing.T) (late time.Duration) {
 	}
 	waiter := enqueue(t, m, lock.Request{Name: "delayed", Session: session(t, m)})
 	next(lock.EventWaiting, waiter.Token)
+	expireSoon(t, m, s)
 	lostAt := next(lock.EventLost, h.Token) // its session gets no keepalives
 	q := queue(t, m, "delayed")
 	if c := q.Contenders[0]; q.Total != 2 || c.State != lock.Delayed || c.DelayedUntil.Before(lostAt.Add(delay)) || q.Contenders[1].State != lock.Waiting {
@@ -58,7 +56,7 @@ func checkLockDelay(t *testing.T) (late time.Duration) {
 	if _, err := m.Locks.Acquire(patient(t), lock.Request{Name: "delayed"}, 0); !errors.Is(err, lock.ErrHeld) {
 		t.Errorf("acquire during the lock-delay: %v", err)
 	}
-	_, err = m.Locks.Release(patient(t), lock.Release{Name: "delayed", Session: s.Session.ID, Token: h.Token})
+	_, err = m.Locks.Release(patient(t), lock.Release{Name: "delayed", Session: s, Token: h.Token})
 	wantHoldLost(t, err, h.Token, "expired", "")
 	if _, err := m.Locks.Await(patient(t), h.Ticket, 0); !errors.Is(err, lock.ErrHoldLost) {
 		t.Errorf("ticket of the expired hold: %v", err)
@@ -77,12 +75,10 @@ func checkLockDelay(t *testing.T) (late time.Duration) {
 func TestForcedReleaseEndsLockDelay(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
-	s, err := m.Sessions.Open(patient(t), lease.Options{TTL: lease.MinTTL})
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := acquire(t, m, lock.Request{Name: "forced", Session: s.Session.ID, LockDelay: time.Minute})
+	s := session(t, m)
+	h := acquire(t, m, lock.Request{Name: "forced", Session: s, LockDelay: time.Minute})
 	waiter := enqueue(t, m, lock.Request{Name: "forced", Session: session(t, m)})
+	expireSoon(t, m, s)
 	quorumtest.Eventually(t, "the lock-delay has started", func() bool { return queue(t, m, "forced").Contenders[0].State == lock.Delayed })
 	if _, err := m.Locks.Release(patient(t), lock.Release{Name: "forced", Force: true, Token: h.Token}); err != nil {
 		t.Fatal(err)

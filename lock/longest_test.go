@@ -9,7 +9,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
-	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -130,12 +129,10 @@ func TestLongestHoldLeavesOutTheLockDelay(t *testing.T) {
 	m := membertest.StartOne(t)
 	earlier := acquire(t, m, lock.Request{Name: "delayed"})
 	release(t, m, lock.Release{Name: "delayed", Session: earlier.Session, Token: earlier.Token})
-	s, err := m.Sessions.Open(patient(t), lease.Options{TTL: lease.MinTTL})
-	if err != nil {
-		t.Fatal(err)
-	}
-	acquire(t, m, lock.Request{Name: "delayed", Session: s.Session.ID, LockDelay: time.Minute})
+	s := session(t, m)
+	acquire(t, m, lock.Request{Name: "delayed", Session: s, LockDelay: time.Minute})
 	enqueue(t, m, lock.Request{Name: "delayed"})
+	expireSoon(t, m, s)
 	quorumtest.Eventually(t, "the lock-delay has started", func() bool { return queue(t, m, "delayed").Contenders[0].State == lock.Delayed })
 	if d := queue(t, m, "delayed").Contenders[1].ExpectedWait; d != 0 {
 		t.Errorf("the expected wait is %v; want none, because the hold times do not include the lock-delay", d)

@@ -67,6 +67,14 @@ func enqueue(t testing.TB, m *membertest.Member, r lock.Request) lock.Hold {
 	return h
 }
 
+// expireSoon lowers a session's TTL to the minimum. A session that is opened with that TTL can expire during a test's set-up.
+func expireSoon(t testing.TB, m *membertest.Member, id lease.ID) {
+	t.Helper()
+	if _, err := m.Sessions.Move(patient(t), id, znode.Owner{Member: m.Quorum.ID(), Generation: 1}, lease.MinTTL); err != nil {
+		t.Fatalf("lower the session's TTL: %v", err)
+	}
+}
+
 // queue returns a lock's current queue.
 func queue(t testing.TB, m *membertest.Member, name string) lock.Queue {
 	t.Helper()
