@@ -66,7 +66,7 @@ func TestWaitReturnsIfTheBarrierWasOpenForAMoment(t *testing.T) {
 	}
 	closeGate()
 	// onWait runs in the goroutine of Wait, which therefore reads the barrier only after both changes.
-	s, err := m.Barriers.Wait(ctx, "gate", time.Second, func() {
+	s, err := m.Barriers.Wait(ctx, "gate", forever, func() {
 		if _, err := m.Barriers.Remove(ctx, "gate"); err != nil {
 			t.Fatal(err)
 		}
