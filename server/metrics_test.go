@@ -68,7 +68,7 @@ func TestEveryMetricExistsFromTheStart(t *testing.T) {
 	_, _ = c.Semaphore("t").TryAcquire(ctx, 1)
 	_ = c.Barrier("a//b").Set(ctx)
 	for _, r := range []struct{ method, path, body string }{
-		{http.MethodPost, "/v1/locks/a/acquire", `{"ttl":"2s"}`},
+		{http.MethodPost, "/v1/locks/a/acquire", `{"ttl":"10m"}`},
 		{http.MethodPost, "/v1/locks/a/acquire", `{}`},
 		{http.MethodPost, "/v1/locks/a/acquire", `{`},
 		{http.MethodPost, "/v1/locks/a/enqueue", `{}`},
