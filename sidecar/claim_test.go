@@ -100,15 +100,15 @@ func TestHookIsKilledWithItsGroupAfterTheTimeout(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := testName(t, "l")
-	line := fmt.Sprintf(`(trap '' TERM; echo $$ > %s/child; while :; do sleep 0.05; date +%%s%%N > %s/beat; done) & wait; sleep 600`, dir, dir)
-	gain := script(line)
+	child := `(trap '' TERM; while :; do sleep 0.05; date +%s%N > beat; done)`
+	gain := script(fmt.Sprintf(`cd %s; if mkdir first; then %s & wait; fi; sleep 600`, dir, child))
 	gain.Timeout = 300 * time.Millisecond
 	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: n, OnGain: gain}))
 	events := openStream(t, r.appURL+"/events")
 	if e := events.next(t, HookFailed, n, Gained); !strings.Contains(e.Why, "300ms") {
 		t.Errorf("event = %+v; want the timeout in its reason", e)
 	}
-	// The next attempt starts only after minBackoff. Until then no process of the first attempt may run.
+	// Only the first attempt starts a child, so a later attempt cannot change the file.
 	before, _ := os.ReadFile(filepath.Join(dir, "beat"))
 	<-time.After(100 * time.Millisecond)
 	if after, _ := os.ReadFile(filepath.Join(dir, "beat")); string(after) != string(before) {
