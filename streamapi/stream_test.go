@@ -231,6 +231,12 @@ func TestOneRequestKeepsManySessionsAlive(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
+	keepAlive := func() {
+		t.Helper()
+		if f := p.mustOK(wire.Frame{Kind: wire.Touch}); len(f.Lost) > 0 {
+			t.Fatalf("%d sessions were lost", len(f.Lost))
+		}
+	}
 	var ids []uint64
 	for len(ids) < sessions {
 		var answers []<-chan wire.Frame
@@ -241,15 +247,14 @@ func TestOneRequestKeepsManySessionsAlive(t *testing.T) {
 		for _, c := range answers {
 			ids = append(ids, p.await(c).Session)
 		}
+		keepAlive() // opening all sessions may take longer than the TTL
 	}
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	t.Logf("%d bytes of heap for each session, including etcd and the client", (after.HeapAlloc-before.HeapAlloc)/sessions)
 	begun := time.Now()
 	for time.Since(begun) < 8*time.Second { // two TTLs
-		if f := p.mustOK(wire.Frame{Kind: wire.Touch}); len(f.Lost) > 0 {
-			t.Fatalf("%d sessions were lost", len(f.Lost))
-		}
+		keepAlive()
 		<-time.After(time.Second)
 	}
 	for _, id := range ids[:10] {
