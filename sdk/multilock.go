@@ -172,8 +172,8 @@ func (m *MultiHold) Err() error {
 
 // Unlock releases all locks. It works like [Hold.Unlock] and joins the errors of the locks.
 func (m *MultiHold) Unlock(ctx context.Context) error {
-	if !m.canReleaseTogether() {
-		return m.unlockEach(ctx)
+	if m.Err() != nil {
+		return m.unlockEach(ctx) // a lock was lost, or Unlock was called before: the holds may be in different states
 	}
 	k := newReleaseCall(m.holds...)
 	for _, h := range m.holds {
@@ -204,6 +204,10 @@ func (m *MultiHold) explainFailure(ctx context.Context, k *call, err error) erro
 	if each := m.unlockEach(ctx); each != nil {
 		return each
 	}
+	// A repeated acquire can get one of the locks anew, with a later token. The error is then about k's token.
+	if slices.ContainsFunc(m.holds, func(h *Hold) bool { return int64(h.token) != k.frame.Token }) {
+		return nil
+	}
 	// A repeated release counts ErrNotHeld as a success, so only the first answer shows that a lock was gone.
 	if errors.Is(err, ErrLost) || errors.Is(err, ErrNotHeld) && k.sends == 1 {
 		return fmt.Errorf("unlock: %w", err)
@@ -214,7 +218,7 @@ func (m *MultiHold) explainFailure(ctx context.Context, k *call, err error) erro
 // Release releases all locks without waiting for the service. It works like [Hold.Release] and joins the errors of
 // the locks.
 func (m *MultiHold) Release() error {
-	if !m.canReleaseTogether() {
+	if m.Err() != nil { // the holds may be in different states
 		var errs []error
 		for _, h := range m.holds {
 			errs = append(errs, h.Release())
@@ -227,13 +231,6 @@ func (m *MultiHold) Release() error {
 	}
 	m.client.releaseInBackground(m.holds...)
 	return nil
-}
-
-// canReleaseTogether reports whether one request can release all locks. After a loss or an earlier release, the holds may
-// be in different states. Their tokens differ if a repeated acquire has taken one of the locks anew.
-func (m *MultiHold) canReleaseTogether() bool {
-	hasOtherToken := func(h *Hold) bool { return h.token != m.holds[0].token }
-	return m.Err() == nil && !slices.ContainsFunc(m.holds, hasOtherToken)
 }
 
 func (m *MultiHold) unlockEach(ctx context.Context) error {
