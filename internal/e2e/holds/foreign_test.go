@@ -229,7 +229,7 @@ func release(s *sequence, e entry) {
 // create another entry with the same tag.
 func (s *sequence) identify(e entry) entry {
 	isTicket := slices.ContainsFunc(s.tickets, func(t *ticket) bool { return t.tag() == e.tag() })
-	if !isTicket && !e.overREST {
+	if !isTicket && !e.overREST || s.proxy.wasReplaced(e) {
 		e.Metadata = nil
 	}
 	return e

@@ -37,8 +37,9 @@ type proxy struct {
 	errors   errorRates
 	random   *rand.Rand
 	links    []*link
-	sessions []string        // all that the client has opened
-	sent     map[string]bool // the request ids that a member has received
+	sessions []string         // all that the client has opened
+	sent     map[string]bool  // the request ids that a member has received
+	enqueued map[string]int64 // for each tag, the greatest token with which a member has answered its enqueue
 }
 
 // A link is a client's connection to the proxy, with the proxy's connection to a member.
@@ -72,7 +73,7 @@ func (d direction) String() string { return [...]string{"->", "<-"}[d] }
 
 func startProxy(s *sequence) *proxy {
 	p := &proxy{
-		t: s.t, trace: s.trace, mode: s.mode, members: s.cluster.Endpoints(), sent: map[string]bool{},
+		t: s.t, trace: s.trace, mode: s.mode, members: s.cluster.Endpoints(), sent: map[string]bool{}, enqueued: map[string]int64{},
 		errors: randomErrorRates(s), random: rand.New(rand.NewPCG(s.random.Uint64(), 0)),
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -208,7 +209,18 @@ func (p *proxy) handleSuccess(l *link, f *wire.Frame) (code string) {
 	if id := sdk.SessionID(f.Session).String(); request.Kind == wire.Open && !slices.Contains(p.sessions, id) {
 		p.sessions = append(p.sessions, id)
 	}
+	if request.Kind == wire.Enqueue || request.Kind == wire.EnqueuePermits {
+		tag := request.Metadata["step"]
+		p.enqueued[tag] = max(p.enqueued[tag], f.Token)
+	}
 	return p.failure(&request)
+}
+
+// wasReplaced reports whether a repeated enqueue was answered with a later entry than e, which may have ended before.
+func (p *proxy) wasReplaced(e entry) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return e.Token < p.enqueued[e.tag()]
 }
 
 func (p *proxy) openedSessions() []string {
