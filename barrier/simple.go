@@ -128,12 +128,11 @@ func (b *Barriers) Wait(ctx context.Context, name string, wait time.Duration, on
 		if opened != 0 {
 			return State{Name: name, Revision: opened}, nil
 		}
-		ok, err := c.Wait(ctx, w.woken, nil)
-		switch {
-		case err != nil:
-			return State{}, err
-		case !ok:
+		if c.Expired {
 			return State{}, &ClosedError{Name: name, Owner: s.Owner, Since: s.Since, Revision: s.Revision}
+		}
+		if _, err := c.Wait(ctx, w.woken, nil); err != nil {
+			return State{}, err
 		}
 	}
 }

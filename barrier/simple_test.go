@@ -87,6 +87,26 @@ func TestWaitReturnsIfTheBarrierWasOpenForAMoment(t *testing.T) {
 	is(t, "Wait while one transaction replaced the barrier's znode", err, barrier.ErrClosed)
 }
 
+// Wait finds both its wake-up and its timeout ready, and Go chooses between them at random.
+func TestWaitLooksAgainWhenItsTimeRunsOut(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	ctx := patient(t)
+	for range 20 {
+		if _, err := m.Barriers.Set(ctx, "gate", "ann", "test"); err != nil {
+			t.Fatal(err)
+		}
+		s, err := m.Barriers.Wait(ctx, "gate", time.Nanosecond, func() {
+			if _, err := m.Barriers.Remove(ctx, "gate"); err != nil {
+				t.Fatal(err)
+			}
+		})
+		if err != nil || s.Closed {
+			t.Fatalf("Wait at a barrier that has been opened: %+v, %v", s, err)
+		}
+	}
+}
+
 func TestWaitEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
