@@ -100,19 +100,25 @@ func TestHookIsKilledWithItsGroupAfterTheTimeout(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := testName(t, "l")
-	child := `(trap '' TERM; while :; do sleep 0.05; date +%s%N > beat; done)`
-	gain := script(fmt.Sprintf(`cd %s; if mkdir first; then %s & wait; fi; sleep 600`, dir, child))
+	child := `(trap '' TERM; while :; do echo >> $LOCKKEEPER_TOKEN; sleep 0.02; done)`
+	gain := script(fmt.Sprintf(`cd %s; %s & wait`, dir, child))
 	gain.Timeout = 300 * time.Millisecond
 	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: n, OnGain: gain}))
 	events := openStream(t, r.appURL+"/events")
-	if e := events.next(t, HookFailed, n, Gained); !strings.Contains(e.Why, "300ms") {
-		t.Errorf("event = %+v; want the timeout in its reason", e)
-	}
-	// Only the first attempt starts a child, so a later attempt cannot change the file.
-	before, _ := os.ReadFile(filepath.Join(dir, "beat"))
+	// Each attempt has its own file. On a busy machine, an attempt can time out before its child has started.
+	var beats string
+	eventually(t, "an attempt times out while its child runs", func() bool {
+		e := events.next(t, HookFailed, n, Gained)
+		if !strings.Contains(e.Why, "300ms") {
+			t.Fatalf("event = %+v; want the timeout in its reason", e)
+		}
+		beats = filepath.Join(dir, fmt.Sprint(e.Token))
+		return lines(beats) > 0
+	})
+	before := lines(beats)
 	<-time.After(100 * time.Millisecond)
-	if after, _ := os.ReadFile(filepath.Join(dir, "beat")); string(after) != string(before) {
-		t.Errorf("the hook's child still runs: it wrote %q after %q", after, before)
+	if after := lines(beats); after != before {
+		t.Errorf("the hook's child still runs: its file has grown from %d to %d lines", before, after)
 	}
 	if a := request(t, http.MethodGet, r.statusURL+"/held", ""); a.status != http.StatusServiceUnavailable {
 		t.Errorf("/held = %d %s", a.status, a.text)
