@@ -96,11 +96,11 @@ func TestClaimIsRetakenWhenItsGainHookFails(t *testing.T) {
 }
 
 // The hook's child ignores SIGTERM.
-func TestHookIsKilledWithItsGroupAfterTheTimeout(t *testing.T) {
+func TestHookIsKilledWithItsChildrenAfterTheTimeout(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := testName(t, "l")
-	child := `(trap '' TERM; while :; do echo >> $LOCKKEEPER_TOKEN; sleep 0.02; done)`
+	child := `(trap '' TERM; while echo >> $LOCKKEEPER_TOKEN; do sleep 0.02; done)`
 	gain := script(fmt.Sprintf(`cd %s; %s & wait`, dir, child))
 	gain.Timeout = 300 * time.Millisecond
 	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: n, OnGain: gain}))
