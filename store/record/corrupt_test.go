@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 	"unsafe"
 
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -166,7 +167,11 @@ func TestCorruptErrorNamesRecordAndReason(t *testing.T) {
 func TestIdentityIsPrintedWithoutItsSecret(t *testing.T) {
 	id := Identity{ID: 0x1f, Secret: [32]byte{222, 173}}
 	var log bytes.Buffer
-	slog.New(slog.NewJSONHandler(&log, nil)).Info("cluster", "identity", id)
+	line := slog.NewRecord(time.Time{}, slog.LevelInfo, "cluster", 0) // a time could have the secret's digits
+	line.Add("identity", id)
+	if err := slog.NewJSONHandler(&log, nil).Handle(t.Context(), line); err != nil {
+		t.Fatal(err)
+	}
 	for _, got := range []string{fmt.Sprint(id), fmt.Sprintf("%+v", id), log.String()} {
 		if !strings.Contains(got, "000000000000001f") || strings.Contains(got, "222") {
 			t.Errorf("identity is printed as %q; want the id without the secret", got)
