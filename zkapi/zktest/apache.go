@@ -90,7 +90,12 @@ func (e Ensemble) Start(tb testing.TB) {
 		s.start(tb)
 	}
 	for _, s := range e {
-		waitServing(tb, s.Address)
+		c := openSession(tb, s.Address)
+		if s.members == "" {
+			_ = c.Close()
+		} else {
+			keepAwake(tb, c)
+		}
 	}
 }
 
@@ -175,17 +180,38 @@ func (s *ApacheServer) start(tb testing.TB) {
 	waitFor(tb, "Apache ZooKeeper has started", func() bool { return strings.Contains(out.String(), started) })
 }
 
-// waitServing waits until a server opens sessions.
-func waitServing(tb testing.TB, address string) {
+// openSession waits until a server opens a session.
+func openSession(tb testing.TB, address string) (c *Conn) {
 	tb.Helper()
 	waitFor(tb, "Apache ZooKeeper opens a session at "+address, func() bool {
-		c, err := Dial(address, 10*time.Second, jute.ConnectResponse{}, 0)
-		if err != nil {
-			return false
-		}
-		_ = c.Close()
-		return true
+		var err error
+		c, err = Dial(address, 10*time.Second, jute.ConnectResponse{}, 0)
+		return err == nil
 	})
+	return c
+}
+
+// keepAwake pings a server of an ensemble until the connection breaks or the test ends. Versions 3.6.0 to 3.8.0 can
+// leave a request in their queue until another one arrives (ZOOKEEPER-4537), and the tests' own clients send no pings.
+// It reads no replies, because a ping can be left in the queue too.
+func keepAwake(tb testing.TB, c *Conn) {
+	ended := make(chan struct{})
+	tb.Cleanup(func() { close(ended) }) // not tb.Context: a shared server outlives the test that has started it
+	_ = c.nc.SetDeadline(time.Time{})
+	ping := jute.Request{Xid: jute.XidPing, Operation: jute.Operation{Op: jute.OpPing}}
+	go func() {
+		defer func() { _ = c.Close() }()
+		for {
+			select {
+			case <-ended:
+				return
+			case <-time.After(time.Second):
+			}
+			if _, err := c.nc.Write(ping.Append(nil)); err != nil {
+				return
+			}
+		}
+	}()
 }
 
 func waitFor(tb testing.TB, condition string, done func() bool) {
