@@ -167,7 +167,7 @@ func TestCorruptErrorNamesRecordAndReason(t *testing.T) {
 func TestIdentityIsPrintedWithoutItsSecret(t *testing.T) {
 	id := Identity{ID: 0x1f, Secret: [32]byte{222, 173}}
 	var log bytes.Buffer
-	line := slog.NewRecord(time.Time{}, slog.LevelInfo, "cluster", 0) // a time could have the secret's digits
+	line := slog.NewRecord(time.Time{}, slog.LevelInfo, "cluster", 0) // a timestamp could contain "222"
 	line.Add("identity", id)
 	if err := slog.NewJSONHandler(&log, nil).Handle(t.Context(), line); err != nil {
 		t.Fatal(err)

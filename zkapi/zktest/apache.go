@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -83,7 +84,7 @@ func NewEnsemble(tb testing.TB, n int) (e Ensemble) {
 }
 
 // Start starts the servers, or starts them again with their data. It waits until all of them open sessions. They are
-// killed when the test ends.
+// killed when the test ends. Unless it is standalone, each server keeps one session, which sends pings.
 func (e Ensemble) Start(tb testing.TB) {
 	tb.Helper()
 	for _, s := range e {
@@ -94,7 +95,7 @@ func (e Ensemble) Start(tb testing.TB) {
 		if s.members == "" {
 			_ = c.Close()
 		} else {
-			keepAwake(tb, c)
+			startPinging(tb, c)
 		}
 	}
 }
@@ -191,16 +192,20 @@ func openSession(tb testing.TB, address string) (c *Conn) {
 	return c
 }
 
-// keepAwake pings a server of an ensemble until the connection breaks or the test ends. Versions 3.6.0 to 3.8.0 can
-// leave a request in their queue until another one arrives (ZOOKEEPER-4537), and the tests' own clients send no pings.
-// It reads no replies, because a ping can be left in the queue too.
-func keepAwake(tb testing.TB, c *Conn) {
-	ended := make(chan struct{})
-	tb.Cleanup(func() { close(ended) }) // not tb.Context: a shared server outlives the test that has started it
+// startPinging pings a server until the connection breaks or the test ends. In an ensemble, some versions, such as
+// 3.6.3 and 3.8.0, can leave a request in their queue until another one arrives (ZOOKEEPER-4537), and the tests' own
+// clients send no pings. It reads no replies, because a ping can be left in the queue too.
+func startPinging(tb testing.TB, c *Conn) {
+	ended := make(chan struct{}) // not tb.Context: a shared server outlives the test that has started it
+	var pinging sync.WaitGroup
+	tb.Cleanup(func() {
+		close(ended)
+		_ = c.Close()
+		pinging.Wait()
+	})
 	_ = c.nc.SetDeadline(time.Time{})
 	ping := jute.Request{Xid: jute.XidPing, Operation: jute.Operation{Op: jute.OpPing}}
-	go func() {
-		defer func() { _ = c.Close() }()
+	pinging.Go(func() {
 		for {
 			select {
 			case <-ended:
@@ -211,7 +216,7 @@ func keepAwake(tb testing.TB, c *Conn) {
 				return
 			}
 		}
-	}()
+	})
 }
 
 func waitFor(tb testing.TB, condition string, done func() bool) {
