@@ -124,7 +124,7 @@ components:
       required: [holds, revision]
       additionalProperties: false
       properties:
-        holds: {type: array, items: {$ref: "#/components/schemas/Held"}, description: Sorted by name.}
+        holds: {type: array, items: {$ref: "#/components/schemas/Held"}, description: "Sorted by name. Fence each resource with its own lock's token: after a repeated request, the tokens can differ."}
         revision: {$ref: "#/components/schemas/Revision"}
     ReleasedAll:
       type: object
