@@ -22,8 +22,8 @@ type fields = map[string]any
 
 // A recipe is one way to request a hold.
 type recipe struct {
-	names []string
-	units int // of each name's capacity
+	names []string // sorted
+	units int      // of each name's capacity
 
 	route            string // the REST path between "/v1/" and the action
 	acquire, release string // the actions
@@ -55,7 +55,8 @@ var recipes = []recipe{
 		if err != nil {
 			return nil, err
 		}
-		return &grant{token: int64(h.Token(mutexName)), held: func() bool { return h.Err() == nil }, release: h.Unlock}, nil
+		tokens := []int64{int64(h.Token(mutexName)), int64(h.Token(readWriteName))}
+		return &grant{tokens: tokens, held: func() bool { return h.Err() == nil }, release: h.Unlock}, nil
 	}},
 	permits(1),
 	permits(2),
@@ -84,7 +85,7 @@ func permits(n int) recipe {
 
 // A grant is a hold as its client sees it.
 type grant struct {
-	token    int64
+	tokens   []int64     // for each of the recipe's names. They differ if a repetition has taken one lock again
 	oneShot  string      // the session that the request has opened; empty: none
 	repeated bool        // the request had several attempts, so some may still arrive or wait
 	held     func() bool // reports whether the client may still rely on the hold
@@ -95,5 +96,5 @@ func sdkGrant(h *sdk.Hold, err error) (*grant, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &grant{token: int64(h.Token()), held: func() bool { return h.Err() == nil }, release: h.Unlock}, nil
+	return &grant{tokens: []int64{int64(h.Token())}, held: func() bool { return h.Err() == nil }, release: h.Unlock}, nil
 }

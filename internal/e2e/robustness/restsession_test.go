@@ -99,9 +99,9 @@ func (s restSession) request(ctx context.Context, r recipe) *grant {
 		}
 		return nil
 	}
-	g := &grant{token: h.Token, repeated: repeated, held: func() bool { _, alive := s.state(); return alive }}
+	g := &grant{tokens: h.Tokens, repeated: repeated, held: func() bool { _, alive := s.state(); return alive }}
 	g.release = func(ctx context.Context) error {
-		if r.fields["reentrant"] == nil && oneIn(2) {
+		if r.fields["reentrant"] == nil && slices.Min(h.Tokens) == slices.Max(h.Tokens) && oneIn(2) {
 			return release(ctx, h.Session, "token", h.Token)
 		}
 		return release(ctx, h.Session, "request_id", body["request_id"])

@@ -144,8 +144,8 @@ func (w *worker) hold(ctx context.Context, r recipe, g *grant, d time.Duration, 
 	}
 	// Reading the clock before the check makes the belief true even if the process is paused in between.
 	for now := from; g.held() && ctx.Err() == nil; now = clock.Boot() {
-		for _, name := range r.names {
-			w.notify(event{Belief: &belief{Client: w.name, Name: name, Token: g.token, Units: r.units, From: from, Until: now}})
+		for i, name := range r.names {
+			w.notify(event{Belief: &belief{Client: w.name, Name: name, Token: g.tokens[i], Units: r.units, From: from, Until: now}})
 		}
 		if now >= until && (!outlastFault || !w.disturbed()) {
 			return
@@ -165,10 +165,11 @@ func (w *worker) checkStillHeld(ctx context.Context, s session, r recipe, g *gra
 	if !alive || err != nil && clustertest.ErrorCode(err) != "session_lost" {
 		return
 	}
-	for _, name := range r.names {
-		if !slices.ContainsFunc(holds, func(h clustertest.Hold) bool { return h.Name == name && h.Token == g.token && h.State == "held" }) {
-			text := fmt.Sprintf("its hold of %s with token %d has ended without a release; the session has %v (%v)", name, g.token, holds, err)
-			w.notify(event{Violation: text, Unless: g.token})
+	for i, name := range r.names {
+		token := g.tokens[i]
+		if !slices.ContainsFunc(holds, func(h clustertest.Hold) bool { return h.Name == name && h.Token == token && h.State == "held" }) {
+			text := fmt.Sprintf("its hold of %s with token %d has ended without a release; the session has %v (%v)", name, token, holds, err)
+			w.notify(event{Violation: text, Unless: token})
 		}
 	}
 }

@@ -46,6 +46,7 @@ type Hold struct {
 	Sent     time.Time `json:"-"` // when the client sent the request that was answered
 	Status   int       `json:"-"` // the answer's HTTP status
 	Attempts int       `json:"-"` // how often the client has sent the request; also set after an error
+	Tokens   []int64   `json:"-"` // of all holds in the answer, sorted by their names
 }
 
 // String describes the hold for a test's messages.
@@ -185,7 +186,13 @@ func (c *Client) hold(ctx context.Context, r request) (Hold, error) {
 		Holds []Hold `json:"holds"` // of a request for several locks
 	}
 	a, err := c.do(ctx, r, &answer)
-	h := append(answer.Holds, answer.Hold)[0]
+	if len(answer.Holds) == 0 {
+		answer.Holds = []Hold{answer.Hold}
+	}
+	h := answer.Holds[0]
+	for _, each := range answer.Holds {
+		h.Tokens = append(h.Tokens, each.Token)
+	}
 	h.Endpoint, h.Sent, h.Status, h.Attempts = a.endpoint, a.sent, a.status, a.attempts
 	return h, err
 }
