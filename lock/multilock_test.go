@@ -13,6 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 func TestAcquireAll(t *testing.T) {
@@ -56,6 +57,25 @@ func TestAcquireAll(t *testing.T) {
 			waitForQueueLength(t, m, name, 0)
 		}
 		release(t, m, lock.Release{Name: "all/b", Session: h.Session})
+	})
+	t.Run("a request that still has a lock is not refused", func(t *testing.T) {
+		for i, lost := range []string{"part/a", "part/b"} {
+			both := []string{"part/a", "part/b"}
+			r := lock.Request{Session: session(t, m), RequestID: "r"}
+			if _, err := m.Locks.AcquireAll(patient(t), both, r, 0); err != nil {
+				t.Fatal(err)
+			}
+			release(t, m, lock.Release{Name: lost, Force: true})
+			rival := acquire(t, m, lock.Request{Name: lost})
+			for r.Attempt = range 3 {
+				for _, wait := range []time.Duration{0, forever} {
+					_, err := m.Locks.AcquireAll(patient(t), both, r, wait)
+					is(t, fmt.Sprintf("attempt %d for %s with the wait %v", r.Attempt, lost, wait), err, znode.ErrRequestEnded)
+				}
+			}
+			release(t, m, lock.Release{Name: both[1-i], Session: r.Session, RequestID: "r"})
+			release(t, m, lock.Release{Name: lost, Session: rival.Session})
+		}
 	})
 	t.Run("a request id is valid for the same names only", func(t *testing.T) {
 		r := lock.Request{RequestID: "same", TTL: longTTL}

@@ -151,6 +151,20 @@ func (b *Batch) rememberEnded(session SessionID, key uint64) {
 	c.Owner, c.Token, c.SideEffect = session, int64(key), true
 }
 
+// hasAPart reports whether the current request, which has failed an [OpCheckFree], is in the queue of another of its
+// locks. A refusal would wrongly tell the client that it has nothing to release.
+func (b *Batch) hasAPart() bool {
+	failed := b.request.Ops[b.opIndex].Path
+	for i := range b.request.Ops {
+		if op := &b.request.Ops[i]; op.Kind == OpCreate && op.Attempt.ID != 0 {
+			if dir, _ := Split(op.Path); dir != failed && b.findProtectedChild(dir, op.Protected) != "" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // waitsForAPart reports whether the current request is for several locks, has found its entries in some queues, and
 // has joined another one as a waiter. Its entries would then differ in their order relative to another request's,
 // and the two requests could wait for each other forever.

@@ -22,6 +22,9 @@ func (b *Batch) checkFree(op *Op) Code {
 			return ErrHeld
 		}
 		if ahead > 0 && b.findProtectedChild(op.Path, op.Protected) == "" {
+			if b.hasAPart() {
+				return ErrRequestEnded
+			}
 			b.rejectPath = n.path // the lock's path; Tree.Apply reports its first queue entry
 			if op.Shared && n.numShared > 0 {
 				b.rejectPath = b.firstExclusive(n).path
