@@ -33,7 +33,7 @@ type Hold struct {
 	handOverRequests chan Contender // delivers the candidates of Term.Asked; nil: the hold is not a term
 }
 
-// A holdKey identifies a hold in a session. The holds of a MultiLock share one token.
+// A holdKey identifies a hold in a session. The holds of a MultiLock usually share one token.
 type holdKey struct {
 	name  string
 	token Token

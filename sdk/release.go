@@ -31,7 +31,7 @@ func (c *Client) release(ctx context.Context, h *Hold) error {
 	return c.finishRelease(h, k, err, repeated)
 }
 
-// newReleaseCall returns a call that releases one hold, or the holds of a MultiLock, which share a token.
+// newReleaseCall returns a call that releases one hold, or the holds of a MultiLock that have the first one's token.
 func newReleaseCall(holds ...*Hold) *call {
 	h := holds[0]
 	k := newCall(h.session, wire.Frame{Kind: wire.Release, Name: h.name, Token: int64(h.token)})
@@ -89,11 +89,17 @@ func (c *Client) recordReleaseLocked(h *Hold, err error, repeated bool) error {
 // handleLateReleaseLocked records an answer that has arrived after Unlock has returned, and keeps the result for the next
 // Unlock. The program need not call that, and the hold would otherwise stay in the session.
 func (c *Client) handleLateReleaseLocked(k *call, err error) {
-	if isSessionEnd(err) || err != nil && len(k.released) > 1 { // the error does not show the outcome for a lock
+	if isSessionEnd(err) {
 		return
 	}
 	for _, h := range k.released {
-		if h.phase.Load() == phaseReleasing {
+		switch {
+		case h.phase.Load() != phaseReleasing:
+		case err != nil && int64(h.token) != k.frame.Token: // k could not release this one of several locks
+			own := newReleaseCall(h)
+			own.onFinish = func(_ *wire.Frame, err error) { c.handleLateReleaseLocked(own, err) }
+			_ = c.submitLocked(own) // it fails only if the session or the client has ended
+		case err == nil || len(k.released) == 1: // an error about several locks does not show the outcome for each
 			h.lateResult = new(c.recordReleaseLocked(h, err, k.sends > 1 || h.unlockedAgain.Load()))
 		}
 	}

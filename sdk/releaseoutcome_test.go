@@ -28,6 +28,8 @@ type releaseScene struct {
 	holds   []*Hold
 	unlock  func(context.Context) error // of the Hold or the MultiHold
 
+	secondToken int64 // of the second of several locks; 0: that of the first
+
 	// Guarded by cluster.mu.
 	answers    []string            // for the next requests; the last one is repeated
 	unanswered []func(code string) // each answers a request that got answerNone
@@ -51,7 +53,7 @@ func (s *releaseScene) answer(st *fakeStream, r *wire.Frame) bool {
 	}
 	switch r.Kind {
 	case wire.Campaign, wire.AcquireAll:
-		granted := []wire.Contender{{Token: 7}, {Token: 7}}
+		granted := []wire.Contender{{Token: 7}, {Token: cmp.Or(s.secondToken, 7)}}
 		st.sendLocked(&wire.Frame{Kind: wire.OK, ID: id, State: wire.Held, Token: 7, Names: r.Names, Contenders: granted})
 	case wire.Release, wire.ReleaseAll, wire.HandOver:
 		if code := s.answers[0]; code == answerNone {
@@ -248,6 +250,23 @@ func TestUnlockWithAnEndedContextLeavesNothingInTheSession(t *testing.T) {
 		}
 		wantError(t, "the second Unlock", h.Unlock(t.Context()), nil)
 		wantError(t, "the third Unlock", h.Unlock(t.Context()), ErrNotHeld)
+	})
+}
+
+// A repeated acquire can get one lock again, with a later token. The joint release names only the first lock's token.
+func TestUnlockWithAnEndedContextReleasesALockWithAnotherToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newReleaseScene(t, answerNone, answerOK, wire.CodeNotHeld)
+		s.secondToken = 9
+		m := s.takeTwo()
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		wantError(t, "Unlock", m.Unlock(ctx), ErrUncertain)
+		synctest.Wait()
+		answerLate(wire.CodeNotHeld)(s)
+		synctest.Wait()
+		wantState(t, m.Holds()[1], Released)
+		wantError(t, "the second Unlock", m.Unlock(t.Context()), nil)
 	})
 }
 
