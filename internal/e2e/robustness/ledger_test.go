@@ -33,39 +33,45 @@ func (b belief) String() string {
 	return fmt.Sprintf("%s with token %d and %d units from %.3fs to %.3fs", b.Client, b.Token, b.Units, b.From.Seconds(), b.Until.Seconds())
 }
 
+// A holdID identifies a hold. The locks of one request can have the same token.
+type holdID struct {
+	Name  string
+	Token int64
+}
+
 // ledgerLength is how many beliefs of each name a ledger keeps.
 const ledgerLength = 1000
 
 // A ledger compares the beliefs of all clients. The zero value is empty. It is safe for concurrent use.
 type ledger struct {
 	mu      sync.Mutex
-	beliefs map[string][]belief     // by name
-	forced  map[int64]time.Duration // when the first forced release of a token was sent
+	beliefs map[string][]belief      // by name
+	forced  map[holdID]time.Duration // when the first forced release of a hold was sent
 }
 
-// force records that a forced release of a token is about to be sent. From then on, its holder has no promise.
-func (l *ledger) force(token int64, now time.Duration) {
+// force records that a forced release of a hold is about to be sent. From then on, its holder has no promise.
+func (l *ledger) force(id holdID, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.forced == nil {
-		l.forced = map[int64]time.Duration{}
+		l.forced = map[holdID]time.Duration{}
 	}
-	if l.forced[token] == 0 {
-		l.forced[token] = now
+	if l.forced[id] == 0 {
+		l.forced[id] = now
 	}
 }
 
-func (l *ledger) wasForced(token int64) bool {
+func (l *ledger) wasForced(id holdID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.forced[token] != 0
+	return l.forced[id] != 0
 }
 
 // add records a belief, or extends it. It returns an error if the belief conflicts with others.
 func (l *ledger) add(b belief) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if forced := l.forced[b.Token]; forced != 0 {
+	if forced := l.forced[holdID{b.Name, b.Token}]; forced != 0 {
 		if b.Until = min(b.Until, forced); b.Until < b.From {
 			return nil
 		}
@@ -125,7 +131,8 @@ func TestLedger(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var l ledger
-			l.force(1, tt.forced)
+			l.force(holdID{"x", 1}, tt.forced)
+			l.force(holdID{"y", 1}, 1) // it does not concern x
 			var err error
 			for _, b := range tt.beliefs {
 				if err == nil {

@@ -85,7 +85,7 @@ func permits(n int) recipe {
 
 // A grant is a hold as its client sees it.
 type grant struct {
-	tokens   []int64     // for each of the recipe's names. They differ if a repetition has taken one lock again
+	tokens   []int64     // for each of the recipe's names. They differ if a repeated request has taken one lock again
 	oneShot  string      // the session that the request has opened; empty: none
 	repeated bool        // the request had several attempts, so some may still arrive or wait
 	held     func() bool // reports whether the client may still rely on the hold

@@ -57,7 +57,7 @@ type event struct {
 	Done      bool    `json:",omitempty"` // it has completed its task
 	Belief    *belief `json:",omitempty"`
 	Violation string  `json:",omitempty"`
-	Unless    int64   `json:",omitempty"` // a token whose forced release explains Violation
+	Unless    holdID  `json:",omitzero"` // a hold whose forced release explains Violation
 }
 
 func (w *worker) violation(format string, args ...any) {
@@ -169,7 +169,7 @@ func (w *worker) checkStillHeld(ctx context.Context, s session, r recipe, g *gra
 		token := g.tokens[i]
 		if !slices.ContainsFunc(holds, func(h clustertest.Hold) bool { return h.Name == name && h.Token == token && h.State == "held" }) {
 			text := fmt.Sprintf("its hold of %s with token %d has ended without a release; the session has %v (%v)", name, token, holds, err)
-			w.notify(event{Violation: text, Unless: token})
+			w.notify(event{Violation: text, Unless: holdID{name, token}})
 		}
 	}
 }

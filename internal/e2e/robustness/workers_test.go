@@ -80,7 +80,7 @@ func (c *clients) runOperator(x *client) {
 	for !c.stopped() {
 		name := []string{mutexName, readWriteName, electionName}[rand.IntN(3)]
 		if q, err := admin.Queue(c.ctx, name); err == nil && q.Holder != nil && oneIn(8) {
-			c.ledger.force(q.Holder.Token, clock.Boot())
+			c.ledger.force(holdID{name, q.Holder.Token}, clock.Boot())
 			// The hold may have ended meanwhile.
 			_, _ = admin.Request(c.ctx, http.MethodPost, "/v1/locks/"+name+"/release", fields{"force": true, "token": q.Holder.Token}, 0)
 		}

@@ -46,7 +46,7 @@ type Hold struct {
 	Sent     time.Time `json:"-"` // when the client sent the request that was answered
 	Status   int       `json:"-"` // the answer's HTTP status
 	Attempts int       `json:"-"` // how often the client has sent the request; also set after an error
-	Tokens   []int64   `json:"-"` // of all holds in the answer, sorted by their names
+	Tokens   []int64   `json:"-"` // the tokens of all holds in the answer, sorted by name
 }
 
 // String describes the hold for a test's messages.
@@ -197,7 +197,8 @@ func (c *Client) hold(ctx context.Context, r request) (Hold, error) {
 	return h, err
 }
 
-// Request is like [Client.Do] for a request whose answer has fields of a [Hold]. Of several holds, it returns the first.
+// Request is like [Client.Do] for a request whose answer has fields of a [Hold]. Of several holds, it returns the first,
+// with the Tokens of all.
 func (c *Client) Request(ctx context.Context, method, path string, body map[string]any, wait time.Duration) (Hold, error) {
 	return c.hold(ctx, request{method: method, path: path, body: body, wait: wait})
 }
