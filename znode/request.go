@@ -43,7 +43,8 @@ const (
 	// OpReap deletes an empty container or an expired TTL znode. Only the leader uses it. Field: Path.
 	OpReap
 	// OpCheckFree checks that a new queue entry of the lock Path would hold it at once, or that the session already
-	// has an entry with the id Protected. Otherwise it fails with [ErrHeld]. Fields: Path, Protected, Shared, Node.
+	// has an entry with the id Protected. Otherwise it fails with [ErrHeld] or, for one of several locks, possibly with
+	// [ErrRequestEnded]. Fields: Path, Protected, Shared, Node.
 	// Set Node to Ephemeral. Otherwise the leader assumes a member of an earlier version; see blocksOlderMember.
 	OpCheckFree
 	// OpOpenSession opens a session. Fields: Session, the new record, and Limit.
