@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 )
 
@@ -38,7 +37,7 @@ func startChild(ctx context.Context, cfg childConfig) (*childProcess, error) {
 	}
 	p := &childProcess{cmd: exec.CommandContext(ctx, self, "-child", string(text))}
 	p.cmd.Stderr = os.Stderr
-	p.cmd.Cancel = func() error { return p.cmd.Process.Signal(syscall.SIGTERM) }
+	p.cmd.Cancel = func() error { return p.stdin.Close() } // signals the child to stop
 	p.cmd.WaitDelay = startTimeout
 	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -41,24 +40,6 @@ type localMember struct {
 
 // ballastBytes must equal floor in package cmd/lockkeeper/internal/heap.
 const ballastBytes = 64 << 20
-
-// ports are the ports of a server. For a member, Client is the port of quorum.Config.ClientURL, to which other
-// members forward requests, and Peer gets the raft traffic. A data directory records the peer port, so a member
-// that uses it again needs the same ports.
-type ports struct{ Client, Peer, ZooKeeper int }
-
-// freePorts returns ports that are free now.
-func freePorts() (p ports, err error) {
-	for _, port := range []*int{&p.Client, &p.Peer, &p.ZooKeeper} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return p, err
-		}
-		defer l.Close()
-		*port = l.Addr().(*net.TCPAddr).Port
-	}
-	return p, nil
-}
 
 // openQuorum starts only the quorum, on new ports and with a new data directory dir.
 func openQuorum(ctx context.Context, dir string) (*localMember, error) {

@@ -138,7 +138,9 @@ func (p *system) startMembers(ctx context.Context, b *bench, configs []childConf
 	if err := b.buildBinary(ctx); err != nil {
 		return nil, err
 	}
-	return p.start(configs, func(cfg childConfig) (runningServer, string, error) { return startMember(ctx, b.binary, cfg) })
+	return p.start(ctx, configs, func(ctx context.Context, cfg childConfig) (runningServer, string, error) {
+		return startMember(ctx, b.binary, cfg)
+	})
 }
 
 // profilesMembers reports whether members run as child processes instead of the lockkeeper binary, because these can

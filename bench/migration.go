@@ -53,7 +53,7 @@ func apacheDirs(s *zkSystem) (dirs []string) {
 
 // restoreCluster restores and starts the members of a cluster, all at the same time.
 func (b *bench) restoreCluster(ctx context.Context, cluster *system, file string, configs []childConfig) error {
-	_, err := cluster.start(configs, func(cfg childConfig) (runningServer, string, error) {
+	_, err := cluster.start(ctx, configs, func(ctx context.Context, cfg childConfig) (runningServer, string, error) {
 		if err := b.restoreMember(ctx, file, cfg); err != nil {
 			return nil, "", err
 		}

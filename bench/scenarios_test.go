@@ -2,10 +2,12 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
@@ -31,7 +33,9 @@ func runScaledScenario(t *testing.T, name, scale string, flags ...string) string
 	}
 	var out, log bytes.Buffer
 	flags = append(flags, "-run", name, "-rounds", "1", "-scale", scale, "-dir", dir, "-lockkeeper", os.Getenv("LK_TEST_PROGRAM"))
-	if err := run(t.Context(), flags, os.Stdin, &out, &log); err != nil {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // a scenario that hangs fails with its log
+	defer cancel()
+	if err := run(ctx, flags, os.Stdin, &out, &log); err != nil {
 		t.Fatalf("run: %v\n%s%s", err, out.String(), log.String())
 	}
 	return out.String()

@@ -63,7 +63,7 @@ func (p *system) close() error {
 // startChildren starts a child process for each of configs and returns their addresses. It starts them at
 // once, because no member of a cluster becomes ready alone.
 func (p *system) startChildren(ctx context.Context, configs []childConfig) ([]string, error) {
-	return p.start(configs, func(cfg childConfig) (runningServer, string, error) {
+	return p.start(ctx, configs, func(ctx context.Context, cfg childConfig) (runningServer, string, error) {
 		s, err := startChild(ctx, cfg)
 		if err != nil {
 			return nil, "", err
@@ -72,12 +72,23 @@ func (p *system) startChildren(ctx context.Context, configs []childConfig) ([]st
 	})
 }
 
-// start calls one for each of configs, concurrently, and returns the addresses of the servers.
-func (p *system) start(configs []childConfig, one func(childConfig) (runningServer, string, error)) ([]string, error) {
+// A starter starts a server, waits until it is ready, and returns its address. The server stops when ctx ends.
+type starter func(ctx context.Context, cfg childConfig) (runningServer, string, error)
+
+// start calls one for each of configs, concurrently, and returns the addresses of the servers. The members of a new
+// cluster wait for each other without a limit. So start stops all if one fails, or is not ready after startTimeout.
+func (p *system) start(ctx context.Context, configs []childConfig, one starter) ([]string, error) {
+	ctx, stopAll := context.WithCancelCause(ctx)
+	limit := time.AfterFunc(startTimeout, func() { stopAll(fmt.Errorf("the servers are not ready after %v", startTimeout)) })
+	defer limit.Stop()
 	servers, addresses, errs := make([]runningServer, len(configs)), make([]string, len(configs)), make([]error, len(configs))
 	var wg sync.WaitGroup
 	for i, cfg := range configs {
-		wg.Go(func() { servers[i], addresses[i], errs[i] = one(cfg) })
+		wg.Go(func() {
+			if servers[i], addresses[i], errs[i] = one(ctx, cfg); errs[i] != nil {
+				stopAll(fmt.Errorf("%s did not start", cfg.Name))
+			}
+		})
 	}
 	wg.Wait()
 	for _, s := range servers {
@@ -85,7 +96,7 @@ func (p *system) start(configs []childConfig, one func(childConfig) (runningServ
 			p.servers = append(p.servers, s)
 		}
 	}
-	return addresses, errors.Join(errs...)
+	return addresses, errors.Join(context.Cause(ctx), errors.Join(errs...))
 }
 
 // memberConfigs returns configurations for the members of a new cluster, or for a single member.
