@@ -150,14 +150,17 @@ func quoteNames(names []string) string {
 
 // A HeldError reports who holds a lock. It matches [ErrHeld].
 type HeldError struct {
-	Name     string
-	Holder   Contender // zero if the holder has released the lock since
+	Name     string    // empty if it is one of the locks of a [MultiLock], and the member has not said which
+	Holder   Contender // zero if the holder has released the lock since, or if Name is empty
 	Position int       // number of clients ahead, including the holder
 
 	ExpectedWait time.Duration // estimated from the lock's recent holds; 0: not known
 }
 
 func (e *HeldError) Error() string {
+	if e.Name == "" {
+		return "one of the locks is held"
+	}
 	return fmt.Sprintf("lock %s is held%s", quoteName(e.Name), describeHolder(&e.Holder))
 }
 

@@ -43,7 +43,12 @@ func (m *MultiLock) Lock(ctx context.Context) (*MultiHold, error) {
 // TryLock takes all locks if none of them is held or waited for. Otherwise it takes none, and the error is
 // a [*HeldError] about one of them. It works like [Mutex.TryLock].
 func (m *MultiLock) TryLock(ctx context.Context) (*MultiHold, error) {
-	return m.lock(ctx, 0)
+	hold, err := m.lock(ctx, 0)
+	if remote, ok := errors.AsType[*RemoteError](err); ok && remote.Code == wire.CodeRequestEnded {
+		// Another client has taken a lock from an unanswered attempt. The answer does not say which.
+		return nil, fmt.Errorf("lock %s: %w", quoteNames(m.names), &HeldError{})
+	}
+	return hold, err
 }
 
 func (m *MultiLock) lock(ctx context.Context, waitMS int64) (*MultiHold, error) {

@@ -151,18 +151,15 @@ func (b *Batch) rememberEnded(session SessionID, key uint64) {
 	c.Owner, c.Token, c.SideEffect = session, int64(key), true
 }
 
-// refusalHidesAPart reports whether the current request, which has failed an [OpCheckFree], is in the queue of another
-// of its locks. After a refusal, its client would not release that lock. A stream's client, which does not number its
-// attempts, releases after any error of a repeated request, so it gets the refusal, which names the holder.
-func (b *Batch) refusalHidesAPart() bool {
-	failed, overStream := b.request.Ops[b.opIndex].Path, b.request.Owner != Owner{}
+// hasAPart reports whether the current request, which has failed an [OpCheckFree], is in the queue of another of its
+// locks. A refusal would wrongly tell the client that it has nothing to release.
+func (b *Batch) hasAPart() bool {
+	failed := b.request.Ops[b.opIndex].Path
 	for i := range b.request.Ops {
-		op := &b.request.Ops[i]
-		if op.Kind != OpCreate || op.Attempt.ID == 0 || overStream && op.Attempt.Number == 0 {
-			continue
-		}
-		if dir, _ := Split(op.Path); dir != failed && b.findProtectedChild(dir, op.Protected) != "" {
-			return true
+		if op := &b.request.Ops[i]; op.Kind == OpCreate && op.Attempt.ID != 0 {
+			if dir, _ := Split(op.Path); dir != failed && b.findProtectedChild(dir, op.Protected) != "" {
+				return true
+			}
 		}
 	}
 	return false

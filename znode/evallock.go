@@ -22,7 +22,7 @@ func (b *Batch) checkFree(op *Op) Code {
 			return ErrHeld
 		}
 		if ahead > 0 && b.findProtectedChild(op.Path, op.Protected) == "" {
-			if b.refusalHidesAPart() {
+			if b.hasAPart() {
 				return ErrRequestEnded
 			}
 			b.rejectPath = n.path // the lock's path; Tree.Apply reports its first queue entry

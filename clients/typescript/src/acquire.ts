@@ -187,16 +187,20 @@ class Waiter implements Participant {
   }
 
   #fail(answer: Frame): void {
-    const name = nameOf(this.#request);
-    const error =
-      answer.code === "hold_lost" || answer.code === "request_ended" // an earlier attempt has lost one of its locks
-        ? new LostError(name, answer.cause ?? "unknown", answer.reason)
-        : memberError(JSON.stringify(name), answer);
+    const error = this.#errorOf(answer);
     this.#takeWait()?.failed(error);
     const onlyAttempt = this.#call.request === this.#request && this.#call.attempts === 1 && !this.#repeated;
     // After other errors, the request may have a place in the queue. An earlier attempt may hold some of several locks.
     if (onlyAttempt && NOT_BEGUN_CODES.has(error.code)) this.#session.leave(this);
     else this.#release();
+  }
+
+  #errorOf(answer: Frame): LockkeeperError {
+    const name = nameOf(this.#request);
+    const lostOne = answer.code === "request_ended"; // another client has taken a lock from an earlier attempt
+    if (lostOne && !this.#request.waitMs) return new HeldError("lock_held", `one of ${JSON.stringify(name)} is held`);
+    if (lostOne || answer.code === "hold_lost") return new LostError(name, answer.cause ?? "unknown", answer.reason);
+    return memberError(JSON.stringify(name), answer);
   }
 
   #release(): void {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
@@ -64,7 +65,30 @@ func allOrNone(s *scene, c client) {
 		loseOneBeforeGrant(d, several(), taken)
 		loseOneBeforeGrant(d, several().within(0), taken)
 	}
+	tryAfterLosingOne(d, several().within(0))
 	verify()
+}
+
+// tryAfterLosingOne gives a rival one lock of a try whose grant is lost with the connection. The program must see a
+// refusal. The member must not send one: a client may then believe that it has nothing to release.
+func tryAfterLosingOne(d *driver, l command) {
+	granted := d.proxy.trap(answerTo(acquires(l)))
+	k := d.send(l)
+	grant := granted()
+	reconnect := d.proxy.disconnect()
+	d.force(l, d.queue(l).holders[0].Token)
+	r := d.rival(l)
+	reconnect()
+	if e := k.fails("held"); strings.Contains(e.Message, "held by") && !strings.Contains(e.Message, rivalOwner) {
+		d.t.Errorf("the error %s names the wrong holder", e)
+	}
+	for _, answer := range d.proxy.seen(answerTo(acquires(l))) {
+		if answer.request.RequestID == grant.request.RequestID && answer.Code == wire.CodeLockHeld {
+			d.t.Errorf("the member has refused the request %s, which holds locks", answer.request.RequestID)
+		}
+	}
+	r.release()
+	d.awaitFree(l)
 }
 
 // loseOneBeforeGrant takes a lock from a request whose grant is lost with the connection. The repeated request may fail,

@@ -178,14 +178,16 @@ class Contender:
         assert self._call
         call, self._call = self._call, None
         only_attempt = call.request is self._request and not call.in_doubt
-        if answer.code in ("lock_held", "no_permits"):
+        # A try for several locks ends like this if another client has taken one from an earlier attempt.
+        code = "lock_held" if answer.code == "request_ended" and self._timeout == 0 else answer.code
+        if code in ("lock_held", "no_permits"):
             self._blocker = answer if answer.contenders else self._blocker
             if self._request.names and not only_attempt:  # an earlier attempt may still hold the other locks
                 self._leaving = True
                 self._send_release()
             else:  # a refusal leaves nothing to release
                 self._finish()
-            self.fail(self._held(answer.code, f": {answer.message}" if answer.code == "no_permits" else ""))
+            self.fail(self._held(code, f": {answer.message}" if code == "no_permits" else ""))
         elif answer.code in _NOT_BEGUN and only_attempt:
             self._finish()
             self.fail(frame_error(str(self), answer))

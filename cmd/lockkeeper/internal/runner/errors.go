@@ -64,6 +64,8 @@ func (r *runner) acquireError(ctx context.Context, err error) error {
 	case isHeld && r.cfg.Once != nil:
 		who := cmp.Or(heldByText(held.Holder, time.Now()), "not free")
 		return r.skip(ctx, holderEvent(held.Holder, runEvent{Cause: "held"}), "its lock is "+who)
+	case isHeld && held.Name == "":
+		return r.cfg.conflictError(fmt.Errorf("%w. The command was not run; to wait, leave out --try", err))
 	case isHeld:
 		who := heldByText(held.Holder, time.Now())
 		if who == "" {
