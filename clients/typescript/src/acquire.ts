@@ -187,11 +187,10 @@ class Waiter implements Participant {
   }
 
   #fail(answer: Frame): void {
-    const error = this.#errorOf(answer);
-    this.#takeWait()?.failed(error);
+    this.#takeWait()?.failed(this.#errorOf(answer));
     const onlyAttempt = this.#call.request === this.#request && this.#call.attempts === 1 && !this.#repeated;
     // After other errors, the request may have a place in the queue. An earlier attempt may hold some of several locks.
-    if (onlyAttempt && NOT_BEGUN_CODES.has(error.code)) this.#session.leave(this);
+    if (onlyAttempt && NOT_BEGUN_CODES.has(answer.code ?? "")) this.#session.leave(this);
     else this.#release();
   }
 

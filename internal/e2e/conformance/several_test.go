@@ -66,6 +66,7 @@ func allOrNone(s *scene, c client) {
 		loseOneBeforeGrant(d, several().within(0), taken)
 	}
 	tryAfterLosingOne(d, several().within(0))
+	tryEndsAtOnce(d, several().within(0))
 	verify()
 }
 
@@ -88,6 +89,16 @@ func tryAfterLosingOne(d *driver, l command) {
 		}
 	}
 	r.release()
+	d.awaitFree(l)
+}
+
+// tryEndsAtOnce answers the only attempt of a try with request_ended, as if it had been doubled on its way to the leader.
+// The program sees a refusal, but the client must release.
+func tryEndsAtOnce(d *driver, l command) {
+	granted := d.proxy.trap(answerTo(acquires(l)))
+	k := d.send(l)
+	d.proxy.refuse(granted(), wire.CodeRequestEnded)
+	k.fails("held")
 	d.awaitFree(l)
 }
 

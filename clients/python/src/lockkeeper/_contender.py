@@ -182,7 +182,8 @@ class Contender:
         code = "lock_held" if answer.code == "request_ended" and self._timeout == 0 else answer.code
         if code in ("lock_held", "no_permits"):
             self._blocker = answer if answer.contenders else self._blocker
-            if self._request.names and not only_attempt:  # an earlier attempt may still hold the other locks
+            refused = only_attempt and code == answer.code
+            if self._request.names and not refused:  # an earlier attempt may still hold the other locks
                 self._leaving = True
                 self._send_release()
             else:  # a refusal leaves nothing to release

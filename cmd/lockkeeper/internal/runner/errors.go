@@ -64,7 +64,7 @@ func (r *runner) acquireError(ctx context.Context, err error) error {
 	case isHeld && r.cfg.Once != nil:
 		who := cmp.Or(heldByText(held.Holder, time.Now()), "not free")
 		return r.skip(ctx, holderEvent(held.Holder, runEvent{Cause: "held"}), "its lock is "+who)
-	case isHeld && held.Name == "":
+	case isHeld && held.Name == "", errors.Is(err, sdk.ErrNoPermits):
 		return r.cfg.conflictError(fmt.Errorf("%w. The command was not run; to wait, leave out --try", err))
 	case isHeld:
 		who := heldByText(held.Holder, time.Now())
@@ -76,8 +76,6 @@ func (r *runner) acquireError(ctx context.Context, err error) error {
 			subject = fmt.Sprintf("lock %q", held.Name)
 		}
 		return r.cfg.conflictError(fmt.Errorf("%s is %s. The command was not run; to wait, leave out --try", subject, who))
-	case errors.Is(err, sdk.ErrNoPermits):
-		return r.cfg.conflictError(fmt.Errorf("%w. The command was not run; to wait, leave out --try", err))
 	case errors.Is(err, sdk.ErrInput), errors.Is(err, sdk.ErrUnauthenticated), errors.Is(err, sdk.ErrNotPermitted):
 		return exit.With(exit.RunFailure, fmt.Errorf("%w. The command was not run", err))
 	case errors.Is(err, sdk.ErrUncertain):
