@@ -19,6 +19,9 @@ need faketime faketime               # examples/cron
 need openssl openssl                 # checks the certificates of "lockkeeper cert"
 need chromium chromium               # opens web pages that attack a member
 need nginx nginx                     # the reverse proxy in docs/proxy.md
+need haproxy haproxy                 # the other proxy in docs/proxy.md
+need nft nftables                    # lost packets, and the balancer in internal/e2e/failover
+need strace strace                   # slow fsyncs
 need gcc gcc                         # the race detector
 need buildah buildah                 # builds the image
 need podman podman                   # runs the image
