@@ -5,17 +5,13 @@ package conformance
 import (
 	"cmp"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
 )
 
-// repository is the root of the repository, relative to this package.
-const repository = "../../.."
+const repository = drivertest.Repository
 
 const typeScriptDir = "clients/typescript"
 
@@ -39,22 +35,15 @@ func installClients(t *testing.T) (clients []client) {
 
 func installClient(t *testing.T, name string) client {
 	t.Helper()
-	const pythonDriver = "clients/python/tests/driver.py"
 	switch name {
 	case "go":
-		return client{name: name, command: []string{testBinary(t), goDriverArgument}, changesHolds: true}
+		return client{name: name, command: drivertest.Go(t), changesHolds: true}
 	case "python":
-		return client{name: name, command: []string{childtest.Python(t), pythonDriver, "sync"}, noCancel: true}
+		return client{name: name, command: drivertest.Python(t, "sync"), noCancel: true}
 	case "asyncio":
-		return client{name: name, command: []string{childtest.Python(t), pythonDriver, "asyncio"}}
+		return client{name: name, command: drivertest.Python(t, "asyncio")}
 	case "typescript":
-		skiptest.RequirePrograms(t, "node", "npm")
-		install := exec.CommandContext(t.Context(), typeScriptDir+"/setup.sh")
-		install.Dir = repository
-		if out, err := install.CombinedOutput(); err != nil {
-			t.Fatalf("install the TypeScript client: %v\n%s", err, out)
-		}
-		return client{name: name, command: []string{"node", filepath.Join(cmp.Or(os.Getenv(mutantVariable), typeScriptDir), "test/driver.js")}}
+		return client{name: name, command: drivertest.TypeScript(t, cmp.Or(os.Getenv(mutantVariable), typeScriptDir))}
 	}
 	t.Fatalf("LK_TEST_DRIVERS: there is no driver %q; give go, python, asyncio or typescript", name)
 	return client{}

@@ -5,19 +5,17 @@
 package conformance
 
 import (
-	"os"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && os.Args[1] == goDriverArgument {
-		runGoDriver()
-		return
+	if !drivertest.RunGo() {
+		clustertest.Main(m)
 	}
-	clustertest.Main(m)
 }
 
 // TestScenarios runs all scenarios. They share one cluster, except those that stop members or need other settings.

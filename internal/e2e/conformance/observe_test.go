@@ -69,7 +69,7 @@ func readHolders(s *scene, c client) {
 	wantLeader(e, reported{})
 	k := d.hold(e)
 	next := s.rival(e)
-	wantLeader(e, reported{k.token, e.Owner, e.Value})
+	wantLeader(e, reported{Token: k.token, Owner: e.Owner, Value: e.Value})
 	k.release()
 	wantLeader(e, reported{Token: next.held(), Owner: rivalOwner})
 	next.release()

@@ -1,6 +1,6 @@
 //go:build linux
 
-package conformance
+package drivertest
 
 import (
 	"context"
@@ -40,14 +40,24 @@ type goCall struct {
 	mu     sync.Mutex
 	hold   context.Context // of the latest hold
 	unlock func(context.Context) error
-	change func(command) error // downgrades the hold, or hands the term over
+	change func(Command) error // downgrades the hold, or hands the term over
+}
+
+// RunGo runs the driver of the Go SDK, if the process was started as that driver, and reports whether it was. Call it
+// first in TestMain.
+func RunGo() bool {
+	if len(os.Args) != 2 || os.Args[1] != goDriverArgument {
+		return false
+	}
+	runGoDriver()
+	return true
 }
 
 func runGoDriver() {
 	var d goDriver
 	calls := map[int]*goCall{}
 	for input := json.NewDecoder(os.Stdin); ; {
-		var c command
+		var c Command
 		if input.Decode(&c) != nil {
 			_ = d.close() // the suite no longer reads
 			return
@@ -112,7 +122,7 @@ func (d *goDriver) close() error {
 	return d.client.Close(context.Background())
 }
 
-func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
+func (d *goDriver) run(ctx context.Context, c Command, k *goCall) error {
 	if c.TimeoutMS != nil && *c.TimeoutMS > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(*c.TimeoutMS)*time.Millisecond)
@@ -144,7 +154,7 @@ func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
 		return k.lockAll(ctx, client.MultiLock(c.Names, options...), c)
 	case "lead":
 		err = client.Election(c.Name, options...).Run(ctx, c.Value, func(ctx context.Context, term *sdk.Term) error {
-			k.setChange(func(c command) error { return term.HandOver(context.WithoutCancel(ctx), sdk.Token(c.Candidate)) })
+			k.setChange(func(c Command) error { return term.HandOver(context.WithoutCancel(ctx), sdk.Token(c.Candidate)) })
 			return k.work(term.Context(), term.Token())
 		})
 		reply(c.ID, err)
@@ -152,19 +162,19 @@ func (d *goDriver) run(ctx context.Context, c command, k *goCall) error {
 	case "once":
 		ran, err := client.Once(ctx, c.Name, time.Duration(c.GapMS)*time.Millisecond, k.work, options...)
 		if err == nil {
-			emit(event{ID: c.ID, Event: "done", Ran: ran})
+			emit(Event{ID: c.ID, Event: "done", Ran: ran})
 		}
 		return err
 	}
 	hold, err := acquire(ctx, client, c, options)
 	if err == nil {
-		k.setChange(func(command) error { return client.RWMutex(c.Name).Downgrade(ctx, hold) })
-		k.report(hold.Context(), event{Token: int64(hold.Token())}, hold.Unlock)
+		k.setChange(func(Command) error { return client.RWMutex(c.Name).Downgrade(ctx, hold) })
+		k.report(hold.Context(), Event{Token: int64(hold.Token())}, hold.Unlock)
 	}
 	return err
 }
 
-func acquire(ctx context.Context, client *sdk.Client, c command, options []sdk.LockOption) (*sdk.Hold, error) {
+func acquire(ctx context.Context, client *sdk.Client, c Command, options []sdk.LockOption) (*sdk.Hold, error) {
 	try := c.isTry()
 	switch {
 	case c.Do == "semaphore" && try:
@@ -183,7 +193,7 @@ func acquire(ctx context.Context, client *sdk.Client, c command, options []sdk.L
 	return client.Mutex(c.Name, options...).Lock(ctx)
 }
 
-func (k *goCall) lockAll(ctx context.Context, locks *sdk.MultiLock, c command) error {
+func (k *goCall) lockAll(ctx context.Context, locks *sdk.MultiLock, c Command) error {
 	lock := locks.Lock
 	if c.isTry() {
 		lock = locks.TryLock
@@ -196,12 +206,12 @@ func (k *goCall) lockAll(ctx context.Context, locks *sdk.MultiLock, c command) e
 	for _, name := range c.Names {
 		tokens[name] = int64(hold.Token(name))
 	}
-	k.report(hold.Context(), event{Tokens: tokens}, hold.Unlock)
+	k.report(hold.Context(), Event{Tokens: tokens}, hold.Unlock)
 	return nil
 }
 
-func read(ctx context.Context, client *sdk.Client, c command) error {
-	done := event{ID: c.ID, Event: "done"}
+func read(ctx context.Context, client *sdk.Client, c Command) error {
+	done := Event{ID: c.ID, Event: "done"}
 	if c.Do == "leader" {
 		leader, err := client.Election(c.Name).Leader(ctx)
 		if err != nil && !errors.Is(err, sdk.ErrNoLeader) {
@@ -223,7 +233,7 @@ func read(ctx context.Context, client *sdk.Client, c command) error {
 	return nil
 }
 
-func toReported(c sdk.Contender) reported { return reported{int64(c.Token), c.Owner, c.Value} }
+func toReported(c sdk.Contender) Reported { return Reported{int64(c.Token), c.Owner, c.Value} }
 
 func (k *goCall) observe(ctx context.Context, election *sdk.Election) error {
 	observation, err := election.Observe(ctx)
@@ -243,14 +253,14 @@ func (k *goCall) observe(ctx context.Context, election *sdk.Election) error {
 		} else if err != nil {
 			return err
 		}
-		emit(event{ID: k.id, Event: "leadership", State: states[now.State], Leader: toReported(now.Leader)})
+		emit(Event{ID: k.id, Event: "leadership", State: states[now.State], Leader: toReported(now.Leader)})
 	}
 	reply(k.id, nil)
 	return nil
 }
 
 // report writes "held" with the tokens of held now, and "lost" if the hold is lost.
-func (k *goCall) report(hold context.Context, held event, unlock func(context.Context) error) {
+func (k *goCall) report(hold context.Context, held Event, unlock func(context.Context) error) {
 	k.mu.Lock()
 	k.hold, k.unlock = hold, unlock
 	k.mu.Unlock()
@@ -258,15 +268,15 @@ func (k *goCall) report(hold context.Context, held event, unlock func(context.Co
 	emit(held)
 	context.AfterFunc(hold, func() {
 		if lost, ok := errors.AsType[*sdk.LostError](context.Cause(hold)); ok {
-			emit(event{ID: k.id, Event: "lost", Cause: string(lost.Cause), Reason: lost.Reason})
+			emit(Event{ID: k.id, Event: "lost", Cause: string(lost.Cause), Reason: lost.Reason})
 		} else if errors.Is(context.Cause(hold), sdk.ErrMaxHold) {
-			emit(event{ID: k.id, Event: "lost", Cause: "max_hold"})
+			emit(Event{ID: k.id, Event: "lost", Cause: "max_hold"})
 		}
 	})
 }
 
 func (k *goCall) work(hold context.Context, token sdk.Token) error {
-	k.report(hold, event{Token: int64(token)}, func(context.Context) error {
+	k.report(hold, Event{Token: int64(token)}, func(context.Context) error {
 		k.released <- struct{}{}
 		return nil
 	})
@@ -301,27 +311,27 @@ func (k *goCall) release() error {
 	return unlock(context.Background())
 }
 
-func (k *goCall) setChange(change func(command) error) {
+func (k *goCall) setChange(change func(Command) error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.change = change
 }
 
-func (k *goCall) changeHold(c command) error {
+func (k *goCall) changeHold(c Command) error {
 	k.mu.Lock()
 	change := k.change
 	k.mu.Unlock()
 	return change(c)
 }
 
-func emit(e event) { fmt.Fprintln(os.Stdout, e) }
+func emit(e Event) { fmt.Fprintln(os.Stdout, e) }
 
 func reply(id int, err error) {
 	if err == nil {
-		emit(event{ID: id, Event: "done"})
+		emit(Event{ID: id, Event: "done"})
 		return
 	}
-	e := event{ID: id, Event: "error", Kind: "other", Message: err.Error()}
+	e := Event{ID: id, Event: "error", Kind: "other", Message: err.Error()}
 	switch {
 	case errors.Is(err, sdk.ErrLost), errors.Is(err, sdk.ErrMaxHold):
 		e.Kind = "lost"

@@ -1,11 +1,11 @@
 //go:build linux
 
-package conformance
+package drivertest
 
 import "encoding/json"
 
-// A command is a line of a driver's input. README.md describes the fields.
-type command struct {
+// A Command is a line of a driver's input. internal/e2e/conformance/README.md describes the fields.
+type Command struct {
 	ID        int    `json:"id"`
 	Do        string `json:"do"`
 	Target    int    `json:"target,omitempty"`
@@ -31,17 +31,18 @@ type command struct {
 	Fail        bool `json:"fail,omitempty"`
 }
 
-func (c command) String() string {
+// String returns the command as a line of JSON.
+func (c Command) String() string {
 	if c.Names != nil {
 		c.Name = ""
 	}
 	return jsonLine(c)
 }
 
-func (c command) isTry() bool { return c.TimeoutMS != nil && *c.TimeoutMS == 0 }
+func (c Command) isTry() bool { return c.TimeoutMS != nil && *c.TimeoutMS == 0 }
 
-// An event is a line of a driver's output. README.md describes the fields.
-type event struct {
+// An Event is a line of a driver's output. internal/e2e/conformance/README.md describes the fields.
+type Event struct {
 	ID      int    `json:"id"`
 	Event   string `json:"event"`
 	Token   int64  `json:"token,omitempty"`
@@ -53,19 +54,20 @@ type event struct {
 	Message string `json:"message,omitempty"`
 
 	Tokens  map[string]int64 `json:"tokens,omitempty"`
-	Holders []reported       `json:"holders,omitempty"`
-	Leader  reported         `json:"leader,omitzero"`
+	Holders []Reported       `json:"holders,omitempty"`
+	Leader  Reported         `json:"leader,omitzero"`
 	State   string           `json:"state,omitempty"`
 }
 
-// A reported is a holder or a leader, as a client reports it.
-type reported struct {
+// A Reported is a holder or a leader, as a client reports it.
+type Reported struct {
 	Token int64  `json:"token"`
 	Owner string `json:"owner"`
 	Value string `json:"value,omitempty"`
 }
 
-func (e event) String() string { return jsonLine(e) }
+// String returns the event as a line of JSON.
+func (e Event) String() string { return jsonLine(e) }
 
 func jsonLine(v any) string {
 	line, _ := json.Marshal(v) // commands and events have only plain data
