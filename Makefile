@@ -36,7 +36,7 @@ CORES    ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 PARALLEL ?= $(shell echo $$(($(CORES) + 1)))
 
 # golangci-lint reports findings only in code that is newer than this commit.
-LINT_SINCE := f23b8026
+LINT_SINCE := 18a92076
 
 # How long "make soak" takes, roughly in hours.
 SOAK ?= 1

@@ -13,7 +13,7 @@ import (
 // TestReleaseFoundsAClusterWithThisVersion starts two founders of this version and one of a release. All three must
 // read the storage format that the first leader chooses.
 func TestReleaseFoundsAClusterWithThisVersion(t *testing.T) {
-	forReleases(t, []string{buildtest.Second, buildtest.Third}, func(t *testing.T, r *buildtest.Version) {
+	forReleases(t, allReleases[1:], func(t *testing.T, r *buildtest.Version) {
 		c := clustertest.NewCluster(clustertest.NewMember(t, "old"), clustertest.NewMember(t, "a"), clustertest.NewMember(t, "b"))
 		c.Members[0].SetBinary(r.Binary)
 		var founders []string

@@ -32,20 +32,22 @@ const newNamesFile = "testdata/newnames.txt"
 func TestNoRaceGoAPIRemains(t *testing.T) {
 	t.Parallel()
 	now := exportedPackages(t, sourceTree, "./...")
-	third := exportedPackages(t, buildtest.Tree(t, buildtest.Third), "./...")
-	second := exportedPackages(t, buildtest.Tree(t, buildtest.Second), "./...")
-	// The engine's packages changed after the first release, so only these can match all releases.
-	first := exportedPackages(t, buildtest.Tree(t, buildtest.First), "./sdk/...", "./server", "./sidecar", "./httpapi/wire")
-	if len(first) < 6 || second["lock"] == nil || third["lock"] == nil {
-		t.Fatalf("the releases have the packages %v, %v and %v; want more", first, second, third)
-	}
-	checkNewNames(t, addedNames(third, now))
 	used := map[string]bool{}
-	releases := map[string]map[string]*types.Package{buildtest.First: first, buildtest.Second: second, buildtest.Third: third}
-	for commit, packages := range releases {
+	for _, commit := range allReleases {
+		patterns := []string{"./..."}
+		if commit == buildtest.First { // the engine's packages changed after it, so only these can match all releases
+			patterns = []string{"./sdk/...", "./server", "./sidecar", "./httpapi/wire"}
+		}
+		packages := exportedPackages(t, buildtest.Tree(t, commit), patterns...)
+		if len(packages) < 6 {
+			t.Fatalf("commit %.7s has the packages %v; want more", commit, packages)
+		}
+		if commit == buildtest.Last {
+			checkNewNames(t, addedNames(packages, now))
+		}
 	changes:
 		for _, change := range incompatibleChanges(packages, now) {
-			if commit != buildtest.Third && strings.HasPrefix(change, "httpapi/wire: Codes: changed from [") {
+			if slices.Contains(allReleases[:2], commit) && strings.HasPrefix(change, "httpapi/wire: Codes: changed from [") {
 				continue // this array is shorter in the first two releases
 			}
 			for start := range allowedChanges {

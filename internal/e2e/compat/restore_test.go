@@ -21,7 +21,7 @@ import (
 // TestReleaseRestoresTheSameData lets the release and this version each restore one member from the same snapshot. The
 // two must have the same hash, and run as one cluster.
 func TestReleaseRestoresTheSameData(t *testing.T) {
-	forReleases(t, []string{buildtest.Third}, func(t *testing.T, r *buildtest.Version) {
+	forReleases(t, newestFormat, func(t *testing.T, r *buildtest.Version) {
 		imported := filepath.Join(t.TempDir(), "imported")
 		unused := clustertest.NewCluster(clustertest.NewMember(t, "unused"))
 		unused.MustRun(t, "import", "zookeeper", "../../zkdata/testdata/3.9-gz", "--out", imported)

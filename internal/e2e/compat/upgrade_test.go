@@ -52,8 +52,9 @@ func testRollingUpgrade(t *testing.T, r *buildtest.Version) {
 
 // The commits of the releases that a test runs with.
 var (
-	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third}
-	firstAndLast   = []string{buildtest.First, buildtest.Third}
+	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth}
+	firstAndLast   = []string{buildtest.First, buildtest.Last}
+	newestFormat   = []string{buildtest.Third, buildtest.Fourth}
 	earlierFormats = []string{buildtest.First, buildtest.Second} // these cannot read the newest storage format
 )
 
@@ -110,10 +111,13 @@ func testReleasedDataOpens(t *testing.T, r *buildtest.Version) {
 	runExamples(t, programs, restored)
 }
 
-// TestReturnToTheLastRelease starts the last release with a data directory of this version. It must find all data.
-func TestReturnToTheLastRelease(t *testing.T) {
-	t.Parallel()
-	r := buildtest.ReleaseAt(t, buildtest.Third)
+// TestReturnWithTheSameFormat starts each release of the newest storage format with a data directory of this version.
+// It must find all data.
+func TestReturnWithTheSameFormat(t *testing.T) {
+	forReleases(t, newestFormat, testReturnWithTheSameFormat)
+}
+
+func testReturnWithTheSameFormat(t *testing.T, r *buildtest.Version) {
 	c := clustertest.Start(t, 1, clustertest.Options{Flags: longSessions})
 	m := c.Members[0]
 	zookeeper := dialZooKeeper(t, c)

@@ -22,7 +22,11 @@ const (
 	First  = "14a4f6037c3999421b7244ab8296b62dc400bda9" // 0.1.0, storage format 1
 	Second = "91e89943378c06de7cf36b76e91572c1955e5096" // 0.2.0, storage format 2
 	Third  = "f23b8026ce3edbdfa447993d36f9e4089ec804d8" // 0.3.0, storage format 3
+	Fourth = "18a920764ef5db9aa0686fa233b04cfb97a6da91" // 0.4.0, storage format 3
 )
+
+// Last is the commit of the newest release.
+const Last = Fourth
 
 // A Version is the source tree of a released version and the binary built from it.
 type Version struct {
