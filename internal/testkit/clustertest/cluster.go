@@ -83,6 +83,10 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		}
 		if o.Network != nil {
 			ns := o.Network.Members[i]
+			if o.Network.names != nil {
+				m.Host = m.Name + "." + Domain
+				o.Network.names.Set(tb, m.Host, ns.Address)
+			}
 			m.HTTP, m.Client, m.Peer = ns.Address+":7070", ns.Address+":2379", ns.Address+":2380"
 			m.ZooKeeper = ns.Address + ":2181"
 			m.command = ns.Exec()
@@ -96,7 +100,7 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		m.binaryIndex = len(m.command)
 		m.command = append(m.command, binary)
 		c.Members = append(c.Members, m)
-		founders = append(founders, m.Name+"="+scheme+m.Peer)
+		founders = append(founders, m.Name+"="+scheme+m.Advertised(m.Peer))
 	}
 	if o.Protected {
 		o.Certs = c.createCertificates(tb)
@@ -104,6 +108,9 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 	for _, m := range c.Members {
 		m.command = append(m.command, "serve", "--name", m.Name, "--data-dir", m.DataDir,
 			"--http-listen", m.HTTP, "--client-listen", m.Client, "--peer-listen", m.Peer, "--zookeeper-listen", m.ZooKeeper)
+		if m.Host != "" {
+			m.command = append(m.command, "--advertise-client", m.Advertised(m.Client), "--advertise-peer", m.Advertised(m.Peer))
+		}
 		if n > 1 {
 			m.command = append(m.command, "--initial-cluster", strings.Join(founders, ","))
 		}

@@ -30,6 +30,7 @@ type Member struct {
 	Client    string // host:port where other members forward requests to it
 	Peer      string // host:port for raft traffic
 	DataDir   string
+	Host      string // its host name, after [Network.UseNames]; otherwise empty
 
 	dir         string // has the log file, to which every process of this member appends
 	command     []string
@@ -61,6 +62,14 @@ func (m *Member) URL() string {
 		return "https://" + m.HTTP
 	}
 	return "http://" + m.HTTP
+}
+
+// Advertised returns one of the member's addresses, such as Peer, with its host name if it has one.
+func (m *Member) Advertised(address string) string {
+	if m.Host == "" {
+		return address
+	}
+	return m.Host + address[strings.LastIndex(address, ":"):]
 }
 
 // Running reports whether the member has a process. A paused process counts. One that has exited by itself

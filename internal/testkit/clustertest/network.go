@@ -29,6 +29,8 @@ import (
 type Network struct {
 	Hub     *Namespace
 	Members []*Namespace
+
+	names *Names // nil: the members know each other by address
 }
 
 // A Namespace is a network namespace with its own loopback interface.
@@ -101,6 +103,7 @@ func removeStaleNamespaces(tb testing.TB) {
 		number, _, _ := strings.Cut(strings.TrimPrefix(name, namespacePrefix), "-")
 		pid, err := strconv.Atoi(number)
 		if err == nil && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
+			_ = os.RemoveAll(filepath.Join(etcOfNamespaces, name))
 			// Another test process may remove the namespace at the same time.
 			if err := exec.CommandContext(tb.Context(), "ip", "netns", "del", name).Run(); err != nil {
 				if _, statErr := os.Stat(path); statErr == nil { // it still exists
@@ -152,6 +155,19 @@ func (w *Network) CutReceiving(tb testing.TB, ns *Namespace) (heal func()) {
 	var links []link
 	for _, o := range w.others(ns) {
 		links = append(links, link{o, ns})
+	}
+	return cut(tb, links)
+}
+
+// CutFromMembers drops the packets between a namespace and the other members. The clients still reach it. The returned
+// function ends the cut.
+func (w *Network) CutFromMembers(tb testing.TB, ns *Namespace) (heal func()) {
+	tb.Helper()
+	var links []link
+	for _, o := range w.Members {
+		if o != ns {
+			links = append(links, link{ns, o}, link{o, ns})
+		}
 	}
 	return cut(tb, links)
 }
@@ -213,31 +229,41 @@ func (ns *Namespace) Exec() []string { return []string{"ip", "netns", "exec", ns
 // Dial opens a connection from inside the namespace. The address must have an IP address, not a host name: a
 // lookup could run on another thread, outside the namespace.
 func (ns *Namespace) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	err = ns.inside(func() (err error) {
+		conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
+		return err
+	})
+	if err != nil && conn != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, err
+}
+
+// inside calls open in the namespace. Its sockets stay there.
+func (ns *Namespace) inside(open func() error) error {
 	runtime.LockOSThread()
 	here, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		runtime.UnlockOSThread()
-		return nil, err
+		return err
 	}
 	defer here.Close()
 	there, err := os.Open("/var/run/netns/" + ns.name)
 	if err != nil {
 		runtime.UnlockOSThread()
-		return nil, err
+		return err
 	}
 	defer there.Close()
 	if err := unix.Setns(int(there.Fd()), unix.CLONE_NEWNET); err != nil {
 		runtime.UnlockOSThread()
-		return nil, fmt.Errorf("enter %s: %w", ns.name, err)
+		return fmt.Errorf("enter %s: %w", ns.name, err)
 	}
-	conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
+	err = open()
 	if backErr := unix.Setns(int(here.Fd()), unix.CLONE_NEWNET); backErr != nil {
 		// Do not unlock the thread. It is in the wrong namespace and ends with this goroutine.
-		if conn != nil {
-			conn.Close()
-		}
-		return nil, fmt.Errorf("leave %s: %w", ns.name, backErr)
+		return fmt.Errorf("leave %s: %w", ns.name, backErr)
 	}
 	runtime.UnlockOSThread()
-	return conn, err
+	return err
 }

@@ -21,6 +21,9 @@ func (c *Cluster) createCertificates(tb testing.TB) string {
 	args := []string{"cert", "create", dir}
 	for _, m := range c.Members {
 		host, _, _ := net.SplitHostPort(m.HTTP)
+		if m.Host != "" {
+			host += "," + m.Host
+		}
 		args = append(args, "--member", m.Name+"="+host)
 		m.https = true
 	}
