@@ -4,16 +4,26 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.uber.org/zap"
 
 	"github.com/lockkeeper/lockkeeper/internal/damage"
 )
 
+// errCheckFailed is wrapped by the error of a check that has a fault of its own, and so proves no damage.
+var errCheckFailed = errors.New("internal error, which is no sign of damage; keep the data directory, and report this")
+
 // unreadable adds the data directory and the remedy to an error that a damaged file can cause.
-func (r *resolvedConfig) unreadable(err error) error { return damage.Explain(err, r.DataDir, r.Name) }
+func (r *resolvedConfig) unreadable(err error) error {
+	if errors.Is(err, errCheckFailed) {
+		return err
+	}
+	return damage.Explain(err, r.DataDir, r.Name)
+}
 
 // suggestsDamage reports whether err, with which etcd has failed to start, is a panic, a fatal log entry, or about the
 // contents of the log or the database. Etcd has no types for most of these errors.
@@ -40,6 +50,9 @@ func (r *resolvedConfig) checkFiles() error {
 		return nil
 	}
 	log, err := readLog(r.logDir())
+	if _, bug := errors.AsType[runtime.Error](err); bug { // unlike the database, the log has checksums
+		return fmt.Errorf("check the log: %w: %w", errCheckFailed, err)
+	}
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
@@ -69,7 +82,7 @@ type logSummary struct{ snapshot, last uint64 }
 // readLog reads the log as etcd does at its start, but changes nothing. A torn last record is no error.
 func readLog(dir string) (log logSummary, err error) {
 	defer recoverAsError(&err)
-	snapshots, err := wal.ValidSnapshotEntries(nil, dir)
+	snapshots, err := wal.ValidSnapshotEntries(zap.NewNop(), dir) // it logs the names of files that it ignores
 	if err != nil {
 		return log, err
 	}
@@ -77,7 +90,7 @@ func readLog(dir string) (log logSummary, err error) {
 		return log, errors.New("its beginning is missing")
 	}
 	snapshot := snapshots[len(snapshots)-1]
-	w, err := wal.OpenForRead(nil, dir, snapshot)
+	w, err := wal.OpenForRead(zap.NewNop(), dir, snapshot)
 	if err != nil {
 		return log, err
 	}
@@ -88,7 +101,11 @@ func readLog(dir string) (log logSummary, err error) {
 
 // recoverAsError turns a panic into *err. It must be deferred directly.
 func recoverAsError(err *error) {
-	if p := recover(); p != nil {
+	switch p := recover().(type) {
+	case nil:
+	case error:
+		*err = p
+	default:
 		*err = fmt.Errorf("%v", p)
 	}
 }

@@ -12,12 +12,16 @@ import (
 )
 
 // temporaryFiles are the files in a data directory that a crash can leave behind: the copy of a defragmentation, a
-// database that was being received, the file of MeasureDisk, and the directory of a restore.
+// database that was being received, the file of MeasureDisk, and the directory of a restore. Remove them before etcd starts.
 var temporaryFiles = []string{memberDir + "/snap/db.tmp*", memberDir + "/snap/tmp*", probePattern, restorePrefix + "*"}
 
-// removeTemporaryFiles must be called before etcd starts.
-func (r *resolvedConfig) removeTemporaryFiles() error {
-	for _, pattern := range temporaryFiles {
+// tornLogCopies are the copies that etcd makes of a log file before it cuts off a torn last record, which was never
+// acknowledged. Version 0.4.0 does not start beside one.
+const tornLogCopies = memberDir + "/wal/*.wal.broken"
+
+// removeFiles removes the files of the data directory that match one of the patterns.
+func (r *resolvedConfig) removeFiles(patterns ...string) error {
+	for _, pattern := range patterns {
 		names, _ := fs.Glob(os.DirFS(r.DataDir), pattern) // fails only for a malformed pattern
 		for _, name := range names {
 			if err := os.RemoveAll(filepath.Join(r.DataDir, name)); err != nil {

@@ -115,7 +115,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	if err := r.checkFiles(); err != nil {
 		return nil, r.unreadable(err)
 	}
-	if err := errors.Join(r.removeTemporaryFiles(), r.discardUnusedLog()); err != nil {
+	if err := errors.Join(r.removeFiles(temporaryFiles...), r.discardUnusedLog()); err != nil {
 		return nil, err
 	}
 	rec, err := r.openRecord()
@@ -130,7 +130,11 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	m := &Member{cfg: r, log: r.Logger, exit: newExitState(), record: rec, ready: make(chan struct{}), padding: make(padding, catchUpEntries)}
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	m.exit.expectChanges()
-	if err := m.startEtcd(ctx, mode); err != nil {
+	err = m.startEtcd(ctx, mode)
+	if err := r.removeFiles(tornLogCopies); err != nil {
+		m.log.Warn("cannot remove the copy of a repaired log file", "err", err)
+	}
+	if err != nil {
 		m.cancel(err)
 		return nil, fmt.Errorf("start member %q: %w", r.Name, err)
 	}

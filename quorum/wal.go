@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,6 +22,9 @@ const (
 	// more than 100 MiB.
 	purgeInterval = time.Second
 )
+
+// walFileName matches the files of the log, and no other file that is in its directory.
+var walFileName = regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{16}\.wal$`)
 
 // setWALFileSize must be called before etcd creates or opens a log. Etcd has only one such setting for the whole process.
 var setWALFileSize = sync.OnceFunc(func() { wal.SegmentSizeBytes = walFileBytes })
@@ -59,7 +64,8 @@ func (m *Member) holdsWAL() bool {
 // unlocked. Etcd's own removal lacks that check for fatal errors.
 func (m *Member) purgeWAL() error {
 	dir := m.server.Cfg.WALDir()
-	names, err := fileutil.ReadDir(dir, fileutil.WithExt(".wal")) // oldest first
+	names, err := fileutil.ReadDir(dir) // oldest first
+	names = slices.DeleteFunc(names, func(name string) bool { return !walFileName.MatchString(name) })
 	if err != nil || len(names) == 0 {
 		return err
 	}

@@ -1,6 +1,9 @@
 package quorum_test
 
 import (
+	"bytes"
+	"encoding/binary"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,4 +80,75 @@ func TestLogFilesSinceASnapshotAreKept(t *testing.T) {
 			checkRestart(t, cfg, last)
 		})
 	}
+}
+
+// tearLog appends to the log what a power cut leaves of a large record: its first sectors.
+func tearLog(t *testing.T, cfg quorum.Config) {
+	t.Helper()
+	name := slices.Max(logFiles(t, cfg))
+	log, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	end := 0 // a record begins with its length, whose top byte has the number of bytes that pad it
+	for head := binary.LittleEndian.Uint64(log); head != 0; head = binary.LittleEndian.Uint64(log[end:]) {
+		end += 8 + int(head&(1<<56-1)) + int(head>>56&7)
+	}
+	binary.LittleEndian.PutUint64(log[end:], 4096)
+	copy(log[end+8:(end/512+2)*512], bytes.Repeat([]byte{0xff}, 1024))
+	if err := os.WriteFile(name, log, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestMemberStartsAgainAndAgainAfterATornWrite(t *testing.T) {
+	t.Parallel()
+	cfg := quorumtest.Config(t, "m1")
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	last := put(t, m, "a", "1")
+	quorumtest.Close(t, m)
+	tearLog(t, cfg)
+	for range 3 {
+		m = quorumtest.Start(t, cfg)
+		quorumtest.WaitReady(t, m)
+		if got := m.Revision(); got != last {
+			t.Errorf("revision = %d; want %d", got, last)
+		}
+		if _, err := os.Stat(logFiles(t, cfg)[0] + ".broken"); err == nil {
+			t.Error("the copy of the repaired file still exists")
+		}
+		quorumtest.Close(t, m)
+	}
+}
+
+func TestStrayFilesInTheDataDirectoryAreHarmless(t *testing.T) {
+	t.Parallel()
+	cfg := quorumtest.Config(t, "m1")
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	last := put(t, m, "a", "1")
+	quorumtest.Close(t, m)
+	log := filepath.Base(logFiles(t, cfg)[0])
+	for _, dir := range []string{".", "member", "member/wal", "member/snap"} {
+		for _, name := range []string{".DS_Store", "._" + log, log + ".bak", "copy.wal", "db.bak", "old.snap", "old.snap.db"} {
+			if err := os.WriteFile(filepath.Join(cfg.DataDir, dir, name), []byte("stray"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := os.Mkdir(filepath.Join(cfg.DataDir, dir, "lost+found"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files := logFiles(t, cfg)
+	m = quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	if err := quorum.PurgeWAL(m); err != nil {
+		t.Fatal(err)
+	}
+	if got := logFiles(t, cfg); !slices.Equal(got, files) {
+		t.Errorf("files *.wal = %v; want %v", got, files)
+	}
+	quorumtest.Close(t, m)
+	checkRestart(t, cfg, last)
 }
