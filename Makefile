@@ -168,6 +168,15 @@ robustness: ## run clients and random faults for DURATION (30m), or repeat them 
 robustness-rules: # show that "robustness" finds errors: take out safety rules, one at a time, each for at most DURATION
 	scripts/robustness.sh TestMissingRulesAreFound $(DURATION) $(SEED)
 
+# The rows that "make failover" runs, as a pattern for "go test -run", such as frozen/leader. Empty: all.
+ROWS ?=
+
+.PHONY: failover
+failover: test-deps build ## fail one machine of three in each way, with all clients and deployments, or only ROWS; logs are in bin/failover
+	@rm -rf bin/failover && mkdir bin/failover
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' FAILOVER_ALL=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/failover \
+		-run '^TestTimedFailover$$/$(value ROWS)' -v -count=1 -timeout 0 -artifacts -outputdir '$(CURDIR)/bin/failover'
+
 .PHONY: holds holds-rules
 holds: build ## compare a program's holds with the cluster's, in random sequences for DURATION (30m), or with SEED
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' HOLDS_DURATION=$(DURATION) HOLDS_SEED=$(or $(SEED),$$RANDOM$$RANDOM) \

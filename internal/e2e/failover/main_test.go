@@ -1,0 +1,62 @@
+//go:build linux
+
+// Package failover tests that the failure of one machine of three costs no lock, for each client and each way to reach the
+// cluster. docs/robustness.md describes the test, and has the table that it prints.
+package failover
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+)
+
+func TestMain(m *testing.M) {
+	if !drivertest.RunGo() {
+		clustertest.Main(m)
+	}
+}
+
+// allRowsVariable makes the test run all rows. "make failover" sets it.
+const allRowsVariable = "FAILOVER_ALL"
+
+// shortRun has the rows that CI runs.
+var shortRun = []string{
+	"vanished/leader", "frozen/follower", "cut-off/follower", "slow-disk/leader", "large-packets/follower", "restart/leader",
+	"killed-silent-dns/leader",
+}
+
+// rowsAtOnce is how many rows run side by side. Each mostly waits.
+const rowsAtOnce = 2
+
+// TestTimedFailover runs each fault at the leader and at a follower, each time with a new cluster and all clients.
+func TestTimedFailover(t *testing.T) {
+	skiptest.RequirePrograms(t, "nft", "nginx", "haproxy", "strace")
+	clustertest.Binary(t)
+	clients, slots := installClients(t), make(chan struct{}, rowsAtOnce)
+	var setUp sync.Mutex // the start of a row's programs takes a core for some seconds
+	var rows []*row
+	var running sync.WaitGroup
+	for _, f := range faults() {
+		for _, member := range []string{"leader", "follower"} {
+			name := f.name + "/" + member
+			if os.Getenv(allRowsVariable) == "" && !slices.Contains(shortRun, name) {
+				continue
+			}
+			r := &row{fault: f, atLeader: member == "leader"}
+			rows = append(rows, r)
+			slots <- struct{}{}
+			running.Go(func() {
+				defer func() { <-slots }()
+				t.Run(name, func(t *testing.T) { r.run(t, clients, &setUp) })
+			})
+		}
+	}
+	running.Wait()
+	fmt.Print(table(rows))
+}

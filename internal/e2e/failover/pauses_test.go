@@ -1,0 +1,81 @@
+//go:build linux
+
+package failover
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+const (
+	probeInterval = 200 * time.Millisecond
+	probeTimeout  = 500 * time.Millisecond
+)
+
+// pauses records when the cluster did not work: fewer than two members granted a free lock within probeTimeout.
+type pauses struct {
+	mu     sync.Mutex
+	failed []time.Time // when each of these probes began
+}
+
+// startProbes probes the cluster until the row ends.
+func (r *row) startProbes() {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout) // net/http would continue after its request has ended
+		defer cancel()
+		return r.cluster.Dial(ctx, network, address)
+	}
+	var members []*clustertest.Client
+	for _, m := range r.cluster.Members {
+		client := r.cluster.Client(clustertest.ClientOptions{Endpoints: []string{m.URL()}, Dial: dial, AttemptTimeout: probeTimeout, NoRetry: true})
+		r.t.Cleanup(client.Close)
+		members = append(members, client)
+	}
+	session := r.openSession()
+	probe := func() {
+		begun := time.Now()
+		var grants atomic.Int32
+		var requests sync.WaitGroup
+		for i, member := range members {
+			requests.Go(func() {
+				name := fmt.Sprintf("probe/%d-%d", begun.UnixMicro(), i)
+				if _, err := member.Acquire(r.t.Context(), name, clustertest.Acquire{Session: session}); err == nil {
+					grants.Add(1)
+				}
+			})
+		}
+		requests.Wait()
+		if grants.Load() < 2 && r.t.Context().Err() == nil {
+			r.log.add("probe", "%d members have granted the lock that was requested at %s", grants.Load(), begun.Format("05.000"))
+			r.pauses.mu.Lock()
+			defer r.pauses.mu.Unlock()
+			r.pauses.failed = append(r.pauses.failed, begun)
+		}
+	}
+	r.every(probeInterval, func() { r.background.Go(probe) })
+}
+
+// total returns for how long the cluster did not work.
+func (p *pauses) total() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Duration(len(p.failed)) * probeInterval
+}
+
+// recovery returns when the last pause between two times ended, or the first time if there was none.
+func (p *pauses) recovery(from, until time.Time) time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, begun := range p.failed {
+		if end := begun.Add(probeInterval); end.After(from) && begun.Before(until) {
+			from = end
+		}
+	}
+	return from
+}
