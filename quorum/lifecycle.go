@@ -92,13 +92,19 @@ type exitState struct {
 	done chan struct{} // closed once err is final
 	err  error         // nil after a normal Close
 
+	halted <-chan struct{} // closed once a goroutine of etcd is blocked for ever; see haltHook
+	halt   func()          // closes halted
+
 	removed atomic.Bool // etcd has logged that the cluster removed the member
 	closing atomic.Bool // etcd is being closed, so its warnings are expected
 
 	changed atomic.Pointer[time.Time] // the last call of expectChanges
 }
 
-func newExitState() *exitState { return &exitState{done: make(chan struct{})} }
+func newExitState() *exitState {
+	halted := make(chan struct{})
+	return &exitState{done: make(chan struct{}), halted: halted, halt: sync.OnceFunc(func() { close(halted) })}
+}
 
 // setCause records err unless a cause is already set.
 func (e *exitState) setCause(err error) {
@@ -126,7 +132,8 @@ func (m *Member) Stopped() <-chan struct{} { return m.exit.done }
 // ErrRemoved, ErrStopped, ErrDataDiffers, or the error that stopped etcd, such as a full disk.
 func (m *Member) Err() error { return m.exit.cause() }
 
-// watchExit records and logs the reason when the member stops without Close.
+// watchExit records and logs the reason when the member stops without Close. It also mutes a member that has failed: raft
+// may outlive the failure, and its heartbeats would keep the others from electing a leader.
 func (m *Member) watchExit() {
 	err := m.waitForExit()
 	if err == nil {
@@ -137,6 +144,7 @@ func (m *Member) watchExit() {
 		m.log.Info("the cluster has removed this member")
 		return
 	}
+	m.server.PauseSending()
 	m.log.Error("member stopped", "err", m.exit.cause())
 }
 
@@ -186,6 +194,8 @@ func (m *Member) exitCause(err error) error {
 // If ctx ends first, Close returns its cause and continues in the background. The data is safe
 // then, but the addresses and the data directory may still be in use. A second call waits for the
 // first and returns its error.
+//
+// After an error of the disk, etcd cannot be closed. Close then does not wait, and the process should exit.
 func (m *Member) Close(ctx context.Context) error {
 	m.closeOnce.Do(func() { m.closeErr = m.close(ctx) })
 	return m.closeErr
@@ -218,6 +228,8 @@ func (m *Member) close(ctx context.Context) error {
 	select {
 	case <-done:
 		return nil
+	case <-m.exit.halted:
+		return fmt.Errorf("close member %q: %w", m.cfg.Name, m.exit.cause())
 	case <-ctx.Done():
 		return fmt.Errorf("close member %q: %w", m.cfg.Name, context.Cause(ctx))
 	}

@@ -139,12 +139,12 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 		return nil, fmt.Errorf("start member %q: %w", r.Name, err)
 	}
 	m.superviseTransfers() // at once: an election takes longer
+	m.tasks.Go(m.watchExit)
 	if err := r.syncMemberDir(r.DataDir); err != nil {
 		return nil, errors.Join(fmt.Errorf("sync the data directory: %w", err), m.Close(ctx))
 	}
 	m.tasks.Go(m.becomeReady)
 	m.tasks.Go(m.giveWayLoop)
-	m.tasks.Go(m.watchExit)
 	m.tasks.Go(m.presenceLoop)
 	m.tasks.Go(m.compactLoop)
 	m.tasks.Go(m.padLoop)
@@ -203,6 +203,9 @@ func (m *Member) tryStartEtcd(ctx context.Context, mode startMode) error {
 		}
 		m.etcd, m.server, m.cleanup = res.etcd, res.etcd.Server, cleanup
 		return nil
+	case <-m.exit.halted: // StartEtcd may never return
+		cleanup()
+		return m.exit.cause()
 	case <-ctx.Done():
 		go func() {
 			if res := <-result; res.err == nil {

@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"go.etcd.io/raft/v3"
+	"go.uber.org/zap"
 )
 
 // KeepEntries sets how many entries raft keeps in memory for a slow follower; 0: the default.
@@ -15,4 +16,9 @@ func RaftLog(m *Member) (first, last uint64) {
 	first, _ = storage.FirstIndex()
 	last, _ = storage.LastIndex()
 	return first, last
+}
+
+// LogReceiveFailure logs err as m's etcd does when it cannot receive the leader's database.
+func LogReceiveFailure(m *Member, err error) {
+	m.server.Logger().Warn(receiveFailedMessage, zap.Error(err))
 }

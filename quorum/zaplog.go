@@ -9,11 +9,13 @@ import (
 	"runtime"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/internal/logqueue"
 )
 
@@ -31,14 +33,50 @@ func newZap(log *slog.Logger, exit *exitState) *zap.Logger {
 type fatalHook struct{ exit *exitState }
 
 func (h fatalHook) OnWrite(entry *zapcore.CheckedEntry, fields []zapcore.Field) {
+	h.exit.setCause(entryError(entry, fields))
+	runtime.Goexit()
+}
+
+// entryError returns a log entry of etcd as an error, which wraps the error in its fields.
+func entryError(entry *zapcore.CheckedEntry, fields []zapcore.Field) error {
 	err := fmt.Errorf("etcd: %s", entry.Message)
 	for _, f := range fields {
 		if cause, ok := f.Interface.(error); ok && f.Type == zapcore.ErrorType {
 			err = fmt.Errorf("etcd: %s: %w", entry.Message, cause)
 		}
 	}
-	h.exit.setCause(err)
-	runtime.Goexit()
+	return err
+}
+
+// A haltHook handles a fatal entry or a panic that an error of the operating system has caused, and leaves all others to next.
+//
+// It blocks the goroutine for ever. If the goroutine ended, its deferred calls would write to the failed disk again, release
+// the mutexes around a half-written change, or make another goroutine panic.
+type haltHook struct {
+	exit *exitState
+	next zapcore.CheckWriteHook
+}
+
+func (h haltHook) OnWrite(entry *zapcore.CheckedEntry, fields []zapcore.Field) {
+	err := entryError(entry, fields)
+	if _, system := errors.AsType[syscall.Errno](err); system || damage.IsDiskError(err) {
+		h.exit.setCause(err)
+		h.exit.halt()
+		select {}
+	}
+	h.next.OnWrite(entry, fields)
+}
+
+// receiveFailedMessage is etcd's warning after the network or the disk has failed during a transfer of the leader's database.
+const receiveFailedMessage = "failed to save incoming database snapshot"
+
+// A receiveHook stops a member whose disk cannot take the leader's database. Etcd would let the leader send it again and again.
+type receiveHook struct{ exit *exitState }
+
+func (h receiveHook) OnWrite(entry *zapcore.CheckedEntry, fields []zapcore.Field) {
+	if err := entryError(entry, fields); damage.IsDiskError(err) {
+		h.exit.setCause(err)
+	}
 }
 
 // A raftPanicHook stops the member instead of the process when raft finds that its log contradicts the leader's.
@@ -150,6 +188,9 @@ func (c *zapCore) With(fields []zapcore.Field) zapcore.Core {
 func (c *zapCore) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.CheckedEntry {
 	if e.Message == removedMessage {
 		c.exit.removed.Store(true)
+	}
+	if e.Message == receiveFailedMessage {
+		ce = ce.After(e, receiveHook{c.exit})
 	}
 	closing := e.Level == zapcore.WarnLevel && c.exit.closing.Load()
 	early := strings.HasSuffix(e.Message, earlyCampaignSuffix)

@@ -192,8 +192,12 @@ func newMember(cfg Config) *member {
 	return m
 }
 
-// crashCloseTimeout is the time that a member may take to close after its embedded etcd has failed.
-const crashCloseTimeout = 3 * time.Second
+// The time that a member may take to close after its embedded etcd has failed. After an error of the disk, it is only
+// enough to send the last answers: the end of the process makes all clients and members move on.
+const (
+	crashCloseTimeout = 3 * time.Second
+	diskCloseTimeout  = 200 * time.Millisecond
+)
 
 // watchCrash sends an error to stuck if the member is not closed in time after its embedded etcd has failed.
 // etcd ends the goroutine that met a fatal error without releasing its mutexes, so other goroutines can
@@ -210,6 +214,8 @@ func (m *member) watchCrash() {
 		return // a regular close
 	case errors.Is(err, quorum.ErrRemoved):
 		timeout += m.cfg.DrainTimeout // nothing is broken, so the clients are drained first
+	case damage.IsDiskError(err):
+		timeout = diskCloseTimeout
 	}
 	select {
 	case <-m.closed:
@@ -337,7 +343,9 @@ func (m *member) close() error {
 	if m.quorum != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
-		errs = append(errs, m.quorum.Close(ctx))
+		if err := m.quorum.Close(ctx); err != nil {
+			errs = append(errs, fmt.Errorf("quorum: %w", err))
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/heap"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
+	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -202,7 +203,15 @@ func startError(err error, cfg *server.Config) error {
 		return fmt.Errorf("%s needs privileges that this process does not have; choose a port above 1023 (%w)", listenerFlag(err, cfg), err)
 	}
 	namesFlag := strings.HasPrefix(err.Error(), "--") // such as the flag of a certificate file that is in the data directory
-	if path, ok := errors.AsType[*fs.PathError](err); ok && !namesFlag && strings.HasPrefix(path.Path, cfg.DataDir) {
+	path, hasPath := errors.AsType[*fs.PathError](err)
+	inDataDir := hasPath && !namesFlag && strings.HasPrefix(path.Path, cfg.DataDir)
+	switch {
+	case damage.IsDiskError(err) && (inDataDir || strings.HasPrefix(err.Error(), "quorum: ")):
+		first, _, _ := strings.Cut(err.Error(), "\n") // the other lines are its consequences
+		return fmt.Errorf("the disk of --data-dir %s is broken, read-only or full: %s; check it with 'dmesg' and 'df', repair it or free space, "+
+			"and start the member again with the same directory; if the disk is lost, run 'lockkeeper member remove %s' and serve with an empty --data-dir",
+			cfg.DataDir, first, cfg.Name)
+	case inDataDir:
 		return fmt.Errorf("--data-dir %s: %w", cfg.DataDir, err)
 	}
 	return err

@@ -12,7 +12,7 @@ import (
 // returns nil, its own results and errors of the operating system, such as a missing permission, unchanged.
 func Explain(err error, dir, member string) error {
 	_, system := errors.AsType[syscall.Errno](err)
-	if _, explained := errors.AsType[*explainedError](err); explained || system || err == nil {
+	if _, explained := errors.AsType[*explainedError](err); explained || system || IsDiskError(err) || err == nil {
 		return err
 	}
 	return &explainedError{err, dir, member}
