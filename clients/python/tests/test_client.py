@@ -297,10 +297,10 @@ def test_the_event_waits_by_the_clients_clock(client, monkeypatch, name):
 
 
 def test_a_rejection_waits_for_a_slower_endpoint(dead_endpoint, member, monkeypatch, name):
-    def dial(endpoint, identity):
+    def dial(endpoint, *arguments):
         if str(endpoint) == member.url:
             rejected.wait()
-            return _stream.dial(endpoint, identity)
+            return _stream.dial(endpoint, *arguments)
         if next(rejections) == 2 * _connector.REJECTED_ROUNDS:
             rejected.set()
         raise lockkeeper.Unauthenticated("this member needs a secret", code="unauthenticated")
@@ -308,6 +308,26 @@ def test_a_rejection_waits_for_a_slower_endpoint(dead_endpoint, member, monkeypa
     rejected, rejections = threading.Event(), itertools.count()
     monkeypatch.setattr(_connector, "dial", dial)
     with lockkeeper.Client([member.url, dead_endpoint], ttl=300) as client:
+        client.lock(name).release()
+
+
+def test_the_rejection_of_an_old_attempt_fails_no_new_call(monkeypatch, name):
+    def dial(*arguments):
+        if next(attempts) == 0:
+            called_again.wait()
+            first.append(threading.current_thread())
+        elif accepted.is_set():
+            called_again.set()
+            eventually(lambda: first and not first[0].is_alive())
+            return _stream.dial(*arguments)
+        raise lockkeeper.Unauthenticated("wrong secret", code="unauthenticated")
+
+    attempts, first, accepted, called_again = itertools.count(), [], threading.Event(), threading.Event()
+    monkeypatch.setattr(_connector, "dial", dial)
+    with lockkeeper.Client(ttl=300) as client:
+        with pytest.raises(lockkeeper.Unauthenticated):
+            client.lock(name)
+        accepted.set()
         client.lock(name).release()
 
 

@@ -149,3 +149,34 @@ def test_a_program_exits_while_its_member_is_silent(start_member, name):
         print("exits")
     """
     assert run_python(source, member.url, str(member.process.pid)) == ["exits"]
+
+
+@pytest.mark.parametrize("prelude", ["", GEVENT], ids=["threads", "gevent"])
+def test_a_lookup_that_hangs_delays_neither_a_child_nor_the_exit(member, name, prelude):
+    source = f"""
+        {prelude}
+        import os, socket, sys, threading, lockkeeper
+
+        port, name = sys.argv[1:]
+        parent, resolve, hanging = os.getpid(), socket.getaddrinfo, threading.Event()
+
+        def getaddrinfo(host, *arguments, **options):
+            if host == "locks.example.com" and os.getpid() == parent:
+                print("hangs", flush=True)
+                hanging.set()
+                threading.Event().wait()
+            return resolve("127.0.0.1", *arguments, **options)
+
+        socket.getaddrinfo = getaddrinfo
+        client = lockkeeper.Client(f"locks.example.com:{{port}}", ttl=2)
+        try:
+            client.lock(name, timeout=1)
+        except lockkeeper.Unavailable:
+            hanging.wait()
+        if os.fork() == 0:
+            client.lock(name).release()
+            print("held")
+            sys.exit()
+        assert os.wait()[1] == 0
+    """
+    assert run_python(source, member.url.rpartition(":")[2], name) == ["hangs", "held"]

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from . import _clock
+from ._addresses import Addresses
 from ._credentials import Credentials
 from ._endpoints import Endpoint
 from ._errors import Error, Unavailable
@@ -14,7 +15,8 @@ from ._log import log
 from ._stream import Stream, dial
 
 MIN_PAUSE, MAX_PAUSE = 0.05, 2.0  # seconds between two rounds of attempts
-HEDGE_DELAY = 0.25  # an attempt that takes longer continues, but the next endpoint gets one too
+HEDGE_DELAY = 0.25  # an attempt that takes longer continues, but the next one begins
+FEW_ATTEMPTS = 4  # below this number, even an address whose attempt continues gets another
 STABLE_AFTER = 1.0  # a stream that fails sooner counts as a failed attempt
 MAX_ATTEMPTS = 16  # in progress at once; a name lookup or a file can hang without limit
 REJECTED_ROUNDS = 4  # one is not enough: a member may not know a new account yet
@@ -29,8 +31,17 @@ class Cluster:
     id: str = ""  # from the first member that has answered
 
 
+@dataclass(eq=False)
+class _Attempt:
+    endpoint: Endpoint
+    slow_until: float  # from then on, another attempt at the endpoint may join it in any case
+
+
 class Connector:
     """Tries the endpoints in turn. Only the engine's thread may call it.
+
+    An endpoint can stand for several members: a name can have several addresses, and a balancer can pick
+    another member for each connection. So several attempts at one endpoint may be in progress.
 
     Each attempt has its own thread, because name lookups, files and log handlers can block. `post` passes
     the result to the engine's thread.
@@ -54,13 +65,14 @@ class Connector:
         self._random = random.Random()  # leaves the program's seeded sequence alone
         self._errors: dict[Endpoint, Error] = {}  # the last one of each endpoint
         self._warnings: list[str] = []  # for the next attempt to log
-        self._slow_until: dict[Endpoint, float] = {}  # for each attempt in progress, when another may join it
+        self._addresses = {endpoint: Addresses(endpoint) for endpoint in cluster.endpoints}
+        self._attempts: list[_Attempt] = []  # in progress; a stream or a rejection overtakes them
         self._turn = self._running = self._failures = self._rejected_rounds = 0
         self._connected_at = 0.0
         self._patience = MAX_PAUSE
 
     def attempt(self, patience: float) -> None:
-        """Try the next endpoint. One whose attempt continues is skipped, for `patience` per endpoint."""
+        """Try the next endpoint. One that has enough attempts is skipped, for `patience` per endpoint."""
         self._patience = patience
         now = _clock.now()
         self.next_at = now + HEDGE_DELAY
@@ -69,15 +81,15 @@ class Connector:
         endpoint = self._next_endpoint(now)
         if not endpoint:
             return
-        self._slow_until[endpoint] = now + patience * len(self._cluster.endpoints)
+        attempt = _Attempt(endpoint, now + patience * len(self._cluster.endpoints))
         warnings, self._warnings = self._warnings, []
         try:
             threading.Thread(
-                target=self._dial, args=(endpoint, warnings), name="lockkeeper", daemon=True
+                target=self._dial, args=(attempt, warnings), name="lockkeeper", daemon=True
             ).start()
             self._running += 1
+            self._attempts.append(attempt)
         except RuntimeError as error:  # too many threads, or the interpreter exits
-            del self._slow_until[endpoint]
             self._failed(endpoint, Unavailable(str(error)))
 
     def connected(self, stream: Stream) -> None:
@@ -85,6 +97,8 @@ class Connector:
         self.has_connected = True
         self._connected_at = _clock.now()
         self._errors.clear()
+        self._attempts.clear()
+        self._addresses[stream.endpoint].put_last(stream.address)
         self._rejected_rounds = 0
         self._turn = self._cluster.endpoints.index(stream.endpoint) + 1
 
@@ -104,25 +118,39 @@ class Connector:
         for _ in endpoints:
             endpoint = endpoints[self._turn % len(endpoints)]
             self._turn += 1
-            if self._slow_until.get(endpoint, now) <= now:
+            if self._may_try(endpoint, now):
                 return endpoint
         return None
 
-    def _dial(self, endpoint: Endpoint, warnings: list[str]) -> None:
+    def _may_try(self, endpoint: Endpoint, now: float) -> bool:
+        own = [attempt for attempt in self._attempts if attempt.endpoint == endpoint]
+        addresses = self._addresses[endpoint].count
+        if not addresses:  # a second attempt would wait for the same lookup
+            return not own
+        return len(own) < addresses or len(self._attempts) < FEW_ATTEMPTS or own[-1].slow_until <= now
+
+    def _dial(self, attempt: _Attempt, warnings: list[str]) -> None:
+        endpoint = attempt.endpoint
+        if endpoint == self._cluster.endpoints[0] and not self.has_connected:
+            for other in self._cluster.endpoints[1:]:  # the name server may be down when they are needed
+                self._addresses[other].look_up()
         result: Stream | Error
         try:
-            result = dial(endpoint, self._cluster.credentials.current())
+            result = dial(endpoint, self._addresses[endpoint].in_turn(), self._cluster.credentials.current())
         except Error as error:
             result = error
-        self._post(functools.partial(self._dialed, endpoint, result))
+        self._post(functools.partial(self._dialed, attempt, result))
         for warning in warnings:
             log.warning("%s", warning)
 
-    def _dialed(self, endpoint: Endpoint, result: Stream | Error) -> None:
+    def _dialed(self, attempt: _Attempt, result: Stream | Error) -> None:
         self._running -= 1
-        self._slow_until.pop(endpoint, None)
+        endpoint, overtaken = attempt.endpoint, attempt not in self._attempts
+        if not overtaken:
+            self._attempts.remove(attempt)
         if isinstance(result, Error):
-            self._failed(endpoint, result)
+            if not overtaken:
+                self._failed(endpoint, result)
             return
         found = result.hello.cluster  # empty if the member of a new cluster does not know it yet
         self._cluster.id = first = self._cluster.id or found
@@ -150,8 +178,10 @@ class Connector:
         for endpoint, error in self._errors.items():
             if error.code in ("unauthenticated", "not_permitted"):
                 self._rejected_rounds += 1
-                all_failed = self._slow_until.keys() <= self._errors.keys()  # else a slower one may accept
+                # Otherwise a slower endpoint may still accept the credentials.
+                all_failed = all(attempt.endpoint in self._errors for attempt in self._attempts)
                 if self._rejected_rounds >= REJECTED_ROUNDS and all_failed:
+                    self._attempts.clear()  # their rejections must not fail a call with new credentials
                     self._on_rejection(type(error)(f"{endpoint}: {error}", code=error.code))
                 return
         self._rejected_rounds = 0

@@ -29,7 +29,10 @@ DIAL_TIMEOUT = 5.0  # seconds for each step of a connection attempt
 MAX_MESSAGE_BYTES = 16 << 20  # from a member
 
 _WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
-_WRONG_PORT = "this is not Lockkeeper's HTTP port, which is 7070 by default"
+_NO_MEMBER = (
+    "if a proxy is in between, let it pass WebSockets; "
+    "otherwise check that this is Lockkeeper's HTTP port, which is 7070 by default"
+)
 
 # At the level DEBUG, websockets would log the secret.
 _SILENT = logging.Logger("lockkeeper.websocket", logging.CRITICAL + 1)
@@ -46,8 +49,9 @@ def forget_streams() -> None:
 class Stream:
     """An open WebSocket. After `dial`, no method blocks. A failure raises OSError."""
 
-    def __init__(self, endpoint: Endpoint, sock: socket.socket) -> None:
+    def __init__(self, endpoint: Endpoint, address: str, sock: socket.socket) -> None:
         self.endpoint = endpoint
+        self.address = address  # one of those of the endpoint's host
         self.socket = sock
         self.hello = Frame()  # the member's answer
         self.unsent = bytearray()
@@ -125,7 +129,7 @@ class Stream:
                 if isinstance(event, http11.Response) and event.status_code != 101:
                     raise _refusal(event)
         if self._protocol.subprotocol != SUBPROTOCOL:
-            raise Unavailable(f"it opened no stream; perhaps {_WRONG_PORT}")
+            raise Unavailable(f"it opened no stream; {_NO_MEMBER}")
 
     def _greet(self) -> None:
         self.send([_wire.encode(Frame(kind=Kind.HELLO, id=1, client=f"lockkeeper-python/{__version__}"))])
@@ -139,22 +143,24 @@ class Stream:
                     self.hello = frame
 
 
-def dial(endpoint: Endpoint, identity: Identity) -> Stream:
+def dial(endpoint: Endpoint, addresses: Iterable[str], identity: Identity) -> Stream:
     """Connect to a member, and exchange HELLO. Blocks, and raises an Error that explains a failure."""
     try:
         with contextlib.ExitStack() as on_failure:
             if endpoint.scheme == "unix":
-                sock = on_failure.enter_context(socket.socket(socket.AF_UNIX))
+                address, sock = endpoint.host, on_failure.enter_context(socket.socket(socket.AF_UNIX))
                 sock.settimeout(DIAL_TIMEOUT)
                 sock.connect(endpoint.address)
             else:
                 port = endpoint.port or (443 if endpoint.scheme == "https" else 80)
-                sock = on_failure.enter_context(socket.create_connection((endpoint.host, port), DIAL_TIMEOUT))
+                address, sock = _connect(addresses, port)
+                on_failure.enter_context(sock)
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, True)
             if endpoint.scheme == "https":
                 assert identity.tls
-                sock = on_failure.enter_context(identity.tls.wrap_socket(sock, server_hostname=endpoint.host))
-            stream = Stream(endpoint, sock)
+                name = endpoint.host.removesuffix(".")  # TLS allows no final dot
+                sock = on_failure.enter_context(identity.tls.wrap_socket(sock, server_hostname=name))
+            stream = Stream(endpoint, address, sock)
             on_failure.callback(stream.close)
             stream._upgrade(identity.secret)
             stream._greet()
@@ -165,13 +171,26 @@ def dial(endpoint: Endpoint, identity: Identity) -> Stream:
         raise _explain(endpoint, error) from None
 
 
+def _connect(addresses: Iterable[str], port: int) -> tuple[str, socket.socket]:
+    """Connect to the first address that does not refuse."""
+    failure = OSError()
+    for address in addresses:
+        try:
+            return address, socket.create_connection((address, port), DIAL_TIMEOUT)
+        except TimeoutError:  # other attempts have taken the next addresses meanwhile
+            raise
+        except OSError as error:
+            failure = error
+    raise failure
+
+
 def _refusal(response: http11.Response) -> Error:
     with contextlib.suppress(ValueError, LookupError, TypeError):
         problem = json.loads(response.body or b"")
         return member_error(problem["code"], problem["detail"], problem.get("fix", ""))
     if response.status_code == 401:
         return Unauthenticated("the server asks for a login", code="unauthenticated")
-    hint = f"; perhaps {_WRONG_PORT}" if response.status_code < 500 else ""
+    hint = f"; {_NO_MEMBER}" if response.status_code < 500 or response.status_code == 501 else ""
     return Unavailable(f"it answered {response.status_code} {response.reason_phrase}{hint}")
 
 
