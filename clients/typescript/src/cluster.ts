@@ -1,5 +1,7 @@
+import { Addresses } from "./addresses.js";
+import { Attempt } from "./attempt.js";
 import { clearTimeout, jitter, now, setTimeout, sleep } from "./clock.js";
-import { Connection } from "./connection.js";
+import type { Connection } from "./connection.js";
 import { Credentials } from "./credentials.js";
 import { type Endpoint, parseEndpoints } from "./endpoints.js";
 import { LockkeeperError, UnavailableError } from "./errors.js";
@@ -10,6 +12,9 @@ const MAX_PAUSE_MS = 2000;
 
 // If a member has not answered after this time, the next one is dialed as well.
 const HEDGE_MS = 250;
+
+// While fewer attempts are in progress, even an address whose attempt continues gets another.
+const FEW_ATTEMPTS = 4;
 
 // An outage is logged when it has lasted this long, and then at this interval.
 const FIRST_WARNING_MS = 5000;
@@ -34,7 +39,7 @@ export interface Dialer {
   rejected?(error: LockkeeperError): void;
 }
 
-/** A Round tries each endpoint once. */
+/** A Round tries each endpoint at least once. */
 interface Round {
   /** The endpoints that have neither failed nor answered, in the order of their turns. */
   readonly untried: Set<Endpoint>;
@@ -46,6 +51,7 @@ interface Round {
 export class Cluster {
   readonly #credentials: Credentials;
   readonly #endpoints: Endpoint[];
+  readonly #addresses = new Map<Endpoint, Addresses>();
   readonly #failures = new Map<Endpoint, string>();
   readonly #logger: Logger;
   #preferred = 0; // index of the endpoint to dial first
@@ -88,18 +94,22 @@ export class Cluster {
       const round: Round = { untried: new Set([...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)]) };
       let stable = false;
       while (!stable && round.untried.size > 0 && wanted()) {
-        const connection = await this.#dialFirst(round, dialer.timeoutMs());
+        const connection = await this.#dialFirst(round, dialer.timeoutMs(), wanted);
         if (!connection) break;
         const { endpoint } = connection;
         const index = this.#endpoints.indexOf(endpoint);
         this.#preferred = index;
         const connectedAt = now();
         this.#connectedAt = connectedAt;
+        this.#addressesOf(endpoint).putLast(connection.address);
+        // A lookup keeps the process alive, so a short script makes none that it does not need.
+        const lookups = setTimeout(() => this.#lookUpOthers(), STABLE_MS).unref();
         try {
           if (!wanted()) return;
           yield connection;
           this.#failures.set(endpoint, (await connection.closed).message);
         } finally {
+          clearTimeout(lookups);
           connection.close();
         }
         round.rejection = undefined;
@@ -148,49 +158,75 @@ export class Cluster {
     return new UnavailableError(`${subject}: no member has answered in time: ${failures.join(", ")}`);
   }
 
-  // dialFirst returns a connection to the member that answers first, or undefined if all untried ones fail.
-  #dialFirst(round: Round, timeoutMs: number): Promise<Connection | undefined> {
+  // dialFirst returns a connection to the member that answers first, or undefined if all untried endpoints fail.
+  // An endpoint can stand for several members: a name can have several addresses, and a balancer can pick another member
+  // for each connection. So while an attempt is in progress, all endpoints get further turns, for timeoutMs.
+  #dialFirst(round: Round, timeoutMs: number, wanted: () => boolean): Promise<Connection | undefined> {
     const queue = [...round.untried];
-    const dialing = new Set<Connection>();
+    const turns = [...this.#endpoints]; // the one that was dialed last is last
+    const attempts = new Set<Attempt>(); // in progress
+    let repeatUntil = now() + timeoutMs; // attempts keep the process alive, so they must end
     let hedge: NodeJS.Timeout | undefined;
-    let done = false;
     return new Promise((resolve) => {
       const finish = (winner?: Connection) => {
-        done = true;
         clearTimeout(hedge);
-        for (const connection of dialing) if (connection !== winner) connection.close();
+        for (const attempt of attempts) attempt.abandon();
+        attempts.clear();
         resolve(winner);
       };
       const dial = async (endpoint: Endpoint) => {
-        let connection: Connection | undefined;
+        const attempt = new Attempt(endpoint, this.#addressesOf(endpoint));
+        attempts.add(attempt);
         try {
-          connection = new Connection(endpoint, this.#credentials.read());
-          dialing.add(connection);
-          const id = await connection.hello(timeoutMs);
-          if (done) return;
-          this.#accept(endpoint, id);
+          const { connection, cluster } = await attempt.connect(this.#credentials.read(), timeoutMs);
+          if (!attempts.has(attempt)) return;
+          this.#accept(endpoint, cluster);
           round.untried.delete(endpoint);
+          attempts.delete(attempt);
           finish(connection);
         } catch (error) {
-          if (done) return;
-          connection?.close();
+          if (!attempts.delete(attempt)) return;
+          attempt.abandon();
           this.#failures.set(endpoint, (error as Error).message);
           round.rejection ??= this.#asRejection(endpoint, error);
           round.untried.delete(endpoint);
-          if (round.untried.size > 0) dialNext();
-          else finish();
+          if (queue.length > 0) dialNext();
+          else if (attempts.size === 0) finish();
         }
+      };
+      const mayRepeat = (endpoint: Endpoint) => {
+        const { count } = this.#addressesOf(endpoint);
+        if (count === 0 || now() >= repeatUntil || round.rejection || !wanted()) return false;
+        const own = [...attempts].filter((attempt) => attempt.endpoint === endpoint);
+        return own.length < count || attempts.size < FEW_ATTEMPTS;
       };
       const dialNext = () => {
         clearTimeout(hedge);
         if (this.closed) return finish();
-        const endpoint = queue.shift();
-        if (!endpoint) return;
         hedge = setTimeout(dialNext, HEDGE_MS).unref();
+        const awaitsLookup = [...attempts].some(({ endpoint }) => this.#addressesOf(endpoint).count === 0);
+        if (awaitsLookup) repeatUntil = now() + timeoutMs;
+        const endpoint = queue.shift() ?? turns.find(mayRepeat);
+        if (!endpoint) return;
+        turns.push(...turns.splice(turns.indexOf(endpoint), 1));
         void dial(endpoint);
       };
       dialNext();
     });
+  }
+
+  #addressesOf(endpoint: Endpoint): Addresses {
+    const addresses = this.#addresses.get(endpoint) ?? new Addresses(endpoint);
+    this.#addresses.set(endpoint, addresses);
+    return addresses;
+  }
+
+  // lookUpOthers finds the addresses of the unused endpoints, because the name server may be down when they are needed.
+  #lookUpOthers(): void {
+    for (const endpoint of this.#endpoints) {
+      const addresses = this.#addressesOf(endpoint);
+      if (addresses.count === 0) addresses.lookUp();
+    }
   }
 
   // accept notes a member's answer to HELLO. It throws if the member belongs to another cluster than the first one.

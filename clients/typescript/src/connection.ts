@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { connect } from "node:net";
+import { connect, isIP, type LookupFunction } from "node:net";
 import WebSocket from "ws";
 import { clearTimeout, now, setImmediate, setTimeout } from "./clock.js";
 import type { Identity } from "./credentials.js";
@@ -33,6 +33,12 @@ export class Connection {
 
   readonly endpoint: Endpoint;
 
+  /** One of the addresses of the endpoint's host. */
+  readonly address: string;
+
+  /** The address has refused the connection, or there is no route to it. */
+  refused = false;
+
   /** False once the connection has closed. */
   open = true;
 
@@ -45,12 +51,12 @@ export class Connection {
   /** Receives the pushes about sessions and holds. */
   onPush?: Listener;
 
-  constructor(endpoint: Endpoint, { tls, secret }: Identity) {
-    const { socketPath } = endpoint;
+  constructor(endpoint: Endpoint, address: string, { tls, secret }: Identity) {
     this.endpoint = endpoint;
+    this.address = address;
     this.#socket = new WebSocket(endpoint.url, "lockkeeper.v1", {
       ...tls,
-      ...(socketPath && { createConnection: () => connect(socketPath) }),
+      ...route(endpoint, address),
       headers: secret && endpoint.mayGetSecret ? { authorization: `Bearer ${secret}` } : {},
       perMessageDeflate: false,
       finishRequest: (request) => request.on("socket", (socket) => socket.unref()).end(),
@@ -58,7 +64,10 @@ export class Connection {
     this.#socket.on("open", () => this.#flush());
     this.#socket.on("message", (message: Buffer) => this.#receive(message));
     this.#socket.on("unexpected-response", (_request, response) => this.#readProblem(endpoint, response));
-    this.#socket.on("error", (error) => this.close(explain(endpoint, error)));
+    this.#socket.on("error", (error: NodeJS.ErrnoException) => {
+      this.refused = error.syscall === "connect";
+      this.close(explain(endpoint, error));
+    });
     this.#socket.on("close", (status, reason) =>
       this.close(new Error(`the connection closed with status ${status} ${reason.toString()}`.trim())),
     );
@@ -199,7 +208,7 @@ export class Connection {
 
   #readProblem(endpoint: Endpoint, response: IncomingMessage): void {
     let body = "";
-    const finish = () => this.close(explainResponse(endpoint, response.statusCode, body));
+    const finish = () => this.close(explainResponse(endpoint, response.statusCode ?? 0, body));
     response.setEncoding("utf8").on("end", finish).on("error", finish);
     response.on("data", (text: string) => {
       body += text;
@@ -208,18 +217,31 @@ export class Connection {
   }
 }
 
-function explainResponse(endpoint: Endpoint, status: number | undefined, body: string): Error {
+// route returns the socket options that connect to this address alone. The certificate must still match the host.
+function route({ host, socketPath }: Endpoint, address: string): object {
+  if (socketPath) return { createConnection: () => connect(socketPath) };
+  if (isIP(host)) return {};
+  const family = isIP(address);
+  const lookup: LookupFunction = (_host, { all }, done) =>
+    setImmediate(() => done(null, all ? [{ address, family }] : address, family));
+  return { lookup, autoSelectFamily: false, servername: host.replace(/\.$/, "") }; // TLS allows no final dot
+}
+
+function explainResponse(endpoint: Endpoint, status: number, body: string): Error {
   if (body.includes("HTTP request to an HTTPS server"))
     return new Error(`the member speaks HTTPS; write ${endpoint.name.replace("http:", "https:")}`);
   if (status === 426)
     return new Error("a proxy has dropped the WebSocket's headers; let it pass on Upgrade and Connection");
   try {
     const { code, detail, fix } = JSON.parse(body) as Record<string, string | undefined>;
-    if (code) return memberError("the member rejects the client", { code, message: detail, fix });
+    if (typeof code === "string") return memberError("the member rejects the client", { code, message: detail, fix });
   } catch {
     // Another server has answered.
   }
-  return new Error(`HTTP status ${status}; check that this is the address of a member's --http-listen`);
+  if (status > 501) return new Error(`HTTP status ${status}; check that the proxy reaches a member's --http-listen`);
+  return new Error(
+    `HTTP status ${status}; if a proxy is in between, let it pass WebSockets; otherwise check that this is the address of a member's --http-listen`,
+  );
 }
 
 function explain(endpoint: Endpoint, error: NodeJS.ErrnoException): Error {

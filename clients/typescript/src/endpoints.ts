@@ -6,6 +6,8 @@ export interface Endpoint {
   readonly name: string;
   /** The stream's URL. */
   readonly url: string;
+  /** The host name or IP address in url, without brackets. */
+  readonly host: string;
   readonly socketPath?: string;
   /** The connection is encrypted, or stays on this machine. */
   readonly mayGetSecret: boolean;
@@ -41,7 +43,8 @@ function parseEndpoint(setting: string, text: string): Endpoint {
   const invalid = (problem: string) => new TypeError(`${setting}: ${JSON.stringify(text)} ${problem}`);
   if (text.startsWith("unix:")) {
     if (text === "unix:") throw invalid("has no path; write unix:PATH");
-    return { name: text, url: "ws://localhost/v1/stream", socketPath: text.slice("unix:".length), mayGetSecret: true };
+    const socketPath = text.slice("unix:".length);
+    return { name: text, url: "ws://localhost/v1/stream", host: "localhost", socketPath, mayGetSecret: true };
   }
   if (text.includes("@"))
     throw new TypeError(`${setting}: an endpoint contains a user or a password; remove it, and name a secret file`);
@@ -55,8 +58,8 @@ function parseEndpoint(setting: string, text: string): Endpoint {
   const url = URL.canParse(name) ? new URL(name) : undefined;
   if (!url || url.port === "0")
     throw invalid("is not the address of a member; write host:port, with a port from 1 to 65535");
-  const { hostname } = url;
-  const loopback =
-    hostname === "localhost" || hostname === "[::1]" || (isIPv4(hostname) && hostname.startsWith("127."));
-  return { name, url: `${url.origin.replace("http", "ws")}/v1/stream`, mayGetSecret: scheme === "https" || loopback };
+  const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
+  const loopback = host === "localhost" || host === "::1" || (isIPv4(host) && host.startsWith("127."));
+  const mayGetSecret = scheme === "https" || loopback;
+  return { name, url: `${url.origin.replace("http", "ws")}/v1/stream`, host, mayGetSecret };
 }

@@ -66,6 +66,15 @@ test("a process exits when no member answers", async (t) => {
   assert.equal(await program.exitCode, 0);
 });
 
+test("a process exits also if the name's first address refuses the connection", async (t) => {
+  const source = `import dns from "node:dns";
+    const found = ["127.0.0.2", "127.0.0.1"].map((address) => ({ address, family: 4 }));
+    dns.lookup = (name, options, done) => setImmediate(done, null, found);
+    await new Lockkeeper({ ttlMs: 600_000 }).request("second address", () => undefined);`;
+  const program = startProgram(t, { address: member.address.replace("127.0.0.1", "locks.example.com") }, source);
+  assert.equal(await program.exitCode, 0);
+});
+
 test("requests of one turn that exceed a message are sent in several", async (t) => {
   const locks = newClient(t, member);
   const names = Array.from({ length: 600 }, (_, i) => `large/${i}`);
