@@ -51,8 +51,8 @@ type Client struct {
 const dialWarnAfter = 5 * time.Second
 
 // Dial connects to the service. endpoints are URLs of members, for example "http://127.0.0.1:7070"; the
-// scheme may be left out. List all members: when one fails, the client continues at another. An endpoint can also be
-// a unix socket: "unix:/var/lib/lockkeeper/admin.sock".
+// scheme may be left out. List every member, or give a name with all their addresses: when one fails, the client
+// continues at another. An endpoint can also be a unix socket: "unix:/var/lib/lockkeeper/admin.sock".
 //
 // Dial blocks until a member answers or ctx ends. In the latter case it returns an [*UnreachableError] with
 // the reason for each endpoint. If no member answers within 5 seconds, Dial logs a warning, to the logger
@@ -73,7 +73,7 @@ func Dial(ctx context.Context, endpoints []string, opts ...Option) (*Client, err
 		if err != nil {
 			return nil, fmt.Errorf("dial: %w", err)
 		}
-		cfg.dial = dialWebSocket(client)
+		cfg.dial = cfg.dialWebSocket(client)
 	}
 	running, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	c := &Client{
@@ -160,6 +160,9 @@ func (c *Client) stop() {
 	c.mu.Unlock()
 	c.cancel(ErrClosed)
 	c.wg.Wait()
+	if c.cfg.dialer != nil {
+		c.cfg.dialer.Close()
+	}
 }
 
 // wallClockTime converts a time of the client's clock to the wall clock. 0 (none) becomes the zero time.

@@ -20,10 +20,8 @@ import (
 )
 
 const (
-	dialTimeout = 3 * time.Second        // of one round of attempts; see dialRound
-	hedgeDelay  = 250 * time.Millisecond // after which the next endpoint is tried as well
-	briefStream = time.Second            // a stream that fails sooner counts as a failed attempt to connect
-	maxMessage  = 16 << 20               // bytes of one message from a member
+	briefStream = time.Second // a stream that fails sooner counts as a failed attempt to connect
+	maxMessage  = 16 << 20    // bytes of one message from a member
 )
 
 // Reasons to give up a stream, besides network errors.
@@ -49,6 +47,9 @@ func (c *Client) connectLoop() {
 		}
 		c.cfg.log.Info("connected", "endpoint", st.endpoint)
 		c.onConnect(st)
+		if c.cfg.onConnect != nil {
+			c.cfg.onConnect(st.endpoint)
+		}
 		began := c.cfg.clock()
 		c.serveStream(st)
 		c.onDisconnect(st)
@@ -77,6 +78,9 @@ func (c *Client) backOff(ctx context.Context, failures int) bool {
 	pause := c.cfg.redialMin
 	for ; failures > 0 && pause < c.cfg.redialMax; failures-- {
 		pause = min(2*pause, c.cfg.redialMax)
+	}
+	if urgent := c.urgentPause(); urgent > 0 {
+		pause = min(pause, urgent)
 	}
 	return clock.Sleep(ctx, pause/2+rand.N(pause/2+1))
 }
@@ -123,59 +127,6 @@ func (c *Client) hasCalls() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.calls) > 0
-}
-
-type dialResult struct {
-	stream   *stream
-	endpoint int // index in Client.endpoints
-	err      error
-}
-
-// dialRound tries each endpoint once, until a member answers or dialTimeout has passed. The next attempt
-// starts when one fails, or after hedgeDelay. If no member answers, the stream is nil.
-func (c *Client) dialRound(at int) (*stream, int) {
-	ctx, cancel := context.WithTimeout(c.ctx, dialTimeout)
-	defer cancel()
-	n := len(c.endpoints)
-	results := make(chan dialResult, n)
-	started, ended := 0, 0
-	next := func() {
-		i := (at + started) % n
-		started++
-		go func() { // its result is waited for below
-			st, err := c.dial(ctx, c.endpoints[i])
-			results <- dialResult{st, i, err}
-		}()
-	}
-	next()
-	tick := time.Tick(hedgeDelay)
-	var won *dialResult
-	for ended < started {
-		select {
-		case r := <-results:
-			ended++
-			switch {
-			case r.err != nil && won == nil:
-				c.recordDialFailure(r.endpoint, r.err)
-				if started < n && ctx.Err() == nil {
-					next()
-				}
-			case r.err == nil && won == nil:
-				won = &r
-				cancel() // ends the other attempts
-			case r.err == nil:
-				_ = r.stream.transport.Close() // another member answered first
-			}
-		case <-tick:
-			if won == nil && started < n && ctx.Err() == nil {
-				next()
-			}
-		}
-	}
-	if won == nil {
-		return nil, 0
-	}
-	return won.stream, won.endpoint
 }
 
 func (c *Client) recordDialFailure(i int, err error) {

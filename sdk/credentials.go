@@ -3,11 +3,9 @@ package sdk
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 )
@@ -39,11 +37,8 @@ func WithSecretFile(file string) Option { return func(c *config) { c.files.Secre
 func (c *config) httpClient(endpoints []string) (client *http.Client, err error) {
 	switch {
 	case c.http == nil:
-		client, err = memberhttp.NewClient(&http.Transport{
-			DialContext:         (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext,
-			TLSHandshakeTimeout: dialTimeout,
-			MaxIdleConns:        1,
-		}, endpoints, c.files)
+		c.dialer = memberhttp.NewDialer()
+		client, err = memberhttp.NewClient(&http.Transport{DialContext: c.dialer.DialContext, DisableKeepAlives: true}, endpoints, c.files)
 	case c.files.CA != "" || c.files.Cert != "" || c.files.Key != "":
 		return nil, &InputError{Field: "HTTPClient", Problem: "does not work with WithCA and WithCertificate", Fix: "set the certificates in the transport of the HTTP client, or leave it out"}
 	case slices.ContainsFunc(endpoints, func(e string) bool { return strings.HasPrefix(e, memberhttp.SocketPrefix) }):

@@ -87,6 +87,8 @@ func TestDialErrorSaysWhatAnsweredAtTheEndpoint(t *testing.T) {
 	closed.Close()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
 	defer proxy.Close()
+	noUpgrade := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer noUpgrade.Close()
 	const http2Settings = "\x00\x00\x06\x04\x00\x00\x00\x00\x00\x00\x05\x00\x00\x40\x00" // sent first by etcd's client port
 	for name, tt := range map[string]struct{ endpoint, want string }{
 		"nothing":                             {closed.URL, "connection refused"},
@@ -94,17 +96,19 @@ func TestDialErrorSaysWhatAnsweredAtTheEndpoint(t *testing.T) {
 		"a server that closes the connection": {"http://" + serveRaw(t, ""), "it closed the connection without an answer; Lockkeeper's HTTP port is 7070"},
 		"another web server":                  {plain.URL, "this is not Lockkeeper's HTTP port"},
 		"a proxy":                             {proxy.URL, "it answered 502 Bad Gateway"},
+		"a proxy without WebSockets":          {noUpgrade.URL, "it answered 403 Forbidden; if it is a proxy, let it pass on WebSockets (Envoy: upgrade_configs); otherwise " + wrongPort},
 		"HTTPS without TLS in the URL":        {"http" + strings.TrimPrefix(secure.URL, "https"), "the member speaks HTTPS; write " + secure.URL},
 		"HTTP with TLS in the URL":            {"https" + strings.TrimPrefix(plain.URL, "http"), "the member speaks HTTP and not HTTPS; write " + plain.URL},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 			defer cancel()
-			client, err := (&config{}).httpClient([]string{tt.endpoint})
+			cfg := &config{}
+			client, err := cfg.httpClient([]string{tt.endpoint})
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, err = dialWebSocket(client)(ctx, tt.endpoint)
+			_, err = cfg.dialWebSocket(client)(ctx, tt.endpoint)
 			e := &UnreachableError{Endpoints: []string{tt.endpoint}, Failures: map[string]error{tt.endpoint: err}}
 			if want := fmt.Sprintf("no member answers at %s (%s", tt.endpoint, tt.want); err == nil || !strings.HasPrefix(e.Error(), want) {
 				t.Errorf("the error is %q; want it to begin with %q", e, want)

@@ -16,6 +16,8 @@ const (
 	slowAnswerTimeout    = time.Second            // that lower bound if members have been slow
 	slowFactor           = 16                     // between a recent answer's time and the longest that a slow member may need
 	maxAnswerTimeout     = 5 * time.Second        // upper bound of that timeout
+	firstAnswerTimeout   = DefaultTTL / 6         // that timeout without an open session, unless members have been slow
+	eagerKeepAlives      = 10                     // in one TTL; see WithEagerRenewal
 )
 
 // keepAliveLoop runs until the client ends. It sends keepalives, gives up the stream if its member does not
@@ -53,7 +55,7 @@ func (c *Client) runDueLocked(now time.Duration) time.Duration {
 	default:
 		c.sendKeepAliveLocked(now, shortest, &next)
 		c.resumeLocked(now, &next)
-		c.checkOverdueLocked(now, &next)
+		c.checkOverdueLocked(now, shortest > 0, &next)
 	}
 	c.nextCheck = 0
 	if shortest > 0 {
@@ -75,16 +77,23 @@ func (c *Client) detectPauseLocked(now time.Duration) {
 
 // checkOverdueLocked gives up the stream if a request has had no answer for the request timeout, even if the
 // member answers keepalives. The client repeats the request over the next stream. Calls that wait in a queue
-// are not overdue.
-func (c *Client) checkOverdueLocked(now time.Duration, next *time.Duration) {
+// are not overdue. Without a session, keepalives are rare and need no quorum. So a read is then overdue much sooner, once.
+func (c *Client) checkOverdueLocked(now time.Duration, hasSession bool, next *time.Duration) {
 	interval := min(c.cfg.requestTimeout, maxKeepAliveInterval) / 2 // between scans of the calls, of which there may be many
+	if !hasSession {
+		interval = min(interval, clockInterval)
+	}
 	*next = min(*next, interval)
 	if now < c.stream.overdueChecked+interval {
 		return
 	}
 	c.stream.overdueChecked = now
 	for _, k := range c.calls {
-		if k.inFlight && !k.queued && now >= k.lastSent+c.cfg.requestTimeout {
+		timeout := c.cfg.requestTimeout
+		if !hasSession && k.sends == 1 && hasAny(k.frame.Kind, reads) {
+			timeout = min(timeout, firstAnswerTimeout)
+		}
+		if k.inFlight && !k.queued && now >= k.lastSent+timeout {
 			c.stream.fail(errMemberSilent)
 			return
 		}
@@ -139,12 +148,15 @@ func (c *Client) retryDelayedLocked(now time.Duration, next *time.Duration) {
 // than a sixth of that TTL, which leaves time to continue at another member. The constants above bound both times.
 func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Duration) {
 	st := c.stream
-	timeout, interval := maxAnswerTimeout, maxKeepAliveInterval
+	timeout, interval := min(max(firstAnswerTimeout, 2*c.slowAnswer), maxAnswerTimeout), maxKeepAliveInterval
 	if shortest > 0 {
 		timeout = min(max(shortest/6, minAnswerTimeout), maxAnswerTimeout)
 		interval = min(shortest/3, maxKeepAliveInterval)
 		if patient := min(slowFactor*c.slowAnswer, slowAnswerTimeout, shortest/2); patient > timeout {
 			timeout, interval = patient, interval/4 // an earlier keepalive leaves as much time for another member
+		}
+		if c.cfg.eager {
+			interval = min(interval, shortest/eagerKeepAlives)
 		}
 	}
 	if st.pendingRenewals > 0 {

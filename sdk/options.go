@@ -46,6 +46,9 @@ type config struct {
 	redialMax      time.Duration
 	requestTimeout time.Duration
 	eventBuffer    int
+	eager          bool                  // see WithEagerRenewal
+	onConnect      func(endpoint string) // nil: none
+	dialer         *memberhttp.Dialer    // of the default HTTP client; nil: that is not in use
 
 	dial  dialer               // replaced in tests
 	clock func() time.Duration // time since a fixed moment, including time for which the machine was suspended; replaced in tests
@@ -126,6 +129,15 @@ func defaultOwner() string {
 // service may choose another TTL: see [Session.TTL].
 func WithTTL(d time.Duration) Option { return func(c *config) { c.session.ttl = d } }
 
+// WithEagerRenewal lets holds survive longer outages, at the cost of more traffic. It is for programs that need a part of
+// the TTL to stop their work. The client sends a keepalive every tenth of the TTL instead of every third. While it has
+// a session and no connection, it dials every 250 ms, or every sixtieth of the TTL if that is longer.
+func WithEagerRenewal() Option { return func(c *config) { c.eager = true } }
+
+// WithOnConnect sets a function that the client calls with the endpoint of each new connection, including the first. The
+// client reads no answer until f returns, so f must not block or wait for a call of the client.
+func WithOnConnect(f func(endpoint string)) Option { return func(c *config) { c.onConnect = f } }
+
 // WithLabels sets the labels of the client's sessions. Operators can see them, and search by the label "host". The
 // default is that label alone, with the machine's name.
 func WithLabels(labels map[string]string) Option {
@@ -162,7 +174,8 @@ func WithOnState(f func(*Hold, State)) Option { return WithLockOptions(OnState(f
 
 // WithHTTPClient sets the HTTP client that dials the members, for example to configure TLS, a proxy or a
 // custom dialer. Its Timeout limits only the attempts to connect. The default client uses no proxy. WithHTTPClient
-// does not work with [WithCA], [WithCertificate] or unix sockets.
+// does not work with [WithCA], [WithCertificate] or unix sockets. Only the default client takes the addresses of a name
+// in turn and remembers them while lookups fail, so list each member with this option.
 func WithHTTPClient(h *http.Client) Option { return func(c *config) { c.http = h } }
 
 // WithMaxPending limits the number of unanswered requests, including those that wait for locks. Further
@@ -189,7 +202,8 @@ func WithRedial(shortest, longest time.Duration) Option {
 // time. If their context has a deadline, that applies instead. Waits for other clients have no such limit.
 //
 // If the member has not answered a request for this long, the client connects again, to another member if it
-// can, and repeats the request. Waits in a queue do not count.
+// can, and repeats the request. Waits in a queue do not count. A client without a session repeats a read after 2.5
+// seconds, once.
 func WithRequestTimeout(d time.Duration) Option { return func(c *config) { c.requestTimeout = d } }
 
 // WithEventBuffer sets how many unread events a [Subscription] keeps. If there are more, the subscription

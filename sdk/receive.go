@@ -98,7 +98,8 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 		c.slowDownLocked(k, f)
 	} else {
 		st.speedUp()
-		if k.renewal {
+		// A member without a quorum may answer every repetition at once, and another member may have a quorum.
+		if k.renewal && (f.Kind == wire.OK || !isTemporary(errorFromFrame(f))) {
 			now := c.cfg.clock()
 			c.noteAnswerTime(now - st.lastProgress)
 			st.lastProgress = now

@@ -11,6 +11,7 @@ const (
 	blocks                         // the member may answer late, because the request waits for other clients
 	enqueues                       // the answer is a ticket, even if the lock is held at once
 	awaitsGrant                    // waits for the hold of a ticket
+	reads                          // changes nothing, so it can be repeated early
 )
 
 // requestKinds has an entry for each kind of request that needs more than being sent until it has an answer.
@@ -42,6 +43,15 @@ var requestKinds = [wire.MaxRequest + 1]struct {
 	wire.AwaitBarrier: {traits: blocks},
 	wire.Enter:        {traits: blocks, undo: wire.Exit},
 	wire.Exit:         {traits: blocks | releases},
+
+	wire.Queue:      {traits: reads},
+	wire.Fence:      {traits: reads},
+	wire.Semaphore:  {traits: reads},
+	wire.Deadlocks:  {traits: reads},
+	wire.Blockers:   {traits: reads},
+	wire.Barrier:    {traits: reads},
+	wire.GetValue:   {traits: reads},
+	wire.Candidates: {traits: reads},
 }
 
 // hasAny reports whether a kind of request has one of the traits.

@@ -29,8 +29,11 @@ type transport interface {
 // A dialer connects to a member. ctx limits the attempt, not the lifetime of the transport.
 type dialer func(ctx context.Context, endpoint string) (transport, error)
 
-func dialWebSocket(client *http.Client) dialer {
+func (c *config) dialWebSocket(client *http.Client) dialer {
 	return func(ctx context.Context, endpoint string) (transport, error) {
+		if c.http == nil {
+			defer client.CloseIdleConnections() // otherwise net/http continues to dial for a cancelled request
+		}
 		conn, response, err := websocket.Dial(ctx, memberhttp.URL(endpoint)+wire.Path, &websocket.DialOptions{
 			HTTPClient: client, Subprotocols: []string{wire.Subprotocol}, CompressionMode: websocket.CompressionDisabled,
 		})

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 )
 
@@ -72,6 +73,8 @@ func failureText(endpoint string, err error) string {
 	}
 	if dnsErr, ok := errors.AsType[*net.DNSError](err); ok && dnsErr.IsNotFound {
 		text = "no such host"
+	} else if ok && dnsErr.IsTimeout {
+		return "the name server does not answer"
 	} else if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		text = errno.Error()
 	} else if err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
@@ -140,8 +143,11 @@ func explainDialError(endpoint string, response *http.Response, err error) error
 		return &dialError{"a proxy asks for its own login; let requests with an account's secret pass (nginx: auth_basic)", err}
 	}
 	// A member sets this header in every response with a status below 500. Other responses, and a proxy's own, may lack it.
-	if response.Header.Get("Lockkeeper-Revision") == "" && response.StatusCode < http.StatusInternalServerError {
-		return &dialError{wrongPort, err}
+	switch status := response.StatusCode; {
+	case response.Header.Get("Lockkeeper-Revision") != "", status >= http.StatusInternalServerError && status != http.StatusNotImplemented:
+		return &dialError{"it answered " + response.Status, err}
+	case status < http.StatusBadRequest, status == http.StatusNotFound:
+		return &dialError{wrongPort + "; a proxy must pass on WebSockets at " + wire.Path, err}
 	}
-	return &dialError{"it answered " + response.Status, err}
+	return &dialError{"it answered " + response.Status + "; if it is a proxy, let it pass on WebSockets (Envoy: upgrade_configs); otherwise " + wrongPort, err}
 }

@@ -6,9 +6,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -158,7 +160,8 @@ func (t *transport) CloseIdleConnections() {
 // RoundTrip sends a request with the client's secret.
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	id, damaged := t.refresh()
-	r = r.Clone(r.Context())
+	var lookingUp atomic.Bool
+	r = r.Clone(context.WithValue(r.Context(), awaitsLookup{}, &lookingUp))
 	if id.secret != "" && mayGetSecret(r.URL) {
 		r.Header.Set("Authorization", "Bearer "+id.secret)
 	}
@@ -166,6 +169,9 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Host = "localhost"
 	}
 	resp, err := id.transport.RoundTrip(r)
+	if errors.Is(err, context.DeadlineExceeded) && lookingUp.Load() {
+		err = &net.DNSError{UnwrapErr: err, Err: "the name server does not answer", Name: r.URL.Hostname(), IsTimeout: true}
+	}
 	if err != nil {
 		err = t.files.explain(err)
 	}

@@ -39,7 +39,7 @@ func (r *runner) acquire(ctx context.Context) (grant, error) {
 		ctx, stop = context.WithTimeoutCause(ctx, r.cfg.Wait, errWaitTimeout)
 		defer stop()
 	}
-	options := append(slices.Clone(r.cfg.DialOptions), sdk.WithTTL(r.cfg.TTL), sdk.WithTTLMax(r.cfg.TTLMax))
+	options := append(slices.Clone(r.cfg.DialOptions), sdk.WithTTL(r.cfg.TTL), sdk.WithTTLMax(r.cfg.TTLMax), sdk.WithEagerRenewal())
 	if r.cfg.Owner != "" {
 		options = append(options, sdk.WithOwner(r.cfg.Owner))
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// maxExtendInterval is the longest time between a renewal and its report to the guard; it is less for a short TTL.
-const maxExtendInterval = 500 * time.Millisecond
+// The time between a renewal and its report to the guard is at most a hundredth of the TTL, within these bounds.
+const minExtendInterval, maxExtendInterval = 50 * time.Millisecond, 500 * time.Millisecond
 
 // A watcher runs the user's command once, and watches the hold, the guard and signals meanwhile. The guard is the
 // command's parent process. It ends the command before a deadline, which each renewal of the session extends.
@@ -123,7 +123,7 @@ func (w *watcher) commandEnvironment() []string {
 // command's group has ended.
 func (w *watcher) watch() error {
 	ttl := w.hold.Session().TTL()
-	extend := time.Tick(min(maxExtendInterval, ttl/40))
+	extend := time.Tick(min(max(ttl/100, minExtendInterval), maxExtendInterval))
 	maxHold := w.maxHoldTimer()
 	defer w.status.running.Store(nil)
 	for {

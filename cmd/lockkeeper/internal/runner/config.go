@@ -100,8 +100,8 @@ func killMargin(ttl time.Duration) time.Duration {
 	return min(max(ttl/20, 100*time.Millisecond), 500*time.Millisecond)
 }
 
-// longestGrace returns the longest grace that leaves enough time for renewals. A session is renewed every third of its
-// TTL. Half of the TTL must remain for the renewal and a late response. With --ttl-max, three quarters must remain:
+// longestGrace returns the longest grace that leaves enough time for renewals. Half of the TTL must
+// remain for a renewal and a late response. With --ttl-max, three quarters must remain:
 // the TTL grows only if a renewal succeeds with less than a third of the TTL left, so SIGTERM must not come earlier.
 func (c *Config) longestGrace(ttl time.Duration) time.Duration {
 	if c.TTLMax > 0 {

@@ -1,0 +1,105 @@
+package memberhttp
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	nextAddressDelay = 300 * time.Millisecond // after which a connection is also tried at the name's next address
+	keepAlivePeriod  = 15 * time.Second       // of TCP
+)
+
+// A Dialer connects to hosts that may stand for several members. Each connection begins at the address that was tried
+// longest ago, so a member that accepts connections and then fails does not get the next one too. The last addresses of
+// a name serve while its lookups fail or hang. The methods are safe for concurrent use.
+type Dialer struct {
+	lookUp  func(ctx context.Context, host string) ([]string, error)             // replaced in tests
+	connect func(ctx context.Context, network, address string) (net.Conn, error) // replaced in tests
+	ctx     context.Context                                                      // of the lookups; Close ends it
+	cancel  context.CancelFunc
+
+	mu    sync.Mutex
+	names map[string]*name // by host and port
+	turn  uint64           // number of addresses tried so far
+}
+
+// NewDialer returns a dialer that uses the system's resolver.
+func NewDialer() *Dialer {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &Dialer{
+		lookUp: lookUpHost, connect: (&net.Dialer{KeepAlive: keepAlivePeriod}).DialContext,
+		ctx: ctx, cancel: cancel, names: map[string]*name{},
+	}
+}
+
+// Close cancels the running lookups. Connections stay open.
+func (d *Dialer) Close() { d.cancel() }
+
+// DialContext is for [net/http.Transport]. If no address accepts the connection, it returns the first error.
+func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if _, notIP := netip.ParseAddr(host); network != "tcp" || err != nil || notIP == nil {
+		return d.connect(ctx, network, address)
+	}
+	n, untried, err := d.resolve(ctx, host, address)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	type result struct {
+		conn net.Conn
+		err  error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan result)
+	var won net.Conn
+	for open := 0; ; {
+		var next <-chan time.Time
+		if len(untried) > 0 && ctx.Err() == nil {
+			var ip string
+			ip, untried = d.takeAddress(n, untried)
+			open++
+			go func() {
+				conn, err := d.connect(ctx, network, net.JoinHostPort(ip, port))
+				results <- result{conn, err}
+			}()
+			next = time.After(nextAddressDelay)
+		}
+		if open == 0 && won != nil {
+			return won, nil
+		} else if open == 0 {
+			return nil, cmp.Or(err, ctx.Err())
+		}
+		select {
+		case <-next:
+		case r := <-results:
+			open--
+			switch {
+			case r.err != nil:
+				err = cmp.Or(err, r.err)
+			case won == nil:
+				won = r.conn
+				cancel()
+			default:
+				_ = r.conn.Close()
+			}
+		}
+	}
+}
+
+// takeAddress removes the address from untried that was tried longest ago. A position in the list would not do: name
+// servers may change the order with each answer.
+func (d *Dialer) takeAddress(n *name, untried []string) (ip string, rest []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	ip = slices.MinFunc(untried, func(a, b string) int { return cmp.Compare(n.tried[a], n.tried[b]) })
+	d.turn++
+	n.tried[ip] = d.turn
+	return ip, slices.DeleteFunc(untried, func(other string) bool { return other == ip })
+}

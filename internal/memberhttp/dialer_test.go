@@ -1,0 +1,119 @@
+package memberhttp
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A fakeConn is a connection to the address in it.
+type fakeConn struct {
+	net.Conn
+	address string
+}
+
+// newFakeDialer returns a dialer without a network. The address "dead" drops packets, and "closed" refuses connections.
+func newFakeDialer(t *testing.T, lookUp func(ctx context.Context) ([]string, error)) *Dialer {
+	d := NewDialer()
+	t.Cleanup(d.Close)
+	d.lookUp = func(ctx context.Context, _ string) ([]string, error) { return lookUp(ctx) }
+	d.connect = func(ctx context.Context, _, address string) (net.Conn, error) {
+		host, _, _ := net.SplitHostPort(address)
+		switch host {
+		case "dead":
+			<-ctx.Done()
+			return nil, ctx.Err()
+		case "closed":
+			return nil, syscall.ECONNREFUSED
+		}
+		return fakeConn{address: host}, nil
+	}
+	return d
+}
+
+// reach returns the address that a new connection reaches within a second, or the error.
+func reach(t *testing.T, d *Dialer) string {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	conn, err := d.DialContext(ctx, "tcp", "locks.example.com:7070")
+	if err != nil {
+		return err.Error()
+	}
+	return conn.(fakeConn).address
+}
+
+func TestEachConnectionBeginsAtAnotherAddress(t *testing.T) {
+	for _, tt := range []struct {
+		answers []string // of the name server, in turn
+		want    string
+	}{
+		{[]string{"a b c"}, "a b c a"},
+		{[]string{"a b c", "c a b", "b c a"}, "a c b a"},
+		{[]string{"dead closed a b"}, "a b a b"},
+		{[]string{"a b", "c"}, "a c a c"},
+		{[]string{"closed"}, strings.TrimSpace(strings.Repeat(syscall.ECONNREFUSED.Error()+" ", 4))},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			lookups := 0
+			d := newFakeDialer(t, func(context.Context) ([]string, error) {
+				lookups++
+				return strings.Fields(tt.answers[(lookups-1)%len(tt.answers)]), nil
+			})
+			if got := []string{reach(t, d), reach(t, d), reach(t, d), reach(t, d)}; strings.Join(got, " ") != tt.want {
+				t.Errorf("with the answers %q, the connections reach %q; want %s", tt.answers, got, tt.want)
+			}
+		})
+	}
+}
+
+func TestTheLastAddressesServeWhileLookupsFailOrHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lookups atomic.Int64
+		d := newFakeDialer(t, func(ctx context.Context) ([]string, error) {
+			switch lookups.Add(1) {
+			case 1:
+				return nil, errors.New("no such host")
+			case 2:
+				time.Sleep(1500 * time.Millisecond) // longer than an attempt
+				return []string{"a", "b"}, nil
+			case 3:
+				return nil, errors.New("server failure")
+			}
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		want := []string{"dial tcp: no such host", "dial tcp: context deadline exceeded", "a", "b", "a", "b", "a"}
+		var got []string
+		for range want {
+			got = append(got, reach(t, d))
+		}
+		if !slices.Equal(got, want) || lookups.Load() != 4 {
+			t.Errorf("the connections reach %q with %d lookups; want %q with 4", got, lookups.Load(), want)
+		}
+	})
+}
+
+func TestErrorNamesASilentNameServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newFakeDialer(t, func(ctx context.Context) ([]string, error) { <-ctx.Done(); return nil, ctx.Err() })
+		client, err := NewClient(&http.Transport{DialContext: d.DialContext}, nil, Files{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://locks.example.com:7070", nil)
+		_, err = client.Do(req) //nolint:bodyclose // there is no response
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "the name server does not answer") {
+			t.Errorf("Do = %v; want a timeout that names the name server", err)
+		}
+	})
+}

@@ -1,0 +1,186 @@
+package sdk
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+// A fakeNetwork lies between a client and a fakeCluster.
+type fakeNetwork struct {
+	// before runs at the start of the nth attempt to connect, counted from 1. It may block; its error fails the attempt.
+	before func(ctx context.Context, n int) error
+
+	mu                     sync.Mutex
+	attempts, open, atOnce int
+}
+
+// option must follow that of the cluster.
+func (w *fakeNetwork) option() Option {
+	return func(cfg *config) {
+		dial := cfg.dial
+		cfg.dial = func(ctx context.Context, endpoint string) (transport, error) {
+			w.mu.Lock()
+			w.attempts++
+			w.open++
+			n := w.attempts
+			w.atOnce = max(w.atOnce, w.open)
+			w.mu.Unlock()
+			err := w.before(ctx, n)
+			w.mu.Lock()
+			w.open--
+			w.mu.Unlock()
+			if err != nil {
+				return nil, err
+			}
+			return dial(ctx, endpoint)
+		}
+	}
+}
+
+// hang blocks for d, or until ctx ends.
+func hang(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+func TestASingleEndpointIsDialledAgain(t *testing.T) {
+	for name, tt := range map[string]struct {
+		delay        func(n int) time.Duration
+		took         time.Duration
+		wantAttempts int
+	}{
+		"a healthy member gets one attempt":    {func(int) time.Duration { return 0 }, 0, 1},
+		"a slow member gets a few":             {func(int) time.Duration { return 2 * time.Second }, 2 * time.Second, roundAttempts},
+		"a balancer picks a dead member twice": {func(n int) time.Duration { return time.Duration(max(3-n, 0)) * time.Hour }, 2 * hedgeDelay, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := &fakeNetwork{before: func(ctx context.Context, n int) error { return hang(ctx, tt.delay(n)) }}
+				began := time.Now()
+				c, err := Dial(t.Context(), []string{memberA}, newFakeCluster(fakeTTL).option(), w.option())
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer c.stop()
+				if took := time.Since(began); took != tt.took || w.attempts != tt.wantAttempts || w.open != 0 {
+					t.Errorf("Dial took %v and %d attempts, of which %d are open; want %v and %d", took, w.attempts, w.open, tt.took, tt.wantAttempts)
+				}
+			})
+		})
+	}
+}
+
+func TestADeadMemberDoesNotHideTheRejectionOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &fakeNetwork{before: func(ctx context.Context, n int) error {
+			if n%2 == 1 {
+				return hang(ctx, time.Hour)
+			}
+			return newRemoteError(codeUnauthenticated, "the secret is not valid", "")
+		}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := Dial(ctx, []string{memberA}, newFakeCluster(fakeTTL).option(), w.option())
+		wantError(t, "Dial", err, ErrUnauthenticated)
+	})
+}
+
+// A command with --ttl 15s and --grace 5s gets SIGTERM when 5.5 s are left, and learns of a renewal 150 ms late.
+func TestEagerRenewalLeavesACommandItsGraceAfterAnOutage(t *testing.T) {
+	const outage, needed = 7 * time.Second, 5650 * time.Millisecond
+	for _, dropsPackets := range []bool{false, true} {
+		for offset := time.Millisecond; offset < 5*time.Second; offset += 149 * time.Millisecond {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFakeCluster(DefaultTTL)
+				begin := time.Now().Add(offset)
+				w := &fakeNetwork{before: func(ctx context.Context, _ int) error {
+					if since := time.Since(begin); dropsPackets && since >= 0 && since < outage {
+						return hang(ctx, time.Hour)
+					}
+					return nil
+				}}
+				h := lock(t, f.client(t, w.option(), WithEagerRenewal()).Mutex("a"))
+				time.Sleep(offset)
+				f.locked(func() {
+					f.down[memberA], f.down[memberB], f.silent[memberA], f.silent[memberB] = true, true, true, true
+				})
+				if !dropsPackets {
+					f.cut()
+				}
+				time.Sleep(outage)
+				f.locked(func() { clear(f.down); clear(f.silent) })
+				for range 300 {
+					if left := time.Until(h.Deadline()); left < needed {
+						t.Fatalf("dropped packets: %v, outage after %v: only %v are left", dropsPackets, offset, left)
+					}
+					time.Sleep(10 * time.Millisecond)
+				}
+				if w.atOnce > roundAttempts+2 { // an extra attempt, and the one that it replaces
+					t.Errorf("%d attempts were open at once", w.atOnce)
+				}
+			})
+		}
+	}
+}
+
+func TestEagerRenewalBacksOffWithoutASession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, w := newFakeCluster(fakeTTL), &fakeNetwork{before: func(context.Context, int) error { return nil }}
+		lock(t, f.client(t, w.option(), WithEagerRenewal()).Mutex("a"))
+		f.locked(func() { f.down[memberA], f.down[memberB] = true, true })
+		f.cut()
+		count := func() int { w.mu.Lock(); defer w.mu.Unlock(); return w.attempts }
+		time.Sleep(2 * fakeTTL)
+		before := count()
+		time.Sleep(time.Minute)
+		if got, most := count()-before, 2*int(time.Minute/(DefaultRedialMax/2)); got > most {
+			t.Errorf("%d attempts in a minute after the session's end; want at most %d", got, most)
+		}
+	})
+}
+
+func TestClientWithoutASessionLeavesAMemberThatCannotServe(t *testing.T) {
+	lockIt := func(ctx context.Context, c *Client) error { _, err := c.Mutex("a").TryLock(ctx); return err }
+	read := func(ctx context.Context, c *Client) error { _, err := c.Queue(ctx, "a"); return err }
+	for name, call := range map[string]func(context.Context, *Client) error{"a lock": lockIt, "a read": read} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFakeCluster(fakeTTL)
+				c := f.client(t)
+				at := c.Endpoint()
+				f.locked(func() { f.silent[at] = true })
+				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+				defer cancel()
+				wantError(t, name, call(ctx, c), nil)
+			})
+		})
+	}
+	t.Run("keepalives fail", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(fakeTTL)
+			connected := make(chan string, 100)
+			f.client(t, WithOnConnect(func(endpoint string) { connected <- endpoint }))
+			first := <-connected
+			f.locked(func() {
+				f.reject = func(request *wire.Frame) *wire.Frame {
+					if request.Kind == wire.Touch {
+						return &wire.Frame{Code: wire.CodeUnavailable}
+					}
+					return nil
+				}
+			})
+			time.Sleep(maxKeepAliveInterval + maxAnswerTimeout)
+			if len(connected) != 1 || <-connected == first {
+				t.Error("the client has not moved to the other member, once")
+			}
+		})
+	})
+}
