@@ -50,6 +50,11 @@ func (c *Client) connectLoop() {
 		if c.cfg.onConnect != nil {
 			c.cfg.onConnect(st.endpoint)
 		}
+		select {
+		case <-c.connected:
+		default:
+			close(c.connected)
+		}
 		began := c.cfg.clock()
 		c.serveStream(st)
 		c.onDisconnect(st)
@@ -202,11 +207,6 @@ const clientName = "lockkeeper-go/" + version.Number
 func (c *Client) onConnect(st *stream) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	select {
-	case <-c.connected:
-	default:
-		close(c.connected)
-	}
 	c.stream = st
 	st.keepAliveSent = c.cfg.clock() // the attaches below count as keepalives
 	clear(c.dialFailures)

@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 )
 
 const (
 	dialTimeout = 3 * time.Second        // of one attempt to connect
 	hedgeDelay  = 250 * time.Millisecond // after which the next attempt starts as well
-
-	// roundAttempts is the number of attempts that a few endpoints share in one round. An endpoint may stand for several
-	// members, as a name or a load balancer does, so each attempt is a new chance.
-	roundAttempts = 4
 )
 
 type dialResult struct {
@@ -56,7 +54,7 @@ func (c *Client) dialRound(at int) (*stream, int) {
 // run returns the first successful attempt, or the zero value when all regular attempts have failed.
 func (r *dialRound) run(ctx context.Context) dialResult {
 	n := len(r.client.endpoints)
-	limit := n * max(1, roundAttempts/n)
+	limit := n * memberhttp.Chances(n)
 	hedge := time.NewTicker(hedgeDelay)
 	defer hedge.Stop()
 	r.start(ctx, false)

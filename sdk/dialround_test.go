@@ -58,7 +58,7 @@ func TestASingleEndpointIsDialledAgain(t *testing.T) {
 		wantAttempts int
 	}{
 		"a healthy member gets one attempt":    {func(int) time.Duration { return 0 }, 0, 1},
-		"a slow member gets a few":             {func(int) time.Duration { return 2 * time.Second }, 2 * time.Second, roundAttempts},
+		"a slow member gets a few":             {func(int) time.Duration { return 2 * time.Second }, 2 * time.Second, 4},
 		"a balancer picks a dead member twice": {func(n int) time.Duration { return time.Duration(max(3-n, 0)) * time.Hour }, 2 * hedgeDelay, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,7 +123,7 @@ func TestEagerRenewalLeavesACommandItsGraceAfterAnOutage(t *testing.T) {
 					}
 					time.Sleep(10 * time.Millisecond)
 				}
-				if w.atOnce > roundAttempts+2 { // an extra attempt, and the one that it replaces
+				if w.atOnce > 4+2 { // the regular ones, an extra attempt, and the one that it replaces
 					t.Errorf("%d attempts were open at once", w.atOnce)
 				}
 			})

@@ -20,10 +20,6 @@ import (
 // roundDelay is the pause before all members are tried again, because none has answered.
 const roundDelay = 100 * time.Millisecond
 
-// failoverCheckInterval is the time between two checks whether the SDK client has switched to another member.
-// A request that waits at the old member is then cancelled, and repeated at another member if that is safe.
-const failoverCheckInterval = time.Second
-
 // A memberResponse is the response of a member. It has either a body or an event stream.
 type memberResponse struct {
 	status int
@@ -67,6 +63,13 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 			default:
 				lastErr = err
 			}
+			s.memberClient.CloseIdleConnections() // a new connection may reach another member
+			if errors.Is(err, errOverdue) {
+				p.overdue++
+			}
+			if errors.Is(err, errFailover) || errors.Is(err, errOverdue) {
+				break // the next attempt goes to the endpoint of the stream
+			}
 		}
 		if rejected != nil { // a retry would not help before the credentials files are replaced
 			return nil, fmt.Errorf("%w; last error: %w", errNoMember, rejected)
@@ -105,55 +108,19 @@ func (s *sidecar) endpoints() []string {
 	return list
 }
 
-// errFailover ends a request to a member when the SDK client has switched to another one.
-var errFailover = errors.New("the member is no longer reachable")
-
-// sendUntilFailover sends a request to one member. The request may wait there for a long time, for example for
-// a lock. So sendUntilFailover checks regularly whether the SDK client is still connected to that member. It
-// gives up if the client is connected to another one (errFailover), or to none for --retry-timeout (errNoMember).
-func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
-	sendCtx, cancel := context.WithCancelCause(ctx)
-	firstCheck := failoverCheckInterval
-	if s.connectedMember() != endpoint { // the first check would probably cancel the request, so allow time for an answer
-		firstCheck = max(firstCheck, s.cfg.Limits.RetryTimeout/2)
-	}
-	lastConnected := time.Now()
-	var check *time.Timer
-	check = time.AfterFunc(time.Hour, func() {
-		switch at := s.connectedMember(); {
-		case at == endpoint:
-			lastConnected = time.Now()
-		case at != "":
-			cancel(fmt.Errorf("%s: %w", endpoint, errFailover))
-			return
-		case time.Since(lastConnected) > s.cfg.Limits.RetryTimeout:
-			cancel(errNoMember)
-			return
-		}
-		check.Reset(failoverCheckInterval)
-	})
-	check.Reset(firstCheck) // if AfterFunc got this delay, its function could run before check is assigned
-	stop := func() {
-		check.Stop()
-		cancel(nil)
-	}
-	var resp *memberResponse
-	checkErr := s.checkCluster(sendCtx, endpoint)
-	err := checkErr
+// sendToCluster sends a request to one endpoint, unless that belongs to another cluster.
+func (s *sidecar) sendToCluster(ctx context.Context, endpoint string, p *proxyRequest) (resp *memberResponse, err error) {
+	checkErr := s.checkCluster(ctx, endpoint)
+	err = checkErr
 	if checkErr == nil {
-		resp, err = s.send(sendCtx, endpoint, p)
+		resp, err = s.send(ctx, endpoint, p)
 	}
-	if err != nil && ctx.Err() == nil && sendCtx.Err() != nil {
-		err = context.Cause(sendCtx)
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
 	}
 	if checkErr != nil {
 		err = fmt.Errorf("%w: %w", errNotSent, err)
 	}
-	if err == nil && resp.stream != nil {
-		resp.stop = stop // the stream continues until the caller stops it
-		return resp, nil
-	}
-	stop()
 	return resp, err
 }
 

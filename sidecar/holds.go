@@ -166,6 +166,14 @@ func (h *requestHolds) track(ctx context.Context, kind Kind, key holdKey, permit
 	}
 }
 
+// isTracked reports whether a response has returned the hold to the application.
+func (h *requestHolds) isTracked(key holdKey) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, tracked := h.tracked[key]
+	return tracked
+}
+
 // onlyToken returns the token of the hold with that name. It returns 0 if there is none, or more than one.
 func (h *requestHolds) onlyToken(name string) (token int64) {
 	h.mu.Lock()

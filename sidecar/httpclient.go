@@ -19,9 +19,15 @@ func newHTTPClient() *http.Client {
 }
 
 // newMemberClient returns a client that sends the sidecar's credentials to members. The error is an [*InputError].
-func newMemberClient(cfg *Config) (*http.Client, error) {
+func newMemberClient(cfg *Config, dialer *memberhttp.Dialer) (*http.Client, error) {
 	files := memberhttp.Files{CA: cfg.CAFile, Cert: cfg.CertFile, Key: cfg.KeyFile, Secret: cfg.SecretFile}
-	client, err := memberhttp.NewClient(newTransport(), cfg.Endpoints, files)
+	transport := newTransport()
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+		defer cancel()
+		return dialer.DialContext(ctx, network, address)
+	}
+	client, err := memberhttp.NewClient(transport, cfg.Endpoints, files)
 	if problem, ok := errors.AsType[*memberhttp.Error](err); ok {
 		return nil, &InputError{Field: problem.Field, Problem: problem.Problem, Fix: problem.Fix}
 	}

@@ -30,6 +30,8 @@ type proxyRequest struct {
 	// members with that feature accept. attempts counts how often the request was sent.
 	attemptFields map[string]any
 	attempts      int
+
+	overdue int // number of attempts that have ended with errOverdue
 }
 
 // sessionRoutes are the prefixes of the paths that use a session, with the kind of the holds that they
@@ -205,11 +207,14 @@ func (p *proxyRequest) addToBody(add map[string]any) {
 	}
 }
 
+// waitForever is the members' default limit of a wait.
+const waitForever = time.Hour
+
 // wait returns how long the request asks to wait, for example for a lock.
 func (p *proxyRequest) wait() time.Duration {
 	wait := p.text("wait")
 	if wait == "forever" {
-		return time.Hour // the members' default limit
+		return waitForever
 	}
 	d, _ := time.ParseDuration(wait)
 	return d

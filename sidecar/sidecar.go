@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -36,9 +37,10 @@ type sidecar struct {
 	connected chan struct{}              // closed when client is set
 	stopping  atomic.Bool                // the context of Run has ended, or a listener has failed
 
-	mu         sync.Mutex
-	run        *appRun       // the application's current run, from its detection until it is gone; nil: it is not detected
-	runChanged chan struct{} // closed when run changes
+	mu          sync.Mutex
+	run         *appRun       // the application's current run, from its detection until it is gone; nil: it is not detected
+	runChanged  chan struct{} // closed when run changes
+	reconnected chan struct{} // closed when the SDK client has a new stream; nil before the first
 }
 
 // Run runs a sidecar until ctx ends or a listener fails. Before it returns, it releases everything that it
@@ -53,7 +55,9 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 	}
 	cfg = *cfg.resolved()
 	cfg.Endpoints, _ = sdk.ParseEndpoints(cfg.Endpoints) // Validate has checked them
-	memberClient, err := newMemberClient(&cfg)
+	dialer := memberhttp.NewDialer()
+	defer dialer.Close()
+	memberClient, err := newMemberClient(&cfg, dialer)
 	if err != nil {
 		return err
 	}
@@ -116,6 +120,7 @@ func (s *sidecar) dial(ctx context.Context) {
 	options := []sdk.Option{
 		sdk.WithTTL(s.cfg.TTL), sdk.WithTTLMax(s.cfg.TTLMax), sdk.WithLogger(s.log), sdk.WithLabels(s.cfg.Labels),
 		sdk.WithCA(s.cfg.CAFile), sdk.WithCertificate(s.cfg.CertFile, s.cfg.KeyFile), sdk.WithSecretFile(s.cfg.SecretFile),
+		sdk.WithEagerRenewal(), sdk.WithOnConnect(s.onConnect),
 	}
 	if s.cfg.Owner != "" {
 		options = append(options, sdk.WithOwner(s.cfg.Owner))

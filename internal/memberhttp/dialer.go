@@ -74,7 +74,7 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 		if open == 0 && won != nil {
 			return won, nil
 		} else if open == 0 {
-			return nil, cmp.Or(err, ctx.Err())
+			return nil, cmp.Or[error](err, &net.OpError{Op: "dial", Net: network, Err: ctx.Err()})
 		}
 		select {
 		case <-next:

@@ -20,6 +20,13 @@ const SocketPrefix = "unix:"
 // cannot contain slashes.
 const socketHost = "unix~"
 
+// sharedChances is the number of connections that the endpoints of a short list share.
+const sharedChances = 4
+
+// Chances returns how many connections a client tries at once at each of n endpoints. A short list suggests that an
+// endpoint stands for several members, as a name or a load balancer does. Then each connection is a new chance.
+func Chances(n int) int { return max(1, sharedChances/max(n, 1)) }
+
 // URL returns the URL at which a client from [NewClient] reaches an endpoint.
 func URL(endpoint string) string {
 	if path, ok := strings.CutPrefix(endpoint, SocketPrefix); ok {

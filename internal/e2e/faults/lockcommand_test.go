@@ -200,6 +200,18 @@ func TestTimedLockCommandWithoutServiceEndsItsProcessesWithinTheTTL(t *testing.T
 	c.Members[0].Resume(t)
 }
 
+func TestTimedCommandSurvivesAnOutageOfSevenSeconds(t *testing.T) {
+	runParallel(t, lightLoad)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	w := runLock(t, c, "outage", `echo $$ > "$1"/outer; sleep 14`, "--ttl", "15s", "--grace", "5s")
+	w.waitFile(t, "outer")
+	clustertest.Sleep(t, 4300*time.Millisecond) // until just before a keepalive
+	c.Members[0].Pause(t)
+	clustertest.Sleep(t, 7*time.Second)
+	c.Members[0].Resume(t)
+	w.checkExit(t, 0)
+}
+
 func TestTimedForcedReleaseEndsTheCommandAfterItsGracePeriod(t *testing.T) {
 	runParallel(t, lightLoad)
 	c := clustertest.Start(t, 1, clustertest.Options{})

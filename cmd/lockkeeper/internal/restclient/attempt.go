@@ -22,6 +22,7 @@ func (c *Client) attempt(ctx context.Context, method, endpoint, path string, bod
 		response, err = c.read(ctx, endpoint, path)
 		return response, false, err
 	}
+	c.findMember(ctx, endpoint)
 	var connected atomic.Bool // from then on, the request may be on its way
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	response, err = c.Request(ctx, method, endpoint, path, body)

@@ -62,7 +62,7 @@ func TestChangeWithoutAnAnswerIsUncertain(t *testing.T) {
 func TestOnlyReadsAreRepeatedAtABusyMember(t *testing.T) {
 	var requests atomic.Int64
 	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
-		if requests.Add(1) <= 3 {
+		if r.URL.Path != "/readyz" && requests.Add(1) <= 3 {
 			fakemember.Problem(429, `{"code":"too_many_requests"}`)(w, r)
 		} else {
 			fakemember.Answer(`{}`)(w, r)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -24,6 +25,9 @@ import (
 // maxResponseBytes limits a response. A page of 1,000 locks with all metadata fits.
 const maxResponseBytes = 32 << 20
 
+// idleTimeout is how long an unused connection stays open.
+const idleTimeout = 90 * time.Second
+
 // A Client sends a request to the members of a cluster in turn until one can answer. A member that did not answer may
 // have executed the request too. So use a client only for requests that are safe to repeat, such as reads, and
 // releases that name a fencing token.
@@ -34,12 +38,16 @@ type Client struct {
 	proxy     func(*http.Request) (*url.URL, error) // returns nil for a direct connection
 	header    http.Header                           // see WithHeader
 	local     bool                                  // see Local
+	oneMember bool                                  // see Only
 }
 
 // New returns a client that uses the CAs and credentials in files. proxy is like [http.Transport].Proxy.
 func New(endpoints []string, files memberhttp.Files, proxy func(*http.Request) (*url.URL, error)) (*Client, error) {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.Proxy = memberhttp.ProxyExceptSockets(proxy)
+	// With its own dialer, the transport uses no HTTP/2, which would send all attempts over one connection.
+	transport := &http.Transport{
+		Proxy: memberhttp.ProxyExceptSockets(proxy), DialContext: memberhttp.NewDialer().DialContext,
+		IdleConnTimeout: idleTimeout,
+	}
 	c, err := memberhttp.NewClient(transport, endpoints, files)
 	if err != nil {
 		return nil, err
@@ -56,9 +64,9 @@ func New(endpoints []string, files memberhttp.Files, proxy func(*http.Request) (
 	return &Client{Endpoints: endpoints, users: users, http: c, proxy: transport.Proxy}, nil
 }
 
-// Only returns a client for a single endpoint.
+// Only returns a client for a single endpoint that is meant to be one member. It sends each request once.
 func (c *Client) Only(endpoint string) *Client {
-	return &Client{Endpoints: []string{endpoint}, users: c.users, http: c.http, proxy: c.proxy}
+	return &Client{Endpoints: []string{endpoint}, users: c.users, http: c.http, proxy: c.proxy, oneMember: true}
 }
 
 // WithHeader returns a client that adds a header to each request.
@@ -195,8 +203,16 @@ func WithShare(ctx context.Context, n int) (context.Context, context.CancelFunc)
 	return context.WithTimeout(ctx, time.Until(deadline)/time.Duration(n))
 }
 
-// Request sends a request to one member and returns the body of a successful response.
+// Request sends a request to one endpoint and returns the body of a successful response. It may send a GET several
+// times.
 func (c *Client) Request(ctx context.Context, method, endpoint, path string, body []byte) ([]byte, error) {
+	if method == http.MethodGet {
+		return c.hedgedGet(ctx, endpoint, path)
+	}
+	return c.requestOnce(ctx, method, endpoint, path, body)
+}
+
+func (c *Client) requestOnce(ctx context.Context, method, endpoint, path string, body []byte) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, method, memberhttp.URL(endpoint)+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", endpoint, err)
@@ -263,6 +279,9 @@ var (
 
 // plainError replaces errors of net/http by short messages.
 func plainError(err error) error {
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok && lookup.IsTimeout {
+		return errors.New("the name server does not answer")
+	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return errors.New("no answer in time; the member may be unreachable, or without a quorum")

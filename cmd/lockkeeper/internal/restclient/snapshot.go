@@ -78,6 +78,7 @@ func getSnapshot(ctx context.Context, c *Client, timeout time.Duration, local bo
 	}
 	var errs []error
 	for _, endpoint := range c.Endpoints {
+		c.findMember(ctx, endpoint)
 		saved, err := saveFrom(ctx, c, timeout, endpoint, path, save)
 		if err == nil {
 			return saved, nil

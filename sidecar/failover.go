@@ -1,0 +1,176 @@
+package sidecar
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+)
+
+// A forwarded request has its own connection, on which a failed member is just silent. The SDK client's stream shows
+// whether its member works. But behind a name or a load balancer, the request may have reached another member.
+
+const (
+	checkInterval    = time.Second      // between two checks of a request without an answer
+	maxCheckInterval = 4 * time.Second  // between two questions about one waiter
+	answerTimeout    = 15 * time.Second // after the request's wait; members give up after 10 s by default
+	lingerTime       = 30 * time.Second // for which a wait that was given up keeps the waiter's place
+)
+
+// Reasons to give up an attempt.
+var (
+	errFailover = errors.New("the member is no longer reachable")
+	errOverdue  = errors.New("no answer in time")
+)
+
+// onConnect is called for each new stream of the SDK client.
+func (s *sidecar) onConnect(string) {
+	s.memberClient.CloseIdleConnections() // they may lead to the member that has failed
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reconnected != nil {
+		close(s.reconnected)
+	}
+	s.reconnected = make(chan struct{})
+}
+
+// nextStream returns a channel that is closed when the SDK client has replaced its stream.
+func (s *sidecar) nextStream() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.reconnected
+}
+
+// sendUntilFailover sends a request to one endpoint, and waits for the response until watchAttempt gives up.
+func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
+	sendCtx, cancel := context.WithCancelCause(ctx)
+	reconnected, request := s.nextStream(), *p // the goroutines may outlast this attempt
+	answered, gaveUp := make(chan struct{}), make(chan error, 1)
+	var result forwardResult
+	go func() { // ends with sendCtx
+		defer close(answered)
+		result.resp, result.err = s.sendToCluster(sendCtx, endpoint, &request)
+	}()
+	go func() { gaveUp <- s.watchAttempt(sendCtx, endpoint, &request, reconnected, answered) }() // ends with sendCtx
+	select {
+	case <-answered:
+	case err := <-gaveUp:
+		if ctx.Err() == nil && p.repeatable && p.wait() > 0 {
+			// If the member works, a closed connection would remove the waiter before the next attempt has its place.
+			linger := time.AfterFunc(lingerTime, func() { cancel(err) })
+			context.AfterFunc(sendCtx, func() { linger.Stop() })
+			return nil, err
+		}
+		cancel(err)
+		<-answered
+		if result.err == nil && result.resp.stream != nil {
+			_ = result.resp.stream.Body.Close()
+			return nil, err
+		}
+	}
+	if result.err != nil || result.resp.stream == nil {
+		cancel(nil)
+		return result.resp, result.err
+	}
+	go func() { cancel(<-gaveUp) }()
+	result.resp.stop = func() { cancel(nil) } // the events continue until the caller stops them
+	return result.resp, nil
+}
+
+// watchAttempt blocks until ctx ends, or there is a reason to give up the attempt:
+//   - errFailover: the SDK client has a new stream, or is connected to another endpoint
+//   - errOverdue: the answer should have arrived
+//   - errNoMember: the SDK client has had no stream for --retry-timeout
+func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyRequest, reconnected, answered <-chan struct{}) error {
+	began := time.Now()
+	lastConnected, nextQuestion := began, checkInterval<<p.overdue
+	firstCheck := checkInterval
+	if s.connectedMember() != endpoint { // the first check would probably cancel the request, so allow time for an answer
+		firstCheck = max(firstCheck, s.cfg.Limits.RetryTimeout/2)
+	}
+	check := time.NewTimer(firstCheck)
+	defer check.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-reconnected:
+			if p.repeatable {
+				return fmt.Errorf("%s: %w", endpoint, errFailover)
+			}
+			reconnected = nil
+			check.Reset(checkInterval) // a member that is stopping still answers
+			continue
+		case <-answered: // with events
+			answered = nil
+			continue
+		case <-check.C:
+		}
+		switch at := s.connectedMember(); {
+		case at == "" && time.Since(lastConnected) > s.cfg.Limits.RetryTimeout:
+			return errNoMember
+		case at == "":
+		case at != endpoint, reconnected == nil:
+			return fmt.Errorf("%s: %w", endpoint, errFailover)
+		default:
+			lastConnected = time.Now()
+			if age := time.Since(began); answered != nil && age >= nextQuestion {
+				if s.isOverdue(ctx, endpoint, p, age) {
+					return fmt.Errorf("%s: %w", endpoint, errOverdue)
+				}
+				nextQuestion = min(2*age, age+maxCheckInterval)
+			}
+		}
+		check.Reset(checkInterval)
+	}
+}
+
+// isOverdue reports whether an attempt of this age seems to have reached a failed member, although the stream works.
+func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, age time.Duration) bool {
+	chances, wait := memberhttp.Chances(len(s.cfg.Endpoints)), p.wait()
+	switch {
+	case chances == 1: // the endpoints are the members
+		return false
+	case wait < waitForever && age > wait+max(answerTimeout, s.cfg.Limits.RetryTimeout):
+		return true
+	case !p.repeatable, p.overdue >= chances:
+		return false
+	}
+	return wait == 0 || s.hasStoppedWaiting(ctx, endpoint, p)
+}
+
+// hasStoppedWaiting reports whether a member says that the request is not waiting: it has never arrived, or has its
+// result. The question needs no commit. The result is false if it has no answer, or the request has no such question.
+func (s *sidecar) hasStoppedWaiting(ctx context.Context, endpoint string, p *proxyRequest) bool {
+	action := actionOf(p.path)
+	dir := strings.TrimSuffix(p.path, action)
+	question := &proxyRequest{method: p.method, path: p.path, session: p.session}
+	switch {
+	case strings.HasPrefix(dir, "/v1/tickets/"), strings.HasPrefix(dir, "/v1/barriers/"): // the same, without a wait
+	case (action == "acquire" || action == "campaign") && dir != "/v1/multilocks/" && p.text("session") == p.session:
+		question.path, question.query = dir+"keepalive", url.Values{"session": {p.session}}.Encode()
+	default:
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkInterval)
+	defer cancel()
+	resp, err := s.send(ctx, endpoint, question)
+	if err != nil {
+		return false
+	}
+	var answer struct {
+		holdReport
+		Code string `json:"code"`
+	}
+	_ = json.Unmarshal(resp.body, &answer) // a load balancer may answer without JSON
+	if run := s.currentAppRun(); run != nil && question.query != "" && run.holds.isTracked(holdKey{answer.Name, answer.Token}) {
+		return false // the hold of another request, for which this one waits
+	}
+	return resp.status == http.StatusOK || answer.Code == "not_held" || answer.Code == "no_ticket" || answer.Code == "session_lost"
+}

@@ -1,0 +1,113 @@
+package sidecar
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+// A balancer stands for several members behind one endpoint. It plays a failed member for some acquires.
+type balancer struct {
+	silent     int64 // number of acquires that get no answer
+	arrive     bool  // they reach the cluster nevertheless
+	acquires   atomic.Int64
+	keepAlives atomic.Int64
+	endStream  atomic.Pointer[context.CancelFunc]
+}
+
+func (b *balancer) handle(w http.ResponseWriter, r *http.Request, member http.Handler) {
+	switch actionOf(r.URL.Path) {
+	case "stream":
+		ctx, cancel := context.WithCancel(r.Context())
+		b.endStream.Store(&cancel)
+		r = r.WithContext(ctx)
+	case "keepalive":
+		defer b.keepAlives.Add(1)
+	case "acquire":
+		if b.acquires.Add(1) > b.silent {
+			break
+		}
+		if b.arrive {
+			member.ServeHTTP(httptest.NewRecorder(), r)
+		}
+		_, _ = io.Copy(io.Discard, r.Body) // else the server does not notice the end of the connection
+		<-r.Context().Done()
+		return
+	}
+	member.ServeHTTP(w, r)
+}
+
+// acquireInBackground sends an acquire, and returns a channel for the response.
+func acquireInBackground(t *testing.T, url, body string) <-chan response {
+	answer := make(chan response, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+		defer cancel()
+		resp, _ := send(ctx, http.MethodPost, url, body) // an error leaves the status 0
+		answer <- resp
+	}()
+	return answer
+}
+
+func TestRequestLeavesASilentMemberWhileTheStreamWorks(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		query  string
+		arrive bool
+	}{
+		"a try":                       {"", false},
+		"a wait that does not arrive": {"?wait=10m", false},
+		"a wait whose grant is lost":  {"?wait=10m", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := &balancer{silent: 2, arrive: tt.arrive}
+			lock := testName(t, "l")
+			app := startSidecarBehind(t, "", b.handle, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
+			got := requestOK(t, http.MethodPost, app+"/v1/locks/"+lock+"/acquire"+tt.query, "")
+			if got.token() != holderToken(t, lock) || queueLength(t, lock) != 1 {
+				t.Errorf("acquire = %s; want the only hold", got.text)
+			}
+		})
+	}
+}
+
+func TestWaitAtAHealthyMemberIsSentOnce(t *testing.T) {
+	t.Parallel()
+	b := &balancer{}
+	lock := startSidecarBehind(t, "", b.handle) + "/v1/locks/" + testName(t, "l")
+	requestOK(t, http.MethodPost, lock+"/acquire?wait=10m", "")
+	before := b.acquires.Load()
+	answer := acquireInBackground(t, lock+"/acquire?wait=10m", "")
+	eventually(t, "the sidecar has asked twice about the waiter", func() bool { return b.keepAlives.Load() >= 2 })
+	if n := b.acquires.Load() - before; n != 1 {
+		t.Errorf("the wait was sent %d times", n)
+	}
+	requestOK(t, http.MethodPost, lock+"/release", "")
+	if got := <-answer; got.status != http.StatusOK {
+		t.Errorf("the wait = %d %s", got.status, got.text)
+	}
+}
+
+// The sidecar cannot ask about a wait for several locks, so only the new stream can move it.
+func TestWaitMovesWithTheStreamAndKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	b := &balancer{silent: 1, arrive: true}
+	app, name := startSidecarBehind(t, "", b.handle), testName(t, "l")
+	lock := member + "/v1/locks/" + name
+	requestOK(t, http.MethodPost, lock+"/acquire?ttl=10m", "")
+	answer := acquireInBackground(t, app+"/v1/multilocks/acquire", `{"wait":"10m","names":["`+name+`"]}`)
+	eventually(t, "the application waits", func() bool { return queueLength(t, name) == 2 })
+	request(t, http.MethodPost, lock+"/enqueue?ttl=10m", "")
+
+	(*b.endStream.Load())()
+	eventually(t, "the wait is repeated", func() bool { return b.acquires.Load() > 1 })
+	forceRelease(t, name)
+	if got := <-answer; got.status != http.StatusOK || !strings.Contains(got.text, name) {
+		t.Errorf("the wait = %d %s; want the lock before the later waiter", got.status, got.text)
+	}
+}
