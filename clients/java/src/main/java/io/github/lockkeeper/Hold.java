@@ -35,6 +35,7 @@ public final class Hold implements AutoCloseable {
     private final Session session;
     private final long timeoutNanos;
     private final Watcher watcher = this::onEvent;
+    private final Runnable stopWatchdog;
 
     private final Object monitor = new Object(); // guards the fields below
     private final List<Runnable> lossActions = new ArrayList<>();
@@ -49,6 +50,7 @@ public final class Hold implements AutoCloseable {
         this.session = contender.session;
         this.timeoutNanos = session.timeoutNanos();
         this.confirmed = confirmed;
+        this.stopWatchdog = Watchdog.watch(contender, true);
     }
 
     static Hold start(Contender contender, Stat stat, Clock.Moment confirmed) {
@@ -128,6 +130,7 @@ public final class Hold implements AutoCloseable {
             wasHeld = isHeld();
             if (wasHeld) {
                 end = Reason.RELEASED;
+                stopWatchdog.run();
             }
             timer.cancel(false);
         }
@@ -155,6 +158,7 @@ public final class Hold implements AutoCloseable {
                 return;
             }
             end = reason;
+            stopWatchdog.run();
             timer.cancel(false);
             // The session may survive. Then the program gets as much time to stop as an expiry would have left it.
             timer = Clock.after(timeoutNanos / 3, () -> contender.leave(0));

@@ -86,6 +86,7 @@ public final class Lockkeeper {
             }
             var contender = new Contender(Session.of(curator), ZKPaths.makePath(curator.getNamespace(), name), owner);
             Optional<Hold> hold = Optional.empty();
+            Runnable stopWatchdog = Watchdog.watch(contender, false);
             try {
                 hold = Session.repeat(deadline, () -> contender.awaitTurn(start + waitNanos, deadline));
                 return hold;
@@ -99,6 +100,7 @@ public final class Lockkeeper {
                 }
                 throw new LockkeeperException("lock \"" + name + "\": no member has answered in time", e);
             } finally {
+                stopWatchdog.run();
                 if (hold.isEmpty()) {
                     contender.leave(LEAVE_NANOS);
                 }

@@ -11,7 +11,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Collectors;
+import org.apache.curator.framework.state.ConnectionState;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -81,6 +83,25 @@ class ClusterTest extends Fixture {
         leader().member.post("locks/" + name + "/release?force=true").ok();
         assertEquals(Reason.DELETED, loss.get().reason());
         assertTrue(waiter.get().token() < newerThanWaiter, "the waiter has lost its place");
+    }
+
+    @Test
+    void aHoldSurvivesAFrozenLeader() throws Exception {
+        String all = nodes.stream().map(node -> node.member.zooKeeper()).collect(Collectors.joining(","));
+        var curator = curator(all, LONG);
+        Hold hold = new Lockkeeper(curator).lock(name);
+        String connection = curator.getZookeeperClient().getZooKeeper().toString();
+        Node own = nodes.stream().filter(node -> connection.contains(node.member.zooKeeper())).findAny().orElseThrow();
+        while (!own.equals(leader())) {
+            closeLater(Child.lockkeeper("member", "move-leader", own.id, "--endpoints", own.member.http())).finish();
+        }
+        var states = new LinkedBlockingQueue<ConnectionState>();
+        curator.getConnectionStateListenable().addListener((client, state) -> states.add(state));
+
+        own.process.signal("STOP");
+        await(() -> states.contains(ConnectionState.RECONNECTED));
+        awaitEvents(curator);
+        hold.check();
     }
 
     @Test

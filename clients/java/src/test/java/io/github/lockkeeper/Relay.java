@@ -10,6 +10,7 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.curator.utils.CloseableUtils;
 
@@ -24,9 +25,11 @@ final class Relay implements Closeable {
     private final ServerSocket listener = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
     private final Queue<Socket> sockets = new ConcurrentLinkedQueue<>();
     private final AtomicReference<Trigger> trigger = new AtomicReference<>();
+    private final AtomicInteger accepted = new AtomicInteger();
     private final int targetPort;
     private final boolean zooKeeper;
     private volatile Cut cut = Cut.NONE;
+    private volatile int answerMillis;
 
     Relay(String target, boolean zooKeeper) throws IOException {
         this.targetPort = Integer.parseInt(target.substring(target.lastIndexOf(':') + 1));
@@ -44,6 +47,16 @@ final class Relay implements Closeable {
 
     void cutAt(int opcode, Cut directions) {
         trigger.set(new Trigger(opcode, directions));
+    }
+
+    /** Makes each answer take this long, one after the other. */
+    void delayAnswers(int millis) {
+        answerMillis = millis;
+    }
+
+    /** Returns the number of connections so far. */
+    int connections() {
+        return accepted.get();
     }
 
     boolean isCut() {
@@ -72,6 +85,7 @@ final class Relay implements Closeable {
         while (!listener.isClosed()) {
             try {
                 Socket client = listener.accept();
+                accepted.incrementAndGet();
                 sockets.add(client);
                 var server = new Socket();
                 sockets.add(server);
@@ -93,12 +107,15 @@ final class Relay implements Closeable {
             boolean broken = false; // a stream with a hole must not continue
             while (true) {
                 byte[] data = read(in, direction);
+                if (direction == Cut.ANSWERS) {
+                    Thread.sleep(answerMillis);
+                }
                 broken |= drops(direction);
                 if (!broken) {
                     to.getOutputStream().write(data);
                 }
             }
-        } catch (IOException e) {
+        } catch (IOException | InterruptedException e) {
             if (!drops(direction)) {
                 CloseableUtils.closeQuietly(to);
                 CloseableUtils.closeQuietly(from);
