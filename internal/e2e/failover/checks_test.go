@@ -106,7 +106,7 @@ func (r *row) openGate() {
 	defer cancel()
 	err := r.rest.CloseSession(ctx, r.gate)
 	r.log.add(byTest, "the waiters' locks are released: %v", err)
-	ctx, cancel = r.within(newcomerLimit)
+	ctx, cancel = r.within(ttl)
 	defer cancel()
 	for c := range r.with(waiter, observer) {
 		var s state
@@ -119,7 +119,7 @@ func (r *row) openGate() {
 			r.find(c, stuckWatch, "%s", cmp.Or(s.ended, "it has not seen the new leader"))
 		case c.role == observer:
 		case s.granted.IsZero() && s.ended == "":
-			r.find(c, stuckWaiter, "it has not got the lock %v after its release", newcomerLimit)
+			r.find(c, stuckWaiter, "it has not got the lock %v after its release", ttl)
 		case s.token != c.queued:
 			r.find(c, lostPlace, "%s", cmp.Or(s.ended, "it has queued again"))
 		}

@@ -16,6 +16,9 @@ const (
 	forcedLimit = ttl + store.DefaultStallLimit
 
 	resolverTimeout = 5 * time.Second // after which a resolver asks the next name server
+
+	// A follower that loses large packets only at this port still forwards keepalives, although its tree is old.
+	raftPort = 2380
 )
 
 // A fault is something that happens to one member's machine, and lasts until the row ends.
@@ -49,6 +52,10 @@ func faults() []fault {
 		{
 			name: "large-packets", text: "loses large packets", watch: forcedLimit, largeWrite: true,
 			inject: func(r *row) { r.network.LoseLargePackets(r.t, r.machine()) },
+		},
+		{
+			name: "large-entries", text: "loses only raft's large packets", watch: forcedLimit, largeWrite: true,
+			inject: func(r *row) { r.network.LoseLargePackets(r.t, r.machine(), raftPort) },
 		},
 		{name: "restart", text: "restarts, then the others", inject: restartAll},
 	}

@@ -27,7 +27,7 @@ const allRowsVariable = "FAILOVER_ALL"
 
 // shortRun has the rows that CI runs.
 var shortRun = []string{
-	"vanished/leader", "frozen/follower", "cut-off/follower", "slow-disk/leader", "large-packets/follower", "restart/leader",
+	"vanished/leader", "frozen/follower", "cut-off/follower", "slow-disk/leader", "large-entries/follower", "restart/leader",
 	"killed-silent-dns/leader",
 }
 

@@ -25,7 +25,7 @@ const (
 	oftenDelay        = keepAliveInterval%(ttl/10) - faultLead
 
 	newcomerDelay = 500 * time.Millisecond // after the fault
-	newcomerLimit = 5 * time.Second        // after the cluster's recovery; also for waiters and observers to learn of a change
+	newcomerLimit = 5 * time.Second        // after the cluster's recovery
 	longestWatch  = 3 * ttl                // of a cluster that does not recover
 	checkInterval = 250 * time.Millisecond
 )

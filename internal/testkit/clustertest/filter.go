@@ -38,17 +38,27 @@ const largePacket = 1400
 
 // LoseLargePackets drops the full-sized packets between a namespace and the other members, in both directions, as a link
 // with a wrong MTU does. Heartbeats pass, but a connection hangs once it carries about 2 KB at a time. The clients'
-// packets pass. The returned function ends the loss.
-func (w *Network) LoseLargePackets(tb testing.TB, ns *Namespace) (heal func()) {
+// packets pass. With ports, only the connections to these lose packets. The returned function ends the loss.
+func (w *Network) LoseLargePackets(tb testing.TB, ns *Namespace, ports ...int) (heal func()) {
 	tb.Helper()
+	var matches []string
+	for _, port := range ports {
+		matches = append(matches, fmt.Sprint("tcp sport ", port), fmt.Sprint("tcp dport ", port))
+	}
+	if matches == nil {
+		matches = []string{""}
+	}
 	var undo []func()
 	for _, receiver := range w.Members { // a sender would notice a drop of its own, and send again at once
 		senders := ns.Address
 		if receiver == ns {
 			senders = fmt.Sprintf("!= { %s, %s, 127.0.0.1 }", w.Hub.Address, ns.Address)
 		}
-		rule := fmt.Sprintf("ip saddr %s meta length > %d drop", senders, largePacket)
-		undo = append(undo, receiver.Filter(tb, "type filter hook input priority 0", rule))
+		var rules []string
+		for _, match := range matches {
+			rules = append(rules, fmt.Sprintf("ip saddr %s %s meta length > %d drop", senders, match, largePacket))
+		}
+		undo = append(undo, receiver.Filter(tb, "type filter hook input priority 0", rules...))
 	}
 	return func() {
 		for _, remove := range undo {
