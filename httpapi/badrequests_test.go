@@ -108,7 +108,7 @@ func TestUnknownRoutes(t *testing.T) {
 		{"trailing slash", "POST", "/v1/sessions/", 404, "unknown_route", ""},
 		{"wrong method for a lock", "PUT", "/v1/locks/a", 405, "method_not_allowed", "POST, GET, HEAD"},
 		{"wrong method for a list", "DELETE", "/v1/sessions", 405, "method_not_allowed", "POST, GET, HEAD"},
-		{"wrong method for the health", "POST", "/healthz", 405, "method_not_allowed", "GET, HEAD"},
+		{"wrong method for the health", "POST", "/healthz", 405, "method_not_allowed", "GET, HEAD, OPTIONS"},
 	}
 	a := newFixture().start(t)
 	for _, tt := range tests {

@@ -52,6 +52,9 @@ func (a *API) newRouter(routes []route) *gin.Engine {
 }
 
 func methodsOf(r *route) []string {
+	if r.probe {
+		return []string{http.MethodGet, http.MethodHead, http.MethodOptions}
+	}
 	if r.method == http.MethodGet {
 		return []string{http.MethodGet, http.MethodHead}
 	}

@@ -34,6 +34,7 @@ type route struct {
 	rawBody      bool // the body is raw data, up to MaxValueBytes, and not JSON
 	upgrades     bool // the handler takes over the connection, so http.Server does not wait for it; see API.streamCalls
 	anyHost      bool // browsers may use it under every host name; see checkWebPage
+	probe        bool // it also answers OPTIONS, which HAProxy's health checks send by default
 	skipsCatchUp bool // need not wait until this member has caught up with the quorum's log, or the handler waits itself
 
 	// Set by newRouter.
@@ -139,8 +140,8 @@ func routes() []route {
 		{method: del, pattern: "/v1/accounts/{id}", action: access.RemoveAccount, handle: (*call).removeAccount},
 		{method: post, pattern: "/v1/accounts/{id}/secrets", action: "add_secret", handle: (*call).addSecret},
 
-		{method: get, pattern: "/healthz", public: true, handle: (*call).healthz, anyHost: true, class: exempt, skipsCatchUp: true},
-		{method: get, pattern: "/readyz", public: true, handle: (*call).readyz, anyHost: true, class: exempt, skipsCatchUp: true},
+		{method: get, pattern: "/healthz", public: true, handle: (*call).healthz, anyHost: true, probe: true, class: exempt, skipsCatchUp: true},
+		{method: get, pattern: "/readyz", public: true, handle: (*call).readyz, anyHost: true, probe: true, class: exempt, skipsCatchUp: true},
 		{method: get, pattern: "/metrics", needs: znode.Viewer, handle: (*call).metrics, class: exempt, skipsCatchUp: true},
 		{method: get, pattern: "/openapi.yaml", public: true, handle: (*call).openAPI, class: exempt, skipsCatchUp: true},
 

@@ -26,10 +26,14 @@ const waitingFix = "solve the reported problems, or start the other members (wit
 // waiting returns the missing members, and must be safe for concurrent use. page is the console, and may be nil.
 func StartingHandler(member, version string, page *console.Files, waiting func() []AwaitedMember) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+	probe := func(path string, handler http.HandlerFunc) {
+		mux.Handle("GET "+path, handler)
+		mux.Handle("OPTIONS "+path, handler)
+	}
+	probe("/healthz", func(w http.ResponseWriter, _ *http.Request) {
 		writeStarting(w, http.StatusOK, "application/json", map[string]any{"status": "alive", "revision": 0})
 	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+	probe("/readyz", func(w http.ResponseWriter, _ *http.Request) {
 		writeStarting(w, http.StatusServiceUnavailable, "application/json", map[string]any{
 			"status": "unavailable", "reason": "no_quorum", "quorum": false, "caught_up": false, "storage_full": false,
 			"member": member, "lag": 0, "revision": 0, "waiting_for": waiting(), "fix": waitingFix,

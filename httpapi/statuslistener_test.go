@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -44,6 +45,33 @@ func TestStatusListenerServesOnlyProbesAndMetrics(t *testing.T) {
 		_ = resp.Body.Close()
 		if resp.StatusCode != want {
 			t.Errorf("GET %s: status %d; want %d", path, resp.StatusCode, want)
+		}
+	}
+}
+
+func TestProbesAnswerHeadAndOptionsLikeGet(t *testing.T) {
+	s, address := serve(t, newFixture())
+	url := "http://" + address
+	starting := httptest.NewServer(StartingHandler("a", "dev", nil, func() []AwaitedMember { return nil }))
+	defer starting.Close()
+	status := "http://" + serveAlso(t, s, Listener{Policy: access.Policy{StatusOnly: true}})
+	for probe, want := range map[string]int{
+		url + "/healthz": http.StatusOK, url + "/readyz": http.StatusOK, status + "/healthz": http.StatusOK, status + "/readyz": http.StatusOK,
+		starting.URL + "/healthz": http.StatusOK, starting.URL + "/readyz": http.StatusServiceUnavailable,
+	} {
+		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodOptions} {
+			req, err := http.NewRequestWithContext(t.Context(), method, probe, http.NoBody)
+			if err != nil {
+				t.Fatal(err)
+			}
+			resp, err := http.DefaultClient.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = resp.Body.Close()
+			if resp.StatusCode != want {
+				t.Errorf("%s %s: status %d; want %d", method, probe, resp.StatusCode, want)
+			}
 		}
 	}
 }

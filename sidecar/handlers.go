@@ -63,12 +63,12 @@ func (s *sidecar) isUnknownHost(host string) bool {
 // commonRoutes returns the routes that both --listen and --status-listen serve. --status-listen serves only these.
 func (s *sidecar) commonRoutes() *http.ServeMux {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", probe.Alive)
-	mux.HandleFunc("GET /readyz", s.serveReady)
-	mux.HandleFunc("GET /leader", s.claimHandler(Election, false))
-	mux.HandleFunc("GET /leader/token", s.claimHandler(Election, true))
-	mux.HandleFunc("GET /held", s.claimHandler(Lock, false))
-	mux.HandleFunc("GET /held/token", s.claimHandler(Lock, true))
+	probe.Route(mux, "/healthz", probe.Alive)
+	probe.Route(mux, "/readyz", s.serveReady)
+	probe.Route(mux, "/leader", s.claimHandler(Election, false))
+	probe.Route(mux, "/leader/token", s.claimHandler(Election, true))
+	probe.Route(mux, "/held", s.claimHandler(Lock, false))
+	probe.Route(mux, "/held/token", s.claimHandler(Lock, true))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{}))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, "unknown_route", "no route for "+r.Method+" "+r.URL.Path, "send GET to /leader, /leader/token, /held, /held/token, /healthz, /readyz or /metrics; only --listen also has /v1/…, /app, /events, /state and /openapi.yaml")

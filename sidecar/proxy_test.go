@@ -351,8 +351,13 @@ func TestForbiddenRequestsAreRejected(t *testing.T) {
 	if m := requestOK(t, http.MethodGet, r.statusURL+"/metrics", ""); !strings.Contains(m.text, "lockkeeper_sidecar_app_present 1") {
 		t.Errorf("/metrics lacks app_present: %s", m.text)
 	}
-	requestOK(t, http.MethodGet, r.statusURL+"/healthz", "")
-	requestOK(t, http.MethodGet, r.statusURL+"/readyz", "")
+	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodOptions} {
+		requestOK(t, method, r.statusURL+"/healthz", "")
+		requestOK(t, method, r.statusURL+"/readyz", "")
+	}
+	for _, path := range []string{"/leader", "/leader/token", "/held", "/held/token"} {
+		checkProblem(t, request(t, http.MethodOptions, r.statusURL+path, ""), http.StatusNotFound, "no_claim") // as for GET
+	}
 }
 
 func TestReadsNeedNoApplication(t *testing.T) {

@@ -18,7 +18,7 @@ info:
     A request with a JSON body can have its scalar fields in the query instead, except those of
     accounts. A request with both is rejected.
 
-    HEAD works wherever GET does.
+    HEAD works wherever GET does. /healthz and /readyz also answer OPTIONS like GET.
 
     Errors are RFC 9457 problems. The meaning of a code never changes.
 servers:

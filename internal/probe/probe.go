@@ -8,6 +8,12 @@ import (
 	"time"
 )
 
+// Route serves a probe at a path, for GET, HEAD and OPTIONS. HAProxy's health checks send OPTIONS by default.
+func Route(mux *http.ServeMux, path string, handler http.HandlerFunc) {
+	mux.Handle("GET "+path, handler)
+	mux.Handle("OPTIONS "+path, handler)
+}
+
 // Alive answers GET /healthz.
 func Alive(w http.ResponseWriter, _ *http.Request) {
 	write(w, http.StatusOK, map[string]any{"status": "alive"})

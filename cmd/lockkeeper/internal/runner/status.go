@@ -54,14 +54,14 @@ func (s *status) listen(ctx context.Context, cfg *Config) (stop func(), err erro
 
 func (s *status) routes(cfg *Config) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", probe.Alive)
-	mux.HandleFunc("GET /readyz", s.serveReady)
+	probe.Route(mux, "/healthz", probe.Alive)
+	probe.Route(mux, "/readyz", s.serveReady)
 	path := "/held"
 	if cfg.Elect != nil {
 		path = "/leader"
 	}
-	mux.HandleFunc("GET "+path, s.holdHandler(cfg, false))
-	mux.HandleFunc("GET "+path+"/token", s.holdHandler(cfg, true))
+	probe.Route(mux, path, s.holdHandler(cfg, false))
+	probe.Route(mux, path+"/token", s.holdHandler(cfg, true))
 	return mux
 }
 
