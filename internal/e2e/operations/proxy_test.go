@@ -3,6 +3,7 @@
 package operations
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -13,8 +14,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
@@ -37,16 +40,23 @@ func startDaemon(t *testing.T, address string, command ...string) {
 	})
 }
 
-// startNginx runs the configuration in the docs in front of a member, and returns its URL. files is the directory with
-// the certificate and the users. changes are pairs of a text in the configuration and its replacement.
-func startNginx(t *testing.T, m *clustertest.Member, files string, changes ...string) string {
+// proxyConfiguration returns the block of docs/proxy.md that has this language.
+func proxyConfiguration(t *testing.T, language string) string {
 	t.Helper()
 	page, err := os.ReadFile("../../../docs/proxy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, text, _ := strings.Cut(string(page), "```nginx\n")
+	_, text, _ := strings.Cut(string(page), "```"+language+"\n")
 	text, _, _ = strings.Cut(text, "```")
+	return text
+}
+
+// startNginx runs the configuration in the docs in front of a member, and returns its URL. files is the directory with
+// the certificate and the users. changes are pairs of a text in the configuration and its replacement.
+func startNginx(t *testing.T, m *clustertest.Member, files string, changes ...string) string {
+	t.Helper()
+	text := proxyConfiguration(t, "nginx")
 	dir, address := t.TempDir(), fmt.Sprintf("127.0.0.1:%d", freeport.Ports(t, 1)[0])
 	text = strings.NewReplacer(append(changes,
 		"192.0.2.1:7070", m.HTTP, "192.0.2.2:7070", m.HTTP, "192.0.2.3:7070", m.HTTP, "listen 443", "listen "+address, "/etc/nginx", files)...).Replace(text)
@@ -128,4 +138,48 @@ func TestBehindNginx(t *testing.T) {
 		startDaemon(t, address, append([]string{clustertest.Binary(t), "sidecar", "--listen", address, "--app-always", "--ttl", "2m", "--retry-timeout", "5s"}, through(url)...)...)
 		send(t, "POST", "http://"+address, "/v1/locks/taken/acquire", `{"wait":"2s"}`, http.StatusServiceUnavailable, "proxy_read_timeout")
 	})
+}
+
+// The health check here has no method, so it sends OPTIONS. internal/e2e/failover runs the docs' check, which sends GET.
+func TestWaiterThatLeavesHAProxyLeavesTheQueue(t *testing.T) {
+	skiptest.RequirePrograms(t, "haproxy")
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	m, dir, ca := c.Members[0], t.TempDir(), certtest.NewCA(t, "proxy")
+	address := fmt.Sprintf("127.0.0.1:%d", freeport.Ports(t, 1)[0])
+	cert, key := ca.Issue(t, "proxy")
+	certtest.Write(t, filepath.Join(dir, "lock.pem"), append(cert, key...))
+	config := strings.NewReplacer("192.0.2.1:7070", m.HTTP, "192.0.2.2:7070", m.HTTP, "192.0.2.3:7070", m.HTTP,
+		":443", address, "/etc/haproxy", dir, "httpchk GET", "httpchk").Replace(proxyConfiguration(t, "haproxy"))
+	certtest.Write(t, filepath.Join(dir, "haproxy.cfg"), []byte("global\n  maxconn 100\n"+config))
+	startDaemon(t, address, "haproxy", "-db", "-f", filepath.Join(dir, "haproxy.cfg"))
+	clustertest.Sleep(t, 2*time.Second) // HAProxy uses a member until its first check fails
+	roots := x509.NewCertPool()
+	roots.AddCert(ca.Cert)
+	direct := c.Client(clustertest.ClientOptions{})
+	defer direct.Close()
+	proxied := c.Client(clustertest.ClientOptions{
+		Endpoints: []string{"https://" + address},
+		HTTP:      &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}},
+	})
+	defer proxied.Close()
+	contenders := func(want int) func() bool {
+		return func() bool {
+			queue, err := direct.Queue(t.Context(), "a")
+			return err == nil && queue.Contenders == want
+		}
+	}
+	const long = 10 * time.Minute
+	if _, err := direct.Acquire(t.Context(), "a", clustertest.Acquire{TTL: long}); err != nil {
+		t.Fatal(err)
+	}
+
+	ctx, leave := context.WithCancel(t.Context())
+	var waiter sync.WaitGroup
+	defer waiter.Wait()
+	defer leave()
+	waiter.Go(func() { _, _ = proxied.Acquire(ctx, "a", clustertest.Acquire{TTL: long, Wait: long}) })
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the waiter is in the queue", contenders(2))
+	leave()
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the waiter has left the queue", contenders(1))
 }
