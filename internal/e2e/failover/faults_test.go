@@ -31,6 +31,7 @@ type fault struct {
 
 	names      clustertest.NameOptions
 	silentDNS  bool // the first name server falls silent together with the member
+	hitsAll    bool // the other members follow, one at a time
 	largeWrite bool // meanwhile, 2 KB values are written and locks are released by force
 }
 
@@ -57,7 +58,7 @@ func faults() []fault {
 			name: "large-entries", text: "loses only raft's large packets", watch: forcedLimit, largeWrite: true,
 			inject: func(r *row) { r.network.LoseLargePackets(r.t, r.machine(), raftPort) },
 		},
-		{name: "restart", text: "restarts, then the others", inject: restartAll},
+		{name: "restart", text: "restarts, then the others", hitsAll: true, inject: restartAll},
 	}
 	for _, f := range []fault{killed, vanished} {
 		all = append(all,

@@ -32,7 +32,11 @@ func (r *row) startProbes() {
 		return r.cluster.Dial(ctx, network, address)
 	}
 	var members []*clustertest.Client
-	for _, m := range r.cluster.Members {
+	probed := r.others // requests that pile up at the victim would help it to notice its fault
+	if r.hitsAll {
+		probed = r.cluster.Members
+	}
+	for _, m := range probed {
 		client := r.cluster.Client(clustertest.ClientOptions{Endpoints: []string{m.URL()}, Dial: dial, AttemptTimeout: probeTimeout, NoRetry: true})
 		r.t.Cleanup(client.Close)
 		members = append(members, client)

@@ -45,7 +45,9 @@ func (r *row) startProgram(label string, group uint32, command, env []string, on
 	r.background.Go(func() {
 		defer close(p.exited)
 		for lines := bufio.NewScanner(output); lines.Scan(); {
-			r.log.add(label, "%s", lines.Text())
+			if !strings.HasSuffix(lines.Text(), `"done"}`) { // the drivers' answers to checks would fill the log
+				r.log.add(label, "%s", lines.Text())
+			}
 			onLine(lines.Text())
 		}
 		if err := cmd.Wait(); r.t.Context().Err() == nil {

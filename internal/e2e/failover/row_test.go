@@ -204,6 +204,9 @@ func (r *row) strike() {
 		return
 	}
 	for _, m := range r.cluster.Members {
+		if m == r.victim && !r.atLeader {
+			continue // see startProbes
+		}
 		writer := r.cluster.Client(clustertest.ClientOptions{Endpoints: []string{m.URL()}, AttemptTimeout: time.Second, NoRetry: true})
 		r.t.Cleanup(writer.Close)
 		value := map[string]any{"text": strings.Repeat("x", 2000)}
