@@ -17,10 +17,13 @@ import (
 // whether its member works. But behind a name or a load balancer, the request may have reached another member.
 
 const (
-	checkInterval    = time.Second      // between two checks of a request without an answer
-	maxCheckInterval = 4 * time.Second  // between two questions about one waiter
-	answerTimeout    = 15 * time.Second // after the request's wait; members give up after 10 s by default
-	lingerTime       = 30 * time.Second // for which a wait that was given up keeps the waiter's place
+	checkInterval      = 250 * time.Millisecond // between two checks of a request without an answer
+	maxQuestionTime    = 2 * time.Second        // between two questions about one waiter, and for the answer to one
+	quickAnswerTimeout = time.Second            // for a request that does not wait; it doubles with each repetition
+	quickRepetitions   = 2                      // after so many repetitions, the first question comes later each time
+	drainTime          = time.Second            // for which a member that is stopping may still answer a request that cannot be repeated
+	answerTimeout      = 15 * time.Second       // after the request's wait; members give up after 10 s by default
+	lingerTime         = 30 * time.Second       // for which a wait that was given up keeps the waiter's place
 )
 
 // Reasons to give up an attempt.
@@ -89,10 +92,10 @@ func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *pro
 //   - errNoMember: the SDK client has had no stream for --retry-timeout
 func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyRequest, reconnected, answered <-chan struct{}) error {
 	began := time.Now()
-	lastConnected, nextQuestion := began, checkInterval<<p.overdue
+	lastConnected, nextQuestion := began, checkInterval<<max(p.overdue-quickRepetitions, 0)
 	firstCheck := checkInterval
 	if s.connectedMember() != endpoint { // the first check would probably cancel the request, so allow time for an answer
-		firstCheck = max(firstCheck, s.cfg.Limits.RetryTimeout/2)
+		firstCheck = max(quickAnswerTimeout, s.cfg.Limits.RetryTimeout/2)
 	}
 	check := time.NewTimer(firstCheck)
 	defer check.Stop()
@@ -105,7 +108,7 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 				return fmt.Errorf("%s: %w", endpoint, errFailover)
 			}
 			reconnected = nil
-			check.Reset(checkInterval) // a member that is stopping still answers
+			check.Reset(drainTime)
 			continue
 		case <-answered: // with events
 			answered = nil
@@ -120,49 +123,53 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 			return fmt.Errorf("%s: %w", endpoint, errFailover)
 		default:
 			lastConnected = time.Now()
-			if age := time.Since(began); answered != nil && age >= nextQuestion {
-				if s.isOverdue(ctx, endpoint, p, age) {
-					return fmt.Errorf("%s: %w", endpoint, errOverdue)
-				}
-				nextQuestion = min(2*age, age+maxCheckInterval)
+			if answered != nil && s.isOverdue(ctx, endpoint, p, time.Since(began), &nextQuestion) {
+				return fmt.Errorf("%s: %w", endpoint, errOverdue)
 			}
 		}
 		check.Reset(checkInterval)
 	}
 }
 
-// isOverdue reports whether an attempt of this age seems to have reached a failed member, although the stream works.
-func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, age time.Duration) bool {
-	chances, wait := memberhttp.Chances(len(s.cfg.Endpoints)), p.wait()
-	switch {
-	case chances == 1: // the endpoints are the members
-		return false
-	case wait < waitForever && age > wait+max(answerTimeout, s.cfg.Limits.RetryTimeout):
-		return true
-	case !p.repeatable, p.overdue >= chances:
+// isOverdue reports whether an attempt of this age seems to have reached a failed member, although the stream works. From
+// the age nextQuestion on, it asks a member, and advances that age.
+func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, age time.Duration, nextQuestion *time.Duration) bool {
+	if memberhttp.Chances(len(s.cfg.Endpoints)) == 1 || age < *nextQuestion { // a long list names single members
 		return false
 	}
-	return wait == 0 || s.hasStoppedWaiting(ctx, endpoint, p)
+	switch wait := p.wait(); {
+	case wait < waitForever && age > wait+max(answerTimeout, s.cfg.Limits.RetryTimeout):
+		return true
+	case !p.repeatable:
+	case wait == 0:
+		return age >= quickAnswerTimeout<<p.overdue
+	default:
+		ctx, cancel := context.WithTimeout(ctx, min(max(age/2, checkInterval), maxQuestionTime))
+		defer cancel()
+		if stopped, err := s.hasStoppedWaiting(ctx, endpoint, p); err != nil || stopped {
+			return stopped // after an error, the next check asks again
+		}
+	}
+	*nextQuestion = age + min(age, maxQuestionTime)
+	return false
 }
 
-// hasStoppedWaiting reports whether a member says that the request is not waiting: it has never arrived, or has its
-// result. The question needs no commit. The result is false if it has no answer, or the request has no such question.
-func (s *sidecar) hasStoppedWaiting(ctx context.Context, endpoint string, p *proxyRequest) bool {
+// hasStoppedWaiting reports whether a member says that the request is not waiting: it has not arrived, or has its
+// result. The question needs no commit. The result is false for requests that have no such question.
+func (s *sidecar) hasStoppedWaiting(ctx context.Context, endpoint string, p *proxyRequest) (bool, error) {
 	action := actionOf(p.path)
 	dir := strings.TrimSuffix(p.path, action)
 	question := &proxyRequest{method: p.method, path: p.path, session: p.session}
 	switch {
-	case strings.HasPrefix(dir, "/v1/tickets/"), strings.HasPrefix(dir, "/v1/barriers/"): // the same, without a wait
-	case (action == "acquire" || action == "campaign") && dir != "/v1/multilocks/" && p.text("session") == p.session:
+	case strings.HasPrefix(dir, "/v1/tickets/"), strings.HasPrefix(dir, "/v1/barriers/"): // the same, without the wait
+	case (action == "acquire" || action == "campaign") && dir != "/v1/multilocks/" && p.session != "" && p.text("session") == p.session:
 		question.path, question.query = dir+"keepalive", url.Values{"session": {p.session}}.Encode()
 	default:
-		return false
+		return false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkInterval)
-	defer cancel()
 	resp, err := s.send(ctx, endpoint, question)
 	if err != nil {
-		return false
+		return false, err
 	}
 	var answer struct {
 		holdReport
@@ -170,7 +177,7 @@ func (s *sidecar) hasStoppedWaiting(ctx context.Context, endpoint string, p *pro
 	}
 	_ = json.Unmarshal(resp.body, &answer) // a load balancer may answer without JSON
 	if run := s.currentAppRun(); run != nil && question.query != "" && run.holds.isTracked(holdKey{answer.Name, answer.Token}) {
-		return false // the hold of another request, for which this one waits
+		return false, nil // the hold of another request, for which this one waits
 	}
-	return resp.status == http.StatusOK || answer.Code == "not_held" || answer.Code == "no_ticket" || answer.Code == "session_lost"
+	return resp.status == http.StatusOK || answer.Code == "not_held" || answer.Code == "no_ticket" || answer.Code == "session_lost", nil
 }

@@ -81,9 +81,9 @@ func TestWaitAtAHealthyMemberIsSentOnce(t *testing.T) {
 	b := &balancer{}
 	lock := startSidecarBehind(t, "", b.handle) + "/v1/locks/" + testName(t, "l")
 	requestOK(t, http.MethodPost, lock+"/acquire?wait=10m", "")
-	before := b.acquires.Load()
+	before, asked := b.acquires.Load(), b.keepAlives.Load()
 	answer := acquireInBackground(t, lock+"/acquire?wait=10m", "")
-	eventually(t, "the sidecar has asked twice about the waiter", func() bool { return b.keepAlives.Load() >= 2 })
+	eventually(t, "the sidecar has asked about the waiter", func() bool { return b.keepAlives.Load() >= asked+3 })
 	if n := b.acquires.Load() - before; n != 1 {
 		t.Errorf("the wait was sent %d times", n)
 	}
@@ -102,7 +102,8 @@ func TestWaitMovesWithTheStreamAndKeepsItsPlace(t *testing.T) {
 	requestOK(t, http.MethodPost, lock+"/acquire?ttl=10m", "")
 	answer := acquireInBackground(t, app+"/v1/multilocks/acquire", `{"wait":"10m","names":["`+name+`"]}`)
 	eventually(t, "the application waits", func() bool { return queueLength(t, name) == 2 })
-	request(t, http.MethodPost, lock+"/enqueue?ttl=10m", "")
+	later := request(t, http.MethodPost, lock+"/enqueue?ttl=10m", "")
+	defer requestOK(t, http.MethodDelete, member+"/v1/sessions/"+later.string("session"), "")
 
 	(*b.endStream.Load())()
 	eventually(t, "the wait is repeated", func() bool { return b.acquires.Load() > 1 })

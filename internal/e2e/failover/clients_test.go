@@ -34,7 +34,7 @@ func installClients(t *testing.T) []client {
 		{name: "Python", roles: all, prepare: ownDriver(drivertest.Python(t, "sync"))},
 		{name: "TypeScript", roles: all, prepare: ownDriver(drivertest.TypeScript(t, "clients/typescript"))},
 		{name: "Java", roles: all, often: true, zooKeeper: true, prepare: sharedJVM(compileJava(t))},
-		{name: "sidecar", roles: all, prepare: prepareSidecar},
+		{name: "sidecar", roles: all, often: true, prepare: prepareSidecar},
 	}
 }
 
