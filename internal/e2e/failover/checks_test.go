@@ -106,20 +106,23 @@ func (r *row) openGate() {
 	defer cancel()
 	err := r.rest.CloseSession(ctx, r.gate)
 	r.log.add(byTest, "the waiters' locks are released: %v", err)
-	ctx, cancel = r.within(ttl)
-	defer cancel()
+	released := time.Now()
 	for c := range r.with(waiter, observer) {
+		patience := ttl
+		if (finding{contender: c, problem: stuckWaiter}).expected() {
+			patience = time.Second // most rows would wait for it
+		}
 		var s state
-		clustertest.Poll(ctx, func() bool {
+		clustertest.Poll(r.t.Context(), func() bool {
 			s = c.now()
-			return !s.granted.IsZero() || s.ended != ""
+			return !s.granted.IsZero() || s.ended != "" || time.Since(released) > patience
 		})
 		switch {
 		case c.role == observer && s.granted.IsZero():
 			r.find(c, stuckWatch, "%s", cmp.Or(s.ended, "it has not seen the new leader"))
 		case c.role == observer:
 		case s.granted.IsZero() && s.ended == "":
-			r.find(c, stuckWaiter, "it has not got the lock %v after its release", ttl)
+			r.find(c, stuckWaiter, "it has not got the lock %v after its release", patience)
 		case s.token != c.queued:
 			r.find(c, lostPlace, "%s", cmp.Or(s.ended, "it has queued again"))
 		}
@@ -131,7 +134,7 @@ func (r *row) judgeNewcomers() {
 		s := c.now()
 		if s.granted.IsZero() {
 			r.find(c, lateNewcomer, "%s", cmp.Or(s.ended, "it has no lock yet"))
-		} else if took := s.granted.Sub(r.pauses.recovery(r.newcomersAt, s.granted)); took > newcomerLimit+r.lookupTime() {
+		} else if took := s.granted.Sub(r.pauses.recovery(s.begun, s.granted)); took > newcomerLimit+r.lookupTime() {
 			r.find(c, lateNewcomer, "it has got its lock %.1f s after its start and the cluster's recovery", took.Seconds())
 		}
 	}

@@ -69,11 +69,13 @@ type contender struct {
 	state state
 }
 
-// A state is what a contender has reported.
+// A state is the progress of a contender.
 type state struct {
-	granted time.Time // zero: not yet. For an observer: when it saw the second leader
-	token   int64
-	ended   string // why its call or hold has ended; empty: it has not
+	begun    time.Time // of a newcomer
+	observes bool      // an observer has seen the first leader
+	granted  time.Time // zero: not yet. For an observer: when it saw the second leader
+	token    int64
+	ended    string // why its call or hold has ended; empty: it has not
 }
 
 func (c *contender) now() state {
@@ -82,17 +84,17 @@ func (c *contender) now() state {
 	return c.state
 }
 
-func (c *contender) grant(token int64) {
+func (c *contender) update(change func(*state)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.state.granted, c.state.token = time.Now(), token
+	change(&c.state)
 }
 
-func (c *contender) end(why any) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.state.ended = fmt.Sprint(why)
+func (c *contender) grant(token int64) {
+	c.update(func(s *state) { s.granted, s.token = time.Now(), token })
 }
+
+func (c *contender) end(why any) { c.update(func(s *state) { s.ended = fmt.Sprint(why) }) }
 
 func (c *contender) environment() []string {
 	return []string{"LOCKKEEPER_ENDPOINTS=" + c.endpoints, "LOCKKEEPER_CA_FILE=" + c.row.caFile}

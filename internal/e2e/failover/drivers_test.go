@@ -89,7 +89,7 @@ func (d *driver) serve(c *contender, endpoints string) {
 			case e.Event == "held", e.Leader.Value == secondLeader:
 				c.grant(e.Token)
 			case e.Leader.Value == firstLeader:
-				c.row.observing.Store(c, true)
+				c.update(func(s *state) { s.observes = true })
 			case e.Event != "leadership":
 				c.end(e)
 			}

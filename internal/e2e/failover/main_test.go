@@ -31,7 +31,7 @@ var shortRun = []string{
 	"killed-silent-dns/leader",
 }
 
-// rowsAtOnce is how many rows run side by side. Each mostly waits.
+// rowsAtOnce is how many rows run side by side. They take turns for their busy parts.
 const rowsAtOnce = 2
 
 // TestTimedFailover runs each fault at the leader and at a follower, each time with a new cluster and all clients.
@@ -39,7 +39,7 @@ func TestTimedFailover(t *testing.T) {
 	skiptest.RequirePrograms(t, "nft", "nginx", "haproxy", "strace")
 	clustertest.Binary(t)
 	clients, slots := installClients(t), make(chan struct{}, rowsAtOnce)
-	var setUp sync.Mutex // the start of a row's programs takes a core for some seconds
+	var busy sync.Mutex
 	var rows []*row
 	var running sync.WaitGroup
 	for _, f := range faults() {
@@ -53,7 +53,7 @@ func TestTimedFailover(t *testing.T) {
 			slots <- struct{}{}
 			running.Go(func() {
 				defer func() { <-slots }()
-				t.Run(name, func(t *testing.T) { r.run(t, clients, &setUp) })
+				t.Run(name, func(t *testing.T) { r.run(t, clients, &busy) })
 			})
 		}
 	}

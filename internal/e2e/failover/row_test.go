@@ -57,7 +57,6 @@ type row struct {
 
 	gate, rival string
 	contenders  []*contender
-	observing   sync.Map // the observers that have seen the first leader
 	newcomersAt time.Time
 	pauses      pauses
 
@@ -65,9 +64,13 @@ type row struct {
 	complete bool
 }
 
-func (r *row) run(t *testing.T, clients []client, setUp *sync.Mutex) {
+// run runs the row. It holds busy while it needs the cores: from its start until the clients have left the victim.
+func (r *row) run(t *testing.T, clients []client, busy *sync.Mutex) {
 	r.t, r.log = t, &log{}
-	begun := r.arrange(clients, setUp)
+	busy.Lock()
+	calm := sync.OnceFunc(busy.Unlock)
+	defer calm()
+	begun := r.arrange(clients)
 	r.startProbes()
 	at := begun.Add(keepAliveInterval - faultLead)
 	for time.Now().After(at) { // the machine is slow
@@ -75,6 +78,7 @@ func (r *row) run(t *testing.T, clients []client, setUp *sync.Mutex) {
 	}
 	clustertest.Sleep(t, time.Until(at))
 	r.strike()
+	time.AfterFunc(newcomerLimit, calm)
 	r.watchHolders()
 	r.judgeHolders()
 	r.openGate()
@@ -83,9 +87,7 @@ func (r *row) run(t *testing.T, clients []client, setUp *sync.Mutex) {
 }
 
 // arrange starts everything but the newcomers, with all clients at the victim. It returns when the holders began.
-func (r *row) arrange(clients []client, setUp *sync.Mutex) (begun time.Time) {
-	setUp.Lock()
-	defer setUp.Unlock()
+func (r *row) arrange(clients []client) (begun time.Time) {
 	leader := r.startCluster()
 	release := r.pinToVictim()
 	r.caFile = r.startProxies()
@@ -180,8 +182,7 @@ func (r *row) awaitReady(c *contender) {
 				c.queued = entry.Token
 			}
 		}
-		_, observes := r.observing.Load(c)
-		return c.queued != 0 || observes
+		return c.queued != 0 || s.observes
 	})
 }
 
@@ -191,6 +192,7 @@ func (r *row) strike() {
 	r.background.Go(func() {
 		clustertest.Sleep(r.t, time.Until(r.newcomersAt))
 		for c := range r.with(newcomer) {
+			c.update(func(s *state) { s.begun = time.Now() })
 			c.begin()
 		}
 	})
