@@ -71,6 +71,13 @@ func TestScenarios(t *testing.T) {
 		{"48 a client reads holders and leaders", eachClient(readHolders)},
 		{"49 an observer follows the leader", eachClient(observer)},
 		{"50 a client's own waits make room for each other", fullStream},
+		{"51 a name stands for several members", eachClient(severalAddresses)},
+		{"52 a single endpoint is dialed again", eachClient(balancer)},
+		{"53 a slow lookup is awaited", eachClient(slowLookups)},
+		{"54 the last addresses serve while lookups fail", eachClient(failingLookups)},
+		{"55 TLS accepts a name with a final dot", finalDot},
+		{"56 a proxy without WebSockets is named", eachClient(proxyWithoutWebSockets)},
+		{"57 an observer leaves a member without a quorum", eachClient(cutOffObserver)},
 	})
 }
 

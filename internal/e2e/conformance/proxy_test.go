@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -58,12 +59,18 @@ type packet struct {
 // A filter sees each packet, with the proxy locked. It may change the packet, or withhold it.
 type filter func(*packet) (withhold bool)
 
-func startProxy(t *testing.T, trace *trace, members []string) *proxy {
+// startProxy uses the listeners for the first members, and new ones for the others.
+func startProxy(t *testing.T, trace *trace, members []string, listeners ...net.Listener) *proxy {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &proxy{t: t, trace: trace, ctx: ctx}
 	t.Cleanup(p.streams.Wait)
 	for i, member := range members {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serve(w, r, i, member) }))
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serve(w, r, i, member) }))
+		if i < len(listeners) {
+			_ = server.Listener.Close() // it is unused
+			server.Listener = listeners[i]
+		}
+		server.Start()
 		t.Cleanup(server.Close)
 		p.endpoints = append(p.endpoints, server.URL)
 	}
