@@ -75,6 +75,9 @@ func Dial(ctx context.Context, endpoints []string, opts ...Option) (*Client, err
 		}
 		cfg.dial = cfg.dialWebSocket(client)
 	}
+	if cfg.dialer != nil {
+		cfg.dialer.Prepare(urls)
+	}
 	running, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	c := &Client{
 		cfg: cfg, endpoints: urls, requestPrefix: rand.Text() + "-", ctx: running, cancel: cancel,

@@ -1,11 +1,14 @@
 package memberhttp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"net"
+	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +35,18 @@ type lookup struct {
 
 // awaitsLookup is the key of a request's *atomic.Bool, which is true while its connection waits for a lookup.
 type awaitsLookup struct{}
+
+// Prepare begins a lookup of each endpoint's name, because the name server may be down when the endpoint is needed.
+func (d *Dialer) Prepare(endpoints []string) {
+	noWait, cancel := context.WithCancel(d.ctx)
+	cancel()
+	for _, endpoint := range endpoints {
+		if u, err := url.Parse(endpoint); err == nil && strings.HasPrefix(u.Scheme, "http") && net.ParseIP(u.Hostname()) == nil {
+			port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+			_, _, _ = d.resolve(noWait, u.Hostname(), net.JoinHostPort(u.Hostname(), port)) // a connection reports a failure
+		}
+	}
+}
 
 // resolve returns the addresses of host, in a slice that the caller may change.
 func (d *Dialer) resolve(ctx context.Context, host, key string) (*name, []string, error) {
