@@ -187,7 +187,7 @@ func slowLookups(s *scene, c client) {
 	p := s.deploy(c)
 	p.names.set(clusterName, p.addresses...)
 	p.names.answerAfter(delay)
-	p.startAt(clusterName).hold(lock()).stillHeld()
+	p.startAt(clusterName).hold(lock().within(patience())).stillHeld()
 }
 
 // failingLookups lets the name server fail, and then the client's member. Each member has a name of its own.
@@ -240,7 +240,7 @@ func finalDot(s *scene) {
 			d.connect(longTTL).done()
 			return d
 		}
-		start(clusterName).hold(lock()).stillHeld()
+		start(clusterName).hold(lock().within(patience())).stillHeld()
 		start("other.example.com").explains("certificate") // although it is valid for the address
 	})(s)
 }
