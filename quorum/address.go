@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 )
 
 // A resolvedConfig is a valid Config with its defaults, and with this member's addresses and those in Join parsed.
@@ -16,7 +18,8 @@ type resolvedConfig struct {
 	peerListen, peerAdvertise     *url.URL
 	clientListen, clientAdvertise *url.URL
 	join                          []*url.URL
-	etcdLog                       *slog.Logger // Logger, with another component
+	etcdLog                       *slog.Logger       // Logger, with another component
+	dialer                        *memberhttp.Dialer // for all connections to other members; see links.go
 
 	// memberList is InitialCluster, or this member alone if that is empty, in etcd's notation:
 	// "m1=http://192.0.2.1:2380,m2=http://192.0.2.2:2380". It is equal at all founders.
@@ -41,7 +44,7 @@ func (c *Config) resolve() (*resolvedConfig, error) {
 	if err := c.checkSettings(); err != nil {
 		return nil, err
 	}
-	r := &resolvedConfig{Config: *c}
+	r := &resolvedConfig{Config: *c, dialer: memberhttp.NewDialer()}
 	log := cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	r.Logger, r.etcdLog = log.With("component", "quorum", "member", c.Name), log.With("component", "etcd", "member", c.Name)
 	r.Formats = cmp.Or[Formats](c.Formats, anyFormat{})

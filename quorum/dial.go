@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"time"
 
@@ -22,26 +23,34 @@ import (
 // callMember calls a method of joinService at another member. addr is that member's --client-listen, which despite
 // its name serves other members.
 func (r *resolvedConfig) callMember(ctx context.Context, addr *url.URL, method string, req joinRequest) (*joinReply, error) {
+	var reply joinReply
+	if err := r.call(ctx, addr, method, req, &reply); err != nil {
+		return nil, err
+	}
+	return &reply, nil
+}
+
+// call is callMember for any messages.
+func (r *resolvedConfig) call(ctx context.Context, addr *url.URL, method string, req, reply any) error {
 	conn, err := r.dial(addr)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer conn.Close()
 	body, err := json.Marshal(req)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second+r.Election) // the cluster may have to elect a leader first
 	defer cancel()
 	out := new(wrapperspb.BytesValue)
 	if err := conn.Invoke(ctx, "/"+joinService+"/"+method, wrapperspb.Bytes(body), out); err != nil {
-		return nil, err
+		return err
 	}
-	var reply joinReply
-	if err := json.Unmarshal(out.GetValue(), &reply); err != nil {
-		return nil, fmt.Errorf("join reply: %w", err)
+	if err := json.Unmarshal(out.GetValue(), reply); err != nil {
+		return fmt.Errorf("join reply: %w", err)
 	}
-	return &reply, nil
+	return nil
 }
 
 // dial returns a connection to addr, another member's --client-listen. It uses no proxy.
@@ -54,7 +63,11 @@ func (r *resolvedConfig) dial(addr *url.URL, options ...grpc.DialOption) (*grpc.
 		}
 		creds = credentials.NewTLS(conf)
 	}
-	return grpc.NewClient(addr.Host, append(options, grpc.WithNoProxy(), grpc.WithTransportCredentials(creds))...)
+	connect := func(ctx context.Context, address string) (net.Conn, error) {
+		return r.dialer.DialContext(ctx, "tcp", address)
+	}
+	// gRPC's own resolver would also wait for a TXT record, even if the name is in /etc/hosts.
+	return grpc.NewClient("passthrough:///"+addr.Host, append(options, grpc.WithContextDialer(connect), grpc.WithTransportCredentials(creds))...)
 }
 
 // ClientConfig reads the files of t, which belong to one of this member's listeners, and returns the TLS
@@ -130,7 +143,7 @@ var dialBackoff = backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1
 // receives from the peer on raft's streams, until ResumePeer. Two kinds of traffic continue: snapshots that this
 // member sends, and messages that the peer sends as single HTTP requests.
 //
-// It is for tests that partition a cluster within one process. Both members must pause each other, so that neither
+// Tests can partition a cluster within one process with it. Both members must then pause each other, so that neither
 // sends messages.
 func (m *Member) PausePeer(id uint64) { m.server.CutPeer(types.ID(id)) }
 

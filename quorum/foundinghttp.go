@@ -117,7 +117,7 @@ func (r *resolvedConfig) peerTransport() (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &http.Transport{TLSClientConfig: conf}, nil
+	return &http.Transport{TLSClientConfig: conf, DialContext: r.dialer.DialContext}, nil
 }
 
 // askAll asks all other founders concurrently and returns their replies by name.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,8 +23,8 @@ const fsyncMetric = "etcd_disk_wal_fsync_duration_seconds"
 // AtMost. The last entry counts all fsyncs. All members in this process share the counts. Unlike
 // [Member.MeasureDisk], FsyncCounts does not write.
 func FsyncCounts() ([]FsyncCount, error) {
-	families, err := prometheus.DefaultGatherer.Gather()
-	for _, f := range families { // even with an error, Gather returns the metrics that it could collect
+	families, err := fsyncRegistry().Gather()
+	for _, f := range families {
 		if f.GetName() != fsyncMetric || len(f.GetMetric()) == 0 {
 			continue
 		}
@@ -38,3 +39,36 @@ func FsyncCounts() ([]FsyncCount, error) {
 	}
 	return nil, errors.Join(fmt.Errorf("the metric %s is missing", fsyncMetric), err)
 }
+
+// fsyncTotals are the number of the log's fsyncs since this process started, and the sum of their times.
+type fsyncTotals struct {
+	count uint64
+	sum   time.Duration
+}
+
+// readFsyncTotals returns zero if etcd's metric has changed.
+func readFsyncTotals() fsyncTotals {
+	families, _ := fsyncRegistry().Gather() // an error leaves none
+	if len(families) == 0 {
+		return fsyncTotals{}
+	}
+	h := families[0].GetMetric()[0].GetHistogram()
+	return fsyncTotals{h.GetSampleCount(), time.Duration(h.GetSampleSum() * float64(time.Second))}
+}
+
+// fsyncRegistry returns a registry with only fsyncMetric, which is cheap enough for polling. Etcd does not export that
+// histogram, but the default registry returns it when it rejects an equal one.
+var fsyncRegistry = sync.OnceValue(func() *prometheus.Registry {
+	registry := prometheus.NewRegistry()
+	families, _ := prometheus.DefaultGatherer.Gather() // even with an error, it returns the metrics that it could collect
+	for _, f := range families {
+		if f.GetName() != fsyncMetric {
+			continue
+		}
+		err := prometheus.Register(prometheus.NewHistogram(prometheus.HistogramOpts{Name: fsyncMetric, Help: f.GetHelp()}))
+		if existing, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
+			registry.MustRegister(existing.ExistingCollector)
+		}
+	}
+	return registry
+})

@@ -28,6 +28,7 @@ const (
 	joinMethod    = "Add"
 	membersMethod = "Members" // returns a joinReply and adds no member; its request is empty
 	goodbyeMethod = "Goodbye" // announces that the member with the request's name stops
+	fitnessMethod = "Fitness" // see fitnessTest
 )
 
 // A joinRequest asks a member to add the sender to its cluster. Members of older versions send and read
@@ -60,12 +61,13 @@ var joinDesc = grpc.ServiceDesc{
 		joinHandler(joinMethod, (*Member).handleJoin),
 		joinHandler(membersMethod, (*Member).handleMembers),
 		joinHandler(goodbyeMethod, (*Member).handleGoodbye),
+		joinHandler(fitnessMethod, (*Member).handleFitnessTest),
 	},
 }
 
 // joinHandler returns a method of joinService. The method calls handle through the listener's
 // interceptor, as gRPC requires.
-func joinHandler(method string, handle func(*Member, context.Context, []byte) (*joinReply, error)) grpc.MethodDesc {
+func joinHandler[Reply any](method string, handle func(*Member, context.Context, []byte) (Reply, error)) grpc.MethodDesc {
 	return grpc.MethodDesc{MethodName: method, Handler: func(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
 		in := new(wrapperspb.BytesValue)
 		if err := decode(in); err != nil {

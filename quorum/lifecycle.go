@@ -221,6 +221,7 @@ func (m *Member) close(ctx context.Context) error {
 		}
 		m.server.HardStop() // before etcd's Close, which never returns if a listener has not served yet
 		m.etcd.Close()
+		m.closeLinks()
 		m.writeSeal()
 		m.cleanup()
 	}()

@@ -24,6 +24,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -70,6 +71,8 @@ type Member struct {
 	mu          sync.Mutex
 	closing     bool
 	grpcServers []*grpc.Server
+
+	transports []*http.Transport // see withDialer
 
 	written    writtenBytes // by this member, for compact
 	roster     roster       // see presenceLoop
@@ -138,7 +141,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 		m.cancel(err)
 		return nil, fmt.Errorf("start member %q: %w", r.Name, err)
 	}
-	m.superviseTransfers() // at once: an election takes longer
+	m.takeOverLinks() // at once: an election takes longer
 	m.tasks.Go(m.watchExit)
 	if err := r.syncMemberDir(r.DataDir); err != nil {
 		return nil, errors.Join(fmt.Errorf("sync the data directory: %w", err), m.Close(ctx))
@@ -146,6 +149,8 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	m.tasks.Go(m.becomeReady)
 	m.tasks.Go(m.giveWayLoop)
 	m.tasks.Go(m.presenceLoop)
+	m.tasks.Go(m.lookUpLoop)
+	m.tasks.Go(m.slowDiskLoop)
 	m.tasks.Go(m.compactLoop)
 	m.tasks.Go(m.padLoop)
 	m.tasks.Go(m.purgeLoop)

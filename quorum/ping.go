@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -102,4 +103,31 @@ func (m *Member) pingAll(ctx context.Context, list []MemberInfo) (alive, silent 
 		}
 	}
 	return alive, silent
+}
+
+// The errors of [Member.CheckPeerLink]. Operators read their texts.
+var (
+	errPeerSilent   = errors.New("its peer listener does not answer")
+	errLargePackets = errors.New("large packets to it are lost")
+)
+
+// CheckPeerLink returns an error unless another member's peer listener, which carries raft's messages, answers a small
+// and a large request.
+func (m *Member) CheckPeerLink(ctx context.Context, id uint64) error {
+	info, _, err := m.findMember(id)
+	if err != nil || len(info.PeerURLs) == 0 {
+		return ErrNoMember
+	}
+	transport, err := m.cfg.peerTransport()
+	if err != nil {
+		return err
+	}
+	defer transport.CloseIdleConnections()
+	if pingPeer(ctx, transport, info.PeerURLs[0], 0) != nil {
+		return errPeerSilent
+	}
+	if pingPeer(ctx, transport, info.PeerURLs[0], largeMessageBytes) != nil {
+		return errLargePackets
+	}
+	return nil
 }

@@ -50,14 +50,16 @@ func sendToPeer(transport *http.Transport, req *http.Request) (*http.Response, e
 	return nil, &hangUpError{source: ipOf(source), err: err}
 }
 
-// pingPeer returns nil if the peer listener at address answers a request. Its error may be a [*hangUpError].
-func pingPeer(ctx context.Context, transport *http.Transport, address string) error {
+// pingPeer returns nil if the peer listener at address answers a request that has padding further bytes. Its error may be
+// a [*hangUpError].
+func pingPeer(ctx context.Context, transport *http.Transport, address string, padding int) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, foundingTimeout, errors.New("no answer in time"))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address+"/version", nil)
 	if err != nil {
 		return err
 	}
+	req.Header.Set("Padding", strings.Repeat("x", padding))
 	resp, err := sendToPeer(transport, req)
 	if err != nil {
 		return err
@@ -146,7 +148,7 @@ func (r *resolvedConfig) checkPeers(ctx context.Context, address *url.URL) error
 // checkPeer sends a request to the peer listener of m. A [*hangUpError] has the source address as m sees it, which differs
 // behind NAT, unless m's version does not report it.
 func (r *resolvedConfig) checkPeer(ctx context.Context, transport *http.Transport, m joinMember) error {
-	err := pingPeer(ctx, transport, m.PeerURLs[0])
+	err := pingPeer(ctx, transport, m.PeerURLs[0], 0)
 	if err == nil {
 		return nil
 	}

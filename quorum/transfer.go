@@ -8,12 +8,10 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 )
 
@@ -35,50 +33,24 @@ var (
 // receiver next answers a heartbeat.
 type databaseSender struct {
 	member    *Member
-	transport http.RoundTripper
+	transport http.RoundTripper // for the database
+	messages  http.RoundTripper // for all other requests
 
 	mu     sync.Mutex
 	failed map[string]time.Time // the end of the last failed transfer, by the receiver's address
 }
 
-// superviseTransfers passes etcd's transfers of the database through a databaseSender.
-func (m *Member) superviseTransfers() {
-	transport := pipelineTransport(m.server)
-	if transport == nil {
-		m.log.Error("cannot supervise transfers of the database; build with the version of etcd in Lockkeeper's go.mod")
-		return
-	}
+// newDatabaseSender returns a sender that makes its requests like transport.
+func newDatabaseSender(m *Member, transport *http.Transport) *databaseSender {
 	direct := transport.Clone()
 	direct.DisableKeepAlives = true
-	sender := &databaseSender{member: m, transport: direct, failed: map[string]time.Time{}}
-	transport.RegisterProtocol("http", sender)
-	transport.RegisterProtocol("https", sender)
+	return &databaseSender{member: m, transport: direct, messages: transport, failed: map[string]time.Time{}}
 }
 
-// pipelineTransport returns the transport with which server sends its database, or nil if etcd's fields have changed. Etcd
-// has no accessor for it. The fields are set before the server starts, and never again.
-func pipelineTransport(server *etcdserver.EtcdServer) *http.Transport {
-	v := reflect.ValueOf(server)
-	for _, field := range []string{"r", "transport", "pipelineRt"} {
-		v = reflect.Indirect(v)
-		if v.Kind() != reflect.Struct {
-			return nil
-		}
-		v = v.FieldByName(field)
-		if v.Kind() == reflect.Interface {
-			v = v.Elem()
-		}
-	}
-	if !v.IsValid() || v.Type() != reflect.TypeFor[*http.Transport]() {
-		return nil
-	}
-	return (*http.Transport)(v.UnsafePointer())
-}
-
-// RoundTrip implements http.RoundTripper. It leaves all other requests to etcd's transport.
+// RoundTrip implements http.RoundTripper. It passes all other requests on.
 func (s *databaseSender) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.URL.Path != rafthttp.RaftSnapshotPrefix {
-		return nil, http.ErrSkipAltProtocol
+		return s.messages.RoundTrip(req)
 	}
 	if s.paused(req.URL.Host) {
 		return nil, errors.Join(errTransferPaused, req.Body.Close())

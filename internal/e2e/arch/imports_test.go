@@ -42,7 +42,7 @@ var allowedImports = map[string][]string{
 	"httpapi": {
 		"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode",
 		"barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share",
-		"internal/suggest", "internal/stall", "internal/job", "internal/behind",
+		"internal/suggest", "internal/stall", "internal/job", "internal/behind", "internal/clock",
 	},
 	"httpapi/console": {},
 	"httpapi/wire":    {},
@@ -78,7 +78,7 @@ var allowedImports = map[string][]string{
 	"store/record":      {"notice", "znode"},
 	"notice":            {},
 	"internal/redact":   {},
-	"quorum":            {"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/pemfile"},
+	"quorum":            {"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/memberhttp", "internal/pemfile"},
 	"znode":             {"internal/barrierdata", "internal/rule"}, // the rules that the simulation can disable
 	"access":            {"internal/redact", "znode"},
 	"access/issuer":     {"access"},

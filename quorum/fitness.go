@@ -1,0 +1,100 @@
+package quorum
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+)
+
+// A change of leader helps only if other members are better off. A fitness test shows that: the member gets large
+// packets and sends some, has the entries up to a given index, and times a write to its disk.
+
+const (
+	// largeMessageBytes fills the packets of any network, also jumbo frames. A link with a wrong MTU passes only small ones.
+	largeMessageBytes = 20 << 10
+
+	// slowFsync is the time above which an fsync counts as slow. The answer to a keepalive waits for several.
+	slowFsync = 300 * time.Millisecond
+)
+
+// A fitnessTest is the request of fitnessMethod, and a fitness its answer.
+type (
+	fitnessTest struct {
+		Index   uint64 `json:"index"` // of an entry that the member must apply before it answers
+		Padding string `json:"padding"`
+	}
+	fitness struct {
+		Write   time.Duration `json:"write"`
+		Padding string        `json:"padding"`
+		member  MemberInfo
+	}
+)
+
+// testVoters tests all other voters, except one, and sends the results of those that pass. The channel is closed when all
+// have answered, or ctx has ended. Members of version 0.4.0 and earlier never pass.
+func (m *Member) testVoters(ctx context.Context, except, index uint64) <-chan fitness {
+	members := m.Members()
+	results := make(chan fitness, len(members))
+	var wg sync.WaitGroup
+	for _, info := range members {
+		if info.Self || info.Learner || info.ID == except || len(info.ClientURLs) == 0 {
+			continue
+		}
+		wg.Go(func() {
+			result := fitness{member: info}
+			address, err := url.Parse(info.ClientURLs[0])
+			if err == nil {
+				err = m.cfg.call(ctx, address, fitnessMethod, fitnessTest{index, strings.Repeat("x", largeMessageBytes)}, &result)
+			}
+			if err != nil {
+				m.log.Debug("a member has failed the fitness test", "name", info.Name, "err", err)
+				return
+			}
+			results <- result
+		})
+	}
+	go func() { // ends with the calls
+		wg.Wait()
+		close(results)
+	}()
+	return results
+}
+
+func (m *Member) handleFitnessTest(ctx context.Context, body []byte) (*fitness, error) {
+	var test fitnessTest
+	if err := json.Unmarshal(body, &test); err != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "fitness test: %v", err)
+	}
+	select {
+	case <-m.ready:
+	default:
+		return nil, status.Error(codes.Unavailable, "member is starting")
+	}
+	took, err := m.testWrite(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for m.server.AppliedIndex() < test.Index {
+		if !clock.Sleep(ctx, commitRetryInterval) {
+			return nil, fmt.Errorf("wait for entry %d: %w", test.Index, context.Cause(ctx))
+		}
+	}
+	return &fitness{Write: took, Padding: test.Padding}, nil
+}
+
+// testWrite returns the time of one small write to the disk. The end of ctx does not end it.
+func (m *Member) testWrite(ctx context.Context) (time.Duration, error) {
+	once, cancel := context.WithCancel(ctx)
+	cancel()
+	took, _, err := m.MeasureDisk(once)
+	return took, err
+}

@@ -1,0 +1,93 @@
+package quorum
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"reflect"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/etcdserver"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+)
+
+// The name server may fail together with a member, so the remaining members must be able to connect without it. All their
+// connections, also etcd's, use one dialer. It keeps the last addresses of each name, and finishes a slow lookup for a
+// later attempt.
+
+// takeOverLinks makes etcd send its requests to other members with the member's dialer, and its database through a
+// databaseSender.
+func (m *Member) takeOverLinks() {
+	streams, pipeline := raftTransport(m.server, "streamRt"), raftTransport(m.server, "pipelineRt")
+	if streams == nil || pipeline == nil {
+		m.log.Error("cannot supervise transfers of the database; build with the version of etcd in Lockkeeper's go.mod")
+		return
+	}
+	ownStreams, sender := m.withDialer(streams), newDatabaseSender(m, m.withDialer(pipeline))
+	for _, scheme := range []string{"http", "https"} {
+		streams.RegisterProtocol(scheme, ownStreams)
+		pipeline.RegisterProtocol(scheme, sender)
+	}
+}
+
+// withDialer returns a copy of one of etcd's transports. The original is in use, and so cannot be changed.
+func (m *Member) withDialer(original *http.Transport) *http.Transport {
+	transport := original.Clone()
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, m.server.Cfg.PeerDialTimeout())
+		defer cancel()
+		return m.cfg.dialer.DialContext(ctx, network, address)
+	}
+	m.transports = append(m.transports, transport)
+	return transport
+}
+
+// closeLinks must be called after etcd has stopped.
+func (m *Member) closeLinks() {
+	for _, transport := range m.transports {
+		transport.CloseIdleConnections()
+	}
+	m.cfg.dialer.Close()
+}
+
+// raftTransport returns a field of the transport for raft's messages, or nil if etcd's fields have changed. Etcd has no
+// accessor for it. The fields are set before the server starts, and never again.
+func raftTransport(server *etcdserver.EtcdServer, name string) *http.Transport {
+	v := reflect.ValueOf(server)
+	for _, field := range []string{"r", "transport", name} {
+		v = reflect.Indirect(v)
+		if v.Kind() != reflect.Struct {
+			return nil
+		}
+		v = v.FieldByName(field)
+		if v.Kind() == reflect.Interface {
+			v = v.Elem()
+		}
+	}
+	if !v.IsValid() || v.Type() != reflect.TypeFor[*http.Transport]() {
+		return nil
+	}
+	return (*http.Transport)(v.UnsafePointer())
+}
+
+// lookUpInterval is the time between two lookups of a name that is not in use.
+const lookUpInterval = 30 * time.Second
+
+// lookUpLoop keeps the addresses of the other members' client listeners at hand, until the member closes. A follower
+// first needs one when the leader has failed.
+func (m *Member) lookUpLoop() {
+	last := map[string]time.Time{}
+	for ok := true; ok; ok = clock.Sleep(m.ctx, pingInterval) {
+		for _, info := range m.Members() {
+			if info.Self || len(info.ClientURLs) == 0 || time.Since(last[info.ClientURLs[0]]) < lookUpInterval {
+				continue
+			}
+			last[info.ClientURLs[0]] = time.Now()
+			if address, err := url.Parse(info.ClientURLs[0]); err == nil {
+				m.cfg.dialer.Prefetch(address.Host)
+			}
+		}
+	}
+}
