@@ -114,8 +114,8 @@ func (s *Store) runAction(now time.Duration, a *replication.Action) {
 	case replication.Propose:
 		s.propose(a)
 	case replication.CancelTxn:
-		if cancel := s.cancelTxn[a.TxnID]; cancel != nil {
-			cancel()
+		if txn, ok := s.runningTxns[a.TxnID]; ok {
+			txn.cancel()
 		}
 	case replication.StartReadIndex:
 		s.readIndex(a.ReadID)
@@ -155,7 +155,9 @@ func (s *Store) handleMessage(now time.Duration, id replication.StreamID, m *rec
 		list := s.forwarder.Confirm(id, m.Confirm)
 		if s.parts.OnConfirmed != nil {
 			for _, c := range list {
-				s.parts.OnConfirmed(c.Session, c.Sent)
+				if id == s.localStream || s.recentFor(c.Sent) { // the leader confirms only with a current tree
+					s.parts.OnConfirmed(c.Session, c.Sent)
+				}
 			}
 		}
 	}

@@ -20,19 +20,12 @@ import (
 const pollInterval = 25 * time.Millisecond
 
 // connectLoop keeps one forwarding stream open to the leader, which may be this member. The stream carries
-// this member's requests and keepalives. Connections to earlier leaders stay open, because those members may
-// lead again.
+// this member's requests and keepalives.
 func (s *Store) connectLoop() {
 	select {
 	case <-s.trusted:
 	case <-s.ctx.Done():
 	}
-	conns := map[uint64]*grpc.ClientConn{}
-	defer func() {
-		for _, c := range conns {
-			c.Close()
-		}
-	}()
 	warned := false
 	var firstLeader time.Duration // when this member first knew a leader, which then may not have published its address yet
 	for s.ctx.Err() == nil {
@@ -46,7 +39,7 @@ func (s *Store) connectLoop() {
 		case s.self:
 			s.connectLocal()
 		default:
-			err = s.connectRemote(leader, conns)
+			err = s.connectRemote(leader)
 		}
 		if err != nil && s.ctx.Err() == nil {
 			s.log.Debug("forwarding stream ended", "leader", leader, "err", err)
@@ -108,22 +101,24 @@ func (s *Store) endForwarderStream() {
 }
 
 // connectRemote runs a stream to another member until the stream breaks, s.reconnect is closed, or that member no
-// longer leads.
-func (s *Store) connectRemote(leader uint64, conns map[uint64]*grpc.ClientConn) error {
-	conn := conns[leader]
-	if conn == nil {
-		var err error
-		if conn, err = s.q.Dial(leader); err != nil {
-			return fmt.Errorf("dial: %w", err)
-		}
-		conns[leader] = conn
+// longer leads. Each stream has a new connection: an idle one may have died unnoticed.
+func (s *Store) connectRemote(leader uint64) error {
+	conn, err := s.q.Dial(leader)
+	if err != nil {
+		return fmt.Errorf("dial: %w", err)
 	}
+	defer conn.Close()
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
+	reconnect := make(chan struct{})
+	wg.Go(func() {
+		defer cancel()
+		s.watchLeader(ctx, leader, reconnect)
+	})
 	g, err := conn.NewStream(ctx, &streamDesc, "/"+ForwardServiceName+"/"+streamMethod)
 	if err != nil {
-		conn.Close() // its address may have changed
-		delete(conns, leader)
 		return fmt.Errorf("open: %w", err)
 	}
 	s.leaderConn.Store(conn)
@@ -132,7 +127,6 @@ func (s *Store) connectRemote(leader uint64, conns map[uint64]*grpc.ClientConn) 
 	s.mu.Lock()
 	s.lastStream++
 	id := s.lastStream
-	reconnect := make(chan struct{})
 	s.reconnect = reconnect
 	hello := s.forwarder.StreamOpened(id)
 	s.mu.Unlock()
@@ -145,24 +139,11 @@ func (s *Store) connectRemote(leader uint64, conns map[uint64]*grpc.ClientConn) 
 		return err
 	}
 
-	silent := false
-	var wg sync.WaitGroup
-	defer func() {
-		cancel()
-		wg.Wait()
-		if silent { // a new stream over this connection would be silent too
+	wg.Go(func() {
+		defer cancel()
+		if quorum.WaitUntilSilent(ctx, conn, func() { s.leaderAnswered.Store(int64(clock.Boot())) }) {
 			s.log.Warn("connection to the leader is silent, reconnecting", "leader", leader)
-			conn.Close()
-			delete(conns, leader)
 		}
-	}()
-	wg.Go(func() {
-		defer cancel()
-		silent = quorum.WaitUntilSilent(ctx, conn, func() { s.leaderAnswered.Store(int64(clock.Boot())) })
-	})
-	wg.Go(func() {
-		defer cancel()
-		s.watchLeader(ctx, leader, reconnect)
 	})
 	wg.Go(func() {
 		defer cancel()

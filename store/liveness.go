@@ -95,6 +95,9 @@ func (s *Store) serveLiveness(g grpc.ServerStream) error {
 	if err := json.Unmarshal(question.Value, &ids); err != nil {
 		return status.Error(codes.InvalidArgument, "send a JSON array of session ids")
 	}
+	if len(ids) == 0 && s.commitOverdue() { // the question of leaderServes
+		return status.Error(codes.Unavailable, "the leader waits for a commit")
+	}
 	found, err := s.localLiveness(g.Context(), ids)
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())

@@ -17,12 +17,30 @@ type proposal struct {
 	cancel context.CancelFunc
 }
 
+// A runningTxn is a proposal whose outcome is not known yet.
+type runningTxn struct {
+	proposed time.Time
+	cancel   context.CancelFunc // stops waiting for the outcome
+}
+
+// commitOverdue reports whether a transaction has been running for longer than leaderCheckInterval.
+func (s *Store) commitOverdue() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, txn := range s.runningTxns {
+		if time.Since(txn.proposed) > leaderCheckInterval {
+			return true
+		}
+	}
+	return false
+}
+
 // propose commits a transaction in the background. It prefers an idle goroutine, because a new goroutine's stack
 // would first have to grow to the depth of etcd's calls. Store.mu is held.
 func (s *Store) propose(a *replication.Action) {
 	p := proposal{txnID: a.TxnID, txn: a.Txn, batch: a.Batch}
 	p.ctx, p.cancel = context.WithCancel(s.ctx)
-	s.cancelTxn[p.txnID] = p.cancel
+	s.runningTxns[p.txnID] = runningTxn{time.Now(), p.cancel}
 	if a.Batch {
 		s.Stats.batches.Add(1)
 		s.Stats.batchedRequests.Add(uint64(a.Requests))
@@ -57,7 +75,7 @@ func (s *Store) proposeTxn(p *proposal) {
 		s.log.Debug("transaction failed", "err", err)
 	}
 	s.event(func(now time.Duration) {
-		delete(s.cancelTxn, p.txnID)
+		delete(s.runningTxns, p.txnID)
 		s.writer.TxnDone(now, p.txnID, replication.TxnResult{Committed: r.Committed, Revision: r.Revision, Err: err})
 	})
 }

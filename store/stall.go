@@ -10,11 +10,16 @@ import (
 )
 
 // Raft replaces a leader that sends no heartbeats. A leader whose database, apply loop or mutex is blocked still sends
-// them, so its followers must take leadership from it. Any change of leader is safe: this file decides only when one helps.
+// them, and so does one whose entries are lost on the way. So its followers must replace it. Any change of leader is safe:
+// this file decides only when one helps.
 
 const (
 	leaderCheckInterval = 500 * time.Millisecond
 	calmChecks          = 120 // after this many checks without a stall, followers wait only for Config.StallLimit again
+
+	// maxIgnoreLimits is the longest time, in stall limits, for which a follower ignores its leader. The time grows with each
+	// failure, until it overlaps with that of the other followers.
+	maxIgnoreLimits = 3
 )
 
 // WaitProgress returns when the store's mutexes are free, and the tree has applied a revision or has none to apply. It
@@ -32,38 +37,51 @@ func (s *Store) WaitProgress(ctx context.Context) {
 	}
 }
 
-// replaceStalledLeaders takes leadership from a leader that commits nothing, until the store closes.
+// replaceStalledLeaders replaces a leader that commits nothing, until the store closes.
 //
 // After each stall it waits twice as long. Otherwise a request that keeps every leader busy for longer than the limit
 // would pass from one leader to the next for ever.
 func (s *Store) replaceStalledLeaders() {
-	limit, calm := s.cfg.StallLimit, 0
+	limit, calm, attempts := s.cfg.StallLimit, 0, 0
 	for {
 		before := s.replica.Position().GuardRev
 		if !clock.Sleep(s.ctx, leaderCheckInterval) {
 			return
 		}
 		leader := s.q.Leader()
-		if s.committedSince(before) || !s.leaderStalls(leader, limit) {
+		stalls, fit := false, false
+		if !s.committedSince(before) {
+			stalls, fit = s.leaderStalls(leader, limit)
+		}
+		if !stalls {
 			calm++
 			if calm == calmChecks {
-				limit = s.cfg.StallLimit
+				limit, attempts = s.cfg.StallLimit, 0
 			}
 			continue
 		}
-		s.takeLeadership(leader, limit)
-		if s.q.Leader() != leader {
-			limit, calm = 2*limit, 0
+		attempts++
+		s.replaceLeader(leader, limit, fit, time.Duration(min(attempts, maxIgnoreLimits))*s.cfg.StallLimit)
+		if now := s.q.Leader(); now != leader && now != 0 {
+			limit, calm, attempts = 2*limit, 0, 0
 		}
 	}
 }
 
-// takeLeadership replaces a stalled leader, and reports it unless a third member has won.
-func (s *Store) takeLeadership(leader uint64, waited time.Duration) {
+// replaceLeader replaces a stalled leader, and reports it unless a third member has won. If this member is fit to lead, it
+// asks for leadership. Raft hands over only to a member that has all entries, so this member then also ignores the leader
+// for at most ignore. That causes an election only if a majority does so.
+func (s *Store) replaceLeader(leader uint64, waited time.Duration, fit bool, ignore time.Duration) {
 	name := s.memberName(leader)
-	s.log.Warn("taking leadership from a leader that commits nothing", "leader", name, "waited", waited)
-	s.requestLeadership(s.ctx)
-	if now := s.q.Leader(); s.parts.OnLeaderStall != nil && (now == s.self || now == leader || now == 0) { // 0: the election still runs
+	if fit {
+		s.log.Warn("taking leadership from a leader that commits nothing", "leader", name, "waited", waited)
+		ctx, cancel := context.WithTimeout(s.ctx, s.cfg.StallLimit/6) // half an election timeout or more
+		s.requestLeadership(ctx)
+		cancel()
+	}
+	s.q.VoteOut(s.ctx, leader, ignore)
+	now := s.q.Leader()
+	if s.parts.OnLeaderStall != nil && (now == s.self || fit && (now == leader || now == 0)) { // 0: the election still runs
 		s.parts.OnLeaderStall(name)
 	}
 }
@@ -76,28 +94,31 @@ func (s *Store) requestLeadership(ctx context.Context) {
 }
 
 // leaderStalls reports whether another member has led for limit without committing a batch or serving, while this member
-// could have done so. It watches in two halves, because a pause of this process can spoil one.
-func (s *Store) leaderStalls(leader uint64, limit time.Duration) bool {
+// was not busy. fit adds that this member has reached the leader, and has a current tree. leaderStalls watches in two
+// halves, because a pause of this process can spoil one.
+func (s *Store) leaderStalls(leader uint64, limit time.Duration) (stalls, fit bool) {
 	if leader == 0 || leader == s.self || !s.CaughtUp() {
-		return false
+		return false, false
 	}
 	before := s.replica.Position().GuardRev
+	fit = true
 	for range 2 {
 		began := clock.Boot()
 		if s.leaderServes(leader, limit/2) {
-			return false
+			return false, false
 		}
 		// Without answers to pings, the fault may be in this member's network.
 		reached := time.Duration(s.leaderAnswered.Load()) > began
-		if !reached || !s.couldLead() || s.committedSince(before) {
-			return false
+		if s.busy() || s.committedSince(before) {
+			return false, false
 		}
+		fit = fit && reached && s.hasCurrentTree()
 	}
-	return s.q.Leader() == leader
+	return s.q.Leader() == leader && !s.committedSince(before), fit
 }
 
-// leaderServes asks the leader a question that it can answer only with a current tree and a writer that serves. It
-// returns false if there is no answer within wait, and that member still leads.
+// leaderServes asks the leader a question that it can answer only with a current tree and a writer that serves, and
+// while no commit is overdue. It returns false if there is no answer within wait, and that member still leads.
 func (s *Store) leaderServes(leader uint64, wait time.Duration) bool {
 	ctx, cancel := context.WithTimeout(s.ctx, wait)
 	defer cancel()
@@ -112,12 +133,20 @@ func (s *Store) leaderServes(leader uint64, wait time.Duration) bool {
 	}
 }
 
-// couldLead reports whether this member has a quorum and a current tree, and its own store is not blocked.
-func (s *Store) couldLead() bool {
+// busy reports whether this member's own database or store has work and makes no progress.
+func (s *Store) busy() bool {
 	ctx, cancel := context.WithTimeout(s.ctx, livenessTimeout)
 	defer cancel()
-	s.tick()
-	return s.Sync(ctx) == nil && ctx.Err() == nil
+	s.q.WaitProgress(ctx)
+	s.WaitProgress(ctx)
+	return ctx.Err() != nil
+}
+
+// hasCurrentTree reports whether this member has a quorum, and all entries that the leader has committed.
+func (s *Store) hasCurrentTree() bool {
+	ctx, cancel := context.WithTimeout(s.ctx, livenessTimeout)
+	defer cancel()
+	return s.Sync(ctx) == nil
 }
 
 // committedSince reports whether the tree shows a batch after the guard's revision guardRev. A takeover does not count: a

@@ -90,6 +90,7 @@ type Store struct {
 	inbox          inbox
 	revisions      revisionWaiters
 	catchUp        catchUp
+	syncedAt       atomic.Int64                    // see SyncedAt
 	leaderAnswered atomic.Int64                    // when the leader last answered, by clock.Boot; 0: never
 	leaderConn     atomic.Pointer[grpc.ClientConn] // carries the forwarding stream to another member; nil: there is none
 	lowDisk        bool                            // the disk had less free space than cfg.MinFreeDisk; only tickLoop uses it
@@ -102,7 +103,7 @@ type Store struct {
 	localStream    replication.StreamID                    // forwarding stream to this member's own writer; 0: none
 	remoteStreams  map[replication.StreamID]*forwardStream // forwarding streams from other members
 	lastStream     replication.StreamID                    // the last id that was assigned
-	cancelTxn      map[uint64]context.CancelFunc           // by transaction id: stops waiting for the outcome
+	runningTxns    map[uint64]runningTxn                   // by transaction id
 	proposals      chan proposal                           // to idle proposeLoops
 	sendKeepAlives bool                                    // send the next round of keepalives now, not after KeepAliveInterval
 	lastKeepAlives time.Duration                           // when the last round of keepalives was sent, by clock.Boot
@@ -124,7 +125,7 @@ func New(cfg Config) *Store {
 	s := &Store{
 		cfg: cfg, log: cfg.Logger,
 		remoteStreams: map[replication.StreamID]*forwardStream{},
-		cancelTxn:     map[uint64]context.CancelFunc{},
+		runningTxns:   map[uint64]runningTxn{},
 		proposals:     make(chan proposal),
 		wake:          make(chan struct{}, 1),
 		failed:        make(chan error, 1),
@@ -162,6 +163,7 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	s.wg.Go(func() { s.applyLoop(watch, unconfirmed) })
 	s.wg.Go(func() { s.awaitQuorumRevision(setCaughtUp) })
 	s.wg.Go(s.tickLoop)
+	s.wg.Go(s.syncLoop)
 	s.wg.Go(s.connectLoop)
 	s.wg.Go(s.reapLoop)
 	s.wg.Go(s.registerLoop)
