@@ -26,5 +26,8 @@ func newWaitScope(parent context.Context) *waitScope {
 // It does not wait for them, and the API continues to serve.
 func (a *API) Disconnect() {
 	a.waits.Swap(newWaitScope(a.shutdown)).cancel()
-	a.streamServer.Abort()
+	a.DisconnectStreams()
 }
+
+// DisconnectStreams is Disconnect for WebSocket streams alone, whose clients repeat their requests by themselves.
+func (a *API) DisconnectStreams() { a.streamServer.Abort() }

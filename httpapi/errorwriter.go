@@ -27,7 +27,7 @@ var retryAfter = []string{"1"}
 func (c *call) writeError(err error) {
 	if c.ctx != nil {
 		err = shutdownError(c.ctx, err)
-		if errors.Is(err, store.ErrClosed) && c.api.cfg.Health().Stalled {
+		if errors.Is(err, store.ErrClosed) && errors.Is(context.Cause(c.ctx), store.ErrClosed) && c.api.shutdown.Err() == nil {
 			err = errWaitEnded
 		}
 	}

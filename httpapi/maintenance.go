@@ -78,6 +78,10 @@ type Peer struct {
 	Learner   bool     `json:"learner"`
 	Answers   bool     `json:"answers"`              // it responded to this member in time
 	RoundTrip Duration `json:"round_trip,omitempty"` // median; 0: no response
+
+	// LinkProblem says what is wrong with the link to its peer listener, which carries raft's messages. It is empty if
+	// that link works. Answers and RoundTrip describe the link to its client listener.
+	LinkProblem string `json:"link_problem,omitempty"`
 }
 
 func (c *call) defrag() error {

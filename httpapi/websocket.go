@@ -1,6 +1,12 @@
 package httpapi
 
-import "github.com/lockkeeper/lockkeeper/streamapi"
+import (
+	"context"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/streamapi"
+)
 
 // newStreamServer returns the server for WebSocket streams. It shares services, error codes and the limit
 // on waits with the REST API.
@@ -26,9 +32,25 @@ func (a *API) hello() streamapi.Hello {
 // serveStream upgrades the connection to a WebSocket and serves it until it closes. An error means that there was no
 // upgrade; the caller sends it as an HTTP response.
 func (c *call) serveStream() error {
+	c.awaitQuorum()
 	if err := c.api.streamServer.Serve(c.w, c.r); err != nil {
 		return err
 	}
 	c.sentStatus = c.w.Status()
 	return nil
+}
+
+const (
+	// quorumDelay is how long a member without a quorum delays a new stream. The client's parallel attempt then picks
+	// another member. A refusal would fail clients that connect during an outage, and wait for its end.
+	quorumDelay = time.Second
+	quorumPoll  = 25 * time.Millisecond
+)
+
+// awaitQuorum waits for at most quorumDelay while this member knows that it has no quorum.
+func (c *call) awaitQuorum() {
+	ctx, cancel := context.WithTimeout(c.r.Context(), quorumDelay)
+	defer cancel()
+	for !c.api.cfg.Health().Quorum && c.api.shutdown.Err() == nil && clock.Sleep(ctx, quorumPoll) {
+	}
 }

@@ -40,7 +40,7 @@ func (m *member) currentHealth() httpapi.Health {
 		Quorum: m.quorumAnswers.Load(), LeaderUnreachable: m.store.LeaderSilent(), StorageFull: m.store.DiskFull(),
 		Member: m.cfg.Name, Revision: m.store.Revision(), Lag: m.store.Lag(),
 	}
-	h.CaughtUp = m.store.CaughtUp() && h.Lag < maxHealthyLag
+	h.CaughtUp = m.store.CaughtUp() && h.Lag < maxHealthyLag && !m.behind.Load()
 	leader := m.quorum.Leader()
 	for _, info := range m.quorum.Members() {
 		if info.ID == leader {

@@ -53,14 +53,14 @@ func (m maintenance) Diagnose(ctx context.Context) (httpapi.Diagnosis, error) {
 		return d, err
 	}
 	d.FsyncMedian, d.FsyncWorst = httpapi.Duration(median), httpapi.Duration(worst)
-	d.Peers = m.pingPeers(ctx)
+	d.Peers = m.pingPeers(ctx, true)
 	h := m.currentHealth()
 	d.Leader, d.Lag, d.Revision, d.Time = h.Leader, h.Lag, h.Revision, time.Now()
 	return d, nil
 }
 
-// pingPeers measures the round trips to all other members concurrently.
-func (m *member) pingPeers(ctx context.Context) []httpapi.Peer {
+// pingPeers measures the round trips to all other members concurrently. With checkLinks, it also checks raft's links.
+func (m *member) pingPeers(ctx context.Context, checkLinks bool) []httpapi.Peer {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	var peers []httpapi.Peer
@@ -79,6 +79,13 @@ func (m *member) pingPeers(ctx context.Context) []httpapi.Peer {
 			trip, err := m.quorum.Ping(ctx, ids[peers[i].ID], pingCount)
 			peers[i].Answers, peers[i].RoundTrip = err == nil, httpapi.Duration(trip)
 		})
+		if checkLinks {
+			wg.Go(func() {
+				if err := m.quorum.CheckPeerLink(ctx, ids[peers[i].ID]); err != nil {
+					peers[i].LinkProblem = err.Error()
+				}
+			})
+		}
 	}
 	wg.Wait()
 	return peers

@@ -122,7 +122,7 @@ type roundTrips map[string][]time.Duration
 func (t *roundTrips) update(ctx context.Context, m *member) map[string]time.Duration {
 	next := roundTrips{}
 	if m.quorum.IsLeader() {
-		for _, p := range m.pingPeers(ctx) {
+		for _, p := range m.pingPeers(ctx, false) {
 			if p.Answers && p.Name != "" {
 				list := append(slices.Clone((*t)[p.Name]), time.Duration(p.RoundTrip))
 				next[p.Name] = list[max(0, len(list)-roundTripsKept):]

@@ -135,6 +135,7 @@ type member struct {
 	log           *slog.Logger
 	addresses     Addresses
 	quorumAnswers atomic.Bool // result of the last check of watchQuorum
+	behind        atomic.Bool // see watchSyncs
 	progress      stall.Watch
 	lastRevision  atomic.Int64           // of the tree at the last check of its progress
 	stalledLeader atomic.Pointer[string] // name of a leader that this member has found stalled, until noticeWatch takes it
@@ -239,6 +240,7 @@ func (m *member) open(ctx context.Context) error {
 	}
 	m.wg.Go(func() { m.watchQuorum(backgroundCtx) })
 	m.wg.Go(func() { m.watchProgress(backgroundCtx) })
+	m.wg.Go(func() { m.watchSyncs(backgroundCtx) })
 	m.wg.Go(func() { m.reloadFiles(backgroundCtx) })
 	m.wg.Go(func() { m.noticeWatch.run(backgroundCtx) })
 	m.wg.Go(func() { m.noticeWatch.measurer.watchClocks(backgroundCtx) })

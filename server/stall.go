@@ -57,25 +57,37 @@ func (m *member) syncOneFile(ctx context.Context) {
 	_, _, _ = m.quorum.MeasureDisk(once) // a disk that returns an error is not blocked
 }
 
-// turnsClientsAway reports whether this member is stalled, and its clients have another one. The only member lets them wait.
-func (m *member) turnsClientsAway() bool { return m.progress.Stalled() && len(m.quorum.Members()) > 1 }
-
-// disconnectClients makes the clients of a stalled member move. They might not notice the stall themselves: a follower can
-// forward their keepalives while its tree shows neither their grants nor their losses.
-func (m *member) disconnectClients() {
-	if !m.turnsClientsAway() {
-		return
+// turnsClientsAway returns an error if this member is stalled or behind, and its clients have another one. The only member
+// lets them wait.
+func (m *member) turnsClientsAway() error {
+	switch {
+	case m.progress.Stalled() && len(m.quorum.Members()) > 1:
+		return stall.ErrStalled
+	case m.behind.Load():
+		return errBehind
 	}
-	m.api.Disconnect()
+	return nil
+}
+
+// disconnectClients makes the clients move if this member turns them away. They might not notice that themselves: its
+// tree shows neither their grants nor their losses.
+func (m *member) disconnectClients() {
+	if cause := m.turnsClientsAway(); cause != nil {
+		m.api.Disconnect()
+		m.closeZooKeeperConnections(cause)
+	}
+}
+
+func (m *member) closeZooKeeperConnections(cause error) {
 	if m.zk != nil {
-		m.zk.CloseConnections(stall.ErrStalled)
+		m.zk.CloseConnections(cause)
 	}
 }
 
 // waitCaughtUp waits briefly until this member can serve a request, unless it turns its clients away.
 func (m *member) waitCaughtUp(ctx context.Context) error {
-	if m.turnsClientsAway() {
-		return stall.ErrStalled
+	if err := m.turnsClientsAway(); err != nil {
+		return err
 	}
 	return m.store.AwaitCaughtUp(ctx)
 }

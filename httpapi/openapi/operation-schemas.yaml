@@ -68,4 +68,5 @@
               learner: {type: boolean}
               answers: {type: boolean}
               round_trip: {$ref: "#/components/schemas/Duration"}
+              link_problem: {type: string, description: "What is wrong with the link to the member's peer listener, which carries raft's messages. Absent if it works."}
         revision: {$ref: "#/components/schemas/Revision"}

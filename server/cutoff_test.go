@@ -1,0 +1,144 @@
+package server
+
+import (
+	"context"
+	"io"
+	"log"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+	"github.com/go-zookeeper/zk"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+)
+
+func TestSyncGap(t *testing.T) {
+	type phase struct {
+		ticks  int
+		leader uint64
+		syncs  bool
+	}
+	for _, test := range []struct {
+		name   string
+		phases []phase
+		cutOff bool // at the last tick, and never before
+	}{
+		{"a follower gets no log", []phase{{1, 1, true}, {6, 1, false}}, true},
+		{"a member has no leader", []phase{{1, 1, true}, {3, 1, false}, {7, 0, false}}, true},
+		{"a member finds and loses its leader all the time", []phase{{1, 1, true}, {5, 1, false}, {5, 0, false}, {5, 1, false}, {3, 0, false}}, true},
+		{"a follower lags, but completes Syncs", []phase{{1, 1, true}, {5, 1, false}, {1, 1, true}, {5, 1, false}}, false},
+		{"an election needs a second round", []phase{{1, 1, true}, {4, 1, false}, {5, 0, false}, {2, 2, false}, {1, 2, true}}, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			var gap syncGap
+			var syncedAt time.Duration
+			cutOff := false
+			for _, p := range test.phases {
+				for range p.ticks {
+					if cutOff {
+						t.Fatalf("cut off too early: %+v", gap)
+					}
+					if p.syncs {
+						syncedAt++
+					}
+					cutOff = gap.tick(syncedAt, p.leader, 3*time.Second)
+				}
+			}
+			if cutOff != test.cutOff {
+				t.Errorf("cut off = %v; want %v", cutOff, test.cutOff)
+			}
+		})
+	}
+}
+
+// openStream returns a stream whose HELLO is answered.
+func openStream(t *testing.T, m *member) (*websocket.Conn, error) {
+	stream, _, err := websocket.Dial(t.Context(), "http://"+m.cfg.HTTPListen+"/v1/stream", //nolint:bodyclose // the stream has it
+		&websocket.DialOptions{Subprotocols: []string{wire.Subprotocol}})
+	if err != nil {
+		return nil, err
+	}
+	t.Cleanup(func() { _ = stream.CloseNow() })
+	if err := stream.Write(t.Context(), websocket.MessageBinary, wire.AppendFrame(nil, &wire.Frame{Kind: wire.Hello, ID: 1})); err != nil {
+		return nil, err
+	}
+	_, _, err = stream.Read(t.Context())
+	return stream, err
+}
+
+// idleClients connects a stream without a session and a ZooKeeper client, which would not leave by themselves. The channel
+// receives the name of each when it is disconnected.
+func idleClients(t *testing.T, m *member) <-chan string {
+	t.Helper()
+	stream, err := openStream(t, m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, events, err := zk.Connect([]string{m.addresses.ZooKeeper}, 10*time.Minute, zk.WithLogger(log.New(io.Discard, "", 0)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(conn.Close)
+	for (<-events).State != zk.StateHasSession {
+	}
+	ended := make(chan string, 2)
+	go func() {
+		_, _, _ = stream.Read(context.WithoutCancel(t.Context())) // the member sends nothing
+		ended <- "the stream"
+	}()
+	go func() {
+		<-events
+		ended <- "ZooKeeper's client"
+	}()
+	return ended
+}
+
+func TestClientsDoNotStayAtAMemberWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	leader, followers := startThree(t)
+	alone := followers[0]
+	ended := idleClients(t, alone)
+	for _, m := range []*member{leader, followers[1]} {
+		alone.quorum.PausePeer(m.quorum.ID())
+		m.quorum.PausePeer(alone.quorum.ID())
+	}
+	for range cap(ended) {
+		membertest.Receive(t, "the end of a client", ended)
+	}
+
+	// A client without another member can still connect and read, but late, and is not left there either.
+	var stream *websocket.Conn
+	quorumtest.Eventually(t, "a new stream is answered", func() bool {
+		began := time.Now()
+		var err error
+		if stream, err = openStream(t, alone); err == nil && time.Since(began) < time.Second {
+			t.Fatalf("HELLO is answered after %v, before an attempt at another member could win", time.Since(began))
+		}
+		return err == nil
+	})
+	waitForAnswer(t, alone, "GET /v1/locks", "200 ")
+	ctx := membertest.Context(t, quorumtest.WaitTimeout)
+	if _, _, err := stream.Read(ctx); err == nil || ctx.Err() != nil {
+		t.Errorf("read of the new stream = %v; want a broken connection", err)
+	}
+}
+
+func TestElectionDisconnectsNoClient(t *testing.T) {
+	t.Parallel()
+	leader, followers := startThree(t)
+	ended, atLeader := idleClients(t, followers[0]), idleClients(t, leader)
+	for _, m := range followers {
+		leader.quorum.PausePeer(m.quorum.ID())
+		m.quorum.PausePeer(leader.quorum.ID())
+	}
+	waitForAnswer(t, followers[0], "POST /v1/locks/a/acquire?ttl=1m&request_id=0123456789abcdef", "200 ")
+	membertest.Receive(t, "the end of a client of the former leader", atLeader) // so the limit has passed
+	select {
+	case client := <-ended:
+		t.Errorf("%s was disconnected", client)
+	default:
+	}
+}
