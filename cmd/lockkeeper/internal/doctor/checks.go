@@ -21,13 +21,13 @@ const (
 	maxUnusedBytes   = 256 << 20             // of the database file
 )
 
-// evaluate compares the measurements of the members.
-func evaluate(all []*diagnosis) []Finding {
+// evaluate compares the measurements of the members. stalled names those that run, but could not measure themselves.
+func evaluate(all []*diagnosis, stalled ...string) []Finding {
 	if len(all) == 0 {
 		return nil
 	}
 	slices.SortFunc(all, func(a, b *diagnosis) int { return cmp.Compare(a.Member, b.Member) })
-	found := checkQuorum(all)
+	found := append(checkQuorum(all, stalled), checkReadiness(all)...)
 	found = append(found, checkClocks(all), checkVersions(all))
 	for _, d := range all {
 		found = append(found, d.checkDisk(), d.checkFreeDisk(), d.checkDatabase(), d.checkTimeouts(), d.checkLag())
@@ -39,7 +39,7 @@ func evaluate(all []*diagnosis) []Finding {
 }
 
 // checkQuorum checks who leads, which members reach each other, and which were not asked.
-func checkQuorum(all []*diagnosis) []Finding {
+func checkQuorum(all []*diagnosis, stalled []string) []Finding {
 	var found []Finding
 	leaders := map[string][]string{}  // members, by the leader that they report
 	learners := map[string]struct{}{} // names
@@ -66,7 +66,7 @@ func checkQuorum(all []*diagnosis) []Finding {
 		case len(silent) == 0:
 			found = append(found, Finding{Check: "quorum", Member: d.Member, Level: LevelOK, Text: fmt.Sprintf("reaches all %d voters; %d may fail", voters, voters-quorum)})
 		case reached < quorum:
-			found = append(found, Finding{"quorum", d.Member, LevelProblem, fmt.Sprintf("reaches %d of %d voters, which is no quorum; no answer from %s", reached, voters, strings.Join(silent, ", ")), "start those members, or repair the network; if their data is lost for good, restore a snapshot"})
+			found = append(found, Finding{"quorum", d.Member, LevelProblem, fmt.Sprintf("reaches %d of %d voters, which is no quorum; no answer from %s", reached, voters, strings.Join(silent, ", ")), noQuorumRemedy(all, stalled, quorum)})
 		default:
 			found = append(found, Finding{"quorum", d.Member, LevelProblem, fmt.Sprintf("does not reach %s; %d more may fail", strings.Join(silent, ", "), reached-quorum), "start them, or repair the network; replace members whose data is lost: 'lockkeeper member remove', then serve with an empty --data-dir and their --initial-cluster, or else --join"})
 		}

@@ -36,6 +36,7 @@ type diagnosis struct {
 	httpapi.Diagnosis // UnprotectedListeners is nil if the member has an older version, which does not report them
 
 	cluster     string        // id of the member's cluster; empty: unknown
+	unready     string        // the reason why /readyz fails; empty: it succeeds
 	learner     bool          // the member has no vote
 	clockOffset time.Duration // the member's clock minus this machine's
 	roundTrip   time.Duration // clockOffset is accurate to half of it
@@ -54,7 +55,7 @@ func Check(ctx context.Context, c *restclient.Client) []Finding {
 func checkMembersTwice(ctx context.Context, c *restclient.Client, pause time.Duration) []Finding {
 	found := checkMembers(ctx, c)
 	if !slices.ContainsFunc(found, func(f Finding) bool {
-		return f.Level == LevelProblem && (f.Check == "quorum" || f.Check == "leader")
+		return f.Level == LevelProblem && slices.Contains([]string{"quorum", "leader", "link", "ready"}, f.Check)
 	}) {
 		return found
 	}
@@ -104,7 +105,7 @@ func checkMembers(ctx context.Context, c *restclient.Client) []Finding {
 	if differ := restclient.CompareClusterIDs(endpoints, clusters); differ != nil { // skip the other checks, which assume one cluster
 		return append(found, Finding{"cluster", "", LevelProblem, differ.Error(), restclient.OneClusterHint})
 	}
-	found = append(found, evaluate(all)...)
+	found = append(found, evaluate(all, stalled...)...)
 	for _, member := range stalled {
 		found = addStalled(found, member)
 	}
@@ -131,6 +132,9 @@ func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
 		return nil, err
 	}
 	got := time.Now()
+	if !p.OK {
+		d.unready = p.Reason
+	}
 	if d.DataBytes == math.MinInt64 { // the member has an older version, which limits the database in use instead
 		d.DataBytes = d.DatabaseInUse
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -55,6 +56,8 @@ func TestDoctorFindsEachProblem(t *testing.T) {
 			all[0].Peers[0].Answers, all[0].Peers[1].Answers, all[0].Leader = false, false, ""
 			return all[:1]
 		}, []string{"leader a problem", "quorum a problem"}},
+		{"a member is not ready", func(all []*diagnosis) []*diagnosis { all[0].unready = "no_quorum"; return all }, []string{"ready a problem"}},
+		{"raft's link fails", func(all []*diagnosis) []*diagnosis { all[0].Peers[0].LinkProblem = "x"; return all }, []string{"link a problem"}},
 		{"members report two leaders", func(all []*diagnosis) []*diagnosis { all[0].Leader = "a"; return all }, []string{"leader  problem"}},
 		{"a learner", func(all []*diagnosis) []*diagnosis { all[0].Peers[1].Learner = true; return all }, []string{"quorum c note"}},
 		{"one clock is late", func(all []*diagnosis) []*diagnosis { all[1].clockOffset = -3 * time.Second; return all }, []string{"clocks  problem"}},
@@ -232,4 +235,31 @@ func newTestClient(t *testing.T, endpoints ...string) *restclient.Client {
 		t.Fatal(err)
 	}
 	return c
+}
+
+// In each case, member a reaches no other.
+func TestDoctorAdvisesARestoreOnlyWithoutAMajority(t *testing.T) {
+	for _, tc := range []struct {
+		name    string
+		asked   int
+		leader  string // that the members know
+		stalled []string
+		restore bool
+	}{
+		{"no other member runs", 1, "", nil, true},
+		{"the member has a quorum all the same", 1, "b", nil, false},
+		{"another member answers doctor", 2, "", nil, false},
+		{"another member is stalled", 1, "", []string{"c"}, false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			all := healthyMembers()[:tc.asked]
+			for _, d := range all {
+				d.Leader, d.Peers[0].Answers, d.Peers[1].Answers = tc.leader, false, false
+			}
+			found := evaluate(all, tc.stalled...)
+			if got := slices.ContainsFunc(found, func(f Finding) bool { return strings.Contains(f.Do, "restore a snapshot") }); got != tc.restore {
+				t.Errorf("advises a restore = %v; want %v: %+v", got, tc.restore, found)
+			}
+		})
+	}
 }

@@ -1,0 +1,194 @@
+//go:build linux
+
+package faults
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+)
+
+// These members run and send heartbeats, so raft finds no fault with them.
+
+// A ward is a cluster of three members in network namespaces.
+type ward struct {
+	*clustertest.Cluster
+	network   *clustertest.Network
+	leader    *clustertest.Member
+	followers []*clustertest.Member
+}
+
+func startWard(t *testing.T, network *clustertest.Network, o clustertest.Options) *ward {
+	t.Helper()
+	o.Network = network
+	w := &ward{Cluster: clustertest.Start(t, 3, o), network: network}
+	w.leader = w.WaitLeader(t)
+	w.followers = w.Others(w.leader)
+	return w
+}
+
+func (w *ward) namespace(m *clustertest.Member) *clustertest.Namespace {
+	return w.network.Members[slices.Index(w.Members, m)]
+}
+
+// clientOf returns a client that repeats its requests at the given members.
+func clientOf(t *testing.T, c *clustertest.Cluster, members ...*clustertest.Member) *clustertest.Client {
+	var o clustertest.ClientOptions
+	for _, m := range members {
+		o.Endpoints = append(o.Endpoints, m.URL())
+	}
+	client := c.Client(o)
+	t.Cleanup(client.Close)
+	return client
+}
+
+// acquireLarge acquires a lock with a request that needs several full packets between the members.
+func acquireLarge(ctx context.Context, client *clustertest.Client, name string) (clustertest.Hold, error) {
+	return client.Acquire(ctx, name+strings.Repeat("/"+strings.Repeat("n", 100), 5), clustertest.Acquire{
+		TTL: time.Hour, Owner: strings.Repeat("o", 200), Reason: strings.Repeat("r", 1000),
+	})
+}
+
+func must[T any](v T, err error) func(*testing.T) T {
+	return func(t *testing.T) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
+func limited(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func awaitLog(t *testing.T, m *clustertest.Member, text string) {
+	t.Helper()
+	clustertest.Eventually(t, poll.Timeout, m.Name+" logs "+text, func() bool { return strings.Contains(m.Log(t), text) })
+}
+
+// checkDoctor fails the test unless "doctor" finds a problem, prints all parts, and advises no restore.
+func (w *ward) checkDoctor(t *testing.T, parts ...string) {
+	t.Helper()
+	result := w.Run(t, "doctor", "--timeout", "1m")
+	text := strings.Join(strings.Fields(result.Out), " ")
+	missing := slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) })
+	if result.Code == 0 || missing || strings.Contains(text, "restore a snapshot") {
+		t.Errorf("doctor exits with %d; want a problem with %q, and no restore:\n%s%s", result.Code, parts, result.Out, result.Err)
+	}
+}
+
+// The follower is paused meanwhile, so it has its first keepalive before it can notice anything by itself.
+func TestFollowerWithoutTheLogHidesNoLossAndNoGrant(t *testing.T) {
+	runParallel(t, lightLoad)
+	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{})
+	ctx, sick, sound := limited(t), w.followers[0], clientOf(t, w.Cluster, w.leader, w.followers[1])
+	hold := must(clientOf(t, w.Cluster, sick).Acquire(ctx, "a", clustertest.Acquire{TTL: time.Hour}))(t)
+	granted := make(chan error, 1)
+	go func() {
+		_, err := clientOf(t, w.Cluster, sick, w.leader).Acquire(ctx, "a", clustertest.Acquire{TTL: time.Hour, Wait: 30 * time.Minute})
+		granted <- err
+	}()
+	clustertest.Eventually(t, poll.Timeout, "the waiter waits", func() bool { return w.Metric(t, sick, "lockkeeper_http_waiting") == 1 })
+	clustertest.Eventually(t, poll.Timeout, "it is in the queue", func() bool { return must(sound.Queue(ctx, "a"))(t).Contenders == 2 })
+
+	heal := w.network.LoseLargePackets(t, w.namespace(sick))
+	sick.Pause(t)
+	sick.WaitPaused(t)
+	must(acquireLarge(ctx, sound, "large"))(t)
+	must(sound.Request(ctx, http.MethodPost, "/v1/locks/a/release", map[string]any{"force": true, "token": hold.Token}, 0))(t)
+	clustertest.Sleep(t, 3500*time.Millisecond) // the stall limit
+	sick.Resume(t)
+
+	once := w.Client(clustertest.ClientOptions{Endpoints: []string{sick.URL()}, NoRetry: true, AttemptTimeout: time.Second})
+	defer once.Close()
+	clustertest.Eventually(t, poll.Timeout, "the member turns clients away", func() bool {
+		_, err := once.KeepAlive(ctx, "a", hold.Session)
+		if err == nil {
+			t.Fatal("the member confirms a hold that was released by force")
+		}
+		return strings.Contains(err.Error(), "does not get the leader's log")
+	})
+	if err := <-granted; err != nil {
+		t.Errorf("the waiter: %v", err)
+	}
+	awaitLog(t, sick, "check its network for a slow link or lost large packets")
+	w.checkDoctor(t, "ready "+sick.Name+" problem", "large packets to it are lost")
+
+	heal()
+	w.WaitReady(t, sick)
+	must(clientOf(t, w.Cluster, sick).Acquire(ctx, "b", clustertest.Acquire{}))(t)
+}
+
+func TestLeaderThatLosesLargePacketsIsVotedOut(t *testing.T) {
+	runParallel(t, lightLoad)
+	for name, writers := range map[string]func(w *ward) []*clustertest.Member{
+		"its entries are lost":        func(w *ward) []*clustertest.Member { return []*clustertest.Member{w.leader} },
+		"forwarded requests are lost": func(w *ward) []*clustertest.Member { return w.followers },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{})
+			ctx, sound := limited(t), clientOf(t, w.Cluster, w.followers...)
+			hold := must(sound.Acquire(ctx, "a", clustertest.Acquire{TTL: time.Hour}))(t)
+			w.network.LoseLargePackets(t, w.namespace(w.leader))
+			began, done := time.Now(), make(chan error, 2)
+			for _, m := range writers(w) {
+				client := clientOf(t, w.Cluster, append([]*clustertest.Member{m}, w.followers...)...)
+				go func() {
+					_, err := acquireLarge(ctx, client, m.Name)
+					done <- err
+				}()
+			}
+			w.WaitLeader(t, w.leader)
+			t.Logf("another member leads after %v", time.Since(began))
+			for range writers(w) {
+				if err := <-done; err != nil {
+					t.Error(err)
+				}
+			}
+			must(sound.KeepAlive(ctx, "a", hold.Session))(t)
+		})
+	}
+}
+
+func TestLeaderWithASlowDiskHandsOverUnlessAllAreSlow(t *testing.T) {
+	runParallel(t, lightLoad)
+	c := clustertest.Start(t, 3, clustertest.Options{Flags: []string{"--election", "2s", "--heartbeat", "200ms"}}) // raft itself keeps the leader
+	leader, ctx := c.WaitLeader(t), limited(t)
+	followers, client := c.Others(leader), clientOf(t, c, leader)
+	write := func() { must(client.Acquire(ctx, clustertest.RequestID(), clustertest.Acquire{TTL: time.Hour}))(t) }
+	epoch := must(c.Status(ctx, leader))(t).Epoch
+	leader.DelayFsync(t, 500*time.Millisecond)
+	followers[0].DelayFsync(t, 500*time.Millisecond)
+	speedUp := followers[1].DelayFsync(t, 500*time.Millisecond)
+	for range 8 {
+		write()
+	}
+	if now := must(c.Status(ctx, leader))(t); now.Epoch != epoch {
+		t.Fatalf("while all disks are slow, %s has taken over from %s", now.Leader, leader.Name)
+	}
+
+	speedUp()
+	clustertest.Eventually(t, poll.Timeout, "the leader hands over", func() bool {
+		write()
+		return strings.Contains(leader.Log(t), "handing over leadership, because this member's disk is slow")
+	})
+	c.WaitLeaderIs(t, followers[1])
+}
+
+func TestDoctorReportsABlockedPeerPort(t *testing.T) {
+	runParallel(t, lightLoad)
+	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{})
+	sick := w.followers[0]
+	w.namespace(sick).Filter(t, "type filter hook input priority 0", "tcp dport 2380 drop")
+	w.checkDoctor(t, sick.Name+" runs, but its peer listener does not answer")
+}
