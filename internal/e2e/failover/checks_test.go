@@ -55,7 +55,7 @@ func (r *row) watchHolders() {
 	clustertest.PollEvery(r.t.Context(), checkInterval, func() bool {
 		undecided := r.checkRivals()
 		now := time.Now()
-		recovered := now.Sub(r.pauses.recovery(r.newcomersAt, now)) > newcomerLimit+r.lookupTime()
+		recovered := now.Sub(r.pauses.recovery(begun, now)) > newcomerLimit+r.lookupTime()
 		watched := now.Sub(begun) > cmp.Or(r.watch, ttl)+time.Second
 		return watched && recovered && !undecided || now.Sub(begun) > longestWatch
 	})

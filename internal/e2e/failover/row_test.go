@@ -25,6 +25,7 @@ const (
 	oftenDelay        = keepAliveInterval%(ttl/10) - faultLead
 
 	newcomerDelay = 500 * time.Millisecond // after the fault
+	newcomerGap   = 60 * time.Millisecond  // between two starts, so that they do not wait for the cores
 	newcomerLimit = 5 * time.Second        // after the cluster's recovery
 	longestWatch  = 3 * ttl                // of a cluster that does not recover
 	checkInterval = 250 * time.Millisecond
@@ -57,7 +58,6 @@ type row struct {
 
 	gate, rival string
 	contenders  []*contender
-	newcomersAt time.Time
 	pauses      pauses
 
 	findings []finding
@@ -188,12 +188,12 @@ func (r *row) awaitReady(c *contender) {
 
 // strike injects the fault, and starts the newcomers and the writes.
 func (r *row) strike() {
-	r.newcomersAt = time.Now().Add(newcomerDelay)
 	r.background.Go(func() {
-		clustertest.Sleep(r.t, time.Until(r.newcomersAt))
+		clustertest.Sleep(r.t, newcomerDelay)
 		for c := range r.with(newcomer) {
 			c.update(func(s *state) { s.begun = time.Now() })
 			c.begin()
+			clustertest.Sleep(r.t, newcomerGap)
 		}
 	})
 	r.log.add(byTest, "the fault begins")
