@@ -117,3 +117,16 @@ func TestErrorNamesASilentNameServer(t *testing.T) {
 		}
 	})
 }
+
+func TestSecondLookupSkipsOnlyTheFirstNameServer(t *testing.T) {
+	dial := withoutFirstServer().Dial
+	for _, server := range []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:1"} {
+		conn, err := dial(t.Context(), "udp", server) // sends nothing
+		if err == nil {
+			_ = conn.Close()
+		}
+		if errors.Is(err, errServerSkipped) != (server == "127.0.0.1:1") {
+			t.Errorf("dial %s = %v; want only the first server skipped", server, err)
+		}
+	}
+}
