@@ -57,6 +57,7 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 	cfg.Endpoints, _ = sdk.ParseEndpoints(cfg.Endpoints) // Validate has checked them
 	dialer := memberhttp.NewDialer()
 	defer dialer.Close()
+	dialer.Prepare(cfg.Endpoints)
 	memberClient, err := newMemberClient(&cfg, dialer)
 	if err != nil {
 		return err
