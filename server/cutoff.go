@@ -10,12 +10,7 @@ import (
 )
 
 // A member whose tree no longer follows the log shows neither grants nor losses. Its clients might not notice: those
-// without a session wait for no confirmation. So the member makes them move when it has completed no Sync for the stall
-// limit. What it still serves depends on the cause:
-//
-//   - It knows a leader, but does not get the log. It is *behind*, and turns all clients away.
-//   - It knows no leader. The others may have none either, so it still accepts connections, answers reads, and keeps REST
-//     waits.
+// without a session wait for no confirmation. So the member makes them move; see logState.
 
 var (
 	errBehind   = fmt.Errorf("%w: it does not get the leader's log", stall.ErrStalled)
@@ -25,53 +20,90 @@ var (
 // slowProgress is the time from which a check of the disk and the tree explains why a member is behind.
 const slowProgress = 300 * time.Millisecond
 
-// A syncGap measures how long a member has completed no Sync. It counts ticks and reads no clock, so that a pause of the
+// A logState says how well a member follows the log.
+type logState int
+
+const (
+	following logState = iota
+
+	// The member has made no progress for the stall limit. The others may have no quorum either, so it only disconnects
+	// clients that repeat their requests by themselves. It still accepts connections, and answers reads.
+	cutOff
+
+	// The member is cut off, and has known a leader for longer than one without a quorum could last. It turns all
+	// clients away.
+	behind
+)
+
+const (
+	// leaderlessElections is the number of election timeouts after which a follower knows that the quorum is lost: two
+	// until the leader steps down, and two until the follower notices.
+	leaderlessElections = 4
+
+	// slowSyncLimits is how many stall limits a Sync may take while the tree grows, as it does if all disks are slow.
+	slowSyncLimits = 3
+)
+
+// A logPosition is one reading of a follower's progress.
+type logPosition struct {
+	syncedAt time.Duration
+	revision int64
+	leader   uint64 // 0: none
+}
+
+// A syncGap measures how long a member has not followed the log. It counts ticks and reads no clock, so that a pause of the
 // whole process does not count.
 type syncGap struct {
-	syncedAt   time.Duration
-	leader     uint64
-	total      time.Duration
-	sameLeader time.Duration // since the leader has last changed, also to none
+	last       logPosition
+	total      time.Duration // since the last completed Sync
+	sameLeader time.Duration // the part of total since the leader has changed, also to none
+	unchanged  time.Duration // the part of sameLeader since the tree has grown
 }
 
-// tick reports whether the member is cut off from the log. A change of leader gets more time, so that an election
-// disconnects no client.
-func (g *syncGap) tick(syncedAt time.Duration, leader uint64, limit time.Duration) bool {
-	g.total += healthInterval
-	g.sameLeader += healthInterval
-	if syncedAt != g.syncedAt {
-		g.total, g.sameLeader = 0, 0
+// tick takes a reading every healthInterval. A change of leader gets more time, so that an election disconnects no client.
+func (g *syncGap) tick(now logPosition, limit, election time.Duration) logState {
+	g.total, g.sameLeader, g.unchanged = g.total+healthInterval, g.sameLeader+healthInterval, g.unchanged+healthInterval
+	switch {
+	case now.syncedAt != g.last.syncedAt:
+		g.total, g.sameLeader, g.unchanged = 0, 0, 0
+	case now.leader != g.last.leader:
+		g.sameLeader, g.unchanged = 0, 0
+	case now.revision != g.last.revision:
+		g.unchanged = 0
 	}
-	if leader != g.leader {
-		g.sameLeader = 0
+	g.last = now
+	switch {
+	case g.unchanged < limit && g.total < slowSyncLimits*limit:
+		return following
+	case now.leader != 0 && g.sameLeader > leaderlessElections*election:
+		return behind
 	}
-	g.syncedAt, g.leader = syncedAt, leader
-	return g.sameLeader >= limit || g.total >= 3*limit
+	return cutOff
 }
 
-// watchSyncs disconnects the clients while this member is cut off from the log, until ctx ends.
+// watchSyncs disconnects the clients while this member does not follow the log, until ctx ends.
 func (m *member) watchSyncs(ctx context.Context) {
 	var gap syncGap
 	var nextAbort time.Duration // by gap.total
 	for limit := m.cfg.stallLimit(); clock.Sleep(ctx, healthInterval); {
-		leader := m.quorum.Leader()
-		if !m.store.CaughtUp() || len(m.quorum.Members()) == 1 { // it has no clients yet, or they have no other member
+		// A starting member has no clients yet, and those of the only member have no other. Raft deposes a leader that is cut off.
+		if !m.store.CaughtUp() || len(m.quorum.Members()) == 1 || m.quorum.IsLeader() {
 			gap = syncGap{}
 		}
-		cutOff := gap.tick(m.store.SyncedAt(), leader, limit)
-		behind := gap.sameLeader >= limit && leader != 0 && leader != m.quorum.ID()
-		switch was := m.behind.Swap(behind); {
-		case behind && !was:
-			m.wg.Go(func() { m.logBehind(ctx) })
-		case was && !cutOff:
+		state := gap.tick(logPosition{m.store.SyncedAt(), m.store.Revision(), m.quorum.Leader()}, limit, m.cfg.Election)
+		switch was := m.behind.Swap(state == behind); {
+		case state == behind && !was:
+			m.log.Warn("this member is behind the leader, and turns its clients away")
+			m.wg.Go(func() { m.explainBehind(ctx) })
+		case state != behind && was:
 			m.log.Info("this member no longer turns its clients away")
 		}
-		switch {
-		case !cutOff:
+		switch state {
+		case following:
 			nextAbort = 0
 		case behind:
 			m.disconnectClients()
-		default:
+		case cutOff:
 			m.closeZooKeeperConnections(errNoQuorum)
 			if gap.total >= nextAbort { // rarely enough for a client that has no other member to read
 				m.api.DisconnectStreams()
@@ -81,15 +113,14 @@ func (m *member) watchSyncs(ctx context.Context) {
 	}
 }
 
-// logBehind logs that this member is behind, and the likely cause. It waits for a blocked disk or tree, which
-// watchProgress reports.
-func (m *member) logBehind(ctx context.Context) {
+// explainBehind logs why this member is probably behind. It waits for a blocked disk or tree, which watchProgress reports.
+func (m *member) explainBehind(ctx context.Context) {
 	began := clock.Boot()
 	m.syncOneFile(ctx)
 	m.quorum.WaitProgress(ctx)
 	if m.store.Lag() > 0 || clock.Boot()-began > slowProgress {
-		m.log.Warn("this member applies the log too slowly, and turns its clients away; check its disk and its load")
+		m.log.Warn("this member applies the log too slowly; check its disk and its load")
 		return
 	}
-	m.log.Warn("this member does not get the leader's log, and turns its clients away; check its network for a slow link or lost large packets")
+	m.log.Warn("this member does not get the leader's log; check its network for a slow link or lost large packets")
 }

@@ -16,39 +16,38 @@ import (
 )
 
 func TestSyncGap(t *testing.T) {
+	const nothing, grows, syncs = 0, 1, 2
 	type phase struct {
-		ticks  int
-		leader uint64
-		syncs  bool
+		ticks    int
+		leader   uint64
+		progress int
+		want     logState // at each tick
 	}
-	for _, test := range []struct {
-		name   string
-		phases []phase
-		cutOff bool // at the last tick, and never before
-	}{
-		{"a follower gets no log", []phase{{1, 1, true}, {6, 1, false}}, true},
-		{"a member has no leader", []phase{{1, 1, true}, {3, 1, false}, {7, 0, false}}, true},
-		{"a member finds and loses its leader all the time", []phase{{1, 1, true}, {5, 1, false}, {5, 0, false}, {5, 1, false}, {3, 0, false}}, true},
-		{"a follower lags, but completes Syncs", []phase{{1, 1, true}, {5, 1, false}, {1, 1, true}, {5, 1, false}}, false},
-		{"an election needs a second round", []phase{{1, 1, true}, {4, 1, false}, {5, 0, false}, {2, 2, false}, {1, 2, true}}, false},
+	for name, phases := range map[string][]phase{
+		"a follower gets no log":        {{5, 1, nothing, following}, {3, 1, nothing, cutOff}, {9, 1, nothing, behind}, {1, 1, syncs, following}},
+		"a follower has a slow link":    {{17, 1, grows, following}, {3, 1, grows, behind}},
+		"all disks are slow":            {{9, 1, grows, following}, {1, 1, syncs, following}, {9, 1, grows, following}},
+		"a member has no leader":        {{3, 1, nothing, following}, {6, 0, nothing, following}, {20, 0, nothing, cutOff}},
+		"the leader has lost a quorum":  {{5, 1, nothing, following}, {3, 1, nothing, cutOff}, {6, 0, nothing, following}, {9, 0, nothing, cutOff}},
+		"the leader comes and goes":     {{5, 1, nothing, following}, {6, 0, nothing, following}, {6, 1, nothing, following}, {3, 0, nothing, cutOff}},
+		"an election needs another try": {{4, 1, nothing, following}, {6, 0, nothing, following}, {2, 2, nothing, following}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			var gap syncGap
-			var syncedAt time.Duration
-			cutOff := false
-			for _, p := range test.phases {
-				for range p.ticks {
-					if cutOff {
-						t.Fatalf("cut off too early: %+v", gap)
+			var at logPosition
+			for i, p := range append([]phase{{1, 1, syncs, following}}, phases...) {
+				for tick := range p.ticks {
+					at.leader = p.leader
+					switch p.progress {
+					case grows:
+						at.revision++
+					case syncs:
+						at.syncedAt++
 					}
-					if p.syncs {
-						syncedAt++
+					if got := gap.tick(at, 3*time.Second, time.Second); got != p.want {
+						t.Fatalf("phase %d, tick %d: state = %d; want %d", i, tick+1, got, p.want)
 					}
-					cutOff = gap.tick(syncedAt, p.leader, 3*time.Second)
 				}
-			}
-			if cutOff != test.cutOff {
-				t.Errorf("cut off = %v; want %v", cutOff, test.cutOff)
 			}
 		})
 	}
@@ -134,11 +133,15 @@ func TestElectionDisconnectsNoClient(t *testing.T) {
 		leader.quorum.PausePeer(m.quorum.ID())
 		m.quorum.PausePeer(leader.quorum.ID())
 	}
+	began := time.Now()
 	waitForAnswer(t, followers[0], "POST /v1/locks/a/acquire?ttl=1m&request_id=0123456789abcdef", "200 ")
+	took := time.Since(began)
 	membertest.Receive(t, "the end of a client of the former leader", atLeader) // so the limit has passed
 	select {
 	case client := <-ended:
-		t.Errorf("%s was disconnected", client)
+		if took < leader.cfg.stallLimit() { // several split votes are no ordinary election
+			t.Errorf("%s was disconnected by an election of %v", client, took)
+		}
 	default:
 	}
 }
