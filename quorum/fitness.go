@@ -29,7 +29,8 @@ const (
 // A fitnessTest is the request of fitnessMethod, and a fitness its answer.
 type (
 	fitnessTest struct {
-		Index   uint64 `json:"index"` // of an entry that the member must apply before it answers
+		Index   uint64 `json:"index"`   // of an entry that the member must apply before it answers
+		Suspect uint64 `json:"suspect"` // a leader that the member must want to vote out; 0: none
 		Padding string `json:"padding"`
 	}
 	fitness struct {
@@ -39,21 +40,22 @@ type (
 	}
 )
 
-// testVoters tests all other voters, except one, and sends the results of those that pass. The channel is closed when all
+// testVoters tests all other voters except the suspect, and sends the results of those that pass. The channel is closed when all
 // have answered, or ctx has ended. Members of version 0.4.0 and earlier never pass.
-func (m *Member) testVoters(ctx context.Context, except, index uint64) <-chan fitness {
+func (m *Member) testVoters(ctx context.Context, test fitnessTest) <-chan fitness {
+	test.Padding = strings.Repeat("x", largeMessageBytes)
 	members := m.Members()
 	results := make(chan fitness, len(members))
 	var wg sync.WaitGroup
 	for _, info := range members {
-		if info.Self || info.Learner || info.ID == except || len(info.ClientURLs) == 0 {
+		if info.Self || info.Learner || info.ID == test.Suspect || len(info.ClientURLs) == 0 {
 			continue
 		}
 		wg.Go(func() {
 			result := fitness{member: info}
 			address, err := url.Parse(info.ClientURLs[0])
 			if err == nil {
-				err = m.cfg.call(ctx, address, fitnessMethod, fitnessTest{index, strings.Repeat("x", largeMessageBytes)}, &result)
+				err = m.cfg.call(ctx, address, fitnessMethod, test, &result)
 			}
 			if err != nil {
 				m.log.Debug("a member has failed the fitness test", "name", info.Name, "err", err)
@@ -78,6 +80,9 @@ func (m *Member) handleFitnessTest(ctx context.Context, body []byte) (*fitness, 
 	case <-m.ready:
 	default:
 		return nil, status.Error(codes.Unavailable, "member is starting")
+	}
+	if test.Suspect != 0 && m.suspect.Load() != test.Suspect {
+		return nil, status.Error(codes.FailedPrecondition, "member finds no fault with the leader")
 	}
 	took, err := m.testWrite(ctx)
 	if err != nil {

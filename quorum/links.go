@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"net/url"
 	"reflect"
 	"time"
 
@@ -20,15 +19,17 @@ import (
 // takeOverLinks makes etcd send its requests to other members with the member's dialer, and its database through a
 // databaseSender.
 func (m *Member) takeOverLinks() {
-	streams, pipeline := raftTransport(m.server, "streamRt"), raftTransport(m.server, "pipelineRt")
-	if streams == nil || pipeline == nil {
-		m.log.Error("cannot supervise transfers of the database; build with the version of etcd in Lockkeeper's go.mod")
+	streams, pipeline := etcdTransport(m.server, "r", "transport", "streamRt"), etcdTransport(m.server, "r", "transport", "pipelineRt")
+	requests := etcdTransport(m.server, "peerRt") // renews leases, for example
+	if streams == nil || pipeline == nil || requests == nil {
+		m.log.Error("cannot supervise the links to other members; build with the version of etcd in Lockkeeper's go.mod")
 		return
 	}
-	ownStreams, sender := m.withDialer(streams), newDatabaseSender(m, m.withDialer(pipeline))
-	for _, scheme := range []string{"http", "https"} {
-		streams.RegisterProtocol(scheme, ownStreams)
-		pipeline.RegisterProtocol(scheme, sender)
+	for original, own := range map[*http.Transport]http.RoundTripper{
+		streams: m.withDialer(streams), requests: m.withDialer(requests), pipeline: newDatabaseSender(m, m.withDialer(pipeline)),
+	} {
+		original.RegisterProtocol("http", own)
+		original.RegisterProtocol("https", own)
 	}
 }
 
@@ -52,11 +53,11 @@ func (m *Member) closeLinks() {
 	m.cfg.dialer.Close()
 }
 
-// raftTransport returns a field of the transport for raft's messages, or nil if etcd's fields have changed. Etcd has no
-// accessor for it. The fields are set before the server starts, and never again.
-func raftTransport(server *etcdserver.EtcdServer, name string) *http.Transport {
+// etcdTransport returns the transport at a path of fields, or nil if etcd's fields have changed. Etcd has no accessor for
+// it. The fields are set before the server starts, and never again.
+func etcdTransport(server *etcdserver.EtcdServer, path ...string) *http.Transport {
 	v := reflect.ValueOf(server)
-	for _, field := range []string{"r", "transport", name} {
+	for _, field := range path {
 		v = reflect.Indirect(v)
 		if v.Kind() != reflect.Struct {
 			return nil
@@ -85,9 +86,7 @@ func (m *Member) lookUpLoop() {
 				continue
 			}
 			last[info.ClientURLs[0]] = time.Now()
-			if address, err := url.Parse(info.ClientURLs[0]); err == nil {
-				m.cfg.dialer.Prefetch(address.Host)
-			}
+			m.cfg.dialer.Prepare(info.ClientURLs)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -66,20 +67,20 @@ func (m *Member) handOverToFasterDisk(took time.Duration) bool {
 	defer cancel()
 	// The member's own write must be slow too, and at the same time. A large entry takes long on any disk, and a disk that
 	// all members share may have recovered.
-	began, written := time.Now(), make(chan struct{})
+	began := time.Now()
+	var own atomic.Int64 // the time of that write; 0: it still runs
 	m.tasks.Go(func() {
-		defer close(written)
 		_, _ = m.testWrite(ctx) // the member stops by itself if its disk fails
+		own.Store(int64(time.Since(began)))
 	})
-	for result := range m.testVoters(ctx, 0, m.server.AppliedIndex()) {
+	for result := range m.testVoters(ctx, fitnessTest{Index: m.server.AppliedIndex()}) {
 		if fasterBy*result.Write > took || m.cfg.Formats.CheckMember(result.member.ID) != nil {
 			continue
 		}
-		clock.Sleep(m.ctx, max(slowFsync, fasterBy*result.Write)-time.Since(began))
-		select {
-		case <-written:
-			return false
-		default:
+		slow := max(slowFsync, fasterBy*result.Write)
+		clock.Sleep(m.ctx, slow-time.Since(began))
+		if d := time.Duration(own.Load()); d != 0 && d < slow {
+			continue
 		}
 		m.log.Warn("handing over leadership, because this member's disk is slow",
 			"fsync", took, "successor", result.member.Name, "successor_fsync", result.Write)

@@ -7,46 +7,58 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
-// VoteOut makes this member ignore the raft messages of a leader, until it knows another leader, ctx ends, or limit has
-// passed. If a majority does that at once, it elects another leader. A member that is alone in it only misses entries.
+// voteOutElections is the number of election timeouts for which a member ignores a leader.
+const voteOutElections = 3
+
+// VoteOut makes the followers elect another leader, if a majority of the voters calls it at the same time. They ignore
+// the leader's raft messages until they know another leader, or for a few election timeouts. They must pass the fitness
+// test, or they could do no better.
 //
-// VoteOut does nothing if that member no longer leads, or if the others could not do without it: they must be a majority
-// whose disks are fast, and whose large packets reach this member.
-func (m *Member) VoteOut(ctx context.Context, leader uint64, limit time.Duration) {
-	if m.Leader() != leader || !m.fitMajorityWithout(ctx, leader) || m.Leader() != leader {
-		return
-	}
-	m.log.Warn("ignoring a leader that commits nothing, so that the others can elect another; check its network for lost large packets",
-		"leader", hexID(leader))
-	m.PausePeer(leader)
-	defer m.ResumePeer(leader)
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	for (m.Leader() == leader || m.Leader() == 0) && clock.Sleep(ctx, m.cfg.Heartbeat) {
+// Until that majority is found, VoteOut calls stalls again and again, which should take a moment. It returns if stalls
+// reports false, or that member no longer leads. Calls must not overlap.
+func (m *Member) VoteOut(ctx context.Context, leader uint64, stalls func() bool) {
+	m.suspect.Store(leader)
+	defer m.suspect.Store(0)
+	for m.Leader() == leader && ctx.Err() == nil {
+		if m.majoritySuspects(ctx, leader) && m.Leader() == leader {
+			m.ignore(ctx, leader)
+			return
+		}
+		if !stalls() {
+			return
+		}
 	}
 }
 
-// fitMajorityWithout reports whether this member and others than leader are a majority that passes the fitness test.
-func (m *Member) fitMajorityWithout(ctx context.Context, leader uint64) bool {
+// majoritySuspects reports whether a majority of the voters, with this member, suspects the leader and is fit.
+func (m *Member) majoritySuspects(ctx context.Context, leader uint64) bool {
 	voters := 0
 	for _, info := range m.Members() {
 		if !info.Learner {
 			voters++
 		}
 	}
-	if took, err := m.testWrite(ctx); err != nil || took > slowFsync || m.isLearner() {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.Election)
 	defer cancel()
-	fit := 1
-	for result := range m.testVoters(ctx, leader, 0) {
+	agreeing := 1
+	for result := range m.testVoters(ctx, fitnessTest{Suspect: leader}) {
 		if result.Write <= slowFsync {
-			fit++
+			agreeing++
 		}
-		if fit > voters/2 {
-			return true
+		if agreeing > voters/2 {
+			took, err := m.testWrite(ctx)
+			return err == nil && took <= slowFsync && !m.isLearner()
 		}
 	}
 	return false
+}
+
+func (m *Member) ignore(ctx context.Context, leader uint64) {
+	m.log.Warn("ignoring a leader that commits nothing, so that the others can elect another; check its network for lost large packets",
+		"leader", hexID(leader))
+	m.PausePeer(leader)
+	defer m.ResumePeer(leader)
+	end := time.Now().Add(voteOutElections * m.cfg.Election)
+	for time.Now().Before(end) && (m.Leader() == leader || m.Leader() == 0) && clock.Sleep(ctx, m.cfg.Heartbeat) {
+	}
 }

@@ -17,9 +17,9 @@ const (
 	leaderCheckInterval = 500 * time.Millisecond
 	calmChecks          = 120 // after this many checks without a stall, followers wait only for Config.StallLimit again
 
-	// maxIgnoreLimits is the longest time, in stall limits, for which a follower ignores its leader. The time grows with each
-	// failure, until it overlaps with that of the other followers.
-	maxIgnoreLimits = 3
+	// suspectLimits is how many stall limits a follower waits for the others to find the leader stalled too. That is longer
+	// than they need for their next check.
+	suspectLimits = 3
 )
 
 // WaitProgress returns when the store's mutexes are free, and the tree has applied a revision or has none to apply. It
@@ -42,7 +42,7 @@ func (s *Store) WaitProgress(ctx context.Context) {
 // After each stall it waits twice as long. Otherwise a request that keeps every leader busy for longer than the limit
 // would pass from one leader to the next for ever.
 func (s *Store) replaceStalledLeaders() {
-	limit, calm, attempts := s.cfg.StallLimit, 0, 0
+	limit, calm := s.cfg.StallLimit, 0
 	for {
 		before := s.replica.Position().GuardRev
 		if !clock.Sleep(s.ctx, leaderCheckInterval) {
@@ -56,30 +56,31 @@ func (s *Store) replaceStalledLeaders() {
 		if !stalls {
 			calm++
 			if calm == calmChecks {
-				limit, attempts = s.cfg.StallLimit, 0
+				limit = s.cfg.StallLimit
 			}
 			continue
 		}
-		attempts++
-		s.replaceLeader(leader, limit, fit, time.Duration(min(attempts, maxIgnoreLimits))*s.cfg.StallLimit)
+		s.replaceLeader(leader, limit, fit)
 		if now := s.q.Leader(); now != leader && now != 0 {
-			limit, calm, attempts = 2*limit, 0, 0
+			limit, calm = 2*limit, 0
 		}
 	}
 }
 
 // replaceLeader replaces a stalled leader, and reports it unless a third member has won. If this member is fit to lead, it
-// asks for leadership. Raft hands over only to a member that has all entries, so this member then also ignores the leader
-// for at most ignore. That causes an election only if a majority does so.
-func (s *Store) replaceLeader(leader uint64, waited time.Duration, fit bool, ignore time.Duration) {
-	name := s.memberName(leader)
+// asks for leadership. Raft hands over only to a member that has all entries, so the followers then vote the leader out.
+func (s *Store) replaceLeader(leader uint64, waited time.Duration, fit bool) {
+	name, before := s.memberName(leader), s.replica.Position().GuardRev
 	if fit {
 		s.log.Warn("taking leadership from a leader that commits nothing", "leader", name, "waited", waited)
 		ctx, cancel := context.WithTimeout(s.ctx, s.cfg.StallLimit/6) // half an election timeout or more
 		s.requestLeadership(ctx)
 		cancel()
 	}
-	s.q.VoteOut(s.ctx, leader, ignore)
+	end := clock.Boot() + suspectLimits*waited
+	s.q.VoteOut(s.ctx, leader, func() bool {
+		return !s.leaderServes(leader, leaderCheckInterval) && !s.committedSince(before) && clock.Boot() < end
+	})
 	now := s.q.Leader()
 	if s.parts.OnLeaderStall != nil && (now == s.self || fit && (now == leader || now == 0)) { // 0: the election still runs
 		s.parts.OnLeaderStall(name)

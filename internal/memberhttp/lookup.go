@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"net"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -144,16 +143,4 @@ func withoutFirstServer() *net.Resolver {
 		}
 		return dial(ctx, network, server)
 	}}
-}
-
-// Prefetch begins a lookup of the host in address, so that a later connection does not depend on the name server. It does
-// not block.
-func (d *Dialer) Prefetch(address string) {
-	host, _, err := net.SplitHostPort(address)
-	if _, notIP := netip.ParseAddr(host); err != nil || notIP == nil {
-		return
-	}
-	ended, cancel := context.WithCancel(d.ctx)
-	cancel()
-	_, _, _ = d.resolve(ended, host, address) // the lookup outlasts the call
 }

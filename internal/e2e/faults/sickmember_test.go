@@ -160,18 +160,43 @@ func TestLeaderThatLosesLargePacketsIsVotedOut(t *testing.T) {
 	}
 }
 
+// The leader needs the vote of that follower if the other one fails.
+func TestFollowerThatAloneCannotReachTheLeaderKeepsVoting(t *testing.T) {
+	runParallel(t, lightLoad)
+	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{})
+	alone := w.followers[0]
+	w.namespace(w.leader).Filter(t, "type filter hook input priority 0", "ip saddr "+w.namespace(alone).Address+" tcp dport 2379 drop")
+	awaitLog(t, alone, "leader does not answer, cannot forward requests") // later than it finds the leader stalled
+	if log := alone.Log(t); strings.Contains(log, "ignoring a leader") {
+		t.Errorf("the follower has ignored a sound leader:\n%s", log)
+	}
+}
+
 func TestLeaderWithASlowDiskHandsOverUnlessAllAreSlow(t *testing.T) {
 	runParallel(t, lightLoad)
 	c := clustertest.Start(t, 3, clustertest.Options{Flags: []string{"--election", "2s", "--heartbeat", "200ms"}}) // raft itself keeps the leader
 	leader, ctx := c.WaitLeader(t), limited(t)
 	followers, client := c.Others(leader), clientOf(t, c, leader)
 	write := func() { must(client.Acquire(ctx, clustertest.RequestID(), clustertest.Acquire{TTL: time.Hour}))(t) }
+	hold := must(client.Acquire(ctx, "a", clustertest.Acquire{TTL: time.Hour}))(t)
+	granted := make(chan error, 1)
+	go func() {
+		once := c.Client(clustertest.ClientOptions{Endpoints: []string{followers[0].URL()}, NoRetry: true})
+		defer once.Close()
+		_, err := once.Acquire(ctx, "a", clustertest.Acquire{TTL: time.Hour, Wait: 30 * time.Minute})
+		granted <- err
+	}()
+	clustertest.Eventually(t, poll.Timeout, "the waiter waits", func() bool { return must(client.Queue(ctx, "a"))(t).Contenders == 2 })
 	epoch := must(c.Status(ctx, leader))(t).Epoch
-	leader.DelayFsync(t, 500*time.Millisecond)
-	followers[0].DelayFsync(t, 500*time.Millisecond)
-	speedUp := followers[1].DelayFsync(t, 500*time.Millisecond)
-	for range 8 {
+	leader.DelayFsync(t, 900*time.Millisecond)
+	followers[0].DelayFsync(t, 900*time.Millisecond)
+	speedUp := followers[1].DelayFsync(t, 900*time.Millisecond)
+	for range 5 {
 		write()
+	}
+	must(client.Release(ctx, "a", hold.Session, hold.Token))(t)
+	if err := <-granted; err != nil {
+		t.Errorf("while all disks are slow, the waiter at a follower gets: %v", err)
 	}
 	if now := must(c.Status(ctx, leader))(t); now.Epoch != epoch {
 		t.Fatalf("while all disks are slow, %s has taken over from %s", now.Leader, leader.Name)
