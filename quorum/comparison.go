@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -21,10 +22,11 @@ import (
 )
 
 const (
-	followerTimeout  = time.Second           // the first round waits this much longer for the followers' hashes than for its own
+	followerTimeout  = time.Second           // the first round waits this long for a follower's answer, besides the time of its hashing
 	minComparePause  = 20 * time.Millisecond // between two rounds; it doubles up to compareTimeout
 	unconfirmedAfter = 5 * time.Second       // CompareData logs its failed rounds after this time; see also mayShareData
 	giveWayInterval  = 2 * time.Second       // see giveWayLoop
+	slowHashRate     = 20 << 20              // bytes per second that a member with busy cores still hashes
 )
 
 // trustFile makes the next start skip the comparison. An operator creates it if only members with different data are left.
@@ -40,6 +42,7 @@ var (
 //
 // If a majority has other data, the member stops, and CompareData returns [ErrDataDiffers]. Otherwise it tries until
 // ctx ends or the member closes. Each member that it asks reads its whole database, and applies nothing meanwhile.
+// So it asks only as many as a majority needs, and followers first.
 func (m *Member) CompareData(ctx context.Context) error {
 	if err := m.beginCall(); err != nil {
 		return err
@@ -79,52 +82,86 @@ func (m *Member) compareOnce(ctx context.Context, askLeader bool) error {
 	}
 	defer transport.CloseIdleConnections()
 	members := m.Members()
-	asked := slices.DeleteFunc(slices.Clone(members), func(info MemberInfo) bool {
-		return info.Self || len(info.PeerURLs) == 0 || !askLeader && len(members) > 2 && info.ID == m.Leader()
-	})
-
-	// A hash depends on the last compaction, so all members must begin at the same time.
-	revision := m.Revision()
-	askCtx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	answers := make(chan peerHash, len(asked))
-	for _, info := range asked {
-		go func() { answers <- m.askForHash(askCtx, transport, info, revision) }() // the loop below waits for it
+	asked := m.membersToAsk(ctx, transport, members, askLeader)
+	view, release, err := m.openView()
+	if err != nil {
+		return err
 	}
-	own, _, err := m.server.KV().HashStorage().HashByRev(revision)
+	defer release()
 	timeout := followerTimeout
 	if askLeader {
 		timeout = compareTimeout
 	}
-	defer time.AfterFunc(timeout, cancel).Stop()
-	others, count := map[uint64]uint32{}, map[uint32]int{own.Hash: 1}
+
+	// A hash depends on the last compaction. So the others begin at once, and this member hashes its view after them.
+	var own mvcc.KeyValueHash
+	others, count := map[uint64]uint32{}, map[uint32]int{}
 	var reached []int64 // the current revisions of the members that agree
-	for range asked {
-		a := <-answers
-		if !a.comparableWith(own) {
-			continue
+	for minority := range slices.Chunk(asked, max(len(members)/2, 1)) {
+		for _, a := range m.askForHashes(ctx, transport, minority, view.revision, timeout) {
+			if a.HashKVResponse == nil || a.CompactRevision != view.compacted || a.HashRevision != view.revision {
+				continue
+			}
+			if len(others) == 0 {
+				if own, err = view.hash(ctx); err != nil {
+					return err
+				}
+				count[own.Hash]++
+			}
+			others[a.member] = a.Hash
+			count[a.Hash]++
+			if a.Hash == own.Hash {
+				reached = append(reached, a.GetHeader().GetRevision())
+			}
 		}
-		others[a.member] = a.Hash
-		count[a.Hash]++
-		if a.Hash == own.Hash {
-			reached = append(reached, a.GetHeader().GetRevision())
+		if count[own.Hash] > len(members)/2 {
+			break
 		}
-		if count[a.Hash] > len(members)/2 {
-			cancel()
-		}
-	}
-	if err != nil {
-		return err
 	}
 	if m.evaluateHashes(own, others) {
 		return m.Err()
 	}
-	agreeing := count[own.Hash]
+	agreeing := 1 + len(reached)
 	prevails := agreeing > len(members)/2 || askLeader && mostFrequent(own.Hash, count)
 	if agreeing < 2 || !prevails {
-		return fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, agreeing, len(members), revision)
+		return fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, agreeing, len(members), view.revision)
 	}
 	return m.checkComplete(ctx, slices.Min(reached))
+}
+
+// membersToAsk returns the members whose hashes a round may request, in order. The first round has the followers that
+// answer a ping. Later ones begin with the leader, because the followers were not enough, and end with the silent members.
+func (m *Member) membersToAsk(ctx context.Context, transport *http.Transport, members []MemberInfo, askLeader bool) []MemberInfo {
+	ctx, cancel := context.WithTimeout(ctx, followerTimeout)
+	defer cancel()
+	var leader, followers, silent []MemberInfo
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	leaderID := m.Leader()
+	for _, info := range members {
+		isLeader := info.ID == leaderID && len(members) > 2 // of two members, each needs the other
+		if info.Self || len(info.PeerURLs) == 0 || isLeader && !askLeader {
+			continue
+		}
+		wg.Go(func() {
+			err := pingPeer(ctx, transport, info.PeerURLs[0], 0)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err != nil:
+				silent = append(silent, info)
+			case isLeader:
+				leader = append(leader, info)
+			default:
+				followers = append(followers, info)
+			}
+		})
+	}
+	wg.Wait()
+	if !askLeader {
+		return followers
+	}
+	return slices.Concat(leader, followers, silent)
 }
 
 // mostFrequent reports whether hash has a higher count than every other one.
@@ -143,18 +180,27 @@ type peerHash struct {
 	*etcdserverpb.HashKVResponse
 }
 
-func (p peerHash) comparableWith(own mvcc.KeyValueHash) bool {
-	return p.HashKVResponse != nil && p.CompactRevision == own.CompactRevision && p.HashRevision == own.Revision
-}
-
-// askForHash asks a member for its hash at revision, again and again while the member has not reached that revision.
-func (m *Member) askForHash(ctx context.Context, transport http.RoundTripper, info MemberInfo, revision int64) peerHash {
-	for {
-		r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), &http.Client{Transport: transport}, info.PeerURLs[0], revision)
-		if !errors.Is(err, rpctypes.ErrFutureRev) || !clock.Sleep(ctx, minComparePause) {
-			return peerHash{info.ID, r}
-		}
+// askForHashes asks members for their hashes at revision, all at once. Each has wait to reach that revision, and further
+// time to hash: a member that is given up goes on hashing, beside the next one.
+func (m *Member) askForHashes(ctx context.Context, via http.RoundTripper, list []MemberInfo, revision int64, wait time.Duration) []peerHash {
+	reachBy := time.Now().Add(wait)
+	ctx, cancel := context.WithTimeout(ctx, wait+time.Duration(m.SizeInUse()/slowHashRate)*time.Second)
+	defer cancel()
+	answers := make([]peerHash, len(list))
+	var wg sync.WaitGroup
+	for i, info := range list {
+		wg.Go(func() {
+			for {
+				r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), &http.Client{Transport: via}, info.PeerURLs[0], revision)
+				answers[i] = peerHash{info.ID, r}
+				if !errors.Is(err, rpctypes.ErrFutureRev) || time.Now().After(reachBy) || !clock.Sleep(ctx, minComparePause) {
+					return
+				}
+			}
+		})
 	}
+	wg.Wait()
+	return answers
 }
 
 // checkComplete checks that this member applies the whole log; another member has already reached revision. The

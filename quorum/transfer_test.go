@@ -37,6 +37,9 @@ func startLagging(t *testing.T, n, mib int, onTransfer func(*http.Request), twea
 	c := &laggingCluster{configs: quorumtest.Configs(t, n)}
 	last := &c.configs[n-1]
 	last.AdvertisePeerURL = startPeerProxy(t, last.PeerURL, func(r *http.Request) {
+		if r.URL.Path != "/raft/snapshot" {
+			return
+		}
 		c.transfers.Add(1)
 		if onTransfer != nil {
 			onTransfer(r)
@@ -63,8 +66,8 @@ func startLagging(t *testing.T, n, mib int, onTransfer func(*http.Request), twea
 	return c
 }
 
-// startPeerProxy returns the URL of a proxy for the peer listener at target.
-func startPeerProxy(t *testing.T, target string, onTransfer func(*http.Request)) string {
+// startPeerProxy returns the URL of a proxy for the peer listener at target. It calls onRequest before it forwards a request.
+func startPeerProxy(t *testing.T, target string, onRequest func(*http.Request)) string {
 	t.Helper()
 	u, err := url.Parse(target)
 	if err != nil {
@@ -79,9 +82,7 @@ func startPeerProxy(t *testing.T, target string, onTransfer func(*http.Request))
 		}
 	}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/raft/snapshot" {
-			onTransfer(r)
-		}
+		onRequest(r)
 		proxy.ServeHTTP(w, r)
 	}))
 	server.Config.ConnState = func(conn net.Conn, state http.ConnState) {

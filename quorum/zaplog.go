@@ -120,7 +120,7 @@ var expectedMessages = map[string]bool{
 	"failed to update storage version":                true,
 	"rejecting promote learner: learner is not ready": true,
 
-	"failed to get hashKV": true, // another member has asked for a revision that this one does not have; see askForHash
+	"failed to get hashKV": true, // another member has asked for a revision that this one does not have; see askForHashes
 
 	// etcd repeats a read when a new leader has committed its first entry, and then gets two responses.
 	"ignored out-of-date read index response; local node read indexes queueing up and waiting to be in sync with leader": true,

@@ -1,0 +1,29 @@
+package quorum
+
+import (
+	"context"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+)
+
+// Compact removes the revisions before the given one. It returns when they have left the database.
+func Compact(ctx context.Context, m *Member, revision int64) error {
+	_, err := m.server.Compact(ctx, &etcdserverpb.CompactionRequest{Revision: revision, Physical: true})
+	return err
+}
+
+// BothHashes returns etcd's hash of m's database, and that of a view, which it hashes after it has called meanwhile.
+func BothHashes(ctx context.Context, m *Member, meanwhile func()) (etcd, view mvcc.KeyValueHash, err error) {
+	v, release, err := m.openView()
+	if err != nil {
+		return etcd, view, err
+	}
+	defer release()
+	if etcd, _, err = m.server.KV().HashStorage().HashByRev(v.revision); err != nil {
+		return etcd, view, err
+	}
+	meanwhile()
+	view, err = v.hash(ctx)
+	return etcd, view, err
+}
