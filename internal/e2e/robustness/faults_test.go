@@ -14,15 +14,21 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
+// handOverInterval is the time in which a leader hands over at most once because of its disk. Until then, it stays.
+const handOverInterval = time.Minute
+
 // inject begins a fault of a member or a client. The returned function ends it.
 func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()) {
 	t.Helper()
 	namespace := s.network.Members[slices.Index(s.cluster.Members, m)]
 	nothing := func() {}
+	if f.Kind == slowFsync && f.Target == 0 {
+		clustertest.Sleep(t, time.Until(s.slowedAt[m].Add(handOverInterval)))
+	}
 	switch f.Kind {
 	case killMember:
 		m.Kill(t)
-		return func() { m.Restart(t) }
+		return func() { s.restartAfterCrash(t, m) }
 	case pauseMember:
 		m.Pause(t)
 		return func() { m.Resume(t) }
@@ -36,21 +42,17 @@ func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()
 	case slowNetwork:
 		return s.network.SlowDown(t, namespace, "1mbit", 400*time.Millisecond)
 	case slowDisk:
-		return clustertest.SlowDisk(t, m.DataDir, 300*time.Millisecond)
+		return clustertest.SlowDisk(t, m.DataDir, f.Delay)
 	case fullDisk:
-		return fillDisk(t, m, 50<<20)
+		return s.fillDisk(t, m, 50<<20)
 	case noFreeByte:
-		return fillDisk(t, m, 0)
+		return s.fillDisk(t, m, 0)
 	case restartMember:
 		m.Stop(t)
 		return func() { m.Restart(t) }
 	case killAll:
 		s.cluster.KillAll(t)
-		return func() {
-			for _, m := range s.cluster.Members {
-				m.Restart(t)
-			}
-		}
+		return func() { s.restartAfterCrash(t, s.cluster.Members...) }
 	case pauseClient:
 		child := s.clients.programs[f.Target%len(s.clients.programs)].child
 		child.Signal(t, syscall.SIGSTOP)
@@ -107,8 +109,38 @@ func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()
 	case defragment:
 		defer s.startWriter(t)()
 		s.cluster.MustRun(t, "defrag")
+	case slowFsync:
+		return m.DelayFsync(t, f.Delay)
+	case lostPackets:
+		heal, stopWriter := s.network.LoseLargePackets(t, namespace), s.startWriter(t)
+		return func() {
+			heal()
+			stopWriter()
+		}
 	}
 	return nothing
+}
+
+// restartAfterCrash starts members that have crashed, and notes them for restartAgain.
+func (s *suite) restartAfterCrash(t *testing.T, members ...*clustertest.Member) {
+	t.Helper()
+	for _, m := range members {
+		m.Restart(t)
+	}
+	s.crashed = append(s.crashed, members...)
+}
+
+// restartAgain restarts the members that have recovered from a crash, one at a time. The first start repairs the files, and
+// only the second one reads the result.
+func (s *suite) restartAgain(t *testing.T) {
+	t.Helper()
+	for _, m := range s.crashed {
+		s.report.logf(t, "restart %s again after its crash", m.Name)
+		m.Stop(t)
+		m.Restart(t)
+		s.cluster.WaitReady(t, s.cluster.Members...)
+	}
+	s.crashed = nil
 }
 
 // remove kills a member, deletes its data, and removes it from the cluster. Its next start joins again.
@@ -129,7 +161,7 @@ func (s *suite) moveLeader(t *testing.T, to *clustertest.Member) {
 
 // fillDisk fills the disk of a member until the returned function is called. If the member has ended, that
 // function restarts it, as a supervisor does.
-func fillDisk(t *testing.T, m *clustertest.Member, free uint64) (end func()) {
+func (s *suite) fillDisk(t *testing.T, m *clustertest.Member, free uint64) (end func()) {
 	t.Helper()
 	filler := filepath.Join(m.DataDir, "filler")
 	clustertest.FillDisk(t, filler, free)
@@ -139,7 +171,7 @@ func fillDisk(t *testing.T, m *clustertest.Member, free uint64) (end func()) {
 		}
 		if m.Ended() {
 			_ = m.WaitExit(t) // the member's log has the error
-			m.Restart(t)
+			s.restartAfterCrash(t, m)
 		}
 	}
 }

@@ -25,7 +25,7 @@ const (
 	cutSending    kind = "cut sending"   // it only receives
 	cutReceiving  kind = "cut receiving" // it only sends
 	slowNetwork   kind = "slow network"  // packets wait for up to 400 ms, or are dropped
-	slowDisk      kind = "slow disk"     // each fsync takes up to 300 ms
+	slowDisk      kind = "slow disk"     // the disk blocks again and again, for up to 900 ms
 	fullDisk      kind = "full disk"     // less space than --min-free-disk
 	noFreeByte    kind = "no free byte"  // the disk is completely full, so the member may end
 	restartMember kind = "restart"       // SIGTERM and a new start
@@ -45,6 +45,8 @@ const (
 	frozenDisk    kind = "frozen disk"    // every write to the disk blocks
 	pauseTransfer kind = "pause transfer" // SIGSTOP to a follower while it receives the database
 	defragment    kind = "defrag"         // "lockkeeper defrag" while a client writes
+	slowFsync     kind = "slow fsync"     // every fsync takes the same time, up to 900 ms
+	lostPackets   kind = "lost packets"   // full-sized packets to and from other members are lost, while a client writes
 )
 
 // basicKinds need nothing but network namespaces, and work with members of a release.
@@ -54,7 +56,7 @@ var basicKinds = []kind{killMember, pauseMember, cutOff, cutSending, cutReceivin
 var longKinds = []kind{slowNetwork, slowDisk, fullDisk, noFreeByte, replaceMember}
 
 // sickKinds are further kinds of long runs. Clients with default settings must hardly notice them: see [witnesses].
-var sickKinds = []kind{powerCut, powerCutAll, flippedBit, fullLogPipe, frozenDisk, pauseTransfer, defragment}
+var sickKinds = []kind{powerCut, powerCutAll, flippedBit, fullLogPipe, frozenDisk, pauseTransfer, defragment, slowFsync, lostPackets}
 
 // combinableKinds can affect one member while another one has a fault, too.
 var combinableKinds = []kind{killMember, pauseMember, cutOff, cutSending, cutReceiving, slowNetwork, slowDisk, fullDisk}
@@ -72,6 +74,7 @@ type fault struct {
 	Kind   kind
 	Target int           // 0: the leader at the beginning of the fault; from 1: the other members
 	Jump   time.Duration // of the clock
+	Delay  time.Duration // of a slow disk
 	Seed   uint64        // chooses the flipped bit
 }
 
@@ -81,6 +84,8 @@ func (f fault) String() string {
 		return string(f.Kind)
 	case clockJump:
 		return fmt.Sprintf("%s by %v", f.Kind, f.Jump)
+	case slowDisk, slowFsync:
+		return fmt.Sprintf("%s (%v) %s", f.Kind, f.Delay, targetNames[f.Target])
 	case moveLeader:
 		return "move the leadership to " + targetNames[f.Target]
 	}
@@ -157,9 +162,14 @@ func (p plan) round(number int) round {
 // follower returns a random [fault.Target] other than the leader.
 func (p plan) follower(random *rand.Rand) int { return 1 + random.IntN(p.members-1) }
 
+// diskDelay returns a [fault.Delay] from 100 to 900 ms, mostly a long one.
+func diskDelay(random *rand.Rand) time.Duration {
+	return time.Duration(1+max(random.IntN(9), random.IntN(9))) * 100 * time.Millisecond
+}
+
 func (p plan) step(random *rand.Rand, k kind) step {
 	length := random.Float64()
-	f := fault{Kind: k, Target: random.IntN(p.members)}
+	f := fault{Kind: k, Target: random.IntN(p.members), Delay: diskDelay(random)}
 	s := step{
 		For:  300*time.Millisecond + time.Duration(length*length*9000)*time.Millisecond, // mostly short
 		Rest: time.Duration(random.IntN(2000)) * time.Millisecond,
@@ -182,12 +192,15 @@ func (p plan) step(random *rand.Rand, k kind) step {
 		if s.For = beyondTTL; random.IntN(4) > 0 {
 			f.Target = 0
 		}
+	case slowFsync, lostPackets:
+		s.For = beyondTTL
+		f.Target = random.IntN(2) * p.follower(random) // the leader in half of the steps
 	case pauseTransfer:
 		f.Target, s.For = p.follower(random), beyondTTL
 	}
 	s.Faults = []fault{f}
 	if second, ok := p.secondKind(random, k); ok {
-		s.Faults = append(s.Faults, fault{Kind: second, Target: (f.Target + p.follower(random)) % p.members})
+		s.Faults = append(s.Faults, fault{Kind: second, Target: (f.Target + p.follower(random)) % p.members, Delay: diskDelay(random)})
 		if second == fullLogPipe || second == frozenDisk {
 			s.For = beyondTTL
 		}

@@ -25,11 +25,7 @@ func (s *suite) cutPower(t *testing.T, members ...*clustertest.Member) (restart 
 	for _, m := range members {
 		s.disks[m].CutPower(t, m)
 	}
-	return func() {
-		for _, m := range members {
-			m.Restart(t)
-		}
-	}
+	return func() { s.restartAfterCrash(t, members...) }
 }
 
 // flipBit restarts a member with one flipped bit. The member must show the right holders, or refuse with the remedy,
@@ -101,7 +97,7 @@ func (s *suite) pauseTransfer(t *testing.T, m *clustertest.Member, namespace *cl
 		return len(files) > 0
 	}
 	defer s.network.SlowDown(t, namespace, "10mbit", 100*time.Millisecond)()
-	m.Restart(t)
+	s.restartAfterCrash(t, m)
 	clustertest.Eventually(t, clustertest.WaitTimeout, m.Name+" receives the database", receives)
 	m.Pause(t)
 	m.WaitPaused(t)
