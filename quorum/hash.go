@@ -4,7 +4,6 @@ import (
 	"context"
 	"hash/crc32"
 
-	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 )
@@ -12,7 +11,7 @@ import (
 // A databaseView is the database at one moment. Its hash equals etcd's HashByRev at that moment. But etcd applies nothing
 // while it hashes, and a view disturbs neither writes nor compaction.
 type databaseView struct {
-	tx        backend.ReadTx
+	file      databaseReader
 	revision  int64
 	compacted int64 // -1: never, as in etcd's hashes
 }
@@ -24,13 +23,15 @@ func (m *Member) openView() (v databaseView, release func(), err error) {
 		return v, nil, err
 	}
 	v = databaseView{revision: m.Revision(), compacted: -1}
-	v.tx = m.flushedReadTx()
-	v.tx.RLock()
-	if compacted, ok := mvcc.UnsafeReadScheduledCompact(v.tx); ok {
-		v.compacted = compacted
+	if v.file, err = m.readDatabase(); err != nil {
+		m.defragLock.endSnapshot()
+		return v, nil, err
+	}
+	if stored := v.file.Bucket(schema.Meta.Name()).Get(schema.ScheduledCompactKeyName); stored != nil {
+		v.compacted = mvcc.BytesToRev(stored).Main
 	}
 	return v, func() {
-		v.tx.RUnlock()
+		_ = v.file.Close() // it was only read
 		m.defragLock.endSnapshot()
 	}, nil
 }
@@ -72,13 +73,12 @@ func (v databaseView) hash(ctx context.Context) (mvcc.KeyValueHash, error) {
 
 // eachChange passes the view's entries of the database to fn, oldest first, until ctx ends.
 func (v databaseView) eachChange(ctx context.Context, fn func(key, value []byte)) error {
-	for keys, values := range changePages(v.tx, v.revision) {
+	cursor := v.file.Bucket(schema.Key.Name()).Cursor()
+	for key, value := cursor.First(); key != nil && mvcc.BytesToBucketKey(key).Main <= v.revision; key, value = cursor.Next() {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		for i, key := range keys {
-			fn(key, values[i])
-		}
+		fn(key, value)
 	}
 	return nil
 }

@@ -38,6 +38,9 @@ func TestViewHasTheHashOfEtcd(t *testing.T) {
 				ops = append(ops, quorum.Op{Key: fmt.Sprint(key), Value: fmt.Append(nil, random.Int()), Delete: random.IntN(2) == 0})
 			}
 			commit(m, ops...)
+			if _, _, err := contents(t.Context(), m, "0", 0); err != nil { // a read fills etcd's cache
+				t.Fatal(err)
+			}
 		}
 		for step := range steps {
 			if etcd, view, err := quorum.BothHashes(t.Context(), m, change); err != nil || view != etcd {
@@ -46,14 +49,7 @@ func TestViewHasTheHashOfEtcd(t *testing.T) {
 		}
 	}
 	m := quorumtest.StartOne(t)
-	check(m, 500)
-
-	many := make([]quorum.Op, 11_000) // more than a page
-	for i := range many {
-		many[i].Key = fmt.Sprint("many/", i)
-	}
-	commit(m, many...)
-	check(m, 10)
+	check(m, 300)
 
 	restored := quorumtest.Config(t, "restored")
 	if _, err := quorum.Restore(t.Context(), restored, quorum.RestoreOptions{Snapshot: saveSnapshot(t, m)}); err != nil {

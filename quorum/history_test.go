@@ -121,3 +121,30 @@ func TestHistoryIsCompleteDuringCompaction(t *testing.T) {
 		t.Errorf("History and the watch give %d keys, which differ from the %d existing ones", len(state), len(now))
 	}
 }
+
+// A read makes etcd cache its buffer of new changes, and the cache outlives the buffer.
+func TestHistoryAfterAReadHasEachChangeOnce(t *testing.T) {
+	t.Parallel()
+	m := quorumtest.StartOne(t)
+	for i := range 20 { // etcd may write its buffer before the read
+		written := put(t, m, "a", "1")
+		if _, _, err := contents(t.Context(), m, "a", 0); err != nil {
+			t.Fatal(err)
+		}
+		w, err := m.Watch(t.Context(), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		changes := 0
+		revision, err := m.History(t.Context(), w, func(_ int64, e quorum.Event) error {
+			if e.Key == "a" {
+				changes++
+			}
+			return nil
+		})
+		w.Close()
+		if err != nil || revision != written || changes != i+1 {
+			t.Fatalf("History = %d, %v, with %d changes; want revision %d and %d changes", revision, err, changes, written, i+1)
+		}
+	}
+}

@@ -13,11 +13,6 @@ import (
 // tombstoneMark follows the revision in the database key of a deletion.
 const tombstoneMark = 't'
 
-// bucketKey returns the database key of the first change of a revision.
-func bucketKey(revision int64) []byte {
-	return mvcc.RevToBytes(mvcc.Revision{Main: revision}, mvcc.NewRevBytes())
-}
-
 // splitKeyValue returns the key and the value in an encoded mvccpb.KeyValue, without copying them.
 func splitKeyValue(b []byte) (key, value []byte, err error) {
 	const keyField, valueField = 1, 5
