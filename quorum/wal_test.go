@@ -1,8 +1,6 @@
 package quorum_test
 
 import (
-	"bytes"
-	"encoding/binary"
 	"os"
 	"path/filepath"
 	"slices"
@@ -82,25 +80,6 @@ func TestLogFilesSinceASnapshotAreKept(t *testing.T) {
 	}
 }
 
-// tearLog appends to the log what a power cut leaves of a large record: its first sectors.
-func tearLog(t *testing.T, cfg quorum.Config) {
-	t.Helper()
-	name := slices.Max(logFiles(t, cfg))
-	log, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	end := 0 // a record begins with its length, whose top byte has the number of bytes that pad it
-	for head := binary.LittleEndian.Uint64(log); head != 0; head = binary.LittleEndian.Uint64(log[end:]) {
-		end += 8 + int(head&(1<<56-1)) + int(head>>56&7)
-	}
-	binary.LittleEndian.PutUint64(log[end:], 4096)
-	copy(log[end+8:(end/512+2)*512], bytes.Repeat([]byte{0xff}, 1024))
-	if err := os.WriteFile(name, log, 0o600); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestMemberStartsAgainAndAgainAfterATornWrite(t *testing.T) {
 	t.Parallel()
 	cfg := quorumtest.Config(t, "m1")
@@ -108,7 +87,7 @@ func TestMemberStartsAgainAndAgainAfterATornWrite(t *testing.T) {
 	quorumtest.WaitReady(t, m)
 	last := put(t, m, "a", "1")
 	quorumtest.Close(t, m)
-	tearLog(t, cfg)
+	quorumtest.TearLog(t, cfg.DataDir)
 	for range 3 {
 		m = quorumtest.Start(t, cfg)
 		quorumtest.WaitReady(t, m)
