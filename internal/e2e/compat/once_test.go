@@ -12,7 +12,7 @@ import (
 
 // TestBothVersionsShareAJob runs 'lockkeeper once' of the release and of this version in turn, at a member of each.
 func TestBothVersionsShareAJob(t *testing.T) {
-	forReleases(t, []string{buildtest.Third, buildtest.Fourth}, func(t *testing.T, r *buildtest.Version) {
+	forReleases(t, withJobs, func(t *testing.T, r *buildtest.Version) {
 		t.Run("at a member of the release", func(t *testing.T) { testBothVersionsShareAJob(t, r.Binary, r.Binary) })
 		t.Run("at a member of this version", func(t *testing.T) { testBothVersionsShareAJob(t, r.Binary, clustertest.Binary(t)) })
 	})

@@ -55,6 +55,8 @@ var (
 	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth}
 	firstAndLast   = []string{buildtest.First, buildtest.Last}
 	newestFormat   = []string{buildtest.Third, buildtest.Fourth}
+	withJobs       = []string{buildtest.Third, buildtest.Fourth} // these have the command once
+	withClients    = []string{buildtest.Fourth}                  // these have clients for Python, TypeScript and Java
 	earlierFormats = []string{buildtest.First, buildtest.Second} // these cannot read the newest storage format
 )
 

@@ -67,7 +67,9 @@ var combinableSickKinds = []kind{powerCut, fullLogPipe, frozenDisk}
 // A release is a released version.
 type release struct{ version, commit string }
 
-var releases = []release{{"0.1.0", buildtest.First}, {"0.2.0", buildtest.Second}, {"0.3.0", buildtest.Third}}
+var releases = []release{
+	{"0.1.0", buildtest.First}, {"0.2.0", buildtest.Second}, {"0.3.0", buildtest.Third}, {"0.4.0", buildtest.Fourth},
+}
 
 // A fault is one fault of one member.
 type fault struct {
