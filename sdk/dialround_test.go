@@ -57,9 +57,9 @@ func TestASingleEndpointIsDialledAgain(t *testing.T) {
 		took         time.Duration
 		wantAttempts int
 	}{
-		"a healthy member gets one attempt":    {func(int) time.Duration { return 0 }, 0, 1},
-		"a slow member gets a few":             {func(int) time.Duration { return 2 * time.Second }, 2 * time.Second, 4},
-		"a balancer picks a dead member twice": {func(n int) time.Duration { return time.Duration(max(3-n, 0)) * time.Hour }, 2 * hedgeDelay, 3},
+		"a healthy member gets one attempt": {func(int) time.Duration { return 0 }, 0, 1},
+		"a slow member gets a few":          {func(int) time.Duration { return 2 * time.Second }, 2 * time.Second, 4},
+		"two attempts get no answer":        {func(n int) time.Duration { return time.Duration(max(3-n, 0)) * time.Hour }, 2 * hedgeDelay, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
