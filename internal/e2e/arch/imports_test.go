@@ -16,7 +16,7 @@ var allowedImports = map[string][]string{
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkverify", "internal/smallfile",
 		cli + "atomicfile", cli + "zoocfg",
-		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
+		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal", "internal/damage",
 	},
 	cli + "atomicfile": {"server"},
 	cli + "certs":      {"server", "access", "internal/pemfile", cli + "atomicfile", cli + "terminal"},
