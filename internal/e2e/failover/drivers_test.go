@@ -126,7 +126,8 @@ func compileJava(t *testing.T) []string {
 	dir := t.TempDir()
 	classPath := dir + ":" + zktest.MavenClassPath(t, "java-library", []byte(withLogger))
 	sources, _ := filepath.Glob(library + "/src/main/java/io/github/lockkeeper/*.java") // the pattern is valid
-	flags := []string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none", "-nowarn", "-cp", classPath, "-d", dir, "testdata/Driver.java"}
+	flags := []string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none", "-nowarn", "-cp", classPath, "-d", dir}
+	sources = append(sources, "testdata/Driver.java")
 	if out, err := exec.CommandContext(t.Context(), "javac", append(flags, sources...)...).CombinedOutput(); err != nil {
 		t.Fatalf("compile the Java driver: %v\n%s", err, out)
 	}

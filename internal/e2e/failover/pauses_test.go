@@ -37,7 +37,9 @@ func (r *row) startProbes() {
 		probed = r.cluster.Members
 	}
 	for _, m := range probed {
-		client := r.cluster.Client(clustertest.ClientOptions{Endpoints: []string{m.URL()}, Dial: dial, AttemptTimeout: probeTimeout, NoRetry: true})
+		client := r.cluster.Client(clustertest.ClientOptions{
+			Endpoints: []string{m.URL()}, Dial: dial, AttemptTimeout: probeTimeout, NoRetry: true,
+		})
 		r.t.Cleanup(client.Close)
 		members = append(members, client)
 	}

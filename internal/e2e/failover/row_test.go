@@ -145,7 +145,9 @@ func (r *row) startCluster() (leader *clustertest.Member) {
 		r.victim = r.cluster.Others(leader)[0]
 	}
 	r.others = r.cluster.Others(r.victim)
-	r.rest = r.cluster.Client(clustertest.ClientOptions{Endpoints: []string{r.others[0].URL(), r.others[1].URL()}, AttemptTimeout: 2 * time.Second})
+	r.rest = r.cluster.Client(clustertest.ClientOptions{
+		Endpoints: []string{r.others[0].URL(), r.others[1].URL()}, AttemptTimeout: 2 * time.Second,
+	})
 	t.Cleanup(r.rest.Close)
 	r.log.add(byTest, "%s leads, and %s will fail", leader.Name, r.victim.Name)
 	return leader

@@ -31,7 +31,9 @@ const (
 func ways() []way {
 	only := func(host string) func(*row) []string { return func(*row) []string { return []string{host} } }
 	return []way{
-		{name: "list", text: "list of names", hosts: func(r *row) []string { return []string{r.victim.Host, r.others[0].Host, r.others[1].Host} }},
+		{name: "list", text: "list of names", hosts: func(r *row) []string {
+			return []string{r.victim.Host, r.others[0].Host, r.others[1].Host}
+		}},
 		{name: "name", text: "one name", hosts: only(sharedHost)},
 		{name: "balancer", text: "TCP balancer", hosts: func(r *row) []string { return []string{r.newService()} }},
 		{name: "nginx", text: "nginx", proxy: true, hosts: only(nginxHost)},
