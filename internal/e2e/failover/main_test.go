@@ -58,5 +58,5 @@ func TestTimedFailover(t *testing.T) {
 		}
 	}
 	running.Wait()
-	fmt.Print(table(rows))
+	fmt.Fprint(os.Stdout, table(rows)) // t.Output would indent it
 }

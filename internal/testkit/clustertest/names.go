@@ -126,7 +126,7 @@ func (n *Names) serve(tb testing.TB, hub *Namespace, address string, silent *ato
 		}
 	})
 	tb.Cleanup(func() {
-		conn.Close()
+		_ = conn.Close()
 		server.Wait()
 	})
 }

@@ -234,7 +234,7 @@ func (ns *Namespace) Dial(ctx context.Context, network, address string) (conn ne
 		return err
 	})
 	if err != nil && conn != nil {
-		conn.Close()
+		_ = conn.Close()
 		return nil, err
 	}
 	return conn, err
