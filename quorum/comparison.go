@@ -182,13 +182,13 @@ type peerHash struct {
 
 // askForHashes asks members for their hashes at revision, all at once. Each has wait to reach that revision, and further
 // time to hash: a member that is given up goes on hashing, beside the next one.
-func (m *Member) askForHashes(ctx context.Context, via http.RoundTripper, list []MemberInfo, revision int64, wait time.Duration) []peerHash {
+func (m *Member) askForHashes(ctx context.Context, via http.RoundTripper, ask []MemberInfo, revision int64, wait time.Duration) []peerHash {
 	reachBy := time.Now().Add(wait)
 	ctx, cancel := context.WithTimeout(ctx, wait+time.Duration(m.SizeInUse()/slowHashRate)*time.Second)
 	defer cancel()
-	answers := make([]peerHash, len(list))
+	answers := make([]peerHash, len(ask))
 	var wg sync.WaitGroup
-	for i, info := range list {
+	for i, info := range ask {
 		wg.Go(func() {
 			for {
 				r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), &http.Client{Transport: via}, info.PeerURLs[0], revision)
