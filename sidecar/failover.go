@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 )
 
@@ -20,6 +21,8 @@ const (
 	checkInterval      = 250 * time.Millisecond // between two checks of a request without an answer
 	maxQuestionTime    = 2 * time.Second        // between two questions about one waiter, and for the answer to one
 	quickAnswerTimeout = time.Second            // for a request that does not wait; it doubles with each repetition
+	slowAnswerFactor   = 3                      // between a recent answer's time and that timeout
+	endedWaitFactor    = 4                      // between that timeout and the one after a wait, whose repetition would wait again
 	quickRepetitions   = 2                      // after so many repetitions, the first question comes later each time
 	drainTime          = time.Second            // for which a member that is stopping may still answer a request that cannot be repeated
 	answerTimeout      = 15 * time.Second       // after the request's wait; members give up after 10 s by default
@@ -58,7 +61,11 @@ func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *pro
 	var result forwardResult
 	go func() { // ends with sendCtx
 		defer close(answered)
+		began := time.Now()
 		result.resp, result.err = s.sendToCluster(sendCtx, endpoint, &request)
+		if result.err == nil {
+			s.noteAnswerTime(&request, time.Since(began))
+		}
 	}()
 	go func() { gaveUp <- s.watchAttempt(sendCtx, endpoint, &request, reconnected, answered) }() // ends with sendCtx
 	select {
@@ -84,6 +91,15 @@ func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *pro
 	go func() { cancel(<-gaveUp) }()
 	result.resp.stop = func() { cancel(nil) } // the events continue until the caller stops them
 	return result.resp, nil
+}
+
+// noteAnswerTime makes the sidecar more patient while members answer slowly. Repetitions would only add to their load.
+func (s *sidecar) noteAnswerTime(p *proxyRequest, took time.Duration) {
+	slow := time.Duration(s.slowAnswer.Load()) * 3 / 4
+	if took > max(slow, checkInterval) && p.wait() == 0 {
+		slow = took
+	}
+	s.slowAnswer.Store(int64(slow)) // a concurrent update may be lost
 }
 
 // watchAttempt blocks until ctx ends, or there is a reason to give up the attempt:
@@ -137,17 +153,22 @@ func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyReques
 	if memberhttp.Chances(len(s.cfg.Endpoints)) == 1 || age < *nextQuestion { // a long list names single members
 		return false
 	}
-	switch wait := p.wait(); {
+	wait, slow := p.wait(), time.Duration(s.slowAnswer.Load())
+	patience := max(quickAnswerTimeout<<p.overdue, slowAnswerFactor*slow)
+	switch {
 	case wait < waitForever && age > wait+max(answerTimeout, s.cfg.Limits.RetryTimeout):
 		return true
-	case !p.repeatable:
+	case !p.mayArriveLate(), time.Since(p.received) > wait+s.cfg.Limits.RetryTimeout-checkInterval: // no repetition may follow
 	case wait == 0:
-		return age >= quickAnswerTimeout<<p.overdue
+		return age >= patience
+	case age > wait-checkInterval: // the wait ends, so a question would prove nothing
+		return age >= wait+endedWaitFactor*patience
 	default:
-		ctx, cancel := context.WithTimeout(ctx, min(max(age/2, checkInterval), maxQuestionTime))
+		ask, cancel := context.WithTimeout(ctx, min(max(age/2, checkInterval), maxQuestionTime))
 		defer cancel()
-		if stopped, err := s.hasStoppedWaiting(ctx, endpoint, p); err != nil || stopped {
-			return stopped // after an error, the next check asks again
+		if stopped, err := s.hasStoppedWaiting(ask, endpoint, p); err != nil || stopped {
+			// After an error, the next check asks again. The answer of a healthy member may be on its way.
+			return stopped && clock.Sleep(ctx, min(max(checkInterval, slowAnswerFactor*slow), maxQuestionTime))
 		}
 	}
 	*nextQuestion = age + min(age, maxQuestionTime)

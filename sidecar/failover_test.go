@@ -2,12 +2,16 @@ package sidecar
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A balancer stands for several members behind one endpoint. It plays a failed member for some acquires.
@@ -71,6 +75,46 @@ func TestRequestLeavesASilentMemberWhileTheStreamWorks(t *testing.T) {
 			got := requestOK(t, http.MethodPost, app+"/v1/locks/"+lock+"/acquire"+tt.query, "")
 			if got.token() != holderToken(t, lock) || queueLength(t, lock) != 1 {
 				t.Errorf("acquire = %s; want the only hold", got.text)
+			}
+		})
+	}
+}
+
+// The stream works, so the member may be healthy and only slow.
+func TestSlowMemberGetsNoHarmfulOrNeedlessCopy(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		route, before, request string
+		held                   bool // by another session
+		retryTimeout           time.Duration
+		status                 int
+	}{
+		"a proclaim":                            {"elections", "campaign?value=a", "proclaim?value=b", false, testTimeout, http.StatusOK},
+		"an acquire with the application's id":  {"locks", "", "acquire?request_id=0123456789abcdef", false, testTimeout, http.StatusOK},
+		"a wait that ends":                      {"locks", "", "acquire?wait=200ms", true, testTimeout, http.StatusLocked},
+		"a release without time for a new copy": {"locks", "acquire", "release", false, time.Second, http.StatusOK},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var copies atomic.Int64
+			action, _, _ := strings.Cut(tt.request, "?")
+			app := startSidecarBehind(t, action, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+				copies.Add(1)
+				clock.Sleep(r.Context(), quickAnswerTimeout+2*checkInterval)
+				member.ServeHTTP(w, r)
+			}, func(c *Config) { c.Limits.RetryTimeout = tt.retryTimeout })
+			path, query := "/v1/"+tt.route+"/"+testName(t, "l")+"/", ""
+			if tt.held {
+				requestOK(t, http.MethodPost, member+path+"acquire?ttl=10m", "")
+			}
+			if tt.before != "" {
+				token := requestOK(t, http.MethodPost, app+path+tt.before, "").token()
+				if action == "proclaim" {
+					query = fmt.Sprint("&token=", token)
+				}
+			}
+			if got := request(t, http.MethodPost, app+path+tt.request+query, ""); got.status != tt.status || copies.Load() != 1 {
+				t.Errorf("after %d copies, the answer is %d %s; want %d after one", copies.Load(), got.status, got.text, tt.status)
 			}
 		})
 	}

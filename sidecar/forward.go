@@ -42,7 +42,7 @@ var (
 func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberResponse, error) {
 	lastErr := errNoMember
 	var rejected error // a member's rejection of the credentials; reported even if other members fail afterwards
-	started := time.Now()
+	p.received = time.Now()
 	var deadline time.Time // set only when all members have failed, because p.wait has to parse the body
 	for {
 		for _, endpoint := range s.endpoints() {
@@ -75,7 +75,7 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 			return nil, fmt.Errorf("%w; last error: %w", errNoMember, rejected)
 		}
 		if deadline.IsZero() {
-			deadline = started.Add(p.wait() + s.cfg.Limits.RetryTimeout)
+			deadline = p.received.Add(p.wait() + s.cfg.Limits.RetryTimeout)
 		}
 		if time.Now().After(deadline) {
 			return nil, fmt.Errorf("%w; last error: %w", errNoMember, lastErr)

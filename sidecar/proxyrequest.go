@@ -31,7 +31,8 @@ type proxyRequest struct {
 	attemptFields map[string]any
 	attempts      int
 
-	overdue int // number of attempts that have ended with errOverdue
+	received time.Time // when sendToMembers got the request
+	overdue  int       // number of attempts that have ended with errOverdue
 }
 
 // sessionRoutes are the prefixes of the paths that use a session, with the kind of the holds that they
@@ -66,10 +67,12 @@ func kindOf(method, path string) (kind Kind, usesSession bool) {
 
 // Actions are the last segment of a request's path. acquireActions have the parameters request_id and owner,
 // releaseActions end or weaken a hold and have its token, and repeatableActions are safe to repeat without a request_id.
+// unorderedActions are those of them whose order does not matter.
 var (
 	acquireActions    = []string{"acquire", "enqueue", "campaign"}
 	releaseActions    = []string{"release", "resign", "downgrade"}
 	repeatableActions = []string{"keepalive", "proclaim", "enter", "leave", "wait", "check"}
+	unorderedActions  = []string{"keepalive", "wait", "check"}
 )
 
 // actionOf returns the last segment of a path.
@@ -137,6 +140,14 @@ func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(nam
 func (p *proxyRequest) namesOneAcquire(reentrant bool) bool {
 	isRelease := slices.Contains(releaseActions, actionOf(p.path))
 	return isRelease && (p.has("request_id") || p.has("token") && !reentrant)
+}
+
+// mayArriveLate reports whether a copy of the request does no harm even after the application's next request. A late
+// proclaim would undo a later one, and a late acquire without a number would take its lock again.
+func (p *proxyRequest) mayArriveLate() bool {
+	action := actionOf(p.path)
+	harmless := p.method == http.MethodGet || slices.Contains(releaseActions, action) || slices.Contains(unorderedActions, action)
+	return p.repeatable && (harmless || p.attemptFields != nil && p.has("attempt"))
 }
 
 // has reports whether the request's body or query has a field.

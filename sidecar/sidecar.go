@@ -37,6 +37,8 @@ type sidecar struct {
 	connected chan struct{}              // closed when client is set
 	stopping  atomic.Bool                // the context of Run has ended, or a listener has failed
 
+	slowAnswer atomic.Int64 // how long members have recently taken to answer; see noteAnswerTime
+
 	mu          sync.Mutex
 	run         *appRun       // the application's current run, from its detection until it is gone; nil: it is not detected
 	runChanged  chan struct{} // closed when run changes
