@@ -3,7 +3,9 @@ package restclient
 import (
 	"context"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
@@ -31,6 +33,7 @@ func (c *Client) hedgedGet(ctx context.Context, endpoint, path string) ([]byte, 
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	results := make(chan result)
+	var arriving atomic.Int64 // answers that have begun to arrive; further copies would take their bandwidth
 	open := 0
 	defer func() {
 		cancel()
@@ -41,12 +44,15 @@ func (c *Client) hedgedGet(ctx context.Context, endpoint, path string) ([]byte, 
 	var firstErr error // later ones are often only the end of ctx
 	for started := 0; ; {
 		var next <-chan time.Time
-		if started < c.chancesAt(endpoint) && (started == 0 || ctx.Err() == nil) {
+		if started < c.chancesAt(endpoint) && (started == 0 || ctx.Err() == nil) && arriving.Load() == 0 {
 			if started > 0 {
 				c.http.CloseIdleConnections()
 			}
 			go func() {
-				response, err := c.requestOnce(ctx, http.MethodGet, endpoint, path, nil)
+				var begun atomic.Int64
+				trace := &httptrace.ClientTrace{GotFirstResponseByte: func() { arriving.Add(1 - begun.Swap(1)) }}
+				response, err := c.requestOnce(httptrace.WithClientTrace(ctx, trace), http.MethodGet, endpoint, path, nil)
+				arriving.Add(-begun.Swap(1))
 				results <- result{response, err}
 			}()
 			next = time.After(hedgeDelay << started)

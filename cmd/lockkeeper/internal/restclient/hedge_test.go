@@ -3,11 +3,14 @@ package restclient
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
@@ -55,6 +58,26 @@ func TestRequestFindsTheHealthyMemberBehindOneEndpoint(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestReadIsNotRepeatedWhileItsAnswerArrives(t *testing.T) {
+	t.Parallel()
+	var begun, later atomic.Int64
+	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, r *http.Request) {
+		if begun.Load() != 0 && time.Since(time.Unix(0, begun.Load())) > 2*hedgeDelay { // earlier ones may have been on their way
+			later.Add(1)
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, "{")
+		_ = http.NewResponseController(w).Flush()
+		begun.CompareAndSwap(0, time.Now().UnixNano())
+		clock.Sleep(r.Context(), 8*hedgeDelay)
+		_, _ = io.WriteString(w, "}")
+	})
+	err := newTestClient(t, endpoint).Do(t.Context(), http.MethodGet, "/v1/locks", nil, nil, new(json.RawMessage))
+	if err != nil || later.Load() != 0 {
+		t.Errorf("Do = %v, with %d further requests", err, later.Load())
 	}
 }
 
