@@ -33,13 +33,31 @@ func (s *stream) observe(j *job) error {
 		return err
 	}
 	answer := wire.Frame{Kind: wire.OK, ID: f.ID, TTLMS: observeTimeout.Milliseconds(), Revision: s.server.cfg.Revision()}
+	var last election.State
 	return s.startSubscription(&answer, source, func(ctx context.Context) (wire.Frame, error) {
 		now, err := nextObservation(ctx, source)
+		if now.State == election.Unknown && last == election.Unknown {
+			s.moveObserver()
+		}
+		last = now.State
 		if err == nil { // the account may have changed
 			err = service.Accounts.Check(s.client, znode.Viewer, now.Name)
 		}
 		return leadershipFrame(&now), err
 	})
+}
+
+// moveObserver breaks the stream if its client can try another member. This one may be too slow ever to know the leader.
+// A client with a session stays: if all members are slow, a move could cost its holds.
+func (s *stream) moveObserver() {
+	if len(s.server.cfg.Hello().Endpoints) < 2 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.sessions)+s.reservedSessions == 0 {
+		s.abortLocked()
+	}
 }
 
 // nextObservation waits for a change of the election's state. After observeInterval without a change, it returns the
