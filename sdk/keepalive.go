@@ -91,7 +91,7 @@ func (c *Client) checkOverdueLocked(now time.Duration, hasSession bool, next *ti
 	for _, k := range c.calls {
 		timeout := c.cfg.requestTimeout
 		if !hasSession && k.sends == 1 && hasAny(k.frame.Kind, reads) {
-			timeout = min(timeout, firstAnswerTimeout)
+			timeout = min(timeout, max(firstAnswerTimeout, 2*c.slowAnswer))
 		}
 		if k.inFlight && !k.queued && now >= k.lastSent+timeout {
 			c.stream.fail(errMemberSilent)
