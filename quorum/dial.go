@@ -66,8 +66,9 @@ func (r *resolvedConfig) dial(addr *url.URL, options ...grpc.DialOption) (*grpc.
 	connect := func(ctx context.Context, address string) (net.Conn, error) {
 		return r.dialer.DialContext(ctx, "tcp", address)
 	}
+	options = append(options, grpc.WithContextDialer(connect), grpc.WithTransportCredentials(creds))
 	// gRPC's own resolver would also wait for a TXT record, even if the name is in /etc/hosts.
-	return grpc.NewClient("passthrough:///"+addr.Host, append(options, grpc.WithContextDialer(connect), grpc.WithTransportCredentials(creds))...)
+	return grpc.NewClient("passthrough:///"+addr.Host, options...)
 }
 
 // ClientConfig reads the files of t, which belong to one of this member's listeners, and returns the TLS

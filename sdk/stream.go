@@ -29,7 +29,7 @@ type stream struct {
 	unsentBytes      int           // size of all messages to write, and of the one that is being written
 	spareBuffer      []byte        // reused for the next message
 	pendingRenewals  int           // unanswered keepalives, OPENs and ATTACHes; see call.renewal
-	lastProgress     time.Duration // when pendingRenewals last rose from 0, or when the member last answered a renewal, except with a temporary error
+	lastProgress     time.Duration // when pendingRenewals last rose from 0, or a renewal last got an answer that was no temporary error
 	keepAliveSent    time.Duration // when the last keepalive was sent; before the first one, when the client connected
 	keepAlivePending bool          // the last keepalive has no answer yet
 	overdueChecked   time.Duration // when checkOverdueLocked last ran

@@ -55,7 +55,7 @@ func TestSyncGap(t *testing.T) {
 
 // openStream returns a stream whose HELLO is answered.
 func openStream(t *testing.T, m *member) (*websocket.Conn, error) {
-	stream, _, err := websocket.Dial(t.Context(), "http://"+m.cfg.HTTPListen+"/v1/stream", //nolint:bodyclose // the stream has it
+	stream, _, err := websocket.Dial(t.Context(), "http://"+m.cfg.HTTPListen+"/v1/stream",
 		&websocket.DialOptions{Subprotocols: []string{wire.Subprotocol}})
 	if err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ type Config struct {
 	EnforceQuota      bool          // as leader, reject requests that exceed a hard quota
 	ContainerCheck    time.Duration // interval between removals of empty containers and expired TTL znodes
 	CheckpointEvery   time.Duration // longest time between two checkpoints while the tree changes; a checkpoint saves the tree to etcd's keys
-	StallLimit        time.Duration // as follower, replace a leader that neither commits nor serves for this long, and confirm no keepalive with an older tree
+	StallLimit        time.Duration // as follower, replace a leader that is stalled for this long; no older tree confirms a keepalive
 	MinFreeDisk       uint64        // free disk space in bytes; a leader with less rejects new znodes, new sessions and writes that add data
 	MaxDatabase       int64         // limit of [Store.StoredBytes]; a leader with more rejects requests as for MinFreeDisk; 0: no limit
 	AccountShare      int           // as leader, limit each account to this percentage of the sessions and of MaxDatabase; 0: 100

@@ -107,7 +107,7 @@ func (s *Store) connectRemote(leader uint64) error {
 	if err != nil {
 		return fmt.Errorf("dial: %w", err)
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }() // fails only if it is closed already
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(s.ctx)

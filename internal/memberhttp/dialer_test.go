@@ -111,7 +111,7 @@ func TestErrorNamesASilentNameServer(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://locks.example.com:7070", nil)
-		_, err = client.Do(req) //nolint:bodyclose // there is no response
+		_, err = client.Do(req)
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "the name server does not answer") {
 			t.Errorf("Do = %v; want a timeout that names the name server", err)
 		}

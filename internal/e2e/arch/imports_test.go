@@ -15,8 +15,8 @@ var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkverify", "internal/smallfile",
-		cli + "atomicfile", cli + "zoocfg",
-		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal", "internal/damage",
+		"internal/damage", cli + "atomicfile", cli + "zoocfg",
+		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
 	cli + "certs":      {"server", "access", "internal/pemfile", cli + "atomicfile", cli + "terminal"},
@@ -78,10 +78,12 @@ var allowedImports = map[string][]string{
 	"store/record":      {"notice", "znode"},
 	"notice":            {},
 	"internal/redact":   {},
-	"quorum":            {"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/memberhttp", "internal/pemfile"},
-	"znode":             {"internal/barrierdata", "internal/rule"}, // the rules that the simulation can disable
-	"access":            {"internal/redact", "znode"},
-	"access/issuer":     {"access"},
+	"quorum": {
+		"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/memberhttp", "internal/pemfile",
+	},
+	"znode":         {"internal/barrierdata", "internal/rule"}, // the rules that the simulation can disable
+	"access":        {"internal/redact", "znode"},
+	"access/issuer": {"access"},
 
 	"lease/deadline":  {"znode", "internal/rule"},
 	"quorum/founding": {},

@@ -174,7 +174,8 @@ func TestFollowerThatAloneCannotReachTheLeaderKeepsVoting(t *testing.T) {
 
 func TestLeaderWithASlowDiskHandsOverUnlessAllAreSlow(t *testing.T) {
 	runParallel(t, lightLoad)
-	c := clustertest.Start(t, 3, clustertest.Options{Flags: []string{"--election", "2s", "--heartbeat", "200ms"}}) // raft itself keeps the leader
+	patient := []string{"--election", "2s", "--heartbeat", "200ms"} // so that raft itself keeps the leader
+	c := clustertest.Start(t, 3, clustertest.Options{Flags: patient})
 	leader, ctx := c.WaitLeader(t), limited(t)
 	followers, client := c.Others(leader), clientOf(t, c, leader)
 	write := func() { must(client.Acquire(ctx, clustertest.RequestID(), clustertest.Acquire{TTL: time.Hour}))(t) }

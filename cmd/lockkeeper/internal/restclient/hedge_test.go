@@ -44,7 +44,11 @@ func TestRequestFindsTheHealthyMemberBehindOneEndpoint(t *testing.T) {
 	for name, failed := range map[string]http.HandlerFunc{
 		"silent":           func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 		"without a quorum": fakemember.Problem(503, `{"code":"unavailable"}`),
-		"dying":            func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"dying": func(w http.ResponseWriter, _ *http.Request) {
+			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				_ = conn.Close()
+			}
+		},
 	} {
 		for method, wantChanges := range map[string]int64{http.MethodGet: 0, http.MethodPost: 1} {
 			t.Run(name+"/"+method, func(t *testing.T) {
