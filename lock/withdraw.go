@@ -7,19 +7,29 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
+// A member whose tree is older than slowTreeAge is slow. It gives clients their time to attach at most maxSlowRounds times more.
+const (
+	slowTreeAge   = time.Second
+	maxSlowRounds = 4
+)
+
 // AwaitTimeToAttach returns when clients have had the time d to attach their sessions. They need a leader for that, so
-// the time begins again with each new one. It returns false if ctx ends or the store closes first.
+// the time begins again with each new one. It also does so while this member is slow: that is why its clients leave, and a
+// balancer may send them back to it first. AwaitTimeToAttach returns false if ctx ends or the store closes first.
 func (l *Locker) AwaitTimeToAttach(ctx context.Context, d time.Duration) bool {
-	for {
-		epoch := l.store.Epoch()
-		select {
-		case <-ctx.Done():
+	isSlow := func() bool { return clock.Boot()-l.store.SyncedAt() > slowTreeAge }
+	for round := 0; ; round++ {
+		epoch, wasSlow := l.store.Epoch(), isSlow()
+		if !clock.Sleep(ctx, d) {
 			return false
-		case <-time.After(d):
+		}
+		if (wasSlow || isSlow()) && round < maxSlowRounds {
+			continue
 		}
 		switch err := l.store.Barrier(ctx); {
 		case errors.Is(err, store.ErrClosed):

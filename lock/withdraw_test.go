@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -327,4 +328,18 @@ func TestLateRequestLeavesTheHoldOfItsRepetition(t *testing.T) {
 	}
 	_, err = second.Locks.AcquirePermits(patient(t), lock.PermitRequest{Request: lock.Request{Name: permit.Name}}, 0)
 	is(t, "a request for the permit by another client", err, lock.ErrNoPermits)
+}
+
+func TestSlowMemberGivesClientsMoreTimeToAttach(t *testing.T) {
+	t.Parallel()
+	const grace = 2 * time.Second
+	m := membertest.WaitFollower(t, membertest.Start(t, 3)...)
+	membertest.Isolate(m)
+	quorumtest.Eventually(t, "the tree is old", func() bool { return clock.Boot()-m.Store.SyncedAt() > time.Second })
+	began := time.Now()
+	heal := time.AfterFunc(grace/10, func() { membertest.Heal(m) })
+	defer heal.Stop()
+	if !m.Locks.AwaitTimeToAttach(membertest.StepContext(t), grace) || time.Since(began) < 2*grace {
+		t.Errorf("clients had %v to attach; want at least %v", time.Since(began), 2*grace)
+	}
 }
