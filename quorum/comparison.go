@@ -34,6 +34,7 @@ const trustFile = "TRUST"
 
 var (
 	errUnconfirmed  = errors.New("too few members have the same data")
+	errOtherHash    = errors.New("a member has other data")
 	errSkippedWrite = errors.New("this member has skipped entries of the log")
 )
 
@@ -50,12 +51,16 @@ func (m *Member) CompareData(ctx context.Context) error {
 	defer m.endCall()
 	ctx, cancel := m.callContext(ctx)
 	defer cancel()
-	start := time.Now()
+	start, differs := time.Now(), false
 	for pause := minComparePause; !m.onlyVoter(); pause = min(2*pause, compareTimeout) {
-		err := m.compareOnce(ctx, pause > minComparePause)
+		err := m.compareOnce(ctx, pause > minComparePause, differs)
+		for errors.Is(err, ErrDefragRunning) && clock.Sleep(ctx, retryInterval) { // that is no failed round
+			start, err = time.Now(), m.compareOnce(ctx, pause > minComparePause, differs)
+		}
 		if err == nil {
 			return nil
 		}
+		differs = differs || errors.Is(err, errOtherHash)
 		if cause := m.Err(); cause != nil {
 			return cause
 		}
@@ -74,8 +79,9 @@ func (m *Member) logUnconfirmed(err error) {
 		"run 'lockkeeper member remove' for this one and serve with an empty --data-dir", "err", err)
 }
 
-// compareOnce is one round of CompareData. Without askLeader, it does not delay the cluster's writes.
-func (m *Member) compareOnce(ctx context.Context, askLeader bool) error {
+// compareOnce is one round of CompareData. Without askLeader, it does not delay the cluster's writes. With allAtOnce, it
+// does: a member whose data differs needs several answers, and the next compaction would make later ones incomparable.
+func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) error {
 	transport, err := m.cfg.peerTransport()
 	if err != nil {
 		return err
@@ -97,8 +103,12 @@ func (m *Member) compareOnce(ctx context.Context, askLeader bool) error {
 	var own mvcc.KeyValueHash
 	others, count := map[uint64]uint32{}, map[uint32]int{}
 	var reached []int64 // the current revisions of the members that agree
-	for minority := range slices.Chunk(asked, max(len(members)/2, 1)) {
-		for _, a := range m.askForHashes(ctx, transport, minority, view.revision, timeout) {
+	atOnce := max(len(members)/2, 1)
+	if allAtOnce {
+		atOnce = len(members)
+	}
+	for group := range slices.Chunk(asked, atOnce) {
+		for _, a := range m.askForHashes(ctx, transport, group, view.revision, timeout) {
 			if a.HashKVResponse == nil || a.CompactRevision != view.compacted || a.HashRevision != view.revision {
 				continue
 			}
@@ -124,7 +134,11 @@ func (m *Member) compareOnce(ctx context.Context, askLeader bool) error {
 	agreeing := 1 + len(reached)
 	prevails := agreeing > len(members)/2 || askLeader && mostFrequent(own.Hash, count)
 	if agreeing < 2 || !prevails {
-		return fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, agreeing, len(members), view.revision)
+		err := fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, agreeing, len(members), view.revision)
+		if len(others) > len(reached) {
+			return fmt.Errorf("%w; %w", err, errOtherHash)
+		}
+		return err
 	}
 	return m.checkComplete(ctx, slices.Min(reached))
 }

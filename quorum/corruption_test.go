@@ -1,6 +1,7 @@
 package quorum_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -23,7 +24,10 @@ func TestMemberStopsWhenItsDataDiffersFromTheMajority(t *testing.T) {
 		t.Fatal(err)
 	}
 	quorumtest.Eventually(t, "the member stops", func() bool {
-		put(t, members[0], "b", "more to compact")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		// The write is only something to compact. It fails if the member that stops has led.
+		_, _ = members[0].Txn(ctx, quorum.Txn{Ops: []quorum.Op{{Key: "b", Value: []byte("more")}}})
 		return errors.Is(bad.Err(), quorum.ErrDataDiffers)
 	})
 	for _, m := range members {

@@ -120,6 +120,8 @@ var expectedMessages = map[string]bool{
 	"failed to update storage version":                true,
 	"rejecting promote learner: learner is not ready": true,
 
+	"snapshotting taking too long to transfer": true, // also for the transaction of readDatabase; databaseSender supervises transfers
+
 	"failed to get hashKV": true, // another member has asked for a revision that this one does not have; see askForHashes
 
 	// etcd repeats a read when a new leader has committed its first entry, and then gets two responses.
