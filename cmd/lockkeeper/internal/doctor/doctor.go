@@ -132,7 +132,7 @@ func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
 		return nil, err
 	}
 	got := time.Now()
-	if !p.OK {
+	if p.Status == "unavailable" {
 		d.unready = p.Reason
 	}
 	if d.DataBytes == math.MinInt64 { // the member has an older version, which limits the database in use instead
