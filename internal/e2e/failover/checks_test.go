@@ -44,7 +44,7 @@ func (f finding) expected() bool {
 	case f.row.largeWrite && f.row.atLeader: // the others must vote it out, which takes long. But then the cluster must work
 		return f.problem != stuckWaiter && f.problem != stuckWatch
 	case f.client.zooKeeper: // ZooKeeper's client divides the session timeout among its addresses, and tries one at a time
-		return f.way.name != "list" || f.problem == lateNewcomer
+		return f.problem == lateNewcomer || f.way.name != "list" && !f.row.refuses
 	}
 	return false
 }
@@ -104,6 +104,11 @@ func (r *row) judgeHolders() {
 func (r *row) openGate() {
 	ctx, cancel := r.within(newcomerLimit)
 	defer cancel()
+	for c := range r.with(waiter) {
+		if !c.now().granted.IsZero() {
+			r.find(c, twoHolders, "it has got the lock that the gate holds")
+		}
+	}
 	err := r.rest.CloseSession(ctx, r.gate)
 	r.log.add(byTest, "the waiters' locks are released: %v", err)
 	released := time.Now()
@@ -144,6 +149,13 @@ func (r *row) judgeNewcomers() {
 func (r *row) report() {
 	r.complete = true
 	r.t.Logf("the cluster paused for %v\n%s", r.pauses.total(), r.log.tail(byTest))
+	limit := pauseLimit
+	if r.largeWrite && r.atLeader {
+		limit = voteOutLimit
+	}
+	if r.pauses.total() > limit {
+		r.t.Errorf("the cluster paused for %v; want at most %v", r.pauses.total(), limit)
+	}
 	for _, f := range r.findings {
 		if f.expected() {
 			r.t.Logf("%s: %s, as expected: %s", f.name, f.problem, f.detail)

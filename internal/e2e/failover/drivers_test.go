@@ -131,5 +131,5 @@ func compileJava(t *testing.T) []string {
 	if out, err := exec.CommandContext(t.Context(), "javac", append(flags, sources...)...).CombinedOutput(); err != nil {
 		t.Fatalf("compile the Java driver: %v\n%s", err, out)
 	}
-	return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dzookeeper.sasl.client=false", "-cp", classPath, "Driver"}
+	return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath, "Driver"}
 }

@@ -31,12 +31,13 @@ type fault struct {
 
 	names      clustertest.NameOptions
 	silentDNS  bool // the first name server falls silent together with the member
+	refuses    bool // its machine refuses connections, so that clients lose no time there
 	hitsAll    bool // the other members follow, one at a time
 	largeWrite bool // meanwhile, 2 KB values are written and locks are released by force
 }
 
 func faults() []fault {
-	killed := fault{name: "killed", text: "killed", inject: func(r *row) { r.victim.Kill(r.t) }}
+	killed := fault{name: "killed", text: "killed", refuses: true, inject: func(r *row) { r.victim.Kill(r.t) }}
 	vanished := fault{name: "vanished", text: "vanishes", inject: func(r *row) {
 		r.network.CutSending(r.t, r.machine()) // after Disconnect, the others would soon get "no route to host"
 		r.network.CutReceiving(r.t, r.machine())
@@ -58,7 +59,7 @@ func faults() []fault {
 			name: "large-entries", text: "loses only raft's large packets", watch: forcedLimit, largeWrite: true,
 			inject: func(r *row) { r.network.LoseLargePackets(r.t, r.machine(), raftPort) },
 		},
-		{name: "restart", text: "restarts, then the others", hitsAll: true, inject: restartAll},
+		{name: "restart", text: "restarts, then the others", hitsAll: true, refuses: true, inject: restartAll},
 	}
 	for _, f := range []fault{killed, vanished} {
 		all = append(all,

@@ -27,6 +27,9 @@ const (
 	newcomerDelay = 500 * time.Millisecond // after the fault
 	newcomerGap   = 60 * time.Millisecond  // between two starts, so that they do not wait for the cores
 	newcomerLimit = 5 * time.Second        // after the cluster's recovery
+	movingTime    = 8 * time.Second        // in which all clients leave the victim
+	pauseLimit    = 5 * time.Second        // an election with a split vote, or a hand-over from a slow disk
+	voteOutLimit  = 9 * time.Second        // the same after the stall limit
 	longestWatch  = 3 * ttl                // of a cluster that does not recover
 	checkInterval = 250 * time.Millisecond
 )
@@ -78,7 +81,7 @@ func (r *row) run(t *testing.T, clients []client, busy *sync.Mutex) {
 	}
 	clustertest.Sleep(t, time.Until(at))
 	r.strike()
-	time.AfterFunc(newcomerLimit, calm)
+	time.AfterFunc(movingTime, calm)
 	r.watchHolders()
 	r.judgeHolders()
 	r.openGate()
