@@ -22,6 +22,10 @@ func testBothVersionsShareAJob(t *testing.T, released, member string) {
 	c := clustertest.Start(t, 1, clustertest.Options{Binary: member})
 	current := clustertest.Binary(t)
 	const once = "once job --gap 1h --timeout 1m --ttl 1m "
+	recorded := "succeeded" // of the release's run
+	if released == buildtest.ReleaseAt(t, buildtest.Third).Binary {
+		recorded = "has no known result" // 0.3.0 records none
+	}
 	for i, step := range []struct {
 		binary, line string
 		code         int
@@ -35,7 +39,7 @@ func testBothVersionsShareAJob(t *testing.T, released, member string) {
 		{current, "once job --reset --timeout 1m", 0, "is reset"},
 		{released, once + "-- echo working", 0, "working"},
 		{current, once + "-- false", 0, "is skipped"},
-		{current, "inspect job --timeout 1m", 3, "has no known result"},
+		{current, "inspect job --timeout 1m", 3, recorded},
 		{current, "once job --reset --timeout 1m", 0, "is reset"},
 		{current, once + "--retry-failed -- false", 1, ""},
 		{current, "inspect job --timeout 1m", 3, "failed with exit code 1"},
