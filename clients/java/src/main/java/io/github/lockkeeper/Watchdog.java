@@ -3,12 +3,12 @@ package io.github.lockkeeper;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
-import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.IdentityHashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.apache.zookeeper.Testable;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ConnectStringParser;
 import org.apache.zookeeper.client.ZKClientConfig;
@@ -149,10 +149,10 @@ final class Watchdog {
     /** Closes the connection, and keeps the session. It can block. */
     private void disconnect() {
         try {
-            session.zooKeeper().getTestable().closeSocket();
+            Testable.class.getMethod("closeSocket").invoke(session.zooKeeper().getTestable());
             probe(); // the client's thread notices the closed socket only when it has something to send
             LOG.warn("Closed the connection to a member that does not answer, to keep the session's locks");
-        } catch (IOException | NoSuchMethodError e) { // ZooKeeper 3.8 lacks the method
+        } catch (ReflectiveOperationException e) { // ZooKeeper 3.8 lacks the method
             LOG.warn("Cannot close the connection to a member that does not answer", e);
         }
     }

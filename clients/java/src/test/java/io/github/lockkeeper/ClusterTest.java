@@ -110,7 +110,9 @@ class ClusterTest extends Fixture {
         Node follower = nodes.get((nodes.indexOf(leader) + 1) % 3);
         Hold hold = new Lockkeeper(curator(follower.member.zooKeeper(), SHORT)).lock(name);
         var client = new Lockkeeper(curator(leader.member.zooKeeper(), LONG));
-        leader.forwarding.cut(Cut.BOTH);
+        for (Node node : nodes) { // followers that reach each other would vote the leader out
+            node.forwarding.cut(Cut.BOTH);
+        }
         Future<Hold> waiter = inBackground(() -> client.lock(name));
         await(() -> {
             if (!leader.equals(leader())) { // a stall of the machine has caused an election
