@@ -72,15 +72,15 @@ func (r *row) checkRivals() (undecided bool) {
 			c.rivalSeen = time.Now()
 			r.log.add(c.name, "the next waiter has the lock")
 		}
-		if !c.judged && !c.rivalSeen.IsZero() {
+		if !c.checked && !c.rivalSeen.IsZero() {
 			both := time.Since(c.rivalSeen)
 			believes := c.believes()
-			c.judged = !believes || c.role == holder || both > forcedLimit
-			if c.judged && believes {
+			c.checked = !believes || c.role == holder || both > forcedLimit
+			if c.checked && believes {
 				r.find(c, twoHolders, "it still has its hold %.1f s after the next waiter has got the lock", both.Seconds())
 			}
 		}
-		undecided = undecided || c.role == deposed && !c.judged
+		undecided = undecided || c.role == deposed && !c.checked
 	}
 	return undecided
 }

@@ -63,7 +63,7 @@ type contender struct {
 
 	queued    int64     // its token before the fault
 	rivalSeen time.Time // when the test first saw that the next waiter has the lock
-	judged    bool      // the check for two holders is over
+	checked   bool      // the check for two holders is over
 
 	mu    sync.Mutex
 	state state
