@@ -61,7 +61,7 @@ func (b *Barriers) Leave(ctx context.Context, x Exit, wait time.Duration) (Parti
 	w := b.addWaiter(dir, untilEmpty, e.Path)
 	defer b.removeWaiter(dir, w)
 	c := b.core.NewTimer(wait, x.OnWait)
-	if e.Token != 0 && e.oneShot {
+	if e.Token != 0 && e.ttl != 0 {
 		c.KeepAlive(e.Session, e.ttl)
 	}
 	if err := b.leaveAndWait(ctx, e, w, &c); err != nil {
@@ -85,7 +85,7 @@ type departure struct {
 	request Exit
 	client  *access.Client // that sent the request; nil: the listener requires no account
 	oneShot bool           // the session ends with this Leave
-	ttl     time.Duration  // of the session
+	ttl     time.Duration  // of a one-shot session; 0: the client sends the keepalives
 }
 
 // findParticipant reads the participant that leaves.
@@ -99,15 +99,17 @@ func (b *Barriers) findParticipant(ctx context.Context, e *departure) error {
 	}
 	otherSession, alive := false, false
 	b.store.View(func(t *znode.Tree, _ int64) {
-		if s, ok := t.Session(e.Session); ok {
-			alive, e.oneShot, e.ttl = true, s.OneShot, s.TTL
+		s, open := t.Session(e.Session)
+		alive = open
+		if open && s.OneShot {
+			e.ttl = s.TTL
 		}
 		switch n, ok := t.Get(e.Path); {
 		case !ok:
-		case e.request.Token != 0 && n.Czxid() != int64(e.request.Token):
-			e.oneShot = false // a later round uses the id, and maybe the session
+			e.oneShot = open && s.OneShot && t.NumEphemerals(e.Session) == 0
+		case e.request.Token != 0 && n.Czxid() != int64(e.request.Token): // a later round uses the id, and maybe the session
 		default:
-			otherSession, e.Token = n.Owner() != e.Session, n.Czxid()
+			otherSession, e.Token, e.oneShot = n.Owner() != e.Session, n.Czxid(), attempt.EndsSession(t, n)
 		}
 	})
 	switch {

@@ -65,7 +65,7 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 			from = lock.Describe(t, own)
 		}
 		if s, open := t.Session(h.Session); open {
-			oneShot = s.OneShot
+			oneShot = ownFound && attempt.EndsSession(t, own)
 			zkLeader = ownFound && !own.IsWaiting() && s.FromZooKeeper()
 		}
 		candidate, found := findCandidate(t, dir, 0, h.Candidate) // 0: of any session

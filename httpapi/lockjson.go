@@ -27,7 +27,7 @@ func (o *jsonWriter) holdFields(h *lock.Hold) {
 		o.num("count", int64(h.Count))
 	}
 	o.waitFields(&h.Contender)
-	o.optFlag("one_shot", h.OneShot) // the session was opened for this hold and closes with it
+	o.optFlag("one_shot", h.OneShot) // the session closes with this hold
 	o.optFlag("repeated", h.Repeated)
 }
 

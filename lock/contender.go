@@ -89,7 +89,7 @@ func (l *Locker) currentHold(c *attempt.Contender) (Hold, error) {
 			p = l.snapshot(t, n, 0)
 		}
 		if s, ok := t.Session(n.Owner()); ok {
-			h.TTL, h.OneShot = s.TTL, s.OneShot
+			h.TTL, h.OneShot = s.TTL, attempt.EndsSession(t, n)
 		}
 	})
 	if p.path == "" {

@@ -62,7 +62,7 @@ type Hold struct {
 	Ticket   string        // identifies the contender in Await and Leave, even after a hand-over has changed its token
 	TTL      time.Duration // of its session
 	Deadline time.Time     // the session cannot expire earlier, by this member's clock; zero: no keepalive was confirmed
-	OneShot  bool          // the session was opened for this hold only
+	OneShot  bool          // the session was opened by an acquire, and the release of this hold closes it
 	Count    int           // unreleased acquires of a reentrant hold; 1 for other locks, 0 for permits
 	Revision int64         // of the quorum's log, as in all results
 	Repeated bool          // the request was repeated, and this is the contender of the first request

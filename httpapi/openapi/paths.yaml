@@ -261,9 +261,9 @@ paths:
       tags: [locks]
       summary: Acquire a lock
       description: |
-        Without a session, the server opens one and closes it with the first release. With a wait,
-        the request blocks until the lock is held or the wait ends. A client that closes the
-        connection leaves the queue.
+        Without a session, the server opens one. The release of this hold closes it, which also ends
+        later holds in that session. With a wait, the request blocks until the lock is held or the
+        wait ends. A client that closes the connection leaves the queue.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryWait"

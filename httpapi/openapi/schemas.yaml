@@ -99,7 +99,7 @@ components:
         since: {type: string, format: date-time, description: Time of the grant.}
         mode: {enum: [read, write]}
         count: {$ref: "#/components/schemas/Count"}
-        one_shot: {type: boolean, description: The session was opened for this hold and is closed with it.}
+        one_shot: {type: boolean, description: "An acquire has opened the session. The release of this hold closes it, and ends all its holds."}
         repeated: {type: boolean, description: The request had already been done. This is its result.}
         revision: {$ref: "#/components/schemas/Revision"}
     Held:
@@ -332,7 +332,7 @@ components:
         reason: {$ref: "#/components/schemas/Text"}
         metadata: {$ref: "#/components/schemas/Strings"}
         since: {type: string, format: date-time, description: Time of the grant.}
-        one_shot: {type: boolean, description: The session was opened for this hold and is closed with it.}
+        one_shot: {type: boolean, description: "An acquire has opened the session. The release of this hold closes it, and ends all its holds."}
         repeated: {type: boolean, description: The request had already been done. This is its result.}
         value: {$ref: "#/components/schemas/Value"}
         priority: {$ref: "#/components/schemas/Priority"}

@@ -78,13 +78,13 @@ func (r *Release) Next(t *znode.Tree) Step {
 	switch s, ok := t.Session(r.Session); {
 	case r.Kind == Participant:
 		return r.write(n, op, r.readyOp(closeIfEmpty))
-	case ok && s.OneShot && r.Rules.On(rule.CloseOnlyWithHold):
+	case !ok, !s.OneShot, !EndsSession(t, n) && r.Rules.On(rule.KeepOuterHolds):
+		return r.write(n, op)
+	case r.Rules.On(rule.CloseOnlyWithHold):
 		// The id of a one-shot session is derived from the request id, so it may already be that of a later hold.
 		return r.write(nil, znode.Op{Kind: znode.OpCloseSession, Path: r.Path, Czxid: r.Token})
-	case ok && s.OneShot:
-		return r.write(nil, znode.Op{Kind: znode.OpCloseSession})
 	}
-	return r.write(n, op)
+	return r.write(nil, znode.Op{Kind: znode.OpCloseSession})
 }
 
 // choose returns the selected znode, or nil.
@@ -186,4 +186,26 @@ func (r *Release) Outcome(out *znode.Outcome) {
 	default: // Next selects again
 		r.Count = 0
 	}
+}
+
+// EndsSession reports whether the release of n, a holder, waiter or participant, closes its session. That must be a
+// one-shot session, which n's request has opened or uses alone. A tree that has a later request's znode also has the
+// first one's, so it may be old.
+//
+// The oldest znode need not be the first request's: a grant of permits and a hand-over replace a waiter's znode by a
+// newer one. The locks, permits and aliases of one request have one czxid.
+func EndsSession(t *znode.Tree, n *znode.Node) bool {
+	s, ok := t.Session(n.Owner())
+	if !ok || !s.OneShot {
+		return false
+	}
+	if n.Czxid() == s.Czxid {
+		return true
+	}
+	for path := range t.Ephemerals(s.ID) {
+		if other, _ := t.Get(path); other.Czxid() != n.Czxid() {
+			return false
+		}
+	}
+	return true
 }

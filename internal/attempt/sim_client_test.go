@@ -17,6 +17,8 @@ type recipe struct {
 	reentrant bool   // all such clients share a session and an owner
 	oneShot   bool
 	handsOver bool
+	outer     bool // the first client, whose one-shot sessions an inner client uses
+	inner     bool
 }
 
 var (
@@ -28,6 +30,9 @@ var (
 	candidate   = recipe{dirs: []string{"/a"}, infix: "-lock-", handsOver: true}
 	multiLock   = recipe{dirs: []string{"/a", "/b"}, infix: "-lock-"}
 	permits     = recipe{kind: attempt.Permits, dirs: []string{"/s/leases"}}
+	outerLock   = recipe{dirs: []string{"/a"}, infix: "-lock-", oneShot: true, outer: true}
+	outerPermit = recipe{kind: attempt.Permits, dirs: []string{"/s/leases"}, oneShot: true, outer: true}
+	innerLock   = recipe{dirs: []string{"/b"}, infix: "-lock-", inner: true}
 	participant = recipe{kind: attempt.Participant, dirs: []string{"/d"}}
 )
 
@@ -96,6 +101,13 @@ func (c *client) act() {
 
 func (c *client) begin() {
 	w := c.w
+	if c.inner {
+		outer := w.clients[0].current
+		if outer == nil || len(outer.holds) == 0 && outer.ticket == nil {
+			return
+		}
+		c.session = outer.session
+	}
 	r := &request{client: c, id: c.nextID, session: c.session}
 	if c.nextID = ""; r.id == "" {
 		r.id = fmt.Sprint(len(w.requests) + 1)
@@ -298,7 +310,7 @@ func (r *request) beginRelease() {
 		if w.leavesWithoutToken {
 			r.releases[0].WithToken = 0
 		}
-		if !w.numbered && !r.unnamed && w.chance(50) {
+		if !w.numbered && !r.unnamed && !r.outer && w.chance(50) {
 			r.nextID = r.id
 		}
 	}

@@ -37,6 +37,8 @@ var (
 	readersAnd   = []recipe{reader, reader, writer, writer}
 	reentrants   = []recipe{reentrant, reentrant, reentrant, mutex}
 	oneShots     = []recipe{oneShot, oneShot, mutex}
+	nestedLocks  = []recipe{outerLock, innerLock, mutex}
+	nestedInWait = []recipe{outerPermit, innerLock, permits}
 	candidates   = []recipe{candidate, candidate, candidate}
 	multiLocks   = []recipe{multiLock, multiLock, multiLock}
 	semaphores   = []recipe{permits, permits, permits}
@@ -93,7 +95,7 @@ func (w *world) check() {
 	}
 	if w.format == 3 && w.numbered {
 		for _, r := range w.requests {
-			if r.over && !r.oneShot && r.hasZnode() {
+			if r.over && !r.oneShot && !r.inner && r.hasZnode() {
 				w.fail("%s: %s", backAgain, r.id)
 			}
 		}
@@ -116,6 +118,9 @@ func (w *world) checkHold(r *request, h attempt.Contender) {
 		if n, _ := w.tree.Get(h.Path); h.Kind == attempt.Participant || !h.Kind.Waits(n) {
 			return
 		}
+	}
+	if s, open := w.tree.Session(h.Session); r.inner && (!open || s.Czxid > token) { // it ends with the outer request's session
+		return
 	}
 	if !w.forced[grant{h.Dir, token}] {
 		w.fail("%s %s with token %d for request %s, but it does not", lostHold, h.Dir, token, r.id)
@@ -206,6 +211,7 @@ func TestNoRaceSimulation(t *testing.T) {
 	for name, recipes := range map[string][]recipe{
 		"mutexes": mutexes, "readers and writers": readersAnd, "reentrant": reentrants, "one-shot sessions": oneShots,
 		"elections": candidates, "several locks": multiLocks, "semaphores": semaphores, "double barriers": participants,
+		"nested locks": nestedLocks, "a lock in the session of permits": nestedInWait,
 	} {
 		t.Run(name, func(t *testing.T) {
 			scenarios := []scenario{{format: 2}, {format: 3}, {format: changing}, {format: 3, numbered: true}, {format: changing, numbered: true}}
@@ -259,6 +265,7 @@ func TestNoRaceRulesTakenOut(t *testing.T) {
 		{"the same by closing its one-shot session", without(rule.RespectWaits), scenario{recipes: oneShots, format: 3}, lostHold},
 		{"an attempt leads again after a hand-over", without(rule.RememberHandOvers), scenario{recipes: candidates, format: 3, numbered: true}, backAgain},
 		{"an attempt takes the lock after the release of a ticket's hold", without(rule.WaitStandsForRequest), scenario{recipes: mutexes, format: 3, numbered: true}, backAgain},
+		{"the release of an inner lock ends the outer one", without(rule.KeepOuterHolds), scenario{recipes: nestedLocks, format: 3}, lostHold},
 		{"a late release closes the one-shot session of the next hold", without(rule.CloseOnlyWithHold), scenario{recipes: oneShots, format: 3}, lostHold},
 	} {
 		t.Run(tt.accident, func(t *testing.T) {

@@ -35,10 +35,10 @@ func (a *Acquire) MayHaveJoined() bool { return a.cleanup.applied }
 // sessions are left to expire.
 func (a *Acquire) ownsSession() bool { return a.OneShot && !a.Repeatable }
 
-// mustCloseSession reports whether the attempt's own session is open, and no ticket's wait has kept a znode in it.
+// mustCloseSession reports whether the attempt's own session is open, and has no znode: a ticket's wait may have kept
+// one, or another request may use the session.
 func (a *Acquire) mustCloseSession(t *znode.Tree) bool {
-	isKept := func(p Part) bool { return p.Kind != Participant && p.Find(t, p.UUID, 0) != nil }
-	return a.ownsSession() && !a.cleanup.sessionClosed && (a.ignoresTickets() || !slices.ContainsFunc(a.Parts, isKept))
+	return a.ownsSession() && !a.cleanup.sessionClosed && (a.ignoresTickets() || t.NumEphemerals(a.Parts[0].Session) == 0)
 }
 
 // ignoresTickets reports whether the attempt assumes that no other one uses its znodes. Only the simulation does that.

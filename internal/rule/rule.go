@@ -87,6 +87,7 @@ const (
 	JoinBeforeAnswer     // an attempt returns a hold only if the log shows that it uses the hold's znode
 	ChooseAgain          // a release whose znode has changed or is gone selects again
 	CloseOnlyWithHold    // a release closes a one-shot session only while the session has the selected hold
+	KeepOuterHolds       // the release of a later request in a one-shot session does not close the session
 	JoinWithOtherTickets // a wait relies on its ticket only if an enqueue or a wait has returned that
 	RespectWaits         // an attempt without a request id does not remove a znode that a ticket's wait uses
 

@@ -1,0 +1,131 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// A recipeRoutes has the paths, below /v1/, that take and release one kind of hold. %s stands for the name.
+type recipeRoutes struct {
+	kind, acquire, release string
+}
+
+var recipesOverREST = []recipeRoutes{
+	{"a lock", "locks/%s/acquire?", "locks/%s/release?"},
+	{"a lock with aliases", "locks/%s/acquire?compat=all&", "locks/%s/release?"},
+	{"an enqueue", "locks/%s/enqueue?", "locks/%s/release?"},
+	{"several locks", "multilocks/acquire?names=%s&", "multilocks/release?names=%s&"},
+	{"permits", "semaphores/%s/acquire?limit=2&permits=2&", "semaphores/%s/release?"},
+	{"a term", "elections/%s/campaign?", "elections/%s/resign?"},
+	{"a participant", "double-barriers/%s/enter?count=1&id=p&", "double-barriers/%s/leave?id=p&"},
+}
+
+// A restUser sends requests with their fields in the query. A first parameter names=x stands for the locks x/a and x/b,
+// and moves all fields into the body.
+type restUser struct {
+	t   *testing.T
+	api *API
+}
+
+// post checks the status of a request. It returns the answer or, for several locks, its first hold.
+func (u restUser) post(status int, format string, args ...any) map[string]any {
+	u.t.Helper()
+	target, body := "/v1/"+fmt.Sprintf(format, args...), ""
+	if path, rest, several := strings.Cut(target, "?names="); several {
+		name, other, _ := strings.Cut(rest, "&")
+		other = strings.NewReplacer("=", `":"`, "&", `","`).Replace(other)
+		target, body = path, fmt.Sprintf(`{"names":["%[1]s/a","%[1]s/b"],"%s"}`, name, other)
+	}
+	got := wantFields(u.t, do(u.t, u.api, http.MethodPost, target, body), status, nil)
+	if holds, ok := got["holds"].([]any); ok {
+		return holds[0].(map[string]any)
+	}
+	return got
+}
+
+// tokensOf returns the tokens of a session's holds and waits, or "closed".
+func (u restUser) tokensOf(session any) string {
+	u.t.Helper()
+	rec := do(u.t, u.api, http.MethodGet, fmt.Sprintf("/v1/sessions/%s/holds?consistency=linearizable", session), "")
+	if rec.Code == http.StatusGone {
+		return "closed"
+	}
+	var tokens []any
+	for _, h := range wantFields(u.t, rec, http.StatusOK, nil)["holds"].([]any) {
+		tokens = append(tokens, h.(map[string]any)["token"])
+	}
+	return fmt.Sprint(tokens)
+}
+
+func (u restUser) wantTokens(session any, want string) {
+	u.t.Helper()
+	if got := u.tokensOf(session); got != want {
+		u.t.Errorf("the session's tokens = %s; want %s", got, want)
+	}
+}
+
+func TestOnlyTheFirstRequestClosesItsOneShotSession(t *testing.T) {
+	a, _ := newMemberAPI(t)
+	// nest takes a lock without a session, and returns the session and its tokens.
+	nest := func(u restUser, name string) (session any, tokens string) {
+		session = u.post(http.StatusOK, "locks/%s/acquire?ttl=10m", name)["session"]
+		return session, u.tokensOf(session)
+	}
+	for i, r := range recipesOverREST {
+		t.Run(r.kind+" inside a lock ends alone", func(t *testing.T) {
+			u, name := restUser{t, a}, fmt.Sprint("inner", i)
+			session, outer := nest(u, "around-"+name)
+			if inner := u.post(http.StatusOK, fmt.Sprintf(r.acquire, name)+"session=%s", session); inner["one_shot"] != nil {
+				t.Errorf("the inner hold has one_shot: %v", inner)
+			}
+			for range 2 { // a repeated release finds nothing
+				u.post(http.StatusOK, fmt.Sprintf(r.release, name)+"session=%s", session)
+				u.wantTokens(session, outer)
+			}
+		})
+		t.Run(r.kind+" around a lock closes the session", func(t *testing.T) {
+			u, name := restUser{t, a}, fmt.Sprint("outer", i)
+			session := u.post(http.StatusOK, r.acquire+"ttl=10m", name)["session"]
+			u.post(http.StatusOK, "locks/in-%s/acquire?session=%s", name, session)
+			u.post(http.StatusOK, fmt.Sprintf(r.release, name)+"session=%s", session)
+			u.wantTokens(session, "closed")
+		})
+	}
+	t.Run("an inner wait ends alone", func(t *testing.T) {
+		u := restUser{t, a}
+		nest(u, "busy")
+		session, outer := nest(u, "around-wait")
+		u.post(http.StatusLocked, "locks/busy/acquire?wait=10ms&session=%s", session)
+		ticket := u.post(http.StatusAccepted, "locks/busy/enqueue?session=%s", session)["ticket"]
+		wantFields(t, do(t, a, http.MethodDelete, fmt.Sprint("/v1/tickets/", ticket), ""), http.StatusOK, nil)
+		u.wantTokens(session, outer)
+	})
+	t.Run("an inner term is handed over alone", func(t *testing.T) {
+		u := restUser{t, a}
+		session, outer := nest(u, "around-term")
+		u.post(http.StatusOK, "elections/e/campaign?session=%s", session)
+		next := u.post(http.StatusAccepted, "elections/e/enqueue?ttl=10m")
+		u.post(http.StatusOK, "elections/e/handover?session=%s&candidate=%.0f", session, next["token"])
+		// A hand-over closes a session in the background. So wait for the close that a later one causes.
+		last := u.post(http.StatusAccepted, "elections/e/enqueue?ttl=10m")
+		u.post(http.StatusOK, "elections/e/handover?session=%s&candidate=%.0f", next["session"], last["token"])
+		eventually(t, "the session of the second term is closed", func() bool { return u.tokensOf(next["session"]) == "closed" })
+		u.wantTokens(session, outer)
+	})
+	t.Run("outer permits stay, although their grant is newer than the inner lock", func(t *testing.T) {
+		u := restUser{t, a}
+		other := u.post(http.StatusOK, "semaphores/s/acquire?limit=1&ttl=10m")["session"]
+		session := u.post(http.StatusAccepted, "semaphores/s/enqueue?ttl=10m")["session"]
+		u.post(http.StatusOK, "locks/in-wait/acquire?session=%s", session)
+		u.post(http.StatusOK, "semaphores/s/release?session=%s", other)
+		eventually(t, "the permit is granted", func() bool {
+			return decodeJSON(t, do(t, a, http.MethodPost, fmt.Sprint("/v1/semaphores/s/keepalive?session=", session), ""))["state"] == "held"
+		})
+		u.post(http.StatusOK, "locks/in-wait/release?session=%s", session)
+		u.post(http.StatusLocked, "semaphores/s/acquire")
+		u.post(http.StatusOK, "semaphores/s/release?session=%s", session)
+		u.wantTokens(session, "closed")
+	})
+}
