@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -18,9 +19,14 @@ var (
 // An appRun is one run of the application, from its detection until it is gone. It has one session at a time.
 // If the session is lost, the next request or claim (a configured lock or election) opens a new session.
 type appRun struct {
-	sidecar *sidecar
-	ctx     context.Context // ends with the run; its cause is errAppGone or errStopping
-	cancel  context.CancelCauseFunc
+	sidecar  *sidecar
+	absences int             // the monitor's count when the run began
+	ctx      context.Context // ends with the run; its cause is errAppGone or errStopping
+	cancel   context.CancelCauseFunc
+
+	releasing     context.Context // for releases; like ctx, but a stopping sidecar ends it only after drain
+	stopReleasing context.CancelCauseFunc
+
 	holds   *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg      sync.WaitGroup // counts the run's claims and requests
 	opening chan struct{}  // one slot: held while a session is opened
@@ -31,9 +37,10 @@ type appRun struct {
 	ended   bool         // closeSession was called; a session that opens later is closed at once
 }
 
-func newAppRun(s *sidecar) *appRun {
-	run := &appRun{sidecar: s, opening: make(chan struct{}, 1), holds: newRequestHolds(s)}
-	run.ctx, run.cancel = context.WithCancelCause(context.Background())
+func newAppRun(s *sidecar, absences int) *appRun {
+	run := &appRun{sidecar: s, absences: absences, opening: make(chan struct{}, 1), holds: newRequestHolds(s)}
+	run.releasing, run.stopReleasing = context.WithCancelCause(context.Background())
+	run.ctx, run.cancel = context.WithCancelCause(run.releasing)
 	return run
 }
 
@@ -71,6 +78,7 @@ func (run *appRun) openSession(ctx context.Context) (*sdk.Session, error) {
 	ended := run.ended
 	if !ended {
 		run.session = s
+		run.sidecar.sessions.add(s)
 	}
 	run.mu.Unlock()
 	run.holds.forgetCandidates() // the previous session has ended
@@ -83,13 +91,16 @@ func (run *appRun) openSession(ctx context.Context) (*sdk.Session, error) {
 	return s, nil
 }
 
-// closeSession closes the session, which releases everything that it holds.
-func (run *appRun) closeSession(ctx context.Context) {
+// closeSession closes the session, which releases everything that it holds. It waits until the deadline, but for at least
+// releaseTimeout, because hooks may have used up the time.
+func (run *appRun) closeSession(deadline time.Time) {
+	ctx, cancel := context.WithTimeout(context.Background(), max(time.Until(deadline), releaseTimeout))
+	defer cancel()
 	run.mu.Lock()
+	s, again := run.session, run.ended
 	run.ended = true
-	s := run.session
 	run.mu.Unlock()
-	if s == nil {
+	if s == nil || again {
 		return
 	}
 	if err := s.Close(ctx); err != nil && !errors.Is(err, sdk.ErrSessionLost) {
@@ -97,15 +108,48 @@ func (run *appRun) closeSession(ctx context.Context) {
 	}
 }
 
-// end ends the run. If the application is gone, it ends the on-gain hooks and closes the session, which releases
-// everything without waiting for on-loss hooks. If the sidecar is stopping, the claims run their hooks and release their locks first.
-func (run *appRun) end(cause error) {
-	ctx, cancel := context.WithTimeout(context.Background(), run.sidecar.cfg.Limits.StopTimeout)
+// drainTimeout is how long a stopping sidecar keeps the holds of requests after it has reported them as lost.
+const drainTimeout = 5 * time.Second
+
+// drain reports the holds of requests as lost, and waits until they or the application are gone, or the deadline has passed.
+// The session is renewed meanwhile, so the application can stop its work before another client gets its locks.
+func (run *appRun) drain(deadline time.Time) {
+	ctx, cancel := context.WithTimeout(context.Background(), min(time.Until(deadline), drainTimeout))
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	defer cancel()
-	run.cancel(cause)
+	wg.Go(func() {
+		run.sidecar.waitForAppGone(ctx, run.absences)
+		cancel()
+	})
+	holds := run.holds.revoke()
+	events := make([]Event, len(holds))
+	for i, t := range holds {
+		events[i] = t.event(Lost, errStopping.Error())
+	}
+	run.sidecar.notifier.publishAll(events)
+	for _, t := range holds {
+		select {
+		case <-t.hold.Context().Done():
+		case <-ctx.Done():
+		}
+	}
+}
+
+// end ends the run. If the application is gone, it ends the on-gain hooks and closes the session, which releases
+// everything without waiting for on-loss hooks. If the sidecar is stopping, the claims run their hooks and release their
+// locks first, and the application has time to release its own.
+func (run *appRun) end(cause error) {
+	deadline := time.Now().Add(run.sidecar.cfg.Limits.StopTimeout)
+	if errors.Is(cause, errStopping) {
+		run.cancel(cause)
+		run.drain(deadline)
+		run.sidecar.setAppRun(nil)
+	}
+	run.stopReleasing(cause)
 	if errors.Is(cause, errAppGone) {
 		run.gaining.Lock() // an on-gain hook must not run beside the next holder
-		run.closeSession(ctx)
+		run.closeSession(deadline)
 		run.gaining.Unlock()
 	}
 	done := make(chan struct{})
@@ -115,9 +159,9 @@ func (run *appRun) end(cause error) {
 	}()
 	select {
 	case <-done:
-	case <-ctx.Done():
+	case <-time.After(time.Until(deadline)):
 	}
-	run.closeSession(ctx)
+	run.closeSession(deadline)
 	<-done
 }
 
@@ -135,23 +179,20 @@ func (s *sidecar) followApp(ctx context.Context) {
 				return
 			}
 		}
-		run := newAppRun(s)
+		run := newAppRun(s, absences)
 		s.notifier.publish(Event{Event: AppPresent})
 		for _, c := range s.claims {
 			run.wg.Go(func() { c.maintain(run) })
 		}
 		s.setAppRun(run)
 		reason, stopping := s.waitForAppGone(ctx, absences)
-		s.setAppRun(nil)
-		cause := errStopping
-		if !stopping {
-			cause = fmt.Errorf("%w: %s", errAppGone, reason)
-			s.notifier.publish(Event{Event: AppGone, Why: reason})
-		}
-		run.end(cause)
 		if stopping {
+			run.end(errStopping)
 			return
 		}
+		s.setAppRun(nil)
+		s.notifier.publish(Event{Event: AppGone, Why: reason})
+		run.end(fmt.Errorf("%w: %s", errAppGone, reason))
 	}
 }
 

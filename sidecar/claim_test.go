@@ -229,7 +229,8 @@ func TestRequestsCannotReleaseTheSidecarsClaims(t *testing.T) {
 	} {
 		checkProblem(t, request(t, http.MethodPost, r.appURL+path, body), http.StatusConflict, "claimed")
 	}
-	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+l+"/keepalive", "")
+	ticket := requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+l+"/keepalive", "").string("ticket")
+	checkProblem(t, request(t, http.MethodDelete, r.appURL+"/v1/tickets/"+ticket, ""), http.StatusConflict, "claimed")
 	requestOK(t, http.MethodPost, r.appURL+"/v1/elections/"+e+"/proclaim", `{"value":"second"}`)
 	if view := requestOK(t, http.MethodGet, r.appURL+"/v1/elections/"+e, ""); !strings.Contains(view.text, `"second"`) {
 		t.Errorf("the election lacks the new value: %s", view.text)

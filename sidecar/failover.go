@@ -197,7 +197,7 @@ func (s *sidecar) hasStoppedWaiting(ctx context.Context, endpoint string, p *pro
 		Code string `json:"code"`
 	}
 	_ = json.Unmarshal(resp.body, &answer) // a load balancer may answer without JSON
-	if run := s.currentAppRun(); run != nil && question.query != "" && run.holds.isTracked(holdKey{answer.Name, answer.Token}) {
+	if run := s.currentAppRun(); run != nil && question.query != "" && run.holds.isDelivered(holdKey{answer.Name, answer.Token}) {
 		return false, nil // the hold of another request, for which this one waits
 	}
 	return resp.status == http.StatusOK || answer.Code == "not_held" || answer.Code == "no_ticket" || answer.Code == "session_lost", nil

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,6 +36,28 @@ var (
 	errRejected = errors.New("the member rejects the sidecar's credentials")
 )
 
+// An uncertainError is the failure of a request that may have taken effect.
+type uncertainError struct{ err error }
+
+func (e *uncertainError) Error() string { return "the outcome is unknown: " + e.err.Error() }
+func (e *uncertainError) Unwrap() error { return e.err }
+
+// exchange is sendToMembers for a result that the application may get. If an attempt may have changed something, the result
+// does not claim that nothing was done.
+func (s *sidecar) exchange(ctx context.Context, p *proxyRequest) forwardResult {
+	resp, err := s.sendToMembers(ctx, p)
+	if !p.inDoubt || p.changesNothing() {
+		return forwardResult{resp, err}
+	}
+	if err == nil && resp.status == http.StatusTooManyRequests && p.undo == nil {
+		err = errors.New("a member has rejected the repetition with 429")
+	}
+	if err != nil {
+		return forwardResult{err: &uncertainError{err}}
+	}
+	return forwardResult{resp: resp}
+}
+
 // sendToMembers sends a request to the member that the SDK client is connected to, and then to the others,
 // until one answers. It gives up when ctx ends, when none has answered and one has rejected the sidecar's
 // credentials, or when all members have failed for --retry-timeout, not counting the time that the request asks
@@ -47,15 +70,16 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 	for {
 		for _, endpoint := range s.endpoints() {
 			resp, err := s.sendAttempt(ctx, endpoint, p)
+			p.inDoubt = p.inDoubt || err != nil && !isNotSent(err) || err == nil && isUncertain(resp)
 			switch {
-			case ctx.Err() != nil:
-				return nil, context.Cause(ctx)
 			case err == nil && !(p.repeatable && isTemporary(resp)):
 				return resp, nil
+			case ctx.Err() != nil:
+				return nil, context.Cause(ctx)
 			case err == nil:
 				lastErr = fmt.Errorf("%s returned %d: %s", endpoint, resp.status, bytes.TrimSpace(resp.body[:min(len(resp.body), 256)]))
 			case !p.repeatable && !isNotSent(err):
-				return nil, fmt.Errorf("the outcome is unknown: %v", err) // not %w: with errNoMember, the application would get unavailable instead of uncertain
+				return nil, err
 			case errors.Is(err, errNoMember):
 				return nil, err
 			case errors.Is(err, errRejected):
@@ -146,16 +170,22 @@ func (s *sidecar) checkCluster(ctx context.Context, endpoint string) error {
 
 // isTemporary reports whether another member, or the same one a moment later, may answer differently.
 func isTemporary(resp *memberResponse) bool {
+	return isUncertain(resp) || hasOutageCode(resp, "shutting_down", "unavailable", "too_many_connections")
+}
+
+// isUncertain reports whether a response leaves open if the request has taken effect.
+func isUncertain(resp *memberResponse) bool {
+	return hasOutageCode(resp, "uncertain", "") // "": from a load balancer
+}
+
+// hasOutageCode reports whether a response has the status 502 or 503, and one of the codes.
+func hasOutageCode(resp *memberResponse, codes ...string) bool {
 	if resp.status != http.StatusServiceUnavailable && resp.status != http.StatusBadGateway {
 		return false
 	}
 	var problem struct{ Code string }
 	_ = json.Unmarshal(resp.body, &problem)
-	switch problem.Code {
-	case "shutting_down", "unavailable", "uncertain", "too_many_connections", "": // "": from a load balancer
-		return true
-	}
-	return false
+	return slices.Contains(codes, problem.Code)
 }
 
 // isNotSent reports whether the error proves that no member has executed the request.

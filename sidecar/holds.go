@@ -18,11 +18,16 @@ type holdKey struct {
 	token int64
 }
 
-// A trackedHold is a hold that a request has acquired, with the SDK's hold that watches it.
+// A trackedHold is a hold that a request has acquired, with the SDK's hold that watches it. requestHolds.mu guards the flags.
 type trackedHold struct {
-	kind     Kind
-	hold     *sdk.Hold
-	released *atomic.Bool // a response has shown that the application has released it
+	kind      Kind
+	hold      *sdk.Hold
+	delivered bool // a response has returned it to the application
+	revoked   bool // the sidecar is stopping, and has reported it as lost
+}
+
+func (t *trackedHold) event(event, why string) Event {
+	return Event{Event: event, Kind: t.kind, Name: t.hold.Name(), Token: int64(t.hold.Token()), Why: why}
 }
 
 // requestHolds tracks the holds (locks, leadership, permits) that requests of the application have acquired. It
@@ -32,13 +37,15 @@ type requestHolds struct {
 	reentrant atomic.Bool // the application has asked for a reentrant lock
 
 	mu         sync.Mutex
-	tracked    map[holdKey]trackedHold
-	candidates map[string]holdKey     // the session's candidates and leaders, by ticket; see kindOfHold
-	releases   map[chan struct{}]bool // for each running request that may end a hold, a channel that is closed afterwards
+	tracked    map[holdKey]*trackedHold
+	candidates map[string]holdKey         // the session's candidates and leaders, by ticket; see kindOfHold
+	releases   map[chan struct{}][]string // the names of each running release, by a channel that is closed afterwards
 }
 
 func newRequestHolds(s *sidecar) *requestHolds {
-	return &requestHolds{sidecar: s, tracked: map[holdKey]trackedHold{}, candidates: map[string]holdKey{}, releases: map[chan struct{}]bool{}}
+	return &requestHolds{
+		sidecar: s, tracked: map[holdKey]*trackedHold{}, candidates: map[string]holdKey{}, releases: map[chan struct{}][]string{},
+	}
 }
 
 // A holdReport is the part of a member's response that describes holds.
@@ -53,55 +60,56 @@ type holdReport struct {
 	Released []holdReport `json:"released"` // the same for a release of several locks
 }
 
-// update reads the response to a successful request. It starts tracking the holds that the request has
-// acquired, and stops tracking those that it has released. ticket is empty unless the request was sent to
-// /v1/tickets/….
-func (h *requestHolds) update(ctx context.Context, kind Kind, ticket string, body []byte, s *sdk.Session) {
+// parseReports returns a report for each name of a successful response, and at least one.
+func parseReports(body []byte) []holdReport {
 	var report holdReport
-	if json.Unmarshal(body, &report) != nil {
-		return
+	_ = json.Unmarshal(body, &report) // the empty report names no hold
+	if several := slices.Concat(report.Holds, report.Released); len(several) > 0 {
+		return several
 	}
-	for _, r := range append(append([]holdReport{report}, report.Holds...), report.Released...) {
-		key := holdKey{r.Name, r.Token}
-		kind := h.kindOfHold(kind, ticket, &r, s)
+	return []holdReport{report}
+}
+
+// noteRelease stops tracking the holds that a successful request has ended.
+func (h *requestHolds) noteRelease(p *proxyRequest, body []byte) {
+	if p.isForced() {
+		return // the holder may be another thread, so it needs the member's report of the loss
+	}
+	for _, r := range parseReports(body) {
+		h.kindOfHold(p, &r) // forgets a candidate's ticket
 		switch {
-		case r.Token == 0 || r.Name == "": // no hold, for example a double barrier
-		case kind != Semaphore && h.sidecar.isClaimed(r.Name): // a configured lock or election, whose claim watches the hold
-		case r.State == "held":
-			if r.Session == "" || r.Session == s.ID().String() { // else the request has named a session that is not the sidecar's
-				h.track(ctx, kind, key, r.Permits, s)
-			}
+		case actionOf(p.path) == "handover":
+			h.handedOver(&r)
+		case r.State == "released" && p.isUndo:
+			h.untrack(holdKey{r.Name, r.Token}, "the request that acquired it has failed") // a keepalive may have returned it
 		case r.State == "released":
-			h.untrack(key)
+			h.untrack(holdKey{r.Name, r.Token}, "")
 		}
 	}
 }
 
-// handedOver is update for a hand-over. Its response has the token of the new term, so all earlier terms have ended.
-func (h *requestHolds) handedOver(body []byte) {
-	var next holdReport
-	if json.Unmarshal(body, &next) != nil {
-		return
-	}
+// handedOver handles the response to a hand-over. It has the token of the new term, so all earlier terms have ended.
+func (h *requestHolds) handedOver(next *holdReport) {
 	h.mu.Lock()
 	tracked := maps.Clone(h.tracked)
 	h.mu.Unlock()
 	for key, t := range tracked {
 		if key.name == next.Name && key.token < next.Token && t.kind != Semaphore {
-			h.untrack(key)
+			h.untrack(key, "")
 		}
 	}
 }
 
-// kindOfHold returns the kind of a reported hold or waiter. kind is what kindOf derived from the path. A ticket
+// kindOfHold returns the kind of a reported hold or waiter. A ticket
 // identifies a place in a queue. Neither the path /v1/tickets/… nor the response shows whether that queue is an
 // election's or a lock's, so kindOfHold remembers the tickets of elections until their candidates have left.
-func (h *requestHolds) kindOfHold(kind Kind, ticket string, r *holdReport, s *sdk.Session) Kind {
+func (h *requestHolds) kindOfHold(p *proxyRequest, r *holdReport) Kind {
 	if r.Permits > 0 {
 		return Semaphore
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	kind, ticket := p.kind, p.ticket
 	if _, known := h.candidates[ticket]; known {
 		kind = Election
 		if r.State == "released" {
@@ -110,7 +118,7 @@ func (h *requestHolds) kindOfHold(kind Kind, ticket string, r *holdReport, s *sd
 			h.candidates[ticket] = holdKey{r.Name, r.Token} // a hand-over changes the token, but the ticket stays valid
 		}
 	}
-	if kind == Election && r.Ticket != "" && r.Session == s.ID().String() {
+	if kind == Election && r.Ticket != "" {
 		h.candidates[r.Ticket] = holdKey{r.Name, r.Token}
 	}
 	return kind
@@ -129,58 +137,63 @@ func (h *requestHolds) removeLocked(key holdKey) {
 	maps.DeleteFunc(h.candidates, func(_ string, candidate holdKey) bool { return candidate == key })
 }
 
-// track starts watching a hold, unless it is tracked already or Limits.MaxHolds is reached. permits is 0 for a lock.
-func (h *requestHolds) track(ctx context.Context, kind Kind, key holdKey, permits int, s *sdk.Session) {
+// track starts watching a hold, unless it is tracked already. It returns nil if Limits.MaxHolds is reached.
+func (h *requestHolds) track(ctx context.Context, kind Kind, r *holdReport, s *sdk.Session) (*trackedHold, error) {
+	key := holdKey{r.Name, r.Token}
 	h.mu.Lock()
-	_, known := h.tracked[key]
-	full := len(h.tracked) >= h.sidecar.cfg.Limits.MaxHolds
+	known, full := h.tracked[key], len(h.tracked) >= h.sidecar.cfg.Limits.MaxHolds
 	h.mu.Unlock()
-	if known {
-		return
+	if known != nil {
+		return known, nil
 	}
 	if full {
 		h.sidecar.log.Error("too many holds: the application will not be notified if it loses this lock", "name", key.name, "max-holds", h.sidecar.cfg.Limits.MaxHolds)
-		return
+		return nil, nil
 	}
-	released := new(atomic.Bool)
-	onState := func(hold *sdk.Hold, state sdk.State) {
-		if state == sdk.Lost && isMissing(hold) {
-			h.awaitReleases() // the SDK client can find a hold missing before the response to its release arrives
-		}
-		if !released.Load() {
-			h.onState(kind, key, hold, state)
-		}
-	}
-	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), permits, sdk.OnState(skipFirstHeld(onState)))
-	if ctx.Err() != nil {
-		return // the application's run is over, and its session with it
-	}
+	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), r.Permits, sdk.OnState(skipFirstHeld(h.onState)))
 	if err != nil {
-		h.sidecar.notifier.publish(Event{Event: Lost, Kind: kind, Name: key.name, Token: key.token, Why: err.Error()})
-		return
+		return nil, err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if hold.Err() == nil { // else there is nothing left to track
-		h.tracked[key] = trackedHold{kind, hold, released}
+	if err := hold.Err(); err != nil { // onState has not found it in h.tracked
+		return nil, err
 	}
+	if h.tracked[key] == nil { // else another response has reported the same hold
+		h.tracked[key] = &trackedHold{kind: kind, hold: hold}
+	}
+	return h.tracked[key], nil
 }
 
-// isTracked reports whether a response has returned the hold to the application.
-func (h *requestHolds) isTracked(key holdKey) bool {
+// deliver records that the application gets the holds, unless check fails. No hold's end is handled meanwhile, so check
+// sees each loss, or the application gets its event.
+func (h *requestHolds) deliver(holds []*trackedHold, check func() error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	_, tracked := h.tracked[key]
-	return tracked
+	if err := check(); err != nil {
+		return err
+	}
+	for _, t := range holds {
+		t.delivered = true
+	}
+	return nil
+}
+
+// isDelivered reports whether a response has returned the hold to the application.
+func (h *requestHolds) isDelivered(key holdKey) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	t := h.tracked[key]
+	return t != nil && t.delivered
 }
 
 // onlyToken returns the token of the hold with that name. It returns 0 if there is none, or more than one.
 func (h *requestHolds) onlyToken(name string) (token int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for key := range h.tracked {
+	for key, t := range h.tracked {
 		switch {
-		case key.name != name: // another lock
+		case key.name != name, !t.delivered: // not a hold that the application can mean
 		case token != 0:
 			return 0
 		default:
@@ -203,29 +216,31 @@ func skipFirstHeld(f func(*sdk.Hold, sdk.State)) func(*sdk.Hold, sdk.State) {
 }
 
 // onState publishes an event for a change of a hold's state.
-func (h *requestHolds) onState(kind Kind, key holdKey, hold *sdk.Hold, state sdk.State) {
-	e := Event{Kind: kind, Name: key.name, Token: key.token}
+func (h *requestHolds) onState(hold *sdk.Hold, state sdk.State) {
+	key := holdKey{hold.Name(), int64(hold.Token())}
 	switch state {
-	case sdk.Jeopardy:
-		e.Event = Jeopardy
-	case sdk.Held:
-		e.Event = Held
+	case sdk.Jeopardy, sdk.Held:
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if t := h.tracked[key]; t != nil && !t.revoked {
+			h.sidecar.notifier.publish(t.event(state.String(), "")) // the events have the names of these states
+		}
 	case sdk.Lost:
-		e.Event, e.Why = Lost, hold.Err().Error()
-		h.remove(key)
-	default: // released
-		h.remove(key)
-		return
+		if isMissing(hold) { // the SDK client can find a hold missing before the response to its release arrives
+			_ = h.awaitReleases(context.Background(), []string{key.name})
+		}
+		h.untrack(key, hold.Err().Error())
+	default: // released, or the run has ended
+		h.untrack(key, "")
 	}
-	h.sidecar.notifier.publish(e)
 }
 
-// beginRelease records a request that may end a hold. Call done after update has seen the response.
-func (h *requestHolds) beginRelease() (done func()) {
+// beginRelease records a request that may end holds of these names. Call done after noteRelease has seen the response.
+func (h *requestHolds) beginRelease(names []string) (done func()) {
 	finished := make(chan struct{})
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.releases[finished] = true
+	h.releases[finished] = names
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -234,14 +249,24 @@ func (h *requestHolds) beginRelease() (done func()) {
 	}
 }
 
-// awaitReleases waits for the requests that beginRelease has recorded so far.
-func (h *requestHolds) awaitReleases() {
+// awaitReleases waits for the requests that beginRelease has recorded so far for one of the names, for up to --retry-timeout.
+func (h *requestHolds) awaitReleases(ctx context.Context, names []string) error {
 	h.mu.Lock()
-	running := slices.Collect(maps.Keys(h.releases))
+	running := maps.Clone(h.releases)
 	h.mu.Unlock()
-	for _, finished := range running {
-		<-finished
+	ctx, cancel := context.WithTimeoutCause(ctx, h.sidecar.cfg.Limits.RetryTimeout, errNoMember)
+	defer cancel()
+	for finished, released := range running {
+		if !slices.ContainsFunc(released, func(name string) bool { return slices.Contains(names, name) }) {
+			continue
+		}
+		select {
+		case <-finished:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
 	}
+	return nil
 }
 
 // isMissing reports whether a hold has ended because the cluster no longer has it, without a report of a loss.
@@ -250,22 +275,32 @@ func isMissing(hold *sdk.Hold) bool {
 	return ok && lost.Cause == sdk.CauseUnknown
 }
 
-func (h *requestHolds) remove(key holdKey) {
+// untrack stops watching a hold that has ended. If lostBecause is not empty, and the application believes in the hold, untrack
+// reports the loss.
+func (h *requestHolds) untrack(key holdKey, lostBecause string) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	t := h.tracked[key]
 	h.removeLocked(key)
-}
-
-// untrack stops watching a hold that the application has released.
-func (h *requestHolds) untrack(key holdKey) {
-	h.mu.Lock()
-	t, known := h.tracked[key]
-	h.removeLocked(key)
+	if t != nil && t.delivered && !t.revoked && lostBecause != "" {
+		h.sidecar.notifier.publish(t.event(Lost, lostBecause))
+	}
 	h.mu.Unlock()
-	if known {
-		t.released.Store(true)
+	if t != nil {
 		t.hold.Orphan() // ends the watch without another release
 	}
+}
+
+// revoke returns the holds that the application believes in. The caller reports them as lost, and they get no other event.
+func (h *requestHolds) revoke() (revoked []*trackedHold) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, t := range h.tracked {
+		t.revoked = true
+		if t.delivered {
+			revoked = append(revoked, t)
+		}
+	}
+	return revoked
 }
 
 // A holdView is a hold in the response of GET /state.

@@ -171,7 +171,8 @@ func TestRequestEndsIfNoMemberAnswers(t *testing.T) {
 	s := &sidecar{cfg: DefaultConfig(), memberClient: newHTTPClient()}
 	s.cfg.Endpoints, s.cfg.Limits.RetryTimeout = []string{silent.URL}, 200*time.Millisecond
 	defer s.memberClient.CloseIdleConnections()
-	if _, err := s.sendToMembers(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"}); err == nil || errors.Is(err, errNoMember) {
+	err := s.exchange(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"}).err
+	if _, uncertain := errors.AsType[*uncertainError](err); !uncertain {
 		t.Errorf("a change that a member has received without an answer ended with %v; want an unknown outcome", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"log"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -102,11 +103,25 @@ func tryStartSidecar(t *testing.T, tweaks ...func(*Config)) (*testSidecar, error
 		if stopped {
 			return
 		}
+		r.releaseAll()
 		if err := r.stop(); err != nil {
 			t.Errorf("stop the sidecar: %v", err)
 		}
 	})
 	return r, nil
+}
+
+// releaseAll ends the holds that a test has left, for which the sidecar's stop would wait. After an error, it does wait.
+func (r *testSidecar) releaseAll() {
+	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
+	defer cancel()
+	resp, _ := send(ctx, http.MethodGet, r.appURL+"/state", "")
+	var state stateView
+	_ = json.Unmarshal([]byte(resp.text), &state)
+	for _, h := range state.Holds {
+		at := url.URL{Path: fmt.Sprintf("/v1/%ss/%s/release", strings.Replace(string(h.Kind), "election", "lock", 1), h.Name)}
+		_, _ = send(ctx, http.MethodPost, member+at.EscapedPath(), fmt.Sprintf(`{"force":true,"token":%d}`, h.Token))
+	}
 }
 
 // withClaims adds claims to the configuration.

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -54,6 +56,7 @@ const (
 	maxUnreadEvents = 64  // an event stream that falls further behind is closed
 	// firstPostDelay is the pause after the first failed attempt to post an event; it doubles each time.
 	firstPostDelay = 200 * time.Millisecond
+	maxPacing      = time.Second // see publishAll
 )
 
 // A notifier passes events on to all receivers. Slow receivers never block it.
@@ -137,6 +140,27 @@ func (n *notifier) publish(e Event) {
 			close(queue)
 		}
 	}
+}
+
+// publishAll publishes more events than a queue can take at once. For up to maxPacing in all, it waits for receivers that
+// fall behind.
+func (n *notifier) publishAll(events []Event) {
+	ctx, cancel := context.WithTimeout(n.ctx, maxPacing)
+	defer cancel()
+	for _, e := range events {
+		for ctx.Err() == nil && n.isCongested() {
+			clock.Sleep(ctx, time.Millisecond)
+		}
+		n.publish(e)
+	}
+}
+
+// isCongested reports whether a receiver's queue is more than half full.
+func (n *notifier) isCongested() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	queues := slices.AppendSeq(slices.Clone(n.sinks), maps.Keys(n.listeners))
+	return slices.ContainsFunc(queues, func(queue chan Event) bool { return len(queue) > cap(queue)/2 })
 }
 
 // subscribe returns a channel with all new events. The channel is closed when its reader is too slow or the

@@ -1,12 +1,14 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -33,6 +35,11 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if prefix == "/v1/sessions" && r.Method != http.MethodDelete {
+			id, renews := strings.CutSuffix(strings.TrimPrefix(path, "/v1/sessions/"), "/keepalive")
+			if _, err := s.sessions.find(id); renews && err != nil { // it would renew holds that were reported as lost
+				s.refuseUnanswered(w, err)
+				return
+			}
 			break // forwarded below
 		}
 		refuse(w, http.StatusNotFound, "not_here", "sidecars do not forward "+r.Method+" "+path, "send the request to a member")
@@ -51,10 +58,11 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 	p.repeatable = r.Method == http.MethodGet || r.Method == http.MethodPost && slices.Contains(repeatableActions, actionOf(path))
 	kind, usesSession := kindOf(r.Method, path)
 	if kind == "" && !usesSession {
-		s.forward(r.Context(), w, p, nil)
+		s.forward(r.Context(), w, p)
 		return
 	}
-	if name := p.conflictingClaim(path, s.isClaimed); name != "" {
+	p.normalize(path, kind)
+	if name := p.conflictingClaim(s.isClaimed); name != "" {
 		refuse(w, http.StatusConflict, "claimed", fmt.Sprintf("the sidecar itself holds or waits for %q", name), "use GET /leader or GET /held, or remove the name from the sidecar's locks and elections")
 		return
 	}
@@ -70,38 +78,63 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer run.wg.Done()
+	run.serve(w, r, p, usesSession)
+}
+
+// serve forwards a request that may concern a hold.
+func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest, usesSession bool) {
+	s, lifetime := run.sidecar, run.ctx
+	if p.givesUp() {
+		lifetime = run.releasing
+	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
-	defer context.AfterFunc(run.ctx, func() { cancel(context.Cause(run.ctx)) })()
+	defer context.AfterFunc(lifetime, func() { cancel(context.Cause(lifetime)) })()
 	session, err := s.openSession(ctx, run)
-	if err != nil {
+	if err = cmp.Or(context.Cause(lifetime), err); err != nil {
 		s.refuseUnanswered(w, err)
 		return
 	}
 	p.session = session.ID().String()
 	if usesSession {
-		p.addDefaults(path, p.session, run.sidecar.client.Load().Owner(), run.holds.onlyToken)
+		s.warnOfReleaseByName(p)
+		p.addDefaults(r.URL.Path, p.session, s.client.Load().Owner(), run.holds.onlyToken)
 		if p.has("reentrant") {
 			run.holds.reentrant.Store(true)
 		}
-		p.repeatable = p.repeatable || p.namesOneAcquire(run.holds.reentrant.Load())
 	}
-	ticket, hasTicket := strings.CutPrefix(path, "/v1/tickets/")
-	if !hasTicket {
-		ticket = ""
+	namesOneAcquire := p.namesOneAcquire(run.holds.reentrant.Load())
+	p.repeatable = p.repeatable || namesOneAcquire
+	live, err := s.sessions.find(p.namedSession())
+	switch {
+	case err != nil && p.givesUp(): // a former session may still have the hold
+		err = nil
+	case live != nil && p.undo == nil && !namesOneAcquire: // it could get a hold that is being released
+		err = run.holds.awaitReleases(ctx, p.names())
 	}
-	onSuccess := func(body []byte) { run.holds.update(run.ctx, kind, ticket, body, session) }
-	if usesSession && strings.HasSuffix(path, "/handover") {
-		onSuccess = run.holds.handedOver
+	switch {
+	case err != nil:
+		s.refuseUnanswered(w, err)
+	case p.givesUp():
+		run.forwardRelease(ctx, w, p)
+	default:
+		if live != nil { // a wait ends with the session, even if the cluster still has it
+			defer context.AfterFunc(live.Context(), func() { cancel(cmp.Or(context.Cause(lifetime), errSessionLost)) })()
+		}
+		run.forwardGrant(ctx, w, p)
 	}
-	if mayRelease(r.Method, path) {
-		defer run.holds.beginRelease()()
-	}
-	if p.undo == nil {
-		s.forward(ctx, w, p, onSuccess)
+}
+
+// warnOfReleaseByName logs the first release that in the sidecar's session that does not name its hold.
+func (s *sidecar) warnOfReleaseByName(p *proxyRequest) {
+	if !slices.Contains(releaseActions, actionOf(p.path)) || p.isForced() || p.has("token") || p.has("request_id") {
 		return
 	}
-	s.forwardAcquire(ctx, run, w, p, onSuccess)
+	if named := p.namedSession(); named == "" || named == p.session {
+		s.warnedOfName.Do(func() {
+			s.log.Warn("a release names no hold, so it can end the hold of another thread; send the token or request_id of the acquire", "path", p.path)
+		})
+	}
 }
 
 // isClaimed reports whether the sidecar itself holds or waits for a lock or an election of that name.
@@ -111,39 +144,41 @@ func (s *sidecar) isClaimed(name string) bool {
 
 // openSession returns the run's session. It waits for a member for up to --retry-timeout.
 func (s *sidecar) openSession(ctx context.Context, run *appRun) (*sdk.Session, error) {
+	if session := run.currentSession(); session != nil {
+		return session, nil // also if the caller has left: its release still counts
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
 	defer cancel()
 	return run.openSession(ctx)
 }
 
-// forward sends a request to the members and writes the response. On success it calls onSuccess with the
-// response's body before the application gets it. It first waits until the SDK client is connected, because that
-// connection determines the cluster that the members must belong to.
-func (s *sidecar) forward(ctx context.Context, w http.ResponseWriter, p *proxyRequest, onSuccess func([]byte)) {
+// forward sends a request to the members and writes the response. It first waits until the SDK client is connected,
+// because that connection determines the cluster that the members must belong to.
+func (s *sidecar) forward(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
 	waitCtx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
 	defer cancel()
 	if _, err := s.waitForClient(waitCtx); err != nil {
 		s.refuseUnanswered(w, err)
 		return
 	}
-	resp, err := s.sendToMembers(ctx, p)
-	s.writeResponse(w, resp, err, onSuccess)
+	_ = s.writeResponse(w, s.exchange(ctx, p)) // a caller that has left needs no response
 }
 
-// writeResponse writes a member's response, or an error response if err is not nil. It returns an error only
+// writeResponse writes a member's response, or an error response if the result has an error. It returns an error only
 // if it fails to write the member's response to the application. Errors of an event stream are not returned.
-func (s *sidecar) writeResponse(w http.ResponseWriter, resp *memberResponse, err error, onSuccess func([]byte)) error {
-	if err != nil {
-		s.refuseUnanswered(w, err)
+func (s *sidecar) writeResponse(w http.ResponseWriter, result forwardResult) error {
+	if result.err != nil {
+		s.refuseUnanswered(w, result.err)
 		return nil
 	}
+	resp := result.resp
 	copyHeaders(w.Header(), resp.header, responseHeaders)
 	if resp.stream != nil {
 		s.copyEvents(w, resp)
 		return nil
 	}
-	if (resp.status == http.StatusOK || resp.status == http.StatusAccepted) && onSuccess != nil {
-		onSuccess(resp.body)
+	if len(resp.body) > 0 {
+		w.Header().Set("Content-Length", strconv.Itoa(len(resp.body))) // so that Flush completes the response
 	}
 	w.WriteHeader(resp.status)
 	if _, err := w.Write(resp.body); err != nil {
@@ -186,7 +221,7 @@ func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
 		s.refuseUnanswered(w, err)
 		return
 	}
-	s.forward(r.Context(), w, &proxyRequest{method: http.MethodGet, path: "/v1/sessions/" + session.ID().String(), query: "consistency=linearizable", repeatable: true}, nil)
+	s.forward(r.Context(), w, &proxyRequest{method: http.MethodGet, path: "/v1/sessions/" + session.ID().String(), query: "consistency=linearizable", repeatable: true})
 }
 
 // refuseAppAbsent rejects a request that needs a session, because no application is detected.
@@ -203,17 +238,35 @@ func (s *sidecar) refuseAppAbsent(w http.ResponseWriter) {
 	refuse(w, http.StatusConflict, "app_absent", "no application is detected: "+reason, fix)
 }
 
-// refuseUnanswered reports why no member has answered a request.
+// refuseUnanswered reports why no member has answered a request, or why the sidecar withholds the answer.
 func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
-	w.Header().Set("Retry-After", "1")
+	if !errors.Is(err, errSessionLost) && !errors.Is(err, errHoldLost) {
+		w.Header().Set("Retry-After", "1")
+	}
+	_, inDoubt := errors.AsType[*uncertainError](err)
 	switch {
+	case errors.Is(err, errSessionLost):
+		refuseLost(w, "session_lost", err)
+	case errors.Is(err, errHoldLost):
+		refuseLost(w, "hold_lost", err)
+	case errors.Is(err, context.Canceled):
+		refuse(w, http.StatusServiceUnavailable, "uncertain", "the connection was closed before the answer", "keep both of its directions open until the answer arrives")
 	case errors.Is(err, errAppGone), errors.Is(err, errStopping):
 		refuse(w, http.StatusConflict, "app_absent", err.Error(), "acquire the locks again when the application and the sidecar run; the sidecar releases all earlier holds")
 	case errors.Is(err, sdk.ErrNotPermitted):
 		refuse(w, http.StatusForbidden, "not_permitted", err.Error(), "give the account of the sidecar's --secret-file or --cert-file more rights")
-	case errors.Is(err, errNoMember), errors.Is(err, sdk.ErrUnreachable), errors.Is(err, sdk.ErrUnauthenticated):
+	case !inDoubt && (errors.Is(err, errNoMember) || errors.Is(err, sdk.ErrUnreachable) || errors.Is(err, sdk.ErrUnauthenticated)):
 		refuse(w, http.StatusServiceUnavailable, "unavailable", err.Error(), "check the members of --endpoints with 'lockkeeper health --ready'")
 	default:
 		refuse(w, http.StatusServiceUnavailable, "uncertain", err.Error(), "check whether the request took effect before you repeat it")
 	}
+}
+
+// refuseLost reports the loss of a session or a hold with the fields that a member's error has.
+func refuseLost(w http.ResponseWriter, code string, err error) {
+	cause := sdk.CauseUnknown
+	if lost, ok := errors.AsType[*sdk.LostError](err); ok {
+		cause = lost.Cause
+	}
+	writeProblem(w, http.StatusGone, code, map[string]any{"detail": err.Error(), "cause": cause, "fix": "acquire again, without a session or ticket from before"})
 }

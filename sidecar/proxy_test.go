@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
 )
 
@@ -177,11 +179,11 @@ func TestTicketsOfFormerCandidatesAreForgotten(t *testing.T) {
 	} {
 		h := newRequestHolds(&sidecar{})
 		for _, r := range responses {
-			kind := Election
+			p := &proxyRequest{kind: Election, ticket: r[0]}
 			if r[0] != "" {
-				kind = Lock // as kindOf returns for a ticket
+				p.kind = Lock // as kindOf returns for a ticket
 			}
-			h.update(t.Context(), kind, r[0], []byte(r[1]), &sdk.Session{})
+			h.noteRelease(p, []byte(r[1]))
 		}
 		if len(h.candidates) > 0 {
 			t.Errorf("%s: the sidecar still has the tickets %v", name, h.candidates)
@@ -410,7 +412,9 @@ func TestGrantIsNotUndoneAfterTheResponse(t *testing.T) {
 	defer s.memberClient.CloseIdleConnections()
 	acquire := &proxyRequest{method: http.MethodPost, path: "/acquire", undo: &proxyRequest{method: http.MethodPost, path: "/release"}}
 	ctx, disconnect := context.WithCancel(t.Context())
-	s.forwardAcquire(ctx, newAppRun(s), disconnectingClient{httptest.NewRecorder(), disconnect}, acquire, func([]byte) {})
+	run := newAppRun(s, 0)
+	run.forwardGrant(ctx, disconnectingClient{httptest.NewRecorder(), disconnect}, acquire)
+	run.wg.Wait()
 	close(paths)
 	for path := range paths {
 		if path != "/acquire" {
@@ -437,7 +441,7 @@ func TestUnansweredAcquireIsUndone(t *testing.T) {
 	t.Cleanup(m.Close)
 	r := startSidecar(t, func(c *Config) { c.Endpoints, c.Limits.RetryTimeout = []string{m.URL}, time.Second })
 	n := testName(t, "l")
-	checkProblem(t, request(t, http.MethodPost, r.appURL+"/v1/locks/"+n+"/acquire", ""), http.StatusServiceUnavailable, "unavailable")
+	checkProblem(t, request(t, http.MethodPost, r.appURL+"/v1/locks/"+n+"/acquire", ""), http.StatusServiceUnavailable, "uncertain")
 	if !<-granted {
 		t.Error("the lock was not granted")
 	}
@@ -526,4 +530,22 @@ func TestDisconnectDuringAGrantReleasesTheLock(t *testing.T) {
 		})
 	}
 	t.Logf("clients disconnected up to %v after sending; %d left a lock behind", time.Duration(last)*200*time.Microsecond, kept)
+}
+
+func TestReleaseByNameIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	log := must(os.Create(filepath.Join(t.TempDir(), "log")))
+	t.Cleanup(func() { log.Close() })
+	r := startSidecar(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
+	lock := r.appURL + "/v1/locks/" + testName(t, "l")
+	for _, tt := range []struct {
+		query    string
+		warnings int
+	}{{"?token=TOKEN", 0}, {"?force=true", 0}, {"", 1}, {"", 1}} {
+		token := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+		requestOK(t, http.MethodPost, lock+"/release"+strings.Replace(tt.query, "TOKEN", fmt.Sprint(token), 1), "")
+		if got := strings.Count(string(must(os.ReadFile(log.Name()))), "names no hold"); got != tt.warnings {
+			t.Errorf("after release%s, the log has %d warnings; want %d", tt.query, got, tt.warnings)
+		}
+	}
 }

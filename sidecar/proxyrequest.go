@@ -2,11 +2,14 @@ package sidecar
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +23,9 @@ type proxyRequest struct {
 	body         []byte
 	session      string // the application's, if the request may concern one of its holds
 	repeatable   bool   // it is safe to send the request twice
+	kind         Kind   // see kindOf
+	ticket       string // of a request to /v1/tickets/…
+	isUndo       bool   // it is the undo request of another one
 
 	// undo releases the hold that this request acquires. The sidecar sends it if the application disconnects or
 	// the request fails. It is nil if the request acquires nothing or is invalid, or if the application has chosen
@@ -33,6 +39,7 @@ type proxyRequest struct {
 
 	received time.Time // when sendToMembers got the request
 	overdue  int       // number of attempts that have ended with errOverdue
+	inDoubt  bool      // an attempt may have taken effect without an answer
 }
 
 // sessionRoutes are the prefixes of the paths that use a session, with the kind of the holds that they
@@ -78,10 +85,79 @@ var (
 // actionOf returns the last segment of a path.
 func actionOf(path string) string { return path[strings.LastIndexByte(path, '/')+1:] }
 
-// mayRelease reports whether a request may end a hold.
-func mayRelease(method, path string) bool {
-	action := actionOf(path)
-	return method == http.MethodDelete || method == http.MethodPost && (action == "handover" || slices.Contains(releaseActions, action))
+// normalize prepares a request that may concern a hold. It replaces spellings that members accept, but that would hide the
+// action, the hold or the lack of an id from the sidecar.
+func (p *proxyRequest) normalize(decodedPath string, kind Kind) {
+	p.kind, p.path = kind, (&url.URL{Path: decodedPath}).EscapedPath()
+	if ticket, ok := strings.CutPrefix(decodedPath, "/v1/tickets/"); ok {
+		p.ticket = ticket
+	}
+	if p.method == http.MethodHead {
+		p.method, p.repeatable = http.MethodGet, true // net/http leaves out the response's body
+	}
+	if q, err := url.ParseQuery(p.query); err == nil && slices.Equal(q["request_id"], []string{""}) {
+		q.Del("request_id")
+		p.query = q.Encode()
+	}
+	var given map[string]json.RawMessage
+	if json.Unmarshal(p.body, &given) == nil && string(given["request_id"]) == `""` {
+		delete(given, "request_id")
+		p.body, _ = json.Marshal(given) // it came as JSON
+	}
+}
+
+// givesUp reports whether a request that uses a session ends a hold, a wait or a participation, and so grants nothing.
+func (p *proxyRequest) givesUp() bool {
+	return p.method == http.MethodDelete || slices.Contains([]string{"release", "resign", "handover", "leave"}, actionOf(p.path))
+}
+
+// changesNothing reports whether the request is a read, a keepalive or a wait, whose outcome is never in doubt.
+func (p *proxyRequest) changesNothing() bool {
+	action := actionOf(p.path)
+	return p.method == http.MethodGet || p.method == http.MethodPost && (action == "keepalive" || action == "wait")
+}
+
+// isForced reports whether the request is a forced release.
+func (p *proxyRequest) isForced() bool {
+	var given struct{ Force bool }
+	_ = json.Unmarshal(p.body, &given) // the member reports invalid JSON
+	return given.Force || p.text("force") == "true"
+}
+
+// A ticket has these parts, separated by dots: a token, the path of its znode in Base64, and its session.
+const (
+	ticketPath    = 1
+	ticketSession = 2
+)
+
+// ticketPart returns a part of the request's ticket, or "".
+func (p *proxyRequest) ticketPart(i int) string {
+	if parts := strings.Split(p.ticket, "."); i < len(parts) {
+		return parts[i]
+	}
+	return ""
+}
+
+// namedSession returns the session that the request or its ticket names, or "".
+func (p *proxyRequest) namedSession() string {
+	return cmp.Or(p.ticketPart(ticketSession), p.text("session"))
+}
+
+// names returns the names that a request with a session concerns. For a ticket, these are the name of its
+// queue and the name above it, because a semaphore's queue is below its name.
+func (p *proxyRequest) names() []string {
+	if p.ticket != "" {
+		znode, _ := base64.RawURLEncoding.DecodeString(p.ticketPart(ticketPath)) // the member reports an invalid ticket
+		queue := strings.TrimPrefix(path.Dir(string(znode)), "/")
+		return []string{queue, path.Dir(queue)}
+	}
+	decoded, _ := url.PathUnescape(p.path) // net/http has checked it
+	if _, name, ok := strings.Cut(strings.TrimPrefix(path.Dir(decoded), "/v1/"), "/"); ok {
+		return []string{name}
+	}
+	var given struct{ Names []string }
+	_ = json.Unmarshal(p.body, &given) // the member reports invalid JSON
+	return given.Names
 }
 
 // addDefaults adds the parameters that the application has left out: the session; for an acquisition the
@@ -139,7 +215,7 @@ func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(nam
 // reentrant says whether the application has used reentrant locks.
 func (p *proxyRequest) namesOneAcquire(reentrant bool) bool {
 	isRelease := slices.Contains(releaseActions, actionOf(p.path))
-	return isRelease && (p.has("request_id") || p.has("token") && !reentrant)
+	return p.ticket != "" && p.method == http.MethodDelete || isRelease && (p.has("request_id") || p.has("token") && !reentrant)
 }
 
 // mayArriveLate reports whether a copy of the request does no harm even after the application's next request. A late
@@ -278,7 +354,7 @@ func (p *proxyRequest) prepareUndo(idField string, id, names any) {
 	if err != nil {
 		return // cannot happen: names came as JSON
 	}
-	p.undo = &proxyRequest{method: p.method, path: dir + action, body: body, session: p.session, repeatable: true}
+	p.undo = &proxyRequest{method: p.method, path: dir + action, body: body, session: p.session, repeatable: true, isUndo: true}
 }
 
 // allowedOnClaims are the actions that requests may use on the sidecar's own locks and elections (claims).
@@ -287,27 +363,18 @@ var allowedOnClaims = []string{"keepalive", "proclaim"}
 
 // conflictingClaim returns the first of the sidecar's claims that the request would acquire or release, or
 // "".
-func (p *proxyRequest) conflictingClaim(path string, claimed func(name string) bool) string {
-	if p.method != http.MethodPost {
+func (p *proxyRequest) conflictingClaim(claimed func(name string) bool) string {
+	isQueue := p.kind == Lock || p.kind == Election // elections and locks share their names
+	changes := p.method == http.MethodDelete || p.method == http.MethodPost && !slices.Contains(allowedOnClaims, actionOf(p.path))
+	if !isQueue || !changes || p.isForced() {
 		return ""
 	}
-	var given struct {
-		Force bool     `json:"force"`
-		Names []string `json:"names"`
+	names := p.names()
+	if p.ticket != "" {
+		names = names[:1] // a semaphore may have the name of a claim
 	}
-	_ = json.Unmarshal(p.body, &given) // the member reports invalid JSON
-	if q, err := url.ParseQuery(p.query); err == nil && q.Get("force") == "true" || given.Force {
-		return ""
-	}
-	i := strings.LastIndexByte(path, '/')
-	dir, action := path[:i], path[i+1:]
-	for _, prefix := range []string{"/v1/locks/", "/v1/elections/"} { // elections and locks share their names
-		if name, ok := strings.CutPrefix(dir, prefix); ok && !slices.Contains(allowedOnClaims, action) {
-			given.Names = []string{name}
-		}
-	}
-	if i := slices.IndexFunc(given.Names, claimed); i >= 0 {
-		return given.Names[i]
+	if i := slices.IndexFunc(names, claimed); i >= 0 {
+		return names[i]
 	}
 	return ""
 }

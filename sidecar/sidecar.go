@@ -37,6 +37,9 @@ type sidecar struct {
 	connected chan struct{}              // closed when client is set
 	stopping  atomic.Bool                // the context of Run has ended, or a listener has failed
 
+	sessions     sessionHistory
+	warnedOfName sync.Once // see warnOfReleaseByName
+
 	slowAnswer atomic.Int64 // how long members have recently taken to answer; see noteAnswerTime
 
 	mu          sync.Mutex

@@ -2,6 +2,8 @@ package sidecar
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -18,79 +20,117 @@ type forwardResult struct {
 	err  error
 }
 
+// isUnsettled reports whether no member has completed the request.
+func (r forwardResult) isUnsettled() bool {
+	return r.err != nil || r.resp.status == http.StatusTooManyRequests || r.resp.status >= http.StatusInternalServerError
+}
+
+// succeeded reports whether a member has done the request.
+func (r forwardResult) succeeded() bool {
+	return r.err == nil && (r.resp.status == http.StatusOK || r.resp.status == http.StatusAccepted)
+}
+
 // mayHaveAcquired reports whether a request that has failed may have left a hold or a waiter behind. The error of one
 // attempt does not show what other attempts have done.
 func (p *proxyRequest) mayHaveAcquired(result forwardResult) bool {
-	return result.err != nil || isUnsettled(result.resp) || result.resp.status >= http.StatusBadRequest && p.attempts > 1
+	return result.isUnsettled() || p.attempts > 1
 }
 
-// isUnsettled reports whether a response says that the member could not complete the request.
-func isUnsettled(resp *memberResponse) bool {
-	return resp.status == http.StatusTooManyRequests || resp.status >= http.StatusInternalServerError
-}
-
-// forwardAcquire forwards a request that acquires something. If the application disconnects or the request
-// fails, forwardAcquire undoes the request: it withdraws a waiter, or releases the hold that was granted.
-func (s *sidecar) forwardAcquire(ctx context.Context, run *appRun, w http.ResponseWriter, p *proxyRequest, onSuccess func([]byte)) {
-	// Not the request's context, which may end in the middle of an acquisition: the sidecar needs the outcome
-	// to undo the acquisition.
-	sendCtx, cancel := context.WithCancelCause(run.ctx)
-	defer cancel(nil)
-	done := make(chan forwardResult, 1)
-	go func() { // ends with sendCtx at the latest
-		resp, err := s.sendToMembers(sendCtx, p)
-		done <- forwardResult{resp, err}
-	}()
+// forwardGrant forwards a request whose response may report a hold. Unless the application gets that response, and if the
+// request has an undo request, forwardGrant withdraws the waiter or releases the hold in the background.
+func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
+	parent := ctx
+	if p.undo != nil {
+		parent = run.releasing // the request outlasts its caller, so that the undo request can come after it
+	}
+	sendCtx, cancel := context.WithCancelCause(parent)
+	answered := make(chan forwardResult, 1)
+	run.wg.Go(func() {
+		defer cancel(nil)
+		answered <- run.sidecar.exchange(sendCtx, p)
+	})
 	var result forwardResult
 	select {
-	case result = <-done:
+	case result = <-answered:
 	case <-ctx.Done():
-		result = s.undoUntilAnswered(run, p, done, cancel, onSuccess)
+		run.undo(p, answered, cancel)
+		run.sidecar.refuseUnanswered(w, context.Cause(ctx))
+		return
 	}
-	// Checked before the response: an application that has received the grant may disconnect and keep the hold.
-	disconnected := ctx.Err() != nil
-	failed := s.writeResponse(w, result.resp, result.err, onSuccess) != nil
-	if failed || disconnected || p.mayHaveAcquired(result) {
-		run.wg.Go(func() { s.undoUntilDone(run, p, onSuccess) })
+	if result.succeeded() {
+		result.err = run.approveGrant(ctx, p, result.resp.body)
+	}
+	if !result.succeeded() && p.mayHaveAcquired(result) {
+		run.undo(p, nil, cancel) // before the error is written, so that the application's next request waits for it
+	}
+	if run.sidecar.writeResponse(w, result) != nil && result.succeeded() {
+		run.undo(p, nil, cancel)
 	}
 }
 
-// undoUntilDone repeats the undo request until it has succeeded, or the run or its session has ended.
-func (s *sidecar) undoUntilDone(run *appRun, p *proxyRequest, onSuccess func([]byte)) {
-	for delay := time.Second; run.currentSession() != nil; delay = min(2*delay, maxUndoDelay) {
-		done := s.undo(run, p, onSuccess)
-		if done || !clock.Sleep(run.ctx, delay) {
+// undo releases in the background what p has acquired, if p has an undo request. answered is nil unless p still runs. Then
+// undo sends its request until p is answered, because a member that has not yet received p finds nothing to release. It
+// cancels p after releaseTimeout.
+func (run *appRun) undo(p *proxyRequest, answered <-chan forwardResult, cancel context.CancelCauseFunc) {
+	if p.undo == nil {
+		return
+	}
+	done := run.holds.beginRelease(p.undo.names())
+	run.wg.Go(func() {
+		defer done()
+		defer time.AfterFunc(releaseTimeout, func() { cancel(errNoMember) }).Stop()
+		for delay := firstUndoDelay; answered != nil; delay = min(2*delay, time.Second) {
+			run.release(p.undo)
+			select {
+			case <-answered:
+				answered = nil
+			case <-time.After(delay):
+			}
+		}
+		run.releaseUntilDone(p.undo)
+	})
+}
+
+// forwardRelease forwards a request that ends a hold. If the request names a hold of the sidecar's session and fails, or its
+// caller leaves, forwardRelease repeats it in the background. Otherwise the sidecar would renew a hold that is given up.
+func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
+	done := run.holds.beginRelease(p.names())
+	result := run.sidecar.exchange(ctx, p)
+	if result.succeeded() {
+		run.holds.noteRelease(p, result.resp.body)
+	}
+	if result.isUnsettled() && p.namedSession() == p.session && p.namesOneAcquire(run.holds.reentrant.Load()) {
+		run.wg.Go(func() {
+			defer done()
+			run.releaseUntilDone(p)
+		})
+		if result.err == nil {
+			result.err = errors.New(http.StatusText(result.resp.status))
+		}
+		result.err = &uncertainError{fmt.Errorf("the sidecar repeats the release in the background: %w", result.err)}
+	} else {
+		done()
+	}
+	_ = run.sidecar.writeResponse(w, result) // a caller that has left needs no response
+}
+
+// releaseUntilDone repeats a release until a member has completed it, or the end of the run closes the session.
+func (run *appRun) releaseUntilDone(p *proxyRequest) {
+	for delay := time.Second; ; delay = min(2*delay, maxUndoDelay) {
+		done := run.release(p)
+		if done || !clock.Sleep(run.releasing, delay) {
 			return
 		}
 	}
 }
 
-// undoUntilAnswered sends the undo request until the original request is answered. It cancels the original one
-// after releaseTimeout. Sending the undo request once is not enough: a member that has not yet received the
-// original one finds nothing to undo.
-func (s *sidecar) undoUntilAnswered(
-	run *appRun, p *proxyRequest, done <-chan forwardResult, cancel context.CancelCauseFunc, onSuccess func([]byte),
-) forwardResult {
-	defer time.AfterFunc(releaseTimeout, func() { cancel(errNoMember) }).Stop()
-	for delay := firstUndoDelay; ; delay = min(2*delay, time.Second) {
-		s.undo(run, p, onSuccess)
-		select {
-		case result := <-done:
-			return result
-		case <-time.After(delay):
-		}
-	}
-}
-
-// undo releases what p has acquired. It returns false if it must be repeated.
-func (s *sidecar) undo(run *appRun, p *proxyRequest, onSuccess func([]byte)) bool {
-	// Nothing is left to undo after the run: its end closes the session.
-	ctx, cancel := context.WithTimeout(run.ctx, releaseTimeout)
+// release sends a release for which no caller waits. It returns false if the release must be repeated.
+func (run *appRun) release(p *proxyRequest) bool {
+	ctx, cancel := context.WithTimeout(run.releasing, releaseTimeout)
 	defer cancel()
-	defer run.holds.beginRelease()()
-	resp, err := s.sendToMembers(ctx, p.undo)
-	if err == nil && resp.status == http.StatusOK {
-		onSuccess(resp.body)
+	result := run.sidecar.exchange(ctx, p)
+	if result.succeeded() {
+		run.holds.noteRelease(p, result.resp.body)
 	}
-	return err == nil && !isUnsettled(resp) && resp.status != http.StatusForbidden // the account may get its rights back
+	return !result.isUnsettled() && result.resp.status != http.StatusForbidden // the account may get its rights back
 }

@@ -1,7 +1,9 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -83,5 +85,53 @@ func TestSlowReleaseIsNoLoss(t *testing.T) {
 	forceRelease(t, name)
 	if e := events.next(t, Lost, name); e.Token != next {
 		t.Errorf("the first loss is %+v; want that of token %d", e, next)
+	}
+}
+
+func TestReleaseThatNamesItsHoldOutlastsAFailureAndItsCaller(t *testing.T) {
+	t.Parallel()
+	for _, callerLeaves := range []bool{false, true} {
+		ctx, leave := context.WithCancel(t.Context())
+		defer leave()
+		var releases atomic.Int32
+		app := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+			switch {
+			case releases.Add(1) > 1:
+				member.ServeHTTP(w, r)
+			case callerLeaves:
+				leave()
+				<-r.Context().Done()
+			default:
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		})
+		name := testName(t, fmt.Sprint(callerLeaves))
+		token := requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/acquire", "").token()
+		if resp, _ := send(ctx, http.MethodPost, fmt.Sprint(app, "/v1/locks/", name, "/release?token=", token), ""); !callerLeaves {
+			checkProblem(t, resp, http.StatusServiceUnavailable, "uncertain")
+		}
+		waitUntilFree(t, name)
+	}
+}
+
+// The codes unavailable and too_many_requests promise that nothing was done.
+func TestOutcomeIsUncertainAfterAnyAttemptInDoubt(t *testing.T) {
+	t.Parallel()
+	status := map[string]int{"too_many_requests": http.StatusTooManyRequests}
+	for _, tt := range []struct{ first, later, want string }{
+		{"unavailable", "unavailable", "unavailable"},
+		{"uncertain", "unavailable", "uncertain"},
+		{"uncertain", "too_many_requests", "uncertain"},
+	} {
+		var attempts atomic.Int32
+		app := startSidecarBehind(t, "/acquire", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+			code := tt.later
+			if attempts.Add(1) == 1 {
+				code = tt.first
+			}
+			refuse(w, cmp.Or(status[code], http.StatusServiceUnavailable), code, "a test", "")
+		}, func(c *Config) { c.Limits.RetryTimeout = time.Second })
+		eventually(t, "the sidecar has a session", func() bool { return request(t, http.MethodPost, app+"/v1/sessions", "").status == http.StatusOK })
+		checkProblem(t, request(t, http.MethodPost, app+"/v1/locks/l/acquire?request_id=mine", ""), http.StatusServiceUnavailable, tt.want)
 	}
 }

@@ -1,0 +1,92 @@
+package sidecar
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+// stopInBackground stops a sidecar. The function that it returns waits for that, and returns how long it has taken.
+func stopInBackground(t *testing.T, r *testSidecar) (wait func() time.Duration) {
+	began, stopped := time.Now(), make(chan error, 1)
+	go func() { stopped <- r.stop() }()
+	return func() time.Duration {
+		if err := <-stopped; err != nil {
+			t.Errorf("stop the sidecar: %v", err)
+		}
+		return time.Since(began)
+	}
+}
+
+func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
+	t.Parallel()
+	for _, reaction := range []string{"releases", "ends", "works on"} {
+		t.Run("the application "+reaction, func(t *testing.T) {
+			t.Parallel()
+			name, claimed := testName(t, "l"), testName(t, "claim")
+			r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: claimed}), func(c *Config) { c.App.Watch = WatchConnection })
+			events, lock := openStream(t, r.appURL+"/app"), r.appURL+"/v1/locks/"+name
+			waitUntilHeld(t, r.statusURL+"/held")
+			token := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+			wait := stopInBackground(t, r)
+			events.next(t, Lost, name)
+			waitUntilFree(t, claimed)
+			checkProblem(t, request(t, http.MethodPost, lock+"/keepalive", ""), http.StatusConflict, "app_absent")
+			checkProblem(t, request(t, http.MethodPost, lock+"/other/acquire", ""), http.StatusConflict, "app_absent")
+			if got := holderToken(t, name); got != token {
+				t.Errorf("the holder has the token %d; want %d, because the application has not reacted yet", got, token)
+			}
+			switch reaction {
+			case "releases":
+				requestOK(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), "")
+			case "ends":
+				events.close()
+			}
+			if took := wait(); took >= drainTimeout != (reaction == "works on") {
+				t.Errorf("the stop took %v; the limit for the application is %v", took, drainTimeout)
+			}
+			if holderToken(t, name) != 0 {
+				t.Error("the lock is held after the stop")
+			}
+		})
+	}
+}
+
+// An event stream that falls behind is closed. If it is GET /app, the application counts as gone at once.
+func TestStopReportsMoreLossesThanAStreamQueues(t *testing.T) {
+	t.Parallel()
+	r := startSidecar(t, func(c *Config) { c.App.Watch = WatchConnection })
+	events := openStream(t, r.appURL+"/app")
+	const requests, names = 12, 32
+	for i := range requests {
+		var list []string
+		for j := range names {
+			list = append(list, fmt.Sprintf("%q", testName(t, fmt.Sprint(i, "-", j))))
+		}
+		requestOK(t, http.MethodPost, r.appURL+"/v1/multilocks/acquire", `{"names":[`+strings.Join(list, ",")+`]}`)
+	}
+	defer stopInBackground(t, r)()
+	defer events.close()
+	lost := 0
+	for e := range events.events {
+		if e.Event == Lost {
+			lost++
+		}
+		if lost == requests*names {
+			return
+		}
+	}
+	t.Errorf("the stream ended after %d of %d losses", lost, requests*names)
+}
+
+func TestSessionIsClosedAfterTheStopTimeout(t *testing.T) {
+	t.Parallel()
+	r, name := startSidecar(t, func(c *Config) { c.Limits.StopTimeout = time.Nanosecond }), testName(t, "l")
+	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+name+"/acquire", "")
+	stopInBackground(t, r)()
+	if holderToken(t, name) != 0 {
+		t.Error("the lock is held after the stop")
+	}
+}

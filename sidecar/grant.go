@@ -1,0 +1,101 @@
+package sidecar
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// The reasons for which the sidecar withholds a grant, besides the end of the application's run.
+var (
+	errSessionLost = errors.New("the sidecar has lost the session of this request")
+	errHoldLost    = errors.New("the hold has ended before the sidecar could watch it")
+)
+
+// approveGrant decides whether a member's successful response may reach the application. It sees each response that can
+// report a hold, a waiter or a participant. ctx ends when the caller leaves.
+//
+// A grant leaves the sidecar only if the sidecar watches the hold in a live session, and the caller is still there.
+// Beyond Limits.MaxHolds, a live session and the caller are enough. The application watches its own sessions itself.
+func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byte) error {
+	reports := parseReports(body)
+	session, err := run.sidecar.sessions.find(cmp.Or(reports[0].Session, p.namedSession()))
+	switch {
+	case err != nil:
+		return cmp.Or(context.Cause(run.ctx), err)
+	case session == nil && p.undo == nil:
+		return nil
+	case session == nil:
+		return context.Cause(ctx) // the sidecar undoes the request of a caller that has left
+	}
+	var watched []*trackedHold
+	for _, r := range reports {
+		kind := run.holds.kindOfHold(p, &r)
+		if r.State != "held" || kind != Semaphore && run.sidecar.isClaimed(r.Name) { // a claim watches its own hold
+			continue
+		}
+		var t *trackedHold
+		if t, err = run.holds.track(ctx, kind, &r, session); err != nil {
+			break
+		}
+		if t != nil {
+			watched = append(watched, t)
+		}
+	}
+	// To start a watch can take as long as a failover, so these checks come last.
+	return run.holds.deliver(watched, func() error {
+		for _, t := range watched {
+			err = cmp.Or(err, t.hold.Err())
+		}
+		if _, lost := errors.AsType[*sdk.LostError](err); lost || errors.Is(err, sdk.ErrReleased) {
+			err = fmt.Errorf("%w: %w", errHoldLost, err)
+		} else if err != nil {
+			err = &uncertainError{fmt.Errorf("watch the hold: %w", err)}
+		}
+		if session.Err() != nil {
+			err = errSessionLost
+		}
+		return cmp.Or(context.Cause(run.ctx), context.Cause(ctx), err)
+	})
+}
+
+// maxFormerSessions is the number of former sessions that the sidecar remembers. An older one has long expired.
+const maxFormerSessions = 4096
+
+// A sessionHistory distinguishes the sidecar's sessions from the application's own. The cluster may still have a session
+// that the sidecar has given up: after an outage, each session gets a whole TTL again.
+type sessionHistory struct {
+	mu     sync.Mutex
+	latest *sdk.Session
+	former []string // ids, oldest first
+}
+
+// add records a new session. All earlier ones have ended.
+func (h *sessionHistory) add(s *sdk.Session) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.latest != nil {
+		h.former = append(h.former[max(0, len(h.former)+1-maxFormerSessions):], h.latest.ID().String())
+	}
+	h.latest = s
+}
+
+// find returns the sidecar's live session if it has this id, and errSessionLost for a session that the sidecar no longer
+// renews. For any other id, both results are nil.
+func (h *sessionHistory) find(id string) (*sdk.Session, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	isLatest := h.latest != nil && h.latest.ID().String() == id
+	switch {
+	case isLatest && h.latest.Err() == nil:
+		return h.latest, nil
+	case isLatest, slices.Contains(h.former, id):
+		return nil, errSessionLost
+	}
+	return nil, nil
+}

@@ -1,0 +1,218 @@
+package sidecar
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+// A recipe is a request that acquires something. NAME stands for the name.
+type recipe struct{ path, body string }
+
+var recipes = map[string]recipe{
+	"a lock":              {"locks/NAME/acquire", `{"wait":"10m"}`},
+	"an empty request_id": {"locks/NAME/acquire", `{"wait":"10m","request_id":""}`},
+	"an encoded slash":    {"locks/NAME%2Facquire?wait=10m&request_id=", ""},
+	"several locks":       {"multilocks/acquire", `{"wait":"10m","names":["NAME","NAME/other"]}`},
+	"permits":             {"semaphores/NAME/acquire", `{"wait":"10m","limit":1}`},
+	"a campaign":          {"elections/NAME/campaign", `{"wait":"10m"}`},
+}
+
+func (r recipe) with(name string) (path, body string) {
+	return "/v1/" + strings.ReplaceAll(r.path, "NAME", name), strings.ReplaceAll(r.body, "NAME", name)
+}
+
+// openAppSession returns the id of the sidecar's session.
+func openAppSession(t *testing.T, app string) string {
+	t.Helper()
+	return requestOK(t, http.MethodPost, app+"/v1/sessions", "").string("session")
+}
+
+// countContenders returns the number of holds and waiters that the cluster has for a session.
+func countContenders(t *testing.T, session string) int {
+	t.Helper()
+	n, _ := requestOK(t, http.MethodGet, member+"/v1/sessions/"+session+"/holds?consistency=linearizable", "").fields["total"].(float64)
+	return int(n)
+}
+
+// takeSession makes a sidecar lose its session, which stays alive in the cluster.
+func takeSession(t *testing.T, app, session string) {
+	t.Helper()
+	conn, _, err := websocket.Dial(t.Context(), member+wire.Path, &websocket.DialOptions{Subprotocols: []string{wire.Subprotocol}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.CloseNow() })
+	batch := wire.AppendFrame(nil, &wire.Frame{Kind: wire.Hello, ID: 1})
+	batch = wire.AppendFrame(batch, &wire.Frame{Kind: wire.Attach, ID: 2, Session: must(strconv.ParseUint(session, 16, 64)), TTLMS: 600_000})
+	if err := conn.Write(t.Context(), websocket.MessageBinary, batch); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the sidecar has lost its session", func() bool {
+		return requestOK(t, http.MethodGet, app+"/state", "").string("session") != session
+	})
+}
+
+// relay forwards a request to the member, and calls meanwhile before it returns the response.
+func relay(w http.ResponseWriter, r *http.Request, member http.Handler, meanwhile func()) {
+	response := httptest.NewRecorder()
+	member.ServeHTTP(response, r)
+	meanwhile()
+	maps.Copy(w.Header(), response.Header())
+	w.WriteHeader(response.Code)
+	w.Write(response.Body.Bytes())
+}
+
+// The member's grant arrives while the sidecar has no stream, so the sidecar cannot start its watch.
+func TestGrantIsUndoneIfTheCallerLeavesBeforeTheWatchStarts(t *testing.T) {
+	t.Parallel()
+	for what, recipe := range recipes {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			streams, endStreams := context.WithCancel(t.Context())
+			defer endStreams()
+			answer, sendAnswer := context.WithCancel(t.Context())
+			defer sendAnswer()
+			var answered atomic.Bool
+			defer answered.Store(true)
+			app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+				switch action := actionOf(r.URL.Path); {
+				case action == "stream" && !answered.Load():
+					member.ServeHTTP(w, r.WithContext(streams))
+				case action == "acquire", action == "campaign":
+					relay(w, r, member, func() { endStreams(); <-answer.Done() })
+				default:
+					member.ServeHTTP(w, r)
+				}
+			}, func(c *Config) {
+				c.TTL, c.Limits.RetryTimeout = 10*time.Minute, testTimeout
+			})
+			session := openAppSession(t, app)
+			conn := must(net.Dial("tcp", strings.TrimPrefix(app, "http://")))
+			defer conn.Close()
+			conn.SetDeadline(time.Now().Add(testTimeout))
+			path, body := recipe.with(testName(t, "n"))
+			fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", path, len(body), body)
+			eventually(t, "the stream has ended", func() bool { return request(t, http.MethodGet, app+"/readyz", "").status != http.StatusOK })
+			sendAnswer()
+			time.Sleep(100 * time.Millisecond) // the outcome must be the same if the sidecar has not yet read the answer
+			conn.(*net.TCPConn).CloseWrite()
+			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil || resp.StatusCode != http.StatusServiceUnavailable {
+				t.Fatalf("the response is %+v, %v; want 503", resp, err)
+			}
+			resp.Body.Close()
+			eventually(t, "the grant is undone", func() bool { return countContenders(t, session) == 0 })
+		})
+	}
+}
+
+func TestWaitEndsWithTheSidecarsSession(t *testing.T) {
+	t.Parallel()
+	for what, recipe := range recipes {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			app := startSidecar(t).appURL
+			path, body := recipe.with(testName(t, "n"))
+			requestOK(t, http.MethodPost, startSidecar(t).appURL+path, body)
+			session := openAppSession(t, app)
+			answer := acquireInBackground(t, app+path, body)
+			eventually(t, "the application waits", func() bool { return countContenders(t, session) > 0 })
+			takeSession(t, app, session)
+			checkProblem(t, <-answer, http.StatusGone, "session_lost")
+			eventually(t, "the waiter has left", func() bool { return countContenders(t, session) == 0 })
+		})
+	}
+}
+
+func TestFormerSessionOnlyReleases(t *testing.T) {
+	t.Parallel()
+	app, name := startSidecar(t, func(c *Config) { c.Limits.MaxHolds = 1 }).appURL, testName(t, "l")
+	lock := app + "/v1/locks/" + name
+	first := requestOK(t, http.MethodPost, lock+"/enqueue", "")
+	session, ticket := first.string("session"), app+"/v1/tickets/"+first.string("ticket")
+	takeSession(t, app, session)
+	requestOK(t, http.MethodPost, lock+"/next/acquire", "") // opens a new session, and reaches MaxHolds
+	checkProblem(t, request(t, http.MethodGet, ticket, ""), http.StatusGone, "session_lost")
+	for _, url := range []string{
+		lock + "/keepalive?session=" + session,
+		lock + "/other/acquire?request_id=mine&session=" + session,
+		app + "/v1/double-barriers/" + name + "/barrier/enter?count=1&session=" + session,
+		app + "/v1/sessions/" + session + "/keepalive",
+	} {
+		checkProblem(t, request(t, http.MethodPost, url, ""), http.StatusGone, "session_lost")
+	}
+	requestOK(t, http.MethodDelete, ticket, "")
+	if n := countContenders(t, session); n != 0 {
+		t.Errorf("the former session has %d holds; want none", n)
+	}
+}
+
+// One of two locks is taken away while the member's grant is on its way.
+func TestHoldThatHasEndedIsNotDelivered(t *testing.T) {
+	t.Parallel()
+	name := testName(t, "l")
+	app := startSidecarBehind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
+		relay(w, r, proxy, func() { send(t.Context(), http.MethodPost, member+"/v1/locks/"+name+"/other/release?force=true", "") })
+	})
+	path, body := recipes["several locks"].with(name)
+	checkProblem(t, request(t, http.MethodPost, app+path, body), http.StatusGone, "hold_lost")
+	waitUntilFree(t, name)
+}
+
+func TestHeadOfATicketStartsTheWatch(t *testing.T) {
+	t.Parallel()
+	r, name := startSidecar(t), testName(t, "l")
+	requestOK(t, http.MethodPost, member+"/v1/locks/"+name+"/acquire?ttl=10m", "")
+	place := request(t, http.MethodPost, r.appURL+"/v1/locks/"+name+"/enqueue", "")
+	forceRelease(t, name)
+	requestOK(t, http.MethodHead, r.appURL+"/v1/tickets/"+place.string("ticket")+"?wait=10m", "")
+	if got, want := heldByRequests(t, r), fmt.Sprint("lock ", name, " ", place.token()); got != want {
+		t.Errorf("holds = %q; want %q", got, want)
+	}
+}
+
+// The application asks whether its failed acquire has taken the lock, while the sidecar still tries to undo it.
+func TestKeepAliveDoesNotReturnAHoldThatIsBeingUndone(t *testing.T) {
+	t.Parallel()
+	var releases atomic.Int32
+	app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		switch action := actionOf(r.URL.Path); {
+		case action == "acquire":
+			member.ServeHTTP(httptest.NewRecorder(), r)
+			w.WriteHeader(http.StatusInternalServerError)
+		case action == "release" && releases.Add(1) == 1:
+			w.WriteHeader(http.StatusInternalServerError)
+		default:
+			member.ServeHTTP(w, r)
+		}
+	}, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
+	lock := app + "/v1/locks/" + testName(t, "l")
+	request(t, http.MethodPost, lock+"/acquire", "")
+	checkProblem(t, request(t, http.MethodPost, lock+"/keepalive", ""), http.StatusConflict, "not_held")
+}
+
+// The holder may be another thread of the application.
+func TestForcedReleaseThroughTheSidecarIsALoss(t *testing.T) {
+	t.Parallel()
+	app, name := startSidecar(t).appURL, testName(t, "l")
+	events := openStream(t, app+"/events")
+	for range 10 { // the response and the member's report arrive in either order
+		requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/acquire", "")
+		requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/release?force=true", "")
+		events.next(t, Lost, name)
+	}
+}
