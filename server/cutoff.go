@@ -49,6 +49,7 @@ type logPosition struct {
 	syncedAt time.Duration
 	revision int64
 	leader   uint64 // 0: none
+	stalled  bool   // this member leads, and has waited for a commit for the stall limit
 }
 
 // A syncGap measures how long a member has not followed the log. It counts ticks and reads no clock, so that a pause of the
@@ -58,9 +59,11 @@ type syncGap struct {
 	total      time.Duration // since the last completed Sync
 	sameLeader time.Duration // the part of total since the leader has changed, also to none
 	unchanged  time.Duration // the part of sameLeader since the tree has grown
+	deposed    bool          // this member has stalled as leader, and has completed no Sync as a follower
 }
 
 // tick takes a reading every healthInterval. A change of leader gets more time, so that an election disconnects no client.
+// A leader that has stalled gets none: its clients have waited for several seconds, and its fault has probably not ended.
 func (g *syncGap) tick(now logPosition, limit, election time.Duration) logState {
 	g.total, g.sameLeader, g.unchanged = g.total+healthInterval, g.sameLeader+healthInterval, g.unchanged+healthInterval
 	switch {
@@ -71,11 +74,12 @@ func (g *syncGap) tick(now logPosition, limit, election time.Duration) logState 
 	case now.revision != g.last.revision:
 		g.unchanged = 0
 	}
+	g.deposed = g.last.stalled || g.deposed && now.syncedAt == g.last.syncedAt
 	g.last = now
 	switch {
-	case g.unchanged < limit && g.total < slowSyncLimits*limit:
+	case !g.deposed && g.unchanged < limit && g.total < slowSyncLimits*limit:
 		return following
-	case now.leader != 0 && g.sameLeader > leaderlessElections*election:
+	case now.leader != 0 && (g.deposed || g.sameLeader > leaderlessElections*election):
 		return behind
 	}
 	return cutOff
@@ -87,10 +91,13 @@ func (m *member) watchSyncs(ctx context.Context) {
 	var nextAbort time.Duration // by gap.total
 	for limit := m.cfg.stallLimit(); clock.Sleep(ctx, healthInterval); {
 		// A starting member has no clients yet, and those of the only member have no other. Raft deposes a leader that is cut off.
-		if !m.store.CaughtUp() || len(m.quorum.Members()) == 1 || m.quorum.IsLeader() {
+		leader := m.quorum.Leader()
+		leads := leader == m.quorum.ID()
+		if !m.store.CaughtUp() || len(m.quorum.Members()) == 1 || leads {
 			gap = syncGap{}
 		}
-		state := gap.tick(logPosition{m.store.SyncedAt(), m.store.Revision(), m.quorum.Leader()}, limit, m.cfg.Election)
+		now := logPosition{m.store.SyncedAt(), m.store.Revision(), leader, leads && m.store.CommitWait() >= limit}
+		state := gap.tick(now, limit, m.cfg.Election)
 		switch was := m.behind.Swap(state == behind); {
 		case state == behind && !was:
 			m.log.Warn("this member is behind the leader, and turns its clients away")

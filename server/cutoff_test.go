@@ -16,7 +16,7 @@ import (
 )
 
 func TestSyncGap(t *testing.T) {
-	const nothing, grows, syncs = 0, 1, 2
+	const nothing, grows, syncs, stalls = 0, 1, 2, 3
 	type phase struct {
 		ticks    int
 		leader   uint64
@@ -31,13 +31,14 @@ func TestSyncGap(t *testing.T) {
 		"the leader has lost a quorum":  {{5, 1, nothing, following}, {3, 1, nothing, cutOff}, {6, 0, nothing, following}, {9, 0, nothing, cutOff}},
 		"the leader comes and goes":     {{5, 1, nothing, following}, {6, 0, nothing, following}, {6, 1, nothing, following}, {3, 0, nothing, cutOff}},
 		"an election needs another try": {{4, 1, nothing, following}, {6, 0, nothing, following}, {2, 2, nothing, following}},
+		"a stalled leader is voted out": {{1, 1, stalls, following}, {1, 0, syncs, cutOff}, {3, 2, nothing, behind}, {1, 2, syncs, following}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var gap syncGap
 			var at logPosition
 			for i, p := range append([]phase{{1, 1, syncs, following}}, phases...) {
 				for tick := range p.ticks {
-					at.leader = p.leader
+					at.leader, at.stalled = p.leader, p.progress == stalls
 					switch p.progress {
 					case grows:
 						at.revision++

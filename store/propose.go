@@ -35,12 +35,23 @@ func (s *Store) commitOverdue() bool {
 	return false
 }
 
+// CommitWait returns how long this member has proposed transactions without an outcome of any. It says something only
+// about a leader, and never blocks.
+func (s *Store) CommitWait() time.Duration {
+	if since := s.proposingSince.Load(); since != nil {
+		return time.Since(*since)
+	}
+	return 0
+}
+
 // propose commits a transaction in the background. It prefers an idle goroutine, because a new goroutine's stack
 // would first have to grow to the depth of etcd's calls. Store.mu is held.
 func (s *Store) propose(a *replication.Action) {
 	p := proposal{txnID: a.TxnID, txn: a.Txn, batch: a.Batch}
 	p.ctx, p.cancel = context.WithCancel(s.ctx)
-	s.runningTxns[p.txnID] = runningTxn{time.Now(), p.cancel}
+	now := time.Now()
+	s.runningTxns[p.txnID] = runningTxn{now, p.cancel}
+	s.proposingSince.CompareAndSwap(nil, &now)
 	if a.Batch {
 		s.Stats.batches.Add(1)
 		s.Stats.batchedRequests.Add(uint64(a.Requests))
@@ -76,6 +87,9 @@ func (s *Store) proposeTxn(p *proposal) {
 	}
 	s.event(func(now time.Duration) {
 		delete(s.runningTxns, p.txnID)
+		if err == nil {
+			s.proposingSince.Store(nil)
+		}
 		s.writer.TxnDone(now, p.txnID, replication.TxnResult{Committed: r.Committed, Revision: r.Revision, Err: err})
 	})
 }

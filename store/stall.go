@@ -15,7 +15,7 @@ import (
 
 const (
 	leaderCheckInterval = 500 * time.Millisecond
-	calmChecks          = 120 // after this many checks without a stall, followers wait only for Config.StallLimit again
+	calmChecks          = 20 // after this many checks without a stall, followers wait only for Config.StallLimit again
 
 	// suspectLimits is how many stall limits a follower waits for the others to find the leader stalled too. That is longer
 	// than they need for their next check.
@@ -49,12 +49,11 @@ func (s *Store) replaceStalledLeaders() {
 			return
 		}
 		leader := s.q.Leader()
-		stalls, fit := false, false
-		if !s.committedSince(before) {
-			stalls, fit = s.leaderStalls(leader, limit)
-		}
+		stalls, fit := s.leaderStalls(leader, limit)
 		if !stalls {
-			calm++
+			if leader != s.self || s.committedSince(before) { // a leader does not see its own stall
+				calm++
+			}
 			if calm == calmChecks {
 				limit = s.cfg.StallLimit
 			}
@@ -77,9 +76,9 @@ func (s *Store) replaceLeader(leader uint64, waited time.Duration, fit bool) {
 		s.requestLeadership(ctx)
 		cancel()
 	}
-	end := clock.Boot() + suspectLimits*waited
+	began := clock.Boot()
 	s.q.VoteOut(s.ctx, leader, func() bool {
-		return !s.leaderServes(leader, leaderCheckInterval) && !s.committedSince(before) && clock.Boot() < end
+		return !s.leaderServes(leader, leaderCheckInterval) && !s.leaderIsOnlySlow(before, began) && clock.Boot()-began < suspectLimits*waited
 	})
 	now := s.q.Leader()
 	if s.parts.OnLeaderStall != nil && (now == s.self || fit && (now == leader || now == 0)) { // 0: the election still runs
@@ -94,9 +93,9 @@ func (s *Store) requestLeadership(ctx context.Context) {
 	}
 }
 
-// leaderStalls reports whether another member has led for limit without committing a batch or serving, while this member
-// was not busy. fit adds that this member has reached the leader, and has a current tree. leaderStalls watches in two
-// halves, because a pause of this process can spoil one.
+// leaderStalls reports whether another member has led for limit without serving this one, while it was not merely slow,
+// and this member was not busy. fit adds that this member has reached the leader, and has a current tree. leaderStalls watches
+// in two halves, because a pause of this process can spoil one.
 func (s *Store) leaderStalls(leader uint64, limit time.Duration) (stalls, fit bool) {
 	if leader == 0 || leader == s.self || !s.CaughtUp() {
 		return false, false
@@ -108,14 +107,23 @@ func (s *Store) leaderStalls(leader uint64, limit time.Duration) (stalls, fit bo
 		if s.leaderServes(leader, limit/2) {
 			return false, false
 		}
-		// Without answers to pings, the fault may be in this member's network.
-		reached := time.Duration(s.leaderAnswered.Load()) > began
-		if s.busy() || s.committedSince(before) {
+		if s.busy() || s.leaderIsOnlySlow(before, began) {
 			return false, false
 		}
-		fit = fit && reached && s.hasCurrentTree()
+		// Without answers to pings, the fault may be in this member's network.
+		fit = fit && s.leaderReachedSince(began) && s.SyncedAt() > began
 	}
-	return s.q.Leader() == leader && !s.committedSince(before), fit
+	return s.q.Leader() == leader, fit
+}
+
+// leaderIsOnlySlow reports whether the leader has committed a batch after the guard's revision guardRev, and answered a ping
+// after began. One that answers no ping commits only the requests of other members.
+func (s *Store) leaderIsOnlySlow(guardRev int64, began time.Duration) bool {
+	return s.committedSince(guardRev) && s.leaderReachedSince(began)
+}
+
+func (s *Store) leaderReachedSince(t time.Duration) bool {
+	return time.Duration(s.leaderAnswered.Load()) > t
 }
 
 // leaderServes asks the leader a question that it can answer only with a current tree and a writer that serves, and
@@ -141,13 +149,6 @@ func (s *Store) busy() bool {
 	s.q.WaitProgress(ctx)
 	s.WaitProgress(ctx)
 	return ctx.Err() != nil
-}
-
-// hasCurrentTree reports whether this member has a quorum, and all entries that the leader has committed.
-func (s *Store) hasCurrentTree() bool {
-	ctx, cancel := context.WithTimeout(s.ctx, livenessTimeout)
-	defer cancel()
-	return s.Sync(ctx) == nil
 }
 
 // committedSince reports whether the tree shows a batch after the guard's revision guardRev. A takeover does not count: a

@@ -91,6 +91,7 @@ type Store struct {
 	revisions      revisionWaiters
 	catchUp        catchUp
 	syncedAt       atomic.Int64                    // see SyncedAt
+	proposingSince atomic.Pointer[time.Time]       // see CommitWait
 	leaderAnswered atomic.Int64                    // when the leader last answered, by clock.Boot; 0: never
 	leaderConn     atomic.Pointer[grpc.ClientConn] // carries the forwarding stream to another member; nil: there is none
 	lowDisk        bool                            // the disk had less free space than cfg.MinFreeDisk; only tickLoop uses it

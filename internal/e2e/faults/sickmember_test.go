@@ -156,8 +156,22 @@ func TestLeaderThatLosesLargePacketsIsVotedOut(t *testing.T) {
 				}
 			}
 			must(sound.KeepAlive(ctx, "a", hold.Session))(t)
+			awaitLog(t, w.leader, "turns its clients away")
+			w.checkDoctor(t, "ready "+w.leader.Name+" problem", "large packets to it are lost")
 		})
 	}
+}
+
+func TestLeaderThatServesOnlyItsOwnClientsIsVotedOut(t *testing.T) {
+	runParallel(t, lightLoad)
+	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{})
+	ctx, own := limited(t), clientOf(t, w.Cluster, w.leader)
+	w.namespace(w.leader).Filter(t, "type filter hook input priority 0", "tcp dport 2379 drop")
+	clustertest.Eventually(t, poll.Timeout, "another member leads", func() bool {
+		must(own.Acquire(ctx, clustertest.RequestID(), clustertest.Acquire{}))(t)
+		return w.Metric(t, w.leader, "etcd_server_is_leader") == 0
+	})
+	must(clientOf(t, w.Cluster, w.followers...).Acquire(ctx, "a", clustertest.Acquire{}))(t)
 }
 
 // The leader needs the vote of that follower if the other one fails.
@@ -174,8 +188,14 @@ func TestFollowerThatAloneCannotReachTheLeaderKeepsVoting(t *testing.T) {
 
 func TestLeaderWithASlowDiskHandsOverUnlessAllAreSlow(t *testing.T) {
 	runParallel(t, lightLoad)
-	patient := []string{"--election", "2s", "--heartbeat", "200ms"} // so that raft itself keeps the leader
-	c := clustertest.Start(t, 3, clustertest.Options{Flags: patient})
+	t.Run("with the default election timeout", func(t *testing.T) { checkSlowDisks(t, 400*time.Millisecond) })
+	t.Run("with very slow disks", func(t *testing.T) { // the flags make raft itself keep the leader
+		checkSlowDisks(t, 900*time.Millisecond, "--election", "2s", "--heartbeat", "200ms")
+	})
+}
+
+func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
+	c := clustertest.Start(t, 3, clustertest.Options{Flags: flags})
 	leader, ctx := c.WaitLeader(t), limited(t)
 	followers, client := c.Others(leader), clientOf(t, c, leader)
 	write := func() { must(client.Acquire(ctx, clustertest.RequestID(), clustertest.Acquire{TTL: time.Hour}))(t) }
@@ -189,9 +209,9 @@ func TestLeaderWithASlowDiskHandsOverUnlessAllAreSlow(t *testing.T) {
 	}()
 	clustertest.Eventually(t, poll.Timeout, "the waiter waits", func() bool { return must(client.Queue(ctx, "a"))(t).Contenders == 2 })
 	epoch := must(c.Status(ctx, leader))(t).Epoch
-	leader.DelayFsync(t, 900*time.Millisecond)
-	followers[0].DelayFsync(t, 900*time.Millisecond)
-	speedUp := followers[1].DelayFsync(t, 900*time.Millisecond)
+	leader.DelayFsync(t, fsync)
+	followers[0].DelayFsync(t, fsync)
+	speedUp := followers[1].DelayFsync(t, fsync)
 	for range 5 {
 		write()
 	}
@@ -204,11 +224,26 @@ func TestLeaderWithASlowDiskHandsOverUnlessAllAreSlow(t *testing.T) {
 	}
 
 	speedUp()
+	const handOver = "handing over leadership, because this member's disk is slow"
 	clustertest.Eventually(t, poll.Timeout, "the leader hands over", func() bool {
 		write()
-		return strings.Contains(leader.Log(t), "handing over leadership, because this member's disk is slow")
+		return strings.Contains(leader.Log(t), handOver)
 	})
 	c.WaitLeaderIs(t, followers[1])
+	if len(flags) > 0 { // with such disks, the rest would take most of the minute
+		return
+	}
+
+	handOvers := strings.Count(leader.Log(t), handOver)
+	if result := c.Run(t, "member", "move-leader", leader.Name); result.Code != 0 {
+		t.Fatalf("move-leader exits with %d: %s", result.Code, result.Err)
+	}
+	for range 4 {
+		write()
+	}
+	if log := leader.Log(t); strings.Count(log, handOver) != handOvers {
+		t.Errorf("the member has handed over twice in a minute:\n%s", log)
+	}
 }
 
 func TestDoctorReportsABlockedPeerPort(t *testing.T) {
