@@ -8,27 +8,43 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// A member whose tree is older than slowTreeAge is slow. It gives clients their time to attach at most maxSlowRounds times more.
 const (
-	slowTreeAge   = time.Second
-	maxSlowRounds = 4
+	slowTreeAge      = time.Second      // a member whose tree is older is slow
+	longestSlowGrace = 10 * time.Second // see AwaitSessions
 )
 
-// AwaitTimeToAttach returns when clients have had the time d to attach their sessions. They need a leader for that, so
-// the time begins again with each new one. It also does so while this member is slow: that is why its clients leave, and a
-// balancer may send them back to it first. AwaitTimeToAttach returns false if ctx ends or the store closes first.
+// AwaitTimeToAttach is AwaitSessions for sessions that are not known.
+//
+// Deprecated: Use [Locker.AwaitSessions].
 func (l *Locker) AwaitTimeToAttach(ctx context.Context, d time.Duration) bool {
+	return l.AwaitSessions(ctx, d, nil)
+}
+
+// AwaitSessions returns when clients have had the time d to attach their sessions. They need a leader for that, so the time
+// begins again with each new one. It also does so while this member is slow: that is why its clients leave, and a balancer may
+// send them back to it first. That ends after half of the shortest TTL, because a session that expires starts a lock-delay.
+// AwaitSessions returns false if ctx ends or the store closes first.
+func (l *Locker) AwaitSessions(ctx context.Context, d time.Duration, sessions []lease.ID) bool {
+	longest := longestSlowGrace
+	l.store.View(func(t *znode.Tree, _ int64) {
+		for _, id := range sessions {
+			if s, ok := t.Session(id); ok {
+				longest = min(longest, s.TTL/2)
+			}
+		}
+	})
 	isSlow := func() bool { return clock.Boot()-l.store.SyncedAt() > slowTreeAge }
-	for round := 0; ; round++ {
+	for waited := d; ; waited += d {
 		epoch, wasSlow := l.store.Epoch(), isSlow()
 		if !clock.Sleep(ctx, d) {
 			return false
 		}
-		if (wasSlow || isSlow()) && round < maxSlowRounds {
+		if (wasSlow || isSlow()) && waited+d <= longest {
 			continue
 		}
 		switch err := l.store.Barrier(ctx); {

@@ -330,16 +330,25 @@ func TestLateRequestLeavesTheHoldOfItsRepetition(t *testing.T) {
 	is(t, "a request for the permit by another client", err, lock.ErrNoPermits)
 }
 
-func TestSlowMemberGivesClientsMoreTimeToAttach(t *testing.T) {
+func TestSlowMemberGivesClientsMoreTimeToAttachUnlessTheirSessionsCouldExpire(t *testing.T) {
 	t.Parallel()
-	const grace = 2 * time.Second
+	const grace = 4 * time.Second
 	m := membertest.WaitFollower(t, membertest.Start(t, 3)...)
+	var sessions []lease.ID
+	for i, ttl := range []time.Duration{time.Hour, 4*grace - time.Second} {
+		sessions = append(sessions, acquire(t, m, lock.Request{Name: fmt.Sprint(i), TTL: ttl}).Session)
+	}
 	membertest.Isolate(m)
 	quorumtest.Eventually(t, "the tree is old", func() bool { return clock.Boot()-m.Store.SyncedAt() > time.Second })
 	began := time.Now()
 	heal := time.AfterFunc(grace/10, func() { membertest.Heal(m) })
 	defer heal.Stop()
-	if !m.Locks.AwaitTimeToAttach(membertest.StepContext(t), grace) || time.Since(began) < 2*grace {
+	short := make(chan bool, 1)
+	go func() { short <- m.Locks.AwaitSessions(membertest.StepContext(t), grace, sessions) }()
+	if !m.Locks.AwaitSessions(membertest.StepContext(t), grace, sessions[:1]) || time.Since(began) < 2*grace {
 		t.Errorf("clients had %v to attach; want at least %v", time.Since(began), 2*grace)
+	}
+	if len(short) == 0 || !<-short {
+		t.Error("a client with a short TTL has got more time too")
 	}
 }

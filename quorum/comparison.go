@@ -43,7 +43,7 @@ var (
 //
 // If a majority has other data, the member stops, and CompareData returns [ErrDataDiffers]. Otherwise it tries until
 // ctx ends or the member closes. Each member that it asks reads its whole database, and applies nothing meanwhile.
-// So it asks only as many as a majority needs, and followers first.
+// So it asks a minority at a time, followers first, until one has other data.
 func (m *Member) CompareData(ctx context.Context) error {
 	if err := m.beginCall(); err != nil {
 		return err

@@ -2,6 +2,7 @@ package streamapi
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -61,7 +62,7 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 		return
 	}
 	srv.serving.Go(func() {
-		if !locker.AwaitTimeToAttach(srv.running, transientGrace) {
+		if !locker.AwaitSessions(srv.running, transientGrace, slices.Collect(maps.Keys(sessions))) {
 			return
 		}
 		for requestID, w := range waits {

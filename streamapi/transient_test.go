@@ -207,7 +207,7 @@ func TestCloseEndsTheGraceOfTransientWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	var stacks strings.Builder
-	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 1); err != nil || strings.Contains(stacks.String(), "AwaitTimeToAttach") {
+	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 1); err != nil || strings.Contains(stacks.String(), "AwaitSessions") {
 		t.Errorf("after Close, a goroutine still waits for the client (%v):\n%s", err, &stacks)
 	}
 }
