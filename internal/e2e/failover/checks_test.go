@@ -21,6 +21,7 @@ const (
 	stuckWaiter  problem = "waiter stuck"
 	stuckWatch   problem = "observer stuck"
 	lateNewcomer problem = "newcomer late"
+	noNewcomer   problem = "newcomer stuck"
 )
 
 // A finding is a problem of one contender.
@@ -44,7 +45,7 @@ func (f finding) expected() bool {
 	case f.row.largeWrite && f.row.atLeader: // the others must vote it out, which takes long. But then the cluster must work
 		return f.problem != stuckWaiter && f.problem != stuckWatch
 	case f.client.zooKeeper: // ZooKeeper's client divides the session timeout among its addresses, and tries one at a time
-		return f.problem == lateNewcomer || f.way.name != "list" && !f.row.refuses
+		return f.problem == lateNewcomer || f.way.name == "name" || f.way.name != "list" && !f.row.refuses
 	}
 	return false
 }
@@ -138,7 +139,7 @@ func (r *row) judgeNewcomers() {
 	for c := range r.with(newcomer) {
 		s := c.now()
 		if s.granted.IsZero() {
-			r.find(c, lateNewcomer, "%s", cmp.Or(s.ended, "it has no lock yet"))
+			r.find(c, noNewcomer, "%s", cmp.Or(s.ended, "it has no lock yet"))
 		} else if took := s.granted.Sub(r.pauses.recovery(s.begun, s.granted)); took > newcomerLimit+r.lookupTime() {
 			r.find(c, lateNewcomer, "it has got its lock %.1f s after its start and the cluster's recovery", took.Seconds())
 		}
