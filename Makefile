@@ -177,10 +177,13 @@ failover: test-deps build ## fail one machine of three in each way, with all cli
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' FAILOVER_ALL=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/failover \
 		-run '^TestTimedFailover$$/$(value ROWS)' -v -count=1 -timeout 0 -artifacts -outputdir '$(CURDIR)/bin/failover'
 
-.PHONY: holds holds-rules
+.PHONY: holds holds-kills holds-rules
 holds: build ## compare a program's holds with the cluster's, in random sequences for DURATION (30m), or with SEED
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' HOLDS_DURATION=$(DURATION) HOLDS_SEED=$(or $(SEED),$$RANDOM$$RANDOM) \
 		CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestProgramAndClusterAgree$$' -v -count=1 -timeout 0
+holds-kills: build # check that a sidecar keeps no lock of a caller that has left, while the leader is killed KILLS (50) times
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' HOLDS_KILLS=$(or $(KILLS),50) \
+		CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestCallersThatLeaveKeepNoLock$$' -v -count=1 -timeout 0
 holds-rules: # show that "holds" finds errors: take out the rules that keep both sides in agreement, one at a time
 	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestMissingRulesAreFound$$' -v -count=1 -timeout 0
 

@@ -88,8 +88,15 @@ func (b belief) fits(e entry) bool {
 
 // beliefs returns the entries that the cluster must have, and those that it may have.
 func (s *sequence) beliefs() (must, may []belief) {
+	var session string
+	if s.app != nil {
+		session = s.app.state().Session
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.app != nil {
+		must, may = s.applicationBeliefs(session)
+	}
 	for _, h := range where(s.holds, func(h *hold) bool { return h.err() == nil }) {
 		b := belief{why: "the program believes in " + h.String(), names: []string{h.Name}, token: h.Token, state: held}
 		b.exclusive = !h.overREST && !s.shared[h.Token]
@@ -176,7 +183,7 @@ func (s *sequence) compare(prepare func()) error {
 		}
 	}()
 	missingSince := map[string]time.Time{}
-	for reads, pause := 0, time.Millisecond; ; pause = min(2*pause, maxReadPause) {
+	for reads, pause := 0, time.Millisecond; !s.found.Load(); pause = min(2*pause, maxReadPause) {
 		time.Sleep(pause)
 		prepare()
 		stream := s.proxy.current()
@@ -209,15 +216,17 @@ func (s *sequence) compare(prepare func()) error {
 			s.disputes.Add(1)
 		}
 	}
+	return nil
 }
 
 // checkConfirmed checks that keepalives end a lost hold within one TTL. It compares the times at which they were sent, so
 // the speed of the machine does not matter. since has the time at which a read has first lacked each hold.
+// An application learns of a loss later than its sidecar, so the limit does not apply to it.
 func (s *sequence) checkConfirmed(lost []belief, since map[string]time.Time, stream progress) error {
 	for _, b := range lost {
 		if !since[b.why].After(stream.opened) {
 			since[b.why] = time.Now()
-		} else if s.mode.dropsPushes && stream.keptAlive.Sub(since[b.why]) > s.mode.ttl {
+		} else if s.mode.dropsPushes && s.app == nil && stream.keptAlive.Sub(since[b.why]) > s.mode.ttl {
 			return fmt.Errorf("%s, although it has had the answer to a keepalive from more than a TTL after the loss", b.why)
 		}
 	}

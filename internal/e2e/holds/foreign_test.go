@@ -26,17 +26,7 @@ var foreignActions = []action{
 	{"POST /v1/elections/{name}/campaign", elections, 2, acquireOverREST(elections)},
 	{"POST /v1/elections/{name}/enqueue", elections, 3, acquireOverREST(elections)},
 	{"POST /v1/double-barriers/{name}/enter", barriers, 3, acquireOverREST(barriers)},
-
-	{"POST /v1/locks/{name}/release", locks | elections, 6, about(seen(locks), release)},
-	{"POST /v1/multilocks/release", locks, 2, about(seen(locks), release)},
-	{"POST /v1/semaphores/{name}/release", semaphores, 20, about(seen(semaphores), release)},
-	{"POST /v1/elections/{name}/resign", elections, 6, about(seen(locks), release)},
-	{"POST /v1/elections/{name}/handover", elections, 4, about(seen(locks), handOverOverREST)},
-	{"POST /v1/double-barriers/{name}/leave", barriers, 3, about(seen(barriers), leaveOverREST)},
-	{"DELETE /v1/tickets/{ticket}", queues, 3, about(seen(queues), useTicket)},
-	{"GET /v1/tickets/{ticket}", queues, 2, about(seen(queues), useTicket)},
-	{"DELETE /v1/sessions/{id}", allRecipes, 1, about(seen(allRecipes), closeSessionOverREST)},
-	{"ZooKeeper delete", allRecipes, 3, about(seen(allRecipes), deleteZnode)},
+	{"nested locks over REST", locks, 2, nest},
 
 	// These must end no hold, or report it.
 	{"POST /v1/locks/{name}/downgrade", locks, 2, send(locks, "session", "token")},
@@ -50,6 +40,20 @@ var foreignActions = []action{
 	{"DELETE /v1/barriers/{name}", allRecipes, 1, send(allRecipes)},
 	{"PUT /v1/data/{name}", allRecipes, 1, about(seen(allRecipes), changeData)},
 	{"DELETE /v1/data/{name}", allRecipes, 1, about(seen(allRecipes), changeData)},
+}
+
+// foreignEndActions bypass the SDK or the sidecar, and may end a hold or a wait.
+var foreignEndActions = []action{
+	{"POST /v1/locks/{name}/release", locks | elections, 6, about(seen(locks), release)},
+	{"POST /v1/multilocks/release", locks, 2, about(seen(locks), release)},
+	{"POST /v1/semaphores/{name}/release", semaphores, 20, about(seen(semaphores), release)},
+	{"POST /v1/elections/{name}/resign", elections, 6, about(seen(locks), release)},
+	{"POST /v1/elections/{name}/handover", elections, 4, about(seen(locks), handOverOverREST)},
+	{"POST /v1/double-barriers/{name}/leave", barriers, 3, about(seen(barriers), leaveOverREST)},
+	{"DELETE /v1/tickets/{ticket}", queues, 3, about(seen(queues), useTicket)},
+	{"GET /v1/tickets/{ticket}", queues, 2, about(seen(queues), useTicket)},
+	{"DELETE /v1/sessions/{id}", allRecipes, 1, about(seen(allRecipes), closeSessionOverREST)},
+	{"ZooKeeper delete", allRecipes, 3, about(seen(allRecipes), deleteZnode)},
 }
 
 type fields = map[string]any
@@ -235,11 +239,15 @@ func (s *sequence) identify(e entry) entry {
 	return e
 }
 
+// isEnded reports whether the result of a release says that the entry is gone.
+func isEnded(err error) bool {
+	return err == nil || slices.Contains([]string{"not_held", "no_ticket", "hold_lost", "session_lost"}, clustertest.ErrorCode(err))
+}
+
 // checkEnded checks the answer to a request that ends an entry, and returns its error. After a success, and after an
 // error that says that there is no such entry, the cluster must not have it.
 func (s *sequence) checkEnded(ctx context.Context, e entry, answer error) error {
-	gone := []string{"not_held", "no_ticket", "hold_lost", "session_lost"}
-	if answer != nil && !slices.Contains(gone, clustertest.ErrorCode(answer)) {
+	if !isEnded(answer) {
 		return answer
 	}
 	entries, _ := s.read(ctx, s.rest) // it fails only when the sequence stops
@@ -308,10 +316,14 @@ func useTicket(s *sequence, e entry) {
 }
 
 func closeSessionOverREST(s *sequence, e entry) {
-	for _, name := range []string{"a", "b", "semaphore", "barrier"} {
+	s.disturbAll()
+	s.sendOnly(e, nil)
+}
+
+func (s *sequence) disturbAll() {
+	for _, name := range []string{"a", "b", "c", "election", "semaphore", "barrier"} {
 		s.disturbed[s.prefix+name] = true
 	}
-	s.sendOnly(e, nil)
 }
 
 // znode returns the path of an entry's znode. It fails if the entry has ended.

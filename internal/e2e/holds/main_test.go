@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package holds checks that a program and the cluster agree on the program's holds. It runs random sequences of SDK
-// calls, requests of other clients and faults against three members. See docs/robustness.md.
+// calls or requests to a sidecar, requests of other clients and faults against three members. See docs/robustness.md.
 package holds
 
 import (
@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -28,6 +29,8 @@ const (
 	durationVariable = "HOLDS_DURATION" // how long new sequences start, such as "30m"; empty: a minute
 	seedVariable     = "HOLDS_SEED"     // a number; empty: 1
 	sequenceVariable = "HOLDS_SEQUENCE" // the number of the only sequence, which then runs again and again; empty: all
+	stopVariable     = "HOLDS_STOP_AT"  // the run ends at the first failure with this text
+	sidecarVariable  = "HOLDS_SIDECAR"  // "true": only the sequences of applications behind a sidecar run
 )
 
 const (
@@ -43,6 +46,8 @@ type run struct {
 	t         *testing.T
 	seed      uint64
 	began     time.Time
+	sidecars  bool // see sidecarVariable
+	binary    string
 	cluster   *clustertest.Cluster
 	readers   []*clustertest.Client // one for each member, without retries
 	zooKeeper *zk.Conn
@@ -51,6 +56,7 @@ type run struct {
 	restarts atomic.Int32 // grows before a kill, and again when the member is ready
 	failures atomic.Int32
 	compared atomic.Int64
+	found    atomic.Bool // a failure has the text of stopVariable
 
 	mu    sync.Mutex
 	taken map[string]int // the number of steps of each action
@@ -60,6 +66,7 @@ func TestProgramAndClusterAgree(t *testing.T) {
 	duration := setting(t, durationVariable, time.Minute, time.ParseDuration)
 	only := setting(t, sequenceVariable, 0, strconv.Atoi)
 	r := startRun(t, setting(t, seedVariable, 1, func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 64) }))
+	r.sidecars = setting(t, sidecarVariable, false, strconv.ParseBool)
 	t.Logf("seed %d", r.seed)
 
 	ctx, finish := context.WithCancel(context.Background())
@@ -87,6 +94,7 @@ func setting[T any](t *testing.T, variable string, value T, parse func(string) (
 func startRun(t *testing.T, seed uint64) *run {
 	t.Helper()
 	r := &run{t: t, seed: seed, cluster: clustertest.Start(t, 3, clustertest.Options{}), taken: map[string]int{}}
+	r.binary = clustertest.Binary(t)
 	var addresses []string
 	for _, m := range r.cluster.Members {
 		reader := r.cluster.Client(clustertest.ClientOptions{Endpoints: []string{m.URL()}, NoRetry: true})
@@ -109,10 +117,10 @@ func (r *run) runSequences(duration time.Duration, only int) {
 	active, running := make(chan struct{}, activeSequences), make(chan struct{}, maxSequences)
 	var wg sync.WaitGroup
 	started := 0
-	for r.failures.Load() < maxFailures {
+	for stopAt := os.Getenv(stopVariable); r.failures.Load() < maxFailures && !r.found.Load(); {
 		over := time.Since(r.began) - duration
 		enough := over > 0 && started >= minSequences || over > 2*time.Minute
-		if enough && (only != 0 || r.t.Failed() || len(r.untaken()) == 0) {
+		if enough && (only != 0 || r.sidecars || r.t.Failed() || len(r.untaken()) == 0) {
 			break
 		}
 		if over > 5*time.Minute {
@@ -128,6 +136,7 @@ func (r *run) runSequences(duration time.Duration, only int) {
 			defer s.yield()
 			if err := s.play(); err != nil {
 				r.failures.Add(1)
+				r.found.CompareAndSwap(false, stopAt != "" && strings.Contains(err.Error(), stopAt))
 				r.t.Errorf("%s\n%v\n\n%s", s, err, s.trace)
 			}
 		})

@@ -187,4 +187,7 @@ func (s *sequence) giveUp() {
 		end(e, func(ctx context.Context) error { return s.releaseUnwatched(ctx, e) })
 	}
 	s.unwatched = nil
+	if s.app != nil {
+		s.giveUpOrders()
+	}
 }

@@ -10,7 +10,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,7 +23,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// A proxy passes the streams of one sequence to the members, and injects their faults. It has an endpoint for each member.
+// A proxy passes the streams of one sequence, and its sidecar's requests, to the members, and injects their faults. It has
+// an endpoint for each member.
 type proxy struct {
 	t         *testing.T
 	trace     *trace
@@ -31,6 +34,7 @@ type proxy struct {
 	servers   []*httptest.Server
 	ctx       context.Context
 	cancel    context.CancelFunc
+	transport http.Transport
 	streams   sync.WaitGroup
 
 	mu       sync.Mutex
@@ -40,6 +44,9 @@ type proxy struct {
 	sessions []string         // all that the client has opened
 	sent     map[string]bool  // the request ids that a member has received
 	enqueued map[string]int64 // for each tag, the greatest token with which a member has answered its enqueue
+
+	cut       bool      // no stream passes
+	restStall time.Time // until which the answers to REST requests wait
 }
 
 // A link is a client's connection to the proxy, with the proxy's connection to a member.
@@ -90,9 +97,14 @@ func (p *proxy) close() {
 		server.Close()
 	}
 	p.streams.Wait()
+	p.transport.CloseIdleConnections()
 }
 
 func (p *proxy) serve(w http.ResponseWriter, r *http.Request, member int) {
+	if r.URL.Path != wire.Path {
+		p.forward(w, r, member)
+		return
+	}
 	p.streams.Add(1)
 	defer p.streams.Done()
 	protocols := []string{wire.Subprotocol}
@@ -108,6 +120,11 @@ func (p *proxy) serve(w http.ResponseWriter, r *http.Request, member int) {
 	}
 	l := &link{client: client, server: server, progress: progress{member: member, opened: time.Now()}, requests: map[uint64]wire.Frame{}}
 	p.mu.Lock()
+	if p.cut {
+		p.mu.Unlock()
+		_ = client.CloseNow() // the client dials again
+		return
+	}
 	p.links = append(p.links, l)
 	l.number = len(p.links)
 	p.mu.Unlock()
@@ -126,6 +143,38 @@ func (p *proxy) serve(w http.ResponseWriter, r *http.Request, member int) {
 	_ = client.CloseNow() // ends the other pump
 	wg.Wait()
 	p.trace.add("        link %d to m%d has ended", l.number, member+1)
+}
+
+// forward passes a REST request to a member. The answer may be late, or an error although the request has taken effect.
+func (p *proxy) forward(w http.ResponseWriter, r *http.Request, member int) {
+	(&httputil.ReverseProxy{
+		Transport: &p.transport,
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(p.members[member], "://")
+		},
+		ModifyResponse: func(response *http.Response) error {
+			p.mu.Lock()
+			stall, fate := p.restStall, p.sometimes(p.errors.any, "DROPPED")
+			p.mu.Unlock()
+			p.trace.add("        m%d answers %s %s with %d %s", member+1, r.Method, r.URL.Path, response.StatusCode, fate)
+			if time.Sleep(time.Until(stall)); fate != "" {
+				return errors.New(fate)
+			}
+			return nil
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
+	}).ServeHTTP(w, r)
+}
+
+// cutStreams begins or ends a time in which no stream passes.
+func (p *proxy) cutStreams(cut bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.cut = cut; cut {
+		for _, l := range p.links {
+			_ = l.client.CloseNow() // it may be closed already
+		}
+	}
 }
 
 // pump passes the frames of one direction, in their order. Frames of a broken connection are lost.

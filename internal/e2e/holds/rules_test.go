@@ -3,6 +3,7 @@
 package holds
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,7 +19,7 @@ const rulesVariable = "HOLDS_RULES"
 
 const repository = "../../.."
 
-// missingRules each replace text that occurs once in a file of the member or the SDK.
+// missingRules each replace text that occurs once in a file of the member, the SDK or the sidecar.
 var missingRules = []struct{ rule, file, old, new, failure string }{
 	{
 		rule: "a member reports an end unless it knows that the holder has asked for it",
@@ -44,6 +45,72 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		old:  "case k.acquires() && (", new: "case false && (",
 		failure: "which the program does not know",
 	},
+	{
+		rule: "the sidecar watches each hold that it hands out",
+		file: "sidecar/holds.go",
+		old:  "if full {", new: "if true || full {",
+		failure: "but the cluster has no such entry",
+	},
+	{
+		rule: "the sidecar hands out no hold of a session that it has given up",
+		file: "sidecar/grant.go",
+		old:  "return nil, errSessionLost", new: "return nil, nil",
+		failure: "in a session that it had given up",
+	},
+	{
+		rule: "the sidecar hands out no hold after the caller has left",
+		file: "sidecar/undo.go",
+		old:  "run.approveGrant(ctx,", new: "run.approveGrant(context.WithoutCancel(ctx),",
+		failure: "after the caller had left",
+	},
+	{
+		rule: "the sidecar undoes a grant that it withholds",
+		file: "sidecar/undo.go",
+		old:  "if !result.succeeded() && p.mayHaveAcquired(result) {", new: "if false {",
+		failure: "which the program does not know",
+	},
+	{
+		rule: "the sidecar undoes only request ids of its own",
+		file: "sidecar/proxyrequest.go",
+		old:  `if id, generated := add["request_id"]; generated {`, new: `if id := p.text("request_id"); acquires {`,
+		failure: "although nothing was lost",
+	},
+	{
+		rule: "the sidecar hands out holds beyond its limit",
+		file: "sidecar/holds.go",
+		old:  "Limits.MaxHolds)\n\t\treturn nil, nil", new: "Limits.MaxHolds)\n\t\treturn nil, sdk.ErrReleased",
+		failure: "although nothing was lost",
+	},
+	{
+		rule: "the sidecar passes on grants in the application's own session",
+		file: "sidecar/grant.go",
+		old:  "p.undo == nil:\n\t\treturn nil", new: "p.undo == nil:\n\t\treturn errSessionLost",
+		failure: "although nothing was lost",
+	},
+	{
+		rule: "a stopping sidecar reports the application's holds as lost",
+		file: "sidecar/apprun.go",
+		old:  "publishAll(events)", new: "publishAll(nil)",
+		failure: "but the cluster has no such entry",
+	},
+	{
+		rule: "a stopping sidecar waits for the application's releases",
+		file: "sidecar/apprun.go",
+		old:  "drainTimeout = 5 * time.Second", new: "drainTimeout = 0",
+		failure: "has not waited for the release",
+	},
+	{
+		rule: "a stopping sidecar forwards releases",
+		file: "sidecar/proxy.go",
+		old:  "lifetime = run.releasing", new: "lifetime = run.ctx",
+		failure: "has not forwarded the release",
+	},
+	{
+		rule: "the release of an inner lock keeps a one-shot session",
+		file: "internal/attempt/release.go",
+		old:  "other.Czxid() != n.Czxid() {", new: "false && other.Czxid() != n.Czxid() {",
+		failure: "want the outer lock",
+	},
 }
 
 // TestMissingRulesAreFound takes one rule at a time out of the product, and expects TestProgramAndClusterAgree to fail for
@@ -61,8 +128,8 @@ func TestMissingRulesAreFound(t *testing.T) {
 			if os.Getenv(rulesVariable) == "" {
 				return
 			}
-			out, err := runChanged(t, missing.file, strings.Replace(string(source), missing.old, missing.new, 1))
-			found := regexp.MustCompile(`seed \d+, sequence .*\n.*`+missing.failure+`.*`).FindAllString(out, -1)
+			out, err := runChanged(t, missing.file, strings.Replace(string(source), missing.old, missing.new, 1), missing.failure)
+			found := regexp.MustCompile(`seed \d+, sequence .*\n(.*\S.*\n)*?.*`+missing.failure+`.*`).FindAllString(out, -1)
 			if err == nil || len(found) == 0 {
 				t.Fatalf("without the rule, the test ends with %v; want the failure %q\n%s", err, missing.failure, out)
 			}
@@ -71,8 +138,8 @@ func TestMissingRulesAreFound(t *testing.T) {
 	}
 }
 
-// runChanged runs TestProgramAndClusterAgree with members and an SDK in which a file has other content.
-func runChanged(t *testing.T, file, content string) (output string, err error) {
+// runChanged runs TestProgramAndClusterAgree with a product in which a file has other content, until it has the failure.
+func runChanged(t *testing.T, file, content, failure string) (output string, err error) {
 	t.Helper()
 	overlay := buildtest.Overlay(t, repository, map[string]string{file: content})
 	program := filepath.Join(t.TempDir(), "lockkeeper")
@@ -80,7 +147,8 @@ func runChanged(t *testing.T, file, content string) (output string, err error) {
 		t.Fatal(err)
 	}
 	test := exec.CommandContext(t.Context(), "go", "test", overlay, "-vet=off", "-count=1", "-run", "^TestProgramAndClusterAgree$", ".")
-	test.Env = append(os.Environ(), "LK_TEST_PROGRAM="+program)
+	test.Env = append(os.Environ(), "LK_TEST_PROGRAM="+program, stopVariable+"="+failure,
+		fmt.Sprint(sidecarVariable, "=", strings.HasPrefix(file, "sidecar/")))
 	out, err := test.CombinedOutput()
 	return string(out), err
 }

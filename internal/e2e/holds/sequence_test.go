@@ -3,6 +3,7 @@
 package holds
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -52,7 +53,14 @@ type action struct {
 	take func(*sequence)
 }
 
-var actions = slices.Concat(acquireActions, endActions, foreignActions, faultActions)
+var (
+	actions        = slices.Concat(sdkActions, applicationActions)
+	sdkActions     = slices.Concat(acquireActions, endActions, foreignActions, foreignEndActions, faultActions)
+	sidecarActions = slices.Concat(applicationActions, foreignEndActions, faultActions)
+)
+
+// sidecarInterval makes every seventh sequence that of an application behind a sidecar. It is odd, so these have both modes.
+const sidecarInterval = 7
 
 // A sequence is a program with a client and names of its own, and the random steps that it and other clients take.
 // The steps depend on the seed and the number, and on the timing of earlier steps' results.
@@ -62,6 +70,7 @@ type sequence struct {
 	start   time.Duration // since the run began
 	mode    mode
 	recipes recipe
+	actions []action
 	prefix  string
 	calm    int32  // the value of run.restarts for as long as no member restarts during the sequence
 	yield   func() // lets another sequence start
@@ -78,9 +87,13 @@ type sequence struct {
 	subject int64  // the token that the previous step was about
 	wrong   error  // the answers that the cluster's state contradicts
 	program
+	app *application // nil: the program uses the SDK
 }
 
 func newSequence(r *run, id, only int, yield func()) *sequence {
+	if r.sidecars {
+		id *= sidecarInterval
+	}
 	number := cmp.Or(only, id)
 	s := &sequence{
 		run: r, number: number, start: time.Since(r.began), mode: onlyPushes, prefix: fmt.Sprintf("s%d/", id), yield: yield,
@@ -92,7 +105,11 @@ func newSequence(r *run, id, only int, yield func()) *sequence {
 	}
 	// Each sequence has few recipes, and prefers some actions. Rare combinations are then frequent in some sequences.
 	s.recipes = oneOf(s, locks, locks, semaphores, semaphores, elections, elections, elections, locks|elections, barriers, allRecipes)
-	for _, a := range actions {
+	if s.actions = sdkActions; s.usesSidecar() {
+		s.actions, s.recipes = sidecarActions, oneOf(s, locks, locks, semaphores, elections, locks|elections)
+		s.mode.ttl = onlyConfirmations.ttl // steps wait for its end
+	}
+	for _, a := range s.actions {
 		weight := a.weight * oneOf(s, 0, 1, 1, 4)
 		if a.recipes&s.recipes == 0 {
 			weight = 0
@@ -101,6 +118,8 @@ func newSequence(r *run, id, only int, yield func()) *sequence {
 	}
 	return s
 }
+
+func (s *sequence) usesSidecar() bool { return s.number%sidecarInterval == 0 }
 
 func (s *sequence) String() string {
 	return fmt.Sprintf("seed %d, sequence %d (%s), which began after %.1f s:", s.seed, s.number, s.mode.name, s.start.Seconds())
@@ -114,10 +133,15 @@ func (s *sequence) play() error {
 	members, first := s.cluster.Endpoints(), s.random.IntN(len(s.cluster.Members))
 	s.rest = s.cluster.Client(clustertest.ClientOptions{Endpoints: slices.Concat(members[first:], members[:first])})
 	defer s.rest.Close()
-	if err := s.dial(); err != nil {
+	start := func() (func(), error) { return s.stop, s.dial() }
+	if s.usesSidecar() {
+		start = s.startApplication
+	}
+	stop, err := start()
+	if err != nil {
 		return err
 	}
-	defer s.stop()
+	defer stop()
 	for range 2 + s.random.IntN(5) {
 		for range 2 + s.random.IntN(8) {
 			s.step()
@@ -158,10 +182,10 @@ func (s *sequence) randomAction() action {
 	n := s.random.IntN(max(total, 1))
 	for i, weight := range s.weights {
 		if n -= weight; n < 0 {
-			return actions[i]
+			return s.actions[i]
 		}
 	}
-	return oneOf(s, actions...)
+	return oneOf(s, s.actions...)
 }
 
 // record counts the current action as a step, and returns its description.
@@ -220,7 +244,11 @@ func (s *sequence) locked(f func()) {
 
 // contradict records an answer that is not true.
 func (s *sequence) contradict(format string, args ...any) {
-	s.locked(func() { s.wrong = errors.Join(s.wrong, fmt.Errorf(format, args...)) })
+	s.locked(func() { s.contradictLocked(format, args...) })
+}
+
+func (s *sequence) contradictLocked(format string, args ...any) {
+	s.wrong = errors.Join(s.wrong, fmt.Errorf(format, args...))
 }
 
 func (s *sequence) chance(percent int) bool { return s.random.IntN(100) < percent }
@@ -284,6 +312,12 @@ func (t *trace) add(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.text = fmt.Appendf(t.text, "%7.3f %s\n", time.Since(t.began).Seconds(), fmt.Sprintf(format, args...))
+}
+
+// Write adds the log of a sidecar.
+func (t *trace) Write(text []byte) (int, error) {
+	t.add("        %s", bytes.TrimSpace(text))
+	return len(text), nil
 }
 
 func (t *trace) String() string {

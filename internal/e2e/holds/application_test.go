@@ -1,0 +1,348 @@
+//go:build linux
+
+package holds
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+)
+
+// applicationActions are the steps of an application behind a sidecar, and the sidecar's faults.
+var applicationActions = []action{
+	{"sidecar: acquire a lock", locks, 16, askFor(locks, "/v1/locks/{name}/acquire")},
+	{"sidecar: acquire several locks", locks, 8, askFor(locks, "/v1/multilocks/acquire")},
+	{"sidecar: acquire permits", semaphores, 24, askFor(semaphores, "/v1/semaphores/{name}/acquire")},
+	{"sidecar: campaign", elections, 24, askFor(elections, "/v1/elections/{name}/campaign")},
+	{"sidecar: enqueue for a lock", locks, 8, askFor(locks, "/v1/locks/{name}/enqueue")},
+	{"sidecar: enqueue for permits", semaphores, 12, askFor(semaphores, "/v1/semaphores/{name}/enqueue")},
+	{"sidecar: enqueue a candidate", elections, 8, askFor(elections, "/v1/elections/{name}/enqueue")},
+	{"sidecar: wait for a ticket", queues, 10, about(idle((*order).hasTicket), awaitTicket)},
+	{"sidecar: repeat a request", queues, 10, about(idle((*order).hasID), repeat)},
+	{"sidecar: release", queues, 16, about(idle(anyOrder), giveBack)},
+	{"sidecar: leave a request", queues, 6, cancelCall},
+	{"sidecar: delay answers", queues, 10, delayAnswers},
+	{"sidecar: lose the session", queues, 4, loseSession},
+	{"sidecar: stop", queues, 10, stopSidecar},
+}
+
+// An application is the program of a sequence that uses a sidecar instead of the SDK. sequence.mu guards the fields
+// from process on.
+type application struct {
+	sidecar
+	limited    bool   // the sidecar watches only one hold
+	ownSession string // which the application has opened at a member
+	events     sync.WaitGroup
+
+	process *exec.Cmd
+	fault   *call // the last one that has cut off or stopped the sidecar
+	stopped bool  // the sequence is over, so faults start no further calls
+	orders  []*order
+	lost    map[holdKey]bool
+	overdue map[string]string     // for the tag of each waiter of a session that the sidecar has given up, that session
+	awaited map[holdKey]time.Time // until when a stopping sidecar must keep a hold that is not released
+}
+
+type holdKey struct {
+	name  string
+	token int64
+}
+
+func (e entry) key() holdKey { return holdKey{e.Name, e.Token} }
+
+// An order is a request of the application that acquires, and its results.
+type order struct {
+	path  string
+	body  fields
+	tag   string
+	names []string
+
+	place    entry   // the answer to an enqueue
+	holds    []entry // all that answers have granted
+	busy     bool    // a call uses it
+	released bool    // its release has begun
+}
+
+func (o *order) token() int64 {
+	if len(o.holds) > 0 {
+		return o.holds[0].Token
+	}
+	return o.place.Token
+}
+
+func anyOrder(*order) bool           { return true }
+func (o *order) hasID() bool         { return o.body["request_id"] != nil }
+func (o *order) hasTicket() bool     { return o.place.Ticket != "" }
+func (o *order) hasOwnSession() bool { return o.body["session"] != nil }
+
+// isIntact reports whether no step has ended another client's hold or wait at the order's names.
+func (s *sequence) isIntact(o *order) bool {
+	return !slices.ContainsFunc(o.names, func(name string) bool { return s.disturbed[name] })
+}
+
+func idle(matches func(*order) bool) func(*sequence) []*order {
+	return func(s *sequence) []*order {
+		return where(s.app.orders, func(o *order) bool { return !s.app.stopped && !o.busy && !o.released && matches(o) })
+	}
+}
+
+// startApplication starts the sequence's sidecar. The returned function ends all calls, and kills it.
+func (s *sequence) startApplication() (stop func(), err error) {
+	own, err := s.rest.OpenSession(context.Background(), time.Hour)
+	if err != nil {
+		return nil, err
+	}
+	s.proxy.sessions = append(s.proxy.sessions, own.Session)
+	ports, releasePort, err := freeport.Reserve(1)
+	if err != nil {
+		return nil, err
+	}
+	s.app = &application{
+		sidecar: sidecar(fmt.Sprint("127.0.0.1:", ports[0])), limited: s.chance(20), ownSession: own.Session,
+		lost: map[holdKey]bool{}, overdue: map[string]string{}, awaited: map[holdKey]time.Time{},
+	}
+	if err := s.startSidecar(); err != nil {
+		releasePort()
+		return nil, err
+	}
+	return func() {
+		s.locked(func() {
+			s.app.stopped = true
+			for _, c := range s.calls {
+				c.cancel()
+			}
+		})
+		s.running.Wait()
+		kill(s.app.process)
+		s.app.events.Wait()
+		releasePort()
+		_ = s.rest.CloseSession(context.Background(), own.Session) // a step may have closed it
+	}, nil
+}
+
+func (s *sequence) startSidecar() error {
+	flags := []string{"--ttl", s.mode.ttl.String()}
+	if s.app.limited {
+		flags = append(flags, "--max-holds", "1")
+	}
+	process, err := s.app.start(s.binary, s.trace, s.proxy.endpoints, flags...)
+	if err != nil {
+		return err
+	}
+	follow, err := s.app.followLosses(s.lose)
+	if err != nil {
+		kill(process)
+		return err
+	}
+	s.app.events.Go(follow)
+	s.locked(func() { s.app.process = process })
+	return nil
+}
+
+// applicationBeliefs is the part of beliefs for an application. session is the sidecar's current one.
+func (s *sequence) applicationBeliefs(session string) (must, may []belief) {
+	for _, o := range s.app.orders {
+		// No event reports the end of a waiter, or of a hold that the sidecar does not watch.
+		isSafe := func(e entry) bool { return !s.disturbed[e.Name] && (o.hasOwnSession() || e.Session == session) }
+		named := o.hasID() || o.hasTicket() // the application can release it without a grant
+		for _, h := range where(o.holds, func(h entry) bool { return !s.app.lost[h.key()] }) {
+			b := belief{why: "the application believes in " + h.String(), names: []string{h.Name}, token: h.Token, state: held}
+			if !named {
+				may = append(may, b)
+			}
+			if watched := !s.app.limited && !o.hasOwnSession(); !o.released && (watched || isSafe(h)) {
+				must = append(must, b)
+			}
+		}
+		for _, name := range o.names {
+			b := belief{why: "the application has the ticket " + o.place.String(), names: []string{name}, tag: o.tag}
+			if named {
+				may = append(may, b)
+			}
+			if o.hasTicket() && !o.released && isSafe(o.place) {
+				must = append(must, b)
+			}
+		}
+	}
+	return must, may
+}
+
+func askFor(r recipe, route string) func(*sequence) {
+	return func(s *sequence) {
+		o := &order{tag: s.tag(), names: []string{s.name(r)}}
+		o.path, o.body = strings.Replace(route, "{name}", o.names[0], 1), fields{"metadata": map[string]string{"step": o.tag}}
+		switch {
+		case r == semaphores:
+			o.body["limit"], o.body["permits"] = permitLimit, oneOf(s, 1, 2)
+		case r == elections:
+			o.body["value"] = s.text()
+		case strings.Contains(route, "multilocks"):
+			o.names = append(o.names, s.prefix+"c")
+			o.body["names"] = o.names
+		default:
+			o.body["mode"] = oneOf(s, "write", "write", readMode)
+		}
+		if s.chance(30) {
+			o.body["request_id"], o.body["attempt"] = s.prefix+o.tag, 0
+			if s.chance(30) {
+				o.body["session"] = s.app.ownSession
+			}
+		}
+		s.app.orders = append(s.app.orders, o)
+		repeat(s, o)
+	}
+}
+
+// repeat sends the next attempt of an order.
+func repeat(s *sequence, o *order) {
+	if o.hasID() {
+		o.body["attempt"] = o.body["attempt"].(int) + 1
+	}
+	body, w := maps.Clone(o.body), &wait{}
+	if !strings.HasSuffix(o.path, "/enqueue") {
+		body["wait"], w = oneOf(s, "0", "50ms", "forever", "forever"), &wait{names: o.names, tag: o.tag}
+	}
+	s.pursue(o, question{method: http.MethodPost, path: o.path, body: body}, w)
+}
+
+func awaitTicket(s *sequence, o *order) {
+	q := question{method: http.MethodGet, path: "/v1/tickets/" + o.place.Ticket + "?wait=" + oneOf(s, "0", "forever", "forever")}
+	s.pursue(o, q, &wait{names: o.names, tag: o.tag})
+}
+
+// pursue runs a request that may return a grant as the current step.
+func (s *sequence) pursue(o *order, q question, w *wait) {
+	o.busy, q.keepsReading = true, s.chance(50)
+	limit := oneOf(s, time.Hour, time.Hour, time.Hour, time.Hour, 0, time.Millisecond, 5*time.Millisecond, 50*time.Millisecond)
+	s.launch(fmt.Sprintf("%+v timeout=%v", q, limit), w, limit, func(ctx context.Context) error {
+		var answer struct {
+			entry
+			Holds []entry
+		}
+		session := cmp.Or(o.place.Session, s.app.state().Session) // only this call changes o.place
+		late, err := s.app.ask(ctx, q, &answer)
+		if code := clustertest.ErrorCode(err); code == "hold_lost" || code == "session_lost" {
+			s.checkLoss(o, session, code)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if o.busy = false; err != nil {
+			return err
+		}
+		if answer.Metadata = map[string]string{"step": o.tag}; strings.HasSuffix(q.path, "/enqueue") {
+			o.place = answer.entry
+			s.see(o.place)
+		}
+		if len(answer.Holds) == 0 {
+			answer.Holds = []entry{answer.entry}
+		}
+		for _, h := range where(answer.Holds, func(h entry) bool { return h.State == held }) {
+			h.Session, h.Metadata = cmp.Or(h.Session, answer.Session, o.place.Session), answer.Metadata
+			s.receive(o, h, late)
+		}
+		return nil
+	})
+}
+
+// receive records a grant, and checks that the sidecar was right to pass it on.
+func (s *sequence) receive(o *order, h entry, late bool) {
+	s.trace.add("    the application has %s", h)
+	o.holds = append(o.holds, h)
+	s.see(h)
+	switch {
+	case late && !o.hasOwnSession():
+		s.contradictLocked("the sidecar has granted %s after the caller had left", h)
+	case s.app.overdue[o.tag] == h.Session:
+		s.contradictLocked("the sidecar has granted %s in a session that it had given up", h)
+	}
+}
+
+// checkLoss checks that the sidecar has a reason to report a loss for an order. session is that of the order's request, or
+// empty if it is not known.
+func (s *sequence) checkLoss(o *order, session, report string) {
+	current := s.app.state().Session
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	lives := o.hasOwnSession() || session != "" && session == current && !s.isUpset()
+	if lives && !o.released && s.isIntact(o) && s.proxy.errors.any == 0 {
+		s.contradictLocked("the sidecar has reported %s for #%s, although nothing was lost", report, o.tag)
+	}
+}
+
+// lose handles the event that reports a loss. It may arrive before the answer with the grant.
+func (s *sequence) lose(e entry) {
+	s.trace.add("    the sidecar reports the loss of %s token=%d", e.Name, e.Token)
+	var owner *order
+	s.locked(func() {
+		s.app.lost[e.key()] = true
+		for _, o := range s.app.orders {
+			if i := slices.IndexFunc(o.holds, func(h entry) bool { return h.key() == e.key() }); i >= 0 {
+				owner, e = o, o.holds[i]
+			}
+		}
+	})
+	if owner != nil {
+		s.checkLoss(owner, e.Session, "the event lost")
+	}
+}
+
+// giveBack releases what the application knows of an order. It repeats each request until the answer is final.
+func giveBack(s *sequence, o *order) {
+	var requests []question
+	post := func(path string, body fields) {
+		if o.hasOwnSession() {
+			body["session"] = s.app.ownSession
+		}
+		requests = append(requests, question{method: http.MethodPost, path: path, body: body})
+	}
+	dir, verb := o.path[:strings.LastIndex(o.path, "/")], "/release"
+	if strings.HasPrefix(dir, "/v1/elections/") {
+		verb = "/resign"
+	}
+	switch {
+	case o.hasID() && len(o.names) > 1:
+		post(dir+verb, fields{"request_id": o.body["request_id"], "names": o.names})
+	case o.hasID():
+		post(dir+verb, fields{"request_id": o.body["request_id"]})
+	case o.hasTicket():
+		requests = []question{{method: http.MethodDelete, path: "/v1/tickets/" + o.place.Ticket}}
+	default:
+		for _, h := range o.holds {
+			post(strings.Replace(dir, "multilocks", "locks/"+h.Name, 1)+verb, fields{"token": h.Token})
+		}
+	}
+	if o.released = true; len(requests) == 0 {
+		return
+	}
+	s.launch(fmt.Sprintf("#%s", o.tag), nil, time.Hour, func(ctx context.Context) (err error) {
+		for i, q := range requests {
+			first := i == 0
+			clustertest.PollEvery(ctx, 50*time.Millisecond, func() bool {
+				if _, err = s.app.ask(ctx, q, &struct{}{}); first {
+					s.checkForwarded(o, err)
+				}
+				first = false
+				return isEnded(err)
+			})
+		}
+		s.locked(func() { s.app.orders = where(s.app.orders, func(other *order) bool { return other != o }) })
+		return err
+	})
+}
+
+// giveUpOrders is giveUp for an application.
+func (s *sequence) giveUpOrders() {
+	for _, o := range idle(anyOrder)(s) {
+		giveBack(s, o)
+	}
+}

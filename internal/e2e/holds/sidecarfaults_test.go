@@ -1,0 +1,140 @@
+//go:build linux
+
+package holds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+const (
+	longDelay = 3 * noticeTime  // callers leave before it ends
+	stopWait  = 5 * time.Second // for which a stopping sidecar waits for the application's releases
+)
+
+// delayAnswers delays the answers to forwarded requests, or those on the stream. The sidecar needs both for a grant.
+func delayAnswers(s *sequence) {
+	s.proxy.mu.Lock()
+	defer s.proxy.mu.Unlock()
+	if until := time.Now().Add(longDelay); s.chance(30) {
+		s.proxy.restStall = until
+		s.record("over REST")
+	} else {
+		s.proxy.currentLocked().stalls[toClient] = until
+		s.record("on the stream")
+	}
+}
+
+// upset runs a fault of the sidecar as the current step, unless another one is running.
+func (s *sequence) upset(arguments string, fault func(context.Context) error) {
+	if s.isUpset() {
+		return
+	}
+	s.yield()
+	s.launch(arguments, nil, time.Hour, fault)
+	s.app.fault = s.calls[len(s.calls)-1]
+}
+
+func (s *sequence) isUpset() bool { return slices.Contains(s.calls, s.app.fault) }
+
+// loseSession cuts the stream until the sidecar has given up its session. The cluster keeps that session a little longer,
+// as after the loss of the quorum, and grants its waiters their locks.
+func loseSession(s *sequence) {
+	if len(s.app.orders) < 2 {
+		return
+	}
+	s.upset("", func(ctx context.Context) error {
+		session := s.app.state().Session
+		if session == "" {
+			return errors.New("the sidecar has no session")
+		}
+		s.proxy.cutStreams(true)
+		givenUp := clustertest.PollEvery(ctx, s.mode.ttl/10, func() bool {
+			_, _ = s.rest.KeepSessionAlive(ctx, session) // a step may have closed it
+			return s.app.state().Session != session
+		})
+		entries, err := s.read(ctx, s.rest)
+		s.proxy.cutStreams(false)
+		if !givenUp || err != nil {
+			return errors.Join(ctx.Err(), err)
+		}
+		s.locked(func() {
+			s.disturbAll()
+			for _, e := range where(entries, func(e entry) bool { return e.Session == session && e.State == waiting }) {
+				s.app.overdue[e.tag()] = session
+			}
+			s.action = "after the loss, wait for a ticket"
+			for _, o := range idle((*order).hasTicket)(s) {
+				awaitTicket(s, o)
+			}
+		})
+		for _, e := range where(entries, func(e entry) bool { return e.State == held }) {
+			_ = s.rest.Do(ctx, http.MethodPost, e.path()+"/release", fields{"force": true, "token": e.Token}, 0, &struct{}{}) // it may have ended
+		}
+		time.Sleep(longDelay)
+		return s.rest.CloseSession(ctx, session)
+	})
+}
+
+// stopSidecar sends SIGTERM while the application works, and starts a new sidecar after the exit. The application works a
+// little longer, and then mostly releases its holds.
+func stopSidecar(s *sequence) {
+	works := func(o *order) bool { return !o.released && len(o.holds) > 0 && s.isIntact(o) }
+	if !slices.ContainsFunc(s.app.orders, works) && s.chance(90) {
+		return
+	}
+	process, work, releases := s.app.process, oneOf(s, 10*time.Millisecond, 200*time.Millisecond), s.chance(80)
+	s.upset(fmt.Sprint("work=", work, " releases=", releases), func(ctx context.Context) error {
+		watched, end := s.app.state().Holds, time.Now().Add(stopWait)
+		s.locked(func() {
+			for _, h := range watched { // after its deadline, the session may be lost
+				s.app.awaited[holdKey{h.Name, h.Token}] = slices.MinFunc([]time.Time{end, h.Deadline}, time.Time.Compare)
+			}
+		})
+		if err := process.Process.Signal(syscall.SIGTERM); err != nil {
+			s.contradict("stop the sidecar: %v", err)
+		}
+		time.Sleep(work)
+		entries, err := s.read(ctx, s.rest)
+		s.locked(func() {
+			for _, o := range where(s.app.orders, func(o *order) bool { return !o.released && err == nil }) {
+				for _, h := range where(o.holds, s.isAwaited) {
+					if !slices.ContainsFunc(entries, func(e entry) bool { return e.key() == h.key() }) {
+						s.contradictLocked("the stopping sidecar has not waited for the release of %s", h)
+					}
+				}
+			}
+			if s.action = "after SIGTERM, release"; releases {
+				s.giveUpOrders()
+			}
+		})
+		if err := process.Wait(); err != nil {
+			s.contradict("the sidecar has ended with: %v", err)
+		}
+		if err := s.startSidecar(); err != nil {
+			s.contradict("start the sidecar again: %v", err)
+		}
+		return nil
+	})
+}
+
+// isAwaited reports whether a stopping sidecar must still wait for the release of a hold. An injected error may end its session.
+func (s *sequence) isAwaited(h entry) bool {
+	return time.Now().Before(s.app.awaited[h.key()]) && !s.disturbed[h.Name] && s.proxy.errors.any == 0
+}
+
+// checkForwarded checks the result of the first request that releases an order.
+func (s *sequence) checkForwarded(o *order, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if clustertest.ErrorCode(err) == "app_absent" && slices.ContainsFunc(o.holds, s.isAwaited) {
+		s.contradictLocked("the stopping sidecar has not forwarded the release of #%s: %v", o.tag, err)
+	}
+}
