@@ -3,12 +3,15 @@ package lock
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // AcquireAll acquires several locks or none, and returns the holds sorted by name. One commit adds the request to
@@ -39,9 +42,9 @@ func (l *Locker) AcquireAll(ctx context.Context, names []string, r Request, wait
 }
 
 // ReleaseAll releases a session's holds of several locks, in one commit if possible. Otherwise, for example
-// if one of them is lost or reentrant, it calls [Locker.Release] for each lock and returns the first error
-// at the end. Holds of one AcquireAll share one token, so r.Token selects them together. Only a lock that a
-// repeated request has taken again has another token.
+// if one of them is lost or reentrant, it calls [Locker.Release] for each lock. An error that asks for a retry then
+// takes precedence, and one that reports an ended hold means that no selected hold is left. Holds of one AcquireAll
+// share one token, so r.Token selects them together. Only a lock that a repeated request has taken again has another token.
 func (l *Locker) ReleaseAll(ctx context.Context, names []string, r Release) ([]ReleaseResult, error) {
 	names, err := l.sortedNames(names)
 	if err != nil {
@@ -53,15 +56,32 @@ func (l *Locker) ReleaseAll(ctx context.Context, names []string, r Release) ([]R
 	if results, ok, err := l.releaseTogether(ctx, names, &r); ok || err != nil {
 		return results, err
 	}
-	var results []ReleaseResult
-	var first error
+	return l.releaseEach(ctx, names, r)
+}
+
+// releaseEach releases the locks one by one, and returns the error that matters most to the caller.
+func (l *Locker) releaseEach(ctx context.Context, names []string, r Release) (results []ReleaseResult, _ error) {
+	var retry, rejected, ended error // the first of each kind
+	changed := false
 	for _, name := range names {
 		r.Name = name
 		result, err := l.Release(ctx, r)
-		first = cmp.Or(first, err)
 		results = append(results, result)
+		switch {
+		case err == nil:
+			changed = changed || !result.Repeated
+		case errors.Is(err, ErrNotHeld), errors.Is(err, ErrHoldLost), errors.Is(err, lease.ErrLost):
+			ended = cmp.Or(ended, err)
+		case errors.As(err, new(znode.Code)):
+			rejected = cmp.Or(rejected, err)
+		default:
+			retry = cmp.Or(retry, err)
+		}
 	}
-	return results, first
+	if changed && (errors.Is(retry, store.ErrUnavailable) || errors.Is(retry, store.ErrBusy) || errors.Is(retry, store.ErrClosed)) {
+		retry = store.ErrUncertain // those errors say that nothing was done
+	}
+	return results, cmp.Or(retry, rejected, ended)
 }
 
 // releaseTogether tries to release all locks in one commit. It returns false if that is not possible.

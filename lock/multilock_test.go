@@ -1,6 +1,7 @@
 package lock_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -109,6 +111,48 @@ func TestAcquireAll(t *testing.T) {
 			}
 		}
 	})
+}
+
+// An observedContext calls onWait whenever a request is about to wait for its answer.
+type observedContext struct {
+	context.Context
+	onWait func()
+}
+
+func (c observedContext) Done() <-chan struct{} {
+	c.onWait()
+	return c.Context.Done()
+}
+
+func TestALostLockDoesNotHideAnUnfinishedRelease(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	var names []string
+	for i := range 20 {
+		names = append(names, fmt.Sprintf("each/%02d", i))
+	}
+	holds, err := m.Locks.AcquireAll(patient(t), names, lock.Request{Session: session(t, m)}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	release(t, m, lock.Release{Name: names[0], Force: true})
+	r := lock.Release{Session: holds[0].Session, Token: holds[0].Token}
+
+	ctx, cancel := context.WithCancel(patient(t))
+	defer cancel()
+	endAfterFirstRelease := func() {
+		if queue(t, m, names[1]).Total == 0 {
+			cancel()
+		}
+	}
+	_, err = m.Locks.ReleaseAll(observedContext{ctx, endAfterFirstRelease}, names, r)
+	is(t, "a release whose time runs out", err, store.ErrUncertain)
+
+	_, err = m.Locks.ReleaseAll(patient(t), names, r)
+	wantHoldLost(t, err, r.Token, "forced", "")
+	for _, name := range names {
+		waitForQueueLength(t, m, name, 0)
+	}
 }
 
 // TestAcquireAllNeverDeadlocks has many callers acquire several of five locks, named in any order. All of

@@ -449,6 +449,7 @@ paths:
       description: |
         Releases the locks in one commit if possible, otherwise one by one. If the session neither
         holds nor waits for one of them, the others are released, and the response is an error.
+        An error that asks for a retry takes precedence over that one.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
