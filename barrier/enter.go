@@ -110,7 +110,7 @@ func (b *Barriers) checkEntry(ctx context.Context, r Entry) (*participation, err
 	if err := b.core.Init(ctx, &e.Acquisition, r.RequestID, r.Attempt); err != nil {
 		return nil, err
 	}
-	e.Generation, e.Repeatable = r.Generation, e.Repeatable || r.ID != ""
+	e.Generation, e.Owner, e.Repeatable = r.Generation, r.Owner, e.Repeatable || r.ID != ""
 	if r.ID == "" {
 		e.request.ID = lock.UUIDFor(r.RequestID)
 	}

@@ -3,8 +3,11 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A recipeRoutes has the paths, below /v1/, that take and release one kind of hold. %s stands for the name.
@@ -127,5 +130,62 @@ func TestOnlyTheFirstRequestClosesItsOneShotSession(t *testing.T) {
 		u.post(http.StatusLocked, "semaphores/s/acquire")
 		u.post(http.StatusOK, "semaphores/s/release?session=%s", session)
 		u.wantTokens(session, "closed")
+	})
+}
+
+func TestARequestIDBelongsToOneOwner(t *testing.T) {
+	a, m := newMemberAPI(t)
+	// versions changes if a request writes or deletes a znode of a hold or a waiter.
+	versions := func() (list []string) {
+		m.Store.View(func(tree *znode.Tree, _ int64) {
+			for n := range tree.All() {
+				if n.Owner() != 0 {
+					list = append(list, fmt.Sprint(n.Path(), n.Stat().Version, n.Attempts()))
+				}
+			}
+		})
+		slices.Sort(list)
+		return list
+	}
+	wantRejected := func(u restUser, request string) {
+		u.t.Helper()
+		before := versions()
+		if got := u.post(http.StatusBadRequest, "%s", request); got["field"] != "request_id" || got["fix"] == nil {
+			u.t.Errorf("answer = %v; want the field request_id and a fix", got)
+		}
+		if after := versions(); !slices.Equal(before, after) {
+			u.t.Errorf("the rejected request has changed %q to %q", before, after)
+		}
+	}
+	for i, r := range recipesOverREST {
+		t.Run(r.kind, func(t *testing.T) {
+			u, name := restUser{t, a}, fmt.Sprint("job", i)
+			acquire := fmt.Sprintf(r.acquire, name) + "ttl=10m&request_id=order-42"
+			first := u.post(http.StatusOK, "%s&owner=ann", acquire)
+			wantRejected(u, acquire+"&owner=bob")
+			for _, retry := range []string{acquire + "&owner=ann", acquire} {
+				if got := u.post(http.StatusOK, "%s", retry); got["token"] != first["token"] {
+					t.Errorf("%s = %v; want the first hold", retry, got)
+				}
+			}
+			u.post(http.StatusOK, fmt.Sprintf(r.release, name)+"session=%s", first["session"])
+			u.post(http.StatusOK, "%s&owner=bob", acquire)
+		})
+	}
+	t.Run("a waiter keeps its place", func(t *testing.T) {
+		u := restUser{t, a}
+		u.post(http.StatusOK, "locks/busy/acquire?ttl=10m")
+		u.post(http.StatusAccepted, "locks/busy/enqueue?ttl=10m&request_id=order-42&owner=ann")
+		wantRejected(u, "locks/busy/acquire?wait=1m&request_id=order-42&attempt=2&owner=bob")
+	})
+	t.Run("a candidate's value is no owner", func(t *testing.T) {
+		u := restUser{t, a}
+		u.post(http.StatusOK, "elections/e/campaign?ttl=10m&request_id=r&value=ann")
+		u.post(http.StatusOK, "elections/e/campaign?ttl=10m&request_id=r&value=ann&owner=bob")
+	})
+	t.Run("in a session that the client names, the owner may change", func(t *testing.T) {
+		u := restUser{t, a}
+		session := u.post(http.StatusOK, "locks/named/acquire?ttl=10m&request_id=r&owner=ann")["session"]
+		u.post(http.StatusOK, "locks/named/acquire?request_id=r&owner=bob&session=%s", session)
 	})
 }

@@ -30,6 +30,7 @@ type acquisition struct {
 // newAcquisition returns an acquisition without parts.
 func (l *Locker) newAcquisition(ctx context.Context, r *Request) (*acquisition, error) {
 	a := &acquisition{request: *r}
+	a.Owner = r.Owner
 	a.Parts, a.Generation, a.Confirm, a.MaxEntries = a.onlyPart[:0], r.Generation, !r.ClientKeepsAlive, l.cfg.MaxEntries
 	if err := l.core.Init(ctx, &a.Acquisition, r.RequestID, r.Attempt); err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ components:
     Duration: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", examples: ["30s", "1m30s"]}
     Wait: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$|^forever$", default: "0", description: "Duration of the wait. 0 tries once. forever is the longest wait that the server allows."}
     Name: {type: string, minLength: 1, maxLength: 1024, description: "A znode path without the leading slash."}
-    RequestID: {type: string, maxLength: 128, description: "Makes the request repeatable: while its hold, place in the queue or session exists, the same id returns it. In a release, the request_id of the acquire."}
+    RequestID: {type: string, maxLength: 128, description: "Makes the request repeatable: while its hold, place in the queue or session exists, the same id returns it. Use a random one: without a session, an id that a request with another owner is using is a bad_request. In a release, the request_id of the acquire."}
     Attempt: {type: integer, minimum: 1, maximum: 2147483647, description: "1 when a request_id is sent for the first time, then 2, 3 and so on. An attempt that arrives after its request has ended fails with request_ended."}
     Text: {type: string, maxLength: 1024}
     Permits: {type: integer, minimum: 1, maximum: 2147483647, description: "Permits held or requested. Absent for a lock."}

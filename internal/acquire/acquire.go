@@ -76,7 +76,7 @@ func (c *Core) OneShotOp(ctx context.Context, a *Acquisition, o lease.Options, k
 }
 
 // Advance sends the acquisition's requests until it waits or has its answer, and returns that state. It returns the
-// states Uncertain and Rejected as errors if they mean the same for all recipes.
+// states Uncertain, OtherOwner and Rejected as errors if they mean the same for all recipes.
 func (c *Core) Advance(ctx context.Context, a *Acquisition) (attempt.State, error) {
 	if a.first.call != nil {
 		if err := a.first.end(ctx, a.Outcome, c.lateOutcomeOf(a)); err != nil {
@@ -89,6 +89,8 @@ func (c *Core) Advance(ctx context.Context, a *Acquisition) (attempt.State, erro
 		switch {
 		case step.State == attempt.Uncertain:
 			return 0, store.ErrUncertain
+		case step.State == attempt.OtherOwner:
+			return 0, &lease.InputError{Field: "request_id", Problem: "is in use by a request with another owner", Fix: "give each request a random request_id, such as a UUID; repeat a request with the same owner"}
 		case step.State == attempt.Rejected && a.Rejection.Code == znode.ErrAtLimit && a.Ops[a.Rejection.Failed].Kind == znode.OpOpenSession:
 			return 0, lease.ErrTooManySessions
 		case len(step.Ops) == 0:

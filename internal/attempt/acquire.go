@@ -16,6 +16,7 @@ type Acquire struct {
 	Parts     []Part // one for each name
 	ID        uint64 // random, and not 0
 	RequestID string // empty: the client has given none
+	Owner     string // as in the data of its znodes; empty: the client has given none
 	Number    int32  // see [znode.Attempt]
 
 	Repeatable bool // other attempts can have the same UUID and entry, or the same participant
@@ -152,6 +153,9 @@ func (a *Acquire) Next(t *znode.Tree) Step {
 		return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession})
 	case a.verdict != 0:
 		return Step{State: a.verdict}
+	case a.meetsOtherOwner(t):
+		a.cleanup.applied = a.cleanup.applied && a.Tracked // as for OtherMode
+		return a.decide(OtherOwner)
 	case a.phase == submitting:
 		step := a.send(toSubmit, Submit, a.Ops...)
 		if a.Ops[0].Kind == znode.OpOpenSession {

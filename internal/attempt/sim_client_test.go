@@ -19,6 +19,7 @@ type recipe struct {
 	handsOver bool
 	outer     bool // the first client, whose one-shot sessions an inner client uses
 	inner     bool
+	sharesID  bool // all such clients use one request id, each with its own owner
 }
 
 var (
@@ -33,10 +34,15 @@ var (
 	outerLock   = recipe{dirs: []string{"/a"}, infix: "-lock-", oneShot: true, outer: true}
 	outerPermit = recipe{kind: attempt.Permits, dirs: []string{"/s/leases"}, oneShot: true, outer: true}
 	innerLock   = recipe{dirs: []string{"/b"}, infix: "-lock-", inner: true}
+	keyedLock   = recipe{dirs: []string{"/a"}, infix: "-lock-", oneShot: true, sharesID: true}
 	participant = recipe{kind: attempt.Participant, dirs: []string{"/d"}}
 )
 
-func (r *recipe) hasTickets() bool { return len(r.dirs) == 1 && r.kind != attempt.Participant }
+func (r *recipe) hasTickets() bool {
+	return len(r.dirs) == 1 && r.kind != attempt.Participant && !r.sharesID
+}
+
+func (c *client) owner() string { return fmt.Sprint("client ", c.number) }
 
 const maxQueue = 3
 
@@ -108,6 +114,9 @@ func (c *client) begin() {
 		}
 		c.session = outer.session
 	}
+	if c.sharesID {
+		c.nextID = "9999"
+	}
 	r := &request{client: c, id: c.nextID, session: c.session}
 	if c.nextID = ""; r.id == "" {
 		r.id = fmt.Sprint(len(w.requests) + 1)
@@ -147,6 +156,9 @@ func (r *request) ops() (ops []znode.Op) {
 	data := []byte(`{"door":"rest"}`)
 	if r.reentrant {
 		data = fmt.Appendf(nil, `{"door":"rest","entries":[%q]}`, r.entry)
+	}
+	if r.sharesID {
+		data = fmt.Appendf(nil, `{"owner":%q}`, r.owner())
 	}
 	if r.oneShot {
 		ops = append(ops, znode.Op{Kind: znode.OpOpenSession, Session: znode.Session{ID: r.session, TTL: time.Hour, OneShot: true}})
@@ -199,7 +211,7 @@ func (r *request) newAttempt() *call {
 	w := r.w
 	a := &attempt.Acquire{
 		ID: w.rand.Uint64() | 1, RequestID: r.id, Repeatable: !r.unnamed, OneShot: r.oneShot && r.ticket == nil, Ticket: r.enqueues,
-		MaxEntries: 100, Rules: w.rules,
+		Owner: r.owner(), MaxEntries: 100, Rules: w.rules,
 	}
 	if w.numbered && r.ticket == nil {
 		a.Number = r.attempts
@@ -258,6 +270,10 @@ func (r *request) finish() {
 
 // giveUp releases by the request id, as clients do that have had no definite answer.
 func (r *request) giveUp() {
+	if r.sharesID { // it has not learned its session
+		r.finish()
+		return
+	}
 	for _, c := range r.contenders() {
 		c.UUID, c.Entry = "", ""
 		r.releases = append(r.releases, attempt.Release{Contender: c, RequestID: r.id, RequestUUID: uuidFor(r.id)})
@@ -295,7 +311,7 @@ func (r *request) beginRelease() {
 			}
 		}
 		r.giveUp()
-	case r.kind != attempt.Participant && (r.reentrant || !w.wholeRequests && w.chance(30)):
+	case r.kind != attempt.Participant && !r.sharesID && (r.reentrant || !w.wholeRequests && w.chance(30)):
 		if r.enqueues {
 			r.releases = []attempt.Release{{Contender: hold, ByTicket: true}}
 		} else {

@@ -39,6 +39,7 @@ var (
 	oneShots     = []recipe{oneShot, oneShot, mutex}
 	nestedLocks  = []recipe{outerLock, innerLock, mutex}
 	nestedInWait = []recipe{outerPermit, innerLock, permits}
+	keyedLocks   = []recipe{keyedLock, keyedLock, mutex}
 	candidates   = []recipe{candidate, candidate, candidate}
 	multiLocks   = []recipe{multiLock, multiLock, multiLock}
 	semaphores   = []recipe{permits, permits, permits}
@@ -48,6 +49,7 @@ var (
 // The beginnings of the violations.
 const (
 	lostHold     = "a client believes that it holds"
+	sharedHold   = "a client is given the hold of another owner"
 	falseRefusal = "a refused request still waits or holds"
 	falseRelease = "a release is answered, but has not happened"
 	backAgain    = "a request that is over has a znode"
@@ -115,7 +117,11 @@ func (w *world) check() {
 func (w *world) checkHold(r *request, h attempt.Contender) {
 	token := h.Token
 	if h.Exists(w.tree) && h.Token == token {
-		if n, _ := w.tree.Get(h.Path); h.Kind == attempt.Participant || !h.Kind.Waits(n) {
+		n, _ := w.tree.Get(h.Path)
+		if r.sharesID && !strings.Contains(string(n.Data()), r.owner()) {
+			w.fail("%s: %s has %s", sharedHold, r.owner(), n.Data())
+		}
+		if h.Kind == attempt.Participant || !h.Kind.Waits(n) {
 			return
 		}
 	}
@@ -211,7 +217,7 @@ func TestNoRaceSimulation(t *testing.T) {
 	for name, recipes := range map[string][]recipe{
 		"mutexes": mutexes, "readers and writers": readersAnd, "reentrant": reentrants, "one-shot sessions": oneShots,
 		"elections": candidates, "several locks": multiLocks, "semaphores": semaphores, "double barriers": participants,
-		"nested locks": nestedLocks, "a lock in the session of permits": nestedInWait,
+		"nested locks": nestedLocks, "a lock in the session of permits": nestedInWait, "one request id for two owners": keyedLocks,
 	} {
 		t.Run(name, func(t *testing.T) {
 			scenarios := []scenario{{format: 2}, {format: 3}, {format: changing}, {format: 3, numbered: true}, {format: changing, numbered: true}}
@@ -266,6 +272,7 @@ func TestNoRaceRulesTakenOut(t *testing.T) {
 		{"an attempt leads again after a hand-over", without(rule.RememberHandOvers), scenario{recipes: candidates, format: 3, numbered: true}, backAgain},
 		{"an attempt takes the lock after the release of a ticket's hold", without(rule.WaitStandsForRequest), scenario{recipes: mutexes, format: 3, numbered: true}, backAgain},
 		{"the release of an inner lock ends the outer one", without(rule.KeepOuterHolds), scenario{recipes: nestedLocks, format: 3}, lostHold},
+		{"two owners with one request id get the same hold", without(rule.CompareOwners), scenario{recipes: keyedLocks, format: 3}, sharedHold},
 		{"a late release closes the one-shot session of the next hold", without(rule.CloseOnlyWithHold), scenario{recipes: oneShots, format: 3}, lostHold},
 	} {
 		t.Run(tt.accident, func(t *testing.T) {

@@ -39,6 +39,7 @@ const (
 	Rejected                              // the leader has rejected the request
 	Gone                                  // the request's znode does not exist, or no longer
 	OtherMode                             // an earlier attempt has asked for another mode of the lock
+	OtherOwner                            // a request without a session has the request id of another owner's request
 	TooDeep                               // a reentrant hold has too many acquires
 	Done                                  // the release has happened, or the clean-up is complete
 	Separately                            // a [JointRelease] has released nothing: run each of its parts
