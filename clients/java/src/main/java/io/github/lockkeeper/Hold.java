@@ -42,6 +42,7 @@ public final class Hold implements AutoCloseable {
     private Clock.Moment confirmed; // when the last answered request was sent
     private Reason end; // null while the lock is held
     private boolean closed;
+    private boolean keptUntilClosed;
     private Future<?> timer;
 
     private Hold(Contender contender, Stat stat, Clock.Moment confirmed) {
@@ -142,6 +143,19 @@ public final class Hold implements AutoCloseable {
         return "the hold of \"" + name() + "\" with token " + token();
     }
 
+    /**
+     * Keeps the znode after a loss, until the hold is closed or its session ends. The caller must be certain to close
+     * the hold.
+     *
+     * @throws LockLostException if the hold is lost already
+     */
+    void keepUntilClosed() {
+        synchronized (monitor) {
+            check();
+            keptUntilClosed = true;
+        }
+    }
+
     private void whenLost(Runnable action) {
         synchronized (monitor) {
             if (isHeld()) {
@@ -160,8 +174,10 @@ public final class Hold implements AutoCloseable {
             end = reason;
             stopWatchdog.run();
             timer.cancel(false);
-            // The session may survive. Then the program gets as much time to stop as an expiry would have left it.
-            timer = Clock.after(timeoutNanos / 3, () -> contender.leave(0));
+            if (!keptUntilClosed) {
+                // The session may survive. Then the program gets as much time to stop as an expiry would have left it.
+                timer = Clock.after(timeoutNanos / 3, () -> contender.leave(0));
+            }
             lossActions.forEach(Runnable::run);
             lossActions.clear();
             // Logging can block, and this thread serves other holds too.

@@ -23,6 +23,7 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code lockAtLeastFor} is stored in the cluster before the job starts, and counts by the cluster's clock.
  *   <li>{@code lockAtMostFor} frees no lock: a job that runs longer causes a warning. The lock of a crashed process is
  *       free after its session timeout.
+ *   <li>A lost hold blocks other replicas until the job ends, unless its znode was deleted or its session has ended.
  *   <li>{@code extend} fails if the hold is lost. It never shortens {@code lockAtLeastFor}.
  *   <li>The lock has the job's name. If that is not a valid name, it is URL-encoded and follows {@code shedlock-}.
  * </ul>
@@ -82,7 +83,7 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
             if (!gap.begin(job.getLockAtLeastFor())) {
                 return Optional.empty();
             }
-            hold.check();
+            hold.keepUntilClosed(); // a loss does not stop the job, and ShedLock always unlocks
             started = true;
             return Optional.of(new Run(hold, gap, job.getLockAtMostFor()));
         } finally {

@@ -11,6 +11,7 @@ import io.github.lockkeeper.Relay.Cut;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -143,6 +144,26 @@ class ShedLockTest extends Fixture {
             LockExtender.extendActiveLock(HOUR, HOUR);
         }, job(name, Duration.ZERO)));
         assertTrue(runs());
+    }
+
+    @Test
+    void aJobKeepsItsLostLockWhileItsSessionLives() throws Throwable {
+        var curator = curator(member().zooKeeper(), 2 * SHORT);
+        var lockkeeper = new Lockkeeper(curator);
+        new DefaultLockingTaskExecutor(new LockkeeperLockProvider(lockkeeper)).executeWithLock((Task) () -> {
+            Hold hold = LockkeeperLockProvider.currentHold();
+            // While ZooKeeper's event thread is blocked, holds get no answers, but pings keep the session alive.
+            var unblock = new CountDownLatch(1);
+            closeLater((AutoCloseable) unblock::countDown);
+            Hold plain = lockkeeper.lock(name + "/plain");
+            curator.checkExists().inBackground((client, event) -> unblock.await()).forPath("/");
+            assertEquals(LockLostException.Reason.UNCONFIRMED, lossOf(hold).get().reason());
+            lossOf(plain).get();
+            unblock.countDown();
+            client().lock(name + "/plain"); // the plain hold's timer has run
+            assertTrue(client().tryLock(name, Duration.ofSeconds(2)).isEmpty());
+        }, job(name, Duration.ZERO));
+        awaitContenders(0);
     }
 
     @Test
