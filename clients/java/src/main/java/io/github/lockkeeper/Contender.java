@@ -16,6 +16,7 @@ import java.util.regex.Pattern;
 import org.apache.curator.utils.ZKPaths;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.KeeperException.Code;
+import org.apache.zookeeper.Op;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.Watcher.WatcherType;
 import org.apache.zookeeper.server.ZooKeeperThread;
@@ -35,6 +36,7 @@ final class Contender {
 
     final Session session;
     final String directory;
+    private final Mode mode;
     private final byte[] owner;
     private final String id = newId();
     private final Semaphore events = new Semaphore(0);
@@ -45,13 +47,14 @@ final class Contender {
     private String watched; // the path of the entry ahead
     private boolean waited;
 
-    Contender(Session session, String directory, byte[] owner) {
+    Contender(Session session, String directory, Mode mode, byte[] owner) {
         this.session = session;
         this.directory = directory;
+        this.mode = mode;
         this.owner = owner.clone();
     }
 
-    /** Returns a UUID of version 8. By that version, members know that this entry is not one of Curator's mutex. */
+    /** Returns a UUID of version 8. By that version, members know that this entry is not one of Curator's locks. */
     private static String newId() {
         return new StringBuilder(UUID.randomUUID().toString()).replace(14, 15, "8").toString();
     }
@@ -110,13 +113,12 @@ final class Contender {
     }
 
     private void create(long deadline) throws KeeperException, InterruptedException, TimeoutException {
-        // Only the second name makes kazoo wait. The leader takes it for an alias, and deletes it with the entry.
-        var entry = session.create(directory + "/_c_" + id + "-lock-", owner, EPHEMERAL_SEQUENTIAL);
-        var alias = session.create(directory + "/k" + id.replace("-", "") + "__lock__", owner, EPHEMERAL_SEQUENTIAL);
+        Op[] creates = mode.names(id).map(name -> session.create(directory + "/" + name, owner, EPHEMERAL_SEQUENTIAL))
+                .toArray(Op[]::new);
         while (!mayExist) {
             mayExist = true;
             try {
-                session.commit(deadline, entry, alias);
+                session.commit(deadline, creates);
             } catch (KeeperException e) {
                 mayExist = e.code() == Code.CONNECTIONLOSS;
                 if (e.code() != Code.NONODE) {
@@ -143,7 +145,8 @@ final class Contender {
     }
 
     private String findOwn(List<String> children) {
-        return children.stream().filter(name -> name.startsWith("_c_" + id)).findAny()
+        String entry = mode.entryName(id);
+        return children.stream().filter(name -> name.startsWith(entry)).findAny()
                 .map(name -> directory + "/" + name).orElse(null);
     }
 

@@ -14,7 +14,7 @@ import org.apache.curator.utils.ZKPaths;
 import org.apache.zookeeper.KeeperException;
 
 /**
- * Takes exclusive locks in a Lockkeeper cluster, in one queue with all other clients.
+ * Takes exclusive locks in a Lockkeeper cluster, in one queue with Lockkeeper's other clients.
  *
  * <pre>{@code
  * try (Hold hold = new Lockkeeper(curator).lock("orders/42")) {
@@ -34,6 +34,7 @@ public final class Lockkeeper {
 
     private final CuratorFramework curator;
     private final byte[] owner;
+    private final Mode mode;
 
     /** Uses the Curator client, which the caller starts and closes. Operators see the owner {@code PID@HOST}. */
     public Lockkeeper(CuratorFramework curator) {
@@ -42,11 +43,24 @@ public final class Lockkeeper {
 
     /** Like {@link #Lockkeeper(CuratorFramework)}, with an owner of at most 256 bytes that operators see. */
     public Lockkeeper(CuratorFramework curator, String owner) {
+        this(curator, owner, Mode.MUTEX);
+    }
+
+    private Lockkeeper(CuratorFramework curator, String owner, Mode mode) {
         this.curator = Objects.requireNonNull(curator, "curator");
         this.owner = owner.getBytes(UTF_8);
+        this.mode = mode;
         if (this.owner.length > MAX_OWNER_BYTES) {
             throw new IllegalArgumentException("the owner is too long; use at most " + MAX_OWNER_BYTES + " bytes");
         }
+    }
+
+    /**
+     * Returns a client with the same Curator client and owner that takes write locks. They are exclusive too, and
+     * Curator's {@code InterProcessReadWriteLock} waits for them, whereas it ignores plain locks.
+     */
+    public Lockkeeper withWriteLocks() {
+        return new Lockkeeper(curator, new String(owner, UTF_8), Mode.WRITE);
     }
 
     /**
@@ -80,11 +94,12 @@ public final class Lockkeeper {
         long start = System.nanoTime();
         long waitNanos = Math.max(0, Math.min(NANOSECONDS.convert(wait), FOREVER_NANOS));
         long deadline = start + Math.max(waitNanos, Session.requestNanos(curator));
+        String directory = ZKPaths.makePath(curator.getNamespace(), name);
         while (true) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            var contender = new Contender(Session.of(curator), ZKPaths.makePath(curator.getNamespace(), name), owner);
+            var contender = new Contender(Session.of(curator), directory, mode, owner);
             Optional<Hold> hold = Optional.empty();
             Runnable stopWatchdog = Watchdog.watch(contender, false);
             try {

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
+import org.apache.curator.framework.recipes.locks.InterProcessReadWriteLock;
+import org.apache.curator.framework.recipes.locks.InterProcessSemaphoreMutex;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -59,6 +61,46 @@ class OtherClientsTest extends Fixture {
         assertFalse(mutex.acquire(0, TimeUnit.SECONDS));
         hold.close();
         assertTrue(mutex.acquire(0, TimeUnit.SECONDS));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"read", "write", "mutex"})
+    void eachLockOfCuratorWaitsForAWriteLockAndIsWaitedFor(String kind) throws Exception {
+        var sides = new InterProcessReadWriteLock(curator(), "/" + name);
+        InterProcessMutex other = switch (kind) {
+            case "read" -> sides.readLock();
+            case "write" -> sides.writeLock();
+            default -> new InterProcessMutex(curator(), "/" + name);
+        };
+        other.acquire();
+        Hold hold = lockAfter(client().withWriteLocks(), other::release);
+        assertFalse(other.acquire(0, TimeUnit.SECONDS));
+        hold.close();
+        assertTrue(other.acquire(0, TimeUnit.SECONDS));
+    }
+
+    @Test
+    void aWriteLockIsOneHolderAndLeavesWithItsAliases() throws Exception {
+        var curator = curator();
+        curator.create().creatingParentsIfNeeded().forPath("/" + name);
+        Hold hold = new Lockkeeper(curator).withWriteLocks().lock(name);
+        assertEquals(1, member().contenders(name));
+        assertEquals("write", member().get("locks/" + name).field("mode"));
+        assertEquals(Long.toString(hold.token()), member().get("locks/" + name).field("token"));
+        assertEquals(423, member().post("locks/" + name + "/acquire?mode=read").status());
+        assertTrue(client().tryLock(name).isEmpty());
+        kazoo("Lock").awaitLine("busy");
+        awaitContenders(1);
+        member().post("locks/" + name + "/release?force=true").ok();
+        assertEquals(LockLostException.Reason.DELETED, lossOf(hold).get().reason());
+        assertEquals(List.of(), curator.getChildren().forPath("/" + name));
+    }
+
+    @Test
+    void curatorsSemaphoreMutexIsASemaphoreAndNoLock() throws Exception {
+        new InterProcessSemaphoreMutex(curator(), "/" + name).acquire();
+        assertEquals(423, member().post("semaphores/" + name + "/acquire?limit=1").status());
+        assertTrue(client().tryLock(name).isPresent());
     }
 
     @Test
@@ -116,7 +158,10 @@ class OtherClientsTest extends Fixture {
 
     /** Checks that another client blocks the lock, and takes it after that client's release. */
     private Hold lockAfter(Release release) throws Exception {
-        Lockkeeper client = client();
+        return lockAfter(client(), release);
+    }
+
+    private Hold lockAfter(Lockkeeper client, Release release) throws Exception {
         assertTrue(client.tryLock(name).isEmpty());
         awaitContenders(1);
         Future<Hold> waiter = enqueue(client);
