@@ -42,6 +42,8 @@ def errors_of(command):
 
 def options(command):
     fields = {key: value for key, value in command.items() if key not in ("id", "do")}
+    if "writer" in fields:
+        fields["write"] = fields.pop("writer")
     return {key.removesuffix("_ms"): value / 1000 if "_ms" in key else value for key, value in fields.items()}
 
 

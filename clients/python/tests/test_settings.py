@@ -83,6 +83,8 @@ async def async_generator(hold):
         (lambda c: c.lock("a", timeout=float("nan")), ValueError, "timeout is nan"),
         (lambda c: c.lock("a", timeout=False), TypeError, "timeout is False"),
         (lambda c: c.lock("a", shared="false"), TypeError, "shared is 'false'"),
+        (lambda c: c.lock("a", write="false"), TypeError, "write is 'false'"),
+        (lambda c: c.lock_all(["a"], shared=True, write=True), ValueError, "shared and write are both"),
         (lambda c: c.lock("a", on_lost=lambda: None), TypeError, "on_lost must take the hold"),
         (lambda c: c.lock("a", compat="some"), lockkeeper.Error, "compat"),
         (lambda c: c.semaphore("a", limit=0), ValueError, "limit is 0"),

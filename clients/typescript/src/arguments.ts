@@ -52,7 +52,7 @@ const rules = {
     secretFile: text,
     logger,
   },
-  lock: { ...wait, compat, mode: oneOf("exclusive", "shared") },
+  lock: { ...wait, compat, mode: oneOf("exclusive", "shared", "write") },
   semaphore: { ...wait, limit: count(2 ** 31 - 1), permits: count(2 ** 31 - 1) },
   lead: { ...hold, compat: oneOf("all", "latch"), value: text, signal },
   once: { ...hold, compat, gapMs: count(10 ** 15), retryFailed: flag },

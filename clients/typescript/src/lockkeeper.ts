@@ -222,7 +222,7 @@ export class Lockkeeper implements AsyncDisposable {
     const request = {
       kind: waits(options) ? Kind.ENQUEUE : Kind.ACQUIRE,
       name,
-      mode: options.mode === "shared" ? "read" : "",
+      mode: wireMode(options),
       deadlock: "report", // with "refuse", a task that waits for another task of this process would count as a deadlock
       transient: Number(waits(options)),
     };
@@ -236,7 +236,7 @@ export class Lockkeeper implements AsyncDisposable {
       kind: Kind.ACQUIRE_ALL,
       name: "",
       names: [...new Set(names)].sort(),
-      mode: options.mode === "shared" ? "read" : "",
+      mode: wireMode(options),
       deadlock: "report",
       waitMs: waits(options) ? -1 : 0,
     };
@@ -257,6 +257,10 @@ export class Lockkeeper implements AsyncDisposable {
       },
     );
   }
+}
+
+function wireMode({ mode = "exclusive" }: LockOptions): string {
+  return { exclusive: "", shared: "read", write: "write" }[mode];
 }
 
 function waits({ ifAvailable, timeoutMs }: WaitOptions): boolean {

@@ -107,8 +107,8 @@ export interface WaitOptions extends HoldOptions {
 }
 
 export interface LockOptions extends WaitOptions {
-  /** Default: "exclusive". */
-  mode?: "exclusive" | "shared" | undefined;
+  /** Default: "exclusive". "write" is exclusive too, and Curator's InterProcessReadWriteLock also waits for it. */
+  mode?: "exclusive" | "shared" | "write" | undefined;
 }
 
 export interface SemaphoreOptions extends WaitOptions {

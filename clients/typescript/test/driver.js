@@ -55,18 +55,23 @@ function describe(leader) {
   return leader && { token: leader.token, owner: leader.owner, value: leader.value };
 }
 
+function modeOf({ shared, writer }) {
+  if (writer) return "write";
+  return shared ? "shared" : "exclusive";
+}
+
 // Each command returns the fields of its event "done", or null if it has none.
 const commands = {
   connect({ ttl_ms }) {
     client = new Lockkeeper({ ttlMs: ttl_ms });
   },
   async lock(command) {
-    const { id, name, shared, compat } = command;
-    report(id, await client.lock(name, { ...waitOptions(command), mode: shared ? "shared" : "exclusive", compat }));
+    const { id, name, compat } = command;
+    report(id, await client.lock(name, { ...waitOptions(command), mode: modeOf(command), compat }));
     return null;
   },
   async lock_all(command) {
-    report(command.id, await client.lockAll(command.names, waitOptions(command)));
+    report(command.id, await client.lockAll(command.names, { ...waitOptions(command), mode: modeOf(command) }));
     return null;
   },
   async semaphore(command) {

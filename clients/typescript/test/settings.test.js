@@ -114,7 +114,7 @@ test("calls reject invalid arguments", async (t) => {
     [locks.lock("a", { timeout: 5 }), /unknown option timeout; use .*timeoutMs/],
     [locks.lock("a", { timeoutMs: NaN }), /timeoutMs must be milliseconds/],
     [locks.lock("a", { timeoutMs: 2 ** 31 }), /timeoutMs must be milliseconds/],
-    [locks.lock("a", { mode: "read" }), /mode must be "exclusive" or "shared"/],
+    [locks.lock("a", { mode: "read" }), /mode must be "exclusive" or "shared" or "write"/],
     [locks.request("a", {}), /last argument must be the function/],
     [locks.request("a", { steal: true }, assert.fail), /steal is not supported/],
     [locks.request("a", { ifAvailable: true, signal }, assert.fail), /ifAvailable does not wait/],

@@ -78,6 +78,7 @@ func TestScenarios(t *testing.T) {
 		{"55 TLS accepts a name with a final dot", finalDot},
 		{"56 a proxy without WebSockets is named", eachClient(proxyWithoutWebSockets)},
 		{"57 an observer leaves a member without a quorum", eachClient(cutOffObserver)},
+		{"58 Curator's read-write lock waits for a write lock", writeLocks},
 	})
 }
 

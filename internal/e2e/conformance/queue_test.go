@@ -68,6 +68,41 @@ func oneQueue(s *scene) {
 	s.awaitFree(l)
 }
 
+// writeLocks lets Curator try both sides of its read-write lock, while each driver holds a write lock and afterwards.
+func writeLocks(s *scene) {
+	java := append(childtest.Java(s.t, "testdata/CuratorReadWrite.java"), s.cluster.Members[0].ZooKeeper)
+	curator := childtest.Start(s.t, exec.CommandContext(s.t.Context(), java[0], java[1:]...))
+	expectSides := func(c client, l command, want int) {
+		s.t.Helper()
+		for _, part := range l.parts() {
+			var got int
+			curator.Send(s.t, "/"+part.Name)
+			curator.Scan(s.t, "took %d", &got)
+			if got != want {
+				s.t.Fatalf("%s: Curator took %d sides of %s after %s, want %d", c.name, got, part.Name, l, want)
+			}
+		}
+	}
+	for _, c := range s.clients {
+		d, commands := s.start(c, longTTL), []command{lock()}
+		if !c.onlyMutexes {
+			commands = append(commands, several())
+		}
+		for _, l := range commands {
+			l.Writer = true
+			k := d.hold(l)
+			expectSides(c, l, 0)
+			k.release()
+			expectSides(c, l, 2)
+		}
+		l := lock()
+		d.hold(l)
+		if mode := d.proxy.seen(acquires(l))[0].Mode; mode != "" {
+			s.t.Errorf("%s: a plain lock has the mode %q", c.name, mode)
+		}
+	}
+}
+
 func tryHeldLock(s *scene, c client) {
 	d := s.start(c, longTTL)
 	for _, l := range []command{lock(), semaphore()} {

@@ -153,6 +153,7 @@ class AsyncClient(BaseClient):
         name: str,
         *,
         shared: bool = False,
+        write: bool = False,
         timeout: Duration | None = None,
         max_hold: Duration | None = None,
         cancel: bool = True,
@@ -162,13 +163,14 @@ class AsyncClient(BaseClient):
     ) -> PendingHold:
         """Acquire a lock, as `Client.lock` does. Use the result in `async with`, or await it."""
         request = Request(self._core, owner, reason, compat, max_hold)
-        return PendingHold(_acquire(request.lock(name, shared, timeout), cancel))
+        return PendingHold(_acquire(request.lock(name, shared, write, timeout), cancel))
 
     def lock_all(
         self,
         names: Iterable[str],
         *,
         shared: bool = False,
+        write: bool = False,
         timeout: Duration | None = None,
         max_hold: Duration | None = None,
         cancel: bool = True,
@@ -178,7 +180,7 @@ class AsyncClient(BaseClient):
     ) -> PendingHold:
         """Acquire several locks, as `Client.lock_all` does. Use the result in `async with`, or await it."""
         request = Request(self._core, owner, reason, compat, max_hold)
-        return PendingHold(_acquire(request.lock_all(names, shared, timeout), cancel))
+        return PendingHold(_acquire(request.lock_all(names, shared, write, timeout), cancel))
 
     def semaphore(
         self,

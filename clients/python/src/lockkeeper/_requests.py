@@ -34,17 +34,19 @@ class Request:
         self._reason = _arguments.text("reason", reason)
         self._compat = "" if compat is None else _arguments.text("compat", compat)
 
-    def lock(self, name: str, shared: bool, timeout: Duration | None) -> Contender:
+    def lock(self, name: str, shared: bool, write: bool, timeout: Duration | None) -> Contender:
         timeout = _timeout(timeout)
         request = self._frame(Kind.ACQUIRE if timeout == 0 else Kind.ENQUEUE, name)
-        request.mode, request.transient = _mode(shared), timeout != 0
+        request.mode, request.transient = _mode(shared, write), timeout != 0
         return Contender(self._core, request, timeout, self._max_hold)
 
-    def lock_all(self, names: Iterable[str], shared: bool, timeout: Duration | None) -> Contender:
+    def lock_all(
+        self, names: Iterable[str], shared: bool, write: bool, timeout: Duration | None
+    ) -> Contender:
         timeout = _timeout(timeout)
         request = self._frame(Kind.ACQUIRE_ALL, "")
         request.names = _arguments.names(names)
-        request.mode, request.wait_ms = _mode(shared), 0 if timeout == 0 else -1
+        request.mode, request.wait_ms = _mode(shared, write), 0 if timeout == 0 else -1
         return MultiLock(self._core, request, timeout, self._max_hold)
 
     def semaphore(self, name: str, limit: int | None, permits: int, timeout: Duration | None) -> Contender:
@@ -77,9 +79,12 @@ class Request:
         )
 
 
-def _mode(shared: bool) -> str:
+def _mode(shared: bool, write: bool) -> str:
     _arguments.flag("shared", shared)
-    return "read" if shared else ""
+    _arguments.flag("write", write)
+    if shared and write:
+        raise ValueError("shared and write are both True; pass shared for a reader, or write for a writer")
+    return "read" if shared else "write" if write else ""
 
 
 def _timeout(timeout: Duration | None) -> float | None:

@@ -136,6 +136,7 @@ class Client(BaseClient):
         name: str,
         *,
         shared: bool = False,
+        write: bool = False,
         timeout: Duration | None = None,
         max_hold: Duration | None = None,
         on_lost: OnLost | None = None,
@@ -145,17 +146,19 @@ class Client(BaseClient):
     ) -> Hold:
         """Acquire a lock, such as "orders/42", in order of arrival. It is not reentrant.
 
-        `shared` holds exclude only exclusive ones. After `timeout` the call raises `Held`, or `Unavailable`
-        if no member answers. 0 does not wait for the holder, and None waits without limit.
+        `shared` holds exclude only exclusive ones. A `write` hold is exclusive, like the default, and
+        Curator's InterProcessReadWriteLock waits for it too. After `timeout` the call raises `Held`, or
+        `Unavailable` if no member answers. 0 does not wait for the holder, and None waits without limit.
         """
         request = Request(self._core, owner, reason, compat, max_hold)
-        return _acquire(request.lock(name, shared, timeout), on_lost, in_with=_called_by_with())
+        return _acquire(request.lock(name, shared, write, timeout), on_lost, in_with=_called_by_with())
 
     def lock_all(
         self,
         names: Iterable[str],
         *,
         shared: bool = False,
+        write: bool = False,
         timeout: Duration | None = None,
         max_hold: Duration | None = None,
         on_lost: OnLost | None = None,
@@ -169,7 +172,7 @@ class Client(BaseClient):
         locks is; its release then frees the others.
         """
         request = Request(self._core, owner, reason, compat, max_hold)
-        return _acquire(request.lock_all(names, shared, timeout), on_lost, in_with=_called_by_with())
+        return _acquire(request.lock_all(names, shared, write, timeout), on_lost, in_with=_called_by_with())
 
     def semaphore(
         self,
