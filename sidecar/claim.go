@@ -35,6 +35,7 @@ type Claim struct {
 	Priority    int    // of an election
 	CompatLatch bool   // of an election: compatible with Curator's LeaderLatch, and therefore not with kazoo
 	CompatAll   bool   // kazoo clients wait even while a member of version 0.3.0 or earlier leads
+	Write       bool   // of a lock: take the write lock, which Curator's InterProcessReadWriteLock waits for
 	OnGain      Hook   // runs before the event Gained; if it fails, the claim is released and retried
 	OnLoss      Hook   // runs after a loss or the session's close; on shutdown, hand-over or failed OnGain, it runs before the release
 
@@ -52,6 +53,8 @@ func (c *Claim) validate() error {
 		return invalid(string(c.Kind), "give words separated by single slashes, such as orders/42", "the name %q %s", c.Name, problem)
 	case c.Kind == Lock && (c.Value != "" || c.Priority != 0 || c.CompatLatch):
 		return invalid("locks", "remove them, or list it under elections", "%q has a value, a priority or a latch, which only elections have", c.Name)
+	case c.Kind != Lock && c.Write:
+		return invalid("mode", "remove it, or list it under locks", "%q has a mode, which only locks have", c.Name)
 	case c.Priority < 0 || c.Priority > 1_000_000:
 		return invalid("priority", "give a number from 0 to 1000000", "%d for %q is out of range", c.Priority, c.Name)
 	case c.CompatLatch && c.CompatAll:
@@ -133,7 +136,11 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 	}
 	if c.Kind == Lock {
 		options = append(options, sdk.WithMetadata(lifetime.Application()))
-		hold, err := s.Mutex(c.Name, options...).Lock(run.ctx)
+		lock := s.Mutex(c.Name, options...).Lock
+		if c.Write {
+			lock = s.RWMutex(c.Name, options...).Lock
+		}
+		hold, err := lock(run.ctx)
 		return grant{hold: hold}, err
 	}
 	if options = append(options, sdk.WithPriority(c.Priority)); c.CompatLatch {

@@ -70,6 +70,7 @@ func TestValidateRejectsEachInvalidSetting(t *testing.T) {
 		{"locks", with(func(k *Claim) { k.Kind, k.Value = Lock, "v" })},
 		{"locks", with(func(k *Claim) { k.Kind, k.Priority = Lock, 1 })},
 		{"locks", with(func(k *Claim) { k.Kind, k.CompatLatch = Lock, true })},
+		{"mode", with(func(k *Claim) { k.Write = true })},
 		{"priority", with(func(k *Claim) { k.Priority = -1 })},
 		{"priority", with(func(k *Claim) { k.Priority = 1_000_001 })},
 		{"compat", with(func(k *Claim) { k.CompatAll, k.CompatLatch = true, true })},

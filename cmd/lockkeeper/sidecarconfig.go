@@ -217,6 +217,7 @@ type claimEntry struct {
 	Value    string     `json:"value"`
 	Priority string     `json:"priority"`
 	Compat   string     `json:"compat"` // "all", "latch" or empty
+	Mode     string     `json:"mode"`   // "write" or empty
 	OnGain   *hookEntry `json:"on-gain"`
 	OnLoss   *hookEntry `json:"on-loss"`
 }
@@ -267,7 +268,7 @@ func claimProblem(err error) string {
 	switch {
 	case !ok:
 		return strings.Replace(err.Error(), "json: unknown field", "unknown key", 1) +
-			"; an entry has name, reason, value, priority, compat, on-gain and on-loss, and a hook has command, url and timeout"
+			"; an entry has name, reason, value, priority, compat, mode, on-gain and on-loss, and a hook has command, url and timeout"
 	case wrong.Type.Kind() == reflect.String:
 		return wrong.Field + ": needs a single value; put it in quotation marks"
 	case wrong.Type == reflect.TypeFor[[]string]():
@@ -280,7 +281,10 @@ func claimProblem(err error) string {
 
 // claim converts the entry for package sidecar.
 func (f *claimEntry) claim(kind sidecar.Kind) (c sidecar.Claim, err error) {
-	c = sidecar.Claim{Kind: kind, Name: lockName(f.Name), Reason: f.Reason, Value: f.Value}
+	c = sidecar.Claim{Kind: kind, Name: lockName(f.Name), Reason: f.Reason, Value: f.Value, Write: f.Mode == "write"}
+	if f.Mode != "" && !c.Write {
+		return c, fmt.Errorf("mode: %q is not valid; use write, or leave it out", f.Mode)
+	}
 	if f.Priority != "" {
 		if c.Priority, err = strconv.Atoi(settings.PlainNumber(f.Priority)); err != nil {
 			return c, fmt.Errorf("priority: %q is not a whole number", f.Priority)
