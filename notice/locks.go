@@ -131,7 +131,8 @@ func longWaits(m *Measurements) (found []Notice) {
 	return found
 }
 
-// A Mismatch is a ZooKeeper client whose recipe does not wait for another client of the same lock.
+// A Mismatch is a client whose recipe does not wait for another client of the same lock. At least one of them uses
+// ZooKeeper's protocol.
 type Mismatch struct {
 	Name            string // of the lock
 	Client, Ignored RecipeUser

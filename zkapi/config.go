@@ -57,8 +57,8 @@ type Config struct {
 	Policy   access.Policy    // which clients are served
 	Audit    *access.AuditLog // nil: off
 
-	// OnRecipeRead is called for the reads by which kazoo waits for a lock: getChildren, and getData with a watch. The tree
-	// is locked meanwhile. It must not keep path, and may be nil.
+	// OnRecipeRead is called for the reads by which a recipe waits for a lock: a list of children, and any read with a
+	// watch. The tree is locked meanwhile. It must not keep path, and may be nil.
 	OnRecipeRead func(t *znode.Tree, session lease.ID, path string)
 
 	// Reported by the four-letter words and the AdminServer commands.

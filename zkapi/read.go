@@ -98,7 +98,7 @@ func (c *conn) readNode(q *jute.Operation, auth []znode.Credential, t *znode.Tre
 		r.Code = znode.ErrBadArguments
 		return
 	}
-	if notify := c.server.cfg.OnRecipeRead; notify != nil && (q.Op == jute.OpGetChildren || q.Op == jute.OpGetData && q.Watch) {
+	if notify := c.server.cfg.OnRecipeRead; notify != nil && (q.Op == jute.OpGetChildren || q.Op == jute.OpGetChildren2 || q.Watch) {
 		notify(t, c.session, q.Path)
 	}
 	n, ok := find(t, q.Path)

@@ -3,6 +3,7 @@
 package mismatch
 
 import (
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -15,9 +16,10 @@ import (
 
 const (
 	keepFor     = 5 * time.Minute // how long a mismatch is reported after the last meeting of its recipes
-	watchWithin = time.Second     // a kazoo client that waits for an entry has set its watch after this time
+	watchWithin = time.Second     // a client that waits for an entry has set its watch after this time
 	maxFound    = 16              // further mismatches are reported once others have ended
 	maxAhead    = 8               // with how many entries directly ahead a new entry is compared, besides the holder
+	maxChildren = 32              // among how many of a lock's first children an outsider or a Lockkeeper client is searched
 )
 
 // A Detector observes the tree. It is safe for concurrent use.
@@ -26,7 +28,12 @@ type Detector struct {
 
 	mu      sync.Mutex // the apply loop locks it, too
 	found   map[key]*meeting
-	watches map[lease.ID]bool // for kazoo clients in an uncertain meeting: whether they have shown that they wait; see Read
+	watches map[lease.ID]watcher // the clients in an uncertain meeting; see Read
+}
+
+type watcher struct {
+	unknown bool // its recipe is unknown; otherwise it is kazoo's
+	waits   bool // it has shown that it waits for other recipes
 }
 
 type key struct {
@@ -38,24 +45,30 @@ type meeting struct {
 	notice.Mismatch
 	again       bool          // the recipes have met since the last call of Found
 	first, last time.Duration // when Found first and last saw that
-	uncertain   lease.ID      // the kazoo client, which may turn out to wait; 0: the mismatch is certain
-	unseen      string        // the path of the ignored entry, until the kazoo client has listed it
+	uncertain   lease.ID      // the client, which may turn out to wait; 0: the mismatch is certain
+	unseen      string        // the path of the ignored entry, until the client has listed it
 }
 
 // New returns a Detector for the member whose id the function returns.
 func New(member func() uint64) *Detector {
-	return &Detector{member: member, found: map[key]*meeting{}, watches: map[lease.ID]bool{}}
+	return &Detector{member: member, found: map[key]*meeting{}, watches: map[lease.ID]watcher{}}
 }
 
 // Changed compares a new queue entry with the holder and, if it is a ZooKeeper client's, with the entries directly ahead.
-// It is part of the store's Observer.
+// It also looks for sequential ephemerals outside the queue. It is part of the store's Observer.
 func (d *Detector) Changed(t *znode.Tree, _ int64, c *znode.Change, e *znode.Effect) {
 	if c.Kind == znode.SessionClosed {
 		d.mu.Lock()
 		delete(d.watches, c.Session)
 		d.mu.Unlock()
 	}
-	if c.Kind != znode.Created || !e.Node.InQueue() || e.Parent.QueueLen() == 1 {
+	if c.Kind != znode.Created || e.Parent.QueueLen() == 0 {
+		return
+	}
+	if e.Parent.NumParticipants() > 0 {
+		d.findOutsider(t, e.Node)
+	}
+	if !e.Node.InQueue() || e.Parent.QueueLen() == 1 {
 		return
 	}
 	own := recipeOf(t, e.Node)
@@ -72,6 +85,35 @@ func (d *Detector) Changed(t *znode.Tree, _ int64, c *znode.Change, e *znode.Eff
 	}
 	if head := e.Parent.QueueHead(); familyOf(head) != own.family {
 		d.compare(t, e.Node, head, own, recipeOf(t, head), false)
+	}
+}
+
+// findOutsider records a mismatch if the new znode and a sibling are a Lockkeeper client's entry and an outsider. Without
+// such an entry, the directory may serve any other recipe, such as a list of servers.
+func (d *Detector) findOutsider(t *znode.Tree, created *znode.Node) {
+	var native, outsider *znode.Node
+	classify := func(n *znode.Node) {
+		if native == nil && n.InQueue() && n.Owner() != 0 && recipeOf(t, n).native {
+			native = n
+		} else if outsider == nil && isOutsider(t, n) {
+			outsider = n
+		}
+	}
+	classify(created)
+	if native == nil && outsider == nil {
+		return
+	}
+	seen := 0
+	for n := range created.Parent().Children() {
+		classify(n)
+		if native != nil && outsider != nil {
+			d.record(t, native, outsider, outsiderRemedy, true)
+			return
+		}
+		seen++
+		if seen == maxChildren {
+			return
+		}
 	}
 }
 
@@ -95,13 +137,19 @@ func (d *Detector) compare(t *znode.Tree, behind, ahead *znode.Node, own, other 
 	}
 }
 
+// record notes that client does not wait for ignored, if the ZooKeeper client that causes this is connected to this member.
 func (d *Detector) record(t *znode.Tree, client, ignored *znode.Node, remedy string, certain bool) {
-	if s, open := t.Session(client.Owner()); !open || s.Owner.Member != d.member() {
+	cause := client
+	if !ignored.InQueue() {
+		cause = ignored
+	}
+	if s, open := t.Session(cause.Owner()); !open || s.Owner.Member != d.member() {
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !certain && d.watches[client.Owner()] {
+	unknown := !isKnownName(client.Name())
+	if !certain && d.watches[client.Owner()] == (watcher{unknown: unknown, waits: true}) {
 		return
 	}
 	k := key{client.Parent().Path()[1:], familyOf(client), familyOf(ignored)}
@@ -116,38 +164,48 @@ func (d *Detector) record(t *znode.Tree, client, ignored *znode.Node, remedy str
 	m.Mismatch = notice.Mismatch{Name: k.lock, Client: describe(t, client), Ignored: describe(t, ignored), Remedy: remedy}
 	if !certain {
 		m.uncertain, m.unseen = client.Owner(), ignored.Path()
-		d.watches[m.uncertain] = false
+		d.watches[m.uncertain] = watcher{unknown: unknown}
 	}
 	d.found[k] = m
 }
 
 func describe(t *znode.Tree, n *znode.Node) notice.RecipeUser {
 	c := lock.Describe(t, n)
-	u := notice.RecipeUser{Recipe: recipeOf(t, n).String(), Session: lease.FormatID(c.Session), Owner: c.Owner}
+	r := recipeOf(t, n)
+	u := notice.RecipeUser{Recipe: r.String(), Session: lease.FormatID(c.Session), Owner: c.Owner}
+	if r.unknown {
+		u.Recipe += fmt.Sprintf(" and the znode %.80q", n.Name())
+	}
 	if s, open := t.Session(c.Session); open {
 		u.Address = s.Origin.Address
 	}
 	return u
 }
 
-// Read notes that a ZooKeeper client lists the children at path, or watches the data there. That decides the uncertain
-// mismatches of a kazoo client. If it watches a queue entry or alias without "__lock__" in its name, it uses WriteLock or
-// extra_lock_patterns. If the other entry has left before the client lists the queue, the client had nothing to wait for.
+// Read notes that a ZooKeeper client lists the children at path, or watches the znode there. That decides its uncertain
+// mismatches. If kazoo watches a queue entry or alias without "__lock__" in its name, it uses WriteLock or
+// extra_lock_patterns. If an unknown recipe watches one with a known name, it waits for other recipes. If the other entry
+// has left before the client lists the queue, the client had nothing to wait for.
 func (d *Detector) Read(t *znode.Tree, session lease.ID, path string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if waits, known := d.watches[session]; waits || !known {
+	w, uncertain := d.watches[session]
+	if w.waits || !uncertain {
 		return
 	}
 	_, name := znode.Split(path)
-	waits := znode.IsQueueName(name) && !strings.Contains(name, "__lock__")
-	d.watches[session] = waits
+	if w.unknown {
+		w.waits = znode.IsQueueName(name) && isKnownName(name)
+	} else {
+		w.waits = znode.IsQueueName(name) && !strings.Contains(name, "__lock__")
+	}
+	d.watches[session] = w
 	for k, m := range d.found {
 		if m.uncertain != session {
 			continue
 		}
 		lists := m.unseen != "" && path == "/"+k.lock
-		if _, exists := t.Get(m.unseen); waits || lists && !exists {
+		if _, exists := t.Get(m.unseen); w.waits || lists && !exists {
 			delete(d.found, k)
 		} else if lists {
 			m.unseen, m.first = "", 0

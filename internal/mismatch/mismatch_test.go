@@ -2,6 +2,7 @@ package mismatch
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +31,11 @@ var (
 	kazooReader   = client{znode.ZooKeeper, hex + "__rlock__"}
 	javaLibrary   = client{znode.ZooKeeper, "_c_00000000-0000-8000-0000-%012d-lock-"}
 	goLock        = client{znode.ZooKeeper, "_c_" + hex + "-lock-"}
+	javaWriter    = client{znode.ZooKeeper, "_c_00000000-0000-8000-0000-%012d-__WRIT__"}
+	aiozkLock     = client{znode.ZooKeeper, "lock-" + hex + "-"}
+	groupMember   = client{znode.ZooKeeper, "server%d"}
+	participant   = client{znode.ZooKeeper, "%08d-abcd-4000-8000-ab4711081542"} // of a double barrier; not sequential
+	ownPrefix     = client{znode.ZooKeeper, "%d-lock-"}
 )
 
 // A member has a tree and its Detector. Its id is 1.
@@ -53,7 +59,7 @@ func (m *member) join(t *testing.T, at uint64, lock string, clients ...client) {
 		batch := znode.NewBatch(m.tree)
 		code, _ := batch.Evaluate(&znode.Request{Ops: []znode.Op{
 			{Kind: znode.OpOpenSession, Session: znode.Session{ID: m.sessions, Protocol: c.protocol, Owner: znode.Owner{Member: at}}},
-			{Kind: znode.OpCreate, Path: path, Node: znode.Ephemeral, Sequential: true, Parents: true, ACL: znode.OpenACL},
+			{Kind: znode.OpCreate, Path: path, Node: znode.Ephemeral, Sequential: c != participant, Parents: true, ACL: znode.OpenACL},
 		}}, int64(m.sessions), 1)
 		if code != znode.OK {
 			t.Fatal(code)
@@ -97,6 +103,18 @@ func TestPairsOfRecipes(t *testing.T) {
 		{"kazoo behind go-zookeeper", []client{goLock, kazooLock}, "extra_lock_patterns"},
 		{"kazoo behind Curator", []client{nativeMutex, curatorMutex, nativeMutex, kazooLock}, "kazoo and Curator"},
 		{"Curator behind kazoo", []client{kazooLock, curatorMutex}, "kazoo and Curator"},
+		{"Java's write lock fits all", []client{javaWriter, curatorWriter, javaWriter, javaWriter}, ""},
+		{"Java's write lock fits mutexes", []client{javaWriter, curatorMutex, javaWriter}, ""},
+		{"Java's write lock fits kazoo", []client{javaWriter, kazooLock, javaWriter}, ""},
+		{"a mutex behind aiozk", []client{aiozkLock, nativeMutex}, "no lock"},
+		{"aiozk behind a reader", []client{nativeReader, aiozkLock, aiozkLock}, "no lock"},
+		{"the Java library behind a prefix that ends in a digit", []client{groupMember, javaLibrary}, "no lock"},
+		{"a mutex behind a large group", append(slices.Repeat([]client{aiozkLock}, 4*maxChildren), nativeMutex), "no lock"},
+		{"an unknown entry behind a mutex", []client{nativeMutex, ownPrefix}, "waits for all sequential znodes"},
+		{"a mutex waits for an unknown entry", []client{ownPrefix, ownPrefix, nativeMutex}, ""},
+		{"unknown recipes without Lockkeeper", []client{aiozkLock, groupMember, ownPrefix, aiozkLock, ownPrefix}, ""},
+		{"a UUID that ends in digits", []client{participant, nativeMutex, participant}, ""},
+		{"a group beside Curator's election", []client{groupMember, curatorLatch, groupMember, curatorLatch}, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			m := newMember()
@@ -124,6 +142,30 @@ func TestKazooClientThatWatchesAReaderIsNoMismatch(t *testing.T) {
 	m.Read(m.tree, 2, "/prices/"+fmt.Sprintf(kazooReader.name, 1)+"0000000000")
 	if m.foundAfterAWhile() != 0 {
 		t.Error("the mismatch remains after the watch of the reader")
+	}
+}
+
+func TestUnknownRecipeThatWatchesLockkeepersEntryIsNoMismatch(t *testing.T) {
+	m := newMember()
+	m.join(t, 1, "orders", ownPrefix, nativeMutex, ownPrefix)
+	m.Read(m.tree, 3, "/orders/"+fmt.Sprintf(ownPrefix.name, 1)+"0000000000")
+	if m.foundAfterAWhile() != 1 {
+		t.Error("the watch of its own kind of entry has ended the mismatch")
+	}
+	m.Read(m.tree, 3, "/orders/"+fmt.Sprintf(nativeMutex.name, 2)+"0000000001")
+	if m.foundAfterAWhile() != 0 {
+		t.Error("the mismatch remains after the watch of Lockkeeper's entry")
+	}
+}
+
+func TestOutsidersAreReportedByTheirMember(t *testing.T) {
+	m := newMember()
+	m.join(t, 2, "elsewhere", aiozkLock)
+	m.join(t, 1, "elsewhere", nativeMutex)
+	m.join(t, 1, "here", aiozkLock)
+	m.join(t, 2, "here", nativeMutex)
+	if found := m.Found(time.Second); len(found) != 1 || found[0].Name != "here" || !strings.Contains(found[0].Ignored.Recipe, `"lock-0`) {
+		t.Errorf("found %+v; want the lock of this member's ZooKeeper client, and the name of its znode", found)
 	}
 }
 

@@ -4,9 +4,12 @@ package zkclients
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/go-zookeeper/zk"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
@@ -32,7 +35,28 @@ func TestRecipeMismatch(t *testing.T) {
 	writer := startClient(t, cluster, kazoo("WriteLock"), "/fits")
 	native.waitQueue(ctx, t, "fits", 2)
 
+	// A group outside any lock, and an unknown recipe that waits for Lockkeeper's holder.
+	joinAs(t, dial(t, cluster.Members[0]), "/group", "server-")
+	joinAs(t, dial(t, cluster.Members[0]), "/group", "server-")
+	defer release(ctx, t, native.acquire(ctx, t, "waits", request{}))
+	waiter := dial(t, cluster.Members[0])
+	if _, _, _, err := waiter.ExistsW("/waits/" + joinAs(t, waiter, "/waits", "lock-")[0]); err != nil {
+		t.Fatal(err)
+	}
+
 	startClient(t, cluster, curator("mutex"), "/libraries").expect(t, "held")
+	expectNotice := func(name, text, remedy string) {
+		t.Helper()
+		var n clustertest.Notice
+		clustertest.Eventually(t, waitTimeout, "there is a notice about "+name, func() (ok bool) {
+			n, ok = find(name)
+			return ok
+		})
+		t.Log(n.Text, n.Fix)
+		if !strings.Contains(n.Text, text) || !strings.Contains(n.Text, n.Session) || !strings.Contains(n.Fix, remedy) {
+			t.Errorf("the notice is %+v; want %q and %q", n, text, remedy)
+		}
+	}
 	for _, test := range []struct {
 		name         string
 		holder       *request // nil: the lock has its holder
@@ -49,22 +73,42 @@ func TestRecipeMismatch(t *testing.T) {
 			defer release(ctx, t, native.acquire(ctx, t, test.name, *test.holder))
 		}
 		startClient(t, cluster, test.recipe, "/"+test.name).expect(t, test.says)
-		var n clustertest.Notice
-		clustertest.Eventually(t, waitTimeout, "there is a notice about "+test.name, func() (ok bool) {
-			n, ok = find(test.name)
-			return ok
-		})
-		t.Log(n.Text, n.Fix)
-		if !strings.Contains(n.Text, test.text) || !strings.Contains(n.Text, n.Session) || !strings.Contains(n.Fix, test.remedy) {
-			t.Errorf("the notice is %+v; want %q and %q", n, test.text, test.remedy)
-		}
+		expectNotice(test.name, test.text, test.remedy)
 	}
+
+	// The znodes of aiozk's Lock and of .NET's DistributedLock.
+	joinAs(t, dial(t, cluster.Members[0]), "/aiozk", "lock-0123456789abcdef0123456789abcdef-")
+	defer release(ctx, t, native.acquire(ctx, t, "aiozk", request{}))
+	defer release(ctx, t, native.acquire(ctx, t, "dotnet", request{}))
+	joinAs(t, dial(t, cluster.Members[0]), "/dotnet", "lock-")
+	expectNotice("aiozk", `with an unknown recipe and the znode "lock-0123`, "Move that program")
+	expectNotice("dotnet", `with an unknown recipe and the znode "lock-0000000001" does not wait`, "Move that program")
+
 	writer.checkWaiting(t)
-	if n, found := find("fits"); found && n.Ended.IsZero() {
-		t.Errorf("there is a notice about kazoo's WriteLock: %+v", n)
+	for _, name := range []string{"fits", "group", "waits"} {
+		if n, found := find(name); found && n.Ended.IsZero() {
+			t.Errorf("there is a notice about clients that fit: %+v", n)
+		}
 	}
 	release(ctx, t, reader)
 	writer.expect(t, "held")
+}
+
+// joinAs creates a sequential ephemeral with the prefix, as a recipe does, and returns the directory's children.
+func joinAs(t *testing.T, c *zk.Conn, dir, prefix string) []string {
+	t.Helper()
+	acl := zk.WorldACL(zk.PermAll)
+	if _, err := c.Create(dir, nil, 0, acl); err != nil && !errors.Is(err, zk.ErrNodeExists) {
+		t.Fatal(err)
+	}
+	if _, err := c.Create(dir+"/"+prefix, nil, zk.FlagEphemeral|zk.FlagSequence, acl); err != nil {
+		t.Fatal(err)
+	}
+	names, _, err := c.Children(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
 }
 
 // TestForceWithCloseSession releases the locks of ZooKeeper clients with the command.
