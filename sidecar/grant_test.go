@@ -205,6 +205,24 @@ func TestKeepAliveDoesNotReturnAHoldThatIsBeingUndone(t *testing.T) {
 	checkProblem(t, request(t, http.MethodPost, lock+"/keepalive", ""), http.StatusConflict, "not_held")
 }
 
+func TestUndoReportsAHoldThatAKeepAliveHasReturned(t *testing.T) {
+	t.Parallel()
+	answer, sendAnswer := context.WithCancel(t.Context())
+	defer sendAnswer()
+	app := startSidecarBehind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		member.ServeHTTP(httptest.NewRecorder(), r)
+		<-answer.Done()
+		w.WriteHeader(http.StatusInternalServerError)
+	}, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
+	name, events := testName(t, "l"), openStream(t, app+"/events")
+	failed := acquireInBackground(t, app+"/v1/locks/"+name+"/acquire", "")
+	eventually(t, "the lock is granted", func() bool { return holderToken(t, name) != 0 })
+	requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/keepalive", "")
+	sendAnswer()
+	<-failed
+	events.next(t, Lost, name)
+}
+
 // The holder may be another thread of the application.
 func TestForcedReleaseThroughTheSidecarIsALoss(t *testing.T) {
 	t.Parallel()

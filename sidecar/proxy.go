@@ -221,7 +221,8 @@ func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
 		s.refuseUnanswered(w, err)
 		return
 	}
-	s.forward(r.Context(), w, &proxyRequest{method: http.MethodGet, path: "/v1/sessions/" + session.ID().String(), query: "consistency=linearizable", repeatable: true})
+	path := "/v1/sessions/" + session.ID().String()
+	s.forward(r.Context(), w, &proxyRequest{method: http.MethodGet, path: path, query: "consistency=linearizable", repeatable: true})
 }
 
 // refuseAppAbsent rejects a request that needs a session, because no application is detected.
