@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -176,9 +175,6 @@ func (s *sidecar) writeResponse(w http.ResponseWriter, result forwardResult) err
 	if resp.stream != nil {
 		s.copyEvents(w, resp)
 		return nil
-	}
-	if len(resp.body) > 0 {
-		w.Header().Set("Content-Length", strconv.Itoa(len(resp.body))) // so that Flush completes the response
 	}
 	w.WriteHeader(resp.status)
 	if _, err := w.Write(resp.body); err != nil {
