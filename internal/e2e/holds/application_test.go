@@ -43,6 +43,7 @@ type application struct {
 	limited    bool   // the sidecar watches only one hold
 	ownSession string // which the application has opened at a member
 	events     sync.WaitGroup
+	starting   sync.RWMutex // keeps requests from a new sidecar until the application reads its events
 
 	process *exec.Cmd
 	fault   *call // the last one that has cut off or stopped the sidecar
@@ -131,6 +132,8 @@ func (s *sequence) startApplication() (stop func(), err error) {
 }
 
 func (s *sequence) startSidecar() error {
+	s.app.starting.Lock()
+	defer s.app.starting.Unlock()
 	flags := []string{"--ttl", s.mode.ttl.String()}
 	if s.app.limited {
 		flags = append(flags, "--max-holds", "1")
@@ -230,7 +233,9 @@ func (s *sequence) pursue(o *order, q question, w *wait) {
 			Holds []entry
 		}
 		session := cmp.Or(o.place.Session, s.app.state().Session) // only this call changes o.place
+		s.app.starting.RLock()
 		late, err := s.app.ask(ctx, q, &answer)
+		s.app.starting.RUnlock()
 		if code := clustertest.ErrorCode(err); code == "hold_lost" || code == "session_lost" {
 			s.checkLoss(o, session, code)
 		}
