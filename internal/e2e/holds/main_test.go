@@ -115,6 +115,9 @@ func startRun(t *testing.T, seed uint64) *run {
 // two minutes to reach minSequences, and until each action has been taken.
 func (r *run) runSequences(duration time.Duration, only int) {
 	active, running := make(chan struct{}, activeSequences), make(chan struct{}, maxSequences)
+	if r.sidecars {
+		running = make(chan struct{}, activeSequences) // each has a process, and most of them wait
+	}
 	var wg sync.WaitGroup
 	started := 0
 	for stopAt := os.Getenv(stopVariable); r.failures.Load() < maxFailures && !r.found.Load(); {
