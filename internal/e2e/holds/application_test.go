@@ -227,6 +227,13 @@ func awaitTicket(s *sequence, o *order) {
 func (s *sequence) pursue(o *order, q question, w *wait) {
 	o.busy, q.keepsReading = true, s.chance(50)
 	limit := oneOf(s, time.Hour, time.Hour, time.Hour, time.Hour, 0, time.Millisecond, 5*time.Millisecond, 50*time.Millisecond)
+	if s.chance(15) { // the caller leaves between the member's answer and the start of the sidecar's watch
+		limit = watchLimit
+		s.proxy.mu.Lock()
+		s.proxy.currentLocked().stalls[toClient] = time.Now().Add(longDelay)
+		s.proxy.mu.Unlock()
+		s.trace.add("the stream's answers are delayed")
+	}
 	s.launch(fmt.Sprintf("%+v timeout=%v", q, limit), w, limit, func(ctx context.Context) error {
 		var answer struct {
 			entry

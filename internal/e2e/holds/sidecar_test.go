@@ -157,7 +157,7 @@ func (at sidecar) followLosses(lost func(entry)) (follow func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	response, err := http.ReadResponse(bufio.NewReader(conn), nil) //nolint:bodyclose // follow closes the connection
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("subscribe to the sidecar's events: %w", err), conn.Close())
 	}

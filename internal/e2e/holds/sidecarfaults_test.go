@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	longDelay = 3 * noticeTime  // callers leave before it ends
-	stopWait  = 5 * time.Second // for which a stopping sidecar waits for the application's releases
+	longDelay  = 3 * noticeTime         // callers leave before it ends
+	watchLimit = 120 * time.Millisecond // enough for a member's answer
+	stopWait   = 5 * time.Second        // for which a stopping sidecar waits for the application's releases
 )
 
 // delayAnswers delays the answers to forwarded requests, or those on the stream. The sidecar needs both for a grant.
