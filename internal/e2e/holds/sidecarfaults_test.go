@@ -79,6 +79,11 @@ func loseSession(s *sequence) {
 		for _, e := range where(entries, func(e entry) bool { return e.State == held }) {
 			_ = s.rest.Do(ctx, http.MethodPost, e.path()+"/release", fields{"force": true, "token": e.Token}, 0, &struct{}{}) // it may have ended
 		}
+		free := entry{Name: s.prefix + "free"} // an application may name the session of an earlier answer
+		q := question{method: http.MethodPost, path: free.path() + "/acquire", body: fields{"session": session}}
+		if _, err := s.app.ask(ctx, q, &free); err == nil {
+			s.contradict("the sidecar has granted %s in a session that it had given up", free)
+		}
 		time.Sleep(longDelay)
 		return s.rest.CloseSession(ctx, session)
 	})
