@@ -1,6 +1,7 @@
 package znode
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"sort"
@@ -12,7 +13,10 @@ import (
 
 // queue yields the queue entries in dir, in order, with the batch's changes so far. The batch must not change
 // during the iteration.
-func (b *Batch) queue(dir *batchNode) iter.Seq[*batchNode] {
+func (b *Batch) queue(dir *batchNode) iter.Seq[*batchNode] { return b.merged(dir, (*Node).entries) }
+
+// merged is queue, except that it takes the tree's entries from the set that among returns.
+func (b *Batch) merged(dir *batchNode, among func(*Node) *orderedSet[*Node]) iter.Seq[*batchNode] {
 	return func(yield func(*batchNode) bool) {
 		if dir.queueLen == 0 {
 			return
@@ -25,8 +29,8 @@ func (b *Batch) queue(dir *batchNode) iter.Seq[*batchNode] {
 			}
 			return more
 		}
-		if n := b.tree.nodes[dir.path]; n != nil && n.children != nil {
-			n.children.all(func(child *Node) bool {
+		if n := b.tree.nodes[dir.path]; n != nil && n.queueLen > 0 {
+			among(n).all(func(child *Node) bool {
 				if !child.inQueue {
 					return true
 				}
@@ -56,8 +60,8 @@ func (b *Batch) queueBefore(dir *batchNode, seq int64) iter.Seq2[string, queueKe
 			}
 			return more
 		}
-		if n := b.tree.nodes[dir.path]; n != nil && n.children != nil {
-			n.children.descendBefore(&Node{queueKey: queueKey{seq: seq}}, func(child *Node) bool {
+		if n := b.tree.nodes[dir.path]; n != nil && n.queueLen > 0 {
+			n.entries().descendBefore(&Node{queueKey: queueKey{seq: seq}}, func(child *Node) bool {
 				if child.inQueue && yieldCreated(child) && !b.createdOrDeleted(child.path) {
 					more = yield(child.path, child.queueKey)
 				}
@@ -145,7 +149,7 @@ func (b *Batch) firstExclusive(dir *batchNode) *batchNode {
 	if dir.queueLen == dir.numShared {
 		return nil
 	}
-	for n := range b.queue(dir) {
+	for n := range b.merged(dir, func(n *Node) *orderedSet[*Node] { return cmp.Or(n.exclusiveIndex, n.entries()) }) {
 		if !n.shared {
 			return n
 		}

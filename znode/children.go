@@ -86,6 +86,9 @@ func (n *Node) addChild(child *Node, owner *Session) {
 	}
 	if child.inQueue {
 		n.queueLen++
+	}
+	n.updateQueueIndex(child)
+	if child.inQueue {
 		n.addToQueue(child)
 	}
 }

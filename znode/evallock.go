@@ -78,16 +78,30 @@ func (b *Batch) checkHolder(op *Op) Code {
 	if !Permits(dir.ACL, b.auth, PermRead) {
 		return ErrNoAuth
 	}
+	if !b.hasHolder(dir, op.Czxid) {
+		return ErrNotHolder
+	}
+	b.addChange(Unchanged)
+	return OK
+}
+
+// hasHolder reports whether an entry in dir with a session and this czxid holds the lock.
+func (b *Batch) hasHolder(dir *batchNode, czxid int64) bool {
+	matches := func(n *batchNode) bool { return n != nil && n.Czxid == czxid && n.Owner != 0 && b.holds(dir, n) }
+	if t := b.tree.nodes[dir.path]; t != nil && t.numShared > maxSliceItems { // do not pass all readers
+		if n, ok := t.QueueEntryByCzxid(czxid); ok && matches(b.find(n.path)) {
+			return true
+		}
+	}
 	for n := range b.queue(dir) {
-		if n.Czxid == op.Czxid && n.Owner != 0 && b.holds(dir, n) {
-			b.addChange(Unchanged)
-			return OK
+		if matches(n) {
+			return true
 		}
 		if !n.shared {
 			break // no entry behind it holds the lock
 		}
 	}
-	return ErrNotHolder
+	return false
 }
 
 // downgrade replaces a writer that holds the lock by a reader with the same id, sequence number and data. Readers

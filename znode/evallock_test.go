@@ -1,6 +1,7 @@
 package znode
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -202,6 +203,48 @@ func TestCheckHolder(t *testing.T) {
 	w.mustReject(ErrBadArguments, Request{Ops: []Op{{Kind: OpCheckHolder, Path: "/l"}}})
 	w.mustAs(1, remove(one.Path))
 	w.must(held(two.Stat.Czxid))
+}
+
+// Many readers and nested names make the tree and the batch use the queue's indexes.
+func TestCheckHolderAmongReadersAndNestedNames(t *testing.T) {
+	const many = 2 * maxSliceItems
+	for _, nestedBefore := range []int{0, 1, 2} { // how many entries join before the names
+		w := newTestTree(t)
+		w.open(1)
+		w.must(create("/l"))
+		var paths []string
+		var tokens []int64
+		for i, stem := range append(slices.Repeat([]string{"r-__READ__"}, many), "w-__WRIT__", "r-__READ__") {
+			for n := 0; i == nestedBefore && n < many; n++ {
+				w.must(create(fmt.Sprintf("/l/order-%010d", 2*n)))
+			}
+			entry := ephemeral("/l/" + stem)
+			entry.Sequential = true
+			r := w.mustAs(1, entry)
+			paths, tokens = append(paths, r.Path), append(tokens, r.Stat.Czxid)
+		}
+		held := func(i int) Op { return Op{Kind: OpCheckHolder, Path: "/l", Czxid: tokens[i]} }
+		dir, _ := w.tree.Get("/l")
+		for i, path := range paths {
+			if head := dir.QueueHead(); head.Path() != path || len(slices.Collect(dir.Queue())) != len(paths)-i {
+				t.Fatalf("after %d entries have left, the queue begins with %s; want %s", i, head.Path(), path)
+			}
+			w.must(held(i))
+			if i < many {
+				w.must(held(many - 1))
+				w.mustReject(ErrNotHolder, Request{Ops: []Op{held(many)}})
+			}
+			if i <= many {
+				w.mustReject(ErrNotHolder, Request{Ops: []Op{held(many + 1)}})
+			}
+			w.mustReject(ErrNotHolder, Request{Session: 1, Ops: []Op{remove(path), held(i)}})
+			if i == many {
+				w.mustAs(1, remove(path), held(many+1)) // the tree still has the writer
+			} else {
+				w.mustAs(1, remove(path))
+			}
+		}
+	}
 }
 
 func TestLockDelayOnlyAfterAnExpiredHolder(t *testing.T) {

@@ -44,7 +44,7 @@ func (n *Node) Blockers(c *Node) iter.Seq[*Node] {
 		if n.queueLen == 0 {
 			return
 		}
-		among := n.children
+		among := n.entries()
 		if c.shared && n.exclusiveIndex != nil {
 			among = n.exclusiveIndex
 		}
@@ -136,10 +136,10 @@ func (n *Node) holdersFrom(c *Node, yield func(*Node) bool) {
 		return false
 	}
 	if c == nil {
-		n.children.all(walk)
+		n.entries().all(walk)
 		return
 	}
-	n.children.ascendFrom(c, walk)
+	n.entries().ascendFrom(c, walk)
 }
 
 // firstExclusive returns the first exclusive queue entry, or nil. All entries behind it wait.

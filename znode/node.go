@@ -57,7 +57,7 @@ type Node struct {
 	parent          *Node
 	children        *orderedSet[*Node] // nil before the first child
 	exclusiveIndex  *orderedSet[*Node] // exclusive queue entries; see addToQueue
-	queueIndex      *orderedSet[*Node] // all queue entries, if they are many; see updateQueueIndex
+	queueIndex      *orderedSet[*Node] // all queue entries, if the children are many; see updateQueueIndex
 	queueKey                           // position among the siblings
 	ttl             int64              // in milliseconds; see TTL
 	owner           SessionID

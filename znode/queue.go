@@ -1,6 +1,7 @@
 package znode
 
 import (
+	"cmp"
 	"iter"
 	"sort"
 )
@@ -11,13 +12,16 @@ func (n *Node) InQueue() bool { return n.inQueue }
 // QueueLen returns the number of queue entries among the children; see [Node.InQueue].
 func (n *Node) QueueLen() int { return int(n.queueLen) }
 
+// entries returns a set with all queue entries, and few other children, if any. The queue must not be empty.
+func (n *Node) entries() *orderedSet[*Node] { return cmp.Or(n.queueIndex, n.children) }
+
 // Queue yields the queue entries among the children, in order.
 func (n *Node) Queue() iter.Seq[*Node] {
 	return func(yield func(*Node) bool) {
 		if n.queueLen == 0 {
 			return
 		}
-		n.children.all(func(child *Node) bool { return !child.inQueue || yield(child) })
+		n.entries().all(func(child *Node) bool { return !child.inQueue || yield(child) })
 	}
 }
 
@@ -36,7 +40,7 @@ func (n *Node) PreviousInQueue(c *Node) *Node {
 		return nil
 	}
 	var found *Node
-	n.children.descendBefore(c, func(child *Node) bool {
+	n.entries().descendBefore(c, func(child *Node) bool {
 		if child.inQueue {
 			found = child
 		}
@@ -51,7 +55,7 @@ func (n *Node) NextInQueue(c *Node) *Node {
 		return nil
 	}
 	var found *Node
-	n.children.ascendFrom(c, func(child *Node) bool {
+	n.entries().ascendFrom(c, func(child *Node) bool {
 		if child.inQueue && child != c {
 			found = child
 		}
@@ -100,10 +104,7 @@ func (n *Node) QueueEntryByCzxid(czxid int64) (found *Node, ok bool) {
 	if n.queueLen == 0 {
 		return nil, false
 	}
-	among := n.children
-	if n.queueIndex != nil {
-		among = n.queueIndex
-	}
+	among := n.entries()
 	i := sort.Search(among.len(), func(i int) bool {
 		c := among.at(i)
 		return !c.inQueue || c.czxid >= czxid
@@ -125,7 +126,6 @@ func (n *Node) QueueEntryByCzxid(czxid int64) (found *Node, ok bool) {
 // set of the exclusive entries, which stays until the queue is empty. Without it, a search for the first exclusive
 // entry would have to pass many shared ones.
 func (n *Node) addToQueue(c *Node) {
-	n.updateQueueIndex(c)
 	if c.shared {
 		n.numShared++
 		if n.exclusiveIndex == nil {
@@ -158,20 +158,22 @@ func (n *Node) removeFromQueue(c *Node) {
 	}
 }
 
-// updateQueueIndex adds the new entry c to queueIndex, the set of all queue entries. The set is created when
-// the queue is long and n also has other children, such as the entries' aliases (see aliases.go). It stays until
-// the queue is empty.
+// updateQueueIndex updates queueIndex, the set of all queue entries, after the child c was added. The set is created when
+// n has many children and some are no entries, such as aliases (see aliases.go) or nested locks. It stays until the queue
+// is empty.
 func (n *Node) updateQueueIndex(c *Node) {
-	switch {
-	case n.queueIndex != nil:
-		n.queueIndex.insert(c)
-	case n.queueLen > maxSliceItems && n.children.len() > int(n.queueLen):
+	if n.queueIndex == nil && n.queueLen > 0 && n.children.len() > max(maxSliceItems, int(n.queueLen)) {
 		n.queueIndex = &orderedSet[*Node]{less: bySequence}
-		n.children.all(func(child *Node) bool {
-			if child.inQueue {
-				n.queueIndex.insert(child)
-			}
-			return n.queueIndex.len() < int(n.queueLen)
-		})
+		if n.queueLen > 1 || !c.inQueue { // otherwise c is the only entry
+			n.children.all(func(child *Node) bool {
+				if child.inQueue {
+					n.queueIndex.insert(child)
+				}
+				return n.queueIndex.len() < int(n.queueLen)
+			})
+		}
+	}
+	if n.queueIndex != nil && c.inQueue {
+		n.queueIndex.insert(c)
 	}
 }
