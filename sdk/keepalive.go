@@ -20,6 +20,13 @@ const (
 	eagerKeepAlives      = 10                     // in one TTL; see WithEagerRenewal
 )
 
+// Each new session wakes keepAliveLoop, which visits all sessions. So with many of them, it rests after each run.
+const (
+	restPerSession = time.Microsecond
+	minRest        = 100 * time.Microsecond
+	maxRest        = 20 * time.Millisecond
+)
+
 // keepAliveLoop runs until the client ends. It sends keepalives, gives up the stream if its member does not
 // answer, ends sessions whose deadline has passed, and retries delayed calls.
 func (c *Client) keepAliveLoop() {
@@ -33,9 +40,12 @@ func (c *Client) keepAliveLoop() {
 			return
 		}
 		c.mu.Lock()
-		next := c.runDueLocked(c.cfg.clock())
+		next, rest := c.runDueLocked(c.cfg.clock()), time.Duration(len(c.sessions))*restPerSession
 		c.mu.Unlock()
 		timer.Reset(max(next, time.Millisecond))
+		if rest > minRest {
+			time.Sleep(min(rest, maxRest))
+		}
 	}
 }
 
@@ -107,7 +117,9 @@ func (c *Client) expireLocked(now time.Duration, next *time.Duration) (shortestT
 		if s.id.Load() == 0 { // not open yet
 			continue
 		}
-		s.checkClock()
+		if int64(now) >= s.deadline.Load() { // a reading of the clock costs more than the rest of this loop
+			s.checkClock()
+		}
 		if cause := s.endCause(); cause != nil && isLoss(cause) {
 			c.abandonSessionLocked(s, cause)
 			continue
