@@ -214,6 +214,22 @@ func (l *Locker) Len() int {
 	return l.heldLocks.Len()
 }
 
+// WatchQueue returns a function that reports whether the ticket's queue has changed since its last call, and true at first.
+// That costs much less than QueuePosition. Calls of the function must not overlap.
+func (l *Locker) WatchQueue(ticket string) (changed func() bool) {
+	rest, _, _ := cutEntryFromTicket(ticket)
+	_, path, _, _ := decodeTicket(rest) // an invalid ticket has no queue
+	dir, seen := path[:max(0, strings.LastIndexByte(path, '/'))], int64(0)
+	return func() (changed bool) {
+		l.store.View(func(t *znode.Tree, _ int64) {
+			if n, ok := t.Get(dir); ok {
+				changed, seen = n.Counters().Pzxid != seen, n.Counters().Pzxid
+			}
+		})
+		return changed
+	}
+}
+
 // QueuePosition returns the position of a ticket's contender in this member's tree, as in a [Contender], and the
 // first holder. ok is false if the contender is gone.
 func (l *Locker) QueuePosition(ticket string) (position int, holder Contender, ok bool) {

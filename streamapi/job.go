@@ -24,14 +24,15 @@ type job struct {
 	hasLargeSlot bool          // it occupies one of the stream's largeSlots
 
 	// The stream's mutex guards these.
-	slot             share.Slot // in Config.InFlight or Config.Waiting
-	parked           bool       // no goroutine has the job; see inlineHandler
-	committed        bool       // the first request of begun has its answer
-	renews           bool       // the request counts in the stream's renewals
-	waiting          bool       // the request counts as waiting, not as in progress
-	ticket           string     // of the request's place in the queue
-	lockName         string     // the lock that the request waits for now, if the request names several
-	reportedPosition int        // the last queue position sent to the client; -1: none yet
+	slot             share.Slot  // in Config.InFlight or Config.Waiting
+	parked           bool        // no goroutine has the job; see inlineHandler
+	committed        bool        // the first request of begun has its answer
+	renews           bool        // the request counts in the stream's renewals
+	waiting          bool        // the request counts as waiting, not as in progress
+	ticket           string      // of the request's place in the queue
+	lockName         string      // the lock that the request waits for now, if the request names several
+	queueChanged     func() bool // see lock.Locker.WatchQueue; nil: not known
+	reportedPosition int         // the last queue position sent to the client; -1: none yet
 
 	request  wire.Frame
 	flags    flags               // of the request's kind
@@ -115,7 +116,7 @@ func (s *stream) freeLocked(j *job) {
 	}
 	j.request.Reset()
 	j.answer.Reset()
-	j.in, j.begun, j.committed = api.Request{}, nil, false
+	j.in, j.begun, j.committed, j.queueChanged = api.Request{}, nil, false, nil
 	j.renews, j.waiting, j.ticket, j.lockName, j.reportedPosition = false, false, "", "", -1
 	s.freeJobs = append(s.freeJobs, j)
 }

@@ -203,7 +203,7 @@ func (s *stream) checkTimeouts() {
 		case now-j.started > jobTimeout(j, l.RequestTimeout):
 			j.cancel(context.DeadlineExceeded)
 		case j.waiting:
-			waits = append(waits, waitSnapshot{j, j.request.ID, j.ticket, j.lockName})
+			waits = append(waits, s.snapshotWaitLocked(j))
 		}
 	}
 	s.retireIdleLocked()

@@ -16,7 +16,7 @@ func (s *stream) reportWait(j *job, ticket string) {
 		return
 	}
 	if ticket != "" {
-		s.reportPosition(waitSnapshot{j, j.request.ID, ticket, name})
+		s.reportPosition(waitSnapshot{j, j.request.ID, ticket, name, nil})
 		return
 	}
 	s.mu.Lock()
@@ -29,6 +29,7 @@ func (s *stream) reportWait(j *job, ticket string) {
 func (s *stream) startWait(j *job, ticket, name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	j.queueChanged = nil
 	switch {
 	case j.waiting:
 		j.ticket, j.lockName, j.reportedPosition = ticket, name, -1
@@ -50,14 +51,26 @@ func (s *stream) startWait(j *job, ticket, name string) bool {
 // A waitSnapshot identifies a wait while the stream's mutex is not held. Meanwhile the wait may end, and its
 // job may be reused for another request.
 type waitSnapshot struct {
-	job      *job
-	id       uint64
-	ticket   string
-	lockName string // the lock that is waited for, if the request names several; else empty
+	job          *job
+	id           uint64
+	ticket       string
+	lockName     string      // the lock that is waited for, if the request names several; else empty
+	queueChanged func() bool // nil: not known
+}
+
+// snapshotWaitLocked returns the wait of j. Most waits end before the first call, and so need no watch of their queue.
+func (s *stream) snapshotWaitLocked(j *job) waitSnapshot {
+	if locker, ok := s.server.cfg.Service.Locks.(*lock.Locker); ok && j.queueChanged == nil {
+		j.queueChanged = locker.WatchQueue(j.ticket)
+	}
+	return waitSnapshot{j, j.request.ID, j.ticket, j.lockName, j.queueChanged}
 }
 
 // reportPosition sends the client the position of a wait if the client does not know it yet.
 func (s *stream) reportPosition(w waitSnapshot) {
+	if w.queueChanged != nil && !w.queueChanged() {
+		return
+	}
 	position, holder, ok := s.server.cfg.Service.Locks.QueuePosition(w.ticket)
 	if !ok || position == 0 || !s.positionChanged(w, position) { // 0: the waiter holds the lock
 		return
