@@ -2,7 +2,6 @@ package lock
 
 import (
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
@@ -17,23 +16,13 @@ const (
 	DefaultDeadlockReportAfter = time.Second
 )
 
-// recheckFactor is the time between a waiter's later checks, in multiples of Config.DeadlockReportAfter. A later check
-// finds cycles that were closed after the wait began, for example by a ZooKeeper client, whose waits are not
-// checked.
-const recheckFactor = 10
-
-// maxReportsKept limits how many reported cycles a member remembers in order to report each only once. At
-// the limit it forgets all of them, and may report a cycle again.
-const maxReportsKept = 1024
-
 // logInterval is the minimum time between two log lines about deadlocks.
 const logInterval = time.Second
 
-// deadlockReports records which deadlocks a member has reported. The Locker's mutex guards it.
+// deadlockReports limits the log lines about deadlocks. The Locker's mutex guards it.
 type deadlockReports struct {
-	reported   map[Token]struct{} // by the token of the newest waiter in the cycle
-	nextLog    time.Time          // the next log line is allowed at this time
-	suppressed int                // log lines left out since the last one
+	nextLog    time.Time // the next log line is allowed at this time
+	suppressed int       // log lines left out since the last one
 }
 
 func (m DeadlockMode) validate() error {
@@ -86,18 +75,6 @@ func (l *Locker) checkDeadlock(c *attempt.Contender, delayed bool) *DeadlockErro
 	return e
 }
 
-// firstDelayedCheck returns a channel that receives a value after Config.DeadlockReportAfter, when the waiter's
-// first delayed check for cycles is due. For the later checks, see recheckFactor.
-//
-// The channel is nil if the member ignores deadlocks, or if the waiter waits for permits. A wait for permits can end
-// when any one holder releases its permits, so a cycle through one holder is no deadlock.
-func (l *Locker) firstDelayedCheck(c *attempt.Contender) <-chan time.Time {
-	if l.cfg.Deadlocks == DeadlockOff || c.Kind == attempt.Permits {
-		return nil
-	}
-	return time.After(l.cfg.DeadlockReportAfter)
-}
-
 func (l *Locker) needsCycleSearch(n *znode.Node) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,45 +96,6 @@ func (l *Locker) findCycle(n *znode.Node, newest int64) ([]deadlock.Link, bool) 
 // search returns a search for deadlocks that examines up to limit contenders. The caller holds l.mu.
 func (l *Locker) search(limit int) deadlock.Search {
 	return deadlock.Search{Index: l.waitStates, Owner: ownerOf, Limit: limit}
-}
-
-// reportDeadlock reports the cycle that a waiter is part of, once for each cycle. It does not report an
-// actor that waits only for itself: that is usually two threads of one program.
-func (l *Locker) reportDeadlock(c *attempt.Contender) {
-	var snapshots []linkSnapshot
-	l.store.View(func(t *znode.Tree, revision int64) {
-		n, ok := t.Get(c.Path)
-		if !ok || n.Czxid() != c.Token || !n.IsWaiting() || !l.needsCycleSearch(n) {
-			return
-		}
-		cycle, ok := l.findCycle(n, math.MaxInt64)
-		if !ok || len(cycle) < 2 || !l.recordCycle(cycle) {
-			return
-		}
-		snapshots = l.snapshotLinks(t, cycle)
-		l.publishDeadlock(n, revision, "reported", snapshots)
-	})
-	if snapshots != nil {
-		l.logDeadlock("deadlock detected", blockedActors(snapshots))
-	}
-}
-
-// recordCycle records a cycle by its newest wait, which closed it. It returns false if the cycle was recorded before.
-func (l *Locker) recordCycle(cycle []deadlock.Link) bool {
-	var newest Token
-	for _, link := range cycle {
-		newest = max(newest, Token(link.Waits.Czxid()))
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if _, known := l.deadlockReports.reported[newest]; known {
-		return false
-	}
-	if l.deadlockReports.reported == nil || len(l.deadlockReports.reported) >= maxReportsKept {
-		l.deadlockReports.reported = map[Token]struct{}{}
-	}
-	l.deadlockReports.reported[newest] = struct{}{}
-	return true
 }
 
 // publishDeadlock counts a cycle and adds an event for it, only at this member. cause is "refused" if the

@@ -2,6 +2,7 @@ package lock_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -57,15 +59,64 @@ func TestLongQueueNeedsNoCycleSearch(t *testing.T) {
 			break
 		}
 	}
-	const counted = `# HELP lockkeeper_lock_deadlocks_total Deadlocks that this member found: it rejected a request (refused) or let it wait (reported). unknown: a search stopped at its limit without a result.
-# TYPE lockkeeper_lock_deadlocks_total counter
-lockkeeper_lock_deadlocks_total{action="refused"} 0
-lockkeeper_lock_deadlocks_total{action="reported"} 1
-lockkeeper_lock_deadlocks_total{action="unknown"} 0
-`
-	if err := testutil.GatherAndCompare(r, strings.NewReader(counted), "lockkeeper_lock_deadlocks_total"); err != nil {
-		t.Error(err)
+	checkDeadlockCounts(t, r, 1, 0)
+}
+
+// The threads of three programs take turns at one lock, and others at a read-write lock. A search for each waiter would
+// reach its limit, and be counted. A true deadlock through the busy lock is reported once.
+func TestThreadsThatTakeTurnsAreNoDeadlock(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t, func(c *membertest.Config) {
+		c.Lock.Deadlocks, c.Lock.DeadlockSearch, c.Lock.DeadlockReportAfter = lock.DeadlockReport, 40, 5*time.Millisecond
+	})
+	r := prometheus.NewPedanticRegistry()
+	m.Locks.Register(r)
+	events, err := m.Locks.Subscribe("", nil)
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer events.Close()
+	ctx, cancel := context.WithCancel(patient(t))
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	defer cancel()
+	queued := map[string]int{}
+	join := func(request lock.Request) {
+		waiting.Go(func() { _, _ = m.Locks.Acquire(ctx, request, forever) }) // until the test ends
+		queued[request.Name]++
+		waitForQueueLength(t, m, request.Name, queued[request.Name])
+	}
+	programs, others := []lease.ID{session(t, m), session(t, m), session(t, m)}, []lease.ID{session(t, m), session(t, m)}
+	for _, mode := range []lock.Mode{lock.ModeRead, lock.ModeWrite} {
+		for _, program := range others {
+			join(lock.Request{Name: "read-write", Session: program, Mode: mode})
+		}
+	}
+	for i := range 60 {
+		join(lock.Request{Name: "hot", Session: programs[i%len(programs)]})
+	}
+	if d, err := m.Locks.Deadlocks(ctx, 10, lock.Read{}); err != nil || d.Total != 1 || d.Cycles[0].Links[0].Waits.Name != "read-write" {
+		t.Errorf("deadlocks = %+v, %v; want only that of the readers that also want to write", d, err)
+	}
+
+	join(lock.Request{Name: "other", Session: programs[2]})
+	join(lock.Request{Name: "other", Session: programs[0]})
+	for {
+		e, err := events.Next(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if e.Kind == lock.EventDeadlock {
+			if e.Name != "other" || !strings.Contains(e.Reason, `"hot"`) {
+				t.Errorf("event %+v; want the cycle of other and hot", e)
+			}
+			break
+		}
+	}
+	for i := range 20 {
+		join(lock.Request{Name: "hot", Session: programs[i%len(programs)]})
+	}
+	checkDeadlockCounts(t, r, 1, 0)
 }
 
 // TestCycleSearchStopsAtItsLimit checks that a search that reaches its limit reports no cycle and is
@@ -86,15 +137,7 @@ func TestCycleSearchStopsAtItsLimit(t *testing.T) {
 	if h.State != lock.Waiting {
 		t.Errorf("enqueue after a search that reached its limit: %+v", h)
 	}
-	const counted = `# HELP lockkeeper_lock_deadlocks_total Deadlocks that this member found: it rejected a request (refused) or let it wait (reported). unknown: a search stopped at its limit without a result.
-# TYPE lockkeeper_lock_deadlocks_total counter
-lockkeeper_lock_deadlocks_total{action="refused"} 0
-lockkeeper_lock_deadlocks_total{action="reported"} 0
-lockkeeper_lock_deadlocks_total{action="unknown"} 1
-`
-	if err := testutil.GatherAndCompare(r, strings.NewReader(counted), "lockkeeper_lock_deadlocks_total"); err != nil {
-		t.Error(err)
-	}
+	checkDeadlockCounts(t, r, 0, 1)
 	chain, err := m.Locks.Blockers(patient(t), "y", 0, h.Ticket, lock.Read{})
 	if err != nil || len(chain.Links) == 0 || chain.Limit != 0 {
 		t.Errorf("chain of a ticket far back in the queue: %+v, %v; want the whole chain", chain, err)
@@ -110,5 +153,18 @@ lockkeeper_lock_deadlocks_total{action="unknown"} 1
 	}
 	if d, err := m.Locks.Deadlocks(patient(t), 10, lock.Read{}); err != nil || d.Limit != 16*4 {
 		t.Errorf("list of deadlocks among many waits: %+v, %v; want its limit", d, err)
+	}
+}
+
+func checkDeadlockCounts(t *testing.T, r prometheus.Gatherer, reported, unknown int) {
+	t.Helper()
+	counted := fmt.Sprintf(`# HELP lockkeeper_lock_deadlocks_total Deadlocks that this member found: it rejected a request (refused) or let it wait (reported). unknown: a search stopped at its limit without a result.
+# TYPE lockkeeper_lock_deadlocks_total counter
+lockkeeper_lock_deadlocks_total{action="refused"} 0
+lockkeeper_lock_deadlocks_total{action="reported"} %d
+lockkeeper_lock_deadlocks_total{action="unknown"} %d
+`, reported, unknown)
+	if err := testutil.GatherAndCompare(r, strings.NewReader(counted), "lockkeeper_lock_deadlocks_total"); err != nil {
+		t.Error(err)
 	}
 }

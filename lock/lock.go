@@ -106,6 +106,7 @@ type Locker struct {
 
 	waitStates      deadlock.Index
 	deadlockReports deadlockReports
+	sweeps          deadlockSweeps
 	holdTimes       holdTimes
 }
 
@@ -140,6 +141,7 @@ func (l *Locker) Finish(ctx context.Context) { l.core.Finish(ctx) }
 // abandoned contenders, and those that are left stay until their sessions end.
 func (l *Locker) Close() {
 	l.endSubscriptions()
+	l.stopSweeps()
 	l.core.Close()
 }
 

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -17,11 +18,13 @@ type grantSignal struct {
 	changed   chan struct{} // closed when the contender's znode holds the lock or is deleted, or when the tree was rebuilt
 	changedAt time.Duration // when changed was closed, by clock.Boot; read it only after that
 	callers   int           // number of callers that wait on changed
+
+	deadlockCheck *time.Timer // of a caller that refuses deadlocks; nil: none
 }
 
 // watch returns the signal for a contender, or nil if the contender holds the lock or is
 // gone. The caller must pass a signal that is not nil to unwatch.
-func (l *Locker) watch(c *attempt.Contender) (found *grantSignal) {
+func (l *Locker) watch(c *attempt.Contender, deadlockCheck *time.Timer) (found *grantSignal) {
 	l.store.View(func(t *znode.Tree, _ int64) {
 		if n, ok := c.Locate(t); !ok || !c.Kind.Waits(n) {
 			return
@@ -34,7 +37,9 @@ func (l *Locker) watch(c *attempt.Contender) (found *grantSignal) {
 			l.signals[c.Path] = w
 		}
 		w.callers++
+		w.deadlockCheck = cmp.Or(deadlockCheck, w.deadlockCheck)
 		found = w
+		l.planSweepLocked(l.cfg.DeadlockReportAfter)
 	})
 	return found
 }
@@ -51,10 +56,10 @@ func (l *Locker) unwatch(path string, w *grantSignal) {
 type waitState struct {
 	begun         bool
 	timer         acquire.Timer
-	deadlockCheck <-chan time.Time // ready when the next check for cycles is due
-	announced     int              // number of parts up to the last one for which OnWait was called
-	wokenAt       time.Duration    // when the last signal came, by [clock.Boot]; 0: there was none
-	refusal       error            // the answer if the waiter leaves the queue; nil: there is still time
+	deadlockCheck *time.Timer   // fires when a check for cycles is due; nil: the wait is never refused
+	announced     int           // number of parts up to the last one for which OnWait was called
+	wokenAt       time.Duration // when the last signal came, by [clock.Boot]; 0: there was none
+	refusal       error         // the answer if the waiter leaves the queue; nil: there is still time
 }
 
 // run advances an acquisition until all its parts are granted, and stores one hold for each part in holds. A negative
@@ -122,8 +127,9 @@ func (l *Locker) readHolds(a *acquisition, state attempt.State, holds []Hold) (o
 // beginWait starts the timers of a wait, and ends the wait at once if it would close a cycle.
 func (l *Locker) beginWait(a *acquisition, w *waitState, wait time.Duration) {
 	w.begun, w.timer = true, l.core.NewTimer(wait, nil)
-	if wait != 0 {
-		w.deadlockCheck = l.firstDelayedCheck(a.current())
+	// A wait for permits can end when any one holder releases its permits, so a cycle through one holder is no deadlock.
+	if wait != 0 && a.rejectDeadlock && a.current().Kind != attempt.Permits {
+		w.deadlockCheck = time.NewTimer(l.cfg.DeadlockReportAfter)
 	}
 	if wait != 0 && a.OneShot {
 		w.timer.KeepAlive(a.current().Session, a.TTL)
@@ -149,7 +155,7 @@ func (l *Locker) refuseDeadlock(a *acquisition, w *waitState, c *attempt.Contend
 // still wait afterwards: a rebuilt tree wakes all callers, and a hand-over replaces the waiters' znodes.
 func (l *Locker) waitForChange(ctx context.Context, a *acquisition, w *waitState) error {
 	c := a.current()
-	signal := l.watch(c)
+	signal := l.watch(c, w.deadlockCheck)
 	if signal == nil {
 		return nil
 	}
@@ -158,16 +164,17 @@ func (l *Locker) waitForChange(ctx context.Context, a *acquisition, w *waitState
 		w.announced = a.Current + 1
 		a.request.OnWait(ticketOf(c))
 	}
-	changed, err := w.timer.Wait(ctx, signal.changed, w.deadlockCheck)
+	var checkDue <-chan time.Time
+	if w.deadlockCheck != nil {
+		checkDue = w.deadlockCheck.C
+	}
+	changed, err := w.timer.Wait(ctx, signal.changed, checkDue)
 	switch {
 	case err != nil, w.timer.Expired:
 	case changed:
 		w.wokenAt = signal.changedAt
 	default:
-		if l.refuseDeadlock(a, w, c, true); w.refusal == nil {
-			l.reportDeadlock(c)
-			w.deadlockCheck = time.After(recheckFactor * l.cfg.DeadlockReportAfter)
-		}
+		l.refuseDeadlock(a, w, c, true)
 	}
 	return err
 }

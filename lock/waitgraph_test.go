@@ -80,10 +80,30 @@ type referenceGraph struct {
 
 // reference returns the graph of all waits with a czxid up to newest.
 func (f *treeFixture) reference(newest int64) *referenceGraph {
+	return f.referenceOf(newest, func(*znode.Node) bool { return true })
+}
+
+// countsInList reports whether n is its actor's first contender in its queue, or its first writer behind a read lock.
+func countsInList(n *znode.Node) bool {
+	var ahead []*znode.Node
+	for b := range n.Parent().Children() {
+		if number(b) < number(n) && actorOf(b) == actorOf(n) {
+			ahead = append(ahead, b)
+		}
+	}
+	writes := func(b *znode.Node) bool { return !b.Shared() }
+	return len(ahead) == 0 || writes(n) && !ahead[0].IsWaiting() && !slices.ContainsFunc(ahead, writes)
+}
+
+// referenceOf is reference for the contenders that count.
+func (f *treeFixture) referenceOf(newest int64, counts func(*znode.Node) bool) *referenceGraph {
 	g := &referenceGraph{reach: map[actor]map[actor]bool{}}
 	for _, name := range testLocks {
 		dir, _ := f.tree.Get("/" + name)
 		for n := range dir.Children() {
+			if !counts(n) {
+				continue
+			}
 			g.nodes = append(g.nodes, n)
 			if g.reach[actorOf(n)] == nil {
 				g.reach[actorOf(n)] = map[actor]bool{}
@@ -211,7 +231,7 @@ func TestCyclesMatchReferenceGraph(t *testing.T) {
 						requireCycle(rt, links)
 					}
 				}
-				f.compareComponents(rt, g)
+				f.compareComponents(rt, f.referenceOf(math.MaxInt64, countsInList))
 			},
 		})
 	})

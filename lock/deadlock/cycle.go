@@ -12,8 +12,8 @@ import (
 // A contender's blockers only become fewer, because later contenders queue behind it. So the newest wait
 // closes a cycle, at the moment when that wait begins. A search that starts at a wait and ignores newer ones finds
 // exactly the cycles that this wait has closed. There are two exceptions: an election's hand-over moves a waiter to
-// the head of the queue, and a ZooKeeper client can join ahead of others. Cycles that these close are found when a
-// waiter checks again.
+// the head of the queue, and a ZooKeeper client can join ahead of others. Cycles that these close are found by
+// [Search.List].
 func (search Search) Cycle(n *znode.Node, newest int64) (cycle []Link, complete bool) {
 	s := cycleSearch{walk: walk{Search: search}, newest: newest}
 	cycle = s.run(n)
@@ -24,8 +24,8 @@ func (search Search) Cycle(n *znode.Node, newest int64) (cycle []Link, complete 
 // the actors that block each other.
 type cycleSearch struct {
 	walk
-	newest          int64 // ignore waits with a higher czxid
-	ignoreSelfWaits bool  // ignore an actor that waits only for its own hold
+	newest int64                // ignore waits with a higher czxid
+	only   map[*znode.Node]bool // if not nil: ignore all other contenders, and an actor that waits only for its own hold
 
 	self    actor
 	seen    map[actor]struct{}
@@ -51,10 +51,10 @@ func (s *cycleSearch) run(n *znode.Node) []Link {
 func (s *cycleSearch) expand(i int) (last *znode.Node) {
 	n := s.links[i].Waits
 	dir := n.Parent()
-	// With ignoreSelfWaits, the first step skips the first actor's own contenders ahead of n. Another actor that is
+	// With s.only, the first step skips the first actor's own contenders ahead of n. Another actor that is
 	// queued between these contenders and n may wait for them, and so close a cycle. So this step must also follow
 	// the waits in n's queue, which the other steps need not follow.
-	first := i == 0 && s.ignoreSelfWaits
+	first := i == 0 && s.only != nil
 	if before := s.covered[dir]; before != nil && !before.IsAheadOf(n) {
 		return nil
 	}
@@ -64,6 +64,9 @@ func (s *cycleSearch) expand(i int) (last *znode.Node) {
 	for b := range dir.Blockers(n) {
 		if !s.examine() {
 			return nil
+		}
+		if s.ignores(b) {
+			continue
 		}
 		if s.owns(s.self, b) {
 			if first {
@@ -80,13 +83,15 @@ func (s *cycleSearch) expand(i int) (last *znode.Node) {
 		}
 		s.seen[a] = struct{}{}
 		s.eachWaiter(a, func(w *znode.Node) {
-			if w.Czxid() <= s.newest {
+			if w.Czxid() <= s.newest && !s.ignores(w) {
 				s.links = append(s.links, Link{Waits: w, Blocker: b, previous: i})
 			}
 		})
 	}
 	return nil
 }
+
+func (s *cycleSearch) ignores(n *znode.Node) bool { return s.only != nil && !s.only[n] }
 
 // cycleFrom returns the links from the first one to link i. Link i waits for last, a contender of the first
 // link's actor.

@@ -17,11 +17,14 @@ type Component struct {
 
 // List returns all components. The one whose newest wait is oldest comes first. Limit applies twice: to the search
 // for the components, and to the search for their cycles.
+//
+// Only an actor's first contender in each queue counts, and a writer behind its own read lock. Other contenders belong to
+// threads that share the actor and take turns.
 func (search Search) List() (list []Component, complete bool) {
 	g := newWaitGraph(search)
 	list = g.components()
 	slices.SortFunc(list, func(a, b Component) int { return cmp.Compare(a.Waiters[0].Czxid(), b.Waiters[0].Czxid()) })
-	s := cycleSearch{walk: walk{Search: search}, newest: math.MaxInt64, ignoreSelfWaits: true}
+	s := cycleSearch{walk: walk{Search: search}, newest: math.MaxInt64, only: g.counted}
 	for i := range list {
 		// Search from the newest wait first, because the deadlock most likely began with it. If that
 		// wait leads only to actors outside the component, try the next one.
@@ -41,28 +44,27 @@ type waitGraph struct {
 	actors map[actor]int   // indexes in waits and edges
 	waits  [][]*znode.Node // waiting contenders by actor index
 	edges  [][]int         // indexes of the actors that an actor waits for
+
+	counted map[*znode.Node]bool // the contenders in the graph
 }
 
 func newWaitGraph(s Search) *waitGraph {
-	g := &waitGraph{walk: walk{Search: s}, actors: map[actor]int{}}
-	dirs := map[*znode.Node]struct{}{}
+	g := &waitGraph{walk: walk{Search: s}, actors: map[actor]int{}, counted: map[*znode.Node]bool{}}
+	dirs := map[*znode.Node]bool{}
 	for _, state := range s.Index {
 		if state.Blocking == 0 {
 			continue
 		}
 		for n := range state.Each {
-			if !g.examine() {
-				return g
-			}
-			if n.IsWaiting() {
-				dirs[n.Parent()] = struct{}{}
-				i := g.actorIndex(g.actorOf(n))
-				g.waits[i] = append(g.waits[i], n)
+			if !dirs[n.Parent()] && !state.blocksOnlyWith(n) && n.IsWaiting() {
+				dirs[n.Parent()] = true
 			}
 		}
 	}
 	for dir := range dirs {
-		g.addQueue(dir)
+		if len(dirs) > 1 || !dir.AllExclusive() { // within one lock, only a reader can close a cycle
+			g.addQueue(dir)
+		}
 	}
 	return g
 }
@@ -79,15 +81,24 @@ func (g *waitGraph) actorIndex(a actor) int {
 }
 
 func (g *waitGraph) addQueue(dir *znode.Node) {
-	exclusive := -1   // actor of the nearest exclusive contender ahead; -1: none
-	var readers []int // actors of the readers behind that contender
+	exclusive := -1            // actor of the nearest exclusive contender ahead; -1: none
+	var readers []int          // actors of the readers behind that contender
+	mayWrite := map[int]bool{} // has the actors with a counted contender; true: that is a reader that holds the lock
 	for n := range dir.Queue() {
 		if !g.examine() {
 			return
 		}
-		i, ok := g.actors[g.actorOf(n)]
-		if !ok {
+		if state := g.Index[n.Owner()]; state.Blocking == 0 || state.queued() == 0 {
 			continue // its actor does not wait or blocks no other actor, so it is in no cycle
+		}
+		i := g.actorIndex(g.actorOf(n))
+		if may, repeated := mayWrite[i]; repeated && (!may || n.Shared()) {
+			continue
+		}
+		waits := n.IsWaiting()
+		mayWrite[i], g.counted[n] = n.Shared() && !waits, true
+		if waits {
+			g.waits[i] = append(g.waits[i], n)
 		}
 		if exclusive >= 0 && exclusive != i {
 			g.edges[i] = append(g.edges[i], exclusive)
