@@ -111,6 +111,15 @@ func TestLargeReportsThePauseOfAnotherClient(t *testing.T) {
 	checkFigures(t, report, "the longest cycle of another client meanwhile: #")
 }
 
+func TestCrowdsReportsEachRowForBothSizes(t *testing.T) {
+	report := runScaledScenario(t, "crowds", "0.01")
+	for _, c := range crowdCases {
+		for _, row := range c.rows {
+			checkFigures(t, report, row+` \d\S* \d\S* \S+\n`)
+		}
+	}
+}
+
 func TestSearchReportsItsTimeAndTheAcquiresBesideIt(t *testing.T) {
 	report := runScaledScenario(t, "search", "0.01")
 	if f := checkFigures(t, report, "search by owner # # #"); f[1] > f[2] {
