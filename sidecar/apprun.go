@@ -27,6 +27,8 @@ type appRun struct {
 	releasing     context.Context // for releases; like ctx, but a stopping sidecar ends it only after drain
 	stopReleasing context.CancelCauseFunc
 
+	repeating sync.Map // has the releases that repeatRelease repeats
+
 	holds   *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg      sync.WaitGroup // counts the run's claims and requests
 	opening chan struct{}  // one slot: held while a session is opened
@@ -133,6 +135,9 @@ func (run *appRun) drain(deadline time.Time) {
 		case <-t.hold.Context().Done():
 		case <-ctx.Done():
 		}
+	}
+	if run.holds.unwatched.Load() {
+		<-ctx.Done()
 	}
 }
 

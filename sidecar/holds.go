@@ -35,6 +35,7 @@ func (t *trackedHold) event(event, why string) Event {
 type requestHolds struct {
 	sidecar   *sidecar
 	reentrant atomic.Bool // the application has asked for a reentrant lock
+	unwatched atomic.Bool // it has got a hold beyond Limits.MaxHolds
 
 	mu         sync.Mutex
 	tracked    map[holdKey]*trackedHold
@@ -147,6 +148,7 @@ func (h *requestHolds) track(ctx context.Context, kind Kind, r *holdReport, s *s
 		return known, nil
 	}
 	if full {
+		h.unwatched.Store(true)
 		h.sidecar.log.Error("too many holds: the application will not be notified if it loses this lock", "name", key.name, "max-holds", h.sidecar.cfg.Limits.MaxHolds)
 		return nil, nil
 	}
@@ -247,6 +249,12 @@ func (h *requestHolds) beginRelease(names []string) (done func()) {
 		delete(h.releases, finished)
 		close(finished)
 	}
+}
+
+func (h *requestHolds) numReleases() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.releases)
 }
 
 // awaitReleases waits for the requests that beginRelease has recorded so far for one of the names, for up to --retry-timeout.

@@ -116,6 +116,9 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 		s.refuseUnanswered(w, err)
 	case p.givesUp():
 		run.forwardRelease(ctx, w, p)
+	case p.undo != nil && run.holds.numReleases() > s.cfg.Limits.MaxRequests: // it could become one more
+		refuse(w, http.StatusTooManyRequests, "too_many_requests", "the sidecar still repeats too many releases",
+			"check that its members answer, and try again")
 	default:
 		if live != nil { // a wait ends with the session, even if the cluster still has it
 			defer context.AfterFunc(live.Context(), func() { cancel(cmp.Or(context.Cause(lifetime), errSessionLost)) })()
@@ -124,7 +127,7 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 	}
 }
 
-// warnOfReleaseByName logs the first release that in the sidecar's session that does not name its hold.
+// warnOfReleaseByName logs the first release in the sidecar's session that does not name its hold.
 func (s *sidecar) warnOfReleaseByName(p *proxyRequest) {
 	if !slices.Contains(releaseActions, actionOf(p.path)) || p.isForced() || p.has("token") || p.has("request_id") {
 		return

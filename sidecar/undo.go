@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -77,7 +78,6 @@ func (run *appRun) undo(p *proxyRequest, answered <-chan forwardResult, cancel c
 	}
 	done := run.holds.beginRelease(p.undo.names())
 	run.wg.Go(func() {
-		defer done()
 		defer time.AfterFunc(releaseTimeout, func() { cancel(errNoMember) }).Stop()
 		for delay := firstUndoDelay; answered != nil; delay = min(2*delay, time.Second) {
 			run.release(p.undo)
@@ -87,23 +87,24 @@ func (run *appRun) undo(p *proxyRequest, answered <-chan forwardResult, cancel c
 			case <-time.After(delay):
 			}
 		}
-		run.releaseUntilDone(p.undo)
+		run.releaseUntilDone(p.undo, done)
 	})
 }
 
 // forwardRelease forwards a request that ends a hold. If the request names a hold of the sidecar's session and fails, or its
 // caller leaves, forwardRelease repeats it in the background. Otherwise the sidecar would renew a hold that is given up.
 func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
-	done := run.holds.beginRelease(p.names())
+	names := p.names()
+	if actionOf(p.path) == "leave" {
+		names = nil // it waits for the other participants, so their requests must not wait for it
+	}
+	done := run.holds.beginRelease(names)
 	result := run.sidecar.exchange(ctx, p)
 	if result.succeeded() {
 		run.holds.noteRelease(p, result.resp.body)
 	}
 	if result.isUnsettled() && p.namedSession() == p.session && p.namesOneAcquire(run.holds.reentrant.Load()) {
-		run.wg.Go(func() {
-			defer done()
-			run.releaseUntilDone(p)
-		})
+		run.repeatRelease(p, done)
 		if result.err == nil {
 			result.err = errors.New(http.StatusText(result.resp.status))
 		}
@@ -114,23 +115,44 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 	_ = run.sidecar.writeResponse(w, result) // a caller that has left needs no response
 }
 
-// releaseUntilDone repeats a release until a member has completed it, or the end of the run closes the session.
-func (run *appRun) releaseUntilDone(p *proxyRequest) {
+// repeatRelease repeats the application's release in the background, unless it repeats an earlier copy.
+func (run *appRun) repeatRelease(p *proxyRequest, done func()) {
+	key := [...]string{p.path, p.query, string(p.body)}
+	if _, known := run.repeating.LoadOrStore(key, nil); known {
+		done()
+		return
+	}
+	run.wg.Go(func() {
+		defer run.repeating.Delete(key)
+		run.releaseUntilDone(p, done)
+	})
+}
+
+// releaseUntilDone repeats a release until a member has completed it, or the end of the run closes the session. It calls done
+// then. A forbidden release counts as done, but is repeated while its session lives: the account may get its rights back.
+func (run *appRun) releaseUntilDone(p *proxyRequest, done func()) {
+	done = sync.OnceFunc(done)
+	defer done()
 	for delay := time.Second; ; delay = min(2*delay, maxUndoDelay) {
-		done := run.release(p)
-		if done || !clock.Sleep(run.releasing, delay) {
+		if result := run.release(p); !result.isUnsettled() {
+			done()
+			if live, _ := run.sidecar.sessions.find(p.session); live == nil || result.resp.status != http.StatusForbidden {
+				return
+			}
+		}
+		if !clock.Sleep(run.releasing, delay) {
 			return
 		}
 	}
 }
 
-// release sends a release for which no caller waits. It returns false if the release must be repeated.
-func (run *appRun) release(p *proxyRequest) bool {
+// release sends a release for which no caller waits.
+func (run *appRun) release(p *proxyRequest) forwardResult {
 	ctx, cancel := context.WithTimeout(run.releasing, releaseTimeout)
 	defer cancel()
 	result := run.sidecar.exchange(ctx, p)
 	if result.succeeded() {
 		run.holds.noteRelease(p, result.resp.body)
 	}
-	return !result.isUnsettled() && result.resp.status != http.StatusForbidden // the account may get its rights back
+	return result
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -134,4 +135,51 @@ func TestOutcomeIsUncertainAfterAnyAttemptInDoubt(t *testing.T) {
 		eventually(t, "the sidecar has a session", func() bool { return request(t, http.MethodPost, app+"/v1/sessions", "").status == http.StatusOK })
 		checkProblem(t, request(t, http.MethodPost, app+"/v1/locks/l/acquire?request_id=mine", ""), http.StatusServiceUnavailable, tt.want)
 	}
+}
+
+func TestParticipantsBehindOneSidecarLeaveTogether(t *testing.T) {
+	t.Parallel()
+	at := startSidecar(t).appURL + "/v1/double-barriers/" + testName(t, "d")
+	for _, action := range []string{"enter", "leave"} {
+		var participants sync.WaitGroup
+		for i, id := range []string{"a", "b"} {
+			body := fmt.Sprintf(`{"id":%q,"wait":"1m"}`, id)
+			if action == "enter" {
+				body = strings.Replace(body, "{", `{"count":2,`, 1)
+			}
+			participants.Go(func() {
+				if resp, err := send(t.Context(), http.MethodPost, at+"/"+action, body); err != nil || resp.status != http.StatusOK {
+					t.Errorf("%s of %s = %s, %v", action, id, resp.text, err)
+				}
+			})
+			if i == 0 {
+				<-time.After(200 * time.Millisecond) // the first one waits then, unless the machine is slow
+			}
+		}
+		participants.Wait()
+	}
+}
+
+func TestReleasesInTheBackgroundAreLimited(t *testing.T) {
+	t.Parallel()
+	var fail atomic.Bool
+	app := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if fail.Load() {
+			w.WriteHeader(http.StatusTooManyRequests)
+			return
+		}
+		member.ServeHTTP(w, r)
+	}, func(c *Config) { c.Limits.MaxRequests = 2 })
+	at := app + "/v1/locks/" + testName(t, "l")
+	fail.Store(true)
+	for i := range 3 {
+		token := requestOK(t, http.MethodPost, fmt.Sprint(at, i, "/acquire"), "").token()
+		for range 3 { // the copies count once
+			resp := request(t, http.MethodPost, fmt.Sprint(at, i, "/release?token=", token), "")
+			checkProblem(t, resp, http.StatusServiceUnavailable, "uncertain")
+		}
+	}
+	checkProblem(t, request(t, http.MethodPost, at+"/acquire", ""), http.StatusTooManyRequests, "too_many_requests")
+	fail.Store(false)
+	eventually(t, "an acquire succeeds", func() bool { return request(t, http.MethodPost, at+"/acquire", "").status == http.StatusOK })
 }
