@@ -115,6 +115,11 @@ func findCandidate(t *znode.Tree, dir string, session lease.ID, token lock.Token
 	if !ok {
 		return nil, false
 	}
+	if token != 0 {
+		if c, ok := d.QueueEntryByCzxid(int64(token)); !ok || session == 0 || c.Owner() == session {
+			return c, ok
+		}
+	}
 	for c := range d.Queue() {
 		if (token == 0 || c.Czxid() == int64(token)) && (session == 0 || c.Owner() == session) {
 			return c, true

@@ -138,8 +138,12 @@ func (c *Contender) All(t *znode.Tree) iter.Seq[*znode.Node] {
 				continue
 			}
 			inUse := c.Kind == Permits && d == c.Dir
-			for n := range parent.Children() {
-				if (inUse && n.IsParticipant() || !inUse && n.InQueue()) && !yield(n) {
+			among := parent.Queue()
+			if inUse {
+				among = parent.Children()
+			}
+			for n := range among {
+				if (!inUse || n.IsParticipant()) && !yield(n) {
 					return
 				}
 			}
