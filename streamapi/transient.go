@@ -2,7 +2,6 @@ package streamapi
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -62,7 +61,11 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 		return
 	}
 	srv.serving.Go(func() {
-		if !locker.AwaitSessions(srv.running, transientGrace, slices.Collect(maps.Keys(sessions))) {
+		var waiting []lease.ID
+		for _, w := range waits {
+			waiting = append(waiting, w.session)
+		}
+		if !locker.AwaitSessions(srv.running, transientGrace, waiting) {
 			return
 		}
 		for requestID, w := range waits {
