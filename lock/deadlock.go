@@ -24,8 +24,8 @@ const (
 	// DeadlockRefuse removes the request from the queue, with a [*DeadlockError]: at once or, if its actor
 	// waits only for itself, after [Config].DeadlockReportAfter.
 	DeadlockRefuse DeadlockMode = "refuse"
-	// DeadlockReport lets the request wait. A cycle that lasts for [Config].DeadlockReportAfter is logged, counted
-	// and published as an event.
+	// DeadlockReport lets the request wait. A cycle through several locks that lasts for [Config].DeadlockReportAfter
+	// is soon logged, counted and published as an event.
 	DeadlockReport DeadlockMode = "report"
 	// DeadlockOff is only for [Config].Deadlocks. The member then neither rejects nor reports deadlocks,
 	// whatever mode a request has.

@@ -375,3 +375,59 @@ func TestReaderCannotUpgrade(t *testing.T) {
 		t.Errorf("enqueue by another owner: %+v", w)
 	}
 }
+
+// The request waits for another session first, and only then for itself.
+func TestRequestForSeveralLocksThatBlocksItselfIsRefused(t *testing.T) {
+	t.Parallel()
+	const after = 10 * time.Millisecond
+	m := membertest.StartOne(t, func(c *membertest.Config) { c.Lock.DeadlockReportAfter = after })
+	own, other := session(t, m), session(t, m)
+	first := acquire(t, m, lock.Request{Name: "1", Session: other})
+	acquire(t, m, lock.Request{Name: "2", Session: own})
+	answer := make(chan error, 1)
+	go func() {
+		_, err := m.Locks.AcquireAll(patient(t), []string{"1", "2"}, lock.Request{Session: own}, forever)
+		answer <- err
+	}()
+	waitForQueueLength(t, m, "1", 2)
+	<-membertest.Context(t, 10*after).Done()
+	release(t, m, lock.Release{Name: "1", Session: other, Token: first.Token})
+	is(t, "the request", <-answer, lock.ErrDeadlock)
+}
+
+// Other waits of the same actors neither hide a deadlock, nor appear in its report.
+func TestDeadlockIsReportedBesideOtherWaitsOfItsActors(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t, func(c *membertest.Config) {
+		c.Lock.Deadlocks, c.Lock.DeadlockReportAfter = lock.DeadlockReport, 5*time.Millisecond
+	})
+	a, b, c := session(t, m), session(t, m), session(t, m)
+	for _, r := range []lock.Request{
+		{Name: "z"},
+		{Name: "x", Session: a},
+		{Name: "y", Session: b},
+		{Name: "x", Session: b},
+	} {
+		enqueue(t, m, r)
+	}
+	inCycle := enqueue(t, m, lock.Request{Name: "y", Session: a})
+	enqueue(t, m, lock.Request{Name: "r", Session: a, Mode: lock.ModeRead})
+	enqueue(t, m, lock.Request{Name: "r", Session: c, Mode: lock.ModeWrite})
+	enqueue(t, m, lock.Request{Name: "r", Session: a, Mode: lock.ModeWrite})
+	outside := enqueue(t, m, lock.Request{Name: "z", Session: a})
+	events, err := m.Locks.Subscribe("", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer events.Close()
+	ctx, cancel := context.WithCancel(patient(t))
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	defer cancel()
+	for _, h := range []lock.Hold{outside, inCycle} {
+		waiting.Go(func() { _, _ = m.Locks.Await(ctx, h.Ticket, forever) }) // until the test ends
+	}
+	if e, err := events.Next(ctx); err != nil || e.Kind != lock.EventDeadlock || e.Name != "y" {
+		t.Errorf("event %+v, %v; want the deadlock of y", e, err)
+	}
+}

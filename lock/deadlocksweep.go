@@ -79,19 +79,26 @@ func (l *Locker) cyclesToReport() (found []foundCycle) {
 	if !complete {
 		l.Stats.countDeadlock("unknown")
 	}
+	waitsHere := func(n *znode.Node) bool { return l.signals[n.Path()] != nil }
 	before := l.sweeps.reported
 	l.sweeps.reported = map[Token]bool{}
 	for _, c := range components {
-		own := slices.IndexFunc(c.Waiters, func(n *znode.Node) bool { return l.signals[n.Path()] != nil })
 		severalLocks := slices.ContainsFunc(c.Cycle, func(k deadlock.Link) bool { return k.Waits.Parent() != c.Cycle[0].Waits.Parent() })
+		own := slices.IndexFunc(c.Waiters, waitsHere)
+		if own < 0 || !severalLocks {
+			continue
+		}
 		oldest := Token(c.Waiters[len(c.Waiters)-1].Czxid())
 		reported, lasts := before[oldest]
 		switch {
-		case own < 0, !severalLocks, reported, l.wakeToRefuseLocked(c.Cycle):
-		case lasts:
-			waiter := c.Waiters[own]
-			first := max(0, slices.IndexFunc(c.Cycle, func(k deadlock.Link) bool { return k.Waits == waiter }))
-			found, reported = append(found, foundCycle{waiter, slices.Concat(c.Cycle[first:], c.Cycle[:first])}), true
+		case !lasts:
+			l.wakeToRefuseLocked(c.Cycle)
+		case !reported:
+			cycle := foundCycle{c.Waiters[own], c.Cycle}
+			if i := slices.IndexFunc(c.Cycle, func(k deadlock.Link) bool { return waitsHere(k.Waits) }); i >= 0 {
+				cycle = foundCycle{c.Cycle[i].Waits, slices.Concat(c.Cycle[i:], c.Cycle[:i])}
+			}
+			found, reported = append(found, cycle), true
 		}
 		l.sweeps.reported[oldest] = reported
 	}
@@ -99,14 +106,10 @@ func (l *Locker) cyclesToReport() (found []foundCycle) {
 }
 
 // wakeToRefuseLocked makes the cycle's newest wait check for a deadlock again, if that is a request at this member that
-// refuses deadlocks and has not been woken before. It reports whether it has done so.
-func (l *Locker) wakeToRefuseLocked(cycle []deadlock.Link) bool {
+// refuses deadlocks.
+func (l *Locker) wakeToRefuseLocked(cycle []deadlock.Link) {
 	newest := slices.MaxFunc(cycle, func(a, b deadlock.Link) int { return cmp.Compare(a.Waits.Czxid(), b.Waits.Czxid()) })
-	signal := l.signals[newest.Waits.Path()]
-	if signal == nil || signal.deadlockCheck == nil {
-		return false
+	if signal := l.signals[newest.Waits.Path()]; signal != nil && signal.deadlockCheck != nil {
+		signal.deadlockCheck.Reset(0)
 	}
-	signal.deadlockCheck.Reset(0)
-	signal.deadlockCheck = nil
-	return true
 }

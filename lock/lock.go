@@ -78,7 +78,7 @@ type Config struct {
 
 	Deadlocks           DeadlockMode  // default mode of requests (zero: [DeadlockRefuse]); a request cannot override [DeadlockOff]
 	DeadlockSearch      int           // contenders that one search for a deadlock may examine; a search that needs more finds none
-	DeadlockReportAfter time.Duration // how long a request waits before its deadlock is reported; see also [DeadlockRefuse]
+	DeadlockReportAfter time.Duration // how long a deadlock lasts at least before it is reported; see also [DeadlockRefuse]
 	HoldTimesKept       int           // maximum number of locks whose recent hold times are kept to estimate waits
 }
 

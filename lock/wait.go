@@ -57,6 +57,7 @@ type waitState struct {
 	begun         bool
 	timer         acquire.Timer
 	deadlockCheck *time.Timer   // fires when a check for cycles is due; nil: the wait is never refused
+	checkedPart   int           // the part for which deadlockCheck was started
 	announced     int           // number of parts up to the last one for which OnWait was called
 	wokenAt       time.Duration // when the last signal came, by [clock.Boot]; 0: there was none
 	refusal       error         // the answer if the waiter leaves the queue; nil: there is still time
@@ -167,6 +168,10 @@ func (l *Locker) waitForChange(ctx context.Context, a *acquisition, w *waitState
 	var checkDue <-chan time.Time
 	if w.deadlockCheck != nil {
 		checkDue = w.deadlockCheck.C
+		if a.Current != w.checkedPart {
+			w.checkedPart = a.Current
+			w.deadlockCheck.Reset(l.cfg.DeadlockReportAfter)
+		}
 	}
 	changed, err := w.timer.Wait(ctx, signal.changed, checkDue)
 	switch {

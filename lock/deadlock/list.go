@@ -11,8 +11,8 @@ import (
 // A Component is a set of two or more actors that all wait for each other, directly or through others.
 type Component struct {
 	Actors  int
-	Waiters []*znode.Node // of all its actors, newest first
-	Cycle   []Link        // one of its cycles; nil if the search has reached its limit
+	Waiters []*znode.Node // those that wait for one of its actors, newest first
+	Cycle   []Link        // one of its cycles, through several locks if there is one; nil if the search has reached its limit
 }
 
 // List returns all components. The one whose newest wait is oldest comes first. Limit applies twice: to the search
@@ -26,10 +26,14 @@ func (search Search) List() (list []Component, complete bool) {
 	slices.SortFunc(list, func(a, b Component) int { return cmp.Compare(a.Waiters[0].Czxid(), b.Waiters[0].Czxid()) })
 	s := cycleSearch{walk: walk{Search: search}, newest: math.MaxInt64, only: g.counted}
 	for i := range list {
-		// Search from the newest wait first, because the deadlock most likely began with it. If that
-		// wait leads only to actors outside the component, try the next one.
+		// Search from the newest wait first, because the deadlock most likely began with it.
 		for _, n := range list[i].Waiters {
-			if list[i].Cycle = s.run(n); list[i].Cycle != nil {
+			cycle := s.run(n)
+			several := slices.ContainsFunc(cycle, func(k Link) bool { return k.Waits.Parent() != n.Parent() })
+			if several || list[i].Cycle == nil {
+				list[i].Cycle = cycle
+			}
+			if several || !s.complete() || cycle != nil && withinOneLock(list[i].Waiters) {
 				break
 			}
 		}
@@ -37,14 +41,22 @@ func (search Search) List() (list []Component, complete bool) {
 	return list, g.complete() && s.complete()
 }
 
+func withinOneLock(waiters []*znode.Node) bool {
+	return !slices.ContainsFunc(waiters, func(n *znode.Node) bool { return n.Parent() != waiters[0].Parent() })
+}
+
+// An edge leads from an actor to one that blocks its waiter.
+type edge struct {
+	to     int
+	waiter *znode.Node
+}
+
 // A waitGraph is the wait-for graph of the actors that both block others and wait. An actor has edges
 // only to its nearest blockers. The other blockers can be reached through these.
 type waitGraph struct {
 	walk
-	actors map[actor]int   // indexes in waits and edges
-	waits  [][]*znode.Node // waiting contenders by actor index
-	edges  [][]int         // indexes of the actors that an actor waits for
-
+	actors  map[actor]int        // indexes in edges
+	edges   [][]edge             // by actor index
 	counted map[*znode.Node]bool // the contenders in the graph
 }
 
@@ -69,13 +81,13 @@ func newWaitGraph(s Search) *waitGraph {
 	return g
 }
 
-// actorIndex returns the actor's index in waits and edges, and adds the actor if it is new.
+// actorIndex returns the actor's index in edges, and adds the actor if it is new.
 func (g *waitGraph) actorIndex(a actor) int {
 	i, ok := g.actors[a]
 	if !ok {
-		i = len(g.waits)
+		i = len(g.edges)
 		g.actors[a] = i
-		g.waits, g.edges = append(g.waits, nil), append(g.edges, nil)
+		g.edges = append(g.edges, nil)
 	}
 	return i
 }
@@ -95,13 +107,9 @@ func (g *waitGraph) addQueue(dir *znode.Node) {
 		if may, repeated := mayWrite[i]; repeated && (!may || n.Shared()) {
 			continue
 		}
-		waits := n.IsWaiting()
-		mayWrite[i], g.counted[n] = n.Shared() && !waits, true
-		if waits {
-			g.waits[i] = append(g.waits[i], n)
-		}
+		mayWrite[i], g.counted[n] = n.Shared() && !n.IsWaiting(), true
 		if exclusive >= 0 && exclusive != i {
-			g.edges[i] = append(g.edges[i], exclusive)
+			g.edges[i] = append(g.edges[i], edge{exclusive, n})
 		}
 		if n.Shared() {
 			readers = append(readers, i)
@@ -109,7 +117,7 @@ func (g *waitGraph) addQueue(dir *znode.Node) {
 		}
 		for _, r := range readers {
 			if r != i {
-				g.edges[i] = append(g.edges[i], r)
+				g.edges[i] = append(g.edges[i], edge{r, n})
 			}
 		}
 		exclusive, readers = i, readers[:0]
@@ -141,7 +149,7 @@ func (g *waitGraph) components() (list []Component) {
 			top := &calls[len(calls)-1]
 			i := top.node
 			if top.edge < len(g.edges[i]) {
-				to := g.edges[i][top.edge]
+				to := g.edges[i][top.edge].to
 				top.edge++
 				if order[to] == 0 {
 					reach(to)
@@ -174,13 +182,21 @@ func (g *waitGraph) components() (list []Component) {
 	return list
 }
 
-// waitsOf returns the waiting contenders of a component's actors, newest first.
+// waitsOf returns the contenders of a component's actors that wait for one of these actors, newest first.
 func (g *waitGraph) waitsOf(component []int) (list []*znode.Node) {
+	inside := make(map[int]bool, len(component))
 	for _, i := range component {
-		list = append(list, g.waits[i]...)
+		inside[i] = true
+	}
+	for _, i := range component {
+		for _, e := range g.edges[i] {
+			if inside[e.to] {
+				list = append(list, e.waiter)
+			}
+		}
 	}
 	slices.SortFunc(list, func(a, b *znode.Node) int {
 		return cmp.Or(cmp.Compare(b.Czxid(), a.Czxid()), cmp.Compare(a.Path(), b.Path()))
 	})
-	return list
+	return slices.Compact(list)
 }
