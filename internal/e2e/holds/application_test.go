@@ -29,6 +29,7 @@ var applicationActions = []action{
 	{"sidecar: enqueue a candidate", elections, 8, askFor(elections, "/v1/elections/{name}/enqueue")},
 	{"sidecar: wait for a ticket", queues, 10, about(idle((*order).hasTicket), awaitTicket)},
 	{"sidecar: repeat a request", queues, 10, about(idle((*order).hasID), repeat)},
+	{"sidecar: repeat a granted request", queues, 30, about(idle((*order).isGrantedWithID), repeat)},
 	{"sidecar: release", queues, 16, about(idle(anyOrder), giveBack)},
 	{"sidecar: leave a request", queues, 6, cancelCall},
 	{"sidecar: delay answers", queues, 10, delayAnswers},
@@ -85,6 +86,8 @@ func anyOrder(*order) bool           { return true }
 func (o *order) hasID() bool         { return o.body["request_id"] != nil }
 func (o *order) hasTicket() bool     { return o.place.Ticket != "" }
 func (o *order) hasOwnSession() bool { return o.body["session"] != nil }
+
+func (o *order) isGrantedWithID() bool { return o.hasID() && len(o.holds) > 0 }
 
 // isIntact reports whether no step has ended another client's hold or wait at the order's names.
 func (s *sequence) isIntact(o *order) bool {
@@ -227,7 +230,9 @@ func awaitTicket(s *sequence, o *order) {
 func (s *sequence) pursue(o *order, q question, w *wait) {
 	o.busy, q.keepsReading = true, s.chance(50)
 	limit := oneOf(s, time.Hour, time.Hour, time.Hour, time.Hour, 0, time.Millisecond, 5*time.Millisecond, 50*time.Millisecond)
-	if s.chance(15) { // the caller leaves between the member's answer and the start of the sidecar's watch
+	if o.isGrantedWithID() && s.chance(70) { // the sidecar must not undo the earlier grant
+		limit, q.keepsReading = 0, true
+	} else if s.chance(15) { // the caller leaves between the member's answer and the start of the sidecar's watch
 		limit = watchLimit
 		s.proxy.mu.Lock()
 		s.proxy.currentLocked().stalls[toClient] = time.Now().Add(longDelay)
