@@ -125,9 +125,9 @@ func (run *appRun) drain(deadline time.Time) {
 		cancel()
 	})
 	holds := run.holds.revoke()
-	events := make([]Event, len(holds))
+	events, names := make([]Event, len(holds)), make([]string, len(holds))
 	for i, t := range holds {
-		events[i] = t.event(Lost, errStopping.Error())
+		events[i], names[i] = t.event(Lost, errStopping.Error()), t.hold.Name()
 	}
 	run.sidecar.notifier.publishAll(events)
 	for _, t := range holds {
@@ -136,6 +136,7 @@ func (run *appRun) drain(deadline time.Time) {
 		case <-ctx.Done():
 		}
 	}
+	_ = run.holds.awaitReleases(ctx, names) // the stream may show the end of a hold before its release is answered
 	if run.holds.unwatched.Load() {
 		<-ctx.Done()
 	}

@@ -54,6 +54,25 @@ func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
 	}
 }
 
+// The sidecar's stream shows the end of the last hold while its release has no answer yet.
+func TestStopWaitsForTheAnswerToARelease(t *testing.T) {
+	t.Parallel()
+	name := testName(t, "l")
+	r := startSidecar(t, behind(t, "/release", func(w http.ResponseWriter, req *http.Request, proxy http.Handler) {
+		_, _ = send(t.Context(), http.MethodPost, member+"/v1/locks/"+name+"/release?force=true", "") // the answer shows a failure
+		select {
+		case <-req.Context().Done():
+		case <-time.After(drainTimeout / 20):
+			proxy.ServeHTTP(w, req)
+		}
+	}))
+	events, lock := openStream(t, r.appURL+"/events"), r.appURL+"/v1/locks/"+name
+	token := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+	defer stopInBackground(t, r)()
+	events.next(t, Lost, name)
+	checkProblem(t, request(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), ""), http.StatusGone, "hold_lost")
+}
+
 // An event stream that falls behind is closed. If it is GET /app, the application counts as gone at once.
 func TestStopReportsMoreLossesThanAStreamQueues(t *testing.T) {
 	t.Parallel()

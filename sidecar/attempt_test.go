@@ -15,6 +15,11 @@ import (
 func startSidecarBehind(t *testing.T, action string, handle func(w http.ResponseWriter, r *http.Request, member http.Handler),
 	tweaks ...func(*Config),
 ) string {
+	return startSidecar(t, append(tweaks, behind(t, action, handle))...).appURL
+}
+
+// behind is the tweak of startSidecarBehind.
+func behind(t *testing.T, action string, handle func(w http.ResponseWriter, r *http.Request, member http.Handler)) func(*Config) {
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
 	m := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -25,7 +30,7 @@ func startSidecarBehind(t *testing.T, action string, handle func(w http.Response
 		}
 	}))
 	t.Cleanup(m.Close)
-	return startSidecar(t, append(tweaks, func(c *Config) { c.Endpoints = []string{m.URL} })...).appURL
+	return func(c *Config) { c.Endpoints = []string{m.URL} }
 }
 
 func TestLateAttemptOfTheSidecarAcquiresNothing(t *testing.T) {
