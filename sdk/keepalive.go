@@ -44,7 +44,7 @@ func (c *Client) keepAliveLoop() {
 		c.mu.Unlock()
 		timer.Reset(max(next, time.Millisecond))
 		if rest > minRest {
-			time.Sleep(min(rest, maxRest))
+			<-time.After(min(rest, maxRest))
 		}
 	}
 }
