@@ -299,7 +299,8 @@ func useTicket(s *sequence, e entry) {
 		s.released[e.Name], s.disturbed[e.Name] = true, true
 	}
 	s.overREST(e, nil, func(ctx context.Context, send sender) error {
-		if e.Ticket == "" {
+		borrowed := e.Ticket == ""
+		if borrowed {
 			session := e.Session
 			e = entry{Name: e.Name}
 			if err := s.rest.Do(ctx, http.MethodPost, e.path()+"/keepalive", fields{"session": session}, 0, &e); err != nil {
@@ -308,10 +309,15 @@ func useTicket(s *sequence, e entry) {
 		}
 		s.locked(func() { e = s.identify(e) })
 		err := send(ctx, e, nil, &struct{}{})
-		if !leaves {
-			return err
+		switch {
+		case leaves:
+			return s.checkEnded(ctx, e, err)
+		case borrowed && s.app != nil && e.State != held:
+			// After a wait with its ticket, the place outlasts a refusal of its request. So the application must give it up.
+			s.locked(func() { s.released[e.Name], s.disturbed[e.Name] = true, true })
+			return s.rest.Do(ctx, http.MethodDelete, "/v1/tickets/"+e.Ticket, nil, 0, &struct{}{})
 		}
-		return s.checkEnded(ctx, e, err)
+		return err
 	})
 }
 
