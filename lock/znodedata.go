@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/json"
 	"unicode/utf8"
 
-	"github.com/google/uuid"
-
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -174,16 +172,10 @@ func cutString(data []byte) (text, rest []byte, ok bool) {
 // UUIDFor returns the UUID for a contender's name. It is derived from the request id, so that a repeated
 // request finds the znode of its session with this UUID. Without a request id it is random.
 func UUIDFor(requestID string) string {
-	var b [16]byte
 	if requestID == "" {
-		rand.Read(b[:]) // never fails
-	} else {
-		sum := sha256.Sum256([]byte(requestID))
-		copy(b[:], sum[:])
+		requestID = rand.Text()
 	}
-	b[6] = b[6]&0x0f | 0x40 // the form of a version 4 UUID, as in Curator's names
-	b[8] = b[8]&0x3f | 0x80
-	return uuid.UUID(b).String()
+	return attempt.UUIDFor(requestID)
 }
 
 // contenderPrefix returns a contender's path without its sequence number: "/orders/42/_c_<uuid>-lock-".

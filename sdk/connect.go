@@ -159,7 +159,7 @@ func (c *Client) dial(ctx context.Context, endpoint string) (*stream, error) {
 	// A read does not end with ctx, but it ends when the transport is closed.
 	stop := context.AfterFunc(ctx, func() { _ = t.Close() })
 	t.Limit(maxMessage)
-	hello, err := handshake(t)
+	hello, err := handshake(t, c.cfg.program)
 	if !stop() { // ctx has ended, which closes t
 		return nil, errors.Join(context.Cause(ctx), err)
 	}
@@ -173,8 +173,8 @@ func (c *Client) dial(ctx context.Context, endpoint string) (*stream, error) {
 	return newStream(t, endpoint, hello), nil
 }
 
-func handshake(t transport) (*wire.Frame, error) {
-	f := &wire.Frame{Kind: wire.Hello, ID: helloID, Client: clientName}
+func handshake(t transport, program string) (*wire.Frame, error) {
+	f := &wire.Frame{Kind: wire.Hello, ID: helloID, Client: strings.TrimSpace(clientName + " " + program)}
 	if err := t.Write(wire.AppendFrame(nil, f)); err != nil {
 		return nil, err
 	}

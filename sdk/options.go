@@ -34,6 +34,7 @@ type config struct {
 	session        sessionConfig
 	ttlMax         time.Duration // 0: TTLs do not grow
 	owner          string
+	program        string // see WithProgram
 	log            *slog.Logger
 	waitLog        *slog.Logger // for calls that would otherwise wait without a sign of the reason
 	lockOptions    []LockOption // applied before a lock's own options
@@ -137,6 +138,10 @@ func WithEagerRenewal() Option { return func(c *config) { c.eager = true } }
 // WithOnConnect sets a function that the client calls with the endpoint of each new connection, including the first. The
 // client reads no answer until f returns, so f must not block or wait for a call of the client.
 func WithOnConnect(f func(endpoint string)) Option { return func(c *config) { c.onConnect = f } }
+
+// WithProgram names the program, such as "billing/2.1". Operators see it after the SDK's own name and version, as the client of
+// its sessions. Members keep the first 200 bytes of both.
+func WithProgram(name string) Option { return func(c *config) { c.program = name } }
 
 // WithLabels sets the labels of the client's sessions. Operators can see them, and search by the label "host". The
 // default is that label alone, with the machine's name.

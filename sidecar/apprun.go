@@ -28,6 +28,7 @@ type appRun struct {
 	stopReleasing context.CancelCauseFunc
 
 	repeating sync.Map // has the releases that repeatRelease repeats
+	unsettled unsettledAcquires
 
 	holds   *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg      sync.WaitGroup // counts the run's claims and requests

@@ -73,6 +73,18 @@ func TestStopWaitsForTheAnswerToARelease(t *testing.T) {
 	checkProblem(t, request(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), ""), http.StatusGone, "hold_lost")
 }
 
+func TestStopWaitsItsWholeTimeForAHoldThatItDoesNotWatch(t *testing.T) {
+	t.Parallel()
+	r := startSidecar(t, func(c *Config) { c.Limits.MaxHolds = 1 })
+	watched := r.appURL + "/v1/locks/" + testName(t, "watched")
+	requestOK(t, http.MethodPost, watched+"/acquire", "")
+	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+testName(t, "beyond")+"/acquire", "")
+	requestOK(t, http.MethodPost, watched+"/release", "")
+	if took := stopInBackground(t, r)(); took < drainTimeout {
+		t.Errorf("the stop took %v; want %v", took, drainTimeout)
+	}
+}
+
 // An event stream that falls behind is closed. If it is GET /app, the application counts as gone at once.
 func TestStopReportsMoreLossesThanAStreamQueues(t *testing.T) {
 	t.Parallel()

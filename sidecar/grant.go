@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -24,7 +22,11 @@ var (
 // Beyond Limits.MaxHolds, a live session and the caller are enough. The application watches its own sessions itself.
 func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byte) error {
 	reports := parseReports(body)
-	session, err := run.sidecar.sessions.find(cmp.Or(reports[0].Session, p.namedSession()))
+	id := cmp.Or(reports[0].Session, p.namedSession())
+	session, err := run.sidecar.sessions.find(id)
+	if session == nil && err == nil && reports[0].State == "held" {
+		err = run.sidecar.checkNotInherited(ctx, id)
+	}
 	switch {
 	case err != nil:
 		return cmp.Or(context.Cause(run.ctx), err)
@@ -62,40 +64,4 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byt
 		}
 		return cmp.Or(context.Cause(run.ctx), context.Cause(ctx), err)
 	})
-}
-
-// maxFormerSessions is the number of former sessions that the sidecar remembers. An older one has long expired.
-const maxFormerSessions = 4096
-
-// A sessionHistory distinguishes the sidecar's sessions from the application's own. The cluster may still have a session
-// that the sidecar has given up: after an outage, each session gets a whole TTL again.
-type sessionHistory struct {
-	mu     sync.Mutex
-	latest *sdk.Session
-	former []string // ids, oldest first
-}
-
-// add records a new session. All earlier ones have ended.
-func (h *sessionHistory) add(s *sdk.Session) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.latest != nil {
-		h.former = append(h.former[max(0, len(h.former)+1-maxFormerSessions):], h.latest.ID().String())
-	}
-	h.latest = s
-}
-
-// find returns the sidecar's live session if it has this id, and errSessionLost for a session that the sidecar no longer
-// renews. For any other id, both results are nil.
-func (h *sessionHistory) find(id string) (*sdk.Session, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	isLatest := h.latest != nil && h.latest.ID().String() == id
-	switch {
-	case isLatest && h.latest.Err() == nil:
-		return h.latest, nil
-	case isLatest, slices.Contains(h.former, id):
-		return nil, errSessionLost
-	}
-	return nil, nil
 }

@@ -205,22 +205,45 @@ func TestKeepAliveDoesNotReturnAHoldThatIsBeingUndone(t *testing.T) {
 	checkProblem(t, request(t, http.MethodPost, lock+"/keepalive", ""), http.StatusConflict, "not_held")
 }
 
-func TestUndoReportsAHoldThatAKeepAliveHasReturned(t *testing.T) {
+func TestHoldOfAnUnsettledAcquireReachesNoOtherRequest(t *testing.T) {
 	t.Parallel()
-	answer, sendAnswer := context.WithCancel(t.Context())
-	defer sendAnswer()
-	app := startSidecarBehind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
-		member.ServeHTTP(httptest.NewRecorder(), r)
-		<-answer.Done()
-		w.WriteHeader(http.StatusInternalServerError)
-	}, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
-	name, events := testName(t, "l"), openStream(t, app+"/events")
-	failed := acquireInBackground(t, app+"/v1/locks/"+name+"/acquire", "")
-	eventually(t, "the lock is granted", func() bool { return holderToken(t, name) != 0 })
-	requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/keepalive", "")
-	sendAnswer()
-	<-failed
-	events.next(t, Lost, name)
+	for name, tt := range map[string]struct {
+		query         string
+		acquire, want int
+	}{
+		"the acquire fails":           {"", http.StatusInternalServerError, http.StatusConflict},
+		"the reentrant acquire fails": {"?reentrant=true&owner=me", http.StatusInternalServerError, http.StatusConflict},
+		"the acquire succeeds":        {"", http.StatusOK, http.StatusOK},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			keptAlive, onKeepAlive := context.WithCancel(t.Context())
+			defer onKeepAlive()
+			app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+				switch actionOf(r.URL.Path) {
+				case "keepalive":
+					member.ServeHTTP(w, r)
+					time.AfterFunc(200*time.Millisecond, onKeepAlive) // the sidecar has time to pass the answer on
+				case "acquire":
+					answer := httptest.NewRecorder()
+					member.ServeHTTP(answer, r)
+					<-keptAlive.Done()
+					w.WriteHeader(tt.acquire)
+					_, _ = answer.Body.WriteTo(w)
+				default:
+					member.ServeHTTP(w, r)
+				}
+			}, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
+			lock := testName(t, "l")
+			acquired := acquireInBackground(t, app+"/v1/locks/"+lock+"/acquire"+tt.query, "")
+			eventually(t, "the lock is granted", func() bool { return holderToken(t, lock) != 0 })
+			got := request(t, http.MethodPost, app+"/v1/locks/"+lock+"/keepalive", "")
+			<-acquired
+			if held := holderToken(t, lock) != 0; got.status != tt.want || held != (tt.want == http.StatusOK) {
+				t.Errorf("the keepalive returned %d %v, and the lock is held: %t; want %d", got.status, got.fields, held, tt.want)
+			}
+		})
+	}
 }
 
 // The holder may be another thread of the application.
@@ -233,4 +256,15 @@ func TestForcedReleaseThroughTheSidecarIsALoss(t *testing.T) {
 		requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/release?force=true", "")
 		events.next(t, Lost, name)
 	}
+}
+
+// A crashed sidecar leaves its session behind. Here the predecessor still runs, on the same host and with the same --listen.
+func TestRestartedSidecarHandsOutNoHoldOfItsPredecessor(t *testing.T) {
+	t.Parallel()
+	before, name := startSidecar(t).appURL, testName(t, "l")
+	ticket := "/v1/tickets/" + requestOK(t, http.MethodPost, before+"/v1/locks/"+name+"/acquire", "").string("ticket")
+	checkProblem(t, request(t, http.MethodGet, startSidecar(t).appURL+ticket, ""), http.StatusGone, "session_lost")
+
+	other := startSidecar(t, func(c *Config) { c.Listen = "localhost:0" }).appURL
+	requestOK(t, http.MethodGet, other+ticket, "")
 }

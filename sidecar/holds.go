@@ -39,13 +39,13 @@ type requestHolds struct {
 
 	mu         sync.Mutex
 	tracked    map[holdKey]*trackedHold
-	candidates map[string]holdKey         // the session's candidates and leaders, by ticket; see kindOfHold
+	candidates map[ticket]holdKey         // the session's candidates and leaders, by ticket; see kindOfHold
 	releases   map[chan struct{}][]string // the names of each running release, by a channel that is closed afterwards
 }
 
 func newRequestHolds(s *sidecar) *requestHolds {
 	return &requestHolds{
-		sidecar: s, tracked: map[holdKey]*trackedHold{}, candidates: map[string]holdKey{}, releases: map[chan struct{}][]string{},
+		sidecar: s, tracked: map[holdKey]*trackedHold{}, candidates: map[ticket]holdKey{}, releases: map[chan struct{}][]string{},
 	}
 }
 
@@ -55,7 +55,7 @@ type holdReport struct {
 	Session  string       `json:"session"`
 	Token    int64        `json:"token"`
 	State    string       `json:"state"`
-	Ticket   string       `json:"ticket"`
+	Ticket   ticket       `json:"ticket"`
 	Permits  int          `json:"permits"`
 	Holds    []holdReport `json:"holds"`    // if the request was for several locks: one for each
 	Released []holdReport `json:"released"` // the same for a release of several locks
@@ -81,8 +81,6 @@ func (h *requestHolds) noteRelease(p *proxyRequest, body []byte) {
 		switch {
 		case actionOf(p.path) == "handover":
 			h.handedOver(&r)
-		case r.State == "released" && p.isUndo:
-			h.untrack(holdKey{r.Name, r.Token}, "the request that acquired it has failed") // a keepalive may have returned it
 		case r.State == "released":
 			h.untrack(holdKey{r.Name, r.Token}, "")
 		}
@@ -135,7 +133,7 @@ func (h *requestHolds) forgetCandidates() {
 // removeLocked removes a hold or a candidate that has ended.
 func (h *requestHolds) removeLocked(key holdKey) {
 	delete(h.tracked, key)
-	maps.DeleteFunc(h.candidates, func(_ string, candidate holdKey) bool { return candidate == key })
+	maps.DeleteFunc(h.candidates, func(_ ticket, candidate holdKey) bool { return candidate == key })
 }
 
 // track starts watching a hold, unless it is tracked already. It returns nil if Limits.MaxHolds is reached.
@@ -259,22 +257,15 @@ func (h *requestHolds) numReleases() int {
 
 // awaitReleases waits for the requests that beginRelease has recorded so far for one of the names, for up to --retry-timeout.
 func (h *requestHolds) awaitReleases(ctx context.Context, names []string) error {
+	var running []<-chan struct{}
 	h.mu.Lock()
-	running := maps.Clone(h.releases)
-	h.mu.Unlock()
-	ctx, cancel := context.WithTimeoutCause(ctx, h.sidecar.cfg.Limits.RetryTimeout, errNoMember)
-	defer cancel()
-	for finished, released := range running {
-		if !slices.ContainsFunc(released, func(name string) bool { return slices.Contains(names, name) }) {
-			continue
-		}
-		select {
-		case <-finished:
-		case <-ctx.Done():
-			return context.Cause(ctx)
+	for finished, released := range h.releases {
+		if slices.ContainsFunc(released, func(name string) bool { return slices.Contains(names, name) }) {
+			running = append(running, finished)
 		}
 	}
-	return nil
+	h.mu.Unlock()
+	return h.sidecar.await(ctx, running...)
 }
 
 // isMissing reports whether a hold has ended because the cluster no longer has it, without a report of a loss.

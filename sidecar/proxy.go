@@ -220,8 +220,7 @@ func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
 		s.refuseUnanswered(w, err)
 		return
 	}
-	path := "/v1/sessions/" + session.ID().String()
-	s.forward(r.Context(), w, &proxyRequest{method: http.MethodGet, path: path, query: "consistency=linearizable", repeatable: true})
+	s.forward(r.Context(), w, newSessionRead(session.ID().String()))
 }
 
 // refuseAppAbsent rejects a request that needs a session, because no application is detected.

@@ -179,7 +179,7 @@ func TestTicketsOfFormerCandidatesAreForgotten(t *testing.T) {
 	} {
 		h := newRequestHolds(&sidecar{})
 		for _, r := range responses {
-			p := &proxyRequest{kind: Election, ticket: r[0]}
+			p := &proxyRequest{kind: Election, ticket: ticket(r[0])}
 			if r[0] != "" {
 				p.kind = Lock // as kindOf returns for a ticket
 			}

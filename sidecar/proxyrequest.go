@@ -24,8 +24,9 @@ type proxyRequest struct {
 	session      string // the application's, if the request may concern one of its holds
 	repeatable   bool   // it is safe to send the request twice
 	kind         Kind   // see kindOf
-	ticket       string // of a request to /v1/tickets/…
-	isUndo       bool   // it is the undo request of another one
+	ticket       ticket // of a request to /v1/tickets/…
+
+	id string // of an undo request: the id that the sidecar has chosen for the request to undo
 
 	// undo releases the hold that this request acquires. The sidecar sends it if the application disconnects or
 	// the request fails. It is nil if the request acquires nothing or is invalid, or if the application has chosen
@@ -89,8 +90,8 @@ func actionOf(path string) string { return path[strings.LastIndexByte(path, '/')
 // action, the hold or the lack of an id from the sidecar.
 func (p *proxyRequest) normalize(decodedPath string, kind Kind) {
 	p.kind, p.path = kind, (&url.URL{Path: decodedPath}).EscapedPath()
-	if ticket, ok := strings.CutPrefix(decodedPath, "/v1/tickets/"); ok {
-		p.ticket = ticket
+	if text, ok := strings.CutPrefix(decodedPath, "/v1/tickets/"); ok {
+		p.ticket = ticket(text)
 	}
 	if p.method == http.MethodHead {
 		p.method, p.repeatable = http.MethodGet, true // net/http leaves out the response's body
@@ -124,31 +125,39 @@ func (p *proxyRequest) isForced() bool {
 	return given.Force || p.text("force") == "true"
 }
 
-// A ticket has these parts, separated by dots: a token, the path of its znode in Base64, and its session.
+// A ticket has these parts, separated by dots: a token, the path of its znode in Base64, its session, and for a reentrant
+// acquire its entry.
+type ticket string
+
 const (
 	ticketPath    = 1
 	ticketSession = 2
+	ticketEntry   = 3
 )
 
-// ticketPart returns a part of the request's ticket, or "".
-func (p *proxyRequest) ticketPart(i int) string {
-	if parts := strings.Split(p.ticket, "."); i < len(parts) {
+// part returns a part of the ticket, or "".
+func (t ticket) part(i int) string {
+	if parts := strings.Split(string(t), "."); i < len(parts) {
 		return parts[i]
 	}
 	return ""
 }
 
+func (t ticket) znode() string {
+	decoded, _ := base64.RawURLEncoding.DecodeString(t.part(ticketPath)) // the member reports an invalid ticket
+	return string(decoded)
+}
+
 // namedSession returns the session that the request or its ticket names, or "".
 func (p *proxyRequest) namedSession() string {
-	return cmp.Or(p.ticketPart(ticketSession), p.text("session"))
+	return cmp.Or(p.ticket.part(ticketSession), p.text("session"))
 }
 
 // names returns the names that a request with a session concerns. For a ticket, these are the name of its
 // queue and the name above it, because a semaphore's queue is below its name.
 func (p *proxyRequest) names() []string {
 	if p.ticket != "" {
-		znode, _ := base64.RawURLEncoding.DecodeString(p.ticketPart(ticketPath)) // the member reports an invalid ticket
-		queue := strings.TrimPrefix(path.Dir(string(znode)), "/")
+		queue := strings.TrimPrefix(path.Dir(p.ticket.znode()), "/")
 		return []string{queue, path.Dir(queue)}
 	}
 	decoded, _ := url.PathUnescape(p.path) // net/http has checked it
@@ -354,7 +363,7 @@ func (p *proxyRequest) prepareUndo(idField string, id, names any) {
 	if err != nil {
 		return // cannot happen: names came as JSON
 	}
-	p.undo = &proxyRequest{method: p.method, path: dir + action, body: body, session: p.session, repeatable: true, isUndo: true}
+	p.undo = &proxyRequest{method: p.method, path: dir + action, body: body, session: p.session, repeatable: true, id: fmt.Sprint(id)}
 }
 
 // allowedOnClaims are the actions that requests may use on the sidecar's own locks and elections (claims).

@@ -126,7 +126,7 @@ func (s *sidecar) dial(ctx context.Context) {
 	options := []sdk.Option{
 		sdk.WithTTL(s.cfg.TTL), sdk.WithTTLMax(s.cfg.TTLMax), sdk.WithLogger(s.log), sdk.WithLabels(s.cfg.Labels),
 		sdk.WithCA(s.cfg.CAFile), sdk.WithCertificate(s.cfg.CertFile, s.cfg.KeyFile), sdk.WithSecretFile(s.cfg.SecretFile),
-		sdk.WithEagerRenewal(), sdk.WithOnConnect(s.onConnect),
+		sdk.WithProgram(s.identity()), sdk.WithEagerRenewal(), sdk.WithOnConnect(s.onConnect),
 	}
 	if s.cfg.Owner != "" {
 		options = append(options, sdk.WithOwner(s.cfg.Owner))

@@ -26,6 +26,14 @@ func (r forwardResult) isUnsettled() bool {
 	return r.err != nil || r.resp.status == http.StatusTooManyRequests || r.resp.status >= http.StatusInternalServerError
 }
 
+// failure returns why a request is unsettled.
+func (r forwardResult) failure() error {
+	if r.err != nil {
+		return r.err
+	}
+	return errors.New(http.StatusText(r.resp.status))
+}
+
 // succeeded reports whether a member has done the request.
 func (r forwardResult) succeeded() bool {
 	return r.err == nil && (r.resp.status == http.StatusOK || r.resp.status == http.StatusAccepted)
@@ -40,21 +48,22 @@ func (p *proxyRequest) mayHaveAcquired(result forwardResult) bool {
 // forwardGrant forwards a request whose response may report a hold. Unless the application gets that response, and if the
 // request has an undo request, forwardGrant withdraws the waiter or releases the hold in the background.
 func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
-	parent := ctx
+	parent, settle := ctx, func() {}
 	if p.undo != nil {
 		parent = run.releasing // the request outlasts its caller, so that the undo request can come after it
+		settle = run.unsettled.begin(p.undo.id)
 	}
 	sendCtx, cancel := context.WithCancelCause(parent)
 	answered := make(chan forwardResult, 1)
 	run.wg.Go(func() {
 		defer cancel(nil)
-		answered <- run.sidecar.exchange(sendCtx, p)
+		answered <- run.exchangeSettled(sendCtx, p)
 	})
 	var result forwardResult
 	select {
 	case result = <-answered:
 	case <-ctx.Done():
-		run.undo(p, answered, cancel)
+		run.undo(p, answered, cancel, settle)
 		run.sidecar.refuseUnanswered(w, context.Cause(ctx))
 		return
 	}
@@ -62,22 +71,27 @@ func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *p
 		result.err = run.approveGrant(ctx, p, result.resp.body)
 	}
 	if !result.succeeded() && p.mayHaveAcquired(result) {
-		run.undo(p, nil, cancel) // before the error is written, so that the application's next request waits for it
+		run.undo(p, nil, cancel, settle) // before the error is written, so that the application's next request waits for it
+		_ = run.sidecar.writeResponse(w, result)
+		return
 	}
 	if run.sidecar.writeResponse(w, result) != nil && result.succeeded() {
-		run.undo(p, nil, cancel)
+		run.undo(p, nil, cancel, settle)
+		return
 	}
+	settle()
 }
 
 // undo releases in the background what p has acquired, if p has an undo request. answered is nil unless p still runs. Then
 // undo sends its request until p is answered, because a member that has not yet received p finds nothing to release. It
-// cancels p after releaseTimeout.
-func (run *appRun) undo(p *proxyRequest, answered <-chan forwardResult, cancel context.CancelCauseFunc) {
+// cancels p after releaseTimeout, and calls settle at the end.
+func (run *appRun) undo(p *proxyRequest, answered <-chan forwardResult, cancel context.CancelCauseFunc, settle func()) {
 	if p.undo == nil {
 		return
 	}
 	done := run.holds.beginRelease(p.undo.names())
 	run.wg.Go(func() {
+		defer settle()
 		defer time.AfterFunc(releaseTimeout, func() { cancel(errNoMember) }).Stop()
 		for delay := firstUndoDelay; answered != nil; delay = min(2*delay, time.Second) {
 			run.release(p.undo)
@@ -105,10 +119,7 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 	}
 	if result.isUnsettled() && p.namedSession() == p.session && p.namesOneAcquire(run.holds.reentrant.Load()) {
 		run.repeatRelease(p, done)
-		if result.err == nil {
-			result.err = errors.New(http.StatusText(result.resp.status))
-		}
-		result.err = &uncertainError{fmt.Errorf("the sidecar repeats the release in the background: %w", result.err)}
+		result.err = &uncertainError{fmt.Errorf("the sidecar repeats the release in the background: %w", result.failure())}
 	} else {
 		done()
 	}

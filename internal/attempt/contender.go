@@ -1,6 +1,8 @@
 package attempt
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"iter"
 	"strings"
 
@@ -182,6 +184,16 @@ func uuidPrefix(uuid string) string {
 		return "_c_"
 	}
 	return "_c_" + uuid + "-"
+}
+
+// UUIDFor returns the UUID in the name of a request's holder or waiter.
+func UUIDFor(requestID string) string {
+	sum := sha256.Sum256([]byte(requestID))
+	sum[6] = sum[6]&0x0f | 0x40 // the form of a version 4 UUID, as in Curator's names
+	sum[8] = sum[8]&0x3f | 0x80
+	var h [32]byte
+	hex.Encode(h[:], sum[:16])
+	return string(h[:8]) + "-" + string(h[8:12]) + "-" + string(h[12:16]) + "-" + string(h[16:20]) + "-" + string(h[20:])
 }
 
 // UUIDOf returns the UUID in the name of a holder or waiter, or "" if it has none.

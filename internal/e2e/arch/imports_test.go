@@ -55,7 +55,7 @@ var allowedImports = map[string][]string{
 	"zkapi/jute": {"znode"},
 	"sidecar": {
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
-		"internal/supervise", "znode", "internal/redact", "internal/smallfile", "internal/probe",
+		"internal/supervise", "znode", "internal/redact", "internal/smallfile", "internal/probe", "internal/attempt",
 	},
 	"sdk":       {"httpapi/wire", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
 	"sdk/fence": {"sdk"}, // for tokens and errors

@@ -53,7 +53,7 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 	},
 	{
 		rule: "the sidecar hands out no hold of a session that it has given up",
-		file: "sidecar/grant.go",
+		file: "sidecar/sessions.go",
 		old:  "return nil, errSessionLost", new: "return nil, nil",
 		failure: "in a session that it had given up",
 	},

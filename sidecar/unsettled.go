@@ -1,0 +1,73 @@
+package sidecar
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
+)
+
+var errEarlierRequest = fmt.Errorf("an earlier request for this name is unfinished: %w", errNoMember)
+
+// unsettledAcquires has the acquires that the sidecar may still undo. A keepalive or a ticket can return the hold of such
+// an acquire to another thread, which would then work on without the lock.
+type unsettledAcquires struct {
+	settled sync.Map // a chan struct{}, closed when the acquire is settled, by the acquire's UUID and by its reentrant entry
+}
+
+// begin records an acquire before it is sent. Call settle when the application has its answer, or when it is undone.
+func (u *unsettledAcquires) begin(requestID string) (settle func()) {
+	settled, uuid, entry := make(chan struct{}), attempt.UUIDFor(requestID), attempt.EntryFor(requestID)
+	u.settled.Store(uuid, settled)
+	u.settled.Store(entry, settled)
+	return func() {
+		u.settled.Delete(uuid)
+		u.settled.Delete(entry)
+		close(settled)
+	}
+}
+
+// find returns a channel that is closed when the acquire of a reported hold is settled, or nil if it is settled already.
+func (u *unsettledAcquires) find(r *holdReport) <-chan struct{} {
+	found, _ := u.settled.Load(cmp.Or(r.Ticket.part(ticketEntry), attempt.UUIDOf(r.Ticket.znode())))
+	settled, _ := found.(chan struct{})
+	return settled
+}
+
+// exchangeSettled is exchange for a request that may report the hold of another request. It waits until that one is settled,
+// for up to --retry-timeout. Then it asks again if it can, because the hold may be gone.
+func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forwardResult {
+	for {
+		result := run.sidecar.exchange(ctx, p)
+		if !result.succeeded() || p.undo != nil {
+			return result
+		}
+		report := &parseReports(result.resp.body)[0]
+		settled := run.unsettled.find(report)
+		if settled == nil || report.State != "held" {
+			return result
+		}
+		if err := run.sidecar.await(ctx, settled); err != nil {
+			return forwardResult{err: &uncertainError{err}}
+		}
+		if !p.repeatable {
+			return result
+		}
+	}
+}
+
+// await waits until other requests are finished, for up to --retry-timeout.
+func (s *sidecar) await(ctx context.Context, finished ...<-chan struct{}) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errEarlierRequest)
+	defer cancel()
+	for _, f := range finished {
+		select {
+		case <-f:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
