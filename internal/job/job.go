@@ -4,6 +4,7 @@ package job
 
 import (
 	"encoding/json"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ const (
 	NotBefore = "/not-before" // the end of the gap; it alone decides whether a run may start
 	LastCheck = "/last-check" // empty; a client writes it to learn the leader's time
 	LastRun   = "/last-run"   // a Record
+	Expect    = "/expect"     // how often the job must succeed; see ParseExpect
 )
 
 // The results that a Record can have.
@@ -58,6 +60,7 @@ type Record struct {
 	Result        string `json:"result,omitempty"` // empty until the end
 	EndMS         int64  `json:"end_ms,omitempty"`
 	ExitCode      int    `json:"exit_code,omitempty"`
+	Forget        bool   `json:"forget,omitempty"` // the leader deletes the job's values after the gap
 }
 
 // ParseRecord reads the value LastRun. It returns the zero Record if data is not a record.
@@ -72,5 +75,25 @@ func ParseRecord(data []byte) Record {
 // Encode returns the record as the value LastRun.
 func (r *Record) Encode() []byte {
 	data, _ := json.Marshal(r) // cannot fail for strings and integers
+	return data
+}
+
+// An expectation is the content of the value Expect.
+type expectation struct {
+	MS int64 `json:"expect_ms"`
+}
+
+// ParseExpect reads the value Expect: the longest time from one success to the next. It returns 0 for other data.
+func ParseExpect(data []byte) time.Duration {
+	var e expectation
+	if json.Unmarshal(data, &e) != nil || e.MS <= 0 || e.MS > math.MaxInt64/int64(time.Millisecond) {
+		return 0
+	}
+	return time.Duration(e.MS) * time.Millisecond
+}
+
+// EncodeExpect returns the value Expect for a time of at least a millisecond.
+func EncodeExpect(d time.Duration) []byte {
+	data, _ := json.Marshal(expectation{d.Milliseconds()}) // cannot fail for an integer
 	return data
 }
