@@ -31,10 +31,12 @@ type lockConfig struct {
 	onWait           func(Wait)
 	onState          func(*Hold, State)
 	priority         int
-	keepTerm         bool        // set by WithoutHandOver
-	retryFailed      bool        // set by WithRetryFailed
-	limit            int         // of a semaphore; 0: not given
-	invalid          *InputError // about an option with an invalid value; nil: none
+	keepTerm         bool          // set by WithoutHandOver
+	retryFailed      bool          // set by WithRetryFailed
+	forget           bool          // set by WithForget
+	expect           time.Duration // set by WithExpect; 0: none
+	limit            int           // of a semaphore; 0: not given
+	invalid          *InputError   // about an option with an invalid value; nil: none
 }
 
 // newLockConfig applies the client's common options and then the lock's own.

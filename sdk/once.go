@@ -30,11 +30,21 @@ func (e *TooSoonError) Is(target error) bool { return target == ErrTooSoon }
 // for all clients, unless its hold is over by then. Only [Client.Once] and [Mutex.StartRun] use the option.
 func WithRetryFailed() LockOption { return func(c *lockConfig) { c.retryFailed = true } }
 
+// WithExpect stores that a job must succeed at least once in every d, which must be above its gap. The cluster raises a
+// notice if it does not, even if no program calls the job any more. Each call stores d before it runs or skips the job.
+// If that fails, the client logs a warning and continues. A call without the option, or with 0, leaves the stored time:
+// to retire the job, delete the [Data] "NAME/expect". Only [Client.Once] and [Mutex.StartRun] use the option.
+func WithExpect(d time.Duration) LockOption { return func(c *lockConfig) { c.expect = d } }
+
+// WithForget makes the cluster delete a job's data ten minutes after its gap has ended. Use it for a job with a new name
+// for each key, such as "mail/order-42". It excludes [WithExpect]. Only [Client.Once] and [Mutex.StartRun] use the option.
+func WithForget() LockOption { return func(c *lockConfig) { c.forget = true } }
+
 // Once runs a job that several machines have in their schedules on only one of them. It calls f while it holds the lock
 // called name, like [Client.Do]. It skips the job, and returns false and nil, if the lock is held, or if the gap after
-// the start of the last run is not over. Choose gap above the differences between the machines' clocks, and below the
-// job's interval. A run counts even if the process dies and, without [WithRetryFailed], if f fails. Once records the
-// run for [Client.LastRun], but not the text of f's error.
+// the start of the last run is not over. As gap, choose half of the job's interval for a schedule by the clock, and nine
+// tenths if each machine counts the interval from its own start. A run counts even if the process dies and, without
+// [WithRetryFailed], if f fails. Once records the run for [Client.LastRun], but not the text of f's error.
 //
 // ran reports whether Once has called f. If so, err is as for Do. Otherwise err is nil or an error of
 // [Mutex.StartRun].
@@ -76,16 +86,43 @@ func resultOf(h *Hold, succeeded bool) RunResult {
 // mistake that znode for a waiter. Unlike [Mutex.StartRun], it does not record the run.
 //
 // If the error matches [ErrUncertain], the run may count although the caller has no hold. [WithReentrant] is not
-// supported.
+// supported, nor are [WithExpect] and [WithForget], which need the record.
 func (m *Mutex) TryLockOnce(ctx context.Context, gap time.Duration) (*Hold, error) {
+	const needsRecord = "needs a record of the run, which TryLockOnce does not write"
+	switch {
+	case m.cfg.expect != 0:
+		return nil, &InputError{Field: "Expect", Problem: needsRecord, Fix: "call StartRun or Once"}
+	case m.cfg.forget:
+		return nil, &InputError{Field: "Forget", Problem: needsRecord, Fix: "call StartRun or Once"}
+	}
+	return m.startJob(ctx, gap, func(h *Hold) error { return h.storeGap(ctx, gap) })
+}
+
+// checkJob returns an error if the options do not fit a job with this gap.
+func (c *lockConfig) checkJob(gap time.Duration) error {
 	switch {
 	case gap <= 0:
-		return nil, &InputError{Field: "gap", Problem: fmt.Sprintf("%v is not above 0", gap), Fix: "pass a time below the job's interval, such as 5*time.Minute"}
-	case m.cfg.reentrant: // two goroutines would share one hold, and both could run the job
-		return nil, &InputError{Field: "Reentrant", Problem: "is not supported by Once", Fix: "leave WithReentrant out"}
+		return &InputError{Field: "gap", Problem: fmt.Sprintf("%v is not above 0", gap), Fix: "pass a time below the job's interval, such as 5*time.Minute"}
+	case c.reentrant: // two goroutines would share one hold, and both could run the job
+		return &InputError{Field: "Reentrant", Problem: "is not supported by Once", Fix: "leave WithReentrant out"}
+	case c.expect != 0 && c.forget:
+		return &InputError{Field: "Forget", Problem: "excludes WithExpect, because a forgotten job cannot be overdue", Fix: "leave one of them out"}
+	case c.expect != 0 && c.expect.Truncate(time.Millisecond) <= gap:
+		return &InputError{Field: "Expect", Problem: fmt.Sprintf("%v is not above the gap of %v", c.expect, gap), Fix: "pass more than the job's interval plus its run time"}
+	}
+	return nil
+}
+
+// startJob takes the job's lock. If the last gap is over, it calls begin, which must store the next one.
+func (m *Mutex) startJob(ctx context.Context, gap time.Duration, begin func(*Hold) error) (*Hold, error) {
+	if err := m.cfg.checkJob(gap); err != nil {
+		return nil, err
 	}
 	if err := m.cfg.validate(); err != nil { // a skip must not hide it
 		return nil, annotate("start job", m.name, err)
+	}
+	if err := m.storeExpectation(ctx); err != nil && ctx.Err() == nil {
+		m.client.cfg.waitLog.Warn("the job's expectation is not stored", "job", m.name, "err", err)
 	}
 	if err := m.skipWithoutLock(ctx); err != nil {
 		return nil, annotate("start job", m.name, err)
@@ -94,23 +131,53 @@ func (m *Mutex) TryLockOnce(ctx context.Context, gap time.Duration) (*Hold, erro
 	if err != nil {
 		return nil, err
 	}
-	if err := hold.startGap(ctx, gap); err != nil {
+	err = hold.checkGap(ctx)
+	if err == nil {
+		err = begin(hold)
+	}
+	if err != nil {
 		_ = hold.unlockWithTimeout(ctx) // without an answer, the release continues in the background
 		return nil, annotate("start job", m.name, err)
 	}
 	return hold, nil
 }
 
+// storeExpectation stores the time of WithExpect. It leaves an equal one, because the time of the write shows since when
+// the job is expected.
+func (m *Mutex) storeExpectation(ctx context.Context) error {
+	if m.cfg.expect == 0 {
+		return nil
+	}
+	data := m.client.Data(m.name + job.Expect)
+	stored, err := data.Get(ctx)
+	switch expect := job.ParseExpect(stored.Data); {
+	case err != nil && !errors.Is(err, ErrNoValue):
+		return err
+	case expect == 0 && !job.Blank(stored.Data):
+		return fmt.Errorf("%s has other data; delete it, or give the job another name", quoteName(data.path))
+	case expect == m.cfg.expect.Truncate(time.Millisecond):
+		return nil
+	}
+	_, err = data.Put(ctx, job.EncodeExpect(m.cfg.expect))
+	return err
+}
+
 // skipWithoutLock returns a *TooSoonError or a *HeldError if the gap is not over. It does not take the lock, so the skip
-// is no hold in the lock's statistics and history. In any doubt it returns nil, and startGap decides under the lock.
+// is no hold in the lock's statistics and history. In any doubt it returns nil, and checkGap decides under the lock.
 func (m *Mutex) skipWithoutLock(ctx context.Context) (skip error) {
+	if m.cfg.forget { // a write without the lock could follow the job's deletion, and would stay for ever
+		return nil
+	}
 	last, err := m.client.Data(m.name + job.NotBefore).Get(ctx)
 	notBefore, ok := job.ParseNotBefore(last.Data)
 	if err != nil || !ok {
-		return nil //nolint:nilerr // startGap reports it
+		return nil //nolint:nilerr // checkGap reports it
 	}
-	// Only a write returns the leader's time.
-	check, err := m.client.Data(m.name+job.LastCheck).Put(ctx, nil)
+	lastCheck := m.client.Data(m.name + job.LastCheck)
+	if stored, err := lastCheck.Get(ctx); err != nil && !errors.Is(err, ErrNoValue) || !job.Blank(stored.Data) {
+		return nil //nolint:nilerr // the data of another program stays
+	}
+	check, err := lastCheck.Put(ctx, nil) // only a write returns the leader's time
 	if err != nil || !job.Blocks(time.UnixMilli(notBefore), last.Modified, check.Modified) {
 		return nil //nolint:nilerr // the time of the grant decides instead
 	}
@@ -121,14 +188,14 @@ func (m *Mutex) skipWithoutLock(ctx context.Context) (skip error) {
 	return &TooSoonError{Name: m.name, NotBefore: time.UnixMilli(notBefore)}
 }
 
-// startGap stores the end of the gap that begins with this hold, unless the last run's gap is not over.
-func (h *Hold) startGap(ctx context.Context, gap time.Duration) error {
+// checkGap returns an error unless the last run's gap was over at the grant of this hold.
+func (h *Hold) checkGap(ctx context.Context) error {
 	data := h.session.client.Data(h.name + job.NotBefore)
 	switch last, err := data.Get(ctx); {
 	case errors.Is(err, ErrNoValue): // the first run
 	case err != nil:
 		return err
-	default:
+	case !job.Blank(last.Data):
 		notBefore, ok := job.ParseNotBefore(last.Data)
 		if !ok {
 			return &InputError{
@@ -140,7 +207,12 @@ func (h *Hold) startGap(ctx context.Context, gap time.Duration) error {
 			return &TooSoonError{Name: h.name, NotBefore: time.UnixMilli(notBefore)}
 		}
 	}
-	_, err := data.Put(ctx, strconv.AppendInt(nil, h.endOfGap(gap), 10), IfHeld(h))
+	return nil
+}
+
+// storeGap stores the end of the gap that begins with this hold.
+func (h *Hold) storeGap(ctx context.Context, gap time.Duration) error {
+	_, err := h.session.client.Data(h.name+job.NotBefore).Put(ctx, strconv.AppendInt(nil, h.endOfGap(gap), 10), IfHeld(h))
 	return err
 }
 

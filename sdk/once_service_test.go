@@ -101,6 +101,15 @@ func TestOnceRejectsBadInput(t *testing.T) {
 	}
 	wantField("gap", 0)
 	wantField("Reentrant", time.Hour, sdk.WithReentrant())
+	wantField("Expect", time.Hour, sdk.WithExpect(time.Hour))
+	wantField("Expect", time.Hour, sdk.WithExpect(-time.Hour))
+	wantField("Expect", time.Nanosecond, sdk.WithExpect(time.Microsecond))
+	wantField("Forget", time.Hour, sdk.WithExpect(2*time.Hour), sdk.WithForget())
+	for _, option := range []sdk.LockOption{sdk.WithExpect(2 * time.Hour), sdk.WithForget()} {
+		if _, err := c.Mutex(name, option).TryLockOnce(ctx, time.Hour); !errors.Is(err, sdk.ErrInput) {
+			t.Errorf("TryLockOnce with an option that needs a record = %v; want ErrInput", err)
+		}
+	}
 	if _, err := c.Data(name+"/not-before").Put(ctx, []byte("tomorrow")); err != nil {
 		t.Fatal(err)
 	}

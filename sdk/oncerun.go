@@ -24,7 +24,7 @@ const (
 
 	RunRunning RunResult = job.Running // it still holds its lock
 	RunDied    RunResult = job.Died    // it has recorded no end: its process or machine died, or it was cut off
-	RunUnknown RunResult = job.Unknown // it has no record, as with [Mutex.TryLockOnce] and clients of version 0.3.0
+	RunUnknown RunResult = job.Unknown // ShedLock has run it, or it has no record, as with [Mutex.TryLockOnce]
 )
 
 // A Run is a run of a scheduled job that [Mutex.StartRun] has allowed.
@@ -37,14 +37,11 @@ type Run struct {
 // StartRun is [Mutex.TryLockOnce], and also records the run for [Client.LastRun]. After the work, call [Run.Finish] and
 // then unlock [Run.Hold]. [Client.Once] does all of that for a function.
 func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
-	hold, err := m.TryLockOnce(ctx, gap)
+	r := new(Run)
+	hold, err := m.startJob(ctx, gap, func(h *Hold) error { return r.begin(ctx, h, gap) })
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{hold: hold, granted: m.client.cfg.clock()}
-	host, _ := os.Hostname()
-	r.record = job.Record{Token: int64(hold.token), Host: host, StartMS: hold.since.UnixMilli(), NotBeforeMS: hold.endOfGap(gap)}
-	r.recordStart(ctx)
 	if err := cmp.Or(context.Cause(ctx), hold.Err()); err != nil {
 		if finishErr := r.finishWithTimeout(ctx, RunNotStarted); finishErr != nil {
 			err = fmt.Errorf("%w: %w", ErrUncertain, err)
@@ -55,16 +52,38 @@ func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
 	return r, nil
 }
 
-// recordStart replaces the record of the last run, and takes over its last success. The record decides nothing, so the
-// job also runs without it.
-func (r *Run) recordStart(ctx context.Context) {
+// begin stores the gap and the record of a run with this hold.
+func (r *Run) begin(ctx context.Context, h *Hold, gap time.Duration) error {
+	host, _ := os.Hostname()
+	r.hold, r.granted = h, h.session.client.cfg.clock()
+	r.record = job.Record{Token: int64(h.token), Host: host, StartMS: h.since.UnixMilli(), NotBeforeMS: h.endOfGap(gap), Forget: h.cfg.forget}
+	if r.record.Forget { // a gap without the mark would stay for ever
+		if err := r.recordStart(ctx); err != nil {
+			return err
+		}
+		return h.storeGap(ctx, gap)
+	}
+	err := h.storeGap(ctx, gap)
+	if err == nil {
+		_ = r.recordStart(ctx) // the job also runs without a record
+	}
+	return err
+}
+
+// recordStart replaces the record of the last run, and takes over its last success. The data of another program stays.
+func (r *Run) recordStart(ctx context.Context) error {
 	data := r.data(job.LastRun)
 	last, err := data.Get(ctx)
-	if err != nil && !matchesAny(err, ErrNoValue, ErrTooLarge) { // data that is too large to read is no record
-		return // a write would erase the last success
+	previous := job.ParseRecord(last.Data)
+	switch {
+	case matchesAny(err, ErrTooLarge, ErrNotPermitted), previous.Token == 0 && !job.Blank(last.Data):
+		return nil
+	case err != nil && !errors.Is(err, ErrNoValue):
+		return err // a write would erase the last success
 	}
-	r.record.LastSuccessMS = job.ParseRecord(last.Data).LastSuccessMS
-	_, _ = data.Put(ctx, r.record.Encode(), IfHeld(r.hold))
+	r.record.LastSuccessMS = previous.LastSuccessMS
+	_, err = data.Put(ctx, r.record.Encode(), IfHeld(r.hold))
+	return err
 }
 
 // Hold returns the run's hold of the job's lock.
@@ -116,9 +135,14 @@ func (r *Run) recordEnd(ctx context.Context, result RunResult, exitCode int) err
 	}
 	stored, err := data.Get(ctx)
 	if err == nil && job.ParseRecord(stored.Data).Token == record.Token {
-		_, err = data.Put(ctx, record.Encode(), IfVersion(stored.Version))
+		conditions := []WriteOption{IfVersion(stored.Version)}
+		if record.Forget && record.EndMS > record.NotBeforeMS+job.ForgetMargin.Milliseconds() {
+			conditions = append(conditions, IfHeld(r.hold)) // the record of a later run could have the same version
+		}
+		_, err = data.Put(ctx, record.Encode(), conditions...)
 	}
-	if matchesAny(err, ErrNoValue, ErrVersion) { // deleted, replaced, or written by an attempt whose answer was lost
+	// The record is deleted, replaced, another program's, or written by an attempt whose answer was lost.
+	if matchesAny(err, ErrNoValue, ErrVersion, ErrTooLarge) {
 		return nil
 	}
 	return err

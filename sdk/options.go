@@ -36,7 +36,7 @@ type config struct {
 	owner          string
 	program        string // see WithProgram
 	log            *slog.Logger
-	waitLog        *slog.Logger // for calls that would otherwise wait without a sign of the reason
+	waitLog        *slog.Logger // for waits and failures that would otherwise have no sign
 	lockOptions    []LockOption // applied before a lock's own options
 	http           *http.Client // nil: the default
 	files          memberhttp.Files
@@ -155,7 +155,8 @@ func WithOwner(owner string) Option { return func(c *config) { c.owner = owner }
 
 // WithLogger sets the logger for events that interest operators: failed connections, changes to another
 // member, pauses of this process, and lost sessions. By default the client logs only to [slog.Default], and only a
-// warning if [Dial] or another call waits long for a connection, or waits for room at a member.
+// warning if [Dial] or another call waits long for a connection, or waits for room at a member, or if
+// the time of [WithExpect] cannot be stored.
 func WithLogger(log *slog.Logger) Option {
 	return func(c *config) {
 		if log != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -21,9 +22,11 @@ func newOnce(a *app) *cobra.Command {
 			"'lockkeeper lock --try'. It skips COMMAND, says why and exits with 0 if the lock is held, or if a run of NAME\n" +
 			"began less than its --gap ago. A run counts even if this process is killed and, without --retry-failed, if\n" +
 			"COMMAND fails. 'lockkeeper inspect NAME' shows the host and the result of the last run.\n\n" +
-			"Choose half of the job's interval as --gap.\n\n" + onceExitHelp,
-		Example: "  lockkeeper once nightly-report --gap 12h --timeout 30s --max-hold 2h -- ./report.sh --all\n" +
+			"As --gap, choose half of the job's interval for a schedule by the clock, such as cron's. Choose nine tenths\n" +
+			"if each machine counts the interval from its own start.\n\n" + onceExitHelp,
+		Example: "  lockkeeper once nightly-report --gap 12h --expect 25h --timeout 30s --max-hold 2h -- ./report.sh --all\n" +
 			"  lockkeeper once every-minute --gap 30s --quiet -- ./poll.sh\n" +
+			"  lockkeeper once mail/order-42 --gap 24h --forget -- ./confirm.sh 42\n" +
 			"  lockkeeper once nightly-report --reset",
 		ValidArgsFunction: completeLockCommand(a),
 	}
@@ -51,6 +54,8 @@ const onceExitHelp = `Exit codes: that of the command, 128 + n if signal n ended
 func bindOnce(fs *pflag.FlagSet, c *runner.Config) {
 	fs.DurationVar(&c.Once.Gap, "gap", 0, "time after the start of a run in which other runs are skipped (required)")
 	fs.BoolVar(&c.Once.RetryFailed, "retry-failed", false, "if COMMAND fails or hangs, end the gap, so that any machine may run it again")
+	fs.DurationVar(&c.Once.Expect, "expect", 0, "the cluster raises a notice if no run has succeeded for this long")
+	fs.BoolVar(&c.Once.Forget, "forget", false, "the cluster deletes the job's values ten minutes after the gap; for a new NAME for each key")
 	fs.BoolVar(&c.Once.Reset, "reset", false, "end the gap of the last run now; give no COMMAND")
 	fs.BoolVar(&c.Quiet, "quiet", false, "print nothing if the run is skipped")
 	fs.IntVar(&c.Once.SkipCode, "skip-exit-code", 0, "exit `code` if the run is skipped")
@@ -60,9 +65,13 @@ func bindOnce(fs *pflag.FlagSet, c *runner.Config) {
 func validateOnce(fs *pflag.FlagSet, c *runner.Once) error {
 	switch {
 	case !fs.Changed("gap"):
-		return errors.New("--gap: is required; give half of the job's interval, such as --gap 5m for a job that runs every 10 minutes")
+		return errors.New("--gap: is required; give a time below the job's interval, such as --gap 5m for a cron job that runs every 10 minutes")
 	case c.Gap <= 0:
 		return errors.New("--gap: must be greater than 0")
+	case fs.Changed("expect") && c.Forget:
+		return errors.New("--forget: excludes --expect, because a forgotten job cannot be overdue; give only one of them")
+	case fs.Changed("expect") && c.Expect.Truncate(time.Millisecond) <= c.Gap:
+		return errors.New("--expect: must be greater than --gap; give more than the job's interval plus its run time, such as --expect 25h for a daily job")
 	case c.SkipCode < 0 || c.SkipCode > 255:
 		return errors.New("--skip-exit-code: must be from 0 to 255")
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,6 +19,9 @@ func runReset(a *app, cmd *cobra.Command, members *clientConfig, args []string) 
 	err := members.load(cmd.Flags(), a.environ)
 	if len(args) != 1 {
 		err = errors.New("--reset: give the job's name and no command: lockkeeper once NAME --reset")
+	}
+	if cmd.Flags().Changed("expect") || cmd.Flags().Changed("forget") {
+		err = errors.New("--reset: only ends the gap; give --expect and --forget to a run with a command")
 	}
 	if err != nil {
 		return exit.With(exit.RunFailure, &exit.UsageError{Command: cmd.CommandPath(), Err: err})
@@ -48,11 +52,16 @@ func resetJob(ctx context.Context, members *clientConfig, name string) error {
 	if err != nil {
 		return err
 	}
-	defer client.Close(ctx) //nolint:errcheck // it has no session
+	defer client.Close(ctx)                             //nolint:errcheck // it has no session
+	last, _ := client.Data(name + job.LastRun).Get(ctx) // a reset needs no record
 	notBefore := client.Data(name + job.NotBefore)
 	old, err := notBefore.Get(ctx)
 	if err != nil {
 		return err
+	}
+	end, isTime := job.ParseNotBefore(old.Data)
+	if isTime && job.ParseRecord(last.Data).Forget && time.Since(time.UnixMilli(end)) > job.ForgetMargin {
+		return nil // the leader may delete the job now, and the gap of its next run could have the same version
 	}
 	_, err = notBefore.Put(ctx, []byte("0"), sdk.IfVersion(old.Version))
 	return err

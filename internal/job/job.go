@@ -3,10 +3,10 @@
 package job
 
 import (
+	"bytes"
 	"encoding/json"
 	"math"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -27,19 +27,31 @@ const (
 	NotStarted = "not_started"
 )
 
+// Unknown is the result of a run without a record. A client also records it if it cannot learn the result.
+const Unknown = "unknown"
+
 // The results that only a Status can have.
 const (
 	Running = "running"
 	Died    = "died"
-	Unknown = "unknown"
 )
 
 // clockTolerance is the least difference between the clocks of two leaders that Blocks takes for a wrong clock.
 const clockTolerance = 5 * time.Minute
 
+// ForgetMargin is a time after the end of a gap in which the leader certainly keeps a job with the mark Forget. Later,
+// the job's values may be new ones, whose versions have restarted.
+const ForgetMargin = 5 * time.Minute
+
+// space is the white space around a value that all clients ignore.
+const space = " \t\n\v\f\r"
+
+// Blank reports whether data has nothing but white space. Clients treat such a value as a missing one.
+func Blank(data []byte) bool { return len(bytes.Trim(data, space)) == 0 }
+
 // ParseNotBefore reads the value NotBefore: a Unix time in milliseconds, as decimal text.
 func ParseNotBefore(data []byte) (ms int64, ok bool) {
-	ms, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
+	ms, err := strconv.ParseInt(string(bytes.Trim(data, space)), 10, 64)
 	return ms, err == nil
 }
 
@@ -66,10 +78,16 @@ type Record struct {
 // ParseRecord reads the value LastRun. It returns the zero Record if data is not a record.
 func ParseRecord(data []byte) Record {
 	var r Record
-	if json.Unmarshal(data, &r) != nil || r.Token <= 0 {
+	if json.Unmarshal(data, &r) != nil || r.Token <= 0 || r.StartMS <= 0 {
 		return Record{}
 	}
 	return r
+}
+
+// Superseded reports whether notBefore, the value NotBefore, comes from a later run that has written no record. A time
+// before the record's start does not: a run with the mark Forget writes its record first, and may die before its gap.
+func (r *Record) Superseded(notBefore int64) bool {
+	return notBefore != r.NotBeforeMS && notBefore > r.StartMS
 }
 
 // Encode returns the record as the value LastRun.

@@ -65,7 +65,7 @@ func (r Reader) statusWith(record *Record) (*Status, error) {
 		return nil, err
 	}
 	s := &Status{Result: Unknown, LastSuccess: timeOf(record.LastSuccessMS), NotBefore: timeOf(notBefore)}
-	if record.Token == 0 || !s.NotBefore.IsZero() && notBefore != record.NotBeforeMS {
+	if record.Token == 0 || !s.NotBefore.IsZero() && record.Superseded(notBefore) {
 		return s, nil // a later run has written no record
 	}
 	s.Host, s.Started, s.Ended, s.ExitCode = record.Host, timeOf(record.StartMS), timeOf(record.EndMS), record.ExitCode

@@ -43,6 +43,12 @@ func TestSummary(t *testing.T) {
 		{"a run has died if another client holds the lock", fixedReader("9000", 8, running), "the last run died"},
 		{"a run that ends between the reads has not died", fixedReader("9000", 0, running, failed), "the last run failed"},
 		{"another gap belongs to a run without a record", fixedReader("9999", 0, failed), "the last run has no known result ("},
+		{"a run has died before it stored its gap", fixedReader("900", 0, running), "the last run died"},
+		{
+			"a run can end without a known result", fixedReader("9000", 0, begun+`,"result":"unknown","end_ms":2000}`),
+			"the last run has no known result on web-1 (1970-01-01T00:00:01Z to 1970-01-01T00:00:02Z)",
+		},
+		{"other data with a token is no job", fixedReader("", 0, `{"token":7}`), ""},
 		{"without a gap, a later run may have no record", fixedReader("", 0, failed), "the last recorded run failed"},
 		{"a damaged record is none", fixedReader("9000", 0, `{"token":"7"}`), "the last run has no known result ("},
 		{"an unknown result is not shown", fixedReader("9000", 0, begun+`,"result":"\u001b[2J"}`), "the last run has no known result on web-1"},

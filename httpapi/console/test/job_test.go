@@ -69,9 +69,9 @@ func TestLockShowsTheLastRunOfItsJob(t *testing.T) {
 	// Any client of the name can write the record.
 	run = start()
 	put("not-before", "0")
-	put("last-run", `{"token":1,"result":"hung","host":"<img src=x>`+strings.Repeat("x", 200)+`"}`)
+	put("last-run", `{"token":1,"start_ms":1,"result":"hung","host":"<img src=x>`+strings.Repeat("x", 200)+`"}`)
 	require(run.Hold().Unlock(t.Context()))
-	shows("Last recorded run result hung host <img src=x>x+…?")
+	shows("Last recorded run result hung host <img src=x>x+…? start TIME")
 	p.run(chromedp.EmulateViewport(360, 740))
 	if width := evaluate[int](p, `document.documentElement.scrollWidth`); width > 360 {
 		t.Errorf("on a phone, the page is %d pixels wide", width)

@@ -142,6 +142,12 @@ func (d *goDriver) run(ctx context.Context, c Command, k *goCall) error {
 	if c.RetryFailed {
 		options = append(options, sdk.WithRetryFailed())
 	}
+	if c.Forget {
+		options = append(options, sdk.WithForget())
+	}
+	if c.ExpectMS != 0 {
+		options = append(options, sdk.WithExpect(time.Duration(c.ExpectMS)*time.Millisecond))
+	}
 	if c.MaxHoldMS > 0 {
 		options = append(options, sdk.WithMaxHold(time.Duration(c.MaxHoldMS)*time.Millisecond))
 	}

@@ -27,8 +27,10 @@ type Command struct {
 	Names     []string `json:"names,omitempty"` // of lock_all; Name is then one of them, for rivals, and is not sent
 	MaxHoldMS int64    `json:"max_hold_ms,omitempty"`
 
-	RetryFailed bool `json:"retry_failed,omitempty"`
-	Fail        bool `json:"fail,omitempty"`
+	RetryFailed bool  `json:"retry_failed,omitempty"`
+	ExpectMS    int64 `json:"expect_ms,omitempty"`
+	Forget      bool  `json:"forget,omitempty"`
+	Fail        bool  `json:"fail,omitempty"`
 }
 
 // String returns the command as a line of JSON.

@@ -65,6 +65,8 @@ type Once struct {
 	Gap         time.Duration // minimum time between the starts of two runs
 	SkipCode    int           // exit code of a skipped run
 	RetryFailed bool          // a run that fails or hangs ends its gap
+	Expect      time.Duration // longest time from one success to the next; 0: not given
+	Forget      bool          // the cluster deletes the job's values after the gap
 	Reset       bool          // end the gap, and run no command
 }
 

@@ -25,6 +25,10 @@ func (r *runner) startJob(ctx context.Context, options []sdk.LockOption) (grant,
 	if r.cfg.Once.RetryFailed {
 		options = append(options, sdk.WithRetryFailed())
 	}
+	if r.cfg.Once.Forget {
+		options = append(options, sdk.WithForget())
+	}
+	options = append(options, sdk.WithExpect(r.cfg.Once.Expect))
 	run, err := r.client.Mutex(r.cfg.Name, options...).StartRun(ctx, r.cfg.Once.Gap)
 	if err != nil {
 		return nil, err
