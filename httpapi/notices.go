@@ -25,9 +25,12 @@ func (c *call) listNotices() error {
 	return c.ok(c.api.cfg.Revision())
 }
 
-// mayReadNotice reports whether a client that may not read all names may read a notice: one about a member, or one that
-// mentions only locks that the client may read.
+// mayReadNotice reports whether a client that may not read all names may read a notice: one about a member or about its
+// own account, or one that mentions only locks that the client may read.
 func (c *call) mayReadNotice(n *notice.Notice) bool {
+	if n.Account != "" {
+		return access.ClientOf(c.r.Context()).MayUse(n.Account)
+	}
 	if len(n.Names) == 0 {
 		return n.Session == ""
 	}
@@ -41,7 +44,10 @@ func (o *jsonWriter) noticeFields(n *notice.Notice) {
 	o.optTime("ended", n.Ended)
 	o.optStr("session", n.Session)
 	o.optStr("owner", n.Owner)
-	o.optStrings("names", n.Names)
+	o.optStr("account", n.Account)
+	if n.Kind != notice.AccountShare { // its name is no lock's, and only decides who may read it
+		o.optStrings("names", n.Names)
+	}
 	o.optStr("cause", string(n.Cause))
 	o.str("text", n.Text)
 	o.str("fix", n.Fix)

@@ -27,12 +27,13 @@ type Measurements struct {
 	Late     []LateSession
 	Holds    []Hold // those that are longer than [Usual.LongHold]
 	Waits    []Wait // those that are longer than [Usual.LongWait]
+	Shares   Shares
 }
 
 // Find applies all rules. The notices have no times yet: see [Set.Update].
 func Find(m *Measurements) (found []Notice) {
 	for _, rule := range []func(*Measurements) []Notice{
-		leaderChanges, diskSlow, electionTimeout, memberPaused, certificates, keepAlivesLate, longHolds, longWaits, clockJump,
+		accountShares, leaderChanges, diskSlow, electionTimeout, memberPaused, certificates, keepAlivesLate, longHolds, longWaits, clockJump,
 		recipeMismatches, leaderStalled,
 	} {
 		found = append(found, rule(m)...)

@@ -19,6 +19,10 @@ func quietCluster() *Measurements {
 		Leaders:    []string{"a", "b"}, Paused: time.Second, ClockMoved: -time.Second,
 		Certificates: []CertificateFile{{File: "a.crt", Left: 14*24*time.Hour + 1}},
 		Sessions:     []MemberSessions{{Member: "b", Open: 91, Late: 9}},
+		Shares: Shares{
+			Accounts: []AccountUse{{"ann", 8<<20 - 1, 79}, {"bob", 1, 1}}, Bytes: 10 << 20, Sessions: 100,
+			Fences: 3, CommonBytes: 4 << 20, FenceBytes: 15 << 20,
+		},
 	}
 }
 
@@ -55,6 +59,17 @@ func TestEachRuleAtItsLimit(t *testing.T) {
 		}, []string{
 			"recipe_mismatch a: Two clients can hold jobs at once: a client (session 01, at 192.0.2.1:5) with a latch does not wait for " +
 				"ann (session 02) with a mutex.",
+		}},
+		{"an account at 80% of its storage", func(m *Measurements) { m.Shares.Accounts[0].Bytes++ }, []string{
+			"account_share a: The account ann uses 80% of its share of the storage: 8.0 MiB of 10.0 MiB. Above its share, it gets no new locks or values.",
+		}},
+		{"an account at 80% of its sessions", func(m *Measurements) { m.Shares.Accounts[0].Sessions++ }, []string{
+			"account_share a: The account ann uses 80% of its share of the sessions: 80 of 100. At its share, it cannot open another.",
+		}},
+		{"much common data, but no fences", func(m *Measurements) { m.Shares.CommonBytes, m.Shares.Fences = 20<<20, 0 }, nil},
+		{"little room for new fences", func(m *Measurements) { m.Shares.CommonBytes += 1 << 10 }, []string{
+			"account_share a: 3 fences and other data without an account take 4.0 MiB, and the account ann has 8.0 MiB. " +
+				"That is 80% of a share. Above the share, new fences are rejected.",
 		}},
 		{"a tenth of a member's sessions", func(m *Measurements) { m.Sessions[0].Late, m.Late = 10, lateSessions(10, "b") }, []string{
 			"keepalive_late b: 10 of the 91 sessions at b have sent no keepalive for two thirds of their TTL.",

@@ -28,11 +28,12 @@ const (
 	ElectionTimeout Kind = "election_timeout" // --election is too short for the network
 	Certificate     Kind = "certificate"      // a certificate expires soon, or its file cannot be used
 	RecipeMismatch  Kind = "recipe_mismatch"  // a ZooKeeper client's recipe does not wait for another client of the same lock
+	AccountShare    Kind = "account_share"    // an account has nearly used up its share of the storage or of the sessions
 )
 
 // kinds has all kinds, the most serious first.
 var kinds = [...]Kind{
-	RecipeMismatch, LeaderStalled, LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate,
+	RecipeMismatch, LeaderStalled, LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate, AccountShare,
 	KeepAliveLate, HoldLong, WaitLong, ClockJump,
 }
 
@@ -65,6 +66,7 @@ type Notice struct {
 	Ended   time.Time `json:"ended,omitzero"`    // zero: still active
 	Session string    `json:"session,omitempty"` // id; if the notice is about several sessions, one of them
 	Owner   string    `json:"owner,omitempty"`   // owner name of the session's locks
+	Account string    `json:"account,omitempty"` // the account that it is about, which may read it whatever its Names are
 	Names   []string  `json:"names,omitempty"`   // the locks that the text mentions
 	Cause   Cause     `json:"cause,omitempty"`   // why the keepalives were late, set once they have arrived; empty: not known
 	Text    string    `json:"text"`

@@ -126,7 +126,7 @@ func (s *Set) Explain(pauses []Pause, look func(n *Notice) Aftermath) {
 }
 
 // leaderKinds are the kinds that only the leader evaluates.
-var leaderKinds = []Kind{KeepAliveLate, HoldLong, WaitLong, LeaderChanges, ElectionTimeout}
+var leaderKinds = []Kind{KeepAliveLate, HoldLong, WaitLong, LeaderChanges, ElectionTimeout, AccountShare}
 
 // LoseLeadership removes the active notices that only the leader evaluates, and returns them for the log. The next
 // leader finds its own notices.

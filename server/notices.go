@@ -111,6 +111,7 @@ func (w *noticeWatch) update(now time.Time, boot time.Duration) {
 		w.clients.describe(m, &values, late, names)
 		values.Holds, values.Waits = w.scan.Next(now, w.measurer.clockSetAt())
 		m.addHosts(&values)
+		values.Shares = m.shares()
 	}
 	begun, ended := w.set.Update(now, notice.Find(&values))
 	w.logBegun(begun)

@@ -243,9 +243,12 @@ func (t *Tree) applyRejected(c *Change, e *Effect) {
 	case ErrStaleToken, ErrNoPermits, ErrLimitDiffers, ErrTooManyPermits:
 		e.Result.Token = c.Token
 	case ErrFull: // the log has only this code for all limits, because members of earlier versions know no other
-		if c.Token == tokenShareFull {
+		switch {
+		case c.Token == tokenShareFull && c.Path == pathFenceShare:
+			e.Result.Code = errFenceShare
+		case c.Token == tokenShareFull:
 			e.Result.Code = ErrStorageShare
-		} else if c.Token != 0 {
+		case c.Token != 0:
 			e.Result.Code = ErrDataLimit
 		}
 	case ErrSessionExists:

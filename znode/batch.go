@@ -39,6 +39,7 @@ type Batch struct {
 	changes         []Change
 	size            int         // see Size
 	growth          int64       // of the tree's StoredBytes by this batch; may be negative
+	charges         bool        // znodes get an account; see SetAccountShare
 	share           int64       // see SetAccountShare; 0: none
 	uses            accountUses // by which this batch changes the tree's; nil without a share
 	lastZxid        int64       // the highest zxid used
@@ -106,7 +107,7 @@ func (b *Batch) Reset() {
 		fresh := NewBatch(b.tree)
 		fresh.Full, fresh.EnforceQuota, fresh.CloseLimit, fresh.OldFormat, fresh.Rules = b.Full, b.EnforceQuota, b.CloseLimit, b.OldFormat, b.Rules
 		fresh.MaxBytes = b.MaxBytes
-		fresh.share, fresh.uses = b.share, b.uses
+		fresh.charges, fresh.share, fresh.uses = b.charges, b.share, b.uses
 		clear(fresh.uses)
 		*b = *fresh
 		return

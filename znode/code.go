@@ -53,6 +53,8 @@ const (
 	ErrNoLimit        Code = 21 // OpAcquirePermits: the semaphore has no limit, and the request sets none
 	ErrLimitDiffers   Code = 22 // OpAcquirePermits: the semaphore's limit differs from that in the request
 	ErrTooManyPermits Code = 23 // OpAcquirePermits: the request asks for more permits than the limit
+
+	errFenceShare Code = 24 // replaces ErrStorageShare if the share lacks only the room for a new fence; it matches that and ErrFull
 )
 
 // Error returns the meaning of the code, in lower case.
@@ -65,6 +67,9 @@ func (c Code) Error() string {
 
 // Is makes [ErrDataLimit] and [ErrStorageShare] match [ErrFull].
 func (c Code) Is(target error) bool {
+	if c == errFenceShare {
+		return target == ErrStorageShare || target == ErrFull
+	}
 	return (c == ErrDataLimit || c == ErrStorageShare) && target == ErrFull
 }
 
@@ -104,6 +109,8 @@ var codeTexts = map[Code]string{
 
 	ErrSessionShare: "the account has reached its share of the sessions: --account-share of --max-sessions",
 	ErrStorageShare: "the account has reached its share of the storage: --account-share of --max-database-bytes; delete its values or znodes",
+	errFenceShare: "no room for a new fence: the fences of all accounts and other data without an account count against each account's " +
+		"--account-share of --max-database-bytes; ask an operator to delete unused fences",
 
 	ErrNoPermits:      "not enough permits are free",
 	ErrNoLimit:        "semaphore has no limit",

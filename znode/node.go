@@ -53,7 +53,7 @@ type Node struct {
 	data            []byte
 	acl             []ACL
 	attempts        []Attempt
-	account         unique.Handle[string] // see chargedTo
+	account         unique.Handle[string] // see Account
 	parent          *Node
 	children        *orderedSet[*Node] // nil before the first child
 	exclusiveIndex  *orderedSet[*Node] // exclusive queue entries; see addToQueue
@@ -132,7 +132,7 @@ func (n *Node) Content() Content {
 	return Content{
 		Data: n.data, ACL: n.acl, Kind: n.kind, TTL: n.ttl, Owner: n.owner,
 		Czxid: n.czxid, Mzxid: n.mzxid, Ctime: n.ctime, Mtime: n.mtime,
-		Version: n.version, Aversion: n.aversion, Attempts: n.attempts, Account: n.chargedTo(),
+		Version: n.version, Aversion: n.aversion, Attempts: n.attempts, Account: n.Account(),
 	}
 }
 

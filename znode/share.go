@@ -2,10 +2,10 @@ package znode
 
 import "unique"
 
-// With Batch.AccountShare, the leader limits each account to its share of the sessions and of the storage. A session
+// With Batch.SetAccountShare, the leader limits each account to its share of the sessions and of the storage. A session
 // counts for its account. A znode counts for the account of its session or, if it has none, for the last account that
 // has written it. The znode stores that account, so that every leader computes the same use. Fences, and data that was
-// written without an account or without a share, count for no account.
+// written without an account or before storage format 3, count for no account.
 
 // An accountUse is the part of the tree that counts for one account.
 type accountUse struct{ bytes, sessions int64 }
@@ -37,8 +37,18 @@ func (m accountUses) replaceSession(before, after *Session) {
 	}
 }
 
-// chargedTo returns the account that the znode counts for, or "".
-func (n *Node) chargedTo() string {
+// UseOf returns the part of [Tree.StoredBytes], and the number of sessions, that count for an account. For "", it
+// returns those that count for no account.
+func (t *Tree) UseOf(account string) (bytes, sessions int64) {
+	u := t.uses[account]
+	if account == "" {
+		return t.storedBytes - u.bytes, int64(t.NumSessions()) - u.sessions
+	}
+	return u.bytes, u.sessions
+}
+
+// Account returns the account that the znode counts for, or "".
+func (n *Node) Account() string {
 	if n.account == (unique.Handle[string]{}) {
 		return ""
 	}
@@ -51,23 +61,12 @@ func (n *Node) chargeTo(account string) {
 	}
 }
 
-// SetAccountShare makes an empty batch limit each account to a percentage of the sessions and of MaxBytes. 0 and 100
-// mean no limit. A limit needs storage format 3. From the first limit on, the tree counts the use of each account, so
-// the tree must not change during the call.
+// SetAccountShare makes an empty batch store each znode's account, which needs storage format 3, and limit each
+// account to a percentage of the sessions and of MaxBytes. 0 and 100 mean no limit.
 func (b *Batch) SetAccountShare(percent int) {
-	if percent <= 0 || percent >= 100 {
-		b.share, b.uses = 0, nil
-		return
-	}
-	b.share, b.uses = int64(percent), accountUses{}
-	if t := b.tree; t.uses == nil {
-		t.uses = accountUses{}
-		for _, n := range t.nodes {
-			t.uses.add(n.chargedTo(), n.storedBytes(), 0)
-		}
-		for s := range t.AllSessions() {
-			t.uses.replaceSession(nil, s)
-		}
+	b.charges, b.share, b.uses = true, 0, nil
+	if percent > 0 && percent < 100 {
+		b.share, b.uses = int64(percent), accountUses{}
 	}
 }
 
@@ -86,7 +85,7 @@ func (b *Batch) useOf(account string) accountUse {
 
 // charge sets the account of a znode that the current request writes.
 func (b *Batch) charge(c *Content) {
-	if b.share == 0 {
+	if !b.charges {
 		return
 	}
 	if s, ok := b.Session(c.Owner); ok && s.Account != "" {
@@ -99,6 +98,10 @@ func (b *Batch) charge(c *Content) {
 // tokenShareFull is the Token of an [ErrFull] whose reason is the account's share.
 const tokenShareFull = -1
 
+// pathFenceShare is the Path of such an ErrFull if the share lacks only the room for a new fence. Members of earlier
+// versions ignore it, but would take another Token for another limit. No znode has this path.
+const pathFenceShare = "fence"
+
 // withinStorageShare reports whether the request's account may add data. The accounts share the storage that is left
 // by the data without an account. A new fence adds to that data, so it needs room for all of it in the account's share.
 func (b *Batch) withinStorageShare(newFence bool) bool {
@@ -110,11 +113,15 @@ func (b *Batch) withinStorageShare(newFence bool) bool {
 		return true
 	}
 	own, common := b.useOf(account).bytes, b.storedBytes()-b.useOf("").bytes
-	if own > b.shareOf(b.MaxBytes-common) || newFence && own+common > b.shareOf(b.MaxBytes) {
+	switch {
+	case own > b.shareOf(b.MaxBytes-common):
 		b.rejectValue = tokenShareFull
-		return false
+	case newFence && own+common > b.shareOf(b.MaxBytes):
+		b.rejectPath, b.rejectValue = pathFenceShare, tokenShareFull
+	default:
+		return true
 	}
-	return true
+	return false
 }
 
 // withinSessionShare reports whether the request's account may open a session. limit is that of all sessions; 0: none.

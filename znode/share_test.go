@@ -26,7 +26,7 @@ func TestOneAccountLeavesRoomForOthers(t *testing.T) {
 		"a growing value": {func(i int) Op {
 			return Op{Kind: OpSetData, Path: "/common", Data: make([]byte, 100*i), Version: -1}
 		}, ErrStorageShare},
-		"fences": {func(i int) Op { return Op{Kind: OpFence, Path: fmt.Sprint(i), Czxid: 1} }, ErrStorageShare},
+		"fences": {func(i int) Op { return Op{Kind: OpFence, Path: fmt.Sprint(i), Czxid: 1} }, errFenceShare},
 		"sessions": {func(i int) Op {
 			return Op{Kind: OpOpenSession, Session: Session{ID: SessionID(i)}, Limit: 10}
 		}, ErrSessionShare},
@@ -43,7 +43,7 @@ func TestOneAccountLeavesRoomForOthers(t *testing.T) {
 			if _, results := w.do(Request{Auth: allNames("hog"), Ops: []Op{test.op(n)}}); results[0].Code != test.want {
 				t.Errorf("request %d: %v; want %v", n, results[0].Code, test.want)
 			}
-			if stored := w.tree.StoredBytes(); test.want == ErrSessionShare && n != 6 || test.want == ErrStorageShare && (stored < 9_500 || stored > 10_500) {
+			if stored := w.tree.StoredBytes(); test.want == ErrSessionShare && n != 6 || errors.Is(test.want, ErrStorageShare) && (stored < 9_500 || stored > 10_500) {
 				t.Errorf("the account has stored %d bytes with %d requests; want half of the limit", stored, n-1)
 			}
 			open := Op{Kind: OpOpenSession, Session: Session{ID: 1000}, Limit: 10}
@@ -83,7 +83,6 @@ func TestAccountUsesAgree(t *testing.T) {
 			}
 			r.commit(t)
 			loaded := r.load(t)
-			NewBatch(loaded).SetAccountShare(50)
 			for name, tree := range map[string]*Tree{"applied": r.tree, "loaded": loaded} {
 				if diff := cmp.Diff(want, tree.uses, cmp.AllowUnexported(accountUse{})); diff != "" {
 					t.Fatalf("uses of the batch (-) and of the %s tree (+):\n%s", name, diff)

@@ -44,9 +44,7 @@ func (t *Tree) StoredBytes() int64 { return t.storedBytes }
 func (t *Tree) countNode(n *Node, sign int64) {
 	bytes := sign * n.storedBytes()
 	t.storedBytes += bytes
-	if t.uses != nil {
-		t.uses.add(n.chargedTo(), bytes, 0)
-	}
+	t.uses.add(n.Account(), bytes, 0)
 }
 
 // storedBytes returns the value of [Tree.StoredBytes] after the changes of the batch so far.

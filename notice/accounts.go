@@ -1,0 +1,78 @@
+package notice
+
+import "fmt"
+
+// fullPercent is the part of its share from which an account is reported.
+const fullPercent = 80
+
+// allNames is the wildcard for the names of all locks. As the only name of a notice, it hides the notice from clients
+// that may read only some names. Members of earlier versions, which pass the notice on, apply this rule too.
+const allNames = "*"
+
+// Shares describes how much of --account-share the accounts use.
+type Shares struct {
+	Accounts []AccountUse // sorted by name
+
+	Bytes, Sessions int64 // the share of each account; 0: no limit
+
+	// An account may add a fence only while its own bytes and CommonBytes together are at most FenceBytes.
+	Fences      int   // their number
+	CommonBytes int64 // of the fences and the other data without an account
+	FenceBytes  int64
+}
+
+// An AccountUse is the storage and the number of sessions that count for one account.
+type AccountUse struct {
+	Account         string
+	Bytes, Sessions int64
+}
+
+func isNearlyFull(use, share int64) bool {
+	return share > 0 && float64(use)*100 >= float64(share)*fullPercent
+}
+
+func percentOf(use, share int64) int { return int(float64(use) * 100 / float64(share)) }
+
+func accountShares(m *Measurements) (found []Notice) {
+	s := &m.Shares
+	add := func(account, resource, text, fix string) {
+		found = append(found, Notice{
+			Kind: AccountShare, Account: account, Names: []string{allNames}, Text: text, Fix: fix, subject: account + "\x00" + resource,
+		})
+	}
+	var largest AccountUse // among the accounts whose storage is not reported
+	for _, u := range s.Accounts {
+		if isNearlyFull(u.Bytes, s.Bytes) {
+			const text = "The account %s uses %d%% of its share of the storage: %s of %s. Above its share, it gets no new locks or values."
+			add(u.Account, "storage", fmt.Sprintf(text, shorten(u.Account), percentOf(u.Bytes, s.Bytes), size(u.Bytes), size(s.Bytes)),
+				"Delete values or znodes of this account, or raise --max-database-bytes or --account-share.")
+		} else if u.Bytes > largest.Bytes {
+			largest = u
+		}
+		if isNearlyFull(u.Sessions, s.Sessions) {
+			const text = "The account %s uses %d%% of its share of the sessions: %d of %d. At its share, it cannot open another."
+			add(u.Account, "sessions", fmt.Sprintf(text, shorten(u.Account), percentOf(u.Sessions, s.Sessions), u.Sessions, s.Sessions),
+				"Find the program with 'lockkeeper sessions list', or raise --max-sessions or --account-share.")
+		}
+	}
+	if use := s.CommonBytes + largest.Bytes; s.Fences > 0 && isNearlyFull(use, s.FenceBytes) {
+		text := fmt.Sprintf("%s and other data without an account take %s", count(s.Fences, "fence"), size(s.CommonBytes))
+		if largest.Account != "" {
+			text += fmt.Sprintf(", and the account %s has %s", shorten(largest.Account), size(largest.Bytes))
+		}
+		text += fmt.Sprintf(". That is %d%% of a share. Above the share, new fences are rejected.", percentOf(use, s.FenceBytes))
+		add("", "fences", text,
+			"Find unused fences with 'lockkeeper fence list' and delete them, or raise --max-database-bytes or --account-share.")
+	}
+	return found
+}
+
+// size returns a number of bytes in the largest unit that it reaches: "1.5 MiB".
+func size(bytes int64) string {
+	for i, unit := range [...]string{"GiB", "MiB", "KiB"} {
+		if one := int64(1) << (30 - 10*i); bytes >= one {
+			return fmt.Sprintf("%.1f %s", float64(bytes)/float64(one), unit)
+		}
+	}
+	return count(int(bytes), "byte")
+}
