@@ -22,11 +22,7 @@ var (
 // Beyond Limits.MaxHolds, a live session and the caller are enough. The application watches its own sessions itself.
 func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byte) error {
 	reports := parseReports(body)
-	id := cmp.Or(reports[0].Session, p.namedSession())
-	session, err := run.sidecar.sessions.find(id)
-	if session == nil && err == nil && reports[0].State == "held" {
-		err = run.sidecar.checkNotInherited(ctx, id)
-	}
+	session, err := run.sidecar.sessions.find(cmp.Or(reports[0].Session, p.namedSession()))
 	switch {
 	case err != nil:
 		return cmp.Or(context.Cause(run.ctx), err)

@@ -17,6 +17,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 // A recipe is a request that acquires something. NAME stands for the name.
@@ -258,13 +259,46 @@ func TestForcedReleaseThroughTheSidecarIsALoss(t *testing.T) {
 	}
 }
 
-// A crashed sidecar leaves its session behind. Here the predecessor still runs, on the same host and with the same --listen.
-func TestRestartedSidecarHandsOutNoHoldOfItsPredecessor(t *testing.T) {
+// A crashed sidecar leaves its session behind. Here a client with its identity has that session.
+func TestRestartedSidecarNeitherRenewsNorHandsOutWhatItsPredecessorHad(t *testing.T) {
 	t.Parallel()
-	before, name := startSidecar(t).appURL, testName(t, "l")
-	ticket := "/v1/tickets/" + requestOK(t, http.MethodPost, before+"/v1/locks/"+name+"/acquire", "").string("ticket")
-	checkProblem(t, request(t, http.MethodGet, startSidecar(t).appURL+ticket, ""), http.StatusGone, "session_lost")
+	app, other := startSidecar(t).appURL, startSidecar(t).appURL
+	before := must(sdk.Dial(t.Context(), []string{member}, sdk.WithProgram(identityAt(strings.TrimPrefix(app, "http://")))))
+	defer before.Close(t.Context())
+	session, lock := must(before.OpenSession(t.Context())).ID().String(), "/v1/locks/"+testName(t, "l")
+	ticket := "/v1/tickets/" + requestOK(t, http.MethodPost, member+lock+"/acquire?session="+session, "").string("ticket")
 
-	other := startSidecar(t, func(c *Config) { c.Listen = "localhost:0" }).appURL
+	checkProblem(t, request(t, http.MethodGet, app+ticket, ""), http.StatusGone, "session_lost")
+	for _, path := range []string{lock + "/enqueue?session=" + session, "/v1/sessions/" + session + "/keepalive"} {
+		checkProblem(t, request(t, http.MethodPost, app+path, ""), http.StatusGone, "session_lost")
+	}
 	requestOK(t, http.MethodGet, other+ticket, "")
+	requestOK(t, http.MethodDelete, app+ticket, "")
+}
+
+// The member returns either of the session's two holds of the lock.
+func TestKeepAliveOfAReaderDoesNotWaitForAnotherThread(t *testing.T) {
+	t.Parallel()
+	app := startSidecar(t).appURL
+	for i := range 6 {
+		name := testName(t, fmt.Sprint(i))
+		requestOK(t, http.MethodPost, member+"/v1/locks/"+name+"z/acquire?ttl=1m", "")
+		token := requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/acquire?mode=read", "").token()
+		acquireInBackground(t, app+"/v1/multilocks/acquire", fmt.Sprintf(`{"names":[%q,"%[1]sz"],"mode":"read","wait":"10m"}`, name))
+		eventually(t, "the other thread waits", func() bool {
+			return requestOK(t, http.MethodGet, member+"/v1/locks/"+name+"z", "").fields["waiting"] == 1.0
+		})
+		if got := requestOK(t, http.MethodPost, app+"/v1/locks/"+name+"/keepalive", "").token(); got != token {
+			t.Errorf("the keepalive returns the token %d; want %d", got, token)
+		}
+	}
+}
+
+func TestReleaseInTheApplicationsOwnSessionGetsNoTokenOfTheSidecar(t *testing.T) {
+	t.Parallel()
+	lock := startSidecar(t).appURL + "/v1/locks/" + testName(t, "l")
+	own := requestOK(t, http.MethodPost, member+"/v1/sessions?ttl=1m", "").string("session")
+	requestOK(t, http.MethodPost, lock+"/acquire?mode=read", "")
+	requestOK(t, http.MethodPost, lock+"/acquire?mode=read&session="+own, "")
+	requestOK(t, http.MethodPost, lock+"/release?session="+own, "")
 }

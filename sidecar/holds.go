@@ -22,6 +22,7 @@ type holdKey struct {
 type trackedHold struct {
 	kind      Kind
 	hold      *sdk.Hold
+	ticket    ticket
 	delivered bool // a response has returned it to the application
 	revoked   bool // the sidecar is stopping, and has reported it as lost
 }
@@ -160,7 +161,7 @@ func (h *requestHolds) track(ctx context.Context, kind Kind, r *holdReport, s *s
 		return nil, err
 	}
 	if h.tracked[key] == nil { // else another response has reported the same hold
-		h.tracked[key] = &trackedHold{kind: kind, hold: hold}
+		h.tracked[key] = &trackedHold{kind: kind, hold: hold, ticket: r.Ticket}
 	}
 	return h.tracked[key], nil
 }
@@ -185,6 +186,20 @@ func (h *requestHolds) isDelivered(key holdKey) bool {
 	defer h.mu.Unlock()
 	t := h.tracked[key]
 	return t != nil && t.delivered
+}
+
+// otherDelivered returns the ticket of a hold that the application has got besides the reported one, of the same name, kind
+// and session, or "".
+func (h *requestHolds) otherDelivered(r *holdReport) ticket {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for key, t := range h.tracked {
+		same := key.name == r.Name && t.ticket.part(ticketSession) == r.Session && (t.kind == Semaphore) == (r.Permits > 0)
+		if same && t.delivered && key.token != r.Token {
+			return t.ticket.withoutEntry() // that acquire may be released
+		}
+	}
+	return ""
 }
 
 // onlyToken returns the token of the hold with that name. It returns 0 if there is none, or more than one.

@@ -17,9 +17,13 @@ import (
 // application's current run. A run begins when the sidecar detects the application, and ends when the application
 // is gone.
 func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
+	slots := s.requestSlots
+	if r.Method == http.MethodDelete || slices.Contains(releaseActions, actionOf(r.URL.Path)) {
+		slots = s.releaseSlots
+	}
 	select {
-	case s.requestSlots <- struct{}{}:
-		defer func() { <-s.requestSlots }()
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
 	default:
 		refuse(w, http.StatusTooManyRequests, "too_many_requests", "the sidecar is handling too many requests", "try again in a second; the limit is --max-requests")
 		return
@@ -34,10 +38,11 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if prefix == "/v1/sessions" && r.Method != http.MethodDelete {
-			id, renews := strings.CutSuffix(strings.TrimPrefix(path, "/v1/sessions/"), "/keepalive")
-			if _, err := s.sessions.find(id); renews && err != nil { // it would renew holds that were reported as lost
-				s.refuseUnanswered(w, err)
-				return
+			if id, renews := strings.CutSuffix(strings.TrimPrefix(path, "/v1/sessions/"), "/keepalive"); renews {
+				if err := s.checkRenewal(r.Context(), id); err != nil {
+					s.refuseUnanswered(w, err)
+					return
+				}
 			}
 			break // forwarded below
 		}
@@ -104,11 +109,13 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 	}
 	namesOneAcquire := p.namesOneAcquire(run.holds.reentrant.Load())
 	p.repeatable = p.repeatable || namesOneAcquire
-	live, err := s.sessions.find(p.namedSession())
-	switch {
-	case err != nil && p.givesUp(): // a former session may still have the hold
-		err = nil
-	case live != nil && p.undo == nil && !namesOneAcquire: // it could get a hold that is being released
+	var live *sdk.Session
+	if p.givesUp() { // a former session may still have the hold
+		live, _ = s.sessions.find(p.namedSession())
+	} else {
+		live, err = s.findSession(ctx, p.namedSession())
+	}
+	if live != nil && p.undo == nil && !namesOneAcquire { // it could get a hold that is being released
 		err = run.holds.awaitReleases(ctx, p.names())
 	}
 	switch {
@@ -154,12 +161,27 @@ func (s *sidecar) openSession(ctx context.Context, run *appRun) (*sdk.Session, e
 	return run.openSession(ctx)
 }
 
-// forward sends a request to the members and writes the response. It first waits until the SDK client is connected,
-// because that connection determines the cluster that the members must belong to.
-func (s *sidecar) forward(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
-	waitCtx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
+// awaitConnection waits until the SDK client is connected, for up to --retry-timeout. That connection determines the
+// cluster that the members must belong to.
+func (s *sidecar) awaitConnection(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
 	defer cancel()
-	if _, err := s.waitForClient(waitCtx); err != nil {
+	_, err := s.waitForClient(ctx)
+	return err
+}
+
+// checkRenewal rejects the keepalive of a former session, which would renew holds that the application has lost.
+func (s *sidecar) checkRenewal(ctx context.Context, id string) error {
+	if err := s.awaitConnection(ctx); err != nil {
+		return err
+	}
+	_, err := s.findSession(ctx, id)
+	return err
+}
+
+// forward sends a request to the members and writes the response.
+func (s *sidecar) forward(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
+	if err := s.awaitConnection(ctx); err != nil {
 		s.refuseUnanswered(w, err)
 		return
 	}
@@ -254,6 +276,8 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 		refuse(w, http.StatusConflict, "app_absent", err.Error(), "acquire the locks again when the application and the sidecar run; the sidecar releases all earlier holds")
 	case errors.Is(err, sdk.ErrNotPermitted):
 		refuse(w, http.StatusForbidden, "not_permitted", err.Error(), "give the account of the sidecar's --secret-file or --cert-file more rights")
+	case !inDoubt && errors.Is(err, errEarlierRequest):
+		refuse(w, http.StatusServiceUnavailable, "unavailable", err.Error(), "try again; if this lasts, check the members of --endpoints")
 	case !inDoubt && (errors.Is(err, errNoMember) || errors.Is(err, sdk.ErrUnreachable) || errors.Is(err, sdk.ErrUnauthenticated)):
 		refuse(w, http.StatusServiceUnavailable, "unavailable", err.Error(), "check the members of --endpoints with 'lockkeeper health --ready'")
 	default:

@@ -143,6 +143,10 @@ func (t ticket) part(i int) string {
 	return ""
 }
 
+func (t ticket) withoutEntry() ticket {
+	return ticket(strings.TrimSuffix(string(t), "."+t.part(ticketEntry)))
+}
+
 func (t ticket) znode() string {
 	decoded, _ := base64.RawURLEncoding.DecodeString(t.part(ticketPath)) // the member reports an invalid ticket
 	return string(decoded)
@@ -192,7 +196,8 @@ func (p *proxyRequest) addDefaults(path, session, owner string, tokenOf func(nam
 		if !p.has("request_id") {
 			add["id"] = rand.Text()
 		}
-	case slices.Contains(releaseActions, action):
+	case slices.Contains(releaseActions, action) && !p.has("token") && !p.has("request_id") &&
+		cmp.Or(p.namedSession(), session) == session:
 		if _, name, ok := strings.Cut(strings.TrimPrefix(dir, "/v1/"), "/"); ok {
 			if token := tokenOf(name); token != 0 {
 				add["token"] = token
@@ -332,9 +337,6 @@ func (p *proxyRequest) sessionField() string {
 func dropConflicting(add map[string]any, forced bool, has func(field string) bool) {
 	if forced {
 		clear(add) // a forced release may concern any session
-	}
-	if has("request_id") {
-		delete(add, "token") // the request_id already selects the hold
 	}
 	if has("owner") || has("session") {
 		delete(add, "deadlock") // the application tells its threads apart

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -23,8 +25,9 @@ const maxFormerSessions = 4096
 type sessionHistory struct {
 	mu     sync.Mutex
 	latest *sdk.Session
-	former []string        // ids, oldest first
-	others map[string]bool // ids that checkNotInherited has found to be of other clients
+	former []string // ids, oldest first
+
+	inherited map[string]bool // by the id of each other session that findSession has read: is it from before a restart?
 }
 
 // add records a new session. All earlier ones have ended.
@@ -52,47 +55,55 @@ func (h *sessionHistory) find(id string) (*sdk.Session, error) {
 	return nil, nil
 }
 
-func (h *sessionHistory) isOther(id string) bool {
+func (h *sessionHistory) isInherited(id string) (inherited, known bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.others[id]
+	inherited, known = h.inherited[id]
+	return inherited, known
 }
 
-func (h *sessionHistory) addOther(id string) {
+func (h *sessionHistory) setInherited(id string, inherited bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.others == nil || len(h.others) >= maxFormerSessions {
-		h.others = map[string]bool{}
+	if h.inherited == nil || len(h.inherited) >= maxFormerSessions {
+		h.inherited = map[string]bool{}
 	}
-	h.others[id] = true
+	h.inherited[id] = inherited
 }
 
-// identity names this sidecar in the records of its sessions. A restart keeps it, and no other running sidecar has it.
-func (s *sidecar) identity() string {
+// identityAt returns the name of a sidecar in the records of its sessions. A restart keeps it.
+func identityAt(address string) string {
 	host, _ := os.Hostname() // the address alone then decides
-	sum := sha256.Sum256([]byte(host + " " + s.cfg.Listen))
+	if socket, ok := strings.CutPrefix(address, "unix:"); ok {
+		address, _ = filepath.Abs(socket) // likewise the host
+	}
+	sum := sha256.Sum256([]byte(host + " " + address))
 	return fmt.Sprintf("sidecar/%x", sum[:6])
 }
 
-// checkNotInherited returns errSessionLost if a session is one that the sidecar had before its restart. The cluster keeps
-// such a session for a TTL after a crash, but no process renews or watches it.
-func (s *sidecar) checkNotInherited(ctx context.Context, id string) error {
-	if id == "" || s.sessions.isOther(id) {
-		return nil
+// findSession is [sessionHistory.find], but also returns errSessionLost for a session that the sidecar had before its restart.
+// The cluster keeps such a session for a TTL after a crash. No process watches it, and each request would renew it.
+func (s *sidecar) findSession(ctx context.Context, id string) (*sdk.Session, error) {
+	if live, err := s.sessions.find(id); live != nil || err != nil || id == "" {
+		return live, err
 	}
-	result := s.exchange(ctx, newSessionRead(id))
-	if result.isUnsettled() {
-		return &uncertainError{fmt.Errorf("read the session %s: %w", id, result.failure())}
+	inherited, known := s.sessions.isInherited(id)
+	if !known {
+		result := s.exchange(ctx, newSessionRead(id))
+		if result.isUnsettled() {
+			return nil, cmp.Or(result.err, fmt.Errorf("read the session: %w: %w", result.failure(), errNoMember))
+		}
+		var session struct{ Client string }
+		_ = json.Unmarshal(result.resp.body, &session) // a session that the account cannot read is not the sidecar's
+		inherited = strings.HasSuffix(session.Client, " "+s.identity)
+		if result.succeeded() {
+			s.sessions.setInherited(id, inherited)
+		}
 	}
-	var session struct{ Client string }
-	_ = json.Unmarshal(result.resp.body, &session) // a session that the account cannot read is not the sidecar's
-	if strings.HasSuffix(session.Client, " "+s.identity()) {
-		return errSessionLost
+	if inherited {
+		return nil, errSessionLost
 	}
-	if result.succeeded() {
-		s.sessions.addOther(id)
-	}
-	return nil
+	return nil, nil
 }
 
 // newSessionRead returns the request that reads a session.

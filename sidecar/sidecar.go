@@ -32,11 +32,13 @@ type sidecar struct {
 	memberClient *http.Client  // for requests that are forwarded to members
 	hookClient   *http.Client  // for hooks that are URLs
 	requestSlots chan struct{} // one slot for each running request
+	releaseSlots chan struct{} // in its place for releases, because waiting requests may need one
 
 	client    atomic.Pointer[sdk.Client] // nil until a member has answered
 	connected chan struct{}              // closed when client is set
 	stopping  atomic.Bool                // the context of Run has ended, or a listener has failed
 
+	identity     string // see identityAt; set before client
 	sessions     sessionHistory
 	warnedOfName sync.Once // see warnOfReleaseByName
 
@@ -70,7 +72,8 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 	s := &sidecar{
 		cfg: cfg, log: cfg.logger(), guard: supervise.GuardOf(ctx), monitor: newAppMonitor(cfg.App, cfg.logger()),
 		memberClient: memberClient, hookClient: newHTTPClient(),
-		requestSlots: make(chan struct{}, cfg.Limits.MaxRequests), connected: make(chan struct{}), runChanged: make(chan struct{}),
+		requestSlots: make(chan struct{}, cfg.Limits.MaxRequests), releaseSlots: make(chan struct{}, cfg.Limits.MaxRequests),
+		connected: make(chan struct{}), runChanged: make(chan struct{}),
 	}
 	s.metrics = newMetrics(s)
 	if s.notifier, err = newNotifier(cfg.Notify, cfg.Limits.MaxListeners, s.monitor.signal, s.countEvent, s.log); err != nil {
@@ -94,6 +97,7 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 		s.notifier.close(ctx)
 		return err
 	}
+	s.identity = identityAt(addrs.Listen)
 	if ready != nil {
 		ready(addrs)
 	}
@@ -126,7 +130,7 @@ func (s *sidecar) dial(ctx context.Context) {
 	options := []sdk.Option{
 		sdk.WithTTL(s.cfg.TTL), sdk.WithTTLMax(s.cfg.TTLMax), sdk.WithLogger(s.log), sdk.WithLabels(s.cfg.Labels),
 		sdk.WithCA(s.cfg.CAFile), sdk.WithCertificate(s.cfg.CertFile, s.cfg.KeyFile), sdk.WithSecretFile(s.cfg.SecretFile),
-		sdk.WithProgram(s.identity()), sdk.WithEagerRenewal(), sdk.WithOnConnect(s.onConnect),
+		sdk.WithProgram(s.identity), sdk.WithEagerRenewal(), sdk.WithOnConnect(s.onConnect),
 	}
 	if s.cfg.Owner != "" {
 		options = append(options, sdk.WithOwner(s.cfg.Owner))

@@ -96,7 +96,11 @@ func (run *appRun) undo(p *proxyRequest, answered <-chan forwardResult, cancel c
 		for delay := firstUndoDelay; answered != nil; delay = min(2*delay, time.Second) {
 			run.release(p.undo)
 			select {
-			case <-answered:
+			case result := <-answered:
+				if !result.succeeded() && !p.mayHaveAcquired(result) {
+					done()
+					return
+				}
 				answered = nil
 			case <-time.After(delay):
 			}

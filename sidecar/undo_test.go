@@ -183,3 +183,43 @@ func TestReleasesInTheBackgroundAreLimited(t *testing.T) {
 	fail.Store(false)
 	eventually(t, "an acquire succeeds", func() bool { return request(t, http.MethodPost, at+"/acquire", "").status == http.StatusOK })
 }
+
+func TestWaitersDoNotKeepOutTheReleaseThatTheyNeed(t *testing.T) {
+	t.Parallel()
+	name := testName(t, "l")
+	lock := startSidecar(t, func(c *Config) { c.Limits.MaxRequests = 2 }).appURL + "/v1/locks/" + name
+	token := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+	for want := 1.0; want <= 2; want++ {
+		acquireInBackground(t, lock+"/acquire?wait=10m", "")
+		eventually(t, "a thread waits", func() bool {
+			return requestOK(t, http.MethodGet, member+"/v1/locks/"+name, "").fields["waiting"] == want
+		})
+	}
+	requestOK(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), "")
+}
+
+func TestRefusedRequestOfACallerThatHasLeftNeedsNoUndo(t *testing.T) {
+	t.Parallel()
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	undoing, beginUndo := context.WithCancel(t.Context())
+	defer beginUndo()
+	var last atomic.Pointer[time.Time]
+	app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		switch actionOf(r.URL.Path) {
+		case "acquire":
+			leave()
+			<-undoing.Done()
+		case "release":
+			last.Store(new(time.Now()))
+			beginUndo()
+		default:
+			member.ServeHTTP(w, r)
+			return
+		}
+		w.WriteHeader(http.StatusForbidden)
+	})
+	_, _ = send(ctx, http.MethodPost, app+"/v1/locks/"+testName(t, "l")+"/acquire?request_id=", "") // the caller leaves
+	<-undoing.Done()
+	eventually(t, "the sidecar sends no more releases", func() bool { return time.Since(*last.Load()) > maxUndoDelay+time.Second })
+}

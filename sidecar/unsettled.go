@@ -3,13 +3,14 @@ package sidecar
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
+	"net/http"
 	"sync"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 )
 
-var errEarlierRequest = fmt.Errorf("an earlier request for this name is unfinished: %w", errNoMember)
+var errEarlierRequest = errors.New("an earlier request for this name is still unfinished")
 
 // unsettledAcquires has the acquires that the sidecar may still undo. A keepalive or a ticket can return the hold of such
 // an acquire to another thread, which would then work on without the lock.
@@ -49,8 +50,15 @@ func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forward
 		if settled == nil || report.State != "held" {
 			return result
 		}
+		if other := run.holds.otherDelivered(report); other != "" && p.ticket == "" && p.changesNothing() && !p.has("token") {
+			// A keepalive by name may return any hold of a read lock or a semaphore. The caller can only mean a delivered one.
+			return run.sidecar.exchange(ctx, &proxyRequest{method: http.MethodGet, path: "/v1/tickets/" + string(other), repeatable: true})
+		}
 		if err := run.sidecar.await(ctx, settled); err != nil {
-			return forwardResult{err: &uncertainError{err}}
+			if !p.changesNothing() {
+				err = &uncertainError{err}
+			}
+			return forwardResult{err: err}
 		}
 		if !p.repeatable {
 			return result

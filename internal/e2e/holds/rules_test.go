@@ -54,7 +54,7 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 	{
 		rule: "the sidecar hands out no hold of a session that it has given up",
 		file: "sidecar/sessions.go",
-		old:  "return nil, errSessionLost", new: "return nil, nil",
+		old:  "former, id):\n\t\treturn nil, errSessionLost", new: "former, id):\n\t\treturn nil, nil",
 		failure: "in a session that it had given up",
 	},
 	{
