@@ -15,6 +15,7 @@ const (
 	untilRemoved waitKind = iota // the barrier's znode is deleted
 	untilReady                   // the double barrier is open
 	untilEmpty                   // all other participants have left
+	numWaitKinds
 )
 
 // A waiter is a call that waits at a barrier.
@@ -47,7 +48,7 @@ func (w *waiter) wake() {
 }
 
 type watchedBarrier struct {
-	waiters       map[*waiter]struct{}
+	waiters       [numWaitKinds]map[*waiter]struct{}
 	byParticipant map[string][]*waiter // by the path of their participant
 	readyZxid     int64                // zxid at which "ready" was last created; 0: not since the first waiter arrived
 }
@@ -59,10 +60,10 @@ func (b *Barriers) addWaiter(dir string, kind waitKind, participant string) *wai
 	defer b.mu.Unlock()
 	at := b.watched[dir]
 	if at == nil {
-		at = &watchedBarrier{waiters: map[*waiter]struct{}{}, byParticipant: map[string][]*waiter{}}
+		at = &watchedBarrier{waiters: [numWaitKinds]map[*waiter]struct{}{{}, {}, {}}, byParticipant: map[string][]*waiter{}}
 		b.watched[dir] = at
 	}
-	at.waiters[w] = struct{}{}
+	at.waiters[kind][w] = struct{}{}
 	if participant != "" {
 		at.byParticipant[participant] = append(at.byParticipant[participant], w)
 	}
@@ -73,14 +74,14 @@ func (b *Barriers) removeWaiter(dir string, w *waiter) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	at := b.watched[dir]
-	delete(at.waiters, w)
+	delete(at.waiters[w.kind], w)
 	if w.participant != "" {
 		list := slices.DeleteFunc(at.byParticipant[w.participant], func(o *waiter) bool { return o == w })
 		if at.byParticipant[w.participant] = list; len(list) == 0 {
 			delete(at.byParticipant, w.participant)
 		}
 	}
-	if len(at.waiters) == 0 {
+	if len(at.waiters[untilRemoved])+len(at.waiters[untilReady])+len(at.waiters[untilEmpty]) == 0 {
 		delete(b.watched, dir)
 	}
 }
@@ -107,11 +108,11 @@ func (b *Barriers) Changed(t *znode.Tree, revision int64, c *znode.Change, _ *zn
 	}
 	_, exists := getUnlessDirectory(t, c.Path)
 	if at := b.watched[c.Path]; at != nil {
-		for w := range at.waiters {
+		for w := range at.waiters[untilRemoved] {
 			w.barrierChanged(exists, c.Zxid, revision)
-			if c.Kind != znode.Created { // Barriers.Remove deletes the znode, or makes it a directory if it has children
-				w.wake()
-			}
+		}
+		if c.Kind != znode.Created { // Barriers.Remove deletes the znode, or makes it a directory if it has children
+			at.wake(untilRemoved, untilReady, untilEmpty)
 		}
 	}
 	dir, name := znode.Split(c.Path)
@@ -120,24 +121,28 @@ func (b *Barriers) Changed(t *znode.Tree, revision int64, c *znode.Change, _ *zn
 	case at == nil: // no caller waits there
 	case c.Kind != znode.Deleted && name == readyName && exists:
 		at.readyZxid = c.Zxid
-		at.wake(func(w *waiter) bool { return w.kind == untilReady })
+		at.wake(untilReady)
 	case c.Kind == znode.Created:
 		// In Leave, the participant with the lowest name stays until last. Waiters with a higher name than the new
 		// participant do not have the lowest name, so they may leave.
-		at.wake(func(w *waiter) bool { return w.kind == untilEmpty && w.participant > c.Path })
+		for w := range at.waiters[untilEmpty] {
+			if w.participant > c.Path {
+				w.wake()
+			}
+		}
 	default:
 		for _, w := range at.byParticipant[c.Path] {
 			w.wake()
 		}
 		if countParticipants(t, dir) <= 1 { // 1: the participant with the lowest name may leave now
-			at.wake(func(w *waiter) bool { return w.kind == untilEmpty })
+			at.wake(untilEmpty)
 		}
 	}
 }
 
-func (at *watchedBarrier) wake(match func(*waiter) bool) {
-	for w := range at.waiters {
-		if match(w) {
+func (at *watchedBarrier) wake(kinds ...waitKind) {
+	for _, kind := range kinds {
+		for w := range at.waiters[kind] {
 			w.wake()
 		}
 	}
@@ -156,6 +161,6 @@ func (b *Barriers) Rebuilt(*znode.Tree, int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, at := range b.watched {
-		at.wake(func(*waiter) bool { return true })
+		at.wake(untilRemoved, untilReady, untilEmpty)
 	}
 }

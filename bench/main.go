@@ -23,7 +23,7 @@
 //	python       the Python client, compared with redis-py's Lock; 4 minutes
 //	typescript   the TypeScript client, compared with redlock; 4 minutes
 //	large        a long queue, a long list, a session with 100,000 locks; 3 minutes
-//	crowds       the cost of one waiter, reader, nested name or session among 1,000 and 10,000; 7 minutes
+//	scaling      the cost of one waiter, reader, nested name, participant or session among 1,000 and 10,000; 7 minutes
 //	search       a search by owner among 100,000 locks, and acquires beside it; 30 seconds
 //	builds       locks, hot, single and zk-locks, compared with the lockkeeper binaries in -others; 1 minute for each binary
 //
@@ -91,7 +91,7 @@ var scenarios = []struct {
 	{"python", (*bench).python},
 	{"typescript", (*bench).typescript},
 	{"large", (*bench).large},
-	{"crowds", (*bench).crowds},
+	{"scaling", (*bench).scaling},
 	{"search", (*bench).search},
 	{"builds", (*bench).builds},
 }

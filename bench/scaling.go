@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -14,31 +15,33 @@ import (
 )
 
 const (
-	crowdClients = 10
-	crowdCallers = 50               // concurrent requests that build a crowd, or are measured beside it
-	crowdOps     = 5000             // of those that are measured beside it
-	crowdIdle    = 12 * time.Second // for which the waiters are watched
-	crowdLock    = "bench/crowd"
+	scalingClients = 10
+	scalingCallers = 50               // concurrent requests
+	scalingOps     = 5000             // measured requests, where they add no waiter, reader, name or session
+	scalingIdle    = 12 * time.Second // for which the waiters are watched
+	scalingLock    = "bench/scaling"
 )
 
-// A crowdCase builds a crowd of n at a new member, and returns one figure for each of its rows.
-type crowdCase struct {
+// A scalingCase creates n waiters, readers, names or sessions at a new member, and returns a figure for each row.
+type scalingCase struct {
 	rows    []string
 	measure func(b *bench, ctx context.Context, p *system, n int) ([]time.Duration, error)
 }
 
-var crowdCases = []crowdCase{
-	{[]string{"a waiter joins", "all waiters wait for a second", "a waiter gives up", "a waiter gets the lock"}, (*bench).waiterCrowd},
-	{[]string{"a reader joins", "a reader's guarded write", "a reader with a lock-delay expires"}, (*bench).readerCrowd},
-	{[]string{"a cycle of a lock with nested names"}, (*bench).nestedCrowd},
-	{[]string{"the Go SDK opens a session"}, (*bench).sessionCrowd},
+var scalingCases = []scalingCase{
+	{[]string{"a waiter joins", "all waiters wait for a second", "a waiter gives up", "a waiter gets the lock"}, (*bench).waiterScaling},
+	{[]string{"a reader joins", "a reader's guarded write", "a rejected guarded write", "a reader with a lock-delay expires"}, (*bench).readerScaling},
+	{[]string{"a cycle of a lock with nested names"}, (*bench).nestedScaling},
+	{[]string{"a participant passes a double barrier"}, (*bench).participantScaling},
+	{[]string{"the Go SDK opens a session", "the Go SDK closes a session with a waiter"}, (*bench).sessionScaling},
+	{[]string{"the Go SDK queues a waiter with its own owner"}, (*bench).ownerScaling},
 }
 
-// crowds measures whether the work for one waiter, reader, name or session grows with the number of the others.
-func (b *bench) crowds(ctx context.Context) error {
-	sizes := []int{b.scaleOps(1000, crowdCallers), b.scaleOps(10_000, crowdCallers)}
+// scaling measures whether the work for one waiter, reader, name or session grows with the number of the others.
+func (b *bench) scaling(ctx context.Context) error {
+	sizes := []int{b.scaleOps(1000, scalingCallers), b.scaleOps(10_000, scalingCallers)}
 	var rows []string
-	for _, c := range crowdCases {
+	for _, c := range scalingCases {
 		figures := make([][2][]float64, len(c.rows)) // by row, size and round
 		for round := range 2 * b.rounds {
 			_, err := b.withLargeMember(ctx, func(p *system) (time.Duration, error) {
@@ -49,30 +52,30 @@ func (b *bench) crowds(ctx context.Context) error {
 				return 0, err
 			})
 			if err != nil {
-				return fmt.Errorf("%s, in a crowd of %d: %w", c.rows[0], sizes[round%2], err)
+				return fmt.Errorf("%s, among %d: %w", c.rows[0], sizes[round%2], err)
 			}
 		}
 		for i, f := range figures {
 			few, many := quantile(slices.Sorted(slices.Values(f[0])), 0.5), quantile(slices.Sorted(slices.Values(f[1])), 0.5)
 			rows = append(rows, fmt.Sprintf("  %s\t%s\t%s\t%.2f", c.rows[i], formatNs(few), formatNs(many), many/few))
-			b.logf("crowds: %s", rows[len(rows)-1])
+			b.logf("scaling: %s", rows[len(rows)-1])
 		}
 	}
-	b.out.section("crowds: CPU time of the member, or of the client in the last row")
+	b.out.section("scaling: CPU time of the member, or of the client in the rows of the Go SDK")
 	b.out.table(fmt.Sprintf("  \tamong %s\tamong %s\tratio", formatNumber(float64(sizes[0])), formatNumber(float64(sizes[1]))), rows...)
 	return nil
 }
 
-// waiterCrowd makes n goroutines of a few clients wait for one lock. Half of them give up, and the others get it.
-func (b *bench) waiterCrowd(ctx context.Context, p *system, n int) (_ []time.Duration, err error) {
-	pool, _, err := openSessionPool(ctx, p.address, crowdClients, crowdClients)
+// waiterScaling makes n goroutines of a few clients wait for one lock. Half of them give up, and the others get it.
+func (b *bench) waiterScaling(ctx context.Context, p *system, n int) (_ []time.Duration, err error) {
+	pool, _, err := openSessionPool(ctx, p.address, scalingClients, scalingClients)
 	if err != nil {
 		return nil, err
 	}
 	var waiters sync.WaitGroup
 	defer waiters.Wait()
 	defer func() { err = errors.Join(err, pool.close()) }()
-	first, err := p.client.Mutex(crowdLock).Lock(ctx)
+	first, err := p.client.Mutex(scalingLock).Lock(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -88,8 +91,8 @@ func (b *bench) waiterCrowd(ctx context.Context, p *system, n int) (_ []time.Dur
 	join := func() error {
 		for i := range n {
 			waiters.Go(func() {
-				patience := []context.Context{ctx, impatient}[i/crowdClients%2]
-				if h, err := pool.sessions[i%crowdClients].Mutex(crowdLock).Lock(patience); err == nil {
+				patience := []context.Context{ctx, impatient}[i/scalingClients%2]
+				if h, err := pool.sessions[i%scalingClients].Mutex(scalingLock).Lock(patience); err == nil {
 					_ = h.Unlock(ctx) // after a failure, the queue stays too long
 				}
 			})
@@ -99,12 +102,12 @@ func (b *bench) waiterCrowd(ctx context.Context, p *system, n int) (_ []time.Dur
 	if err := step(n, n+1, join); err != nil {
 		return nil, err
 	}
-	share, err := b.measureCPU(ctx, p.servers[0], b.scaleTime(crowdIdle), nil)
+	share, err := b.measureCPU(ctx, p.servers[0], b.scaleTime(scalingIdle), nil)
 	if err != nil {
 		return nil, err
 	}
 	times = append(times, time.Duration(share*float64(time.Second)))
-	left := (n/crowdClients + 1) / 2 * crowdClients
+	left := (n/scalingClients + 1) / 2 * scalingClients
 	if err := step(n-left, left+1, func() error { giveUp(); return nil }); err != nil {
 		return nil, err
 	}
@@ -112,13 +115,13 @@ func (b *bench) waiterCrowd(ctx context.Context, p *system, n int) (_ []time.Dur
 	return times, err
 }
 
-// awaitContenders waits until the crowd's lock has n holders and waiters.
+// awaitContenders waits until scalingLock has n holders and waiters.
 func awaitContenders(ctx context.Context, p *system, n int) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	for {
 		var queue struct{ Contenders int }
-		if err := getJSON(ctx, "http://"+p.address+"/v1/locks/"+crowdLock+"?limit=1", &queue); err != nil || queue.Contenders == n {
+		if err := getJSON(ctx, "http://"+p.address+"/v1/locks/"+scalingLock+"?limit=1", &queue); err != nil || queue.Contenders == n {
 			return err
 		}
 		if err := sleep(ctx, 100*time.Millisecond); err != nil {
@@ -127,8 +130,8 @@ func awaitContenders(ctx context.Context, p *system, n int) error {
 	}
 }
 
-// readerCrowd makes one session take a read lock n times, ahead of a writer, and then lets it expire.
-func (b *bench) readerCrowd(ctx context.Context, p *system, n int) ([]time.Duration, error) {
+// readerScaling makes one session take a read lock n times, ahead of a writer, and then lets it expire.
+func (b *bench) readerScaling(ctx context.Context, p *system, n int) ([]time.Duration, error) {
 	connected, disconnect := context.WithCancel(ctx)
 	defer disconnect()
 	transport := &http.Transport{DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
@@ -143,8 +146,8 @@ func (b *bench) readerCrowd(ctx context.Context, p *system, n int) ([]time.Durat
 		return nil, err
 	}
 	defer func() { _ = closeClient(client) }() // it has lost its session
-	lock := client.RWMutex(crowdLock, sdk.WithLockDelay(time.Millisecond))
-	joins, err := runOps(ctx, crowdCallers, n, p.cpu, func(ctx context.Context, _, _ int) error {
+	lock := client.RWMutex(scalingLock, sdk.WithLockDelay(time.Millisecond))
+	joins, err := runOps(ctx, scalingCallers, n, p.cpu, func(ctx context.Context, _, _ int) error {
 		_, err := lock.RLock(ctx)
 		return err
 	})
@@ -155,12 +158,21 @@ func (b *bench) readerCrowd(ctx context.Context, p *system, n int) ([]time.Durat
 	if err != nil {
 		return nil, err
 	}
-	if _, err := p.client.Mutex(crowdLock).Enqueue(ctx); err != nil {
+	if _, err := p.client.Mutex(scalingLock).Enqueue(ctx); err != nil {
 		return nil, err
 	}
-	writes, err := runOps(ctx, crowdCallers, b.scaleOps(crowdOps, crowdCallers), p.cpu, func(ctx context.Context, _, _ int) error {
+	writes, err := runOps(ctx, scalingCallers, b.scaleOps(scalingOps, scalingCallers), p.cpu, func(ctx context.Context, _, _ int) error {
 		_, err := client.Data("bench/value").Put(ctx, nil, sdk.IfHeld(last))
 		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	rejected, err := runOps(ctx, scalingCallers, b.scaleOps(scalingOps, scalingCallers), p.cpu, func(ctx context.Context, _, _ int) error {
+		if _, err := client.Data("bench/value").Put(ctx, nil, sdk.IfToken(scalingLock, 1)); !errors.Is(err, sdk.ErrNotHolder) {
+			return fmt.Errorf("a write with an old token has returned: %w", err)
+		}
+		return nil
 	})
 	if err != nil {
 		return nil, err
@@ -168,30 +180,79 @@ func (b *bench) readerCrowd(ctx context.Context, p *system, n int) ([]time.Durat
 	used := p.cpu()
 	disconnect()
 	err = awaitContenders(ctx, p, 1)
-	return []time.Duration{joins.cpuPerOp(), writes.cpuPerOp(), (p.cpu() - used) / time.Duration(n)}, err
+	return []time.Duration{joins.cpuPerOp(), writes.cpuPerOp(), rejected.cpuPerOp(), (p.cpu() - used) / time.Duration(n)}, err
 }
 
-// nestedCrowd stores n values below the name of a lock, and then acquires and releases that lock. The names end with
+// nestedScaling stores n values below the name of a lock, and then acquires and releases that lock. The names end with
 // numbers, which sorts them among the lock's queue.
-func (b *bench) nestedCrowd(ctx context.Context, p *system, n int) ([]time.Duration, error) {
-	_, err := runOps(ctx, crowdCallers, n, p.cpu, func(ctx context.Context, caller, i int) error {
-		_, err := p.client.Data(fmt.Sprintf("%s/order-%010d", crowdLock, i*crowdCallers+caller)).Put(ctx, nil)
+func (b *bench) nestedScaling(ctx context.Context, p *system, n int) ([]time.Duration, error) {
+	_, err := runOps(ctx, scalingCallers, n, p.cpu, func(ctx context.Context, caller, i int) error {
+		_, err := p.client.Data(fmt.Sprintf("%s/order-%010d", scalingLock, i*scalingCallers+caller)).Put(ctx, nil)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	cycles, err := runOps(ctx, 1, b.scaleOps(crowdOps/5, 1), p.cpu, func(ctx context.Context, _, _ int) error {
-		return p.client.Do(ctx, crowdLock, func(context.Context, sdk.Token) error { return nil })
+	cycles, err := runOps(ctx, 1, b.scaleOps(scalingOps/5, 1), p.cpu, func(ctx context.Context, _, _ int) error {
+		return p.client.Do(ctx, scalingLock, func(context.Context, sdk.Token) error { return nil })
 	})
 	return []time.Duration{cycles.cpuPerOp()}, err
 }
 
-// sessionCrowd opens n sessions with one client, one after the other.
-func (b *bench) sessionCrowd(ctx context.Context, p *system, n int) ([]time.Duration, error) {
-	opens, err := runOps(ctx, 1, n, ownCPU, func(ctx context.Context, _, _ int) error {
-		_, err := p.client.OpenSession(ctx)
+// participantScaling makes n participants enter a double barrier, and leave it.
+func (b *bench) participantScaling(ctx context.Context, p *system, n int) (_ []time.Duration, err error) {
+	pool, _, err := openSessionPool(ctx, p.address, scalingClients, scalingClients)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, pool.close()) }()
+	passes, err := runOps(ctx, n, n, p.cpu, func(ctx context.Context, caller, _ int) error {
+		barrier := pool.clients[caller%scalingClients].DoubleBarrier(scalingLock, n)
+		if err := barrier.Enter(ctx); err != nil {
+			return err
+		}
+		return barrier.Leave(ctx)
+	})
+	return []time.Duration{passes.cpuPerOp()}, err
+}
+
+// sessionScaling opens n sessions with one client, makes each wait for a lock, and closes them one after the other.
+func (b *bench) sessionScaling(ctx context.Context, p *system, n int) ([]time.Duration, error) {
+	sessions := make([]*sdk.Session, n)
+	opens, err := runOps(ctx, 1, n, ownCPU, func(ctx context.Context, _, i int) (err error) {
+		sessions[i], err = p.client.OpenSession(ctx)
 		return err
 	})
-	return []time.Duration{opens.cpuPerOp()}, err
+	if err != nil {
+		return nil, err
+	}
+	stop, err := queueWaiters(ctx, p, n, func(i int) *sdk.Mutex { return sessions[i].Mutex(scalingLock) })
+	defer stop()
+	if err != nil {
+		return nil, err
+	}
+	closes, err := runOps(ctx, 1, n, ownCPU, func(ctx context.Context, _, i int) error { return sessions[i].Close(ctx) })
+	return []time.Duration{opens.cpuPerOp(), closes.cpuPerOp()}, err
+}
+
+// ownerScaling makes n owners of one session wait for a lock.
+func (b *bench) ownerScaling(ctx context.Context, p *system, n int) ([]time.Duration, error) {
+	used := ownCPU()
+	stop, err := queueWaiters(ctx, p, n, func(i int) *sdk.Mutex { return p.client.Mutex(scalingLock, sdk.WithLockOwner(strconv.Itoa(i))) })
+	defer stop()
+	return []time.Duration{(ownCPU() - used) / time.Duration(n)}, err
+}
+
+// queueWaiters takes scalingLock, and returns when n mutexes wait for it. stop ends their waits.
+func queueWaiters(ctx context.Context, p *system, n int, mutex func(i int) *sdk.Mutex) (stop func(), err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var waiters sync.WaitGroup
+	stop = func() { cancel(); waiters.Wait() }
+	if _, err := p.client.Mutex(scalingLock).Lock(ctx); err != nil {
+		return stop, err
+	}
+	for i := range n {
+		waiters.Go(func() { _, _ = mutex(i).Lock(ctx) }) // after a failure, the queue stays too short
+	}
+	return stop, awaitContenders(ctx, p, n+1)
 }

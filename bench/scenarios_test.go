@@ -111,9 +111,9 @@ func TestLargeReportsThePauseOfAnotherClient(t *testing.T) {
 	checkFigures(t, report, "the longest cycle of another client meanwhile: #")
 }
 
-func TestCrowdsReportsEachRowForBothSizes(t *testing.T) {
-	report := runScaledScenario(t, "crowds", "0.01")
-	for _, c := range crowdCases {
+func TestScalingReportsEachRowForBothSizes(t *testing.T) {
+	report := runScaledScenario(t, "scaling", "0.01")
+	for _, c := range scalingCases {
 		for _, row := range c.rows {
 			checkFigures(t, report, row+` \d\S* \d\S* \S+\n`)
 		}

@@ -83,9 +83,8 @@ func (l *Locker) cyclesToReport() (found []foundCycle) {
 	before := l.sweeps.reported
 	l.sweeps.reported = map[Token]bool{}
 	for _, c := range components {
-		severalLocks := slices.ContainsFunc(c.Cycle, func(k deadlock.Link) bool { return k.Waits.Parent() != c.Cycle[0].Waits.Parent() })
 		own := slices.IndexFunc(c.Waiters, waitsHere)
-		if own < 0 || !severalLocks {
+		if own < 0 || !c.SeveralLocks {
 			continue
 		}
 		oldest := Token(c.Waiters[len(c.Waiters)-1].Czxid())

@@ -219,7 +219,8 @@ func (l *Locker) Len() int {
 func (l *Locker) WatchQueue(ticket string) (changed func() bool) {
 	rest, _, _ := cutEntryFromTicket(ticket)
 	_, path, _, _ := decodeTicket(rest) // an invalid ticket has no queue
-	dir, seen := path[:max(0, strings.LastIndexByte(path, '/'))], int64(0)
+	dir, _ := znode.Split(path)
+	var seen int64
 	return func() (changed bool) {
 		l.store.View(func(t *znode.Tree, _ int64) {
 			if n, ok := t.Get(dir); ok {

@@ -151,6 +151,10 @@ func (c *Client) registerLocked(k *call) {
 		k.session.countWithdrawals(k.names(), 1)
 	}
 	c.calls[k.frame.ID] = k
+	if k.session != nil {
+		k.session.calls[k.frame.ID] = k
+		k.session.countContenders(k.cfg, 1, k.names()...)
+	}
 }
 
 // routeLocked sends a call, or puts it where it waits until it can be sent. It ignores finished calls.
@@ -188,6 +192,10 @@ func (c *Client) finishLocked(k *call, err error) {
 		return
 	}
 	delete(c.calls, k.frame.ID)
+	if s := k.session; s != nil && s.calls[k.frame.ID] == k {
+		delete(s.calls, k.frame.ID)
+		s.countContenders(k.cfg, -1, k.names()...)
+	}
 	c.clearInFlightLocked(k)
 	if k.mayReturnHold() {
 		c.acquireDoneLocked(k.session)

@@ -54,6 +54,7 @@ func (c *Client) newHoldLocked(k *call, h *Hold) (*Hold, error) {
 	}
 	h.checkClock, h.parent = h.endIfOverdue, k.holdValues
 	s.holds[h.key()] = h
+	s.countContenders(h.cfg, 1, h.name)
 	c.startWatchLocked(h)
 	return h, nil
 }

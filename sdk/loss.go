@@ -58,15 +58,18 @@ func (c *Client) endHoldLocked(h *Hold, cause error) {
 // get an answer from before that end, and must not return the hold.
 func (c *Client) forgetHoldLocked(h *Hold) {
 	s, key := h.session, h.key()
-	delete(s.holds, key)
+	if known := s.holds[key]; known != nil {
+		delete(s.holds, key)
+		s.countContenders(known.cfg, -1, known.name)
+	}
 	if len(s.adoptions[key]) > 0 {
 		c.failAdoptionsLocked(s, h.missingError())
 	}
 	if !h.adopted { // its acquire has returned, and its ticket knows it
 		return
 	}
-	for _, k := range c.calls {
-		if k.session == s && k.mayReturnHold() && slices.Contains(k.names(), h.name) {
+	for _, k := range s.calls {
+		if k.mayReturnHold() && slices.Contains(k.names(), h.name) {
 			k.ended = append(k.ended, key)
 		}
 	}

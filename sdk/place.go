@@ -2,7 +2,6 @@ package sdk
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
@@ -77,21 +76,23 @@ func (c *Client) continueLocked(k *call, next step) {
 
 // mayBlockItselfLocked reports whether the session and owner of k may have another hold or waiter of k's lock.
 func (c *Client) mayBlockItselfLocked(k *call) bool {
-	s, name := k.session, k.frame.Name
-	if s.hasTickets.Load() { // the client does not know which of them are still in a queue
+	if k.session.hasTickets.Load() { // the client does not know which of them are still in a queue
 		return true
 	}
-	isOwner := func(cfg *lockConfig) bool { return cmp.Or(cfg.owner, c.cfg.owner) == k.frame.Owner }
-	for key, h := range s.holds {
-		if key.name == name && isOwner(h.cfg) {
-			return true
+	return k.session.contenders[contenderKey{k.frame.Name, k.frame.Owner}] > 1 // k is one of them
+}
+
+type contenderKey struct{ name, owner string }
+
+// countContenders adds delta to the session's number of holds and acquires of each name. cfg is nil for other calls.
+func (s *Session) countContenders(cfg *lockConfig, delta int, names ...string) {
+	if cfg == nil {
+		return
+	}
+	for _, name := range names {
+		key := contenderKey{name, cmp.Or(cfg.owner, s.client.cfg.owner)}
+		if s.contenders[key] += delta; s.contenders[key] == 0 {
+			delete(s.contenders, key)
 		}
 	}
-	for _, other := range c.calls {
-		if other != k && other.session == s && other.cfg != nil && isOwner(other.cfg) &&
-			(other.frame.Name == name || slices.Contains(other.frame.Names, name)) {
-			return true
-		}
-	}
-	return false
 }

@@ -35,9 +35,11 @@ type Session struct {
 	awaitingAttach  []*call            // calls that wait until the session is attached
 	pendingAcquires int                // running requests that may result in a hold
 	holds           map[holdKey]*Hold
-	adoptions       map[holdKey][]*call // running calls of Adopt
-	withdrawals     map[string]int      // by name, the number of running calls that withdraw
-	confirmed       time.Duration       // when its holds last had their turn to be confirmed, by the client's clock
+	adoptions       map[holdKey][]*call  // running calls of Adopt
+	calls           map[uint64]*call     // those of Client.calls that use this session
+	contenders      map[contenderKey]int // the number of its holds and running acquires; see mayBlockItselfLocked
+	withdrawals     map[string]int       // by name, the number of running calls that withdraw
+	confirmed       time.Duration        // when its holds last had their turn to be confirmed, by the client's clock
 	reentrantLocks  map[reentrantKey]*reentrantLock
 	earlyLosses     map[holdKey]*LostError // losses that arrived before the grant of their hold
 	earlyHandOvers  map[holdKey]Contender  // requests to hand over that arrived before the grant of their term

@@ -33,10 +33,8 @@ func (c *Client) endSessionLocked(s *Session, cause error) {
 	}
 	clear(s.holds)
 	s.awaitingAttach = nil // the loop below finishes these calls, too
-	for _, k := range c.calls {
-		if k.session == s {
-			c.finishLocked(k, cause)
-		}
+	for _, k := range s.calls {
+		c.finishLocked(k, cause)
 	}
 	c.closeLostSessionLocked(s)
 }

@@ -1,6 +1,9 @@
 package znode
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // checkFree succeeds if a new queue entry would hold the lock at once. It also succeeds if the session
 // already has an entry with the same Protected id. The request is then a repeated one, and its create
@@ -89,9 +92,12 @@ func (b *Batch) checkHolder(op *Op) Code {
 func (b *Batch) hasHolder(dir *batchNode, czxid int64) bool {
 	matches := func(n *batchNode) bool { return n != nil && n.Czxid == czxid && n.Owner != 0 && b.holds(dir, n) }
 	if t := b.tree.nodes[dir.path]; t != nil && t.numShared > maxSliceItems { // do not pass all readers
-		if n, ok := t.QueueEntryByCzxid(czxid); ok && matches(b.find(n.path)) {
-			return true
+		for n := range t.entriesWithCzxid(czxid) {
+			if matches(b.find(n.path)) {
+				return true
+			}
 		}
+		return slices.ContainsFunc(b.newEntriesIn(dir), matches)
 	}
 	for n := range b.queue(dir) {
 		if matches(n) {

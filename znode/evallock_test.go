@@ -2,6 +2,7 @@ package znode
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 )
@@ -242,6 +243,40 @@ func TestCheckHolderAmongReadersAndNestedNames(t *testing.T) {
 				w.mustAs(1, remove(path), held(many+1)) // the tree still has the writer
 			} else {
 				w.mustAs(1, remove(path))
+			}
+		}
+	}
+}
+
+// ZooKeeper clients can choose their sequence numbers, and one transaction gives several entries one token.
+func TestCheckHolderAmongReadersInAnyOrder(t *testing.T) {
+	for outOfOrder := range 4 {
+		w := newTestTree(t)
+		w.open(1)
+		w.must(create("/l"))
+		random := rand.New(rand.NewPCG(1, uint64(outOfOrder)))
+		numbers := random.Perm(1000)[:2*maxSliceItems]
+		slices.Sort(numbers[:len(numbers)-outOfOrder])
+		for len(numbers) > 0 {
+			var ops []Op
+			for range min(len(numbers), 1+random.IntN(2)) {
+				stem := "r-__READ__"
+				if numbers[0] > 900 {
+					stem = "w-__WRIT__"
+				}
+				ops, numbers = append(ops, ephemeral(fmt.Sprintf("/l/%s%010d", stem, numbers[0]))), numbers[1:]
+			}
+			w.mustAs(1, ops...)
+		}
+		dir, _ := w.tree.Get("/l")
+		holders := map[int64]bool{}
+		for n := range dir.Queue() {
+			holders[n.Czxid()] = holders[n.Czxid()] || !n.IsWaiting()
+		}
+		holders[1<<40] = false
+		for token, want := range holders {
+			if code, _ := w.do(Request{Ops: []Op{{Kind: OpCheckHolder, Path: "/l", Czxid: token}}}); (code == OK) != want {
+				t.Fatalf("with %d entries out of order, the check of token %d returns %v; holds: %t", outOfOrder, token, code, want)
 			}
 		}
 	}

@@ -77,6 +77,7 @@ type Node struct {
 	// stores only the last data that a batch gives a znode, so data may already be that of a later change.
 	dataLength int32
 	kind       Kind
+	unordered  bool // the czxids of the queue's entries may not be in the queue's order
 }
 
 // Path returns the znode's full path.

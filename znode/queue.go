@@ -98,34 +98,55 @@ func (n *Node) queuePosition(c *Node) (ahead int) {
 	return ahead
 }
 
-// QueueEntryByCzxid returns the queue entry with this czxid. A binary search finds it if the entries' czxids have
-// the same order as their sequence numbers. Otherwise QueueEntryByCzxid iterates over the queue.
+// QueueEntryByCzxid returns the queue entry with this czxid.
 func (n *Node) QueueEntryByCzxid(czxid int64) (found *Node, ok bool) {
-	if n.queueLen == 0 {
-		return nil, false
-	}
-	among := n.entries()
-	i := sort.Search(among.len(), func(i int) bool {
-		c := among.at(i)
-		return !c.inQueue || c.czxid >= czxid
-	})
-	if i < among.len() {
-		if c := among.at(i); c.inQueue && c.czxid == czxid {
-			return c, true
-		}
-	}
-	for c := range among.all {
-		if c.inQueue && c.czxid == czxid {
-			return c, true
-		}
+	for c := range n.entriesWithCzxid(czxid) {
+		return c, true
 	}
 	return nil, false
+}
+
+// entriesWithCzxid iterates over the queue entries with this czxid. One transaction can create several. A binary search
+// finds them if the entries' czxids have the same order as their sequence numbers.
+func (n *Node) entriesWithCzxid(czxid int64) iter.Seq[*Node] {
+	return func(yield func(*Node) bool) {
+		if n.queueLen == 0 {
+			return
+		}
+		among := n.entries()
+		if n.unordered || among.len() != int(n.queueLen) {
+			among.all(func(c *Node) bool { return !c.inQueue || c.czxid != czxid || yield(c) })
+			return
+		}
+		i := sort.Search(among.len(), func(i int) bool { return among.at(i).czxid >= czxid })
+		for i < among.len() && among.at(i).czxid == czxid && yield(among.at(i)) {
+			i++
+		}
+	}
+}
+
+// isInOrder reports whether the czxid of the entry c lies between those of its neighbours in the queue.
+func (n *Node) isInOrder(c *Node) bool {
+	among := n.entries()
+	at := among.rank(c)
+	for _, step := range [...]int{-1, 1} {
+		for i := at + step; i >= 0 && i < among.len(); i += step {
+			if other := among.at(i); other.inQueue {
+				if cmp.Compare(c.czxid, other.czxid) == step {
+					return false
+				}
+				break
+			}
+		}
+	}
+	return true
 }
 
 // addToQueue updates the queue after the entry c was added. The first shared entry creates exclusiveIndex, the
 // set of the exclusive entries, which stays until the queue is empty. Without it, a search for the first exclusive
 // entry would have to pass many shared ones.
 func (n *Node) addToQueue(c *Node) {
+	n.unordered = n.queueLen > 1 && (n.unordered || !n.isInOrder(c))
 	if c.shared {
 		n.numShared++
 		if n.exclusiveIndex == nil {

@@ -13,6 +13,8 @@ type Component struct {
 	Actors  int
 	Waiters []*znode.Node // those that wait for one of its actors, newest first
 	Cycle   []Link        // one of its cycles, through several locks if there is one; nil if the search has reached its limit
+
+	SeveralLocks bool // Cycle has waits for more than one lock
 }
 
 // List returns all components. The one whose newest wait is oldest comes first. Limit applies twice: to the search
@@ -31,7 +33,7 @@ func (search Search) List() (list []Component, complete bool) {
 			cycle := s.run(n)
 			several := slices.ContainsFunc(cycle, func(k Link) bool { return k.Waits.Parent() != n.Parent() })
 			if several || list[i].Cycle == nil {
-				list[i].Cycle = cycle
+				list[i].Cycle, list[i].SeveralLocks = cycle, several
 			}
 			if several || !s.complete() || cycle != nil && withinOneLock(list[i].Waiters) {
 				break
