@@ -70,6 +70,29 @@ func TestBlockedLeaderIsReplacedAndNamed(t *testing.T) {
 	}
 }
 
+// A client repeats its request at each new leader. Without a growing limit, no leader would ever finish it.
+func TestRequestThatKeepsEveryLeaderBusyCompletes(t *testing.T) {
+	t.Parallel()
+	leader, others := startThree(t)
+	members := append(others, leader)
+	const mostLeaders = 6 // each member doubles its own limit, and one that was busy has missed a stall
+	for i := range mostLeaders {
+		waitForAnswer(t, leader, fmt.Sprintf("POST /v1/locks/a%d/acquire?ttl=1m&request_id=0123456789abcdef%[1]d", i), "200 ")
+		busy, term := membertest.Context(t, 3*leader.cfg.stallLimit()/2), leader.quorum.Term()
+		go blockStore(t, leader, func() { <-busy.Done() })
+		next := -1
+		quorumtest.Eventually(t, "the request is done, or another member leads", func() bool {
+			next = slices.IndexFunc(members, func(m *member) bool { return m.quorum.IsLeader() && m.quorum.Term() > term })
+			return next >= 0 || busy.Err() != nil
+		})
+		if next < 0 {
+			return
+		}
+		leader = members[next]
+	}
+	t.Errorf("%d leaders were replaced before they had finished the request", mostLeaders)
+}
+
 // The timeouts of these clients are so long that they would not leave by themselves.
 func TestStalledFollowerDisconnectsItsClients(t *testing.T) {
 	t.Parallel()

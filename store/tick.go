@@ -29,6 +29,9 @@ func (s *Store) tick() {
 		if s.writer.Leading() { // if another member leads next, LeaderSilent counts from now
 			s.leaderAnswered.Store(int64(now))
 		}
+		if s.q.Leader() != s.self { // the transactions of a former leadership say nothing about the next
+			s.proposingSince.Store(nil)
+		}
 		s.writer.Tick(now)
 		if s.forwarder.HasKeepAlives() { // runActions sends the next round of keepalives if it is due
 			s.sendKeepAlives = s.keepAlivesDue(now)
