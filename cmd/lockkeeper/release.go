@@ -43,8 +43,8 @@ type releaseOptions struct {
 func newRelease(a *app) *cobra.Command {
 	r := &releaseOptions{}
 	cmd := &cobra.Command{
-		Use:   "release NAME --force",
-		Short: "Take a lock from its holder, or permits of a semaphore",
+		Use:   "release {NAME --force | --ticket TICKET}",
+		Short: "Take a lock or permits from their holder, or release a lock of 'lockkeeper acquire'",
 		Long: "Release takes a lock from its holder and gives it to the next waiter. The holder is notified, but its\n" +
 			"process may continue to work: make sure that it is dead, or that its writes are fenced. 'lockkeeper inspect NAME'\n" +
 			"shows its last keepalive. If that is recent, release prints a warning, and still takes the lock.\n\n" +
@@ -55,19 +55,25 @@ func newRelease(a *app) *cobra.Command {
 			"If several readers hold the lock, release takes only the first one's hold, and the others keep theirs.\n" +
 			"--token selects another reader; 'lockkeeper inspect NAME' shows the tokens.\n\n" +
 			"With --semaphore, it takes all permits of one hold of the semaphore NAME. If there are several holds,\n" +
-			"--token selects one; 'lockkeeper inspect NAME --semaphore' shows the tokens.",
+			"--token selects one; 'lockkeeper inspect NAME --semaphore' shows the tokens.\n\n" +
+			"With --ticket, it releases your own lock from 'lockkeeper acquire'. It exits with 3 if that lock has expired\n" +
+			"or was taken from you.",
 		Example: "  lockkeeper release orders/42 --force --reason 'host-7 is gone'\n" +
-			"  lockkeeper release encoders --semaphore --token 4294967311 --force",
-		Args:              oneArg("name the lock", "orders/42 --force"),
+			"  lockkeeper release encoders --semaphore --token 4294967311 --force\n" +
+			"  lockkeeper release --ticket \"$ticket\"",
+		Args:              releaseArgs,
 		ValidArgsFunction: completeLocks(a),
 	}
-	cmd.Flags().BoolVar(&r.force, "force", false, "take the lock although its holder may still be working (required)")
+	cmd.Flags().BoolVar(&r.force, "force", false, "take the lock although its holder may still be working (required with NAME)")
 	cmd.Flags().BoolVar(&r.closeSession, "close-session", false, "also close the holder's session, so that a ZooKeeper client notices")
 	cmd.Flags().StringVar(&r.reason, "reason", "", "`text` that the old holder gets")
 	cmd.Flags().BoolVar(&r.semaphore, "semaphore", false, "take permits of the semaphore NAME, not the lock")
 	cmd.Flags().Int64Var(&r.token, "token", 0, "take only the hold or the place in the queue with this `token` (default: the holder's; of several readers, the first one's)")
+	ticket := cmd.Flags().String("ticket", "", "release the lock for which 'lockkeeper acquire' has printed this `ticket`")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		switch {
+		case cmd.Flags().Changed("ticket"):
+			return runReleaseTicket(ctx, a, cfg, c, *ticket)
 		case !r.force:
 			return &exit.UsageError{Err: errors.New("release takes a lock from a holder that may still be working; confirm with --force")}
 		case cmd.Flags().Changed("token") && r.token <= 0:

@@ -20,6 +20,7 @@ type ProblemError struct {
 	Detail string `json:"detail"`
 	Fix    string `json:"fix"`
 	Field  string `json:"field"`
+	Reason string `json:"reason"` // of a forced release
 
 	retryAfter string // seconds, from the header Retry-After; empty: not given
 }

@@ -79,7 +79,7 @@ func Run(ctx context.Context, cfg *Config) (err error) {
 	r := &runner{cfg: cfg, signals: make(chan os.Signal, signalBuffer)}
 	supervise.Notify(r.signals)
 	defer signal.Stop(r.signals)
-	markInterrupt := noteInterrupts()
+	markInterrupt := NoteInterrupts()
 	defer func() { err = markInterrupt(err) }()
 	if ctx.Err() != nil { // a signal arrived before Notify
 		r.signals <- syscall.SIGTERM

@@ -19,7 +19,10 @@ func Run(context.Context, *Config) error { return exit.With(exit.RunFailure, err
 // RunGate returns an error: it needs Linux.
 func RunGate(ctx context.Context, cfg *Config) error { return Run(ctx, cfg) }
 
-// RaiseInterrupt does nothing, because no command can run.
+// NoteInterrupts returns a function that leaves the result of a run as it is.
+func NoteInterrupts() (mark func(err error) error) { return func(err error) error { return err } }
+
+// RaiseInterrupt does nothing.
 func RaiseInterrupt(error) {}
 
 // ServeGuard returns an error: it needs Linux.

@@ -20,9 +20,9 @@ type interruptError struct{ error }
 
 func (e interruptError) Unwrap() error { return e.error }
 
-// noteInterrupts starts to note SIGINT. The returned function stops that, and marks the result of the run for
+// NoteInterrupts starts to note SIGINT. The returned function stops that, and marks the result of the run for
 // [RaiseInterrupt].
-func noteInterrupts() (mark func(err error) error) {
+func NoteInterrupts() (mark func(err error) error) {
 	interrupts := make(chan os.Signal, 1)
 	supervise.NotifyUnlessIgnored(interrupts, syscall.SIGINT)
 	return func(err error) error {

@@ -1,0 +1,123 @@
+package restclient
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	retryPause = 250 * time.Millisecond // between two rounds of Persist
+	readyLimit = time.Second            // for a member to report that it is ready; it doubles in each round, up to maxUnready
+	maxUnready = 5 * time.Second        // after which Persist gives up an attempt at a member that is not ready
+)
+
+// Persist is [Client.Do] for a request that must outlast the failure of a member or a change of the leader. It tries the
+// members in turn, until one executes or rejects the request, or ctx ends. An attempt may take any time while its member
+// is ready. body returns the body of the next attempt, and may be nil.
+func (c *Client) Persist(ctx context.Context, method, path string, body func() any, result any) error {
+	errs := make([]error, len(c.Endpoints)) // the last one of each member
+	uncertain, limit := false, readyLimit
+	for turn := 0; ctx.Err() == nil; turn++ {
+		i := turn % len(c.Endpoints)
+		if turn == 1 && i == 1 {
+			checkCtx, cancel := context.WithTimeout(ctx, readyLimit)
+			err := c.compareClusters(checkCtx)
+			cancel()
+			if err != nil {
+				errs[i] = fmt.Errorf("%w; %s", err, OneClusterHint)
+				break
+			}
+		}
+		err := c.checkReady(ctx, c.Endpoints[i], limit)
+		if err == nil {
+			var maybeDone bool
+			maybeDone, err = c.whileReady(ctx, method, c.Endpoints[i], path, body, result)
+			if err == nil || IsFinal(err) && !isBusy(err) {
+				return err
+			}
+			uncertain = uncertain || maybeDone
+		}
+		if errs[i] == nil || ctx.Err() == nil {
+			errs[i] = WithEndpoint(c.Endpoints[i], err)
+		}
+		if i == len(c.Endpoints)-1 {
+			limit = min(2*limit, maxUnready)
+			pause(ctx, retryPause)
+		}
+	}
+	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	if uncertain {
+		return uncertainError(errs)
+	}
+	return UnavailableError(errs)
+}
+
+// isBusy reports whether a member has refused a request because of its own load.
+func isBusy(err error) bool { return HasCode(err, "too_many_requests", "too_many_waits") }
+
+// HasCode reports whether err is a [*ProblemError] with one of the codes.
+func HasCode(err error, codes ...string) bool {
+	problem, ok := errors.AsType[*ProblemError](err)
+	return ok && slices.Contains(codes, problem.Code)
+}
+
+// checkReady returns an error if a member is silent or not ready. A proxy that does not forward the probe counts as ready.
+func (c *Client) checkReady(ctx context.Context, endpoint string, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_, err := c.hedgedGet(ctx, endpoint, "/readyz")
+	if other, ok := errors.AsType[*notMemberError](err); ok && other.status == http.StatusServiceUnavailable {
+		return fmt.Errorf("%s: the member is not ready; it may have no quorum", endpoint)
+	}
+	if IsFinal(err) {
+		return nil
+	}
+	return err
+}
+
+// whileReady makes one attempt. It ends the attempt if the member hangs or is cut off: the open connection would not
+// show that.
+func (c *Client) whileReady(ctx context.Context, method, endpoint, path string, body func() any, result any) (maybeDone bool, err error) {
+	var encoded []byte
+	if body != nil {
+		if encoded, err = json.Marshal(body()); err != nil {
+			return false, fmt.Errorf("encode the request: %w", err)
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel()
+	watcher.Go(func() {
+		defer cancel()
+		for ready := time.Now(); time.Since(ready) < maxUnready && pause(ctx, readyLimit); {
+			if c.checkReady(ctx, endpoint, maxUnready-readyLimit) == nil {
+				ready = time.Now()
+			}
+		}
+	})
+	response, maybeDone, err := c.attempt(ctx, method, endpoint, path, encoded)
+	if err != nil {
+		return maybeDone, err
+	}
+	if err := json.Unmarshal(response, result); err != nil {
+		return true, fmt.Errorf("%s: read the answer: %w", endpoint, err)
+	}
+	return false, nil
+}
+
+// pause waits for d. It returns false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
