@@ -94,3 +94,27 @@ func TestOnceDoesNotCountARunThatIsCancelledBeforeItBegins(t *testing.T) {
 		}
 	})
 }
+
+// The leader may have forgotten the job by then, and the record of its next run could have the expected version.
+func TestTheEndOfARunLongAfterItsGapNeedsTheHoldIfTheJobIsToBeForgotten(t *testing.T) {
+	for took, wantGuard := range map[time.Duration]bool{time.Minute: false, 7 * time.Minute: true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(fakeTTL)
+			serveData(f, new(time.Duration))
+			serve, guarded := f.afterRequest, false
+			f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
+				if r.Kind == wire.PutValue {
+					guarded = r.Lock != ""
+				}
+				return serve(s, r)
+			}
+			ran, err := f.client(t).Once(t.Context(), "job", time.Second, func(context.Context, Token) error {
+				time.Sleep(took)
+				return nil
+			}, WithForget())
+			if !ran || err != nil || guarded != wantGuard {
+				t.Errorf("after %v, Once = %v, %v, and its last write is guarded: %v", took, ran, err, guarded)
+			}
+		})
+	}
+}

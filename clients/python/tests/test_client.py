@@ -197,6 +197,20 @@ def test_once_records_a_hung_run_while_its_work_still_runs(client, suspend, memb
     assert client.once(name, pytest.fail, gap=3600) is False
 
 
+@pytest.mark.parametrize(("took", "result"), [(0, "lost"), (400, None)])
+def test_once_writes_nothing_without_its_lock_when_the_job_may_be_forgotten(
+    suspend, member, name, took, result
+):
+    def work(hold):
+        member.force_release(name)
+        hold.lost.wait()
+        suspend(took)
+
+    with lockkeeper.Client(ttl=3600) as client, pytest.raises(Lost):
+        client.once(name, work, gap=1, forget=True)
+    assert member.rest("GET", f"data/{name}/last-run").get("result") == result
+
+
 def test_once_gives_up_its_record_after_five_seconds(relay, monkeypatch, suspend, name):
     def work(hold):
         monkeypatch.setattr(_clock, "now", itertools.repeat(_clock.now()).__next__)

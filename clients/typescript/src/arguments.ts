@@ -4,6 +4,9 @@ import { inspect, types } from "node:util";
 // setTimeout fires at once for longer times.
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
+// 100 years, the limit of the members.
+const MAX_DURATION_MS = 100 * 365 * 24 * 3600_000;
+
 /** A rule returns what a value must be, or nothing if it is valid. */
 type Rule = (value: unknown) => string | undefined;
 
@@ -55,7 +58,7 @@ const rules = {
   lock: { ...wait, compat, mode: oneOf("exclusive", "shared", "write") },
   semaphore: { ...wait, limit: count(2 ** 31 - 1), permits: count(2 ** 31 - 1) },
   lead: { ...hold, compat: oneOf("all", "latch"), value: text, signal },
-  once: { ...hold, compat, gapMs: count(10 ** 15), retryFailed: flag },
+  once: { ...hold, compat, gapMs: count(10 ** 15), retryFailed: flag, expectMs: count(MAX_DURATION_MS), forget: flag },
   observe: { signal },
 };
 
@@ -85,7 +88,11 @@ export function checkOptions(call: keyof typeof rules, options: unknown): void {
     throw new TypeError("ifAvailable does not wait; leave out signal and timeoutMs");
   }
   if (call === "once" && given.gapMs === undefined)
-    throw new TypeError("gapMs is missing; for a job that runs hourly, write { gapMs: 300_000 }");
+    throw new TypeError("gapMs is missing; for a job that runs at every full hour, write { gapMs: 1_800_000 }");
+  if (given.expectMs !== undefined && given.forget)
+    throw new TypeError("forget excludes expectMs, because a forgotten job cannot be overdue; leave one of them out");
+  if (typeof given.expectMs === "number" && given.expectMs <= (given.gapMs as number))
+    throw new RangeError("expectMs must be above gapMs; pass more than the job's interval plus its run time");
 }
 
 /** Throws if name is no text. The members check the rest. */

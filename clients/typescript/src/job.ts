@@ -15,8 +15,14 @@ const CLOCK_SKEW_MS = 300_000;
 // The time for the steps after the work.
 const END_TIMEOUT_MS = 5000;
 
-// Errors of a read that show that there is no record.
-const NO_RECORD = new Set<string | undefined>(["no_value", "body_too_large"]);
+// For this long after the end of its gap, the leader certainly keeps a job to forget.
+const FORGET_MARGIN_MS = 300_000;
+
+// The members take a longer expectation for the value of another program.
+const MAX_EXPECT_MS = 9_223_372_036_854;
+
+// Errors of a read that show the value of another program.
+const FOREIGN = new Set<string | undefined>(["body_too_large", "not_permitted"]);
 
 type Result = "succeeded" | "failed" | "hung" | "lost" | "not_started";
 
@@ -29,12 +35,27 @@ interface RunRecord {
   last_success_ms?: number;
   end_ms?: number;
   result?: Result;
+  forget?: true;
+}
+
+/** Stores how often a job must succeed, or logs why it cannot. It rejects at the deadline. */
+export async function storeExpectation(client: Client, name: string, ms: number, deadline: number): Promise<void> {
+  let answer = await ask(client, name, get(name, "expect"), deadline);
+  const stored = numberIn(answer, "expect_ms") ?? Infinity;
+  if (stored === ms) return; // the time of the write shows since when the job is expected
+  if (isVacant(answer) || stored <= MAX_EXPECT_MS) {
+    answer = await ask(client, name, put(name, "expect", JSON.stringify({ expect_ms: ms })), deadline);
+    if (answer.kind === Kind.OK) return;
+  }
+  const problem = answer.message ?? "it has other data; delete it, or use another name for the job";
+  client.cluster.warn(`${JSON.stringify(`${name}/expect`)} is not stored: ${problem}`);
 }
 
 /** Reports whether a job can be skipped without its lock: a skip must not count as a hold. It rejects at the deadline. */
 export async function hasRunRecently(client: Client, name: string, deadline: number): Promise<boolean> {
   const gap = await ask(client, name, get(name, "not-before"), deadline);
-  if (!isTime(gap.data)) return false;
+  if (timeIn(gap) === undefined) return false;
+  if (!isVacant(await ask(client, name, get(name, "last-check"), deadline))) return false;
   const written = await ask(client, name, put(name, "last-check", ""), deadline); // only a write returns the leader's time
   return written.kind === Kind.OK && blocks(gap, written.timeMs ?? 0);
 }
@@ -48,13 +69,14 @@ export class Run {
   readonly #retryFailed: boolean;
   readonly #record: RunRecord;
 
-  constructor(client: Client, holder: Holder, { gapMs, retryFailed = false }: OnceOptions) {
+  constructor(client: Client, holder: Holder, { gapMs, retryFailed = false, forget }: OnceOptions) {
     const { name, token, sinceMs } = holder;
     this.#client = client;
     this.#holder = holder;
     this.#name = name;
     this.#retryFailed = retryFailed;
     this.#record = { token, host: hostname(), start_ms: sinceMs, not_before_ms: sinceMs + gapMs };
+    if (forget) this.#record.forget = true;
   }
 
   /** Calls work if the last gap is over, and reports whether it has. The release of the hold then follows the record. */
@@ -63,7 +85,7 @@ export class Run {
     const holder = this.#holder;
     let result: Result = "not_started";
     try {
-      await this.#recordStart();
+      if (!this.#record.forget) await this.#recordStart(); // the job also runs without a record
       holder.check();
       result = "failed";
       await work(hold);
@@ -83,24 +105,34 @@ export class Run {
     const path = JSON.stringify(`${this.#name}/not-before`);
     const gap = await holder.ask(get(this.#name, "not-before"));
     if (gap.kind === Kind.ERROR && gap.code !== "no_value") throw memberError(`read ${path}`, gap);
-    if (gap.data?.trim() && !isTime(gap.data)) {
+    if (!isVacant(gap) && timeIn(gap) === undefined) {
       throw new LockkeeperError(
         "not_a_value",
         `${path} is not a time in milliseconds; delete that value, or use another name for the job`,
       );
     }
     if (blocks(gap, holder.sinceMs)) return false;
-    const written = await holder.ask(this.#ifHeld(put(this.#name, "not-before", String(this.#record.not_before_ms))));
-    if (written.code === "not_holder") throw holder.loss ?? new LostError(this.#name, "unknown");
-    if (written.kind === Kind.ERROR) throw memberError(`write ${path}`, written);
+    // A gap without the mark would stay for ever.
+    if (this.#record.forget) this.#checkWrite("last-run", await this.#recordStart());
+    const write = put(this.#name, "not-before", String(this.#record.not_before_ms));
+    this.#checkWrite("not-before", await holder.ask(this.#ifHeld(write)));
     return true;
   }
 
-  async #recordStart(): Promise<void> {
+  #checkWrite(key: string, answer: Frame | undefined): void {
+    if (answer?.code === "not_holder") throw this.#holder.loss ?? new LostError(this.#name, "unknown");
+    if (answer?.kind === Kind.ERROR) throw memberError(`write ${JSON.stringify(`${this.#name}/${key}`)}`, answer);
+  }
+
+  /** Replaces the last record, and returns the answer. The value of another program stays. */
+  async #recordStart(): Promise<Frame | undefined> {
     const last = await this.#holder.ask(get(this.#name, "last-run"));
-    if (last.kind === Kind.ERROR && !NO_RECORD.has(last.code)) return; // a write would erase the last success
+    if (!isVacant(last) && !(numberIn(last, "token") && numberIn(last, "start_ms"))) {
+      // After a failed read, a write would erase the last success.
+      return last.kind === Kind.ERROR && !FOREIGN.has(last.code) ? last : undefined;
+    }
     this.#record.last_success_ms = numberIn(last, "last_success_ms");
-    await this.#holder.ask(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(this.#record))));
+    return this.#holder.ask(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(this.#record))));
   }
 
   async #recordEnd(result: Result): Promise<void> {
@@ -114,8 +146,11 @@ export class Run {
     }
     // The hold may be lost, so the version protects the record of a later run.
     const last = await send(get(this.#name, "last-run"));
-    if (numberIn(last, "token") === record.token)
-      await send(put(this.#name, "last-run", JSON.stringify(record), last.dataVersion ?? 0));
+    if (numberIn(last, "token") !== record.token) return;
+    const write = put(this.#name, "last-run", JSON.stringify(record), last.dataVersion ?? 0);
+    // Once the job is forgotten, the record of a later run can have the same version.
+    const late = record.forget && record.end_ms > record.not_before_ms + FORGET_MARGIN_MS;
+    await send(late ? this.#ifHeld(write) : write);
   }
 
   #ifHeld(request: Frame): Frame {
@@ -131,18 +166,27 @@ function put(job: string, key: string, data: string, dataVersion = ANY_VERSION):
   return { kind: Kind.PUT_VALUE, name: `${job}/${key}`, data, dataVersion };
 }
 
-function isTime(data = ""): boolean {
-  return /^\d+$/.test(data.trim());
+// isVacant reports whether a read has found no value, or only white space.
+function isVacant({ kind, code, data = "" }: Frame): boolean {
+  return kind === Kind.ERROR ? code === "no_value" : /^[ \t-\r]*$/.test(data);
+}
+
+// timeIn returns the end of a gap, if it is a decimal number of 64 bits.
+function timeIn({ data = "" }: Frame): number | undefined {
+  if (!/^[ \t-\r]*[+-]?0*\d{1,19}[ \t-\r]*$/.test(data)) return undefined;
+  const time = BigInt(data);
+  return BigInt.asIntN(64, time) === time ? Number(time) : undefined;
 }
 
 // blocks reports whether a gap lasts. One that was written far in the future comes from a wrong clock.
-function blocks({ data = "", timeMs: written = 0 }: Frame, nowMs: number): boolean {
-  const notBefore = Number(data);
+function blocks(gap: Frame, nowMs: number): boolean {
+  const notBefore = timeIn(gap) ?? 0;
+  const written = gap.timeMs ?? 0;
   return notBefore > nowMs && written - nowMs <= Math.max(notBefore - written, CLOCK_SKEW_MS);
 }
 
-// numberIn returns a field of a run's record. Any client may have written the value.
-function numberIn({ data = "" }: Frame, field: keyof RunRecord): number | undefined {
+// numberIn returns a field of a JSON value. Any client may have written the value.
+function numberIn({ data = "" }: Frame, field: keyof RunRecord | "expect_ms"): number | undefined {
   try {
     const value = (JSON.parse(data) as Record<string, unknown>)[field];
     return Number.isSafeInteger(value) && (value as number) > 0 ? (value as number) : undefined;

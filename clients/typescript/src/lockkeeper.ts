@@ -7,7 +7,7 @@ import { Cluster } from "./cluster.js";
 import { HeldError, LockkeeperError, LostError, throwToCaller } from "./errors.js";
 import { handOut, handOutAll, run } from "./handle.js";
 import type { Holder } from "./hold.js";
-import { hasRunRecently, Run } from "./job.js";
+import { hasRunRecently, Run, storeExpectation } from "./job.js";
 import { observe } from "./observation.js";
 import { readHolders, readLeader } from "./query.js";
 import type { Request } from "./request.js";
@@ -189,7 +189,9 @@ export class Lockkeeper implements AsyncDisposable {
     checkOptions("once", typeof options === "function" ? {} : options);
     checkName(name);
     const deadline = now() + this.#client.requestTimeoutMs; // of the check and the acquire together
-    if (await hasRunRecently(this.#client, name, deadline)) return false;
+    if (options.expectMs) await storeExpectation(this.#client, name, options.expectMs, deadline);
+    // A write without the lock could follow the deletion of a job to forget, and would stay for ever.
+    if (!options.forget && (await hasRunRecently(this.#client, name, deadline))) return false;
     const client = { ...this.#client, requestTimeoutMs: Math.max(deadline - now(), 1) };
     const holder = await this.#acquire({ kind: Kind.ACQUIRE, name }, { ...options, ifAvailable: true }, client);
     if (!holder) return false;

@@ -131,11 +131,20 @@ export interface LeadOptions extends HoldOptions {
 }
 
 export interface OnceOptions extends HoldOptions {
-  /** The shortest time between the starts of two runs: above the machines' clock differences, and below the job's interval. */
+  /**
+   * The shortest time between the starts of two runs. Choose half of the job's interval for a schedule by the clock, and
+   * nine tenths if each machine counts the interval from its own start.
+   */
   gapMs: number;
 
   /** If the work throws, the next call may run it at once. A run that crashes or loses its lock always counts. */
   retryFailed?: boolean | undefined;
+
+  /** The cluster raises a notice if no run has succeeded for this long. It must be above `gapMs`. */
+  expectMs?: number | undefined;
+
+  /** The cluster deletes the job's values ten minutes after the gap: for a new name for each key. It excludes `expectMs`. */
+  forget?: boolean | undefined;
 }
 
 export interface ObserveOptions {

@@ -82,10 +82,10 @@ const commands = {
   async lead({ id, name, value, owner, max_hold_ms }) {
     await client.lead(name, { value, owner, maxHoldMs: max_hold_ms, signal: begin(id) }, work(id));
   },
-  async once({ id, name, gap_ms, retry_failed, owner, max_hold_ms }) {
+  async once({ id, name, gap_ms, retry_failed, expect_ms, forget, owner, max_hold_ms }) {
     begin(id);
-    const options = { gapMs: gap_ms, retryFailed: retry_failed, owner, maxHoldMs: max_hold_ms };
-    return { ran: await client.once(name, options, work(id)) };
+    const options = { gapMs: gap_ms, retryFailed: retry_failed, expectMs: expect_ms, forget };
+    return { ran: await client.once(name, { ...options, owner, maxHoldMs: max_hold_ms }, work(id)) };
   },
   holders: async ({ name }) => ({
     holders: (await client.holders(name)).map(({ token, owner }) => ({ token, owner })),

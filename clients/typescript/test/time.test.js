@@ -69,6 +69,23 @@ test("after a suspension, the signals abort by themselves, and a listener sees n
   assert.deepEqual(seen, [true, true]);
 });
 
+test("once writes nothing without its lock when the job may be forgotten", async (t) => {
+  const locks = newClient(t, member, { ttlMs: HOUR_MS });
+  for (const [tookMs, result] of [
+    [100_000, "hung"],
+    [400_000, undefined],
+  ]) {
+    const name = `forget/${tookMs}`;
+    const work = async () => {
+      moveWallClock(tookMs);
+      await member.untilQueue(name, []);
+    };
+    await assert.rejects(locks.once(name, { gapMs: 1, forget: true, maxHoldMs: 90_000 }, work), LostError);
+    const record = await fetch(`http://${member.address}/v1/data/${name}/last-run`);
+    assert.equal((await record.json()).result, result);
+  }
+});
+
 test("a suspension counts for maxHoldMs, and the lock is freed although the work hangs", async (t) => {
   const locks = newClient(t, member, { ttlMs: HOUR_MS });
   const [checked, forgotten] = [

@@ -26,6 +26,7 @@ type record struct {
 	LastSuccessMS int64  `json:"last_success_ms"`
 	EndMS         int64  `json:"end_ms"`
 	Result        string `json:"result"`
+	Forget        bool   `json:"forget"`
 }
 
 // jobValues reads and writes the values of a job.
@@ -274,19 +275,9 @@ func lateEndOfJob(s *scene, c client) {
 
 func unrecordedJob(s *scene, c client) {
 	d := s.start(c, longTTL)
-	for _, text := range []string{"", "\xff{", "null", "[1]", `{"token":"1","last_success_ms":"yesterday"}`, `{"last_success_ms":true}`} {
-		j := job(time.Hour)
-		values := s.valuesOf(j)
-		values.put("last-run", text)
-		k := d.hold(j)
-		if r := values.wantRecord(k, ""); r.LastSuccessMS != 0 {
-			s.t.Errorf("%s finds a success in %q", c.name, text)
-		}
-		finish(k)
-	}
 
 	// A client that cannot read the record must not erase its last success.
-	const success = `{"last_success_ms":1}`
+	const success = `{"token":1,"start_ms":1,"last_success_ms":1}`
 	j := job(time.Hour)
 	values := s.valuesOf(j)
 	values.put("last-run", success)

@@ -79,6 +79,10 @@ func TestScenarios(t *testing.T) {
 		{"56 a proxy without WebSockets is named", eachClient(proxyWithoutWebSockets)},
 		{"57 an observer leaves a member without a quorum", eachClient(cutOffObserver)},
 		{"58 Curator's read-write lock waits for a write lock", writeLocks},
+		{"59 all clients decide alike on the content of a gap", eachClient(contentOfTheGap)},
+		{"60 a job leaves the values of other programs", eachClient(foreignValues)},
+		{"61 a run or a skip stores the expectation", eachClient(expectedJob)},
+		{"62 a job to forget stores nothing without its mark", eachClient(jobToForget)},
 	})
 }
 

@@ -232,6 +232,8 @@ class AsyncClient(BaseClient):
         *,
         gap: Duration,
         retry_failed: bool = False,
+        expect: Duration | None = None,
+        forget: bool = False,
         max_hold: Duration | None = None,
         cancel: bool = True,
         owner: str | None = None,
@@ -241,7 +243,7 @@ class AsyncClient(BaseClient):
         """Await `work(hold)` if the job is due, as `Client.once` does. Returns whether it ran."""
         _arguments.callback("work", work, may_be_async=True)
         request = Request(self._core, owner, reason, compat, max_hold)
-        job = request.job(name, gap, retry_failed)
+        job = request.job(name, gap, retry_failed, expect, forget)
         try:
             hold = await _acquire(job, cancel)
         except Held:

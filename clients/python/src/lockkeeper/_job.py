@@ -3,8 +3,11 @@
 import contextlib
 import functools
 import json
+import logging
+import re
 import socket
 from collections.abc import Generator, Iterator
+from dataclasses import dataclass
 from typing import Any
 
 from . import _clock
@@ -13,24 +16,37 @@ from ._contender import Contender
 from ._core import Core
 from ._errors import Error, Held, frame_error
 from ._latch import Latch
+from ._log import log_in_background
 from ._wire import Frame, Kind
 
 ANY_VERSION = -1
 CLOCK_SKEW_MS = 300_000  # by which a new leader's clock may be behind
 END_TIMEOUT = 5.0  # seconds for the steps after the work
-NO_RECORD = ("no_value", "body_too_large")  # errors of a read that show that there is no record
+FORGET_MARGIN_MS = 300_000  # after the end of a gap, in which the leader certainly keeps a job to forget
+FOREIGN = ("body_too_large", "not_permitted")  # errors of a read that show the value of another program
+MAX_EXPECT_MS = (2**63 - 1) // 10**6  # the members take a longer time for the value of another program
 
 Steps = Generator[Frame, Frame, None]  # yields requests, and gets their answers
+
+
+@dataclass(frozen=True)
+class JobOptions:
+    """The arguments that only `once` has."""
+
+    gap_ms: int
+    retry_failed: bool
+    expect_ms: int  # 0: none
+    forget: bool
 
 
 class Job(Contender):
     """The contender of `once`. The program's thread may use `due`, `running` and `ended`, too."""
 
-    def __init__(self, core: Core, request: Frame, max_hold: float, gap: float, retry_failed: bool) -> None:
+    def __init__(self, core: Core, request: Frame, max_hold: float, options: JobOptions) -> None:
         super().__init__(core, request, timeout=0, max_hold=max_hold)
         self.due = False  # this hold has started a gap
         self.ended = Latch()  # the result is recorded, or the client has given that up
-        self._gap_ms, self._retry_failed = round(gap * 1000), retry_failed
+        self._options = options
         self._record: dict[str, Any] = {}
         self._granted_at = 0.0
         self._began = False  # the program has called the work
@@ -100,8 +116,11 @@ class Job(Contender):
 
     def _check(self) -> Steps:
         """Skip the job without its lock if possible: a skip must not count as a hold."""
-        gap = yield self._get("not-before")
-        if _is_time(gap.data):
+        if self._options.expect_ms:
+            yield from self._store_expectation()
+        # A write without the lock could follow the deletion of a job to forget, and would stay for ever.
+        gap = Frame() if self._options.forget else (yield self._get("not-before"))
+        if _time_in(gap) is not None and _is_vacant((yield self._get("last-check"))):
             now = yield self._put("last-check", b"")  # only a write returns the leader's time
             if now.kind == Kind.OK and _blocks(gap, now.time_ms):
                 self._finish()
@@ -110,6 +129,19 @@ class Job(Contender):
         self._checking = False
         super()._begin()
 
+    def _store_expectation(self) -> Steps:
+        """Leave an equal expectation: the time of the write shows since when the job is expected."""
+        answer = yield self._get("expect")
+        stored, problem = _number_in(answer, "expect_ms"), ""
+        if stored == self._options.expect_ms:
+            return
+        if _is_vacant(answer) or 0 < stored <= MAX_EXPECT_MS:
+            answer = yield self._put("expect", _to_json({"expect_ms": self._options.expect_ms}))
+        else:
+            problem = "it has other data; delete it, or use another name"
+        if problem := answer.message if answer.kind == Kind.ERROR else problem:
+            log_in_background(logging.WARNING, f"{self.name}/expect is not stored: {problem}")
+
     def _start(self, now_ms: int) -> Steps:
         """Under the lock, start the next gap if the last one is over."""
         path = f"{self.name}/not-before"
@@ -117,31 +149,44 @@ class Job(Contender):
         text = gap.data.strip()
         if gap.kind == Kind.ERROR and gap.code != "no_value":
             self.fail(frame_error(f"read {path}", gap))
-        elif text and not _is_time(text):
+        elif text and _time_in(gap) is None:
             self.fail(Error(f"{path} is {text[:40]!r}, not a time; delete it, or use another name"))
-        elif text and _blocks(gap, now_ms):
+        elif _blocks(gap, now_ms):
             self.decided.set()
         else:
-            not_before = now_ms + self._gap_ms
-            answer = yield self._if_held(self._put("not-before", b"%d" % not_before))
-            if answer.code == "not_holder":
-                self.lose("unknown", code=answer.code)
-            elif answer.kind == Kind.ERROR:
-                self.fail(frame_error(f"write {path}", answer))
-            else:
-                self.due = True
-                yield from self._record_start(now_ms, not_before)
-                self.decided.set()
+            yield from self._start_run(now_ms, now_ms + self._options.gap_ms)
 
-    def _record_start(self, now_ms: int, not_before: int) -> Steps:
+    def _start_run(self, now_ms: int, not_before: int) -> Steps:
         host = socket.gethostname()
         self._record = {"token": self.token, "host": host, "start_ms": now_ms, "not_before_ms": not_before}
+        if self._options.forget:  # a gap without the mark would stay for ever
+            self._record["forget"] = True
+            if not self._accept("last-run", (yield from self._record_start())):
+                return
+        if self._accept("not-before", (yield self._if_held(self._put("not-before", b"%d" % not_before)))):
+            self.due = True
+            if not self._options.forget:
+                yield from self._record_start()  # the job also runs without a record
+            self.decided.set()
+
+    def _accept(self, key: str, answer: Frame) -> bool:
+        """Return whether a write has succeeded. If not, end the wait."""
+        if answer.code == "not_holder":
+            self.lose("unknown", code=answer.code)
+        elif answer.kind == Kind.ERROR:
+            self.fail(frame_error(f"write {self.name}/{key}", answer))
+        return answer.kind != Kind.ERROR
+
+    def _record_start(self) -> Generator[Frame, Frame, Frame]:
+        """Replace the last record, and return the answer. The value of another program stays."""
         last = yield self._get("last-run")
-        if last.kind == Kind.ERROR and last.code not in NO_RECORD:
-            return  # a write would erase the last success
+        if last.kind == Kind.ERROR and last.code not in ("no_value", *FOREIGN):
+            return last  # a write would erase the last success
+        if not _is_vacant(last) and not (_number_in(last, "token") and _number_in(last, "start_ms")):
+            return Frame(kind=Kind.OK)
         if success := _number_in(last, "last_success_ms"):
             self._record["last_success_ms"] = success
-        yield self._if_held(self._put("last-run", _to_json(self._record)))
+        return (yield self._if_held(self._put("last-run", _to_json(self._record))))
 
     def _end(self, result: str) -> None:
         """Begin the last steps. Unlike the others, they outlive the session."""
@@ -174,13 +219,16 @@ class Job(Contender):
         record = self._record | {"result": result, "end_ms": end_ms}
         if result == "succeeded":
             record["last_success_ms"] = end_ms
-        if result == "not_started" or (result == "failed" and self._retry_failed):
+        if result == "not_started" or (result == "failed" and self._options.retry_failed):
             # A deleted value would start at the same version again, and a late reset could end a later gap.
             yield self._if_held(self._put("not-before", b"0"))
         # The hold may be lost, so the version protects the record of a later run.
         last = yield self._get("last-run")
         if _number_in(last, "token") == self.token:
-            yield self._put("last-run", _to_json(record), last.data_version)
+            write = self._put("last-run", _to_json(record), last.data_version)
+            # Once the job is forgotten, the record of a later run can have the same version.
+            late = self._options.forget and end_ms > self._record["not_before_ms"] + FORGET_MARGIN_MS
+            yield self._if_held(write) if late else write
 
     def _get(self, key: str) -> Frame:
         return Frame(kind=Kind.GET_VALUE, name=f"{self.name}/{key}")
@@ -200,19 +248,26 @@ def _advance(steps: Steps, answer: Frame | None) -> Frame | None:
         return None
 
 
-def _is_time(data: bytes) -> bool:
-    text = data.strip()
-    return text.isdigit() and len(text) <= 19
+def _is_vacant(value: Frame) -> bool:
+    """Return whether a read has found no value, or only white space."""
+    return value.code == "no_value" if value.kind == Kind.ERROR else not value.data.strip()
+
+
+def _time_in(gap: Frame) -> int | None:
+    """Return the end of a gap, or None unless it is a decimal number of 64 bits."""
+    match = re.fullmatch(rb"([+-]?)0*([0-9]{1,19})", gap.data.strip())
+    time = int(match[1] + match[2]) if match else None
+    return time if time is not None and -(2**63) <= time < 2**63 else None
 
 
 def _blocks(gap: Frame, now_ms: int) -> bool:
     """Return whether a gap lasts. One that was written far in the future comes from a wrong clock."""
-    not_before, written = int(gap.data), gap.time_ms
+    not_before, written = _time_in(gap) or 0, gap.time_ms
     return not_before > now_ms and written - now_ms <= max(not_before - written, CLOCK_SKEW_MS)
 
 
 def _number_in(record: Frame, field: str) -> int:
-    """Return a field of a run's record, or 0. Any client may have written the value."""
+    """Return a field of a JSON value, or 0. Any client may have written the value."""
     with contextlib.suppress(ValueError, LookupError, TypeError, RecursionError):
         value = json.loads(record.data)[field]
         return value if type(value) is int and 0 < value < 2**63 else 0

@@ -8,7 +8,7 @@ from . import _arguments
 from ._arguments import Duration
 from ._contender import Contender
 from ._core import Core
-from ._job import Job
+from ._job import Job, JobOptions
 from ._multilock import MultiLock
 from ._wire import Frame, Kind
 
@@ -62,10 +62,17 @@ class Request:
         request.value, request.wait_ms = _arguments.text("value", value), -1
         return Contender(self._core, request, None, self._max_hold)
 
-    def job(self, name: str, gap: Duration, retry_failed: bool) -> Job:
+    def job(self, name: str, gap: Duration, retry_failed: bool, expect: Duration | None, forget: bool) -> Job:
         _arguments.flag("retry_failed", retry_failed)
-        gap = _arguments.seconds("gap", gap)
-        return Job(self._core, self._frame(Kind.ACQUIRE, name), self._max_hold, gap, retry_failed)
+        _arguments.flag("forget", forget)
+        gap_ms = round(_arguments.seconds("gap", gap) * 1000)
+        expect_ms = 0 if expect is None else round(_arguments.seconds("expect", expect) * 1000)
+        if expect_ms and forget:
+            raise ValueError("forget excludes expect: a forgotten job cannot be overdue; pass only one")
+        if 0 < expect_ms <= gap_ms:
+            raise ValueError(f"expect is {expect!r}, not above gap; pass more than the job's interval")
+        options = JobOptions(gap_ms, retry_failed, expect_ms, forget)
+        return Job(self._core, self._frame(Kind.ACQUIRE, name), self._max_hold, options)
 
     def _frame(self, kind: Kind, name: str) -> Frame:
         return Frame(

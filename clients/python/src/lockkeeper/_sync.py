@@ -270,6 +270,8 @@ class Client(BaseClient):
         *,
         gap: Duration,
         retry_failed: bool = False,
+        expect: Duration | None = None,
+        forget: bool = False,
         max_hold: Duration | None = None,
         on_lost: OnLost | None = None,
         owner: str | None = None,
@@ -278,13 +280,17 @@ class Client(BaseClient):
     ) -> bool:
         """Call `work(hold)`, unless the job runs elsewhere or has started there less than `gap` ago.
 
-        Returns whether `work` ran. Choose `gap` above the differences of the machines' clocks, and below
-        the job's interval. If `work` raises and `retry_failed` is set, the next call may run it at once. A
-        run that crashes or loses its lock always counts. The cluster keeps a record of the last run.
+        Returns whether `work` ran. As `gap`, choose half of the job's interval for a schedule by the clock,
+        and nine tenths if each machine counts the interval from its own start. If `work` raises and
+        `retry_failed` is set, the next call may run it at once. A run that crashes or loses its lock always
+        counts. The cluster keeps a record of the last run.
+
+        With `expect`, the cluster raises a notice if no run has succeeded for that long. With `forget`, it
+        deletes the job's values ten minutes after the gap. The two exclude each other.
         """
         _arguments.callback("work", work, may_be_async=False)
         request = Request(self._core, owner, reason, compat, max_hold)
-        job = request.job(name, gap, retry_failed)
+        job = request.job(name, gap, retry_failed, expect, forget)
         try:
             hold = _acquire(job, on_lost, in_with=True)
         except Held:
