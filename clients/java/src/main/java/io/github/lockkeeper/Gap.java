@@ -1,11 +1,12 @@
 package io.github.lockkeeper;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
+import java.math.BigInteger;
 import java.time.Duration;
 import java.util.concurrent.TimeoutException;
-import org.apache.zookeeper.CreateMode;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Op;
 
@@ -15,13 +16,15 @@ import org.apache.zookeeper.Op;
  */
 final class Gap {
     private static final long CLOCK_TOLERANCE_MILLIS = Duration.ofMinutes(5).toMillis();
+    private static final Pattern TIME = Pattern.compile("\\s*+([+-]?0*\\d{1,19})?\\s*+");
 
     private final Hold hold;
     private final Session session;
     private final String path;
     private final long granted;
     private final long requestedNanos; // by System.nanoTime, before the hold's znode was created
-    private long end;
+    private long end; // of this run's gap; 0: it has none
+    private volatile long stored;
 
     Gap(Hold hold, long requestedNanos) {
         this.hold = hold;
@@ -34,31 +37,44 @@ final class Gap {
     /** Starts a gap at the grant of the hold. It returns false, and changes nothing, within an earlier run's gap. */
     boolean begin(Duration length) throws InterruptedException {
         long deadline = deadline();
-        if (blocks(run(deadline, () -> session.read(deadline, path, null)))) {
+        Session.Znode value = run(deadline, () -> session.read(deadline, path, null));
+        long notBefore = value == null ? 0 : timeIn(value);
+        if (notBefore > granted && !isFromWrongClock(notBefore, value.stat().getMtime())) {
             return false;
         }
+        stored = notBefore;
         store(granted, length, deadline);
         return true;
     }
 
     /** Makes the gap last at least this long from now. */
     void extend(Duration length) throws InterruptedException {
-        store(granted + NANOSECONDS.toMillis(System.nanoTime() - requestedNanos), length, deadline());
+        store(now(), length, deadline());
     }
 
-    private boolean blocks(Session.Znode value) {
-        String text = value == null || value.data() == null ? "" : new String(value.data(), UTF_8).strip();
-        if (text.isEmpty()) {
-            return false;
-        }
-        if (!text.matches("-?\\d{1,18}")) { // the data of another program, which a new gap would overwrite
+    /** Returns the stored end of the gap. If this run has no gap, that is the end of an earlier one, or 0. */
+    long notBefore() {
+        return stored;
+    }
+
+    /** Returns the leader's time. It can be ahead by the time that the grant took. */
+    long now() {
+        return granted + NANOSECONDS.toMillis(System.nanoTime() - requestedNanos);
+    }
+
+    private long timeIn(Session.Znode value) {
+        Matcher text = TIME.matcher(value.text());
+        BigInteger time = text.matches() ? new BigInteger(text.group(1) == null ? "0" : text.group(1)) : null;
+        if (time == null || time.bitLength() >= Long.SIZE) { // another program's data, which a new gap would overwrite
             throw new LockkeeperException(
                     path + " is not a time in milliseconds; delete that value, or give the job another name", null);
         }
-        long notBefore = Long.parseLong(text);
-        long written = value.stat().getMtime();
-        // A gap that was written far in the future comes from a wrong clock.
-        return notBefore > granted && written - granted <= Math.max(notBefore - written, CLOCK_TOLERANCE_MILLIS);
+        return time.longValue();
+    }
+
+    /** Reports whether a gap was written far in the future. */
+    private boolean isFromWrongClock(long notBefore, long written) {
+        return written - granted > Math.max(notBefore - written, CLOCK_TOLERANCE_MILLIS);
     }
 
     private void store(long from, Duration length, long deadline) throws InterruptedException {
@@ -66,14 +82,13 @@ final class Gap {
         if (millis <= 0 || from + millis <= end) {
             return;
         }
-        byte[] data = Long.toString(from + millis).getBytes(UTF_8);
         run(deadline, () -> {
-            boolean exists = session.read(deadline, path, null) != null;
-            Op write = exists ? Op.setData(path, data, -1) : session.create(path, data, CreateMode.PERSISTENT);
+            Op write = session.write(path, Long.toString(from + millis), session.read(deadline, path, null));
             session.commit(deadline, Op.check(hold.contender.path(), -1), write);
             return null;
         });
         end = from + millis;
+        stored = end;
     }
 
     private long deadline() {

@@ -25,6 +25,7 @@ import org.slf4j.LoggerFactory;
  *       free after its session timeout.
  *   <li>A lost hold blocks other replicas until the job ends, unless its znode was deleted or its session has ended.
  *   <li>{@code extend} fails if the hold is lost. It never shortens {@code lockAtLeastFor}.
+ *   <li>The cluster records the start and the end of the last run. ShedLock reports no result.
  *   <li>The lock has the job's name. If that is not a valid name, it is URL-encoded and follows {@code shedlock-}.
  * </ul>
  */
@@ -83,9 +84,11 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
             if (!gap.begin(job.getLockAtLeastFor())) {
                 return Optional.empty();
             }
+            var lastRun = new LastRun(hold, gap);
+            lastRun.recordStart();
             hold.keepUntilClosed(); // a loss does not stop the job, and ShedLock always unlocks
             started = true;
-            return Optional.of(new Run(hold, gap, job.getLockAtMostFor()));
+            return Optional.of(new Run(hold, gap, lastRun, job.getLockAtMostFor()));
         } finally {
             if (!started) {
                 hold.close();
@@ -97,12 +100,14 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
     private static final class Run implements SimpleLock {
         private final Hold hold;
         private final Gap gap;
+        private final LastRun lastRun;
         private final Deque<Hold> holds = HOLDS.get(); // of the job's thread; another thread may unlock
         private volatile Future<?> warning;
 
-        Run(Hold hold, Gap gap, Duration lockAtMostFor) {
+        Run(Hold hold, Gap gap, LastRun lastRun, Duration lockAtMostFor) {
             this.hold = hold;
             this.gap = gap;
+            this.lastRun = lastRun;
             holds.addLast(hold);
             warnAfter(lockAtMostFor);
         }
@@ -110,15 +115,22 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
         @Override
         public void unlock() {
             warning.cancel(false);
-            holds.remove(hold);
-            hold.close();
+            try (hold) {
+                if (holds.remove(hold)) {
+                    lastRun.recordEnd();
+                }
+            }
         }
 
         @Override
         public Optional<SimpleLock> extend(Duration lockAtMostFor, Duration lockAtLeastFor) {
             try {
                 hold.check();
+                long notBefore = gap.notBefore();
                 gap.extend(lockAtLeastFor);
+                if (gap.notBefore() != notBefore) {
+                    lastRun.recordStart();
+                }
             } catch (LockLostException e) {
                 return Optional.empty();
             } catch (InterruptedException e) {

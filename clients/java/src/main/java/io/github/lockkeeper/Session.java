@@ -1,5 +1,6 @@
 package io.github.lockkeeper;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
@@ -25,7 +26,11 @@ import org.apache.zookeeper.proto.CreateRequest;
 record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
     static final long RETRY_MILLIS = 100;
 
-    record Znode(byte[] data, Stat stat) {}
+    record Znode(byte[] data, Stat stat) {
+        String text() {
+            return data == null ? "" : new String(data, UTF_8);
+        }
+    }
 
     /** Requests that can be repeated after a lost answer. */
     @FunctionalInterface
@@ -82,6 +87,12 @@ record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
             throw new LockkeeperException("get the ACL for " + path, e);
         }
         return Op.create(path, data, ((CreateRequest) example.toRequestRecord()).getAcl(), mode);
+    }
+
+    /** Returns an operation that replaces the data of old, or creates a persistent znode if old is null. */
+    Op write(String path, String text, Znode old) {
+        byte[] data = text.getBytes(UTF_8);
+        return old == null ? create(path, data, CreateMode.PERSISTENT) : Op.setData(path, data, -1);
     }
 
     void commit(long deadline, Op... operations) throws KeeperException, InterruptedException, TimeoutException {

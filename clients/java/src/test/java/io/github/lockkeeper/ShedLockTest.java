@@ -1,6 +1,7 @@
 package io.github.lockkeeper;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertSame;
@@ -8,9 +9,13 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.lockkeeper.Relay.Cut;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -85,6 +90,7 @@ class ShedLockTest extends Fixture {
         replica.awaitLine("running");
         replica.kill();
         awaitContenders(0);
+        assertEquals("died", status().field("result"));
         assertEquals(!withGap, runs());
     }
 
@@ -102,14 +108,62 @@ class ShedLockTest extends Fixture {
     }
 
     @Test
-    void aValueThatIsNotATimeStopsTheJobAndStays() throws Exception {
-        String path = "/" + name + "/not-before";
-        curator().create().creatingParentsIfNeeded().forPath(path, "tomorrow".getBytes(UTF_8));
+    void theContentOfTheGapDecidesAsInTheOtherClients() throws Exception {
         LockProvider provider = provider();
-        var error = assertThrows(LockkeeperException.class, () -> provider.lock(job(name, HOUR)));
-        assertTrue(error.getMessage().contains("not a time"), error.getMessage());
-        assertEquals("tomorrow", new String(curator().getData().forPath(path), UTF_8));
-        awaitContenders(0);
+        forEachCase("not-before", (want, job, unchanged) -> {
+            String decision;
+            try {
+                var lock = provider.lock(job(job, HOUR));
+                lock.ifPresent(SimpleLock::unlock);
+                decision = lock.isPresent() ? "run" : "skip";
+            } catch (LockkeeperException e) {
+                assertTrue(e.getMessage().contains("not a time"), e.getMessage());
+                decision = "error";
+            }
+            assertEquals(want, decision);
+            assertEquals(!"run".equals(want), unchanged.call());
+            await(() -> member().contenders(job) == 0);
+        });
+    }
+
+    @Test
+    void theValueOfAnotherProgramStays() throws Exception {
+        LockProvider provider = provider();
+        forEachCase("last-run", (want, job, unchanged) -> {
+            provider.lock(job(job, HOUR)).orElseThrow().unlock();
+            assertEquals("keep".equals(want), unchanged.call());
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRunRecordsItsStartAndItsEnd(boolean withGap) throws Exception {
+        assertEquals(0, once("--gap=1ms", "--", "sleep", "0.01"));
+        Member.Response before = status();
+        SimpleLock lock = provider().lock(job(name, withGap ? HOUR : Duration.ZERO)).orElseThrow();
+        assertEquals("running", status().field("result"));
+        if (withGap) {
+            lock.extend(HOUR.multipliedBy(2), HOUR.multipliedBy(2)).orElseThrow();
+            assertEquals("running", status().field("result"));
+        }
+        Thread.currentThread().interrupt();
+        lock.unlock();
+        assertTrue(Thread.interrupted());
+        Member.Response after = status();
+        assertEquals("unknown", after.field("result"));
+        assertFalse(after.field("host").isEmpty());
+        assertFalse(Instant.parse(after.field("ended")).isBefore(Instant.parse(after.field("started"))));
+        assertEquals(before.field("last_success"), after.field("last_success"));
+    }
+
+    @Test
+    void theEndOfALostRunLeavesTheNextRecord() throws Exception {
+        SimpleLock lost = provider().lock(job(name, Duration.ZERO)).orElseThrow();
+        member().post("locks/" + name + "/release?force=true").ok();
+        SimpleLock next = provider().lock(job(name, Duration.ZERO)).orElseThrow();
+        lost.unlock();
+        assertEquals("running", status().field("result"));
+        next.unlock();
     }
 
     @Test
@@ -186,6 +240,30 @@ class ShedLockTest extends Fixture {
             provider.lock(job(any, HOUR)).orElseThrow(() -> new AssertionError(any)).unlock();
             assertTrue(provider.lock(job(any, HOUR)).isEmpty(), any);
         }
+    }
+
+    @FunctionalInterface
+    private interface Case {
+        void check(String want, String job, Callable<Boolean> unchanged) throws Exception;
+    }
+
+    /** Stores each content from the file that all clients' tests share as the value of a new job, and checks it. */
+    private void forEachCase(String key, Case test) throws Exception {
+        var curator = curator();
+        List<String> lines = Files.readAllLines(Path.of("../../internal/job/testdata", key + ".txt"));
+        for (String line : lines.stream().filter(each -> !each.startsWith("#")).toList()) {
+            String job = name + "/" + lines.indexOf(line);
+            String path = "/" + job + "/" + key;
+            String[] words = line.split(" ", 2);
+            byte[] content = words[1].substring(1, words[1].length() - 1).translateEscapes().getBytes(UTF_8);
+            curator.create().creatingParentsIfNeeded().forPath(path, content);
+            Callable<Boolean> unchanged = () -> Arrays.equals(content, curator.getData().forPath(path));
+            assertAll(line, () -> test.check(words[0], job, unchanged));
+        }
+    }
+
+    private Member.Response status() throws Exception {
+        return member().get("locks/" + name + "?consistency=linearizable").ok();
     }
 
     private LockProvider provider() throws InterruptedException {
