@@ -17,8 +17,8 @@ def write_report(hold: lockkeeper.Hold) -> None:
 @scheduler.scheduled_job("cron", second="*/5")
 def tick() -> None:
     started = time.strftime("%H:%M:%S", time.localtime(time.time() // 5 * 5))
-    # The gap is above the differences between the replicas' clocks, and below the interval.
-    ran = client.once("report", write_report, gap=4)
+    # The gap is half of the interval. With the trigger "interval", choose nine tenths.
+    ran = client.once("report", write_report, gap=2.5)
     print(started, "ran" if ran else "skipped", flush=True)
 
 
