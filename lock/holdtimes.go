@@ -24,35 +24,52 @@ const (
 
 // holdTimes keeps the exponentially weighted mean and mean deviation of each lock's recent hold times, by the clock of the
 // quorum's leader. TCP computes its retransmission timeout from the same averages (RFC 6298). holdTimes is a hash
-// table of fixed size without collision handling: if two locks have the same index, the later one takes over the
-// slot, and the averages of the earlier one are lost. The Locker's mutex guards it.
+// table of fixed size, so locks with the same index displace each other. The Locker's mutex guards it.
 type holdTimes struct {
-	seed  maphash.Seed
-	slots []holdTime
+	seed    maphash.Seed
+	buckets []holdBucket
 }
+
+// A holdBucket has the averages of the locks with one index. A lock's first hold only displaces another first hold, so
+// names that are used once evict no history. Its second hold displaces the shorter of the two histories.
+type holdBucket struct {
+	first     holdTime
+	histories [2]holdTime // the one that was updated last comes first
+}
+
+// longHistory is the number of holds from which histories count as equally long, so that the older one is displaced.
+const longHistory = 8
 
 // A holdTime is one lock's slot.
 type holdTime struct {
 	pathHash  uint64        // the hash of its path
-	mean      time.Duration // at least 1 ns; 0: the slot is free
+	mean      time.Duration // at least 1 ns
 	deviation time.Duration
-	holds     uint32 // number of holds that have ended since the lock got the slot; stops at math.MaxUint32
+	holds     uint32 // number of holds that have ended since the lock got the slot; stops at math.MaxUint32; 0: the slot is free
 }
 
+// newHoldTimes returns a table with room for the histories of about kept locks.
 func newHoldTimes(kept int) holdTimes {
-	return holdTimes{seed: maphash.MakeSeed(), slots: make([]holdTime, kept)}
+	return holdTimes{seed: maphash.MakeSeed(), buckets: make([]holdBucket, (kept+1)/2)}
 }
 
-func (p *holdTimes) slotOf(dir string) (uint64, *holdTime) {
+// find returns the hash and the bucket of a lock, and its slot there or nil.
+func (p *holdTimes) find(dir string) (uint64, *holdBucket, *holdTime) {
 	h := maphash.String(p.seed, dir)
-	return h, &p.slots[h%uint64(len(p.slots))]
+	b := &p.buckets[h%uint64(len(p.buckets))]
+	for _, slot := range [...]*holdTime{&b.histories[0], &b.histories[1], &b.first} {
+		if slot.pathHash == h && slot.holds > 0 {
+			return h, b, slot
+		}
+	}
+	return h, b, nil
 }
 
 func (p *holdTimes) add(dir string, d time.Duration) {
 	d = max(d, 1)
-	h, slot := p.slotOf(dir)
-	if slot.pathHash != h || slot.mean == 0 {
-		*slot = holdTime{pathHash: h, mean: d, deviation: d / 2, holds: 1}
+	h, b, slot := p.find(dir)
+	if slot == nil {
+		b.first = holdTime{pathHash: h, mean: d, deviation: d / 2, holds: 1}
 		return
 	}
 	slot.deviation += ((d - slot.mean).Abs() - slot.deviation) / holdTimeDivisor // before the mean changes
@@ -60,12 +77,21 @@ func (p *holdTimes) add(dir string, d time.Duration) {
 	if slot.holds < math.MaxUint32 {
 		slot.holds++
 	}
+	switch newer, older := &b.histories[0], &b.histories[1]; slot {
+	case older:
+		*newer, *older = *older, *newer
+	case &b.first:
+		if newer.holds >= min(older.holds, longHistory) {
+			*older = *newer
+		}
+		*newer, b.first = b.first, holdTime{}
+	}
 }
 
 // usual returns the averages of a lock. They are zero if no hold time is known.
 func (p *holdTimes) usual(dir string) notice.Usual {
-	h, slot := p.slotOf(dir)
-	if slot.pathHash != h || slot.mean == 0 {
+	_, _, slot := p.find(dir)
+	if slot == nil {
 		return notice.Usual{}
 	}
 	return notice.Usual{Mean: slot.mean, Deviation: slot.deviation, Holds: int(slot.holds)}
@@ -145,7 +171,7 @@ func turnsBefore(dir *znode.Node, position int) int {
 
 // reset forgets all hold times. They may be outdated after this member has rebuilt its tree, because it has
 // not seen the latest holds end.
-func (p *holdTimes) reset() { clear(p.slots) }
+func (p *holdTimes) reset() { clear(p.buckets) }
 
 // ExpectedWait estimates how long a ticket's contender still has to wait, from the lock's recent hold times
 // and the queue in this member's tree. It returns 0 if there is no estimate, or if the contender holds the

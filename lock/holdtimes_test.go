@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -25,10 +26,38 @@ func TestExpectedWaitFromHoldTimes(t *testing.T) {
 	expects("two turns ahead", "/a", 2, 400*time.Millisecond)
 	expects("no turn ahead", "/a", 0, 0)
 	p.add("/b", time.Second)
-	expects("another lock has taken the slot", "/a", 1, 0)
-	expects("the lock that has taken the slot", "/b", 1, time.Second)
+	expects("after the first hold of another lock", "/a", 1, 200*time.Millisecond)
+	expects("the other lock", "/b", 1, time.Second)
 	p.reset()
 	expects("after a reset", "/b", 1, 0)
+}
+
+func TestNewNamesEvictNoLongHistory(t *testing.T) {
+	p := newHoldTimes(1) // all locks have the same index
+	hold := func(dir string, times int) {
+		for range times {
+			p.add(dir, time.Second)
+		}
+	}
+	expect := func(when string, a, b, c int) {
+		t.Helper()
+		if got, want := [...]int{p.usual("/a").Holds, p.usual("/b").Holds, p.usual("/c").Holds}, [...]int{a, b, c}; got != want {
+			t.Errorf("%s: the locks have %v holds; want %v", when, got, want)
+		}
+	}
+	hold("/a", 20)
+	hold("/b", 2)
+	for i := range 100 {
+		hold(fmt.Sprint("/once", i), 1)
+	}
+	expect("after names that are used once", 20, 2, 0)
+	for i := range 100 {
+		hold(fmt.Sprint("/twice", i), 2)
+	}
+	expect("after names that are used twice", 20, 0, 0)
+	hold("/b", longHistory)
+	hold("/c", 2)
+	expect("of two long histories, the older one is displaced", 0, longHistory, 2)
 }
 
 func TestNoExpectedWaitBehindAnOverdueHolder(t *testing.T) {
