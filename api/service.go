@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/share"
+	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -32,6 +33,7 @@ type Service struct {
 	Limits   Limits
 	Shares   share.Limits     // how much each account uses of the limits of the REST API and the stream API
 	Audit    *access.AuditLog // nil: off; the REST API and the stream API record their requests in it
+	Usage    *usage.Table     // counts the requests of each account; may be nil
 	Log      *slog.Logger
 }
 

@@ -35,6 +35,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
+	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/notice"
@@ -70,6 +71,7 @@ type Config struct {
 	Accounts       *access.Accounts // who the clients are, and what they may do; may be nil if no listener asks for accounts
 	AccountManager *access.Manager  // changes accounts; may be nil if no listener asks for accounts
 	Audit          *access.AuditLog // nil: off
+	Usage          *usage.Table     // counts the requests of each account; may be nil
 	Members        Members
 	Maintenance    Maintenance
 
@@ -150,7 +152,10 @@ func New(cfg Config) (*API, error) {
 		crossOrigin: http.NewCrossOriginProtection(),
 		readSlots:   newReadSlots(),
 	}
-	a.service = &api.Service{Services: cfg.Services, Accounts: cfg.Accounts, Limits: a.limits.text(), Shares: a.limits.shares(), Audit: cfg.Audit, Log: a.log}
+	a.service = &api.Service{
+		Services: cfg.Services, Accounts: cfg.Accounts, Limits: a.limits.text(), Shares: a.limits.shares(),
+		Audit: cfg.Audit, Usage: cfg.Usage, Log: a.log,
+	}
 	a.turns = newTurns(a.limits.MaxInFlight)
 	a.shutdown, a.startShutdown = context.WithCancel(context.Background())
 	a.waits.Store(newWaitScope(a.shutdown))

@@ -15,10 +15,12 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/share"
 	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A call is the state of one request while it is handled. Calls are pooled: no code may keep a call or its
@@ -118,6 +120,7 @@ func (c *call) finish() {
 	c.freeSlot()
 	c.audit()
 	c.route.metrics.observe(c.sentStatus, time.Since(c.started))
+	c.api.cfg.Usage.CountRequest(access.AccountOf(c.r.Context()), znode.REST)
 	if v != nil || c.truncated {
 		if answered || v == http.ErrAbortHandler {
 			panic(http.ErrAbortHandler) // closes the connection, so that the client notices the incomplete response

@@ -14,6 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -24,6 +26,7 @@ type apiMetrics struct {
 	evictedConns  prometheus.Counter
 	noRoute       *routeMetrics // for requests without a route; see unmatched
 	handler       http.Handler  // serves /metrics
+	tenantHandler http.Handler  // serves it without the metrics that name accounts
 }
 
 func newMetrics(a *API) (*apiMetrics, error) {
@@ -65,11 +68,17 @@ func newMetrics(a *API) (*apiMetrics, error) {
 	// Without a series, a scrape would not list the metrics' names.
 	m.requests.WithLabelValues(m.noRoute.route, strconv.Itoa(http.StatusNotFound))
 	m.noRoute.seconds()
-	m.handler = promhttp.HandlerFor(prometheus.Gatherers{a.cfg.Metrics, prometheus.GathererFunc(gatherUsed)}, promhttp.HandlerOpts{
+	all := prometheus.Gatherers{a.cfg.Metrics, prometheus.GathererFunc(gatherUsed)}
+	options := promhttp.HandlerOpts{
 		ErrorHandling:       promhttp.ContinueOnError, // one failing collector must not hide the others
 		MaxRequestsInFlight: 4,                        // further scrapes get status 503
 		Timeout:             a.limits.RequestTimeout,
-	})
+	}
+	m.handler = promhttp.HandlerFor(all, options)
+	m.tenantHandler = promhttp.HandlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		families, err := all.Gather()
+		return slices.DeleteFunc(families, func(f *dto.MetricFamily) bool { return strings.HasPrefix(f.GetName(), usage.MetricPrefix) }), err
+	}), options)
 	return m, nil
 }
 
@@ -130,6 +139,9 @@ func (c *call) metrics() error {
 	if c.api.cfg.Health().Stalled {
 		c.sendBytes(http.StatusOK, []string{"text/plain; version=0.0.4"}, 0, []byte(stalledMetrics))
 		return nil
+	}
+	if !c.mayRead(access.AllNames) {
+		return c.serveWith(c.api.metrics.tenantHandler)
 	}
 	return c.serveWith(c.api.metrics.handler)
 }

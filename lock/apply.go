@@ -30,6 +30,7 @@ func (l *Locker) Changed(t *znode.Tree, revision int64, c *znode.Change, e *znod
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.trackContended(parent)
 	if isSemaphoreQueue(t, dir) { // Curator's clients take a mutex there before they take a permit
 		l.semaphoreMutexChanged(parent, c, e.Node)
 		return
@@ -65,6 +66,7 @@ func (l *Locker) contenderJoined(dir *znode.Node, revision int64, c *znode.Chang
 		return
 	}
 	if c.Moved == 0 {
+		l.cfg.Usage.BeginWait(n)
 		l.events.add(revision, EventWaiting, n, n.Owner(), c.Time, "", "")
 	}
 }
@@ -112,6 +114,7 @@ func (l *Locker) contenderLeft(dir *znode.Node, revision int64, c *znode.Change,
 func (l *Locker) contenderEnded(dir *znode.Node, revision int64, c *znode.Change, n *znode.Node, held bool) {
 	session, kind, cause := l.recordEnd(c, n)
 	if !held {
+		l.cfg.Usage.EndWait(n, c.Time)
 		l.events.add(revision, EventLeft, n, session, c.Time, cause, c.Note)
 		return
 	}
@@ -156,6 +159,7 @@ func (l *Locker) recordHoldTime(c *znode.Change, n *znode.Node) {
 func (l *Locker) contenderAcquired(revision, at int64, n *znode.Node) {
 	l.heldSince[n.Path()] = at
 	l.Stats.observeWait(time.Duration(at-n.Stat().Ctime) * time.Millisecond)
+	l.cfg.Usage.EndWait(n, at)
 	l.events.add(revision, EventAcquired, n, n.Owner(), at, "", "")
 	l.wake(n.Path())
 }
@@ -199,6 +203,8 @@ func (l *Locker) Rebuilt(t *znode.Tree, revision int64) {
 		l.wake(path)
 	}
 	clear(l.heldSince)
+	clear(l.contended)
+	l.rebuiltAt = time.Now().UnixMilli()
 	l.heldLocks.Clear()
 	clear(l.waitStates)
 	l.holdTimes.reset()
@@ -207,6 +213,9 @@ func (l *Locker) Rebuilt(t *znode.Tree, revision int64) {
 	for n := range t.All() {
 		if !n.InQueue() {
 			l.recipes.update(t, n)
+		}
+		if n.QueueLen() > 0 {
+			l.trackContended(n)
 		}
 		if n.QueueLen() > 0 && !isSemaphoreQueue(t, n.Path()) {
 			l.heldLocks.Set(n.Path(), struct{}{})

@@ -43,6 +43,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
+	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock/deadlock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -75,6 +76,7 @@ type Config struct {
 	MaxPermits   int           // permits in one request
 
 	Logger *slog.Logger
+	Usage  *usage.Table // counts the waits of each account; may be nil
 
 	Deadlocks           DeadlockMode  // default mode of requests (zero: [DeadlockRefuse]); a request cannot override [DeadlockOff]
 	DeadlockSearch      int           // contenders that one search for a deadlock may examine; a search that needs more finds none
@@ -97,6 +99,8 @@ type Locker struct {
 	signals   map[string]*grantSignal      // for callers that wait, by the path of their contender
 	heldSince map[string]int64             // by the holder's znode: start of the hold, in Unix milliseconds
 	heldLocks *btree.Map[string, struct{}] // paths of the locks with a holder, or in their lock-delay
+	contended map[string]struct{}          // paths of the queues that may have a waiter; see trackContended
+	rebuiltAt int64                        // when the tree was last rebuilt, in Unix milliseconds
 	ended     endedHolds                   // how recent holds and waits have ended
 	permits   permitHolds
 	recipes   recipeIndex
@@ -125,7 +129,7 @@ func New(cfg Config) *Locker {
 	cfg.HoldTimesKept = cmp.Or(cfg.HoldTimesKept, DefaultHoldTimesKept)
 	l := &Locker{
 		cfg: cfg, log: cfg.Logger, sessions: cfg.Sessions, store: cfg.Store, core: acquire.New(cfg.Store, cfg.Sessions, cfg.Logger), Stats: newStats(),
-		signals: map[string]*grantSignal{}, heldSince: map[string]int64{},
+		signals: map[string]*grantSignal{}, heldSince: map[string]int64{}, contended: map[string]struct{}{},
 		heldLocks: btree.NewMap[string, struct{}](0), waitStates: deadlock.Index{}, holdTimes: newHoldTimes(cfg.HoldTimesKept),
 	}
 	l.permits.holds = map[permitHoldKey]*permitHoldState{}

@@ -117,16 +117,17 @@ func (l *Locker) longCandidate(t *znode.Tree, dir string, now, clockSet int64) (
 		return c, false // free, or in its lock-delay
 	}
 	l.mu.Lock()
-	since, known := l.heldSince[holder.Path()] // not known after this member has rebuilt its tree
+	since, known := l.heldSince[holder.Path()]
+	earliest := since
+	if !known { // the hold began after its holder had joined the queue, and before this member rebuilt its tree
+		since, earliest = l.rebuiltAt, holder.Stat().Ctime
+	}
 	usual := l.holdTimes.usual(dir)
 	l.mu.Unlock()
-	if !known || since < clockSet {
+	if since < clockSet || now-earliest > longestHold.Milliseconds() {
 		return c, false
 	}
 	c = longCandidate{dir: dir, usual: usual, held: time.Duration(now-since) * time.Millisecond, waiters: n.QueueLen() - n.NumHolders()}
-	if c.held > longestHold {
-		return c, false
-	}
 	if limit, ok := usual.LongHold(); !ok || c.held <= limit {
 		if c.waiters == 0 || !l.findLongWait(t, n, since, now, &c) {
 			return c, false
@@ -148,10 +149,17 @@ func isOpenEnded(t *znode.Tree, holder *znode.Node) bool {
 	return lifetime.IsApplication(decodeContenderData(attempt.OwnData(t, holder)).Metadata)
 }
 
+// isFromZooKeeper reports whether a contender is that of a ZooKeeper client.
+func isFromZooKeeper(t *znode.Tree, n *znode.Node) bool {
+	s, ok := t.Session(n.Owner())
+	return ok && s.FromZooKeeper()
+}
+
 // findLongWait reports whether the first waiter of the lock n has waited long for the holder, and describes the wait.
+// Behind a ZooKeeper client, that needs a history of the lock: most of their elections look like locks.
 func (l *Locker) findLongWait(t *znode.Tree, n *znode.Node, since, now int64, c *longCandidate) bool {
-	limit, ok := c.usual.LongWait()
-	if !ok || c.held <= limit {
+	limit, hasHistory := c.usual.LongWait()
+	if c.held <= limit || !hasHistory && isFromZooKeeper(t, n.QueueHead()) {
 		return false
 	}
 	waiter := n.FirstWaiter()

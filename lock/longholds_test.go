@@ -20,7 +20,7 @@ type scanFixture struct {
 
 func newScanFixture(t *testing.T) *scanFixture {
 	f := &scanFixture{treeFixture: newTreeFixture(t, 8), at: time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)}
-	f.l.holdTimes = newHoldTimes(1 << 20) // so many that two locks hardly ever share a slot
+	f.l.holdTimes = newHoldTimes(1 << 18) // so many that locks hardly ever displace each other
 	f.scan = f.l.NewLongScan()
 	f.scan.view = func(read func(*znode.Tree, int64)) { read(f.tree, f.zxid) }
 	return f
@@ -138,6 +138,76 @@ func TestLongWaitsAreFound(t *testing.T) {
 	f.joinNow("a", 1, exclusiveInfix, contenderData{Owner: "ann"})
 	f.expect("ann waits, too", time.Second, "bob waits for b, ann has b, eve has a")
 	f.expect("the long hold of a explains both waits", time.Minute, "eve holds a, 1 wait")
+}
+
+func TestLongWaitNeedsNoHistory(t *testing.T) {
+	const zooKeeperSession = 100
+	for _, tt := range []struct {
+		name    string
+		session lease.ID
+		holder  contenderData
+		earlier []time.Duration
+		long    bool
+		oldest  [2]time.Duration // behind a ZooKeeper client, and behind others
+	}{
+		{"a new name", 1, contenderData{}, nil, true, [2]time.Duration{0, 11 * time.Minute}},
+		{"a lock whose only hold took an hour", 1, contenderData{}, []time.Duration{time.Hour}, false, [2]time.Duration{0, 11 * time.Minute}},
+		{"a ZooKeeper holder", zooKeeperSession, contenderData{}, nil, false, [2]time.Duration{11 * time.Minute, 0}},
+		{"an election", 1, contenderData{Election: true}, nil, false, [2]time.Duration{}},
+		{"an application", 1, contenderData{Metadata: lifetime.Application()}, nil, false, [2]time.Duration{}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newScanFixture(t)
+			f.zxid++
+			f.apply(&znode.Change{
+				Kind: znode.SessionOpened, Zxid: f.zxid, Record: znode.Session{ID: zooKeeperSession, Protocol: znode.ZooKeeper},
+			}, nil)
+			f.holdOften("a", tt.earlier...)
+			tt.holder.Owner = "ann"
+			f.joinNow("a", tt.session, exclusiveInfix, tt.holder)
+			waiter := f.joinNow("a", 2, exclusiveInfix, contenderData{Owner: "bob"})
+			var want []string
+			if tt.long {
+				want = []string{"bob waits for a, ann has a"}
+			}
+			f.expect("at the limit", 10*time.Minute)
+			f.expect("after it", 11*time.Minute, want...)
+			if zooKeeper, others := f.l.oldestWaits(f.scan.view, f.at.Add(11*time.Minute)); [...]time.Duration{zooKeeper, others} != tt.oldest {
+				t.Errorf("the oldest waits are %v and %v; want %v", zooKeeper, others, tt.oldest)
+			}
+			f.leaveNow(waiter)
+			if len(f.l.contended) > 0 {
+				t.Errorf("without a waiter, the contended locks are %v", f.l.contended)
+			}
+		})
+	}
+}
+
+func TestWaitInAQueueThatMovesIsNotLong(t *testing.T) {
+	f := newScanFixture(t)
+	var queue []*znode.Node
+	for session := range lease.ID(5) {
+		queue = append(queue, f.joinNow("a", session+1, exclusiveInfix, contenderData{}))
+	}
+	for _, holder := range queue {
+		f.at = f.at.Add(9 * time.Minute)
+		f.expect("before a release", 0)
+		f.leaveNow(holder)
+	}
+}
+
+func TestLongWaitIsFoundAfterARebuild(t *testing.T) {
+	f := newScanFixture(t)
+	f.joinNow("a", 1, exclusiveInfix, contenderData{Owner: "ann"})
+	f.joinNow("a", 2, exclusiveInfix, contenderData{Owner: "bob"})
+	f.l.Rebuilt(f.tree, f.zxid)
+	f.l.rebuiltAt = f.at.Add(time.Hour).UnixMilli()
+	f.expect("the holder may be new", time.Hour+10*time.Minute)
+	f.expect("the queue has not moved since", time.Hour+11*time.Minute, "bob waits for a, ann has a")
+	if _, oldest := f.l.oldestWaits(f.scan.view, f.at.Add(time.Hour)); oldest != time.Hour {
+		t.Errorf("the oldest wait is %v; want 1h", oldest)
+	}
+	f.expect("the holder may be a service", longestHold+time.Minute)
 }
 
 // One call examines 4,096 locks, so three calls examine 10,000.

@@ -177,13 +177,19 @@ func (l *Locker) permitHoldEnded(semaphore string, revision int64, c *znode.Chan
 
 // permitWaiterChanged handles a waiter for permits that has joined, left or got its permits.
 func (l *Locker) permitWaiterChanged(t *znode.Tree, semaphore string, revision int64, c *znode.Change, n *znode.Node) {
+	locks, ok := t.Get(znode.SemaphoreLocks(semaphore))
+	if ok {
+		l.trackContended(locks)
+	}
 	if c.Kind == znode.Created {
-		if locks, ok := t.Get(znode.SemaphoreLocks(semaphore)); ok {
+		if ok {
 			l.Stats.observeQueueLength(locks.QueueLen() - 1)
 		}
+		l.cfg.Usage.BeginWait(n)
 		l.permitEvent(semaphore, revision, EventWaiting, n, c, "")
 		return
 	}
+	l.cfg.Usage.EndWait(n, c.Time)
 	// A grant creates the permits and deletes their waiter with one zxid. The names of all these znodes contain the
 	// same UUID.
 	id, _, _ := znode.ParsePermitWaiter(n.Name())

@@ -64,6 +64,7 @@ func (st *Stats) countDeadlock(action string) { st.deadlocks.WithLabelValues(act
 // Register adds the metrics of locks and semaphores to r. Call it only once.
 func (l *Locker) Register(r prometheus.Registerer) {
 	r.MustRegister(l.Stats.waits, l.Stats.holds, l.Stats.handOvers, l.Stats.queues, l.Stats.losses, l.Stats.deadlocks)
+	l.registerOldestWait(r)
 	gauge := func(name, help string, f func() int) {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
 			l.mu.Lock()

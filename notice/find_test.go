@@ -129,7 +129,7 @@ func TestLongHoldsAndWaits(t *testing.T) {
 		usual      Usual
 		hold, wait time.Duration // 0: never reported
 	}{
-		{Usual{Mean: time.Minute, Holds: 7}, 0, 0},
+		{Usual{Mean: time.Minute, Holds: 7}, 0, 10 * time.Minute},
 		{Usual{Mean: time.Minute, Holds: 8}, 4 * time.Minute, 10 * time.Minute},
 		{Usual{Mean: time.Second, Deviation: time.Second, Holds: 8}, 30 * time.Second, 10 * time.Minute},
 		{Usual{Mean: 12 * time.Second, Deviation: 3 * time.Second, Holds: 100}, 96 * time.Second, 10 * time.Minute},

@@ -34,13 +34,10 @@ func (u Usual) LongHold() (time.Duration, bool) {
 }
 
 // LongWait returns how long the first waiter must wait for one and the same holder before the wait is reported.
-// Only such a wait shows that the queue has stopped: in a long queue that moves, long waits are normal. It returns
-// false if the lock was not held often enough.
+// Only such a wait shows that the queue has stopped: in a long queue that moves, long waits are normal. If the lock
+// was not held often enough, LongWait returns false, and a limit that is based on the few holds that are known.
 func (u Usual) LongWait() (time.Duration, bool) {
-	if u.Holds < minHolds {
-		return 0, false
-	}
-	return max(minLongWait, longFactor*min(u.Mean, longestUsual)), true
+	return max(minLongWait, longFactor*min(u.Mean, longestUsual)), u.Holds >= minHolds
 }
 
 // A Hold is a hold of a lock.

@@ -11,6 +11,15 @@ import (
 // registerMetrics adds the metrics of this package to r.
 func (m *member) registerMetrics(r prometheus.Registerer) {
 	m.certificates.registerMetrics(r)
+	m.usage.Register(r, m.store.View)
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "lockkeeper_server_max_database_bytes",
+		Help: "The value of --max-database-bytes, which limits lockkeeper_store_data_bytes.",
+	}, func() float64 { return float64(m.cfg.Limits.MaxDatabaseBytes) }))
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "lockkeeper_server_storage_share_bytes",
+		Help: "Storage that --account-share leaves to each account; 0 without a share or without accounts.",
+	}, func() float64 { return float64(m.shares().Bytes) }))
 	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "lockkeeper_server_voters",
 		Help: "Members of the cluster that vote.",

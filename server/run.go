@@ -25,6 +25,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/internal/mismatch"
 	"github.com/lockkeeper/lockkeeper/internal/stall"
+	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -150,6 +151,7 @@ type member struct {
 	noticeWatch *noticeWatch   // finds this member's notices, which are reports of trouble
 	api         *httpapi.API
 	http        *httpapi.Server // nil: not started
+	usage       *usage.Table
 	mismatches  *mismatch.Detector
 	zk          *zkapi.Server // nil: not started or disabled
 
@@ -180,8 +182,9 @@ func newMember(cfg Config) *member {
 		ContainerCheck: cfg.ZooKeeper.ContainerCheck, EnforceQuota: cfg.ZooKeeper.EnforceQuota, AccountShare: limits.AccountShare,
 	})
 	m.sessions = lease.New(lease.Config{Store: m.store, MinTTL: limits.MinTTL, MaxTTL: limits.MaxTTL, MaxSessions: limits.MaxSessions})
+	m.usage = usage.New()
 	m.locks = lock.New(lock.Config{
-		Store: m.store, Sessions: m.sessions, Logger: m.log,
+		Store: m.store, Sessions: m.sessions, Logger: m.log, Usage: m.usage,
 		MaxWaiters: limits.MaxWaiters, MaxPermits: limits.MaxPermits, MaxSubscriptions: limits.MaxEventStreams,
 		MaxLockDelay: limits.MaxLockDelay, MaxEntries: limits.MaxEntries, MaxNames: limits.MaxNames,
 		Deadlocks: lock.DeadlockMode(cfg.Deadlocks), DeadlockSearch: limits.DeadlockSearch, DeadlockReportAfter: limits.DeadlockReport,
@@ -310,7 +313,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 			Sessions: m.sessions, Locks: m.locks, Fences: m.locks, Names: m.locks, Barriers: m.barriers, Values: m.values, Elections: m.elections,
 			Subscribe: api.Subscriber(m.locks.Subscribe),
 		},
-		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit,
+		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit, Usage: m.usage,
 		Members: members{m}, Snapshot: m.writeSnapshot, Maintenance: maintenance{m}, Notices: m.noticeWatch.notices, OnPause: m.noticeWatch.pauses.add,
 		Health: m.currentHealth, Status: m.status, Revision: m.store.Revision, WaitCaughtUp: m.waitCaughtUp,
 		BrowserHosts: m.cfg.browserHosts(),
@@ -370,7 +373,7 @@ func (m *member) storeParts() store.OpenConfig {
 	c := store.OpenConfig{
 		Quorum: m.quorum, Registration: m.registration(),
 		Tracker: m.sessions.Deadlines, OnConfirmed: m.sessions.Confirmed,
-		Observers:     []store.Observer{store.ChangeFunc(m.sessions.Changed), m.locks, m.barriers, m.elections},
+		Observers:     []store.Observer{store.ChangeFunc(m.sessions.Changed), m.usage, m.locks, m.barriers, m.elections},
 		OnLeaderStall: func(leader string) { m.stalledLeader.Store(&leader) },
 	}
 	if m.zk != nil {

@@ -81,7 +81,7 @@ func (srv *Server) rejectLocked(s *stream, request *wire.Frame, err error) {
 	var f wire.Frame
 	srv.fillError(&f, request.ID, err)
 	s.sendFrameLocked(&f)
-	srv.metrics.countRequest(request.Kind, f.Code, 0)
+	s.countRequest(request.Kind, f.Code, 0)
 }
 
 // fillError makes f the answer to request id that reports err.

@@ -124,7 +124,7 @@ func (s *stream) encodeAnswer(j *job, err error) {
 		code = s.server.setError(j, err)
 		j.encoded = wire.AppendFrame(j.encoded[:0], &j.answer)
 	}
-	s.server.metrics.countRequest(j.request.Kind, code, s.elapsed()-j.started)
+	s.countRequest(j.request.Kind, code, s.elapsed()-j.started)
 }
 
 func (s *stream) hello(j *job) error {

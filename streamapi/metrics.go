@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 type metrics struct {
@@ -83,6 +84,12 @@ func (srv *Server) sessionCount() int {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	return len(srv.attachments)
+}
+
+// countRequest counts an answered request, by its kind and by the stream's account.
+func (s *stream) countRequest(kind wire.Kind, code string, took time.Duration) {
+	s.server.cfg.Service.Usage.CountRequest(s.account, znode.Stream)
+	s.server.metrics.countRequest(kind, code, took)
 }
 
 func (m *metrics) countRequest(kind wire.Kind, code string, took time.Duration) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -56,6 +57,7 @@ type Config struct {
 	Accounts *access.Accounts // required if Policy.RequireAccount is set
 	Policy   access.Policy    // which clients are served
 	Audit    *access.AuditLog // nil: off
+	Usage    *usage.Table     // counts the requests of each account; may be nil
 
 	// OnRecipeRead is called for the reads by which a recipe waits for a lock: a list of children, and any read with a
 	// watch. The tree is locked meanwhile. It must not keep path, and may be nil.

@@ -185,6 +185,7 @@ func (c *conn) readLoop() error {
 		}
 		c.counters.received.Add(1)
 		c.server.counters.received.Add(1)
+		c.server.cfg.Usage.CountRequest(c.account(), znode.ZooKeeper)
 		c.recordClientMessage()
 		if err := c.handleFrame(frame); err != nil {
 			if errors.Is(err, errLastReply) {

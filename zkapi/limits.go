@@ -80,6 +80,13 @@ func (srv *Server) warnLimited(message, ip string, e *limitError) {
 
 // Register adds the metrics of the ZooKeeper protocol to r. It panics if r already has them.
 func (srv *Server) Register(r prometheus.Registerer) {
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "lockkeeper_zookeeper_connections", Help: "Open connections of ZooKeeper clients.",
+	}, func() float64 {
+		srv.mu.Lock()
+		defer srv.mu.Unlock()
+		return float64(len(srv.conns))
+	}))
 	for i := range srv.limitCounts {
 		r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name:        "lockkeeper_zookeeper_limited_connections_total",

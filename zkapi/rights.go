@@ -135,6 +135,14 @@ func (c *conn) checkSecrets(now time.Time) {
 	}
 }
 
+// account returns the first account that the client has proven, or "".
+func (c *conn) account() string {
+	if client := c.client.Load(); client != nil && len(client.Accounts) > 0 {
+		return client.Accounts[0]
+	}
+	return ""
+}
+
 // accountChanged drains the connections whose rights may have changed, if path is that of an account. It is called
 // inside the store's apply loop, after the znode at path has changed.
 func (srv *Server) accountChanged(t *znode.Tree, path string) {

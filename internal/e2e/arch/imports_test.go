@@ -36,13 +36,18 @@ var allowedImports = map[string][]string{
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
 		"internal/clock", "internal/damage", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "internal/smallfile", "barrier", "data",
 		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share", "internal/stall",
+		"internal/usage",
 	},
-	"api": {"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share"},
+	"api": {
+		"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share",
+		"internal/usage",
+	},
 	// httpapi imports quorum for its errors, which the member routes return.
 	"httpapi": {
 		"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode",
 		"barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share",
 		"internal/suggest", "internal/stall", "internal/job", "internal/behind", "internal/clock",
+		"internal/usage",
 	},
 	"httpapi/console": {},
 	"httpapi/wire":    {},
@@ -51,7 +56,7 @@ var allowedImports = map[string][]string{
 		"internal/acquire", "internal/defaults", "internal/operation", "internal/share",
 	},
 	// No lock or election: ZooKeeper clients have their own recipes.
-	"zkapi":      {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share"},
+	"zkapi":      {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share", "internal/usage"},
 	"zkapi/jute": {"znode"},
 	"sidecar": {
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
@@ -63,6 +68,7 @@ var allowedImports = map[string][]string{
 	"lock": {
 		"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode",
 		"internal/clock", "internal/lifetime",
+		"internal/usage",
 	},
 	"lock/deadlock":    {"znode"},
 	"internal/acquire": {"access", "internal/attempt", "lease", "store", "znode", "internal/clock", "internal/rule"},
@@ -99,6 +105,7 @@ var allowedImports = map[string][]string{
 	"internal/behind":     {},
 	"internal/damage":     {},
 	"internal/defaults":   {},
+	"internal/usage":      {"znode"},
 	"internal/version":    {},
 	"internal/idleconn":   {},
 	"internal/job":        {},

@@ -4,11 +4,16 @@ package server_test
 
 import (
 	"fmt"
+	"io"
+	"math"
+	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
 
 // startWithAccounts runs a member that asks for accounts, and gives each a percentage of 100,000 bytes of storage.
@@ -68,5 +73,66 @@ func TestFencesOfAnotherAccountAreNamedAsTheCause(t *testing.T) {
 	}
 	if list := m.shareNotices(bob); len(list) > 0 {
 		t.Errorf("an account sees %v", list)
+	}
+}
+
+// metrics returns the text of /metrics as a client gets it.
+func (m auditedMember) metrics(secret string) string {
+	m.t.Helper()
+	r, err := http.NewRequestWithContext(m.t.Context(), http.MethodGet, "http://"+m.cfg.HTTPListen+"/metrics", nil)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	r.Header.Set("Authorization", "Bearer "+secret)
+	r.Close = true
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return string(text)
+}
+
+// Without a share, too, the metrics show each account's use.
+func TestMetricsShowAccountsButNotToOtherAccounts(t *testing.T) {
+	t.Parallel()
+	m := startWithAccounts(t, 100)
+	ann, bob, admin := m.newAccount("ann", "user"), m.newAccount("bob", "user"), m.newAccount("root", "admin")
+	expect := func(series string, least, most float64) {
+		t.Helper()
+		quorumtest.Eventually(t, fmt.Sprintf("%s is from %v to %v", series, least, most), func() bool {
+			_, rest, _ := strings.Cut(m.metrics(admin), "\nlockkeeper_"+series+" ")
+			var value float64
+			_, err := fmt.Sscan(rest, &value)
+			return err == nil && value >= least && value <= most
+		})
+	}
+	m.send(ann, "PUT", "/v1/data/orders/value", strings.Repeat("x", 10_000))
+	expect(`account_requests_total{account="ann",protocol="rest"}`, 1, 1)
+	expect(`account_stored_bytes{account="ann"}`, 10_000, 11_000)
+	expect(`account_stored_bytes{account="bob"}`, 0, 0)
+	m.zooKeeper("ann", ann).call(jute.Operation{Op: jute.OpExists, Path: "/orders"})
+	expect(`account_requests_total{account="ann",protocol="zookeeper"}`, 1, 1)
+
+	holder, waiter := m.openStream(ann), m.openStream(bob)
+	expect(`account_requests_total{account="bob",protocol="stream"}`, 2, 2)
+	holder.must(wire.Frame{Kind: wire.Acquire, Name: "orders/lock"})
+	holder.must(wire.Frame{Kind: wire.AcquirePermits, Name: "orders/pool", Permits: 1, PermitLimit: 1})
+	for i, kind := range []string{"locks/orders/lock", "semaphores/orders/pool"} {
+		ticket := m.send(bob, "POST", "/v1/"+kind+"/enqueue?session="+waiter.id(), "")["ticket"]
+		expect(`account_waits_total{account="bob"}`, float64(i+1), float64(i+1))
+		expect(`lock_oldest_wait_seconds{behind="other"}`, 0.1, math.Inf(1))
+		m.send(bob, "DELETE", fmt.Sprint("/v1/tickets/", ticket), "")
+		expect(`lock_oldest_wait_seconds{behind="other"}`, 0, 0)
+		expect(`account_wait_seconds_total{account="bob"}`, 0.09*float64(i+1), math.Inf(1))
+	}
+	expect(`account_waits_total{account="ann"}`, 0, 0)
+
+	if text := m.metrics(bob); strings.Contains(text, `"ann"`) || !strings.Contains(text, "\nlockkeeper_lock_held 1\n") {
+		t.Errorf("an account for some names must get the metrics without the accounts; got\n%s", text)
 	}
 }
