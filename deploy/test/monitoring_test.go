@@ -73,27 +73,20 @@ func TestMonitoringUsesExportedMetrics(t *testing.T) {
 		}
 	}
 
-	text, err = os.ReadFile(filepath.Join(monitoringDir, "dashboard.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var board struct {
-		Panels []struct {
-			Title   string
-			Targets []struct{ Expr string }
-		}
-	}
-	if err := json.Unmarshal(text, &board); err != nil {
-		t.Fatal(err)
-	}
-	for _, panel := range board.Panels {
-		for _, target := range panel.Targets {
-			expressions[panel.Title] += " " + target.Expr
-		}
-	}
-
 	metrics := exportedMetrics(t)
+	label := regexp.MustCompile(`by \(([\w, ]+)\)|\{\{(\w+)\}\}`)
 	name := regexp.MustCompile(`\b(lockkeeper|etcd)_[a-z_]+`)
+	for _, q := range dashboardQueries(t) {
+		expressions[q.panel] += " " + q.Expr
+		metric := name.FindString(q.Expr)
+		for _, found := range label.FindAllStringSubmatch(q.Expr+q.LegendFormat, -1) {
+			for l := range strings.SplitSeq(found[1]+found[2], ", ") {
+				if l != "instance" && !metrics[metric+"{"+l] { // Prometheus adds instance
+					t.Errorf("%s uses the label %s, which %s does not have", q.panel, l, metric)
+				}
+			}
+		}
+	}
 	for _, doc := range []string{"runbook.md", "operations.md", "capacity.md", "monitoring.md"} {
 		text, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", doc))
 		if err != nil {
@@ -119,7 +112,52 @@ func TestMonitoringUsesExportedMetrics(t *testing.T) {
 	}
 }
 
-// exportedMetrics runs a member and returns the names of the exported samples.
+// A query is one query of the dashboard.
+type query struct {
+	panel              string
+	Expr, LegendFormat string
+}
+
+func dashboardQueries(t *testing.T) (list []query) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(monitoringDir, "dashboard.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var board struct {
+		Panels []struct {
+			Title   string
+			Targets []query
+		}
+	}
+	if err := json.Unmarshal(text, &board); err != nil {
+		t.Fatal(err)
+	}
+	for _, panel := range board.Panels {
+		for _, q := range panel.Targets {
+			q.panel = panel.Title
+			list = append(list, q)
+		}
+	}
+	return list
+}
+
+// TestDashboardQueriesAreValid lets promtool parse the queries, as the rules of a file.
+func TestDashboardQueriesAreValid(t *testing.T) {
+	t.Parallel()
+	skiptest.RequirePrograms(t, "promtool")
+	rules := "groups:\n- name: dashboard\n  rules:\n"
+	for i, q := range dashboardQueries(t) {
+		rules += fmt.Sprintf("  - {record: query%d, expr: %q}\n", i, strings.ReplaceAll(q.Expr, "$__rate_interval", "1m"))
+	}
+	file := filepath.Join(t.TempDir(), "rules.yaml")
+	if err := os.WriteFile(file, []byte(rules), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	runProgram(t, nil, "promtool", "check", "rules", file)
+}
+
+// exportedMetrics runs a member and returns the names of the exported samples, and their labels as "name{label".
 func exportedMetrics(t *testing.T) map[string]bool {
 	t.Helper()
 	ports := freeport.Ports(t, 4)
@@ -158,11 +196,14 @@ func exportedMetrics(t *testing.T) map[string]bool {
 		t.Fatal(err)
 	}
 	checkFewSeries(t, string(text))
-	known := map[string]bool{}
+	known, label := map[string]bool{}, regexp.MustCompile(`[{,](\w+)="`)
 	for line := range strings.SplitSeq(string(text), "\n") {
 		if sample, _, _ := strings.Cut(line, " "); !strings.HasPrefix(line, "#") {
 			sample, _, _ = strings.Cut(sample, "{")
 			known[sample] = true
+			for _, found := range label.FindAllStringSubmatch(line, -1) {
+				known[sample+"{"+found[1]] = true
+			}
 		}
 	}
 	return known
