@@ -187,6 +187,11 @@ holds-kills: build # check that a sidecar keeps no lock of a caller that has lef
 holds-rules: # show that "holds" finds errors: take out the rules that keep both sides in agreement, one at a time
 	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestMissingRulesAreFound$$' -v -count=1 -timeout 0
 
+.PHONY: many-jobs
+many-jobs: build # check that JOBS (100000) stored jobs cost an idle member nothing, and are forgotten although the leader dies
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' LK_TEST_JOBS=$(or $(JOBS),100000) \
+		CGO_ENABLED=0 $(GO) test ./internal/e2e/operations -run '^TestManyJobsLeaveNothing$$' -v -count=1 -timeout 0
+
 .PHONY: readme
 readme: ## run the commands and programs in README.md and docs/tour.md
 	@scripts/check-readme.sh

@@ -99,7 +99,7 @@ func (s accountServer) newAccount(name, body string) (secret string) {
 var forEveryAccount = []string{
 	"GET /v1/whoami", "GET /v1/status", "GET /v1/members", "GET /v1/diagnosis", "GET /v1/notices", "GET /metrics",
 	"GET /v1/locks", "GET /v1/fences",
-	"GET /v1/names", "GET /v1/semaphores", "GET /v1/barriers", "GET /v1/double-barriers", "GET /v1/elections",
+	"GET /v1/names", "GET /v1/jobs", "GET /v1/semaphores", "GET /v1/barriers", "GET /v1/double-barriers", "GET /v1/elections",
 	"GET /v1/events", "GET " + wire.Path,
 }
 

@@ -35,6 +35,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
+	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -74,6 +75,7 @@ type Config struct {
 	Usage          *usage.Table     // counts the requests of each account; may be nil
 	Members        Members
 	Maintenance    Maintenance
+	Jobs           *jobindex.Index // the scheduled jobs
 
 	// Notices returns the cluster's notices (reports of trouble, for operators) that this member has, and the number of
 	// those that it lacks. Notices must not block.

@@ -387,7 +387,7 @@ func newAPIOf(t *testing.T, m *membertest.Member, log *slog.Logger, tweaks ...fu
 		Services: api.Services{
 			Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Names: m.Locks, Elections: m.Elections, Barriers: m.Barriers, Subscribe: api.Subscriber(m.Locks.Subscribe),
 		},
-		Accounts: accounts, AccountManager: &access.Manager{Store: m.Store},
+		Accounts: accounts, AccountManager: &access.Manager{Store: m.Store}, Jobs: m.Jobs,
 		Health: func() Health { return Health{Quorum: true} }, Status: func() Status { return Status{} },
 		Revision: m.Store.Revision, Member: m.Quorum.ID(),
 		Cluster: func() string { return "" }, Endpoints: func() []string { return nil },

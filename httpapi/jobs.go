@@ -1,12 +1,16 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -48,15 +52,87 @@ func (c *call) sendLock(l *lockWithJob) error {
 	if s := l.job; s != nil {
 		o.key("job")
 		o.open()
-		o.str("summary", s.Summary)
-		o.str("result", s.Result)
-		o.optStr("host", s.Host)
-		o.optTime("started", s.Started)
-		o.optTime("ended", s.Ended)
-		o.optNum("exit_code", int64(s.ExitCode))
-		o.optTime("last_success", s.LastSuccess)
-		o.optTime("not_before", s.NotBefore)
+		o.statusFields(s)
 		o.close()
 	}
 	return c.ok(l.queue.Revision)
+}
+
+func (o *jsonWriter) statusFields(s *job.Status) {
+	o.str("summary", s.Summary)
+	o.str("result", s.Result)
+	o.optStr("host", s.Host)
+	o.optTime("started", s.Started)
+	o.optTime("ended", s.Ended)
+	o.optNum("exit_code", int64(s.ExitCode))
+	o.optTime("last_success", s.LastSuccess)
+	o.optTime("not_before", s.NotBefore)
+}
+
+// listJobs lists the scheduled jobs, the troubled ones first.
+func (c *call) listJobs() error {
+	_, query, consistency, err := c.listParams("owner", "name")
+	if err != nil {
+		return err
+	}
+	if c.api.cfg.Jobs == nil {
+		return errUnknownRoute
+	}
+	ctx, err := c.searchContext(&query, &consistency)
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	page, err := c.api.cfg.Jobs.List(ctx, &query, now, consistency)
+	if err != nil {
+		return err
+	}
+	o := c.beginObject()
+	o.objects("jobs", len(page.Jobs), func(i int) { o.jobFields(page.Jobs[i], now) })
+	o.num("total", int64(page.Total))
+	o.num("troubled", int64(page.Troubled))
+	o.optStr("next", page.Next)
+	return c.ok(page.Revision)
+}
+
+func (o *jsonWriter) jobFields(j *jobindex.Job, now time.Time) {
+	o.str("name", j.Name)
+	o.statusFields(j.Status())
+	o.optNum("expect_ms", j.Expect.Milliseconds())
+	o.optStr("failure", j.Failure(now))
+	o.flag("overdue", j.Overdue(now))
+	o.flag("troubled", j.Troubled(now))
+	o.flag("forget", j.Forget)
+}
+
+// kindJob is the kind of a job in the list of all names.
+const kindJob lock.Kind = "job"
+
+// addJobs adds the jobs that match query to a page of a search, which then still has at most query.Limit names. It returns
+// the jobs by name.
+func (c *call) addJobs(ctx context.Context, query *lock.Query, page *lock.SearchPage) (map[string]*jobindex.Job, error) {
+	found, err := c.api.cfg.Jobs.Search(ctx, query, lock.Read{}) // the search has made the tree fresh
+	if err != nil {
+		return nil, err
+	}
+	jobs := make(map[string]*jobindex.Job, len(found.Jobs))
+	for _, j := range found.Jobs {
+		jobs[j.Name] = j
+		page.Uses = append(page.Uses, lock.Use{Name: j.Name, Kind: kindJob})
+	}
+	slices.SortStableFunc(page.Uses, func(a, b lock.Use) int { return cmp.Compare(a.Name, b.Name) })
+	more, names := page.Next != "" || found.Next != "", 0
+	for i := range page.Uses {
+		if i == 0 || page.Uses[i].Name != page.Uses[i-1].Name {
+			names++
+		}
+		if names > query.Limit {
+			page.Uses, more = page.Uses[:i], true
+			break
+		}
+	}
+	if more {
+		page.Next = page.Uses[len(page.Uses)-1].Name
+	}
+	return jobs, nil
 }

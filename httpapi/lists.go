@@ -1,10 +1,14 @@
 package httpapi
 
 import (
+	"context"
+	"fmt"
 	"net/url"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -55,47 +59,77 @@ func listKind(key string, kind lock.Kind) func(*call) error {
 			return err
 		}
 		query.Kinds = []lock.Kind{kind}
-		return c.sendUses(key, &query, consistency, (*jsonWriter).useFields)
+		return c.listUses(key, &query, consistency, (*jsonWriter).useFields)
 	}
 }
 
-// listNames lists the names of all kinds.
+// listNames lists the names of all kinds. It includes jobs only on request, because older clients do not know that kind.
 func (c *call) listNames() error {
-	_, query, consistency, err := c.listParams("owner", "name")
+	q, query, consistency, err := c.listParams("owner", "name", "include")
 	if err != nil {
 		return err
 	}
-	if query.Name != "" {
-		if query.Prefix != "" {
-			return badInput("prefix", "cannot be combined with name", "leave out one of them")
-		}
-		if _, err := lock.Path(query.Name); err != nil {
+	include := q.Get("include")
+	if include != "" && include != "jobs" {
+		return badInput("include", fmt.Sprintf("%q is unknown", shorten(include)), "use jobs, or leave it out")
+	}
+	ctx, page, err := c.searchUses(&query, consistency)
+	if err != nil {
+		return err
+	}
+	var jobs map[string]*jobindex.Job
+	if include != "" && c.api.cfg.Jobs != nil {
+		if jobs, err = c.addJobs(ctx, &query, &page); err != nil {
 			return err
 		}
 	}
-	return c.sendUses("names", &query, consistency, func(o *jsonWriter, u *lock.Use) {
+	now := time.Now()
+	return c.sendUses("names", &page, func(o *jsonWriter, u *lock.Use) {
+		if u.Kind == kindJob {
+			o.jobFields(jobs[u.Name], now)
+		}
 		o.useFields(u)
 		o.str("kind", string(u.Kind))
 	})
 }
 
-// sendUses searches, and sends the result in the field key.
-func (c *call) sendUses(key string, query *lock.Query, consistency lock.Read, fields func(*jsonWriter, *lock.Use)) error {
+// searchContext checks the parameter name, and returns the context for a search; see longReadContext.
+func (c *call) searchContext(query *lock.Query, consistency *lock.Read) (context.Context, error) {
+	if query.Name == "" {
+		return c.longReadContext(scanSize, consistency) // a search may examine all names, however few it returns
+	}
+	if query.Prefix != "" {
+		return nil, badInput("prefix", "cannot be combined with name", "leave out one of them")
+	}
+	if _, err := lock.Path(query.Name); err != nil {
+		return nil, err
+	}
+	return c.longReadContext(1, consistency)
+}
+
+// searchUses returns the result of a search, and the context in which it ran.
+func (c *call) searchUses(query *lock.Query, consistency lock.Read) (ctx context.Context, page lock.SearchPage, err error) {
 	if c.api.cfg.Names == nil {
-		return errUnknownRoute
+		return nil, page, errUnknownRoute
 	}
-	namesToRead := scanSize // a search may examine all names, however few it returns
-	if query.Name != "" {
-		namesToRead = 1
+	if ctx, err = c.searchContext(query, &consistency); err != nil {
+		return nil, page, err
 	}
-	ctx, err := c.longReadContext(namesToRead, &consistency)
+	page, err = c.api.cfg.Names.Search(ctx, *query, consistency)
+	return ctx, page, err
+}
+
+// listUses searches, and sends the result in the field key.
+func (c *call) listUses(key string, query *lock.Query, consistency lock.Read, fields func(*jsonWriter, *lock.Use)) error {
+	_, page, err := c.searchUses(query, consistency)
 	if err != nil {
 		return err
 	}
-	page, err := c.api.cfg.Names.Search(ctx, *query, consistency)
-	if err != nil {
-		return err
-	}
+	return c.sendUses(key, &page, fields)
+}
+
+// sendUses sends the result of a search in the field key.
+func (c *call) sendUses(key string, page *lock.SearchPage, fields func(*jsonWriter, *lock.Use)) error {
 	o := c.beginObject()
 	o.objects(key, len(page.Uses), func(i int) {
 		fields(o, &page.Uses[i])

@@ -20,7 +20,7 @@ func (c *call) listLocks() error {
 		return c.listLongest(lock.Order(q.Get("order")), &query, consistency)
 	case query.Contains != "" || query.Owner != "":
 		query.Kinds = []lock.Kind{lock.KindLock, lock.KindElection}
-		return c.sendUses("locks", &query, consistency, func(o *jsonWriter, u *lock.Use) { o.lockFields(&u.Queue) })
+		return c.listUses("locks", &query, consistency, func(o *jsonWriter, u *lock.Use) { o.lockFields(&u.Queue) })
 	}
 	list, locksToRead := c.api.cfg.Locks.List, query.Limit
 	if query.MayRead != nil {

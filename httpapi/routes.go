@@ -65,6 +65,7 @@ func routes() []route {
 		shared(post, "/v1/sessions/{id}/keepalive", operation.KeepAlive, (*call).keepSessionAlive),
 
 		{method: get, pattern: "/v1/names", needs: znode.Viewer, handle: (*call).listNames},
+		{method: get, pattern: "/v1/jobs", needs: znode.Viewer, handle: (*call).listJobs},
 		{method: get, pattern: "/v1/locks", needs: znode.Viewer, handle: (*call).listLocks},
 		shared(get, "/v1/locks/{name}", operation.Read, list(readLock, (*call).sendLock)),
 		shared(post, "/v1/locks/{name}/acquire", operation.Acquire, change(acquireFields|fields("wait"), (*api.Service).Acquire, (*call).sendHold)),

@@ -28,13 +28,15 @@ type Measurements struct {
 	Holds    []Hold // those that are longer than [Usual.LongHold]
 	Waits    []Wait // those that are longer than [Usual.LongWait]
 	Shares   Shares
+
+	FailedJobs, OverdueJobs Jobs
 }
 
 // Find applies all rules. The notices have no times yet: see [Set.Update].
 func Find(m *Measurements) (found []Notice) {
 	for _, rule := range []func(*Measurements) []Notice{
 		accountShares, leaderChanges, diskSlow, electionTimeout, memberPaused, certificates, keepAlivesLate, longHolds, longWaits, clockJump,
-		recipeMismatches, leaderStalled,
+		recipeMismatches, leaderStalled, troubledJobs,
 	} {
 		found = append(found, rule(m)...)
 	}

@@ -29,12 +29,14 @@ const (
 	Certificate     Kind = "certificate"      // a certificate expires soon, or its file cannot be used
 	RecipeMismatch  Kind = "recipe_mismatch"  // a ZooKeeper client's recipe does not wait for another client of the same lock
 	AccountShare    Kind = "account_share"    // an account has nearly used up its share of the storage or of the sessions
+	JobFailed       Kind = "job_failed"       // scheduled jobs have failed, hung, died or lost their locks
+	JobOverdue      Kind = "job_overdue"      // scheduled jobs have not succeeded as often as expected
 )
 
 // kinds has all kinds, the most serious first.
 var kinds = [...]Kind{
 	RecipeMismatch, LeaderStalled, LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate, AccountShare,
-	KeepAliveLate, HoldLong, WaitLong, ClockJump,
+	JobFailed, JobOverdue, KeepAliveLate, HoldLong, WaitLong, ClockJump,
 }
 
 // Kinds returns all kinds, the most serious first.

@@ -53,7 +53,8 @@ func (s *Set) Update(now time.Time, found []Notice) (begun, ended []Notice) {
 			}
 		}
 		a.latest, a.until = n, now.Add(n.lasts)
-		if n.lasts > 0 || n.Session != a.Session || now.Sub(a.worded) >= rewordEach {
+		otherJobs := (n.Kind == JobFailed || n.Kind == JobOverdue) && !slices.Equal(n.Names, a.Names)
+		if otherJobs || n.lasts > 0 || n.Session != a.Session || now.Sub(a.worded) >= rewordEach {
 			a.reword(now)
 		}
 	}
@@ -126,7 +127,7 @@ func (s *Set) Explain(pauses []Pause, look func(n *Notice) Aftermath) {
 }
 
 // leaderKinds are the kinds that only the leader evaluates.
-var leaderKinds = []Kind{KeepAliveLate, HoldLong, WaitLong, LeaderChanges, ElectionTimeout, AccountShare}
+var leaderKinds = []Kind{KeepAliveLate, HoldLong, WaitLong, LeaderChanges, ElectionTimeout, AccountShare, JobFailed, JobOverdue}
 
 // LoseLeadership removes the active notices that only the leader evaluates, and returns them for the log. The next
 // leader finds its own notices.

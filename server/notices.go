@@ -112,6 +112,7 @@ func (w *noticeWatch) update(now time.Time, boot time.Duration) {
 		values.Holds, values.Waits = w.scan.Next(now, w.measurer.clockSetAt())
 		m.addHosts(&values)
 		values.Shares = m.shares()
+		values.FailedJobs, values.OverdueJobs = m.jobs.Troubles()
 	}
 	begun, ended := w.set.Update(now, notice.Find(&values))
 	w.logBegun(begun)

@@ -23,6 +23,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
 	"github.com/lockkeeper/lockkeeper/internal/damage"
+	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/mismatch"
 	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
@@ -146,6 +147,7 @@ type member struct {
 	locks       *lock.Locker
 	barriers    *barrier.Barriers
 	values      *data.Values
+	jobs        *jobindex.Index
 	elections   *election.Elections
 	quorum      *quorum.Member // nil: not started
 	noticeWatch *noticeWatch   // finds this member's notices, which are reports of trouble
@@ -191,6 +193,7 @@ func newMember(cfg Config) *member {
 	})
 	m.barriers = barrier.New(barrier.Config{Store: m.store, Sessions: m.sessions, MaxParticipants: limits.MaxParticipants, Logger: m.log})
 	m.values = data.New(data.Config{Store: m.store, Locks: m.locks, MaxBytes: limits.MaxValueBytes})
+	m.jobs = jobindex.New(m.store)
 	m.mismatches = mismatch.New(m.store.Member)
 	m.elections = election.New(election.Config{Store: m.store, Sessions: m.sessions, Locks: m.locks, MaxObservers: limits.MaxEventStreams})
 	return m
@@ -248,6 +251,7 @@ func (m *member) open(ctx context.Context) error {
 	m.wg.Go(func() { m.noticeWatch.run(backgroundCtx) })
 	m.wg.Go(func() { m.noticeWatch.measurer.watchClocks(backgroundCtx) })
 	m.wg.Go(func() { m.noticeWatch.measurer.measure(backgroundCtx) })
+	m.wg.Go(func() { m.jobs.Run(backgroundCtx, m.mayForgetJobs) })
 	if m.issuer != nil {
 		m.wg.Go(func() { m.issuer.Run(backgroundCtx) })
 	}
@@ -267,6 +271,14 @@ func (m *member) open(ctx context.Context) error {
 		})
 	}
 	return nil
+}
+
+// clockSettles is how long a leader forgets no job after its clock was set forward, which may be a mistake.
+const clockSettles = 10 * time.Minute
+
+// mayForgetJobs reports whether this member is the one that deletes the jobs whose gaps have ended.
+func (m *member) mayForgetJobs() bool {
+	return m.quorum.IsLeader() && time.Since(m.noticeWatch.measurer.clockSetAt()) > clockSettles
 }
 
 // reloadFiles reopens the audit log's file and reloads the certificates whenever it receives from Config.ReloadFiles.
@@ -313,7 +325,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 			Sessions: m.sessions, Locks: m.locks, Fences: m.locks, Names: m.locks, Barriers: m.barriers, Values: m.values, Elections: m.elections,
 			Subscribe: api.Subscriber(m.locks.Subscribe),
 		},
-		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit, Usage: m.usage,
+		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit, Usage: m.usage, Jobs: m.jobs,
 		Members: members{m}, Snapshot: m.writeSnapshot, Maintenance: maintenance{m}, Notices: m.noticeWatch.notices, OnPause: m.noticeWatch.pauses.add,
 		Health: m.currentHealth, Status: m.status, Revision: m.store.Revision, WaitCaughtUp: m.waitCaughtUp,
 		BrowserHosts: m.cfg.browserHosts(),
@@ -373,7 +385,7 @@ func (m *member) storeParts() store.OpenConfig {
 	c := store.OpenConfig{
 		Quorum: m.quorum, Registration: m.registration(),
 		Tracker: m.sessions.Deadlines, OnConfirmed: m.sessions.Confirmed,
-		Observers:     []store.Observer{store.ChangeFunc(m.sessions.Changed), m.usage, m.locks, m.barriers, m.elections},
+		Observers:     []store.Observer{store.ChangeFunc(m.sessions.Changed), m.usage, m.locks, m.barriers, m.elections, m.jobs},
 		OnLeaderStall: func(leader string) { m.stalledLeader.Store(&leader) },
 	}
 	if m.zk != nil {

@@ -359,7 +359,7 @@ func (b *Batch) lookup(op *Op, p Perm) (*batchNode, Code) {
 }
 
 // reap deletes an empty container that has had a child, or an expired TTL znode. It needs no permission, because
-// only the leader requests it. It returns [ErrNotEmpty] if the znode has children again, and [ErrBadVersion] if it
+// only members request it. It returns [ErrNotEmpty] if the znode has children again, and [ErrBadVersion] if it
 // is neither such a container nor expired.
 func (b *Batch) reap(op *Op) Code {
 	n := b.find(op.Path)

@@ -40,7 +40,7 @@ const (
 	OpSetACL
 	// OpCheck checks that a znode exists and has the expected version. Fields: Path, Version.
 	OpCheck
-	// OpReap deletes an empty container or an expired TTL znode. Only the leader uses it. Field: Path.
+	// OpReap deletes an empty container or an expired TTL znode. Only members use it. Field: Path.
 	OpReap
 	// OpCheckFree checks that a new queue entry of the lock Path would hold it at once, or that the session already
 	// has an entry with the id Protected. Otherwise it fails with [ErrHeld] or, for one of several locks, possibly with

@@ -87,6 +87,9 @@ type nameList struct {
 	header string // of the table
 	row    func(entry json.RawMessage, now time.Time) (string, error)
 
+	include      string // further kinds that the list of names is to have
+	ownerIsShown bool   // the rows show what --owner has matched, so they need no further column
+
 	client                  *restclient.Client
 	timeout                 time.Duration // for each page
 	prefix, contains, owner string
@@ -108,6 +111,7 @@ func (l *nameList) fetchPage(ctx context.Context, after string, limit int) (page
 	query := pageQuery(l.prefix, after, min(limit, pageSize))
 	setIfGiven(query, "contains", l.contains)
 	setIfGiven(query, "owner", l.owner)
+	setIfGiven(query, "include", l.include)
 	var raw json.RawMessage
 	if err := l.get(ctx, query, &raw); err != nil {
 		return page, err
@@ -150,7 +154,8 @@ func setIfGiven(query url.Values, key, value string) {
 // printTable prints each page as it arrives.
 func (l *nameList) printTable(ctx context.Context, a *app, limit int) error {
 	table := terminal.NewTable(a.stdout)
-	if l.owner != "" {
+	showMatch := l.owner != "" && !l.ownerIsShown
+	if showMatch {
 		l.header += "\tMATCH"
 	}
 	fmt.Fprintln(table, l.header)
@@ -164,7 +169,7 @@ func (l *nameList) printTable(ctx context.Context, a *app, limit int) error {
 			if err != nil {
 				return fmt.Errorf("read the answer: %w", err)
 			}
-			if l.owner != "" {
+			if showMatch {
 				row += "\t" + matchText(entry)
 			}
 			fmt.Fprintln(table, row)

@@ -28,6 +28,7 @@ type nameUse struct {
 	Since   time.Time   `json:"since"`   // when a barrier was closed
 	Count   int         `json:"count"`   // participants that open a double barrier; 0: unknown
 	Highest int64       `json:"highest"` // token of a fence
+	Summary string      `json:"summary"` // of a job
 }
 
 func (u *nameUse) kindText() string {
@@ -57,6 +58,8 @@ func (u *nameUse) summary(now time.Time) string {
 		return fmt.Sprintf("closed by %s for %s", terminal.Printable(u.Owner), terminal.DurationText(now, u.Since))
 	case u.Kind == "double_barrier":
 		return terminal.Printable(u.State) + ", participants: " + participantsText(u.Total, u.Count)
+	case u.Kind == "job":
+		return terminal.Printable(u.Summary)
 	case u.Kind == "fence":
 		return fmt.Sprintf("highest token %d", u.Highest)
 	}
@@ -88,12 +91,20 @@ func useList(route, kind string) *nameList {
 }
 
 func newNames(a *app) *cobra.Command {
-	return listCommand(a, &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "names [PREFIX]",
 		Short:   "List everything in use, or everything of one owner",
 		Long:    "Names lists the locks, elections, semaphores, barriers and fences in use.\n\n" + listHelp,
 		Example: "  lockkeeper names --owner worker-7\n  lockkeeper names --contains invoice",
-	}, func() *nameList { return useList("names", "") })
+	}
+	jobs := cmd.Flags().Bool("jobs", false, "also list scheduled jobs")
+	return listCommand(a, cmd, func() *nameList {
+		l := useList("names", "")
+		if *jobs {
+			l.include = "jobs"
+		}
+		return l
+	})
 }
 
 func newSemaphores(a *app) *cobra.Command {

@@ -47,8 +47,8 @@ func newRoot(a *app) *cobra.Command {
 		return flagError(cmd, err)
 	})
 	addGroup(root, groupLocks, "Locks and barriers:",
-		newLock(a), newOnce(a), newLocks(a), newSemaphores(a), newNames(a), newInspect(a), newAcquire(a), newRenew(a), newRelease(a),
-		newSessions(a), newDeadlocks(a), newEvents(a), newBarrier(a), newSidecar(a))
+		newLock(a), newOnce(a), newJobs(a), newLocks(a), newSemaphores(a), newNames(a), newInspect(a), newAcquire(a), newRenew(a),
+		newRelease(a), newSessions(a), newDeadlocks(a), newEvents(a), newBarrier(a), newSidecar(a))
 	addGroup(root, groupElections, "Elections:", newElect(a), newLeader(a), newElections(a))
 	addGroup(root, groupCluster, "Cluster:", newServe(a), newTop(a), newStatus(a), newHealth(a), newDoctor(a), newMember(a), newCert(a), newAccount(a), newWhoAmI(a))
 	addGroup(root, groupData, "Data:", newFence(a), newSnapshot(a), newImport(a), newDefrag(a))

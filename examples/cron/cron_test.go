@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -170,6 +171,40 @@ func TestInspectShowsWhatBecameOfEachJob(t *testing.T) {
 			t.Errorf("the output for the job %s does not match %q", job.name, want)
 		}
 	}
+}
+
+// TestNotices starts cron on two machines with the example's job, and with one that fails. Then both machines stop.
+func TestNotices(t *testing.T) {
+	requireCron(t)
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	text, err := os.ReadFile("report.cron")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text = append(text, "* * * * * root lockkeeper once backup --gap 12h --timeout 30s -- false\n"...)
+	start := installCrontab(t, strings.NewReplacer(
+		"127.0.0.1:7070", cluster.Members[0].HTTP, " lockkeeper once", " "+clustertest.Binary(t)+" once", "/var/log/report.log", os.DevNull,
+		"0 3 * * *", "* * * * *", "--gap 12h --expect 27h", "--gap 1s --expect 5s", // the member's clock does not jump to the next day
+	).Replace(string(text)))
+	machines := []*exampletest.Process{start("alpha", "2026-03-04 02:59:57"), start("beta", "2026-03-04 02:59:57")}
+	const timeout = 2 * time.Minute // a cron that starts late misses its first minute
+	awaitNotice := func(kind, job string) {
+		t.Helper()
+		clustertest.Eventually(t, timeout, "the notice "+kind+" names the job "+job, func() bool {
+			return slices.ContainsFunc(cluster.Notices(t, cluster.Members[0]), func(n clustertest.Notice) bool {
+				return n.Kind == kind && n.Ended.IsZero() && slices.Contains(n.Names, job)
+			})
+		})
+	}
+	awaitNotice("job_failed", "backup")
+	clustertest.Eventually(t, timeout, "the report has succeeded", func() bool {
+		return strings.Contains(cluster.MustRun(t, "jobs", "report", "--json", "--timeout", "30s"), `"last_success"`)
+	})
+	for _, m := range machines {
+		m.Kill(t)
+	}
+	awaitNotice("job_overdue", "report")
+	t.Logf("lockkeeper jobs\n%s", cluster.MustRun(t, "jobs", "--timeout", "30s"))
 }
 
 // TestSystemdUnits checks the unit and the timer with systemd-analyze, and runs the unit's command line.

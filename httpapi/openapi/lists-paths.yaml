@@ -9,6 +9,7 @@
         The list is sorted by name, and has only names that the client may read.
       parameters:
         - {name: name, in: query, description: Only this name. Not with prefix., schema: {$ref: "#/components/schemas/Name"}}
+        - {name: include, in: query, description: "Also list scheduled jobs, with the kind job.", schema: {enum: [jobs]}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"
@@ -18,6 +19,30 @@
         - $ref: "#/components/parameters/MinRevision"
       responses:
         "200": {$ref: "#/components/responses/NamePage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/jobs:
+    get:
+      operationId: listJobs
+      tags: [locks]
+      summary: List the scheduled jobs
+      description: |
+        Lists the jobs that the client may read: first the troubled ones, then the others, each sorted by name.
+        The parameter owner selects by the host of the last run.
+      parameters:
+        - {name: name, in: query, description: Only this name. Not with prefix., schema: {$ref: "#/components/schemas/Name"}}
+        - $ref: "#/components/parameters/Prefix"
+        - $ref: "#/components/parameters/Contains"
+        - $ref: "#/components/parameters/OwnerPart"
+        - {name: after, in: query, description: The value of next in the previous page., schema: {type: string}}
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/MinRevision"
+      responses:
+        "200": {$ref: "#/components/responses/JobPage"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "429": {$ref: "#/components/responses/TooMany"}
         "500": {$ref: "#/components/responses/Internal"}

@@ -3,6 +3,11 @@
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/json: {schema: {$ref: "#/components/schemas/NamePage"}}}
+    JobPage:
+      description: A page of jobs.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/JobPage"}}}
     ElectionPage:
       description: A page of elections.
       headers:

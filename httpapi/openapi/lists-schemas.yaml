@@ -45,13 +45,42 @@
       description: One use of a name. It also has the fields of an entry in the list of its kind.
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        kind: {enum: [lock, election, semaphore, barrier, double_barrier, fence]}
+        kind: {enum: [lock, election, semaphore, barrier, double_barrier, fence, job]}
     NamePage:
       type: object
       required: [names, revision]
       additionalProperties: false
       properties:
         names: {type: array, items: {$ref: "#/components/schemas/NameRow"}}
+        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        revision: {$ref: "#/components/schemas/Revision"}
+    JobRow:
+      type: object
+      required: [name, summary, result, overdue, troubled, forget]
+      additionalProperties: false
+      properties:
+        name: {$ref: "#/components/schemas/Name"}
+        summary: {type: string, description: "The last run as one line of text. For people."}
+        result: {enum: [succeeded, failed, hung, lost, not_started, running, died, unknown]}
+        host: {type: string}
+        started: {$ref: "#/components/schemas/Time"}
+        ended: {$ref: "#/components/schemas/Time"}
+        exit_code: {type: integer, description: Absent if it is 0 or the job is no command.}
+        last_success: {$ref: "#/components/schemas/Time"}
+        not_before: {$ref: "#/components/schemas/Time", description: The end of the gap.}
+        expect_ms: {type: integer, minimum: 1, description: The longest expected time from one success to the next.}
+        failure: {enum: [failed, hung, died, lost], description: "The result of the failed run that still counts. It need not be the last run."}
+        overdue: {type: boolean, description: The job has recorded no success within expect_ms.}
+        troubled: {type: boolean, description: The job has a failure or is overdue.}
+        forget: {type: boolean, description: The leader deletes the job ten minutes after its gap.}
+    JobPage:
+      type: object
+      required: [jobs, total, troubled, revision]
+      additionalProperties: false
+      properties:
+        jobs: {type: array, items: {$ref: "#/components/schemas/JobRow"}}
+        total: {type: integer, minimum: 0, description: Number of jobs on all pages.}
+        troubled: {type: integer, minimum: 0, description: Number of troubled jobs on all pages.}
         next: {type: string, description: Value of after for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     ElectionPage:

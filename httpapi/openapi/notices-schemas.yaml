@@ -6,7 +6,7 @@
         kind:
           type: string
           description: "Newer members may add kinds."
-          examples: [keepalive_late, hold_long, wait_long, leader_changes, leader_stalled, disk_slow, member_paused, clock_jump, election_timeout, certificate, account_share, recipe_mismatch]
+          examples: [keepalive_late, hold_long, wait_long, leader_changes, leader_stalled, disk_slow, member_paused, clock_jump, election_timeout, certificate, account_share, recipe_mismatch, job_failed, job_overdue]
         member: {type: string, description: "Name of the member that the notice is about. For a session, it is the member that serves it, if that is known, or else the leader."}
         since: {$ref: "#/components/schemas/Time", description: When the member noticed it.}
         ended: {$ref: "#/components/schemas/Time", description: Missing while the notice lasts.}

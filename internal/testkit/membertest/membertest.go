@@ -13,6 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/barrier"
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/election"
+	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -48,6 +49,7 @@ type Member struct {
 	Barriers  *barrier.Barriers
 	Data      *data.Values
 	Elections *election.Elections
+	Jobs      *jobindex.Index // the member does not call its method Run
 
 	tb      testing.TB
 	cfg     Config
@@ -115,6 +117,7 @@ func (m *Member) start() (err error) {
 	m.Data = data.New(c.Data)
 	c.Election.Store, c.Election.Sessions, c.Election.Locks = m.Store, m.Sessions, m.Locks
 	m.Elections = election.New(c.Election)
+	m.Jobs = jobindex.New(m.Store)
 	c.Quorum.Register, c.Quorum.ServicePrefix = m.Store.RegisterForwarding, []string{store.ForwardServiceName}
 	c.Quorum.Formats = m.Store
 	if m.Quorum, err = quorum.Start(ctx, c.Quorum); err != nil {
@@ -131,7 +134,7 @@ func (m *Member) start() (err error) {
 	err = m.Store.Open(ctx, store.OpenConfig{
 		Quorum: m.Quorum, Registration: record.Registration{Name: m.Name()},
 		Tracker: m.Sessions.Deadlines, OnConfirmed: m.Sessions.Confirmed, OnReload: func() { m.reloads.Add(1) },
-		Observers: append([]store.Observer{store.ChangeFunc(m.Sessions.Changed), m.Locks, m.Barriers, m.Elections}, c.Observers...),
+		Observers: append([]store.Observer{store.ChangeFunc(m.Sessions.Changed), m.Locks, m.Barriers, m.Elections, m.Jobs}, c.Observers...),
 	})
 	if err != nil {
 		return fmt.Errorf("open the store of %s: %w", m.Name(), err)

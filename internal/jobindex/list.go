@@ -1,0 +1,98 @@
+package jobindex
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+// troubledMark ends a Page.Next that lies among the troubled jobs. No name ends with it.
+const troubledMark = "/"
+
+// A Page is a part of a list of jobs.
+type Page struct {
+	Jobs            []*Job
+	Next            string // the value of Query.After for the following page; empty: this is the last
+	Total, Troubled int    // of the jobs on all pages; only [Index.List] counts them
+	Revision        int64
+}
+
+// List returns the jobs that match q and that the client in ctx may read: first those that are troubled at the time now,
+// then the others, each in the order of their names. q.Owner is compared with the host of the last run, and q.Kinds is
+// ignored. A job that changes its group between two pages can be missing, or appear twice.
+func (x *Index) List(ctx context.Context, q *lock.Query, now time.Time, fresh store.Read) (page Page, err error) {
+	after, amongTroubled := strings.CutSuffix(q.After, troubledMark)
+	amongTroubled = amongTroubled || after == ""
+	var troubled, others []*Job
+	page.Revision, err = x.scan(ctx, q, "", fresh, func(j *Job) bool {
+		page.Total++
+		if j.Troubled(now) {
+			page.Troubled++
+			if amongTroubled && j.Name > after && len(troubled) <= q.Limit {
+				troubled = append(troubled, j)
+			}
+		} else if (amongTroubled || j.Name > after) && len(others) <= q.Limit {
+			others = append(others, j)
+		}
+		return true
+	})
+	page.fill(slices.Concat(troubled, others), q.Limit)
+	if page.Next != "" && len(troubled) >= q.Limit {
+		page.Next += troubledMark
+	}
+	return page, err
+}
+
+// Search is List in the order of the names alone.
+func (x *Index) Search(ctx context.Context, q *lock.Query, fresh store.Read) (page Page, err error) {
+	var found []*Job
+	page.Revision, err = x.scan(ctx, q, q.After, fresh, func(j *Job) bool {
+		found = append(found, j)
+		return len(found) <= q.Limit
+	})
+	page.fill(found, q.Limit)
+	return page, err
+}
+
+func (p *Page) fill(jobs []*Job, limit int) {
+	p.Jobs = jobs
+	if len(jobs) > limit {
+		p.Jobs, p.Next = jobs[:limit], jobs[limit-1].Name
+	}
+}
+
+// scan calls visit for the matching jobs whose names are greater than after, until it returns false. It locks neither the
+// tree nor the index meanwhile.
+func (x *Index) scan(ctx context.Context, q *lock.Query, after string, fresh store.Read, visit func(*Job) bool) (revision int64, err error) {
+	if err := x.store.WaitFresh(ctx, fresh); err != nil {
+		return 0, err
+	}
+	auth, isAdmin := access.Credentials(ctx), false
+	var jobs *jobSet
+	x.store.View(func(t *znode.Tree, r int64) {
+		jobs, revision = x.snapshot(), r
+		isAdmin = auth != nil && t.RoleFor(auth, "/") == znode.Admin // passes every ACL, as at the leader
+	})
+	forbids := func(acl []znode.ACL) bool { return !isAdmin && !znode.Permits(acl, auth, znode.PermRead) }
+	prefix, host := q.Prefix, strings.ToLower(q.Owner)
+	if q.Name != "" {
+		prefix = q.Name
+	}
+	jobs.Ascend(max(prefix, after+"\x00"), func(name string, j *Job) bool {
+		switch {
+		case !strings.HasPrefix(name, prefix), q.Name != "" && name != q.Name:
+			return false
+		case j.goneAt != 0, !q.MatchesName(name), host != "" && !strings.Contains(strings.ToLower(j.host), host),
+			slices.ContainsFunc(j.acls, forbids), q.MayRead != nil && !q.MayRead(name):
+			return true
+		}
+		return visit(j)
+	})
+	return revision, nil
+}
