@@ -56,7 +56,8 @@ func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
 func (r *Run) begin(ctx context.Context, h *Hold, gap time.Duration) error {
 	host, _ := os.Hostname()
 	r.hold, r.granted = h, h.session.client.cfg.clock()
-	r.record = job.Record{Token: int64(h.token), Host: host, StartMS: h.since.UnixMilli(), NotBeforeMS: h.endOfGap(gap), Forget: h.cfg.forget}
+	r.record = job.Record{Token: int64(h.token), Host: host, StartMS: h.since.UnixMilli(), NotBeforeMS: h.endOfGap(gap)}
+	r.record.Forget = h.cfg.forget
 	if r.record.Forget { // a gap without the mark would stay for ever
 		if err := r.recordStart(ctx); err != nil {
 			return err
