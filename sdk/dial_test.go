@@ -138,7 +138,8 @@ func (a *invalidAnswer) Read() ([]byte, error) {
 }
 
 func TestDialErrorReportsAnInvalidAnswer(t *testing.T) {
-	if _, err := handshake(&invalidAnswer{text: []byte("\xff\xff\xff\xff")}, ""); err == nil || !strings.HasPrefix(err.Error(), "invalid message") {
+	_, err := handshake(&invalidAnswer{text: []byte("\xff\xff\xff\xff")}, "")
+	if err == nil || !strings.HasPrefix(err.Error(), "invalid message") {
 		t.Errorf("handshake = %v; want an error about the invalid message", err)
 	}
 }
