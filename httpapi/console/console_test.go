@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// maxBytes limits the size of the console in the binary.
-const maxBytes = 150_000
+// maxBytes limits the size of the console in the binary. Browsers load the files with their comments, and uncompressed.
+const maxBytes = 170_000
 
 func TestLibrariesAreThoseThatWereFetched(t *testing.T) {
 	list, err := os.ReadFile("vendor/SHA256SUMS")

@@ -45,8 +45,18 @@ export const LockLink = ({ name, view = 'lock' }) => html`<a href=${link(view, n
 /** Links to locks. */
 export const Names = ({ names = [] }) => names.slice(0, 5).map(name => html`<span key=${name}> · <${LockLink} name=${name} /></span>`)
 
+const mainRows = ['reason', 'address', 'keepalive']
+
 /** A description list of rows [name, value]. It leaves out rows without a value. */
-export const Rows = ({ rows }) => html`<dl>${rows.map(([key, value], i) => value ? html`<div key=${i}><dt><bdi>${key}</bdi></dt><dd>${value}</dd></div>` : null)}</dl>`
+export const Rows = ({ rows }) => html`<dl>${rows.map(([key, value], i) => value ? html`<div key=${i} class=${!mainRows.includes(key) && 'minor'}><dt><bdi>${key}</bdi></dt><dd>${value}</dd></div>` : null)}</dl>`
+
+/** A section about a client. A phone shows only its main rows until the user asks for all, so that the queue is in sight. */
+export function Folded({ title, children }) {
+  const [open, setOpen] = useState(false)
+  return html`<section class=${!open && 'folded'}><h2>${title}</h2>${children}
+    <button type="button" class="unfold" aria-expanded=${String(open)} onClick=${() => setOpen(!open)}>${open ? 'Fewer details' : 'All details'}</button>
+  </section>`
+}
 
 const pairs = entries => entries.length > 0 && entries.map(([k, v]) => html`<span key=${k} class="pair"><bdi>${k}</bdi>=<bdi>${v}</bdi></span> `)
 

@@ -12,6 +12,8 @@ const rates = shared({ intervals: [] })
 const mostIntervals = 240 // beyond this, neighbours are merged
 const shortestInterval = 1000 // milliseconds; in a shorter one, a single grant would look like a peak
 const lowestScale = 0.2 // per second; else one loss in a long interval would fill the chart
+const shortestAxis = 300_000 // milliseconds; else the first interval would fill the chart's width
+const headroom = 1.25 // the scale ends above the peak
 const series = { grants: 'Grants', waits: 'Waits', losses: 'Losses' }
 let previous // the counters of the last sample
 
@@ -60,12 +62,13 @@ function Chart({ intervals, name }) {
   const last = intervals.at(-1)
   const peak = Math.max(0, ...intervals.map(rateOf))
   const total = intervals.reduce((sum, i) => sum + i[name], 0)
-  const x = time => (100 * (time - intervals[0].from) / (last.to - intervals[0].from)).toFixed(2)
-  const y = i => (100 - 100 * rateOf(i) / Math.max(peak, lowestScale)).toFixed(2)
+  const x = time => (100 - 100 * (last.to - time) / Math.max(last.to - intervals[0].from, shortestAxis)).toFixed(2)
+  const y = i => (100 - 100 * rateOf(i) / Math.max(peak * headroom, lowestScale)).toFixed(2)
   const bars = intervals.filter(i => i[name] > 0).map(i => `M${x(i.from)} 100V${y(i)}H${x(i.to)}V100Z`).join('')
+  const line = intervals.map((i, n) => `${i.from === intervals[n - 1]?.to ? 'L' : 'M'}${x(i.from)} ${y(i)}H${x(i.to)}`).join('')
   return html`<figure class=${name}>
     <figcaption>${series[name]} <strong>${last ? perSecond(rateOf(last)) : '–'}</strong></figcaption>
-    <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true"><path d=${bars} /></svg>
+    <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true"><path class="area" d=${bars} /><path class="line" d=${line} /></svg>
     <p class="quiet"><span>${number(total)} in total</span> <span>peak ${perSecond(peak)}</span></p>
   </figure>`
 }

@@ -1,8 +1,8 @@
 // The state of the service, which every view shows: an engineer must see at once whether the service causes a problem.
 import { get, loginNeeded, optional, request, shared } from './api.js'
-import { age, clock, count, duration, link } from './format.js'
+import { clock, count, duration, link } from './format.js'
 import { streaming, useLoad, useSecond } from './live.js'
-import { html, Names } from './parts.js'
+import { Clock, html, Names } from './parts.js'
 
 /**
  * @typedef {object} Service
@@ -136,13 +136,12 @@ export function State() {
   return html`<a class=${`state ${v.level}`} href=${link('')}><span aria-hidden="true">${signs[v.level]} </span>${v.title}</a>`
 }
 
-/** A list of notices. */
+/** A list of notices. A text has its own duration, which began before the member noticed it, so the line below it has a time. */
 export function Notices({ list }) {
-  useSecond()
   return html`<ul class="notices">${list.map(n => html`<li key=${n.kind + n.member + (n.session || '') + n.since} class=${n.ended && 'ended'}>
     <p><strong><bdi>${n.text}</bdi></strong></p>
     ${n.fix && html`<p><bdi>${n.fix}</bdi></p>`}
-    <p class="quiet">${n.ended ? `Ended ${duration(age(n.ended))} ago` : `For ${duration(age(n.since))}`}${n.member && `, at member ${n.member}`}
+    <p class="quiet">Noticed at <${Clock} time=${n.since} />${n.ended && html`, ended at <${Clock} time=${n.ended} />`}${n.member && ` · member ${n.member}`}
       ${n.session && html` · <a href=${link('session', n.session)}>session</a>`}
       <${Names} names=${n.names} /></p>
   </li>`)}</ul>`

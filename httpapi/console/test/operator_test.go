@@ -41,6 +41,24 @@ func (p *tab) waitMatch(selector, pattern string) {
 	})
 }
 
+// withAnswer returns the address of a member's console behind a proxy that answers one path itself. Call it before startBrowser.
+func withAnswer(t *testing.T, m *clustertest.Member, path string, status int, answer map[string]any) string {
+	t.Helper()
+	target, err := url.Parse(m.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	routes := http.NewServeMux()
+	routes.Handle("/", httputil.NewSingleHostReverseProxy(target))
+	routes.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		_ = json.NewEncoder(w).Encode(answer) // the page may be gone
+	})
+	proxy := httptest.NewServer(routes)
+	t.Cleanup(proxy.Close) // after the browser has closed its stream
+	return proxy.URL + "/console/"
+}
+
 // TestHolderShowsItsAddressAndKeepalive looks at a holder of each protocol: on the lock's page, in the dialog, and on the
 // session's page.
 func TestHolderShowsItsAddressAndKeepalive(t *testing.T) {
@@ -165,18 +183,8 @@ func TestListsMarkLateHolders(t *testing.T) {
 		{Kind: notice.KeepAliveLate, Since: since.Add(-time.Hour), Session: "0000000000000001", Names: []string{"d"}}, // an earlier holder
 		{Kind: notice.HoldLong, Since: since, Session: joe.Session},
 	}
-	target, err := url.Parse(c.Members[0].URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	routes := http.NewServeMux()
-	routes.Handle("/", httputil.NewSingleHostReverseProxy(target))
-	routes.HandleFunc("/v1/notices", func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(map[string]any{"notices": notices}) // the page may be gone
-	})
-	proxy := httptest.NewServer(routes)
-	t.Cleanup(proxy.Close) // after the browser has closed its stream
-	p := open(t, startBrowser(t), proxy.URL+"/console/#/members")
+	console := withAnswer(t, c.Members[0], "/v1/notices", http.StatusOK, map[string]any{"notices": notices})
+	p := open(t, startBrowser(t), console+"#/members")
 	p.wait("1 of 1 voter")
 	for _, hash := range []string{"#/", "#/locks", "#/names"} {
 		p.goTo(hash)
@@ -211,6 +219,7 @@ func TestChartsShowHoldsWaitsAndLosses(t *testing.T) {
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
 	enqueue(t, client, "earlier", "zoe") // the charts must not count it
+	opened := time.Now()
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
 	p.wait("Grants 0/s")
 
@@ -229,6 +238,11 @@ func TestChartsShowHoldsWaitsAndLosses(t *testing.T) {
 		if !evaluate[bool](p, fmt.Sprintf(`document.querySelector(".%s path").getBBox().height > 0`, chart)) {
 			t.Errorf("the chart of %s is empty", chart)
 		}
+	}
+	// The first samples take only their share of the time axis, and the peak does not reach the top.
+	const covered = `(b => [b.width, b.height])(document.querySelector(".grants path").getBBox())`
+	if box := evaluate[[2]float64](p, covered); box[0] > 100*time.Since(opened).Minutes()/5+1 || box[1] > 90 {
+		t.Errorf("after %v, the grants cover %v percent of their chart's width and height", time.Since(opened), box)
 	}
 
 	p.goTo("#/lock/orders/42")

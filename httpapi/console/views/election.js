@@ -2,7 +2,7 @@
 import { useState } from '../vendor/hooks.js'
 import { count, link } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, html, Loading, NameHeading, nameOf, Table, useAnnounced, Who } from '../parts.js'
+import { Age, Folded, html, Loading, NameHeading, nameOf, Table, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
 import { Client, Listed } from '../liveness.js'
 import { History, loadQueue } from './lock.js'
@@ -25,7 +25,7 @@ export function Election({ name }) {
     ${election && html`
       <p class="summary">${leader ? html`<span class="badge">leader</span> <${Who} inSentence client=${leader} /> has led for <strong><${Age} since=${leader.since} /></strong>.` : html`<span class="badge warn">no leader</span>`}
         ${' '}<strong>${count(waiting, 'candidate waits', 'candidates wait')}</strong>.</p>
-      ${leader && html`<section><h2>Leader</h2><${Client} client=${leader} /></section>`}
+      ${leader && html`<${Folded} title="Leader"><${Client} client=${leader} /><//>`}
       <section><h2>Candidates</h2>
         <${Table} total=${waiting} noun="waiting candidate" items=${election.candidates} keyOf=${c => c.token} empty="No candidate waits."
           head=${[['Candidate'], ['Waits for', 'time wide'], ['Priority', 'time'], ['']]}

@@ -8,13 +8,17 @@ import { readsAllNames, service } from '../service.js'
 
 const pageSize = 100
 
-const orders = { '': 'By name', waiting: 'Longest waits', held: 'Longest holds', queue: 'Longest queues' }
+const orders = {
+  locks: { '': 'By name', waiting: 'Longest waits', held: 'Longest holds', queue: 'Longest queues' },
+  semaphores: { '': 'By name', waiting: 'Longest waits' },
+}
 
-export const leftOut = 'The longest waits and holds leave out elections, and locks that an application holds as long as it runs.'
+export const leftOut = 'The longest waits and holds leave out elections, and locks and permits that an application holds as long as it runs.'
 
 const who = (client, holds) => html`<${Listed} client=${client} holds=${holds} />`
 const named = (client, holds) => html`<${Listed} inSentence client=${client} holds=${holds} />`
 const age = since => html`<${Age} since=${since} />`
+export const permitsInUse = s => `${number(s.in_use)} of ${count(s.limit, 'permit')}`
 const participants = b => `${number(b.total)}${b.count ? ` of ${number(b.count)}` : ''}`
 
 /** Returns the view that shows an entry of /v1/names. A fence has the name of its lock. */
@@ -24,7 +28,7 @@ export const viewOf = kind => ({ double_barrier: 'barrier', fence: 'lock' })[kin
 const states = {
   lock: l => html`${l.holder ? html`${l.state === 'resting' ? 'lock-delay after' : 'held by'} ${named(l.holder, l.name)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
   election: e => e.leader ? html`led by ${named(e.leader, e.name)}` : 'no leader',
-  semaphore: s => `${number(s.in_use)} of ${count(s.limit, 'permit')} in use${s.waiting ? ` (${number(s.waiting)} waiting)` : ''}`,
+  semaphore: s => `${permitsInUse(s)} in use${s.waiting ? ` (${number(s.waiting)} waiting)` : ''}`,
   barrier: b => html`closed${b.owner && html` by ${named(b)}`}`,
   double_barrier: b => `${b.state}, ${participants(b)} entered`,
   fence: f => `highest token ${f.highest}`,
@@ -74,7 +78,7 @@ export function Entries({ list, items, caption, empty, order }) {
   const match = ({ match: c, owner, kind = list.kind }) => c ? html`${named(c)} ${c.state === 'waiting' ? 'waits' : kind === 'election' ? 'leads' : 'holds'}`
     : owner ? html`${named({ owner })} closed it` : 'a participant'
   // A phone has room only for the columns that explain the search or the order.
-  const onPhone = matches ? ['Kind'] : order && ['Held by', { waiting: 'Longest wait', held: 'Held for', queue: 'Waiting' }[order]]
+  const onPhone = matches ? ['Kind'] : order && ['Held by', 'Permits in use', { waiting: 'Longest wait', held: 'Held for', queue: 'Waiting' }[order]]
   const columns = [...list.head, ...(order ? [['Longest wait', 'time']] : [])]
   const head = [['Name'], ...(matches ? [['Matching client']] : []),
     ...columns.map(([text, kind = '']) => [text, !onPhone || onPhone.includes(text) ? kind : `${kind} wide`])]
@@ -88,7 +92,7 @@ export function List({ view, name: prefix, query }) {
   const { after = '', contains = '' } = query
   const hasOwners = view !== 'fences'
   const owner = hasOwners && query.owner || ''
-  const order = view === 'locks' && !owner && query.order || '' // the member sorts a search by owner only by name
+  const order = orders[view] && !owner && query.order || '' // the member sorts a search by owner only by name
   const limit = Number(query.limit) || pageSize
   const parameters = new URLSearchParams(Object.entries({ prefix, contains, owner, after, order, limit: String(limit) }).filter(([, v]) => v))
   const isListed = name => name.startsWith(prefix) && name.toLowerCase().includes(contains.toLowerCase())
@@ -117,7 +121,7 @@ export function List({ view, name: prefix, query }) {
       ${hasOwners && field('Owner or address', 'owner', owner, 'billing@a1')}
       <button type="submit">Show</button>
     </form>
-    ${view === 'locks' && !owner && html`<nav aria-label="Order">${Object.entries(orders).map(([value, text]) =>
+    ${orders[view] && !owner && html`<nav aria-label="Order">${Object.entries(orders[view]).map(([value, text]) =>
       html`<a key=${value} href=${here({ order: value })} aria-current=${value === order ? 'true' : undefined}>${text}</a>`)}</nav>`}
     <${Loading} ...${loaded} />
     ${loaded.data && html`

@@ -3,7 +3,7 @@ import { useState } from '../vendor/hooks.js'
 import { get, optional, pathOf } from '../api.js'
 import { age, count, duration, link, protocol, seconds } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
-import { Age, Clock, html, Loading, LockLink, NameHeading, nameOf, Rows, Table, useAnnounced, Who } from '../parts.js'
+import { Age, Clock, Folded, html, Loading, LockLink, NameHeading, nameOf, Rows, Table, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
 import { Client, Listed } from '../liveness.js'
 import { Notices, service } from '../service.js'
@@ -55,11 +55,11 @@ export function Lock({ name }) {
       </section>`}
       ${lock.job && html`<${LastRun} job=${lock.job} />`}
       <div class="columns">
-        ${holder && html`<section><h2>Holder</h2><${Client} client=${holder} /></section>`}
+        ${holder && html`<${Folded} title="Holder"><${Client} client=${holder} /><//>`}
         <section class="queue">
-          <${Timeline} loadedAt=${loaded.at} history=${history} contenders=${[...lock.holders || (holder ? [holder] : []), ...lock.waiters.slice(0, firstRows)]} />
           ${lock.holders && html`<h2>Readers</h2><${Holders} total=${lock.holders.length} list=${lock.holders} release=${setReleasing} />`}
           <${Queue} total=${lock.waiting} list=${lock.waiters} limit=${limit} setLimit=${setLimit} release=${setReleasing} />
+          <${Timeline} loadedAt=${loaded.at} history=${history} contenders=${[...lock.holders || (holder ? [holder] : []), ...lock.waiters.slice(0, firstRows)]} />
         </section>
         <${History} history=${history} />
       </div>

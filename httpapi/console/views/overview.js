@@ -1,12 +1,12 @@
 // The first view: does the service cause a problem, which locks need attention, and who holds them?
-import { get } from '../api.js'
+import { get, optional } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Heading, html, Loading, LockLink, Table, useAnnounced } from '../parts.js'
 import { Listed } from '../liveness.js'
 import { Rates } from '../rates.js'
 import { isOfMember, knowsMembers, Notices, readsAllNames, service, verdict } from '../service.js'
-import { leftOut } from './lists.js'
+import { leftOut, permitsInUse } from './lists.js'
 import { Chain } from './lock.js'
 
 const rows = 10
@@ -14,18 +14,22 @@ const rows = 10
 const holder = lock => html`<${Listed} client=${lock.holder} holds=${lock.name} />`
 
 async function load() {
-  const [waiting, held, deadlocks] = await Promise.all([
+  const [locks, semaphores, held, deadlocks] = await Promise.all([
     get(`locks?order=waiting&limit=${rows}`),
+    optional(get(`semaphores?order=waiting&limit=${rows}`)), // behind a load balancer, a member of an earlier version may answer
     get(`locks?order=held&limit=${rows}`),
     readsAllNames() ? get('deadlocks?limit=5') : undefined,
   ])
-  return { waiting: waiting.locks, held: held.locks, deadlocks }
+  const waiting = [...locks.locks.map(l => ({ ...l, kind: 'lock' })), ...(semaphores?.semaphores || []).map(s => ({ ...s, kind: 'semaphore' }))]
+    .sort((a, b) => Date.parse(a.first_waiter?.enqueued) - Date.parse(b.first_waiter?.enqueued))
+  const cut = ['lock', 'semaphore'].filter((kind, i) => [locks, semaphores][i]?.more || waiting.slice(rows).some(w => w.kind === kind))
+  return { waiting: waiting.slice(0, rows), cut, held: held.locks, deadlocks }
 }
 
 export function Overview() {
   const s = service.use()
   const loaded = useLoad(load, [])
-  const { waiting, held, deadlocks } = loaded.data || {}
+  const { waiting, cut, held, deadlocks } = loaded.data || {}
   const notices = s.notices.toSorted((a, b) => Number(!!a.ended) - Number(!!b.ended) || Number(isOfMember(b)) - Number(isOfMember(a)))
   const active = notices.filter(n => !n.ended).length
   useAnnounced(s.at ? active : undefined, (now, before) => now > before && count(now - before, 'new notice') + '.')
@@ -39,11 +43,12 @@ export function Overview() {
     <${Loading} ...${loaded} />
     ${loaded.data && html`
       <section><h2>Longest waits</h2>
-        <${Table} caption="Locks with the client that has waited longest" items=${waiting} keyOf=${l => l.name} empty="None."
-          head=${[['Lock'], ['Longest wait', 'time'], ['Held by'], ['First waiter', 'wide'], ['Waiting', 'time wide']]}
-          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${Age} since=${l.first_waiter?.enqueued} />`, holder(l),
+        <${Table} caption="Locks and semaphores with the client that has waited longest" items=${waiting} keyOf=${l => `${l.kind} ${l.name}`} empty="None."
+          head=${[['Name'], ['Longest wait', 'time'], ['Held by'], ['First waiter', 'wide'], ['Waiting', 'time wide']]}
+          row=${l => [html`<${LockLink} name=${l.name} view=${l.kind} />`, html`<${Age} since=${l.first_waiter?.enqueued} />`,
+            l.kind === 'lock' ? holder(l) : html`${count(l.holding, 'client')} <span class="quiet">(${permitsInUse(l)})</span>`,
             html`<${Listed} client=${l.first_waiter} />`, number(l.waiting)]} />
-        ${waiting.length === rows && html`<p><a href=${link('locks', '', { order: 'waiting' })}>Show more</a></p>`}
+        ${cut.length > 0 && html`<p class="buttons pages">${cut.map(kind => html`<a key=${kind} href=${link(`${kind}s`, '', { order: 'waiting' })}>Show more ${kind}s</a>`)}</p>`}
       </section>
       <section><h2>Longest holds</h2>
         <${Table} caption="Locks that have had the same holder longest" items=${held} keyOf=${l => l.name} empty="None."
