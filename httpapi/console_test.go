@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -85,6 +86,49 @@ func TestLongestWaitsNameNoForbiddenLocks(t *testing.T) {
 	}
 	if _, response := s.send(secret, "GET", "/v1/locks?order=waiting&limit=1", ""); strings.Join(namesIn(response, "locks"), " ") != "b" {
 		t.Errorf("a viewer of b sees %v", response)
+	}
+}
+
+func TestSemaphoresAreListedByTheirLongestWaits(t *testing.T) {
+	s, m := newAccountServer(t)
+	all := s.newAccount("all", `{"role":"viewer","names":["*"]}`)
+	limited := s.newAccount("billing", `{"role":"viewer","names":["b"]}`)
+	application := map[string]string{"lifetime": "application"}
+	for _, r := range []lock.Request{
+		{Name: "standbys", Metadata: application},
+		{Name: "standbys", Metadata: application},
+		{Name: "a"},
+		{Name: "b"},
+		{Name: "c"},
+		{Name: "c", Owner: "ann"},
+		{Name: "b", Owner: "bob"},
+		{Name: "c", Owner: "eve"},
+	} {
+		if _, err := m.Locks.EnqueuePermits(t.Context(), lock.PermitRequest{Request: r, Permits: 2, Limit: 2}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Millisecond) // waits are compared in milliseconds
+	}
+	for _, tt := range []struct{ secret, query, want string }{
+		{all, "", "c ann 2, b bob 1, <nil>"},
+		{all, "&limit=1", "c ann 2, true"},
+		{all, "&prefix=b", "b bob 1, <nil>"},
+		{limited, "&limit=1", "b bob 1, <nil>"},
+	} {
+		_, response := s.send(tt.secret, "GET", "/v1/semaphores?order=waiting"+tt.query, "")
+		got := ""
+		for _, entry := range response["semaphores"].([]any) {
+			entry := entry.(map[string]any)
+			got += fmt.Sprint(entry["name"], " ", entry["first_waiter"].(map[string]any)["owner"], " ", entry["waiting"], ", ")
+		}
+		if got += fmt.Sprint(response["more"]); got != tt.want || response["next"] != nil {
+			t.Errorf("%q: %v; want %s", tt.query, response, tt.want)
+		}
+	}
+	for _, query := range []string{"order=held", "order=waiting&after=a", "order=waiting&owner=ann"} {
+		if _, response := s.send(all, "GET", "/v1/semaphores?"+query, ""); response["code"] != "bad_request" {
+			t.Errorf("%s: %v; want bad_request", query, response)
+		}
 	}
 }
 

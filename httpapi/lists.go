@@ -63,6 +63,36 @@ func listKind(key string, kind lock.Kind) func(*call) error {
 	}
 }
 
+// listSemaphores lists the semaphores by name, or those with the longest waits.
+func (c *call) listSemaphores() error {
+	q, query, consistency, err := c.listParams("owner", "order")
+	if err != nil {
+		return err
+	}
+	query.Kinds, query.LongestWaits = []lock.Kind{lock.KindSemaphore}, q.Get("order") != ""
+	switch {
+	case !query.LongestWaits:
+		return c.listUses("semaphores", &query, consistency, (*jsonWriter).useFields)
+	case lock.Order(q.Get("order")) != lock.LongestWait:
+		return badInput("order", fmt.Sprintf("%q is unknown", shorten(q.Get("order"))), "use waiting, or leave it out to sort by name")
+	case query.Owner != "":
+		return badInput("owner", "cannot be combined with order", "leave out one of them")
+	case query.After != "":
+		return badInput("after", "cannot be combined with order", "leave it out, and raise limit to get more semaphores")
+	}
+	_, page, err := c.searchUses(&query, consistency)
+	if err != nil {
+		return err
+	}
+	o := c.beginObject()
+	o.objects("semaphores", len(page.Uses), func(i int) {
+		o.semaphoreFields(&page.Uses[i].Semaphore)
+		o.optContender("first_waiter", &page.Uses[i].Match)
+	})
+	o.optFlag("more", page.Next != "")
+	return c.ok(page.Revision)
+}
+
 // listNames lists the names of all kinds. It includes jobs only on request, because older clients do not know that kind.
 func (c *call) listNames() error {
 	q, query, consistency, err := c.listParams("owner", "name", "include")

@@ -78,7 +78,7 @@ func routes() []route {
 		shared(post, "/v1/multilocks/acquire", operation.Acquire, change(acquireFields&^fields("reentrant")|fields("wait", "names"), (*api.Service).AcquireAll, (*call).sendHolds)),
 		shared(post, "/v1/multilocks/release", operation.Release, change(holdFields|fields("token", "request_id", "names"), (*api.Service).ReleaseAll, (*call).sendAllReleased)),
 
-		{method: get, pattern: "/v1/semaphores", needs: znode.Viewer, handle: listKind("semaphores", lock.KindSemaphore)},
+		{method: get, pattern: "/v1/semaphores", needs: znode.Viewer, handle: (*call).listSemaphores},
 		shared(get, "/v1/semaphores/{name}", operation.Read, list((*api.Service).Semaphore, (*call).sendSemaphore)),
 		shared(put, "/v1/semaphores/{name}", operation.SetLimit, change(fields("limit"), (*api.Service).SetLimit, (*call).sendLimit)),
 		shared(post, "/v1/semaphores/{name}/acquire", operation.Acquire, change(permitFields|fields("wait"), (*api.Service).AcquirePermits, (*call).sendHold)),

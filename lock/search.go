@@ -3,6 +3,7 @@ package lock
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -38,6 +39,9 @@ type Query struct {
 	MayRead func(name string) bool // leaves out the names for which it returns false; may call the store
 	// MayReadSession reports whether Owner is also compared with a session. It runs while the tree is locked.
 	MayReadSession func(s *znode.Session) bool
+	// LongestWaits selects only semaphores with waiters, the longest wait first, and sets Match to the first waiter. Like
+	// [Locker.Longest], it leaves out standbys. Kinds and Owner are ignored. Next only shows that Limit has cut the result.
+	LongestWaits bool
 }
 
 // MatchesName reports whether name has the part q.Contains.
@@ -65,8 +69,9 @@ type Use struct {
 	Participants int       // of a double barrier
 	Highest      Token     // the highest token that a fence has seen
 
-	first []contenderSnapshot // becomes Queue.Contenders
-	match *contenderSnapshot  // becomes Match
+	first    []contenderSnapshot // becomes Queue.Contenders
+	match    *contenderSnapshot  // becomes Match
+	enqueued int64               // when a semaphore's first waiter joined the queue, in Unix milliseconds
 }
 
 // A SearchPage is a part of the result of a search.
@@ -113,6 +118,9 @@ func (l *Locker) findUses(ctx context.Context, q Query, fresh store.Read) (rawPa
 	q.Limit, q.Contains, q.Owner = max(q.Limit, 1), strings.ToLower(q.Contains), strings.ToLower(q.Owner)
 	s := &search{Query: q, locker: l, rested: time.Now()}
 	page := rawPage{revision: l.store.Revision()}
+	if q.LongestWaits {
+		return s.longestSemaphoreWaits(ctx, page)
+	}
 	for _, src := range s.sources() {
 		uses, err := s.scan(ctx, src)
 		if err != nil {
@@ -122,6 +130,18 @@ func (l *Locker) findUses(ctx context.Context, q Query, fresh store.Read) (rawPa
 	}
 	slices.SortStableFunc(page.uses, func(a, b *Use) int { return cmp.Compare(a.Name, b.Name) })
 	page.truncate(q.Limit)
+	return page, nil
+}
+
+// longestSemaphoreWaits fills the page for [Query].LongestWaits.
+func (s *search) longestSemaphoreWaits(ctx context.Context, page rawPage) (_ rawPage, err error) {
+	limit := s.Limit
+	s.Limit, s.Owner = math.MaxInt, "" // the last name may have the longest wait
+	if page.uses, err = s.scan(ctx, s.source(&s.locker.recipes.semaphores, s.describeSemaphoreWait)); err != nil {
+		return rawPage{}, err
+	}
+	slices.SortStableFunc(page.uses, func(a, b *Use) int { return cmp.Compare(a.enqueued, b.enqueued) })
+	page.truncate(limit)
 	return page, nil
 }
 

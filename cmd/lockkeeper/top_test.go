@@ -31,6 +31,8 @@ var overviewParts = map[string]string{
 		{"kind":"disk_slow","since":"2026-01-02T03:04:05Z","ended":"2026-01-02T03:05:05Z","text":"over"}]}`,
 	"/v1/locks?order=waiting&limit=20": `{"locks":[{"name":"orders/42","waiting":2,"holder":{"token":1,"owner":"host-7","reason":"nightly","since":"2026-01-02T03:04:05Z"},
 		"first_waiter":{"token":2,"owner":"host-8","enqueued":"2026-01-02T03:04:10Z"}}]}`,
+	"/v1/semaphores?order=waiting&limit=20": `{"semaphores":[{"name":"encoders","limit":4,"in_use":3,"waiting":1,
+		"first_waiter":{"token":3,"owner":"host-9","enqueued":"2026-01-02T03:04:20Z"}}]}`,
 	"/v1/locks?order=held&limit=20": `{"locks":[{"name":"orders/42","waiting":2,"holder":{"token":1,"owner":"host-7","reason":"nightly","since":"2026-01-02T03:04:05Z"}}]}`,
 	"/v1/deadlocks?limit=20":        `{"deadlocks":[],"total":0}`,
 }
@@ -61,13 +63,14 @@ func TestTopPrintsTables(t *testing.T) {
 	want := `leader b, answered by a, sessions: 2, locks held: 1
 
 NOTICES (1)
-FOR   KIND            NOTICE
-1m0s  keepalive_late  billing?[2J has sent no keepalive.
-                      Look at its host.
+NOTICED   KIND            NOTICE
+1m0s ago  keepalive_late  billing?[2J has sent no keepalive.
+                          Look at its host.
 
 LONGEST WAITS
-FOR  LOCK       FIRST WAITER  WAITING  HOLDER  HELD FOR  REASON
-55s  orders/42  host-8        2        host-7  1m0s      nightly
+FOR  LOCK       FIRST WAITER  WAITING  HOLDER          HELD FOR  REASON
+55s  orders/42  host-8        2        host-7          1m0s      nightly
+45s  encoders   host-9        1        3 of 4 permits  -         -
 
 LONGEST HOLDS
 FOR   LOCK       HOLDER  WAITING  REASON

@@ -18,6 +18,7 @@ const (
 	partStatus    = "status"
 	partNotices   = "notices"
 	partWaits     = "longest_waits"
+	partPermits   = "longest_semaphore_waits"
 	partHolds     = "longest_holds"
 	partDeadlocks = "deadlocks"
 )
@@ -30,6 +31,7 @@ type overview struct {
 	status    status
 	notices   noticeList
 	waits     lockPage // the first waiter of the first lock has waited longest
+	permits   semaphoreWaits
 	holds     lockPage // the first lock has been held longest
 	deadlocks deadlockList
 
@@ -40,6 +42,17 @@ type overview struct {
 // A noticeList is the response of GET /v1/notices. A notice is a member's report of trouble.
 type noticeList struct {
 	Notices []notice.Notice `json:"notices"`
+}
+
+// A semaphoreWaits is the response of GET /v1/semaphores?order=waiting.
+type semaphoreWaits struct {
+	Semaphores []struct {
+		Name        string     `json:"name"`
+		Limit       int        `json:"limit"`
+		InUse       int        `json:"in_use"`
+		Waiting     int        `json:"waiting"`
+		FirstWaiter queueEntry `json:"first_waiter"`
+	} `json:"semaphores"`
 }
 
 // document returns the responses of the member, for --json.
@@ -64,6 +77,7 @@ func getOverview(ctx context.Context, c *restclient.Client, endpoint string) (*o
 		{partStatus, "/v1/status", &o.status},
 		{partNotices, "/v1/notices", &o.notices},
 		{partWaits, "/v1/locks?order=waiting&limit=20", &o.waits},
+		{partPermits, "/v1/semaphores?order=waiting&limit=20", &o.permits},
 		{partHolds, "/v1/locks?order=held&limit=20", &o.holds},
 		{partDeadlocks, "/v1/deadlocks?limit=20", &o.deadlocks},
 	} {

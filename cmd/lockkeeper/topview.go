@@ -11,6 +11,9 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 )
 
+// longestRows is the number of waits that each list of an overview has at most. Beyond it, a merged list would have gaps.
+const longestRows = 20
+
 // print prints all tables.
 func (o *overview) print(w io.Writer) error {
 	var text strings.Builder
@@ -81,11 +84,11 @@ func (o *overview) tables() []terminal.TitledTable {
 }
 
 func (o *overview) noticeTable() terminal.TitledTable {
-	s := terminal.TitledTable{Title: "NOTICES", Empty: "none", Head: []string{"FOR", "KIND", "NOTICE"}, Wrap: true}
+	s := terminal.TitledTable{Title: "NOTICES", Empty: "none", Head: []string{"NOTICED", "KIND", "NOTICE"}, Wrap: true}
 	active := o.activeNotices()
 	s.Count(len(active))
 	for _, n := range active {
-		s.Rows = append(s.Rows, terminal.Row{Cells: []string{terminal.Ago(o.time, n.Since), terminal.Printable(string(n.Kind)), terminal.Escaped(n.Text)}, Style: terminal.StyleYellow})
+		s.Rows = append(s.Rows, terminal.Row{Cells: []string{agoText(o.time, n.Since), terminal.Printable(string(n.Kind)), terminal.Escaped(n.Text)}, Style: terminal.StyleYellow})
 		if n.Fix != "" {
 			s.Rows = append(s.Rows, terminal.Row{Cells: []string{"", "", terminal.Escaped(n.Fix)}})
 		}
@@ -95,6 +98,18 @@ func (o *overview) noticeTable() terminal.TitledTable {
 
 func (o *overview) waitTable() terminal.TitledTable {
 	s := terminal.TitledTable{Title: "LONGEST WAITS", Empty: "none", Head: []string{"FOR", "LOCK", "FIRST WAITER", "WAITING", "HOLDER", "HELD FOR", "REASON"}}
+	type wait struct {
+		since time.Time
+		cells []string
+	}
+	var waits []wait
+	for i := range o.permits.Semaphores {
+		p := &o.permits.Semaphores[i]
+		holders := fmt.Sprintf("%d of %d permits", p.InUse, p.Limit)
+		waits = append(waits, wait{p.FirstWaiter.Enqueued, []string{
+			terminal.Ago(o.time, p.FirstWaiter.Enqueued), terminal.Printable(p.Name), p.FirstWaiter.who(), fmt.Sprint(p.Waiting), holders, "-", "-",
+		}})
+	}
 	for i := range o.waits.Locks {
 		l := &o.waits.Locks[i]
 		if l.FirstWaiter == nil {
@@ -104,7 +119,11 @@ func (o *overview) waitTable() terminal.TitledTable {
 		if h := l.Holder; h != nil {
 			cells[4], cells[5], cells[6] = h.who(), terminal.Ago(o.time, h.Since), terminal.Printable(h.Reason)
 		}
-		s.Rows = append(s.Rows, terminal.Row{Cells: cells})
+		waits = append(waits, wait{l.FirstWaiter.Enqueued, cells})
+	}
+	slices.SortStableFunc(waits, func(a, b wait) int { return a.since.Compare(b.since) })
+	for _, w := range waits[:min(len(waits), longestRows)] {
+		s.Rows = append(s.Rows, terminal.Row{Cells: w.cells})
 	}
 	return s
 }

@@ -81,6 +81,10 @@
         Lists the semaphores that have a limit or permits in use.
         The list is sorted by name, and has only names that the client may read.
       parameters:
+        - name: order
+          in: query
+          description: "waiting: only semaphores with waiters, the longest wait first. Leaves out those whose holders all have the metadata lifetime=application. Cannot be combined with after."
+          schema: {type: string, enum: [waiting]}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"

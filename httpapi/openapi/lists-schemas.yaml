@@ -21,6 +21,7 @@
         holding: {type: integer, minimum: 0}
         waiting: {type: integer, minimum: 0}
         match: {$ref: "#/components/schemas/Match"}
+        first_waiter: {$ref: "#/components/schemas/Contender", description: "The next holder. Only in lists with order."}
     BarrierRow:
       type: object
       required: [name, state, since]
@@ -97,6 +98,7 @@
       additionalProperties: false
       properties:
         semaphores: {type: array, items: {$ref: "#/components/schemas/SemaphoreRow"}}
+        more: {type: boolean, description: "Only in lists with order, which have no next page: the limit has cut the list."}
         next: {type: string, description: Value of after for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     BarrierPage:
