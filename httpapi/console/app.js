@@ -7,10 +7,11 @@ import { startLive, streaming, useSecond } from './live.js'
 import { Announcements, Heading, html, navigated, Problem, viewLoaded } from './parts.js'
 import { forgetOutcome, Outcome } from './actions.js'
 import { useRates } from './rates.js'
-import { canChange, may, service, State, Trouble, useService } from './service.js'
+import { canChange, managesAccounts, service, State, Trouble, useService } from './service.js'
 import { Overview } from './views/overview.js'
 import { Lock } from './views/lock.js'
 import { List, lists } from './views/lists.js'
+import { Jobs } from './views/jobs.js'
 import { Session } from './views/session.js'
 import { Semaphore } from './views/semaphore.js'
 import { Election } from './views/election.js'
@@ -21,7 +22,7 @@ import { Find } from './views/find.js'
 
 const views = {
   '': Overview, lock: Lock, session: Session, semaphore: Semaphore, election: Election, barrier: Barrier,
-  members: Members, accounts: Accounts, find: Find, ...Object.fromEntries(Object.keys(lists).map(view => [view, List])),
+  jobs: Jobs, members: Members, accounts: Accounts, find: Find, ...Object.fromEntries(Object.keys(lists).map(view => [view, List])),
 }
 
 const needsName = ['lock', 'session', 'semaphore', 'election', 'barrier', 'find']
@@ -56,7 +57,7 @@ function App() {
     <header class="top">
       <a class="brand" href=${link('')}>Lockkeeper</a>
       <${State} />
-      ${!asksLogin && html`<${Navigation} view=${view} s=${s} /><${Search} key=${hash} text=${view === 'find' ? name : ''} />`}
+      ${!asksLogin && html`<${Navigation} view=${view} /><${Search} key=${hash} text=${view === 'find' ? name : ''} />`}
     </header>
     <${Trouble} />
     <main id="content" tabindex="-1" ref=${main}>
@@ -69,8 +70,8 @@ function App() {
 
 const Unknown = () => html`<${Heading} title="Not found" /><p>There is no such view. <a href=${link('')}>Open the overview</a>.</p>`
 
-function Navigation({ view, s }) {
-  const items = [['', 'Overview'], ['locks', 'In use'], ['members', 'Members'], may('admin') && !s.me?.open && ['accounts', 'Accounts']].filter(Boolean)
+function Navigation({ view }) {
+  const items = [['', 'Overview'], ['locks', 'In use'], ['jobs', 'Jobs'], ['members', 'Members'], managesAccounts() && ['accounts', 'Accounts']].filter(Boolean)
   const current = Object.hasOwn(lists, view) || needsName.includes(view) ? 'locks' : view
   return html`<nav aria-label="Views">${items.map(([name, text]) =>
     html`<a key=${name} href=${link(name)} aria-current=${name === current ? 'true' : undefined}>${text}</a>`)}</nav>`

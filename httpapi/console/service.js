@@ -64,6 +64,12 @@ const ofMembers = ['leader_changes', 'leader_stalled', 'disk_slow', 'member_paus
 /** Whether a notice is about a member, and not about a client. */
 export const isOfMember = notice => ofMembers.includes(notice.kind)
 
+export const isOfJobs = notice => notice.kind === 'job_failed' || notice.kind === 'job_overdue'
+export const isOfShare = notice => notice.kind === 'account_share'
+
+/** Whether the page has the view of the accounts. */
+export const managesAccounts = () => may('admin') && !service.get().me.open
+
 /**
  * Returns the state in one sentence.
  * @param {Service} s
@@ -136,14 +142,20 @@ export function State() {
   return html`<a class=${`state ${v.level}`} href=${link('')}><span aria-hidden="true">${signs[v.level]} </span>${v.title}</a>`
 }
 
+/** Links to the subjects of a notice. The leader reports jobs and shares for the whole cluster, so its name would mislead. */
+function Subjects({ notice: n }) {
+  if (isOfJobs(n)) return html`<${Names} names=${n.names} /> · <a href=${link('jobs')}>all jobs</a>`
+  if (isOfShare(n) && !n.account) return html` · <a href=${link('fences')}>fences</a>`
+  if (isOfShare(n)) return managesAccounts() && html` · <a href=${link('accounts')}>accounts</a>`
+  return html`${n.member && ` · member ${n.member}`}${n.session && html` · <a href=${link('session', n.session)}>session</a>`}<${Names} names=${n.names} />`
+}
+
 /** A list of notices. A text has its own duration, which began before the member noticed it, so the line below it has a time. */
 export function Notices({ list }) {
-  return html`<ul class="notices">${list.map(n => html`<li key=${n.kind + n.member + (n.session || '') + n.since} class=${n.ended && 'ended'}>
+  return html`<ul class="notices">${list.map(n => html`<li key=${[n.kind, n.member, n.session, n.account, n.since, n.fix].join()} class=${n.ended && 'ended'}>
     <p><strong><bdi>${n.text}</bdi></strong></p>
     ${n.fix && html`<p><bdi>${n.fix}</bdi></p>`}
-    <p class="quiet">Noticed at <${Clock} time=${n.since} />${n.ended && html`, ended at <${Clock} time=${n.ended} />`}${n.member && ` · member ${n.member}`}
-      ${n.session && html` · <a href=${link('session', n.session)}>session</a>`}
-      <${Names} names=${n.names} /></p>
+    <p class="quiet">Noticed at <${Clock} time=${n.since} />${n.ended && html`, ended at <${Clock} time=${n.ended} />`}<${Subjects} notice=${n} /></p>
   </li>`)}</ul>`
 }
 

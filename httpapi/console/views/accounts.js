@@ -1,10 +1,11 @@
 // The accounts, for admins.
 import { useState } from '../vendor/hooks.js'
 import { ApiError, get, request } from '../api.js'
-import { age, day, duration } from '../format.js'
+import { age, day, duration, link } from '../format.js'
 import { useLoad } from '../live.js'
 import { breakable, Heading, html, Loading, Table } from '../parts.js'
 import { Action, Dialog } from '../actions.js'
+import { isOfShare, service } from '../service.js'
 
 const roles = { viewer: 'reads', user: 'also takes locks', operator: 'also releases by force', admin: 'everything' }
 
@@ -64,6 +65,7 @@ export function Accounts() {
   const button = (account, kind, text, preposition = '') =>
     html`<${Action} needs="admin" label=${`${text}${preposition} ${account.account}`} onClick=${() => setDialog({ kind, account })}>${text}…<//>`
   const a = dialog?.account
+  const shares = service.use().notices.filter(n => isOfShare(n) && !n.ended)
   return html`
     <${Heading} title="Accounts" action=${accounts && html`<${Action} needs="admin" onClick=${() => setDialog({ kind: 'edit' })}>New account…<//>`} />
     <${Loading} ...${loaded} />
@@ -73,7 +75,8 @@ export function Accounts() {
       <button type="button" onClick=${() => setSecret(undefined)}>Hide</button></p></section>`}
     ${accounts && html`<section class="accounts"><${Table} total=${accounts.length} noun="account" items=${accounts} keyOf=${x => x.account} empty="There are no accounts."
       head=${[['Account'], ['Role and names'], ['Credentials'], ['']]}
-      row=${x => [html`<strong><bdi>${x.account}</bdi></strong><div class="quiet"><bdi>${x.note}</bdi></div>`,
+      row=${x => [html`<strong><bdi>${x.account}</bdi></strong><div class="quiet"><bdi>${x.note}</bdi></div>
+        ${shares.some(n => n.account === x.account) && html`<a class="badge warn" href=${link('')}>near its share</a>`}`,
         html`<span class="badge">${x.role}</span> <bdi>${hasAllNames(x) ? 'all names' : breakable(textOf(x.names))}</bdi>`,
         credentialsOf(x).map(text => html`<div key=${text}><bdi>${breakable(text)}</bdi></div>`),
         html`<span class="buttons">${button(x, 'edit', 'Change')}${button(x, 'secret', 'New secret', ' for')}${button(x, 'remove', 'Remove')}</span>`]} /></section>`}

@@ -87,6 +87,25 @@ export function Entries({ list, items, caption, empty, order }) {
       ...(order ? [age(item.first_waiter?.enqueued)] : [])]} />`
 }
 
+/** The fields that select the entries of a list. ownerField has the label and the example of the third one, if there is one. */
+export function Filter({ view, prefix, contains, owner, order, ownerField }) {
+  const search = event => {
+    event.preventDefault()
+    const form = new FormData(event.target)
+    const text = field => String(form.get(field) || '').trim()
+    location.hash = link(view, text('prefix').replace(/^\//, ''), { contains: text('contains'), owner: text('owner'), order })
+  }
+  const field = (name, value, label, example) => html`<label>${label} <input name=${name} defaultValue=${value} autocomplete="off" autocapitalize="off" spellcheck=${false} placeholder=${example} /></label>`
+  return html`<form class="fields filter" onSubmit=${search}>
+    ${field('prefix', prefix, 'Name begins with', 'orders/')}
+    ${field('contains', contains, 'Name contains')}
+    ${ownerField && field('owner', owner, ...ownerField)}
+    <button type="submit">Show</button>
+  </form>`
+}
+
+export const limitedNote = () => service.get().me && !readsAllNames() ? 'The list has only the names that your account may read. ' : ''
+
 export function List({ view, name: prefix, query }) {
   const list = lists[view]
   const { after = '', contains = '' } = query
@@ -100,14 +119,6 @@ export function List({ view, name: prefix, query }) {
   const items = loaded.data?.[view.replace('-', '_')] || []
   const next = loaded.data?.next
   const here = changes => link(view, prefix, { contains, owner, order, ...changes })
-  const search = event => {
-    event.preventDefault()
-    const form = new FormData(event.target)
-    const text = field => String(form.get(field) || '').trim()
-    location.hash = link(view, text('prefix').replace(/^\//, ''), { contains: text('contains'), owner: text('owner'), order })
-  }
-  const field = (label, name, value, example) => html`<label>${label} <input name=${name} defaultValue=${value} autocomplete="off" autocapitalize="off" spellcheck=${false} placeholder=${example} /></label>`
-  const isLimited = !!service.use().me && !readsAllNames()
   const isCut = loaded.data?.more // a sorted list has no next page
   const leavesOut = order === 'waiting' || order === 'held'
   const filtered = prefix || contains || owner
@@ -115,12 +126,7 @@ export function List({ view, name: prefix, query }) {
     <${Heading} title=${prefix || list.title}>${list.title}${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//>
     <nav class="kinds" aria-label="Kinds">${Object.entries(lists).map(([other, { title }]) =>
       html`<a key=${other} href=${link(other, prefix, { contains, owner })} aria-current=${other === view ? 'true' : undefined}>${title}</a>`)}</nav>
-    <form class="fields filter" onSubmit=${search}>
-      ${field('Name begins with', 'prefix', prefix, 'orders/')}
-      ${field('Name contains', 'contains', contains)}
-      ${hasOwners && field('Owner or address', 'owner', owner, 'billing@a1')}
-      <button type="submit">Show</button>
-    </form>
+    <${Filter} view=${view} prefix=${prefix} contains=${contains} owner=${owner} order=${order} ownerField=${hasOwners && ['Owner or address', 'billing@a1']} />
     ${orders[view] && !owner && html`<nav aria-label="Order">${Object.entries(orders[view]).map(([value, text]) =>
       html`<a key=${value} href=${here({ order: value })} aria-current=${value === order ? 'true' : undefined}>${text}</a>`)}</nav>`}
     <${Loading} ...${loaded} />
@@ -133,5 +139,5 @@ export function List({ view, name: prefix, query }) {
         ${isCut && limit < 1000 && html`<a href=${here({ limit: '1000' })}>Show more</a>`}
         ${next && html`<a href=${here({ after: next })}>Next page</a>`}
       </p>
-      <p class="quiet">${isLimited && 'The list has only the names that your account may read. '}${leavesOut ? leftOut : list.note}</p>`}`
+      <p class="quiet">${limitedNote()}${leavesOut ? leftOut : list.note}</p>`}`
 }

@@ -3,11 +3,12 @@ import { useState } from '../vendor/hooks.js'
 import { get, optional, pathOf } from '../api.js'
 import { age, count, duration, link, protocol, seconds } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
-import { Age, Clock, Folded, html, Loading, LockLink, NameHeading, nameOf, Rows, Table, useAnnounced, Who } from '../parts.js'
+import { Age, Clock, Folded, html, Loading, LockLink, NameHeading, nameOf, Table, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
 import { Client, Listed } from '../liveness.js'
-import { Notices, service } from '../service.js'
+import { isOfJobs, Notices, service } from '../service.js'
 import { Timeline } from '../timeline.js'
+import { LastRun, loadJobs } from './jobs.js'
 
 const firstRows = 50
 const drawnEvents = 200 // for the time line
@@ -21,8 +22,12 @@ export const loadQueue = (kind, name, limit, events = listedEvents) =>
 /** Loads a lock, and what explains it. */
 async function load(name, limit) {
   const [lock, history] = await loadQueue('locks', name, Math.min(limit + 1, mostRows), drawnEvents) // with the holder
-  if (!lock.holder) return { lock, history, others: await sameName(name) }
-  return { lock, history, blockers: await optional(get(pathOf('locks', name, 'blockers'))) } // the holder may have changed meanwhile
+  const [listed, others, blockers] = await Promise.all([
+    lock.job || !lock.holder ? optional(loadJobs({ name })) : undefined, // a job that has never run is only in the list
+    lock.holder ? undefined : sameName(name),
+    lock.holder && optional(get(pathOf('locks', name, 'blockers'))), // the holder may have changed meanwhile
+  ])
+  return { lock, history, others, blockers, job: listed?.jobs[0] || lock.job }
 }
 
 /** Returns the views of a semaphore or barrier with the same name. */
@@ -36,12 +41,12 @@ export function Lock({ name }) {
   const [limit, setLimit] = useState(firstRows)
   const [releasing, setReleasing] = useState()
   const loaded = useLoad(() => load(name, limit), [limit], change => change.names.includes(name))
-  const { lock, history, blockers, others } = loaded.data || {}
+  const { lock, history, blockers, others, job } = loaded.data || {}
   const holder = lock?.holder
   useAnnounced(lock && (holder?.token || 0), () => holder ? `${nameOf(holder)} holds ${name} now.` : `${name} is free now.`)
-  const notices = service.use().notices.filter(n => n.names?.includes(name) || holder && n.session === holder.session)
+  const notices = service.use().notices.filter(n => !isOfJobs(n) && n.names?.includes(name) || holder && n.session === holder.session)
   return html`
-    <${NameHeading} name=${name}>
+    <${NameHeading} name=${name} kind=${job && 'job'}>
       ${lock && html`<${Action} kind="danger" off=${!holder && 'Nobody holds it'} onClick=${() => setReleasing(holder)}>Force release…<//>`}
     <//>
     <${Loading} ...${loaded} />
@@ -53,7 +58,7 @@ export function Lock({ name }) {
         ${blockers?.chain.length > 1 && html`<${Chain} blockers=${blockers} />`}
         <${Notices} list=${notices} />
       </section>`}
-      ${lock.job && html`<${LastRun} job=${lock.job} />`}
+      ${job && html`<${LastRun} job=${job} />`}
       <div class="columns">
         ${holder && html`<${Folded} title="Holder"><${Client} client=${holder} /><//>`}
         <section class="queue">
@@ -80,17 +85,6 @@ function Summary({ lock }) {
     ${' '}${lock.waiting > 0 ? html`<strong>${count(lock.waiting, 'client waits', 'clients wait')}</strong>${first && html`, the first for <strong><${Age} since=${first.enqueued} /></strong>`}.` : holder && 'Nobody waits.'}
   </p>`
 }
-
-const results = { lost: 'lost its lock', died: 'died or was cut off', not_started: 'could not start' }
-const levels = { succeeded: 'ok', running: '', unknown: '' }
-
-/** The last run of a scheduled job. After a reset, a client of 0.3.0 may have run it since. */
-const LastRun = ({ job }) => html`<section><h2>Last ${!job.not_before && 'recorded '}run</h2><${Rows} rows=${[
-  ['result', html`<span class=${`badge ${levels[job.result] ?? 'bad'}`}>${results[job.result] || job.result}</span>${job.exit_code && ` exit code ${job.exit_code}`}`],
-  ['host', job.host && html`<bdi>${job.host}</bdi>`],
-  ...[['start', job.started], ['end', job.ended], ['last success', job.last_success], ['gap ends', job.not_before]]
-    .map(([key, time]) => [key, time && html`<${Clock} time=${time} />`]),
-]} /></section>`
 
 /** The sessions that block each other, beginning with the holder of this lock. */
 export function Chain({ blockers }) {

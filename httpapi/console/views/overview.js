@@ -6,6 +6,7 @@ import { Age, Heading, html, Loading, LockLink, Table, useAnnounced } from '../p
 import { Listed } from '../liveness.js'
 import { Rates } from '../rates.js'
 import { isOfMember, knowsMembers, Notices, readsAllNames, service, verdict } from '../service.js'
+import { JobCount } from './jobs.js'
 import { leftOut, permitsInUse } from './lists.js'
 import { Chain } from './lock.js'
 
@@ -67,7 +68,7 @@ function Facts({ s }) {
   return html`<p class="summary">
     ${v.level === 'warn' && html`<strong>${v.title}.</strong> ${v.text} `}
     ${members.length > 0 && knowsMembers(s) && html`<a href=${link('members')}>${number(members.filter(m => m.online).length)} of ${count(members.length, 'member')}</a> online${leader ? html`, <bdi>${leader}</bdi> leads` : ', no leader'}.`}
-    ${` ${count(locks, 'lock is', 'locks are')} held, ${count(sessions, 'session is', 'sessions are')} open.`}
+    ${` ${count(locks, 'lock is', 'locks are')} held, ${count(sessions, 'session is', 'sessions are')} open.`}<${JobCount} />
   </p>`
 }
 
