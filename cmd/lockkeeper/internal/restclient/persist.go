@@ -97,7 +97,7 @@ func (c *Client) whileReady(ctx context.Context, method, endpoint, path string, 
 	watcher.Go(func() {
 		defer cancel()
 		for ready := time.Now(); time.Since(ready) < maxUnready && pause(ctx, readyLimit); {
-			if c.checkReady(ctx, endpoint, maxUnready-readyLimit) == nil {
+			if c.checkReady(ctx, endpoint, maxUnready-readyLimit) == nil || c.isDraining(ctx, endpoint) {
 				ready = time.Now()
 			}
 		}
@@ -110,6 +110,14 @@ func (c *Client) whileReady(ctx context.Context, method, endpoint, path string, 
 		return true, fmt.Errorf("%s: read the answer: %w", endpoint, err)
 	}
 	return false, nil
+}
+
+// isDraining reports whether a member has announced its shutdown. It still serves, and ends its waits in a way that keeps
+// their places in the queue.
+func (c *Client) isDraining(ctx context.Context, endpoint string) bool {
+	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+	defer cancel()
+	return c.Probe(ctx, endpoint, "/readyz").Reason == "shutting_down"
 }
 
 // pause waits for d. It returns false if ctx ends first.
