@@ -77,6 +77,9 @@ func (s accountServer) send(secret, method, path, body string) (status int, resp
 	if strings.HasPrefix(path, "/v1/accounts") || strings.HasPrefix(path, "/v1/history") || strings.HasPrefix(path, "/v1/fences") && resp.StatusCode == http.StatusOK || path == "/v1/whoami" {
 		checkResponse(s.t, r, body, resp.StatusCode, resp.Header, text)
 	}
+	if resp.StatusCode == http.StatusOK && (strings.HasPrefix(path, "/v1/stored") || strings.HasPrefix(path, "/v1/prune")) {
+		checkResponse(s.t, r, body, resp.StatusCode, resp.Header, text)
+	}
 	_ = json.Unmarshal(text, &response) // stays nil for other formats
 	return resp.StatusCode, response
 }
@@ -98,7 +101,7 @@ func (s accountServer) newAccount(name, body string) (secret string) {
 // These routes tell each client with an account about the cluster, or about objects that it may read.
 var forEveryAccount = []string{
 	"GET /v1/whoami", "GET /v1/status", "GET /v1/members", "GET /v1/diagnosis", "GET /v1/notices", "GET /metrics",
-	"GET /v1/locks", "GET /v1/fences",
+	"GET /v1/locks", "GET /v1/fences", "GET /v1/stored",
 	"GET /v1/names", "GET /v1/jobs", "GET /v1/semaphores", "GET /v1/barriers", "GET /v1/double-barriers", "GET /v1/elections",
 	"GET /v1/events", "GET " + wire.Path,
 }

@@ -36,6 +36,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
 	"github.com/lockkeeper/lockkeeper/internal/jobindex"
+	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -76,6 +77,7 @@ type Config struct {
 	Members        Members
 	Maintenance    Maintenance
 	Jobs           *jobindex.Index // the scheduled jobs
+	Stored         *stored.Names   // lists and deletes stored names
 
 	// Notices returns the cluster's notices (reports of trouble, for operators) that this member has, and the number of
 	// those that it lacks. Notices must not block.

@@ -12,6 +12,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/behind"
 	"github.com/lockkeeper/lockkeeper/internal/stall"
+	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -76,6 +77,7 @@ var problems = []problem{
 	{data.ErrVersionMismatch, http.StatusPreconditionFailed, wire.CodeBadVersion, "The value has another version", false},
 	{data.ErrNotFound, http.StatusNotFound, wire.CodeNoValue, "The value does not exist", false},
 	{data.ErrNotAValue, http.StatusConflict, wire.CodeNotAValue, "The path cannot store data", false},
+	{stored.ErrInUse, http.StatusLocked, "in_use", "The name is in use", false},
 	{data.ErrTooLong, http.StatusRequestEntityTooLarge, wire.CodeBodyTooLarge, "The request is too large", false},
 	{lock.ErrTooManyWaiters, http.StatusTooManyRequests, wire.CodeTooManyWaiters, "The lock's queue is full", true},
 	{lease.ErrTooManySessions, http.StatusTooManyRequests, wire.CodeTooManySessions, "Too many sessions are open", true},

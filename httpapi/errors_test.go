@@ -17,6 +17,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -64,6 +65,8 @@ func TestEveryErrorHasItsStatusAndCode(t *testing.T) {
 				return // see the tests of conditional changes
 			case access.ErrIssuerUnavailable:
 				return // see TestJWTs
+			case stored.ErrInUse:
+				return // see TestOperatorListsDeletesAndPrunesItsStoredNames
 			case errStatusOnly:
 				return // see TestStatusListenerServesOnlyProbesAndMetrics
 			}

@@ -70,6 +70,8 @@ func TestListsFindEveryKindOfName(t *testing.T) {
 	check("locks?contains=orders/", "Orders/1")
 	check("locks?contains=i&limit=1", "chief …chief")
 	check("locks?contains=TOC&order=held", "stock")
+	check("locks?order=held&prefix=c", "")
+	check("locks?order=held&prefix=c&include=all", "chief")
 	check("elections", "chief plain")
 	check("semaphores", "idle pool")
 	check("semaphores?prefix=p", "pool")
@@ -77,6 +79,10 @@ func TestListsFindEveryKindOfName(t *testing.T) {
 	check("double-barriers", "start")
 	check("fences?contains=TOC", "stock")
 	check("fences?contains=x", "")
+
+	send("POST", "elections/chief/enqueue", `{"ttl":"1h"}`)
+	check("locks?order=waiting&prefix=c", "")
+	check("locks?order=waiting&prefix=c&include=all", "chief")
 
 	send("DELETE", "barriers/deploy", "")
 	send("DELETE", "barriers/Orders", "")

@@ -12,12 +12,14 @@ import (
 )
 
 func (c *call) listLocks() error {
-	q, query, consistency, err := c.listParams("owner", "order")
+	q, query, consistency, err := c.listParams("owner", "order", "include")
 	switch {
 	case err != nil:
 		return err
+	case q.Get("include") != "" && q.Get("include") != "all":
+		return badInput("include", fmt.Sprintf("%q is unknown", shorten(q.Get("include"))), "use all, or leave it out")
 	case q.Get("order") != "":
-		return c.listLongest(lock.Order(q.Get("order")), &query, consistency)
+		return c.listLongest(lock.Order(q.Get("order")), q.Get("include") == "all", &query, consistency)
 	case query.Contains != "" || query.Owner != "":
 		query.Kinds = []lock.Kind{lock.KindLock, lock.KindElection}
 		return c.listUses("locks", &query, consistency, func(o *jsonWriter, u *lock.Use) { o.lockFields(&u.Queue) })
@@ -42,10 +44,14 @@ func (c *call) listLocks() error {
 	return c.ok(page.Revision)
 }
 
-// listLongest sends the locks with the longest waits, holds or queues.
-func (c *call) listLongest(order lock.Order, query *lock.Query, consistency lock.Read) error {
-	switch order {
-	case lock.LongestWait, lock.LongestHold, lock.LongestQueue:
+// listLongest sends the locks with the longest waits, holds or queues. all includes elections and applications' holds.
+func (c *call) listLongest(order lock.Order, all bool, query *lock.Query, consistency lock.Read) error {
+	switch {
+	case all && order == lock.LongestWait:
+		order = lock.LongestWaitOfAll
+	case all && order == lock.LongestHold:
+		order = lock.LongestHoldOfAll
+	case order == lock.LongestWait, order == lock.LongestHold, order == lock.LongestQueue:
 	default:
 		return badInput("order", fmt.Sprintf("%q is unknown", shorten(string(order))), "use waiting, held or queue, or leave it out to sort by name")
 	}

@@ -107,6 +107,10 @@ func routes() []route {
 		shared(get, "/v1/data/{name}", operation.Read, read((*api.Service).GetValue, (*call).sendValue)),
 		{method: put, pattern: "/v1/data/{name}", needs: operation.WriteValue.Needs, handle: (*call).putValue, rawBody: true},
 		shared(del, "/v1/data/{name}", operation.WriteValue, (*call).deleteValue),
+		{method: get, pattern: "/v1/stored", needs: znode.Viewer, handle: (*call).listStored},
+		{method: del, pattern: "/v1/stored/{name}", needs: znode.Operator, action: "delete_stored", handle: (*call).deleteStored},
+		{method: get, pattern: "/v1/prune", needs: znode.Operator, handle: (*call).prune},
+		{method: post, pattern: "/v1/prune", needs: znode.Operator, action: "prune", handle: (*call).prune},
 
 		{method: get, pattern: "/v1/elections", needs: znode.Viewer, handle: listKind("elections", lock.KindElection)},
 		shared(get, "/v1/elections/{name}", operation.Read, list((*api.Service).Candidates, (*call).sendElection)),

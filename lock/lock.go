@@ -104,7 +104,9 @@ type Locker struct {
 	ended     endedHolds                   // how recent holds and waits have ended
 	permits   permitHolds
 	recipes   recipeIndex
-	events    eventLog
+
+	semaphoresUsed btree.Map[string, int64] // see SemaphoreUsed
+	events         eventLog
 
 	subscribers []Subscriber // notified of lost holds
 

@@ -17,6 +17,9 @@ const (
 	LongestWait  Order = "waiting" // how long the first waiter has waited
 	LongestHold  Order = "held"    // how long the lock has been held; of several readers, the first one counts
 	LongestQueue Order = "queue"   // the number of waiters
+
+	LongestWaitOfAll Order = "waiting-all" // LongestWait, with elections and locks held for an application's life
+	LongestHoldOfAll Order = "held-all"    // LongestHold, likewise
 )
 
 // A Summary describes a lock by its first holder and its first waiter.
@@ -33,7 +36,7 @@ const locksPerView = 1000
 // names start with prefix. It leaves out the names for which mayRead returns false, unless mayRead is nil. fresh says
 // how recent the data must be. The error is [store.ErrBusy] if ctx ends before all locks are examined.
 //
-// The longest waits and holds leave out elections, and locks that are held for an application's whole life. Their
+// LongestWait and LongestHold leave out elections, and locks that are held for an application's whole life. Their
 // holders and standbys stay for weeks, and would hide a lock that is stuck.
 func (l *Locker) Longest(ctx context.Context, order Order, prefix string, limit int, mayRead func(name string) bool, fresh store.Read) (list []Summary, revision int64, err error) {
 	if err := l.store.WaitFresh(ctx, fresh); err != nil {
@@ -88,14 +91,15 @@ func (l *Locker) rankAll(t *znode.Tree, order Order, dirs []string) (found []ran
 // rank returns a number that is lower for longer waits, holds or queues. ok is false if the lock at dir has no
 // rank, because it lacks the waiter or holder that the order compares, or because its hold is open-ended.
 func (l *Locker) rank(t *znode.Tree, order Order, dir *znode.Node) (rank int64, ok bool) {
+	all := order == LongestWaitOfAll || order == LongestHoldOfAll
 	switch order {
-	case LongestWait:
-		if first := dir.FirstWaiter(); first != nil && !isOpenEnded(t, dir.QueueHead()) {
+	case LongestWait, LongestWaitOfAll:
+		if first := dir.FirstWaiter(); first != nil && (all || !isOpenEnded(t, dir.QueueHead())) {
 			return first.Stat().Ctime, true
 		}
-	case LongestHold:
+	case LongestHold, LongestHoldOfAll:
 		// A TTL znode is an expired holder in its lock-delay.
-		if first := dir.QueueHead(); first != nil && first.Kind() != znode.TTL && !isOpenEnded(t, first) {
+		if first := dir.QueueHead(); first != nil && first.Kind() != znode.TTL && (all || !isOpenEnded(t, first)) {
 			return l.holdStart(first), true
 		}
 	case LongestQueue:

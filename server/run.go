@@ -26,6 +26,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/mismatch"
 	"github.com/lockkeeper/lockkeeper/internal/stall"
+	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -326,6 +327,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 			Subscribe: api.Subscriber(m.locks.Subscribe),
 		},
 		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit, Usage: m.usage, Jobs: m.jobs,
+		Stored:  &stored.Names{Store: m.store, Locks: m.locks, Jobs: m.jobs},
 		Members: members{m}, Snapshot: m.writeSnapshot, Maintenance: maintenance{m}, Notices: m.noticeWatch.notices, OnPause: m.noticeWatch.pauses.add,
 		Health: m.currentHealth, Status: m.status, Revision: m.store.Revision, WaitCaughtUp: m.waitCaughtUp,
 		BrowserHosts: m.cfg.browserHosts(),

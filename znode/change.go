@@ -113,4 +113,5 @@ type Outcome struct {
 	Results  []Result // one for each operation; if the request was rejected, only Results[Failed] is valid
 	Zxid     int64    // of the request's changes; 0 if nothing changed
 	Revision int64    // of the log entry that has the outcome
+	Time     int64    // of that entry, by the leader's clock, in Unix milliseconds; 0: the outcome is not in the log
 }

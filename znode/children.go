@@ -1,6 +1,10 @@
 package znode
 
-import "iter"
+import (
+	"iter"
+	"math"
+	"strings"
+)
 
 // bySequence orders siblings; see queueKey.compare.
 func bySequence(a, b *Node) bool { return a.queueKey.compare(&b.queueKey, a.path, b.path) < 0 }
@@ -16,6 +20,38 @@ func (n *Node) Children() iter.Seq[*Node] {
 	return func(yield func(*Node) bool) {
 		if n.children != nil {
 			n.children.all(yield)
+		}
+	}
+}
+
+// ChildrenAfter is [Node.Children] from the child that follows the name after, or from the first one if after is empty. Of
+// the children without a number, it visits only those whose names begin with prefix. It yields all the others.
+func (n *Node) ChildrenAfter(after, prefix string) iter.Seq[*Node] {
+	return func(yield func(*Node) bool) {
+		if n.children == nil {
+			return
+		}
+		from := &Node{queueKey: queueKey{seq: math.MinInt64}}
+		if after != "" {
+			from = &Node{path: Join(n.path, after), queueKey: queueKeyOf(after)}
+		}
+		start := &Node{path: Join(n.path, prefix), queueKey: queueKey{seq: math.MaxInt64}} // of the matches without a number
+		more := true
+		if bySequence(from, start) {
+			n.children.ascendFrom(from, func(child *Node) bool {
+				if child.seq == math.MaxInt64 {
+					return false
+				}
+				more = child.path == from.path || yield(child)
+				return more
+			})
+		} else {
+			start = from
+		}
+		if more {
+			n.children.ascendFrom(start, func(child *Node) bool {
+				return child.path == from.path || strings.HasPrefix(child.Name(), prefix) && yield(child)
+			})
 		}
 	}
 }

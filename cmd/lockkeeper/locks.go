@@ -51,19 +51,31 @@ func newLocks(a *app) *cobra.Command {
 
 // listCommand lets cmd print the list that choose returns, and adds the flags of all lists.
 func listCommand(a *app, cmd *cobra.Command, choose func() *nameList) *cobra.Command {
-	cmd.Args = cobra.MaximumNArgs(1)
-	limit := cmd.Flags().Int("limit", 10_000, "maximum `number` of names to list")
 	contains := cmd.Flags().String("contains", "", containsUsage)
 	owner := cmd.Flags().String("owner", "", "list only names with a holder, waiter or participant whose owner or host contains this `text`, in any case")
+	return pagedList(a, cmd, func() (*nameList, error) {
+		if *owner == "" && cmd.Flags().Changed("owner") { // a script with an unset variable must not get all names
+			return nil, errors.New("--owner: is empty; give a part of an owner or a host, or leave it out")
+		}
+		l := choose()
+		l.contains, l.owner = *contains, *owner
+		return l, nil
+	})
+}
+
+// pagedList is listCommand without the flags of a search. An error of choose reports a wrong flag.
+func pagedList(a *app, cmd *cobra.Command, choose func() (*nameList, error)) *cobra.Command {
+	cmd.Args = cobra.MaximumNArgs(1)
+	limit := cmd.Flags().Int("limit", 10_000, "maximum `number` of names to list")
 	return pagedCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		if *limit < 1 {
 			return &exit.UsageError{Err: errors.New("--limit: must be greater than 0")}
 		}
-		if *owner == "" && cmd.Flags().Changed("owner") { // a script with an unset variable must not get all names
-			return &exit.UsageError{Err: errors.New("--owner: is empty; give a part of an owner or a host, or leave it out")}
+		l, err := choose()
+		if err != nil {
+			return &exit.UsageError{Err: err}
 		}
-		l := choose()
-		l.client, l.timeout, l.contains, l.owner = c, cfg.timeout, *contains, *owner
+		l.client, l.timeout = c, cfg.timeout
 		if len(args) > 0 {
 			l.prefix = lockName(args[0])
 		}
@@ -182,7 +194,8 @@ func (l *nameList) printTable(ctx context.Context, a *app, limit int) error {
 			return nil
 		}
 	}
-	fmt.Fprintf(a.stderr, "lockkeeper: there are more %s; raise --limit or give a longer PREFIX\n", strings.ReplaceAll(l.route, "-", " "))
+	fmt.Fprintf(a.stderr, "lockkeeper: there are more %s; raise --limit or give a longer PREFIX\n",
+		strings.NewReplacer("-", " ", "stored", "names").Replace(l.route))
 	return nil
 }
 

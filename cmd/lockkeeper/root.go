@@ -51,7 +51,7 @@ func newRoot(a *app) *cobra.Command {
 		newRelease(a), newSessions(a), newDeadlocks(a), newEvents(a), newBarrier(a), newSidecar(a))
 	addGroup(root, groupElections, "Elections:", newElect(a), newLeader(a), newElections(a))
 	addGroup(root, groupCluster, "Cluster:", newServe(a), newTop(a), newStatus(a), newHealth(a), newDoctor(a), newMember(a), newCert(a), newAccount(a), newWhoAmI(a))
-	addGroup(root, groupData, "Data:", newFence(a), newSnapshot(a), newImport(a), newDefrag(a))
+	addGroup(root, groupData, "Data:", newStored(a), newFence(a), newSnapshot(a), newImport(a), newDefrag(a))
 	root.AddCommand(newVersion(a), newMan(), newGuard(a))
 	acceptSpellings(root)
 	return root

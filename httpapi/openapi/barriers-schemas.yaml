@@ -72,6 +72,6 @@
       required: [name, state, revision]
       additionalProperties: false
       properties:
-        name: {$ref: "#/components/schemas/Name"}
+        name: {type: string}
         state: {const: deleted}
         revision: {$ref: "#/components/schemas/Revision"}

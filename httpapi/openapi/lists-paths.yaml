@@ -145,3 +145,77 @@
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/stored:
+    parameters:
+      - {name: prefix, in: query, description: Only names that begin with this text., schema: {type: string}}
+      - {name: after, in: query, description: The field next of the previous page., schema: {type: string}}
+      - $ref: "#/components/parameters/Limit"
+      - $ref: "#/components/parameters/Consistency"
+      - $ref: "#/components/parameters/MinRevision"
+    get:
+      operationId: listStored
+      tags: [data]
+      summary: List the stored names
+      description: |
+        Lists the znodes that no session owns, each before those below it, and only those that the client
+        may read. A page can be short or empty although it has next.
+      responses:
+        "200": {$ref: "#/components/responses/StoredPage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/stored/{name}:
+    parameters:
+      - {name: name, in: path, required: true, description: A name from the list of stored names., schema: {type: string}}
+    delete:
+      operationId: deleteStored
+      tags: [data]
+      summary: Delete a stored name that is not in use
+      description: The names below it stay. Needs the role operator.
+      responses:
+        "200": {$ref: "#/components/responses/Deleted"}
+        "404": {$ref: "#/components/responses/NoValue"}
+        "423": {$ref: "#/components/responses/Problem"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/prune:
+    parameters:
+      - {name: unchanged_for, in: query, required: true, description: "Minimum time since the last change, by the leader's clock, such as 720h.", schema: {type: string}}
+      - {name: prefix, in: query, description: Only names that begin with this text., schema: {type: string}}
+      - {name: after, in: query, description: The field next of the previous page., schema: {type: string}}
+      - $ref: "#/components/parameters/Limit"
+    get:
+      operationId: listPrunable
+      tags: [data]
+      summary: List the old jobs and idle semaphores
+      description: Lists one page of the names that POST would delete. Needs the role operator.
+      responses:
+        "200": {$ref: "#/components/responses/PrunePage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      operationId: prune
+      tags: [data]
+      summary: Delete old jobs and idle semaphores
+      description: |
+        Deletes one page of them, and lists those that it has deleted. It spares names that are in use or
+        change meanwhile, and jobs whose gap is not over. Needs the role operator.
+      responses:
+        "200": {$ref: "#/components/responses/PrunePage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooMany"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/Problem"}

@@ -28,3 +28,13 @@
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/json: {schema: {$ref: "#/components/schemas/DoubleBarrierPage"}}}
+    StoredPage:
+      description: A page of stored names.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/StoredPage"}}}
+    PrunePage:
+      description: A page of jobs and semaphores.
+      headers:
+        Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/PrunePage"}}}

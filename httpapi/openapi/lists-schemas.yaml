@@ -117,3 +117,30 @@
         double_barriers: {type: array, items: {$ref: "#/components/schemas/DoubleBarrierRow"}}
         next: {type: string, description: Value of after for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
+    StoredPage:
+      type: object
+      required: [stored, revision]
+      additionalProperties: false
+      properties:
+        stored: {type: array, items: {$ref: "#/components/schemas/StoredRow"}}
+        next: {type: string, description: The parameter after of the next page. Absent on the last page.}
+        revision: {type: integer}
+    PrunePage:
+      type: object
+      required: [prune, revision]
+      additionalProperties: false
+      properties:
+        prune: {type: array, items: {$ref: "#/components/schemas/StoredRow"}}
+        next: {type: string, description: The parameter after of the next page. Absent on the last page.}
+        revision: {type: integer}
+    StoredRow:
+      type: object
+      required: [name, kind]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        kind: {enum: [value, job, semaphore, barrier, double_barrier, contender, empty, protected]}
+        bytes: {type: integer, description: Length of the data. Absent if it is 0.}
+        children: {type: integer, description: Number of znodes directly below it. Absent if it is 0.}
+        modified: {$ref: "#/components/schemas/Time"}
+        in_use: {const: true}

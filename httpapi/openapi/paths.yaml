@@ -174,6 +174,7 @@ paths:
         the locks with the longest waits, holds or queues instead, the longest first.
       parameters:
         - $ref: "#/components/parameters/LockOrder"
+        - {name: include, in: query, description: "all: the orders waiting and held leave out no elections and holds.", schema: {type: string, enum: [all]}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"

@@ -47,6 +47,14 @@ func New(st *store.Store) *Index {
 	}
 }
 
+// Get returns the job called name, or nil. It checks no rights.
+func (x *Index) Get(name string) *Job {
+	if j := x.get(name); j != nil && j.goneAt == 0 {
+		return j
+	}
+	return nil
+}
+
 // Changed implements [store.Observer].
 func (x *Index) Changed(t *znode.Tree, _ int64, c *znode.Change, e *znode.Effect) {
 	if c.Last {

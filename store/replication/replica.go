@@ -279,7 +279,7 @@ func (r *Replica) applyBatch(a *AppliedRevision, b *record.Batch, self, incarnat
 			continue
 		}
 		if current == nil || current.ID != c.Request {
-			a.outcomes = append(a.outcomes, znode.Outcome{ID: c.Request, Failed: -1, Revision: a.Revision})
+			a.outcomes = append(a.outcomes, znode.Outcome{ID: c.Request, Failed: -1, Revision: a.Revision, Time: c.Time})
 			current = &a.outcomes[len(a.outcomes)-1]
 		}
 		a.addResult(current, c, &effect)

@@ -44,11 +44,12 @@ const (
 		/v1/deadlocks /v1/semaphores /v1/semaphores/{name} /v1/fences /v1/fences/{name} /v1/barriers /v1/barriers/{name}
 		/v1/double-barriers /v1/double-barriers/{name} /v1/data/{name} /v1/elections /v1/elections/{name} /v1/elections/{name}/observe
 		/v1/events /v1/history/{name} /v1/stream /v1/status /v1/snapshot /v1/diagnosis /v1/notices /v1/members /v1/whoami /v1/accounts
-		/v1/accounts/{id} /healthz /readyz /metrics /openapi.yaml /commands /commands/{name}`
+		/v1/accounts/{id} /healthz /readyz /metrics /openapi.yaml /commands /commands/{name} /v1/stored /v1/prune`
 )
 
 var otherRoutes = []string{
 	"POST /v1/sessions", "POST /v1/barriers/{name}/wait", "POST /v1/fences/{name}/check", "DELETE /v1/fences/{name}",
+	"DELETE /v1/stored/{name}", "POST /v1/prune", // they delete nothing that a session owns
 	"POST /v1/defrag", "POST /v1/members", "DELETE /v1/members/{id}", "POST /v1/members/{id}/promote", "POST /v1/members/{id}/lead",
 	"POST /v1/login", "DELETE /v1/login", "PUT /v1/accounts/{id}", "DELETE /v1/accounts/{id}", "POST /v1/accounts/{id}/secrets",
 }
