@@ -151,7 +151,7 @@ func TestLongWaitNeedsNoHistory(t *testing.T) {
 		oldest  [2]time.Duration // behind a ZooKeeper client, and behind others
 	}{
 		{"a new name", 1, contenderData{}, nil, true, [2]time.Duration{0, 11 * time.Minute}},
-		{"a lock whose only hold took an hour", 1, contenderData{}, []time.Duration{time.Hour}, false, [2]time.Duration{0, 11 * time.Minute}},
+		{"one hold of an hour", 1, contenderData{}, []time.Duration{time.Hour}, false, [2]time.Duration{0, 11 * time.Minute}},
 		{"a ZooKeeper holder", zooKeeperSession, contenderData{}, nil, false, [2]time.Duration{11 * time.Minute, 0}},
 		{"an election", 1, contenderData{Election: true}, nil, false, [2]time.Duration{}},
 		{"an application", 1, contenderData{Metadata: lifetime.Application()}, nil, false, [2]time.Duration{}},
@@ -172,7 +172,8 @@ func TestLongWaitNeedsNoHistory(t *testing.T) {
 			}
 			f.expect("at the limit", 10*time.Minute)
 			f.expect("after it", 11*time.Minute, want...)
-			if zooKeeper, others := f.l.oldestWaits(f.scan.view, f.at.Add(11*time.Minute)); [...]time.Duration{zooKeeper, others} != tt.oldest {
+			zooKeeper, others := f.l.oldestWaits(f.scan.view, f.at.Add(11*time.Minute))
+			if zooKeeper != tt.oldest[0] || others != tt.oldest[1] {
 				t.Errorf("the oldest waits are %v and %v; want %v", zooKeeper, others, tt.oldest)
 			}
 			f.leaveNow(waiter)
@@ -180,6 +181,17 @@ func TestLongWaitNeedsNoHistory(t *testing.T) {
 				t.Errorf("without a waiter, the contended locks are %v", f.l.contended)
 			}
 		})
+	}
+}
+
+func TestStandbyIsNotTheOldestWaitDuringALockDelay(t *testing.T) {
+	f := newScanFixture(t)
+	leader := f.joinNow("a", 1, exclusiveInfix, contenderData{Election: true})
+	f.joinNow("a", 2, exclusiveInfix, contenderData{Election: true})
+	f.zxid++
+	f.apply(&znode.Change{Kind: znode.DelayStarted, Zxid: f.zxid, Path: leader.Path(), Session: 1, Expired: true}, nil)
+	if _, oldest := f.l.oldestWaits(f.scan.view, f.at.Add(time.Hour)); oldest != 0 {
+		t.Errorf("the oldest wait is %v; want none", oldest)
 	}
 }
 

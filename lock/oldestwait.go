@@ -40,6 +40,7 @@ func (l *Locker) oldestWaits(view func(func(*znode.Tree, int64)), now time.Time)
 				case isSemaphoreQueue(t, path):
 					others = max(others, age(head))
 				case waiter == nil || isOpenEnded(t, head):
+				case head.Kind() == znode.TTL && isOpenEnded(t, waiter): // a standby, during the lock-delay of an expired leader
 				case isFromZooKeeper(t, head):
 					behindZooKeeper = max(behindZooKeeper, age(waiter))
 				default:
