@@ -22,9 +22,8 @@ func TestJobsAreListedAndFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	membertest.SubmitAsZooKeeper(t, m, 0, znode.Op{
-		Kind: znode.OpSetACL, Path: "/secret" + job.LastRun, Version: -1, ACL: []znode.ACL{{Perms: znode.PermAll, Scheme: "digest", ID: "ann:x"}},
-	})
+	acl := []znode.ACL{{Perms: znode.PermAll, Scheme: "digest", ID: "ann:x"}}
+	membertest.SubmitAsZooKeeper(t, m, 0, znode.Op{Kind: znode.OpSetACL, Path: "/secret" + job.LastRun, Version: -1, ACL: acl})
 	s.send(user, "POST", "/v1/locks/b/acquire", `{"ttl":"1h"}`)
 	s.send(user, "POST", "/v1/locks/bb/acquire", `{"ttl":"1h"}`)
 	for _, test := range []struct{ client, path, want, counts string }{

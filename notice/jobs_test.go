@@ -10,7 +10,8 @@ import (
 func TestNoticesAboutJobsAreBounded(t *testing.T) {
 	names := []string{strings.Repeat("a", 1<<20), "b", "c", "d", "e", "f", "g"}
 	found := Find(&Measurements{FailedJobs: Jobs{Count: 100_000, First: names}, OverdueJobs: Jobs{Count: 1, First: names[:1]}})
-	if len(found) != 2 || !slices.Equal(found[0].Names, names[1:6]) || !strings.HasSuffix(found[0].Text, ": b, c, d, e, f and 99995 more.") ||
+	if len(found) != 2 || !slices.Equal(found[0].Names, names[1:6]) ||
+		!strings.HasSuffix(found[0].Text, ": b, c, d, e, f and 99995 more.") ||
 		found[1].Text != "1 job recorded no success within the expected time." {
 		t.Errorf("notices = %.300v; want two short ones", found)
 	}

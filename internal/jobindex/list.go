@@ -68,13 +68,14 @@ func (p *Page) fill(jobs []*Job, limit int) {
 }
 
 // scan calls visit for the matching jobs whose names are greater than after, until it returns false. It locks neither the
-// tree nor the index meanwhile.
-func (x *Index) scan(ctx context.Context, q *lock.Query, after string, fresh store.Read, visit func(*Job) bool) (revision int64, err error) {
+// tree nor the index meanwhile. It returns the tree's revision.
+func (x *Index) scan(ctx context.Context, q *lock.Query, after string, fresh store.Read, visit func(*Job) bool) (int64, error) {
 	if err := x.store.WaitFresh(ctx, fresh); err != nil {
 		return 0, err
 	}
 	auth, isAdmin := access.Credentials(ctx), false
 	var jobs *jobSet
+	var revision int64
 	x.store.View(func(t *znode.Tree, r int64) {
 		jobs, revision = x.snapshot(), r
 		isAdmin = auth != nil && t.RoleFor(auth, "/") == znode.Admin // passes every ACL, as at the leader

@@ -40,7 +40,8 @@ const (
 		Client.Data Data.Get Data.Put Data.Delete Hold.Put Client.Fence Fence.Name Fence.Check Fence.Highest WithLastToken
 		Run.Finish WithExpect WithForget`
 
-	readingRoutes = `/v1/sessions /v1/sessions/{id} /v1/sessions/{id}/holds /v1/names /v1/jobs /v1/locks /v1/locks/{name} /v1/locks/{name}/blockers
+	readingRoutes = `/v1/sessions /v1/sessions/{id} /v1/sessions/{id}/holds /v1/names /v1/jobs /v1/locks /v1/locks/{name}
+		/v1/locks/{name}/blockers
 		/v1/deadlocks /v1/semaphores /v1/semaphores/{name} /v1/fences /v1/fences/{name} /v1/barriers /v1/barriers/{name}
 		/v1/double-barriers /v1/double-barriers/{name} /v1/data/{name} /v1/elections /v1/elections/{name} /v1/elections/{name}/observe
 		/v1/events /v1/history/{name} /v1/stream /v1/status /v1/snapshot /v1/diagnosis /v1/notices /v1/members /v1/whoami /v1/accounts
