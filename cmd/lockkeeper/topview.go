@@ -88,7 +88,8 @@ func (o *overview) noticeTable() terminal.TitledTable {
 	active := o.activeNotices()
 	s.Count(len(active))
 	for _, n := range active {
-		s.Rows = append(s.Rows, terminal.Row{Cells: []string{agoText(o.time, n.Since), terminal.Printable(string(n.Kind)), terminal.Escaped(n.Text)}, Style: terminal.StyleYellow})
+		cells := []string{agoText(o.time, n.Since), terminal.Printable(string(n.Kind)), terminal.Escaped(n.Text)}
+		s.Rows = append(s.Rows, terminal.Row{Cells: cells, Style: terminal.StyleYellow})
 		if n.Fix != "" {
 			s.Rows = append(s.Rows, terminal.Row{Cells: []string{"", "", terminal.Escaped(n.Fix)}})
 		}
@@ -107,7 +108,8 @@ func (o *overview) waitTable() terminal.TitledTable {
 		p := &o.permits.Semaphores[i]
 		holders := fmt.Sprintf("%d of %d permits", p.InUse, p.Limit)
 		waits = append(waits, wait{p.FirstWaiter.Enqueued, []string{
-			terminal.Ago(o.time, p.FirstWaiter.Enqueued), terminal.Printable(p.Name), p.FirstWaiter.who(), fmt.Sprint(p.Waiting), holders, "-", "-",
+			terminal.Ago(o.time, p.FirstWaiter.Enqueued), terminal.Printable(p.Name), p.FirstWaiter.who(),
+			fmt.Sprint(p.Waiting), holders, "-", "-",
 		}})
 	}
 	for i := range o.waits.Locks {

@@ -49,7 +49,8 @@ func TestNoticeHasOnlyTheDurationOfItsText(t *testing.T) {
 		{Kind: notice.HoldLong, Since: since.Add(time.Second), Ended: time.Now(), Text: "bob has held b for 8m."},
 	}})
 	p := open(t, startBrowser(t), console)
-	p.waitMatch(".notices", `^ann has held a for 9m\.\s+Noticed at [-\d :]+\s+bob has held b for 8m\.\s+Noticed at [-\d :]+, ended at [-\d :]+$`)
+	p.waitMatch(".notices", `^ann has held a for 9m\.\s+Noticed at [-\d :]+\s+`+
+		`bob has held b for 8m\.\s+Noticed at [-\d :]+, ended at [-\d :]+$`)
 }
 
 // TestPhoneShowsTheQueueOnItsFirstScreen opens a lock and an election, whose holder has many details.
