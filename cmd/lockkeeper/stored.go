@@ -52,16 +52,18 @@ func newStoredList(a *app) *cobra.Command {
 		Example: "  lockkeeper stored list invoices/",
 	}
 	return pagedList(a, cmd, func() (*nameList, error) {
-		return &nameList{route: "stored", header: "NAME\tKIND\tMODIFIED\tBYTES\tIN USE", row: func(entry json.RawMessage, _ time.Time) (string, error) {
-			var s storedName
-			err := json.Unmarshal(entry, &s)
-			inUse := "-"
-			if s.InUse {
-				inUse = "yes"
-			}
-			return fmt.Sprintf("%s\t%d\t%s", s.row(), s.Bytes, inUse), err
-		}}, nil
+		return &nameList{route: "stored", header: "NAME\tKIND\tMODIFIED\tBYTES\tIN USE", row: storedRow}, nil
 	})
+}
+
+func storedRow(entry json.RawMessage, _ time.Time) (string, error) {
+	var s storedName
+	err := json.Unmarshal(entry, &s)
+	inUse := "-"
+	if s.InUse {
+		inUse = "yes"
+	}
+	return fmt.Sprintf("%s\t%d\t%s", s.row(), s.Bytes, inUse), err
 }
 
 func newStoredDelete(a *app) *cobra.Command {

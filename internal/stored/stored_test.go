@@ -117,7 +117,8 @@ func TestPagesHaveEachNameOfAPrefixOnce(t *testing.T) {
 
 	// A page continues after a name that is gone.
 	f.must(f.Delete(t.Context(), "b/b/ab"))
-	if got, _ := f.names(Query{Prefix: "b/b/", After: "b/b/ab", Limit: 9}, f.list); !slices.Equal(got, []string{"b/b/b:value", "b/b/é:value"}) {
+	got, _ := f.names(Query{Prefix: "b/b/", After: "b/b/ab", Limit: 9}, f.list)
+	if !slices.Equal(got, []string{"b/b/b:value", "b/b/é:value"}) {
 		t.Errorf("after a deleted name: %q", got)
 	}
 }
