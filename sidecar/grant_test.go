@@ -302,3 +302,12 @@ func TestReleaseInTheApplicationsOwnSessionGetsNoTokenOfTheSidecar(t *testing.T)
 	requestOK(t, http.MethodPost, lock+"/acquire?mode=read&session="+own, "")
 	requestOK(t, http.MethodPost, lock+"/release?session="+own, "")
 }
+
+func TestOwnSessionIsRenewedAtAnOverloadedMember(t *testing.T) {
+	t.Parallel()
+	session := requestOK(t, http.MethodPost, member+"/v1/sessions?ttl=1m", "").string("session")
+	app := startSidecarBehind(t, session, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.WriteHeader(http.StatusTooManyRequests)
+	})
+	requestOK(t, http.MethodPost, app+"/v1/sessions/"+session+"/keepalive", "")
+}

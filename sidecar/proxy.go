@@ -113,7 +113,7 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 	if p.givesUp() { // a former session may still have the hold
 		live, _ = s.sessions.find(p.namedSession())
 	} else {
-		live, err = s.findSession(ctx, p.namedSession())
+		live, err = s.findSession(ctx, p.namedSession(), false)
 	}
 	if live != nil && p.undo == nil && !namesOneAcquire { // it could get a hold that is being released
 		err = run.holds.awaitReleases(ctx, p.names())
@@ -175,7 +175,7 @@ func (s *sidecar) checkRenewal(ctx context.Context, id string) error {
 	if err := s.awaitConnection(ctx); err != nil {
 		return err
 	}
-	_, err := s.findSession(ctx, id)
+	_, err := s.findSession(ctx, id, true)
 	return err
 }
 

@@ -82,14 +82,18 @@ func identityAt(address string) string {
 }
 
 // findSession is [sessionHistory.find], but also returns errSessionLost for a session that the sidecar had before its restart.
-// The cluster keeps such a session for a TTL after a crash. No process watches it, and each request would renew it.
-func (s *sidecar) findSession(ctx context.Context, id string) (*sdk.Session, error) {
+// The cluster keeps such a session for a TTL after a crash. No process watches it, and each request would renew it. renews
+// says that the request is the keepalive of a session, which returns no hold.
+func (s *sidecar) findSession(ctx context.Context, id string, renews bool) (*sdk.Session, error) {
 	if live, err := s.sessions.find(id); live != nil || err != nil || id == "" {
 		return live, err
 	}
 	inherited, known := s.sessions.isInherited(id)
 	if !known {
 		result := s.exchange(ctx, newSessionRead(id))
+		if renews && result.err == nil && result.resp.status == http.StatusTooManyRequests {
+			return nil, nil // an overloaded member still accepts keepalives, and a live session must not miss one
+		}
 		if result.isUnsettled() {
 			return nil, cmp.Or(result.err, fmt.Errorf("read the session: %w: %w", result.failure(), errNoMember))
 		}
