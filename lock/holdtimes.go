@@ -3,6 +3,7 @@ package lock
 import (
 	"hash/maphash"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/notice"
@@ -30,12 +31,9 @@ type holdTimes struct {
 	buckets []holdBucket
 }
 
-// A holdBucket has the averages of the locks with one index. A lock's first hold only displaces another first hold, so
-// names that are used once evict no history. Its second hold displaces the shorter of the two histories.
-type holdBucket struct {
-	first     holdTime
-	histories [2]holdTime // the one that was updated last comes first
-}
+// A holdBucket has the averages of the locks with one index, the last updated one first. At most two have a history of
+// several holds. So a lock's first hold only displaces another first hold, and names that are used once evict no history.
+type holdBucket [3]holdTime
 
 // longHistory is the number of holds from which histories count as equally long, so that the older one is displaced.
 const longHistory = 8
@@ -53,48 +51,51 @@ func newHoldTimes(kept int) holdTimes {
 	return holdTimes{seed: maphash.MakeSeed(), buckets: make([]holdBucket, (kept+1)/2)}
 }
 
-// find returns the hash and the bucket of a lock, and its slot there or nil.
-func (p *holdTimes) find(dir string) (uint64, *holdBucket, *holdTime) {
+// find returns the hash and the bucket of a lock, and its index there or -1.
+func (p *holdTimes) find(dir string) (uint64, *holdBucket, int) {
 	h := maphash.String(p.seed, dir)
 	b := &p.buckets[h%uint64(len(p.buckets))]
-	for _, slot := range [...]*holdTime{&b.histories[0], &b.histories[1], &b.first} {
-		if slot.pathHash == h && slot.holds > 0 {
-			return h, b, slot
-		}
-	}
-	return h, b, nil
+	return h, b, slices.IndexFunc(b[:], func(slot holdTime) bool { return slot.pathHash == h && slot.holds > 0 })
 }
 
 func (p *holdTimes) add(dir string, d time.Duration) {
 	d = max(d, 1)
-	h, b, slot := p.find(dir)
-	if slot == nil {
-		b.first = holdTime{pathHash: h, mean: d, deviation: d / 2, holds: 1}
-		return
+	h, b, i := p.find(dir)
+	slot := holdTime{pathHash: h, mean: d, deviation: d / 2}
+	if i >= 0 {
+		slot = b[i]
+		slot.deviation += ((d - slot.mean).Abs() - slot.deviation) / holdTimeDivisor // before the mean changes
+		slot.mean = max(1, slot.mean+(d-slot.mean)/holdTimeDivisor)
+	} else {
+		i = b.shortest(0)
 	}
-	slot.deviation += ((d - slot.mean).Abs() - slot.deviation) / holdTimeDivisor // before the mean changes
-	slot.mean = max(1, slot.mean+(d-slot.mean)/holdTimeDivisor)
 	if slot.holds < math.MaxUint32 {
 		slot.holds++
 	}
-	switch newer, older := &b.histories[0], &b.histories[1]; slot {
-	case older:
-		*newer, *older = *older, *newer
-	case &b.first:
-		if newer.holds >= min(older.holds, longHistory) {
-			*older = *newer
-		}
-		*newer, b.first = b.first, holdTime{}
+	copy(b[1:], b[:i])
+	b[0] = slot
+	if min(b[0].holds, b[1].holds, b[2].holds) > 1 {
+		b[b.shortest(1)] = holdTime{}
 	}
+}
+
+// shortest returns the index of the slot with the fewest holds, from the given index on. Of equals, it chooses the oldest.
+func (b *holdBucket) shortest(from int) int {
+	for i := from + 1; i < len(b); i++ {
+		if min(b[i].holds, longHistory) <= b[from].holds {
+			from = i
+		}
+	}
+	return from
 }
 
 // usual returns the averages of a lock. They are zero if no hold time is known.
 func (p *holdTimes) usual(dir string) notice.Usual {
-	_, _, slot := p.find(dir)
-	if slot == nil {
+	_, b, i := p.find(dir)
+	if i < 0 {
 		return notice.Usual{}
 	}
-	return notice.Usual{Mean: slot.mean, Deviation: slot.deviation, Holds: int(slot.holds)}
+	return notice.Usual{Mean: b[i].mean, Deviation: b[i].deviation, Holds: int(b[i].holds)}
 }
 
 // expectedWait estimates how long it takes until the given number of turns has ended; see queueTurns. It is 0

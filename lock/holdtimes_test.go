@@ -60,6 +60,17 @@ func TestNewNamesEvictNoLongHistory(t *testing.T) {
 	expect("of two long histories, the older one is displaced", 0, longHistory, 2)
 }
 
+func TestLocksThatTakeTurnsBothGetAHistory(t *testing.T) {
+	p := newHoldTimes(1)
+	for range 3 {
+		p.add("/a", time.Second)
+		p.add("/b", time.Second)
+	}
+	if a, b := p.usual("/a").Holds, p.usual("/b").Holds; a != 3 || b != 3 {
+		t.Errorf("the locks have %d and %d holds; want 3 each", a, b)
+	}
+}
+
 func TestNoExpectedWaitBehindAnOverdueHolder(t *testing.T) {
 	for _, tt := range []struct {
 		name              string

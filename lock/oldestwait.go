@@ -38,7 +38,9 @@ func (l *Locker) oldestWaits(view func(func(*znode.Tree, int64)), now time.Time)
 				}
 				switch head, waiter := dir.QueueHead(), dir.FirstWaiter(); {
 				case isSemaphoreQueue(t, path):
-					others = max(others, age(head))
+					if !hasOnlyOpenEndedHolds(t, dir.Parent().Path()) {
+						others = max(others, age(head))
+					}
 				case waiter == nil || isOpenEnded(t, head):
 				case head.Kind() == znode.TTL && isOpenEnded(t, waiter): // a standby, during the lock-delay of an expired leader
 				case isFromZooKeeper(t, head):

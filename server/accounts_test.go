@@ -131,6 +131,11 @@ func TestMetricsShowAccountsButNotToOtherAccounts(t *testing.T) {
 		expect(`account_wait_seconds_total{account="bob"}`, 0.09*float64(i+1), math.Inf(1))
 	}
 	expect(`account_waits_total{account="ann"}`, 0, 0)
+	for range 2 { // a holder and its standby
+		m.send(bob, "POST", "/v1/semaphores/orders/standbys/enqueue", `{"limit":1,"ttl":"1h","metadata":{"lifetime":"application"}}`)
+	}
+	expect(`account_waits_total{account="bob"}`, 3, 3)
+	expect(`lock_oldest_wait_seconds{behind="other"}`, 0, 0)
 
 	if text := m.metrics(bob); strings.Contains(text, `"ann"`) || !strings.Contains(text, "\nlockkeeper_lock_held 1\n") {
 		t.Errorf("an account for some names must get the metrics without the accounts; got\n%s", text)

@@ -108,7 +108,8 @@ var codeTexts = map[Code]string{
 	ErrDataLimit:    "the stored data exceeds --max-database-bytes: delete values, znodes or fences, or raise the limit",
 
 	ErrSessionShare: "the account has reached its share of the sessions: --account-share of --max-sessions",
-	ErrStorageShare: "the account has reached its share of the storage: --account-share of --max-database-bytes; delete its values or znodes",
+	ErrStorageShare: "the account has reached its share of the storage: --account-share of --max-database-bytes, less the " +
+		"fences of all accounts and other data without an account; delete its values or znodes, or ask an operator to delete unused fences",
 	errFenceShare: "no room for a new fence: the fences of all accounts and other data without an account count against each account's " +
 		"--account-share of --max-database-bytes; ask an operator to delete unused fences",
 
