@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 
@@ -75,7 +76,7 @@ func (c *call) prune() error {
 	if c.r.Method == http.MethodPost {
 		run = c.api.cfg.Stored.Prune
 	}
-	c.param = query.Prefix // the name in the audit log
+	c.param = cmp.Or(query.Prefix, "/") // the name in the audit log
 	page, err := run(c.requestContext(), query, age)
 	if err != nil {
 		return err

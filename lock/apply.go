@@ -206,6 +206,7 @@ func (l *Locker) Rebuilt(t *znode.Tree, revision int64) {
 	clear(l.contended)
 	l.rebuiltAt = time.Now().UnixMilli()
 	l.heldLocks.Clear()
+	l.semaphoresUsed.Clear()
 	clear(l.waitStates)
 	l.holdTimes.reset()
 	l.permits = newPermitHolds()

@@ -20,6 +20,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -94,6 +95,8 @@ func (q *acquisition) load(fs *pflag.FlagSet) (err error) {
 	switch {
 	case q.ttl < time.Millisecond:
 		return errors.New("--ttl: give the time after which the lock is free again, such as --ttl 1h")
+	case q.ttl > lease.MaxTTL:
+		return fmt.Errorf("--ttl: no member grants more than %v; give a shorter time, and renew the lock before it ends", lease.MaxTTL)
 	case q.try && fs.Changed("wait"):
 		return errors.New("--try and --wait: use only one of them")
 	case fs.Changed("wait") && q.wait <= 0:

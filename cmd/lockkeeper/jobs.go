@@ -47,14 +47,11 @@ func (j *jobRow) row() string {
 	if j.ExpectMS != 0 {
 		expect = (time.Duration(j.ExpectMS) * time.Millisecond).String()
 	}
-	cells := []string{j.Name, j.trouble(), result, j.Host, timeOrNone(j.LastSuccess), timeOrNone(j.NotBefore), expect}
+	cells := []string{j.trouble(), result, j.Host, timeOrNone(j.LastSuccess), timeOrNone(j.NotBefore), expect}
 	for i, cell := range cells {
 		cells[i] = terminal.Printable(cell)
-		if cell == "" {
-			cells[i] = "-"
-		}
 	}
-	return strings.Join(cells, "\t")
+	return terminal.Escaped(j.Name) + "\t" + strings.Join(cells, "\t")
 }
 
 // trouble returns a text such as "failed, overdue", or "".

@@ -33,7 +33,7 @@ func (s *storedName) row() string {
 	if !s.Modified.IsZero() {
 		modified = s.Modified.Format(time.RFC3339)
 	}
-	return terminal.Printable(s.Name) + "\t" + terminal.Printable(s.Kind) + "\t" + modified
+	return terminal.Escaped(s.Name) + "\t" + terminal.Printable(s.Kind) + "\t" + modified
 }
 
 func newStored(a *app) *cobra.Command {
@@ -142,6 +142,9 @@ func (p *pruneRun) run(ctx context.Context, a *app, cfg *clientConfig, c *restcl
 		pageCtx, cancel := context.WithTimeout(ctx, cfg.timeout)
 		err := c.Do(pageCtx, method, "/v1/prune", query, nil, &page)
 		cancel()
+		if err != nil && cfg.json && p.force && total > 0 { // the earlier pages are deleted
+			return errors.Join(err, terminal.WriteJSON(a.stdout, map[string]any{"prune": all, "deleted": true}))
+		}
 		if err != nil {
 			return err
 		}

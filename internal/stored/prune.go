@@ -123,7 +123,7 @@ func (p *pruning) planJob(t *znode.Tree, dir *znode.Node) (deletion, time.Time) 
 			return nil, time.Time{}
 		}
 		end, _ := job.ParseNotBefore(n.Data())
-		certain = certain || suffix != job.NotBefore || end > n.Stat().Mtime-maxGapDelay.Milliseconds()
+		certain = certain || suffix == job.LastRun || suffix == job.Expect || end > n.Stat().Mtime-maxGapDelay.Milliseconds()
 	}
 	if !certain {
 		return nil, time.Time{}

@@ -172,6 +172,22 @@ func TestDeletionFailsIfAClientArrivesFirst(t *testing.T) {
 	}
 }
 
+// The member may have missed a use.
+func TestSemaphoreCountsAsUsedWhenTheTreeIsLoaded(t *testing.T) {
+	f := newFixture(t)
+	f.create("\x00\x00\x00\x02", "pool/limit")
+	written, err := f.leaderTime(t.Context())
+	for now := written; err == nil && !now.After(written); {
+		now, err = f.leaderTime(t.Context())
+	}
+	f.must(nil, err)
+	f.Store.View(f.Locks.Rebuilt)
+	p := &pruning{Names: f.Names, now: written, since: written, deletions: map[Entry]deletion{}}
+	if page, err := f.walk(t.Context(), Query{Limit: 9}, znode.Operator, p.describe); err != nil || len(page.Entries) > 0 {
+		t.Errorf("prunable: %+v, error %v; want nothing", page.Entries, err)
+	}
+}
+
 func TestPruneDeletesOnlyOldJobsAndIdleSemaphores(t *testing.T) {
 	f := newFixture(t)
 	ctx := t.Context()
@@ -179,7 +195,7 @@ func TestPruneDeletesOnlyOldJobsAndIdleSemaphores(t *testing.T) {
 	f.create(fmt.Sprint(time.Now().Add(time.Hour).UnixMilli()), "gap/not-before")
 	f.create("20260101", "certificate/not-before")
 	f.create("1000", "rate/limit", "done/own")
-	f.create("", "kazoo", "start/ready")
+	f.create("", "kazoo", "start/ready", "certificate/last-check")
 	f.create("\x00\x00\x00\x02", "idle/limit", "used/limit")
 	f.must(f.Locks.Enqueue(ctx, lock.Request{Name: "held", TTL: time.Hour}))
 
@@ -207,8 +223,8 @@ func TestPruneDeletesOnlyOldJobsAndIdleSemaphores(t *testing.T) {
 	}
 	got, _ = f.names(Query{Limit: 9}, f.list)
 	want := []string{
-		"certificate/not-before:job", "done/own:value", "gap/not-before:job", "held/not-before:job", "kazoo:empty", "rate/limit:value",
-		"start/ready:double_barrier",
+		"certificate/last-check:job", "certificate/not-before:job", "done/own:value", "gap/not-before:job", "held/not-before:job",
+		"kazoo:empty", "rate/limit:value", "start/ready:double_barrier",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("remaining names (-want +got):\n%s", diff)

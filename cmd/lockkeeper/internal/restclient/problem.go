@@ -38,6 +38,9 @@ func (e *notMemberError) Error() string {
 	if e.https {
 		return fmt.Sprintf("%s: the member uses HTTPS; write https%s", e.endpoint, strings.TrimPrefix(e.endpoint, "http"))
 	}
+	if e.status == http.StatusRequestHeaderFieldsTooLarge || e.status == http.StatusRequestURITooLong {
+		return fmt.Sprintf("%s: the name or the secret is too long for HTTP (%d); only ZooKeeper clients can use such a name", e.endpoint, e.status)
+	}
 	if e.proxy != "" {
 		return fmt.Sprintf("%s: the proxy %s answered HTTP %d instead of a member; %s", e.endpoint, e.proxy, e.status, e.proxyFix)
 	}
@@ -64,6 +67,8 @@ func (p *ProblemError) Error() string {
 	text := cmp.Or(p.Detail, p.Title)
 	line := fmt.Sprintf("%s (%s)", strings.TrimRight(text, "."), p.Code)
 	switch {
+	case p.Code == "unknown_route":
+		line += "; the member may be older than this command, so ask an upgraded one"
 	case p.Fix != "" && !strings.Contains(text, p.Fix): // some details include the remedy
 		line += "; " + p.Fix
 	case p.retryAfter != "":
@@ -77,6 +82,8 @@ func (p *ProblemError) ExitStatus() int {
 	switch {
 	case p.Code == "uncertain":
 		return exit.Uncertain
+	case p.Code == "unknown_route": // says nothing about the name
+		return exit.Failure
 	case p.Code == "loses_quorum":
 		return exit.LosesQuorum
 	case p.Code == "deadlock":
