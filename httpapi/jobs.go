@@ -89,8 +89,10 @@ func (c *call) listJobs() error {
 	}
 	o := c.beginObject()
 	o.objects("jobs", len(page.Jobs), func(i int) { o.jobFields(page.Jobs[i], now) })
-	o.num("total", int64(page.Total))
-	o.num("troubled", int64(page.Troubled))
+	if query.After == "" {
+		o.num("total", int64(page.Total))
+		o.num("troubled", int64(page.Troubled))
+	}
 	o.optStr("next", page.Next)
 	return c.ok(page.Revision)
 }

@@ -26,3 +26,17 @@ func TestANoticeNamesAFurtherJobAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestFurtherFailedJobsAreLoggedOnceAMinute(t *testing.T) {
+	var s Set
+	var logged []int64
+	for second := range int64(300) {
+		failed := Jobs{Count: 1 + int(min(second, 70)), First: []string{"a"}}
+		if begun, _ := s.Update(time.Unix(second, 0), Find(&Measurements{FailedJobs: failed})); len(begun) > 0 {
+			logged = append(logged, second)
+		}
+	}
+	if want := []int64{0, 60, 120}; !slices.Equal(logged, want) {
+		t.Errorf("the notice is logged at the seconds %v; want %v", logged, want)
+	}
+}

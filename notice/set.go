@@ -24,6 +24,8 @@ type active struct {
 	latest   Notice    // with the latest figures
 	worded   time.Time // when Notice got its text
 	until    time.Time // of a notice about a single moment, such as a pause: when it ends unless that happens again
+	loggedAt time.Time // when Update has last returned it
+	logged   string    // its text at that time
 	repeated bool      // an earlier occurrence was logged
 }
 
@@ -35,7 +37,7 @@ type endedNotice struct {
 
 // Update takes the result of [Find] at the time now. It returns the notices that have begun and those that have
 // ended, for the log. If a notice begins again within ten minutes after its end, it continues, and Update does not
-// return it again.
+// return it again. But a notice about jobs counts as begun whenever it has other jobs, at most once a minute.
 func (s *Set) Update(now time.Time, found []Notice) (begun, ended []Notice) {
 	if s.active == nil {
 		s.active = map[string]*active{}
@@ -49,13 +51,16 @@ func (s *Set) Update(now time.Time, found []Notice) (begun, ended []Notice) {
 		if a == nil {
 			a = s.begin(now, key, n)
 			if !a.repeated {
-				begun = append(begun, a.Notice)
+				begun, a.logged, a.loggedAt = append(begun, a.Notice), a.Text, now
 			}
 		}
 		a.latest, a.until = n, now.Add(n.lasts)
-		otherJobs := (n.Kind == JobFailed || n.Kind == JobOverdue) && !slices.Equal(n.Names, a.Names)
-		if otherJobs || n.lasts > 0 || n.Session != a.Session || now.Sub(a.worded) >= rewordEach {
+		aboutJobs := n.Kind == JobFailed || n.Kind == JobOverdue
+		if aboutJobs && !slices.Equal(n.Names, a.Names) || n.lasts > 0 || n.Session != a.Session || now.Sub(a.worded) >= rewordEach {
 			a.reword(now)
+		}
+		if aboutJobs && a.Text != a.logged && now.Sub(a.loggedAt) >= rewordEach {
+			begun, a.logged, a.loggedAt, a.repeated = append(begun, a.Notice), a.Text, now, false
 		}
 	}
 	for key, a := range s.active {
@@ -84,6 +89,7 @@ func (s *Set) begin(now time.Time, key string, n Notice) *active {
 	i := slices.IndexFunc(s.ended, func(e endedNotice) bool { return e.key == key && e.Session == n.Session })
 	if i >= 0 {
 		a.Since, a.repeated = s.ended[i].Since, true
+		a.logged, a.loggedAt = s.ended[i].Text, s.ended[i].Ended
 		s.ended = slices.Delete(s.ended, i, i+1)
 	}
 	s.active[key] = a

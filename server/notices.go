@@ -48,7 +48,7 @@ func newNoticeWatch(m *member) *noticeWatch {
 	}
 }
 
-// register adds the metric to r. It has a series for each kind from the start.
+// register adds the metrics to r. They have a series for each kind from the start.
 func (w *noticeWatch) register(r prometheus.Registerer) {
 	for _, kind := range notice.Kinds() {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -61,6 +61,13 @@ func (w *noticeWatch) register(r prometheus.Registerer) {
 			return float64(w.active[kind])
 		}))
 	}
+	jobs := prometheus.NewDesc("lockkeeper_jobs_troubled", "Scheduled jobs with a failure that counts, or that are overdue; see GET /v1/jobs. "+
+		"Every member reports the whole cluster's.", []string{"trouble"}, nil)
+	r.MustRegister(prometheus.CollectorFunc(func(out chan<- prometheus.Metric) {
+		failed, overdue := w.member.jobs.Troubles()
+		out <- prometheus.MustNewConstMetric(jobs, prometheus.GaugeValue, float64(failed.Count), "failed")
+		out <- prometheus.MustNewConstMetric(jobs, prometheus.GaugeValue, float64(overdue.Count), "overdue")
+	}))
 }
 
 // run applies the rules until ctx ends.

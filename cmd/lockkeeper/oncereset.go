@@ -61,7 +61,7 @@ func resetJob(ctx context.Context, members *clientConfig, name string) error {
 	}
 	end, isTime := job.ParseNotBefore(old.Data)
 	if isTime && job.ParseRecord(last.Data).Forget && time.Since(time.UnixMilli(end)) > job.ForgetMargin {
-		return nil // the leader may delete the job now, and the gap of its next run could have the same version
+		return sdk.ErrNoValue // the leader may delete the job now, and the gap of its next run could have the same version
 	}
 	_, err = notBefore.Put(ctx, []byte("0"), sdk.IfVersion(old.Version))
 	return err

@@ -76,12 +76,12 @@
         forget: {type: boolean, description: The leader deletes the job ten minutes after its gap.}
     JobPage:
       type: object
-      required: [jobs, total, troubled, revision]
+      required: [jobs, revision]
       additionalProperties: false
       properties:
         jobs: {type: array, items: {$ref: "#/components/schemas/JobRow"}}
-        total: {type: integer, minimum: 0, description: Number of jobs on all pages.}
-        troubled: {type: integer, minimum: 0, description: Number of troubled jobs on all pages.}
+        total: {type: integer, minimum: 0, description: Number of jobs on all pages. Only on the first page.}
+        troubled: {type: integer, minimum: 0, description: Number of troubled jobs on all pages. Only on the first page.}
         next: {type: string, description: Value of after for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     ElectionPage:

@@ -188,18 +188,19 @@ func TestAJobBecomesOverdue(t *testing.T) {
 
 func TestOnlyMarkedJobsAreForgotten(t *testing.T) {
 	s := newScene(t)
-	for _, name := range []string{"gone", "foreign", "nested", "rewritten", "superseded", "value"} {
+	for _, name := range []string{"gone", "expected", "foreign", "nested", "rewritten", "superseded", "value"} {
 		s.old(name)
 	}
 	s.put("gone"+job.LastCheck, "")
-	s.put("gone"+job.Expect, string(job.EncodeExpect(day)))
+	s.put("expected"+job.Expect, string(job.EncodeExpect(day)))
 	s.put("foreign"+job.LastCheck, "monday")
 	s.put("nested/x", "1")
 	s.put("rewritten"+job.LastRun, `{"token":8,"start_ms":1,"result":"succeeded"}`)
 	s.put("superseded"+job.NotBefore, fmt.Sprint(s.start.Add(-time.Minute*30).UnixMilli()))
 	s.put("value", "1")
 	s.put("no-job"+job.LastCheck, "")
-	const kept = "foreign foreign/last-check nested nested/x no-job no-job/last-check rewritten rewritten/last-run rewritten/not-before " +
+	const kept = "expected expected/expect expected/last-run expected/not-before " +
+		"foreign foreign/last-check nested nested/x no-job no-job/last-check rewritten rewritten/last-run rewritten/not-before " +
 		"superseded superseded/last-run superseded/not-before value"
 	if n := s.Jobs.Step(t.Context(), s.start.Add(-51*time.Minute)); n != 0 {
 		t.Errorf("%d jobs are due nine minutes after their gaps", n)
@@ -210,9 +211,21 @@ func TestOnlyMarkedJobsAreForgotten(t *testing.T) {
 	s.put("gone"+job.LastCheck, "") // a late write of an older client
 	s.Jobs.Step(t.Context(), time.Now())
 	s.wantTree(kept)
-	if n := s.Jobs.Step(t.Context(), s.start.Add(day)); n != 0 || s.Jobs.Len() != 2 {
-		t.Errorf("a day later, %d jobs are due and %d are in memory; want 0 and 2", n, s.Jobs.Len())
+	if n := s.Jobs.Step(t.Context(), s.start.Add(day)); n != 0 || s.Jobs.Len() != 3 {
+		t.Errorf("a day later, %d jobs are due and %d are in memory; want 0 and 3", n, s.Jobs.Len())
 	}
+}
+
+func TestARunThatDiesLongAfterItsGapIsReportedBeforeItIsForgotten(t *testing.T) {
+	s := newScene(t)
+	token, die := s.lock("a")
+	start := s.start.Add(-time.Hour).UnixMilli()
+	r := job.Record{Token: token, StartMS: start, NotBeforeMS: start + 1000, Forget: true}
+	s.put("a"+job.LastRun, string(r.Encode()))
+	die()
+	s.wantTroubles(9*time.Minute, "a", "")
+	s.Jobs.Step(t.Context(), time.Now().Add(11*time.Minute))
+	s.wantTree("")
 }
 
 func TestAJobInUseIsForgottenLater(t *testing.T) {

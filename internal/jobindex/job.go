@@ -166,12 +166,12 @@ func (j *Job) lastWritten(r *job.Record) int64 {
 }
 
 // timeToForget returns when the leader may delete the job, or 0. A reset does not bring that time forward, because the
-// run's client relies on job.ForgetMargin.
+// run's client relies on job.ForgetMargin. A run that dies late stays for as long, so that it raises an alert.
 func (j *Job) timeToForget(r *job.Record) int64 {
-	if notBefore, ok := job.ParseNotBefore(j.value(job.NotBefore).data); !r.Forget || ok && r.Superseded(notBefore) {
+	if notBefore, ok := job.ParseNotBefore(j.value(job.NotBefore).data); !r.Forget || j.Expect != 0 || ok && r.Superseded(notBefore) {
 		return 0
 	}
-	return min(max(r.NotBeforeMS, j.lastWritten(r)), never-forgetAfter) + forgetAfter
+	return min(max(r.NotBeforeMS, j.lastWritten(r), j.failure.at), never-forgetAfter) + forgetAfter
 }
 
 // A period is the time from its start to just before its end.

@@ -19,7 +19,7 @@ const troubledMark = "/"
 type Page struct {
 	Jobs            []*Job
 	Next            string // the value of Query.After for the following page; empty: this is the last
-	Total, Troubled int    // of the jobs on all pages; only [Index.List] counts them
+	Total, Troubled int    // of the jobs on all pages; only the first page of [Index.List] has them
 	Revision        int64
 }
 
@@ -27,21 +27,31 @@ type Page struct {
 // then the others, each in the order of their names. q.Owner is compared with the host of the last run, and q.Kinds is
 // ignored. A job that changes its group between two pages can be missing, or appear twice.
 func (x *Index) List(ctx context.Context, q *lock.Query, now time.Time, fresh store.Read) (page Page, err error) {
-	after, amongTroubled := strings.CutSuffix(q.After, troubledMark)
-	amongTroubled = amongTroubled || after == ""
-	var troubled, others []*Job
-	page.Revision, err = x.scan(ctx, q, "", fresh, func(j *Job) bool {
-		page.Total++
-		if j.Troubled(now) {
-			page.Troubled++
-			if amongTroubled && j.Name > after && len(troubled) <= q.Limit {
-				troubled = append(troubled, j)
+	// collect reads only as far as the page needs, except that the first page counts all jobs.
+	collect := func(troubled bool, after string, counts bool) (found []*Job) {
+		page.Revision, err = x.scan(ctx, q, after, fresh, func(j *Job) bool {
+			inGroup := j.Troubled(now) == troubled
+			if inGroup && len(found) <= q.Limit {
+				found = append(found, j)
 			}
-		} else if (amongTroubled || j.Name > after) && len(others) <= q.Limit {
-			others = append(others, j)
-		}
-		return true
-	})
+			if counts {
+				page.Total++
+				if inGroup {
+					page.Troubled++
+				}
+			}
+			return counts || len(found) <= q.Limit
+		})
+		return found
+	}
+	var troubled, others []*Job
+	after, amongTroubled := strings.CutSuffix(q.After, troubledMark)
+	if amongTroubled || after == "" {
+		troubled, after = collect(true, after, q.After == ""), ""
+	}
+	if err == nil && len(troubled) <= q.Limit {
+		others = collect(false, after, false)
+	}
 	page.fill(slices.Concat(troubled, others), q.Limit)
 	if page.Next != "" && len(troubled) >= q.Limit {
 		page.Next += troubledMark

@@ -84,7 +84,7 @@ func TestJobsAreListedFoundAndReported(t *testing.T) {
 
 	p.goTo("#/jobs")
 	p.click("Next page")
-	p.waitMatch("caption", `^112 jobs, 2 troubled; 12 on this page$`)
+	p.waitMatch("caption", `^12 jobs on this page$`)
 	p.fill("contains", "S/10"+kb.Enter)
 	p.waitMatch("caption", `^10 jobs, none troubled$`)
 

@@ -36,7 +36,7 @@ function When({ time }) {
 /** A cell that has its column's name beside it on a phone, where the table has no header. */
 const labelled = (label, value, absent) => value ? html`<span class="label">${label} </span>${value}` : html`<span class="wide quiet">${absent}</span>`
 
-export const JobTable = ({ jobs, caption, empty }) => html`<div class="jobs"><${Table} isPart caption=${caption} empty=${empty} items=${jobs} keyOf=${j => j.name}
+export const JobTable = ({ jobs, caption, empty }) => html`<div class="jobs"><${Table} isPart caption=${caption()} empty=${empty} items=${jobs} keyOf=${j => j.name}
   head=${[['Job'], ['Last run'], ['Host'], ['Last success', 'time'], ['Gap ends', 'time'], ['Expected', 'time']]}
   row=${j => [html`<${LockLink} name=${j.name} />`, html`<${Result} job=${j} />`,
     labelled('Host', j.host && html`<bdi class="who" title=${j.host}>${breakable(j.host)}</bdi>`, '–'),
@@ -50,14 +50,16 @@ export function Jobs({ name: prefix, query }) {
   const loaded = useLoad(() => loadJobs({ prefix, contains, owner, after, limit: pageSize }), [], () => false, 5000)
   const { jobs, total, troubled, next, unsupported } = loaded.data || {}
   const here = changes => link('jobs', prefix, { contains, owner, ...changes })
-  const part = after || next ? `; ${after ? '' : 'the first '}${number(jobs?.length)} on this page` : ''
+  const part = next ? `; the first ${number(jobs?.length)} on this page` : ''
+  const caption = () => after ? `${count(jobs?.length, 'job')} on this page`
+    : `${count(total, 'job')}, ${troubled ? number(troubled) : 'none'} troubled${part}`
   return html`
     <${Heading} title=${prefix || 'Jobs'}>Jobs${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//>
     ${!unsupported && html`<${Filter} view="jobs" prefix=${prefix} contains=${contains} owner=${owner} ownerField=${['Host', 'web-1']} />`}
     <${Loading} ...${loaded} />
     ${unsupported && html`<p>This member has an earlier version, which cannot list jobs. The page of a job's lock shows its last run.</p>`}
     ${loaded.data && !unsupported && html`
-      <${JobTable} jobs=${jobs} caption=${`${count(total, 'job')}, ${troubled ? number(troubled) : 'none'} troubled${part}`}
+      <${JobTable} jobs=${jobs} caption=${caption}
         empty=${after ? 'This page is empty.' : prefix || contains || owner ? 'No job matches.' : html`There is no job. A job appears with its first run, for example by <code>lockkeeper once</code>.`} />
       <p class="buttons pages">
         ${after && html`<a href=${here()}>First page</a>`}

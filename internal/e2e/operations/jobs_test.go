@@ -77,7 +77,8 @@ func awaitJobNotices(t *testing.T, c *clustertest.Cluster, m *clustertest.Member
 	t.Helper()
 	for _, kind := range []string{"job_failed", "job_overdue"} {
 		clustertest.Eventually(t, clustertest.WaitTimeout, m.Name+" has one notice "+kind, func() bool {
-			return c.Metric(t, m, fmt.Sprintf("lockkeeper_notice_active{kind=%q}", kind)) == 1
+			return c.Metric(t, m, fmt.Sprintf("lockkeeper_notice_active{kind=%q}", kind)) == 1 &&
+				c.Metric(t, m, fmt.Sprintf("lockkeeper_jobs_troubled{trouble=%q}", kind[len("job_"):])) > 0
 		})
 	}
 }
