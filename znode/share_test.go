@@ -43,7 +43,8 @@ func TestOneAccountLeavesRoomForOthers(t *testing.T) {
 			if _, results := w.do(Request{Auth: allNames("hog"), Ops: []Op{test.op(n)}}); results[0].Code != test.want {
 				t.Errorf("request %d: %v; want %v", n, results[0].Code, test.want)
 			}
-			if stored := w.tree.StoredBytes(); test.want == ErrSessionShare && n != 6 || errors.Is(test.want, ErrStorageShare) && (stored < 9_500 || stored > 10_500) {
+			stored := w.tree.StoredBytes()
+			if test.want == ErrSessionShare && n != 6 || errors.Is(test.want, ErrStorageShare) && (stored < 9_500 || stored > 10_500) {
 				t.Errorf("the account has stored %d bytes with %d requests; want half of the limit", stored, n-1)
 			}
 			open := Op{Kind: OpOpenSession, Session: Session{ID: 1000}, Limit: 10}

@@ -233,7 +233,7 @@ func (s *sequence) pursue(o *order, q question, w *wait) {
 	if o.isGrantedWithID() && s.chance(70) { // the sidecar must not undo the earlier grant
 		limit, q.keepsReading = 0, true
 	} else if s.chance(15) { // the caller leaves between the member's answer and the start of the sidecar's watch
-		limit = watchLimit
+		limit, q.keepsReading = watchLimit, s.chance(80) // only such a caller sees a late grant
 		s.proxy.mu.Lock()
 		s.proxy.currentLocked().stalls[toClient] = time.Now().Add(longDelay)
 		s.proxy.mu.Unlock()

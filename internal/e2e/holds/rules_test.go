@@ -52,9 +52,10 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		failure: "but the cluster has no such entry",
 	},
 	{
-		rule: "the sidecar hands out no hold of a session that it has given up",
-		file: "sidecar/sessions.go",
-		old:  "former, id):\n\t\treturn nil, errSessionLost", new: "former, id):\n\t\treturn nil, nil",
+		rule:    "the sidecar hands out no hold of a session that it has given up",
+		file:    "sidecar/sessions.go",
+		old:     "former, id):\n\t\treturn nil, errSessionLost",
+		new:     "former, id):\n\t\th.inherited = map[string]bool{id: false}", // or the check after a restart would refuse it
 		failure: "in a session that it had given up",
 	},
 	{
