@@ -74,7 +74,7 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		rule: "the sidecar undoes only request ids of its own",
 		file: "sidecar/proxyrequest.go",
 		old:  `if id, generated := add["request_id"]; generated {`, new: `if id := p.text("request_id"); acquires {`,
-		failure: "although nothing was lost",
+		failure: "but the cluster has no such entry",
 	},
 	{
 		rule: "the sidecar hands out holds beyond its limit",
