@@ -62,7 +62,7 @@ func sizeRow(name string, n int, cpu time.Duration) string {
 
 // withLargeMember starts a member that accepts long queues, calls f, and stops the member.
 func (b *bench) withLargeMember(ctx context.Context, f func(*system) (time.Duration, error)) (d time.Duration, err error) {
-	p, err := startLockkeeperWith(ctx, b, 1, "--max-waiters", "100000", "--max-waiting", "100000")
+	p, err := startLockkeeperWith(ctx, b, 1, "--max-waiters", "100000", "--max-waiting", "100000", "--max-stream-waiting", "100000")
 	if err != nil {
 		return 0, err
 	}

@@ -23,7 +23,7 @@
 //	python       the Python client, compared with redis-py's Lock; 4 minutes
 //	typescript   the TypeScript client, compared with redlock; 4 minutes
 //	large        a long queue, a long list, a session with 100,000 locks; 3 minutes
-//	scaling      the cost of one waiter, reader, nested name, participant or session among 1,000 and 10,000; 7 minutes
+//	scaling      the cost of one waiter, reader, nested name, participant or session among 1,000 and 10,000; 2 minutes for each round
 //	search       a search by owner among 100,000 locks, and acquires beside it; 30 seconds
 //	builds       locks, hot, single and zk-locks, compared with the lockkeeper binaries in -others; 1 minute for each binary
 //

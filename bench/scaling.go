@@ -218,6 +218,7 @@ func (b *bench) participantScaling(ctx context.Context, p *system, n int) (_ []t
 
 // sessionScaling opens n sessions with one client, makes each wait for a lock, and closes them one after the other.
 func (b *bench) sessionScaling(ctx context.Context, p *system, n int) ([]time.Duration, error) {
+	n-- // the holder has a session, too
 	sessions := make([]*sdk.Session, n)
 	opens, err := runOps(ctx, 1, n, ownCPU, func(ctx context.Context, _, i int) (err error) {
 		sessions[i], err = p.client.OpenSession(ctx)
