@@ -220,6 +220,6 @@ func TestRefusedRequestOfACallerThatHasLeftNeedsNoUndo(t *testing.T) {
 		w.WriteHeader(http.StatusForbidden)
 	})
 	_, _ = send(ctx, http.MethodPost, app+"/v1/locks/"+testName(t, "l")+"/acquire?request_id=", "") // the caller leaves
-	<-undoing.Done()
+	eventually(t, "the sidecar begins its undo", func() bool { return undoing.Err() != nil })
 	eventually(t, "the sidecar sends no more releases", func() bool { return time.Since(*last.Load()) > maxUndoDelay+time.Second })
 }

@@ -79,7 +79,10 @@ func newStoredDelete(a *app) *cobra.Command {
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		name := lockName(args[0])
 		var done json.RawMessage
-		if err := c.Do(ctx, http.MethodDelete, restclient.RoutePath("stored", name, ""), nil, nil, &done); err != nil {
+		switch err := c.Do(ctx, http.MethodDelete, restclient.RoutePath("stored", name, ""), nil, nil, &done); {
+		case restclient.HasCode(err, "unknown_route"): // its own exit code would say that the name is gone
+			return exit.With(exit.Failure, err)
+		case err != nil:
 			return err
 		}
 		if cfg.json {

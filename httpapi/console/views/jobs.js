@@ -36,7 +36,7 @@ function When({ time }) {
 /** A cell that has its column's name beside it on a phone, where the table has no header. */
 const labelled = (label, value, absent) => value ? html`<span class="label">${label} </span>${value}` : html`<span class="wide quiet">${absent}</span>`
 
-export const JobTable = ({ jobs, caption, empty }) => html`<div class="jobs"><${Table} isPart caption=${caption()} empty=${empty} items=${jobs} keyOf=${j => j.name}
+export const JobTable = ({ jobs, caption, empty }) => html`<div class="jobs"><${Table} isPart caption=${caption} empty=${empty} items=${jobs} keyOf=${j => j.name}
   head=${[['Job'], ['Last run'], ['Host'], ['Last success', 'time'], ['Gap ends', 'time'], ['Expected', 'time']]}
   row=${j => [html`<${LockLink} name=${j.name} />`, html`<${Result} job=${j} />`,
     labelled('Host', j.host && html`<bdi class="who" title=${j.host}>${breakable(j.host)}</bdi>`, '–'),
@@ -59,7 +59,7 @@ export function Jobs({ name: prefix, query }) {
     <${Loading} ...${loaded} />
     ${unsupported && html`<p>This member has an earlier version, which cannot list jobs. The page of a job's lock shows its last run.</p>`}
     ${loaded.data && !unsupported && html`
-      <${JobTable} jobs=${jobs} caption=${caption}
+      <${JobTable} jobs=${jobs} caption=${caption()}
         empty=${after ? 'This page is empty.' : prefix || contains || owner ? 'No job matches.' : html`There is no job. A job appears with its first run, for example by <code>lockkeeper once</code>.`} />
       <p class="buttons pages">
         ${after && html`<a href=${here()}>First page</a>`}

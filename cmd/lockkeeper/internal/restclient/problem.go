@@ -68,7 +68,7 @@ func (p *ProblemError) Error() string {
 	line := fmt.Sprintf("%s (%s)", strings.TrimRight(text, "."), p.Code)
 	switch {
 	case p.Code == "unknown_route":
-		line += "; the member may be older than this command, so ask an upgraded one"
+		line += "; the member is older than this command, or this is its --status-listen port"
 	case p.Fix != "" && !strings.Contains(text, p.Fix): // some details include the remedy
 		line += "; " + p.Fix
 	case p.retryAfter != "":
@@ -82,8 +82,6 @@ func (p *ProblemError) ExitStatus() int {
 	switch {
 	case p.Code == "uncertain":
 		return exit.Uncertain
-	case p.Code == "unknown_route": // says nothing about the name
-		return exit.Failure
 	case p.Code == "loses_quorum":
 		return exit.LosesQuorum
 	case p.Code == "deadlock":
