@@ -45,7 +45,7 @@ func newRenew(a *app) *cobra.Command {
 		Short: "Keep a lock of 'lockkeeper acquire' for another TTL, and print its fencing token",
 		Long: "Renew starts the TTL of a lock from 'lockkeeper acquire' again, and prints the fencing token. If the lock has\n" +
 			"expired or was released, it exits with 3: stop the work, because another client may hold the lock.",
-		Example: "  token=$(lockkeeper renew --ticket \"$ticket\") && ./deploy.sh --fencing-token \"$token\"",
+		Example: "  token=$(lockkeeper renew --ticket \"$ticket\") && ./deploy.sh \"$token\"",
 		Args:    noArgs,
 	}
 	ticket := cmd.Flags().String("ticket", "", "the `ticket` that 'lockkeeper acquire' has printed (required)")

@@ -18,8 +18,7 @@ import (
 // commandSynonyms maps the command names of other tools to ours, for suggestions.
 var commandSynonyms = map[string]string{
 	"unlock": "release", "free": "release",
-	"acquire": "lock",
-	"ls":      "locks", "list": "locks",
+	"ls": "locks", "list": "locks",
 	"get": "inspect", "show": "inspect",
 	"backup": "snapshot save", "save": "snapshot save", "restore": "snapshot restore",
 	"start": "serve", "run": "serve",
