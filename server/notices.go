@@ -61,8 +61,9 @@ func (w *noticeWatch) register(r prometheus.Registerer) {
 			return float64(w.active[kind])
 		}))
 	}
-	jobs := prometheus.NewDesc("lockkeeper_jobs_troubled", "Scheduled jobs with a failure that counts, or that are overdue; see GET /v1/jobs. "+
-		"Every member reports the whole cluster's.", []string{"trouble"}, nil)
+	jobs := prometheus.NewDesc("lockkeeper_jobs_troubled",
+		"Scheduled jobs with a failure that counts, or that are overdue; see GET /v1/jobs. Every member reports the whole cluster's.",
+		[]string{"trouble"}, nil)
 	r.MustRegister(prometheus.CollectorFunc(func(out chan<- prometheus.Metric) {
 		failed, overdue := w.member.jobs.Troubles()
 		out <- prometheus.MustNewConstMetric(jobs, prometheus.GaugeValue, float64(failed.Count), "failed")

@@ -39,7 +39,8 @@ func (e *notMemberError) Error() string {
 		return fmt.Sprintf("%s: the member uses HTTPS; write https%s", e.endpoint, strings.TrimPrefix(e.endpoint, "http"))
 	}
 	if e.status == http.StatusRequestHeaderFieldsTooLarge || e.status == http.StatusRequestURITooLong {
-		return fmt.Sprintf("%s: the name or the secret is too long for HTTP (%d); only ZooKeeper clients can use such a name", e.endpoint, e.status)
+		return fmt.Sprintf("%s: the name or the secret is too long for HTTP (%d); only ZooKeeper clients can use such a name",
+			e.endpoint, e.status)
 	}
 	if e.proxy != "" {
 		return fmt.Sprintf("%s: the proxy %s answered HTTP %d instead of a member; %s", e.endpoint, e.proxy, e.status, e.proxyFix)
