@@ -116,7 +116,7 @@ func TestElectionOffersNoHandOver(t *testing.T) {
 	}
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/election/scheduler"))
 	p.wait("1 candidate waits")
-	buttons := evaluate[string](p, `[...document.querySelectorAll("main button")].map(b => b.innerText).join(" ")`)
+	buttons := evaluate[string](p, `[...document.querySelectorAll("main button:not(.unfold)")].map(b => b.innerText).join(" ")`)
 	if want := "End the term… Remove…"; buttons != want {
 		t.Errorf("the buttons are %q; want %q", buttons, want)
 	}
