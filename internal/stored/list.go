@@ -101,7 +101,7 @@ func kindOf(n *znode.Node) string {
 	return kindValue
 }
 
-// isLimit tells a semaphore's limit from a value of four characters, such as "1000": no text begins with a zero byte.
+// isLimit distinguishes a semaphore's limit from a value of four characters, such as "1000": no text begins with a zero byte.
 func isLimit(data []byte) bool { return znode.ParseLimit(data) > 0 && data[0] == 0 }
 
 func isJobValue(n *znode.Node) bool {

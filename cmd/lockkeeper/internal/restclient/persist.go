@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 const (
@@ -48,7 +50,7 @@ func (c *Client) Persist(ctx context.Context, method, path string, body func() a
 		}
 		if i == len(c.Endpoints)-1 {
 			limit = min(2*limit, maxUnready)
-			pause(ctx, retryPause)
+			clock.Sleep(ctx, retryPause)
 		}
 	}
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
@@ -96,7 +98,7 @@ func (c *Client) whileReady(ctx context.Context, method, endpoint, path string, 
 	defer cancel()
 	watcher.Go(func() {
 		defer cancel()
-		for ready := time.Now(); time.Since(ready) < maxUnready && pause(ctx, readyLimit); {
+		for ready := time.Now(); time.Since(ready) < maxUnready && clock.Sleep(ctx, readyLimit); {
 			if c.checkReady(ctx, endpoint, maxUnready-readyLimit) == nil || c.isDraining(ctx, endpoint) {
 				ready = time.Now()
 			}
@@ -118,14 +120,4 @@ func (c *Client) isDraining(ctx context.Context, endpoint string) bool {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
 	return c.Probe(ctx, endpoint, "/readyz").Reason == "shutting_down"
-}
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
