@@ -3,7 +3,6 @@ package quorum
 import (
 	"context"
 	"errors"
-	"expvar"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -57,7 +56,7 @@ func (m *Member) becomeReady() {
 func (m *Member) campaignIfOnlyVoter() {
 	self := m.ID()
 	for m.onlyVoter() && m.Leader() == 0 {
-		if raftCaughtUp(self) {
+		if m.raft != nil && raftCaughtUp(m.raft.Status()) {
 			campaign := &raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), To: &self, From: &self}
 			if err := m.server.Process(m.ctx, campaign); err != nil {
 				m.log.Debug("early election failed", "err", err)
@@ -72,18 +71,10 @@ func (m *Member) campaignIfOnlyVoter() {
 // campaignInterval is the pause between two checks of campaignIfOnlyVoter.
 const campaignInterval = 10 * time.Millisecond
 
-// raftCaughtUp reports whether the raft node of member self counts all committed entries as
-// applied. Before that, an election panics if etcd has compacted the log in the meantime.
-// EtcdServer.AppliedIndex runs ahead of raft, so raftCaughtUp reads raft's own status from the
-// variable that etcd exports. The variable belongs to the node that this process started last. For any other node the
-// result is false, and raft's own timeout applies.
-func raftCaughtUp(self uint64) bool {
-	exported, ok := expvar.Get("raft.status").(expvar.Func)
-	if !ok {
-		return false
-	}
-	status, ok := exported().(raft.Status)
-	return ok && status.ID == self && status.Applied > 0 && status.Applied >= status.GetCommit()
+// raftCaughtUp reports whether raft counts all committed entries as applied. Before that, an election panics if etcd has
+// compacted the log in the meantime. EtcdServer.AppliedIndex runs ahead of raft, and so does not show that.
+func raftCaughtUp(status raft.Status) bool {
+	return status.Applied > 0 && status.Applied >= status.GetCommit()
 }
 
 // An exitState records, once, why a member has stopped. Its methods are safe for concurrent use.

@@ -4,10 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"reflect"
 	"time"
-
-	"go.etcd.io/etcd/server/v3/etcdserver"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
@@ -51,26 +48,6 @@ func (m *Member) closeLinks() {
 		transport.CloseIdleConnections()
 	}
 	m.cfg.dialer.Close()
-}
-
-// etcdTransport returns the transport at a path of fields, or nil if etcd's fields have changed. Etcd has no accessor for
-// it. The fields are set before the server starts, and never again.
-func etcdTransport(server *etcdserver.EtcdServer, path ...string) *http.Transport {
-	v := reflect.ValueOf(server)
-	for _, field := range path {
-		v = reflect.Indirect(v)
-		if v.Kind() != reflect.Struct {
-			return nil
-		}
-		v = v.FieldByName(field)
-		if v.Kind() == reflect.Interface {
-			v = v.Elem()
-		}
-	}
-	if !v.IsValid() || v.Type() != reflect.TypeFor[*http.Transport]() {
-		return nil
-	}
-	return (*http.Transport)(v.UnsafePointer())
 }
 
 // lookUpInterval is the time between two lookups of a name that is not in use.

@@ -32,6 +32,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver"
+	"go.etcd.io/raft/v3"
 	"google.golang.org/grpc"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -58,6 +59,7 @@ type Member struct {
 	log     *slog.Logger
 	etcd    *embed.Etcd
 	server  *etcdserver.EtcdServer
+	raft    raft.Node // nil: see etcdRaft
 	exit    *exitState
 	record  *foundingRecord
 	ready   chan struct{}
@@ -208,6 +210,7 @@ func (m *Member) tryStartEtcd(ctx context.Context, mode startMode) error {
 			return err
 		}
 		m.etcd, m.server, m.cleanup = res.etcd, res.etcd.Server, cleanup
+		m.raft = etcdRaft(m.server)
 		return nil
 	case <-m.exit.halted: // StartEtcd may never return
 		cleanup()

@@ -29,6 +29,7 @@ func (s *Store) connectLoop() {
 	warned := false
 	var firstLeader time.Duration // when this member first knew a leader, which then may not have published its address yet
 	for s.ctx.Err() == nil {
+		elected := s.q.LeaderChanged()
 		leader := s.q.Leader()
 		if leader != 0 && firstLeader == 0 {
 			firstLeader = clock.Boot()
@@ -49,7 +50,11 @@ func (s *Store) connectLoop() {
 			}
 			warned = silent
 		}
-		clock.Sleep(s.ctx, pollInterval)
+		select {
+		case <-elected:
+		case <-time.After(pollInterval):
+		case <-s.ctx.Done():
+		}
 	}
 }
 
@@ -152,6 +157,9 @@ func (s *Store) connectRemote(leader uint64) error {
 	for {
 		var b wrapperspb.BytesValue
 		if err := g.RecvMsg(&b); err != nil {
+			if ctx.Err() == nil { // this member has not ended the stream itself
+				s.wg.Go(func() { s.q.ReplaceIfEnded(s.ctx, leader) })
+			}
 			return err
 		}
 		m, err := record.DecodeMessage(b.Value)
@@ -165,9 +173,10 @@ func (s *Store) connectRemote(leader uint64) error {
 // watchLeader waits until this member knows another leader or none, reconnect is closed, or ctx ends.
 func (s *Store) watchLeader(ctx context.Context, leader uint64, reconnect <-chan struct{}) {
 	tick := time.Tick(pollInterval)
-	for s.q.Leader() == leader {
+	for elected := s.q.LeaderChanged(); s.q.Leader() == leader; elected = s.q.LeaderChanged() {
 		select {
 		case <-tick:
+		case <-elected:
 		case <-reconnect:
 			return
 		case <-ctx.Done():
