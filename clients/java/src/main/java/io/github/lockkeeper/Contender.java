@@ -5,58 +5,47 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static org.apache.zookeeper.CreateMode.CONTAINER;
 import static org.apache.zookeeper.CreateMode.EPHEMERAL_SEQUENTIAL;
 
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
-import java.util.regex.Pattern;
-import org.apache.curator.utils.ZKPaths;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
+import org.apache.zookeeper.WatchedEvent;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.Watcher.WatcherType;
 import org.apache.zookeeper.server.ZooKeeperThread;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One entry in a lock's queue, in one session. A single thread calls {@link #awaitTurn}. */
+/** One entry in a lock's queue, in one session. Its thread calls {@link #awaitTurn}. It must leave. */
 final class Contender {
     private static final Logger LOG = LoggerFactory.getLogger(Contender.class);
-
-    /** The end of the name of any client's queue entry, or of an alias of one. */
-    private static final Pattern SEQUENCE =
-            Pattern.compile("(?:lock-|latch-|__r?lock__|__READ__|__WRIT__)(-?\\d{10,18})$");
-
-    /** The entries that count even without a session: those in a lock-delay, and kazoo's persistent ones. */
-    private static final Pattern RECIPE = Pattern.compile("_c_.*|k?[0-9a-f]{32}__r?lock__.*");
 
     final Session session;
     final String directory;
     private final Mode mode;
     private final byte[] owner;
-    private final String id = newId();
+    private final String id = Entry.newId();
+    private final Thread thread = Thread.currentThread();
+    private final LockQueue queue;
     private final Semaphore events = new Semaphore(0);
-    private final Watcher watcher = event -> events.release();
+    private final Watcher watcher = this::onEvent;
 
     private boolean mayExist; // a create was sent, and was not rejected
     private volatile String path; // null until the entry was seen
-    private String watched; // the path of the entry ahead
+    private volatile Entry watched; // the entry ahead, until its deletion is reported
     private boolean waited;
+    private boolean warned;
 
     Contender(Session session, String directory, Mode mode, byte[] owner) {
         this.session = session;
         this.directory = directory;
         this.mode = mode;
         this.owner = owner.clone();
-    }
-
-    /** Returns a UUID of version 8. By that version, members know that this entry is not one of Curator's locks. */
-    private static String newId() {
-        return new StringBuilder(UUID.randomUUID().toString()).replace(14, 15, "8").toString();
+        this.queue = LockQueue.open(this);
     }
 
     String path() {
@@ -69,44 +58,54 @@ final class Contender {
     }
 
     /**
-     * Joins the queue, and waits until the entry is first or waitEnd has passed. After a lost connection, the next call
-     * continues with the same entry.
+     * Joins the queue, and waits until no entry ahead excludes this one or waitEnd has passed. After a lost connection
+     * or an interrupt, the next call continues with the same entry.
      */
     Optional<Hold> awaitTurn(long waitEnd, long deadline)
             throws KeeperException, InterruptedException, TimeoutException {
+        if (!mayExist && waitEnd - System.nanoTime() <= 0 && isTaken(deadline)) {
+            return Optional.empty(); // its entry would make other tries fail, even on a free lock
+        }
         while (true) {
             events.drainPermits();
-            List<String> children = join(deadline);
+            LockQueue.Place place = join(deadline);
             Clock.Moment sent = Clock.now();
-            Session.Znode own = session.read(deadline, path, watcher);
+            Session.Znode own = place == null ? null : session.read(deadline, path, watcher);
             if (own == null) {
                 throw new LockkeeperException("another client has deleted the waiter " + path, null);
             }
-            String ahead = entryAhead(children, deadline);
+            Entry ahead = lastBlocker(place.entries().subList(0, place.index()), deadline);
             if (ahead != null) {
                 waited = true;
                 if (!awaitChange(ahead, waitEnd, deadline)) {
                     return Optional.empty();
                 }
             } else if (sent.ageNanos() < session.timeoutNanos() / 3) { // else the hold would be nearly lost
+                queue.holders.add(this);
                 return Optional.of(Hold.start(this, own.stat(), sent));
             }
         }
     }
 
-    /** Creates the entry unless that has happened, and returns the lock's children. */
-    private List<String> join(long deadline) throws KeeperException, InterruptedException, TimeoutException {
+    private boolean isTaken(long deadline) throws KeeperException, InterruptedException, TimeoutException {
+        // The list waits for the sync, so a member whose copy is old cannot hide a release.
+        session.zooKeeper().sync(directory, (code, p, c) -> {}, null);
+        return lastBlocker(queue.list(deadline), deadline) != null;
+    }
+
+    /** Creates the entry unless that has happened, and returns its place, or null if it was deleted. */
+    private LockQueue.Place join(long deadline) throws KeeperException, InterruptedException, TimeoutException {
         while (true) {
             if (!mayExist) {
                 create(deadline);
             }
-            // The leader rejects late writes of a session's former connections. So this list is final about the create.
-            List<String> children = session.children(deadline, directory);
-            if (path == null) {
-                path = findOwn(children);
+            // The leader rejects late writes of a session's former connections. So this is final about the create.
+            LockQueue.Place place = queue.find(mode.entryName(id), deadline);
+            if (place != null) {
+                path = pathOf(place.entries().get(place.index()));
             }
             if (path != null) {
-                return children;
+                return place;
             }
             mayExist = false;
         }
@@ -150,40 +149,63 @@ final class Contender {
                 .map(name -> directory + "/" + name).orElse(null);
     }
 
-    /** Returns the path of the nearest entry ahead, or null. */
-    private String entryAhead(List<String> children, long deadline)
+    /** Returns the last of these entries that excludes this one, or null. */
+    private Entry lastBlocker(List<Entry> entries, long deadline)
             throws KeeperException, InterruptedException, TimeoutException {
-        long own = sequence(path);
-        List<String> ahead = children.stream().filter(name -> sequence(name) < own)
-                .sorted(Comparator.comparingLong(Contender::sequence).reversed()).toList();
-        for (String name : ahead) {
-            String other = ZKPaths.makePath(directory, name);
-            if (RECIPE.matcher(name).matches()) {
-                return other;
+        for (int i = entries.size() - 1; i >= 0; i--) {
+            Entry entry = entries.get(i);
+            if (entry.shared() && mode == Mode.READ) {
+                continue;
+            }
+            if (entry.isRecipe()) {
+                return entry;
             }
             // A nested lock, such as "chain/block-0000000001", has the name of an entry, but is not ephemeral.
-            Session.Znode znode = session.read(deadline, other, null);
+            Session.Znode znode = session.read(deadline, pathOf(entry), null);
             if (znode == null || znode.stat().getEphemeralOwner() != 0) {
-                return other;
+                return entry;
             }
         }
         return null;
     }
 
-    private static long sequence(String name) {
-        var matcher = SEQUENCE.matcher(name);
-        return matcher.find() ? Long.parseLong(matcher.group(1)) : Long.MAX_VALUE;
+    private String pathOf(Entry entry) {
+        return directory + "/" + entry.name();
     }
 
     /** Waits for a change of the entry ahead, of this one or of the connection. It returns false at waitEnd. */
-    private boolean awaitChange(String ahead, long waitEnd, long deadline)
+    private boolean awaitChange(Entry ahead, long waitEnd, long deadline)
             throws KeeperException, InterruptedException, TimeoutException {
         if (waitEnd - System.nanoTime() <= 0) {
             return false;
         }
         watched = ahead;
-        return session.read(deadline, ahead, watcher) == null
-                || events.tryAcquire(waitEnd - System.nanoTime(), NANOSECONDS);
+        if (session.read(deadline, pathOf(ahead), watcher) == null) {
+            watched = null;
+            queue.discardListWith(ahead); // many more entries may have left
+            return true;
+        }
+        warnOfOwnHold();
+        return events.tryAcquire(waitEnd - System.nanoTime(), NANOSECONDS);
+    }
+
+    private void warnOfOwnHold() {
+        if (!warned && queue.holders.stream().anyMatch(holder -> holder.thread.equals(thread))) {
+            warned = true;
+            LOG.warn("The thread {} waits for the lock \"{}\", which it holds. Unless another thread closes that hold,"
+                    + " the wait cannot succeed. For nested calls, use reentrantLock of one Lockkeeper",
+                    thread.getName(), directory.substring(1), new Throwable("the waiting call"));
+        }
+    }
+
+    private void onEvent(WatchedEvent event) {
+        Entry ahead = watched;
+        if (ahead != null && event.getType() == Watcher.Event.EventType.NodeDeleted
+                && pathOf(ahead).equals(event.getPath())) {
+            queue.remove(ahead);
+            watched = null;
+        }
+        events.release();
     }
 
     /**
@@ -191,8 +213,10 @@ final class Contender {
      * at most for waitNanos, and ignores interrupts.
      */
     void leave(long waitNanos) {
-        if (watched != null) {
-            session.zooKeeper().removeWatches(watched, watcher, WatcherType.Data, true, (code, p, c) -> {}, null);
+        queue.close(this);
+        Entry ahead = watched;
+        if (ahead != null) {
+            session.zooKeeper().removeWatches(pathOf(ahead), watcher, WatcherType.Data, true, (code, p, c) -> {}, null);
         }
         if (!mayExist) {
             return;

@@ -14,7 +14,7 @@ import org.apache.curator.utils.ZKPaths;
 import org.apache.zookeeper.KeeperException;
 
 /**
- * Takes exclusive locks in a Lockkeeper cluster, in one queue with Lockkeeper's other clients.
+ * Takes locks in a Lockkeeper cluster, in one queue with Lockkeeper's other clients.
  *
  * <pre>{@code
  * try (Hold hold = new Lockkeeper(curator).lock("orders/42")) {
@@ -23,9 +23,9 @@ import org.apache.zookeeper.KeeperException;
  * }
  * }</pre>
  *
- * <p>It is safe for concurrent use, and has nothing to close. Locks are not reentrant. A call that returns no hold
- * leaves the queue, in the background if necessary. Do not call it from a ZooKeeper watcher or a Curator background
- * callback, because their thread delivers the answers.
+ * <p>It is safe for concurrent use, and has nothing to close. A {@link Hold} belongs to no thread, so {@link #lock} is
+ * not reentrant; {@link #reentrantLock} is. A call that returns no hold leaves the queue, in the background if
+ * necessary.
  */
 public final class Lockkeeper {
     private static final int MAX_OWNER_BYTES = 256;
@@ -35,6 +35,7 @@ public final class Lockkeeper {
     private final CuratorFramework curator;
     private final byte[] owner;
     private final Mode mode;
+    private final HoldLock.Owners owners;
 
     /** Uses the Curator client, which the caller starts and closes. Operators see the owner {@code PID@HOST}. */
     public Lockkeeper(CuratorFramework curator) {
@@ -43,13 +44,14 @@ public final class Lockkeeper {
 
     /** Like {@link #Lockkeeper(CuratorFramework)}, with an owner of at most 256 bytes that operators see. */
     public Lockkeeper(CuratorFramework curator, String owner) {
-        this(curator, owner, Mode.MUTEX);
+        this(curator, owner, Mode.MUTEX, new HoldLock.Owners());
     }
 
-    private Lockkeeper(CuratorFramework curator, String owner, Mode mode) {
+    private Lockkeeper(CuratorFramework curator, String owner, Mode mode, HoldLock.Owners owners) {
         this.curator = Objects.requireNonNull(curator, "curator");
         this.owner = owner.getBytes(UTF_8);
         this.mode = mode;
+        this.owners = owners;
         if (this.owner.length > MAX_OWNER_BYTES) {
             throw new IllegalArgumentException("the owner is too long; use at most " + MAX_OWNER_BYTES + " bytes");
         }
@@ -60,7 +62,22 @@ public final class Lockkeeper {
      * Curator's {@code InterProcessReadWriteLock} waits for them, whereas it ignores plain locks.
      */
     public Lockkeeper withWriteLocks() {
-        return new Lockkeeper(curator, new String(owner, UTF_8), Mode.WRITE);
+        return new Lockkeeper(curator, new String(owner, UTF_8), Mode.WRITE, owners);
+    }
+
+    /** Returns the write lock of {@link #readWriteLock}, which is exclusive. It sends no request. */
+    public HoldLock reentrantLock(String name) {
+        return readWriteLock(name).writeLock();
+    }
+
+    /**
+     * Returns a lock that is reentrant for a thread, also through other objects for this name from this client and its
+     * {@link #withWriteLocks}. It sends no request.
+     */
+    public HoldReadWriteLock readWriteLock(String name) {
+        checkName(name);
+        return new HoldReadWriteLock(
+                new HoldLock(this, owners, name, Mode.READ), new HoldLock(this, owners, name, Mode.WRITE));
     }
 
     /**
@@ -69,7 +86,8 @@ public final class Lockkeeper {
      *
      * @param name such as {@code orders/42}; Curator's namespace, if there is one, is put before it
      * @throws LockkeeperException if the cluster rejects a request, or another client deletes the waiter
-     * @throws IllegalStateException if the Curator client is not started, or is closed
+     * @throws IllegalStateException if the Curator client is not started or is closed, or in the thread that delivers
+     *     its answers: that of its watchers, background callbacks and {@code LeaderLatchListener}s
      */
     public Hold lock(String name) throws InterruptedException {
         return tryLock(name, Duration.ofNanos(FOREVER_NANOS)).orElseThrow();
@@ -87,39 +105,57 @@ public final class Lockkeeper {
      *     timeout, whichever is longer
      */
     public Optional<Hold> tryLock(String name, Duration wait) throws InterruptedException {
+        checkName(name);
+        return acquire(name, mode, NANOSECONDS.convert(wait), true);
+    }
+
+    /** Takes a lock. If the call is not interruptible, it keeps its place at an interrupt, and restores the flag. */
+    Optional<Hold> acquire(String name, Mode kind, long waitNanos, boolean interruptible) throws InterruptedException {
+        long start = System.nanoTime();
+        long wait = Math.max(0, Math.min(waitNanos, FOREVER_NANOS));
+        long deadline = start + Math.max(wait, Session.requestNanos(curator));
+        try (var interrupts = new Interrupts(interruptible)) {
+            while (true) {
+                interrupts.check();
+                var contender = new Contender(session(name), ZKPaths.makePath(curator.getNamespace(), name), kind, owner);
+                Optional<Hold> hold = Optional.empty();
+                Runnable stopWatchdog = Watchdog.watch(contender, false);
+                try {
+                    hold = interrupts.repeat(deadline, () -> contender.awaitTurn(start + wait, deadline));
+                    return hold;
+                } catch (KeeperException.SessionExpiredException e) {
+                    interrupts.pause(Session.RETRY_MILLIS); // Curator opens the next session
+                } catch (KeeperException e) {
+                    throw new LockkeeperException("lock \"" + name + "\": " + e.getMessage(), e);
+                } catch (TimeoutException e) {
+                    if (contender.hasWaited()) {
+                        return Optional.empty();
+                    }
+                    throw new LockkeeperException("lock \"" + name + "\": no member has answered in time", e);
+                } finally {
+                    stopWatchdog.run();
+                    if (hold.isEmpty()) {
+                        contender.leave(LEAVE_NANOS);
+                    }
+                }
+            }
+        }
+    }
+
+    private Session session(String name) {
+        Session session = Session.of(curator);
+        if (session.isEventThread()) {
+            throw new IllegalStateException("lock \"" + name + "\": this thread delivers the Curator client's answers,"
+                    + " so it cannot wait for them; take the lock in another thread, or add the listener with an"
+                    + " Executor");
+        }
+        return session;
+    }
+
+    private static void checkName(String name) {
         if (!isValidName(name)) {
             throw new IllegalArgumentException("\"" + name + "\" is not a lock's name; use words separated by single"
                     + " slashes, such as orders/42, without a leading slash, and not zookeeper as the first word");
-        }
-        long start = System.nanoTime();
-        long waitNanos = Math.max(0, Math.min(NANOSECONDS.convert(wait), FOREVER_NANOS));
-        long deadline = start + Math.max(waitNanos, Session.requestNanos(curator));
-        String directory = ZKPaths.makePath(curator.getNamespace(), name);
-        while (true) {
-            if (Thread.interrupted()) {
-                throw new InterruptedException();
-            }
-            var contender = new Contender(Session.of(curator), directory, mode, owner);
-            Optional<Hold> hold = Optional.empty();
-            Runnable stopWatchdog = Watchdog.watch(contender, false);
-            try {
-                hold = Session.repeat(deadline, () -> contender.awaitTurn(start + waitNanos, deadline));
-                return hold;
-            } catch (KeeperException.SessionExpiredException e) {
-                Thread.sleep(Session.RETRY_MILLIS); // Curator opens the next session
-            } catch (KeeperException e) {
-                throw new LockkeeperException("lock \"" + name + "\": " + e.getMessage(), e);
-            } catch (TimeoutException e) {
-                if (contender.hasWaited()) {
-                    return Optional.empty();
-                }
-                throw new LockkeeperException("lock \"" + name + "\": no member has answered in time", e);
-            } finally {
-                stopWatchdog.run();
-                if (hold.isEmpty()) {
-                    contender.leave(LEAVE_NANOS);
-                }
-            }
         }
     }
 

@@ -10,7 +10,8 @@ import java.util.stream.Stream;
  */
 enum Mode {
     MUTEX("-lock-", "__lock__"),
-    WRITE("-__WRIT__", "__lock__", "-wr-lock-");
+    WRITE("-__WRIT__", "__lock__", "-wr-lock-"),
+    READ("-__READ__", "__rlock__", "-rd-lock-");
 
     private final String entry;
     private final String kazooAlias;

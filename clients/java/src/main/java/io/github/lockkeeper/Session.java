@@ -4,12 +4,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
+import java.lang.reflect.Field;
+import java.lang.reflect.InaccessibleObjectException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.imps.CuratorFrameworkState;
+import org.apache.zookeeper.ClientCnxn;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.KeeperException.Code;
@@ -18,6 +21,7 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
 import org.apache.zookeeper.proto.CreateRequest;
+import org.apache.zookeeper.server.ZooKeeperThread;
 
 /**
  * Sends requests in one session. Curator's own calls do not fit: they continue in the next session, and have no
@@ -53,6 +57,25 @@ record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
     boolean hasEnded() {
         // Curator changes its state before it closes the session, and ZooKeeper's client only afterwards.
         return curator.getState() != CuratorFrameworkState.STARTED || !zooKeeper.getState().isAlive();
+    }
+
+    /** Reports whether the calling thread is the one that delivers this session's answers. */
+    boolean isEventThread() {
+        if (!(Thread.currentThread() instanceof ZooKeeperThread)) {
+            return false;
+        }
+        try { // the thread of another client can wait for this session's answers
+            Object connection = field(ZooKeeper.class, "cnxn", zooKeeper);
+            return Thread.currentThread().equals(field(ClientCnxn.class, "eventThread", connection));
+        } catch (ReflectiveOperationException | InaccessibleObjectException e) {
+            return true;
+        }
+    }
+
+    private static Object field(Class<?> type, String name, Object instance) throws ReflectiveOperationException {
+        Field field = type.getDeclaredField(name);
+        field.setAccessible(true);
+        return field.get(instance);
     }
 
     /** Returns the session timeout that the member has granted. */

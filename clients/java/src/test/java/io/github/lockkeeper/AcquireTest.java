@@ -164,7 +164,7 @@ class AcquireTest extends Fixture {
         var curator = closeLater(connect(builder(relay.address(), LONG).connectionTimeoutMs(3_000)));
         long session = curator.getZookeeperClient().getZooKeeper().getSessionId();
         relay.cutAt(OpCode.multi, Cut.ANSWERS);
-        assertThrows(LockkeeperException.class, () -> new Lockkeeper(curator).tryLock(name));
+        assertThrows(LockkeeperException.class, () -> new Lockkeeper(curator).tryLock(name, Duration.ofSeconds(1)));
         awaitContenders(2);
         relay.heal();
         awaitContenders(1);
