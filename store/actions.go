@@ -15,7 +15,9 @@ import (
 // event calls handle, which passes an event to the writer or the forwarder, and then runs the actions that
 // follow. handle must not block: slow work runs in its own goroutine and ends with another event.
 //
-// event first reports to the writer whether this member leads, because handle can make it propose a transaction.
+// handle can make the writer begin a batch. So event first reports to the writer whether this member leads, and passes it
+// the requests that callers have left in the inbox, which would otherwise miss that batch. It drains the inbox only once,
+// so that new requests cannot delay handle.
 //
 // event must read the time after it has locked Store.mu. An earlier time would cause two problems:
 //   - Each request of a session also counts as a keepalive. Its recorded send time could be before the request's
@@ -24,8 +26,12 @@ import (
 func (s *Store) event(handle func(now time.Duration)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	arrived := !s.inbox.callerRuns.Load() && s.drainInbox()
 	now := clock.Boot()
 	s.updateLeadership(now)
+	if arrived {
+		s.sendLocal(now)
+	}
 	handle(now)
 	s.runActions(now)
 }

@@ -32,6 +32,20 @@ func (s *Store) StartTogether(requests []*znode.Request, done func(znode.Outcome
 	return nil
 }
 
+// StartDuringCommit is Start for three requests at an idle leader. It returns with the first in a batch, the second in the
+// writer's queue, and the third in the inbox.
+func (s *Store) StartDuringCommit(requests [3]*znode.Request, done func(znode.Outcome, error)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range requests {
+		s.runActions(clock.Boot())
+		if err := s.inbox.put(replication.NewPending(r, done)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Outstanding returns the number of unanswered requests of this member.
 func (s *Store) Outstanding() int {
 	s.mu.Lock()
