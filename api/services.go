@@ -23,6 +23,10 @@ type Services struct {
 	Fences    Fences    // lists and deletes fences
 	Names     Names     // searches the names in use
 	Subscribe Subscribe // subscribes to lock events; see [Subscriber]
+
+	// WaitFresh waits until the tree is as recent as read requires. A read calls it before it takes a scarce slot.
+	// Nil: the read waits while it has the slot.
+	WaitFresh func(ctx context.Context, read lock.Read) error
 }
 
 // Sessions has the methods of [lease.Sessions] that clients use.

@@ -324,7 +324,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 	m.api, err = httpapi.New(httpapi.Config{
 		Services: api.Services{
 			Sessions: m.sessions, Locks: m.locks, Fences: m.locks, Names: m.locks, Barriers: m.barriers, Values: m.values, Elections: m.elections,
-			Subscribe: api.Subscriber(m.locks.Subscribe),
+			Subscribe: api.Subscriber(m.locks.Subscribe), WaitFresh: m.store.WaitFresh,
 		},
 		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit, Usage: m.usage, Jobs: m.jobs,
 		Stored:  &stored.Names{Store: m.store, Locks: m.locks, Jobs: m.jobs},

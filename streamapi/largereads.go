@@ -1,6 +1,9 @@
 package streamapi
 
-import "github.com/lockkeeper/lockkeeper/httpapi/wire"
+import (
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/lock"
+)
 
 // smallPage is the longest list that a request may ask for without one of the stream's largeSlots.
 const smallPage = 16
@@ -38,9 +41,18 @@ func (s *stream) answerList(j *job, limit int, build func() error) error {
 // acquireLargeSlot takes one of the stream's largeSlots and waits until the send buffer is at most half full. Otherwise
 // a few small requests could make the member keep many large answers in memory. finishLocked frees the slot.
 //
-// The request first gives up j.slot, its share of Config.InFlight. Otherwise clients that do not read would soon use up
+// The request first waits for the leader, or the slots would limit a stream to a few reads in each round trip. Meanwhile
+// it has no answer in memory, and counts against the limits of requests in progress.
+//
+// It then gives up j.slot, its share of Config.InFlight. Otherwise clients that do not read would soon use up
 // that limit, which the APIs share.
 func (s *stream) acquireLargeSlot(j *job) error {
+	if waitFresh := s.server.cfg.Service.WaitFresh; waitFresh != nil {
+		if err := waitFresh(j, j.in.Read); err != nil {
+			return err
+		}
+		j.in.Read = lock.Read{} // the tree is now recent enough
+	}
 	s.mu.Lock()
 	j.slot.Release()
 	s.mu.Unlock()
