@@ -32,7 +32,7 @@ func (a *API) hello() streamapi.Hello {
 // serveStream upgrades the connection to a WebSocket and serves it until it closes. An error means that there was no
 // upgrade; the caller sends it as an HTTP response.
 func (c *call) serveStream() error {
-	c.awaitQuorum()
+	c.yieldToBetterMembers()
 	if err := c.api.streamServer.Serve(c.w, c.r); err != nil {
 		return err
 	}
@@ -41,16 +41,19 @@ func (c *call) serveStream() error {
 }
 
 const (
-	// quorumDelay is how long a member without a quorum delays a new stream. The client's parallel attempt then picks
-	// another member. A refusal would fail clients that connect during an outage, and wait for its end.
-	quorumDelay = time.Second
-	quorumPoll  = 25 * time.Millisecond
+	// streamDelay is how long a member without a quorum, or with a slow disk, delays a new stream. The client's parallel attempt
+	// then picks another member. A refusal would fail clients that connect during an outage, and wait for its end.
+	streamDelay = time.Second
+	healthPoll  = 25 * time.Millisecond
 )
 
-// awaitQuorum waits for at most quorumDelay while this member knows that it has no quorum.
-func (c *call) awaitQuorum() {
-	ctx, cancel := context.WithTimeout(c.r.Context(), quorumDelay)
+// yieldToBetterMembers waits for at most streamDelay while this member knows that another would serve the client better.
+func (c *call) yieldToBetterMembers() {
+	ctx, cancel := context.WithTimeout(c.r.Context(), streamDelay)
 	defer cancel()
-	for !c.api.cfg.Health().Quorum && c.api.shutdown.Err() == nil && clock.Sleep(ctx, quorumPoll) {
+	for c.api.shutdown.Err() == nil {
+		if h := c.api.cfg.Health(); h.Quorum && !h.SlowDisk || !clock.Sleep(ctx, healthPoll) {
+			return
+		}
 	}
 }

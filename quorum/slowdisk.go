@@ -34,9 +34,13 @@ func (m *Member) slowDiskLoop() {
 		if m.handOverToFasterDisk(took) {
 			clock.Sleep(m.ctx, slowHandOverPause)
 		}
+		m.handedOver.Store(false)
 		run = slowRun{}
 	}
 }
+
+// HandedOver reports whether this member is giving leadership to one with a faster disk, or has done so in the last minute.
+func (m *Member) HandedOver() bool { return m.handedOver.Load() }
 
 // A slowRun counts consecutive slow fsyncs. The zero slowRun has no reading yet.
 type slowRun struct {
@@ -84,6 +88,7 @@ func (m *Member) handOverToFasterDisk(took time.Duration) bool {
 		}
 		m.log.Warn("handing over leadership, because this member's disk is slow",
 			"fsync", took, "successor", result.member.Name, "successor_fsync", result.Write)
+		m.handedOver.Store(true) // already now: with such a disk, this member learns of its successor only seconds later
 		return m.handOver(result.member.ID)
 	}
 	return false

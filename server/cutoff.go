@@ -89,7 +89,13 @@ func (g *syncGap) tick(now logPosition, limit, election time.Duration) logState 
 func (m *member) watchSyncs(ctx context.Context) {
 	var gap syncGap
 	var nextAbort time.Duration // by gap.total
+	handedOver := false
 	for limit := m.cfg.stallLimit(); clock.Sleep(ctx, healthInterval); {
+		// Each answer waits for this member's slow disk, and another member is known to be faster.
+		before := handedOver
+		if handedOver = m.quorum.HandedOver(); handedOver && !before {
+			m.api.DisconnectStreams()
+		}
 		// A starting member has no clients yet, and those of the only member have no other. Raft deposes a leader that is cut off.
 		leader := m.quorum.Leader()
 		leads := leader == m.quorum.ID()

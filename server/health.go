@@ -38,7 +38,7 @@ func (m *member) currentHealth() httpapi.Health {
 	}
 	h := httpapi.Health{
 		Quorum: m.quorumAnswers.Load(), LeaderUnreachable: m.store.LeaderSilent(), StorageFull: m.store.DiskFull(),
-		Member: m.cfg.Name, Revision: m.store.Revision(), Lag: m.store.Lag(),
+		Member: m.cfg.Name, Revision: m.store.Revision(), Lag: m.store.Lag(), SlowDisk: m.quorum.HandedOver(),
 	}
 	h.CaughtUp = m.store.CaughtUp() && h.Lag < maxHealthyLag && !m.behind.Load()
 	leader := m.quorum.Leader()

@@ -223,6 +223,11 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 		t.Fatalf("while all disks are slow, %s has taken over from %s", now.Leader, leader.Name)
 	}
 
+	stream, _, err := openRawSession(ctx, leader, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = stream.conn.Close() }()
 	speedUp()
 	const handOver = "handing over leadership, because this member's disk is slow"
 	clustertest.Eventually(t, poll.Timeout, "the leader hands over", func() bool {
@@ -230,6 +235,7 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 		return strings.Contains(leader.Log(t), handOver)
 	})
 	c.WaitLeaderIs(t, followers[1])
+	checkStreamsAreSentAway(t, leader, stream)
 	if len(flags) > 0 { // with such disks, the rest would take most of the minute
 		return
 	}
@@ -243,6 +249,20 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 	}
 	if log := leader.Log(t); strings.Count(log, handOver) != handOvers {
 		t.Errorf("the member has handed over twice in a minute:\n%s", log)
+	}
+}
+
+// checkStreamsAreSentAway checks that a member breaks an open stream, and gives other members a second to win a new one.
+func checkStreamsAreSentAway(t *testing.T, m *clustertest.Member, open *rawStream) {
+	t.Helper()
+	if err := open.waitClosed(); err != nil {
+		t.Errorf("the stream at the former leader: %v", err)
+	}
+	began := time.Now()
+	again := must(dialRawStream(t.Context(), m))(t)
+	_ = again.conn.Close()
+	if took := time.Since(began); took < time.Second {
+		t.Errorf("the former leader has accepted a stream after %v", took)
 	}
 }
 
