@@ -40,8 +40,8 @@ var (
 func (c *Client) connectLoop() {
 	at := rand.IntN(len(c.endpoints))
 	brief := 0 // number of streams in a row that have failed within briefStream
-	for {
-		st, i := c.connect(at)
+	for first := true; ; first = false {
+		st, i := c.connect(at, first)
 		if st == nil {
 			return
 		}
@@ -106,11 +106,13 @@ func (c *Client) serveStream(st *stream) {
 
 // connect dials until a member answers, beginning with the endpoint whose index is at. It returns the stream
 // and the index of its endpoint, or nil if the client ends first.
-func (c *Client) connect(at int) (*stream, int) {
+//
+// Only the first round for the client's first stream prefers a near member. Later, that may be the one that has failed.
+func (c *Client) connect(at int, firstStream bool) (*stream, int) {
 	began := c.cfg.clock()
 	rejections, warned := 0, false
 	for failures := 0; ; failures++ {
-		if st, i := c.dialRound(at); st != nil {
+		if st, i := c.dialRound(at, firstStream && failures == 0); st != nil {
 			return st, i
 		}
 		if err := c.rejection(); err == nil {

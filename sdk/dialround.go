@@ -22,9 +22,12 @@ type dialResult struct {
 
 // A dialRound tries each endpoint until a member answers. The next attempt starts when one fails, or after hedgeDelay.
 // An endpoint is tried again only while an earlier attempt is open.
+//
+// A round that prefers a near member starts the first attempt at each endpoint after only [memberhttp.NearDelay].
 type dialRound struct {
 	client  *Client
-	first   int // index of the first endpoint
+	first   int  // index of the first endpoint
+	near    bool // the round prefers a near member, and has not tried all endpoints yet
 	results chan dialResult
 	errs    []error // by endpoint, the most informative error so far
 
@@ -37,9 +40,9 @@ type dialRound struct {
 
 // dialRound runs a round that begins with the endpoint whose index is at. It returns the stream and the index of its
 // endpoint. If no member answers, the stream is nil.
-func (c *Client) dialRound(at int) (*stream, int) {
+func (c *Client) dialRound(at int, near bool) (*stream, int) {
 	n := len(c.endpoints)
-	r := &dialRound{client: c, first: at, results: make(chan dialResult), errs: make([]error, n), cancelExtra: func() {}}
+	r := &dialRound{client: c, first: at, near: near, results: make(chan dialResult), errs: make([]error, n), cancelExtra: func() {}}
 	ctx, cancel := context.WithCancel(c.ctx)
 	won := r.run(ctx)
 	cancel()
@@ -57,8 +60,15 @@ func (r *dialRound) run(ctx context.Context) dialResult {
 	limit := n * memberhttp.Chances(n)
 	hedge := time.NewTicker(hedgeDelay)
 	defer hedge.Stop()
+	if r.near {
+		hedge.Reset(memberhttp.NearDelay)
+	}
 	r.start(ctx, false)
 	for r.open > 0 {
+		if r.near && r.started == n {
+			r.near = false
+			hedge.Reset(hedgeDelay)
+		}
 		select {
 		case result := <-r.results:
 			if result.extra {
@@ -92,6 +102,9 @@ func (r *dialRound) start(ctx context.Context, extra bool) {
 		r.extras++
 	} else {
 		r.open++
+	}
+	if r.near {
+		ctx = memberhttp.PreferNear(ctx)
 	}
 	go func() {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)

@@ -2,6 +2,8 @@ package sdk
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -76,6 +78,75 @@ func TestASingleEndpointIsDialledAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A distantNetwork delays each attempt to connect by the distance of its endpoint, and records when the attempts began.
+type distantNetwork struct {
+	mu        sync.Mutex
+	distances map[string]time.Duration
+	attempts  map[string][]time.Time
+}
+
+// option must follow that of the cluster.
+func (w *distantNetwork) option() Option {
+	w.attempts = map[string][]time.Time{}
+	return func(cfg *config) {
+		dial := cfg.dial
+		cfg.dial = func(ctx context.Context, endpoint string) (transport, error) {
+			w.mu.Lock()
+			w.attempts[endpoint] = append(w.attempts[endpoint], time.Now())
+			distance := w.distances[endpoint]
+			w.mu.Unlock()
+			if err := hang(ctx, distance); err != nil {
+				return nil, err
+			}
+			return dial(ctx, endpoint)
+		}
+	}
+}
+
+func TestANewClientPrefersANearMember(t *testing.T) {
+	const near, far = 2 * time.Millisecond, 20 * time.Millisecond
+	for name, tt := range map[string]struct {
+		a, b time.Duration
+		want []string
+	}{
+		"the first is nearer":     {near, far, []string{memberA}},
+		"the second is nearer":    {far, near, []string{memberB}},
+		"equal ones share":        {far, far, []string{memberA, memberB}},
+		"slow ones share as well": {time.Second, time.Second, []string{memberA, memberB}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			chosen := map[string]bool{}
+			for range 40 {
+				synctest.Test(t, func(t *testing.T) {
+					w := &distantNetwork{distances: map[string]time.Duration{memberA: tt.a, memberB: tt.b}}
+					chosen[newFakeCluster(fakeTTL).client(t, w.option()).Endpoint()] = true
+					for endpoint, began := range w.attempts {
+						if len(began) > 1 && began[1].Sub(began[0]) < hedgeDelay {
+							t.Errorf("%s was dialled again after %v", endpoint, began[1].Sub(began[0]))
+						}
+					}
+				})
+			}
+			if got := slices.Sorted(maps.Keys(chosen)); !slices.Equal(got, tt.want) {
+				t.Errorf("the clients have chosen %q; want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestAClientLeavesANearMemberThatHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		w := &distantNetwork{distances: map[string]time.Duration{memberB: 20 * time.Millisecond}}
+		c := f.client(t, w.option())
+		f.cut()
+		time.Sleep(hedgeDelay)
+		if at := c.Endpoint(); at != memberB {
+			t.Errorf("the client is at %q; want the far member", at)
+		}
+	})
 }
 
 func TestADeadMemberDoesNotHideTheRejectionOfAnother(t *testing.T) {

@@ -3,6 +3,7 @@ package memberhttp
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -14,6 +15,17 @@ const (
 	nextAddressDelay = 300 * time.Millisecond // after which a connection is also tried at the name's next address
 	keepAlivePeriod  = 15 * time.Second       // of TCP
 )
+
+// NearDelay is the time between the attempts of a client that looks for a near member. The first attempt usually wins among
+// members at the same distance, so clients that begin at a random one spread evenly.
+const NearDelay = time.Millisecond
+
+type prefersNear struct{}
+
+// PreferNear returns a context with which a [Dialer] tries all addresses of a name almost at once, in random order.
+func PreferNear(ctx context.Context) context.Context {
+	return context.WithValue(ctx, prefersNear{}, true)
+}
 
 // A Dialer connects to hosts that may stand for several members. Each connection begins at the address that was tried
 // longest ago, so a member that accepts connections and then fails does not get the next one too. The last addresses of
@@ -51,7 +63,13 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
+	delay := nextAddressDelay
+	if ctx.Value(prefersNear{}) != nil {
+		delay = NearDelay
+		rand.Shuffle(len(untried), func(i, j int) { untried[i], untried[j] = untried[j], untried[i] })
+	}
 	type result struct {
+		ip   string
 		conn net.Conn
 		err  error
 	}
@@ -67,9 +85,9 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 			open++
 			go func() {
 				conn, err := d.connect(ctx, network, net.JoinHostPort(ip, port))
-				results <- result{conn, err}
+				results <- result{ip, conn, err}
 			}()
-			next = time.After(nextAddressDelay)
+			next = time.After(delay)
 		}
 		if open == 0 && won != nil {
 			return won, nil
@@ -85,6 +103,7 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 				err = cmp.Or(err, r.err)
 			case won == nil:
 				won = r.conn
+				d.takeAddress(n, []string{r.ip}) // the next connection tries it last, even after addresses that have lost
 				cancel()
 			default:
 				_ = r.conn.Close()

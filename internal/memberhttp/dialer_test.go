@@ -130,3 +130,34 @@ func TestSecondLookupSkipsOnlyTheFirstNameServer(t *testing.T) {
 		}
 	}
 }
+
+func TestPreferNearPicksAmongTheNearestAddressesOfAName(t *testing.T) {
+	distances := map[string]time.Duration{"far": 20 * time.Millisecond, "a": 5 * time.Millisecond, "b": 5 * time.Millisecond}
+	wins := map[string]int{}
+	for range 100 {
+		synctest.Test(t, func(t *testing.T) {
+			d := newFakeDialer(t, func(context.Context) ([]string, error) { return []string{"far", "a", "b"}, nil })
+			d.connect = func(ctx context.Context, _, address string) (net.Conn, error) {
+				host, _, _ := net.SplitHostPort(address)
+				select {
+				case <-time.After(distances[host]):
+					return fakeConn{address: host}, nil
+				case <-ctx.Done():
+					return nil, ctx.Err()
+				}
+			}
+			conn, err := d.DialContext(PreferNear(t.Context()), "tcp", "locks.example.com:7070")
+			if err != nil {
+				t.Fatal(err)
+			}
+			won := conn.(fakeConn).address
+			wins[won]++
+			if next := []string{reach(t, d), reach(t, d)}; slices.Contains(next, won) {
+				t.Errorf("after %s, the next connections reach %q; want the other addresses", won, next)
+			}
+		})
+	}
+	if wins["far"] > 0 || wins["a"] == 0 || wins["b"] == 0 {
+		t.Errorf("the first connections reach %v; want both near addresses, and no other", wins)
+	}
+}
