@@ -48,7 +48,7 @@ func (c *call) sendParticipant(p *barrier.ParticipantState, status int, state st
 	if p.TTL > 0 {
 		o.ttl(p.TTL)
 	}
-	o.optTime("deadline", p.Deadline)
+	o.deadline(p.Deadline)
 	o.optFlag("one_shot", p.OneShot)
 	o.optFlag("repeated", p.Repeated)
 	return c.reply(status, p.Revision)

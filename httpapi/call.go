@@ -68,7 +68,7 @@ func (a *API) serve(g *gin.Context, r *route, param string) {
 	c.api, c.route, c.w, c.r, c.param = a, r, g.Writer, g.Request, param
 	c.sentStatus, c.truncated, c.ownDeadlines, c.started = 0, false, false, time.Now()
 	c.sentRevision, c.sentToken, c.errorCode = 0, 0, ""
-	c.out.ttlWarning = ""
+	c.out.arrived, c.out.ttlWarning = c.started, ""
 	defer c.finish()
 	if a.shutdownAnnounced.Load() {
 		c.w.Header()["Connection"] = closeConnection

@@ -18,7 +18,8 @@ import (
 // the value is empty.
 type jsonWriter struct {
 	b          []byte
-	ttlWarning string // written after each granted TTL; empty: the request's ttl is within the limits, or there is none
+	arrived    time.Time // when the request arrived
+	ttlWarning string    // written after each granted TTL; empty: the request's ttl is within the limits, or there is none
 }
 
 func (o *jsonWriter) reset() { o.b = o.b[:0] }
@@ -105,6 +106,14 @@ func (o *jsonWriter) ttl(granted time.Duration) {
 	o.duration("ttl", granted)
 	o.num("ttl_ms", granted.Milliseconds())
 	o.optStr("warning", o.ttlWarning)
+}
+
+// deadline writes a session's deadline, unless it is zero, and how long after the request's arrival that is, rounded down.
+// Clients rely on the second figure. It must come from the monotonic readings of the two times: the time of day can jump
+// forward during a wait, and outside Linux so can clock.Boot.
+func (o *jsonWriter) deadline(at time.Time) {
+	o.optTime("deadline", at)
+	o.optNum("deadline_after_ms", max(0, at.Sub(o.arrived).Milliseconds()))
 }
 
 // protocol writes a client's protocol, also under its older name.

@@ -15,7 +15,7 @@ func (o *jsonWriter) holdFields(h *lock.Hold) {
 	o.str("state", string(h.State))
 	o.optNum("permits", int64(h.Permits))
 	o.ttl(h.TTL)
-	o.optTime("deadline", h.Deadline)
+	o.deadline(h.Deadline)
 	o.num("position", int64(h.Position))
 	o.optStr("ticket", h.Ticket)
 	o.optStr("owner", h.Owner)

@@ -37,7 +37,7 @@ func (c *call) keepSessionAlive() error {
 func (c *call) sendSession(result lease.KeepAliveResult) error {
 	o := c.beginObject()
 	o.sessionFields(&result.Session)
-	o.optTime("deadline", result.Deadline)
+	o.deadline(result.Deadline)
 	return c.ok(result.Revision)
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -310,4 +311,39 @@ func TestOwnSessionIsRenewedAtAnOverloadedMember(t *testing.T) {
 		w.WriteHeader(http.StatusTooManyRequests)
 	})
 	requestOK(t, http.MethodPost, app+"/v1/sessions/"+session+"/keepalive", "")
+}
+
+// The first attempt gets the hold, but its answer is lost. The second finds the hold again.
+func TestGrantKeepsTheDeadlineAfterOfTheAnsweredAttempt(t *testing.T) {
+	t.Parallel()
+	field := regexp.MustCompile(`"deadline_after_ms":\d+`)
+	for what, recipe := range recipes {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			var attempts atomic.Int64
+			var answered atomic.Value
+			app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+				if action := actionOf(r.URL.Path); action != "acquire" && action != "campaign" {
+					member.ServeHTTP(w, r)
+					return
+				}
+				response := httptest.NewRecorder()
+				member.ServeHTTP(response, r)
+				if attempts.Add(1) == 1 {
+					w.WriteHeader(http.StatusBadGateway)
+					return
+				}
+				// A figure that the sidecar cannot compute shows that it passes the member's on.
+				body := field.ReplaceAllString(response.Body.String(), `"deadline_after_ms":1234`)
+				answered.Store(body)
+				w.WriteHeader(response.Code)
+				fmt.Fprint(w, body)
+			}, func(c *Config) { c.TTL, c.Limits.RetryTimeout = 10*time.Minute, testTimeout })
+			path, body := recipe.with(testName(t, "n"))
+			got := requestOK(t, http.MethodPost, app+path, body)
+			if !field.MatchString(got.text) || got.text != answered.Load() {
+				t.Errorf("the application gets %s; want the member's response with deadline_after_ms, %v", got.text, answered.Load())
+			}
+		})
+	}
 }

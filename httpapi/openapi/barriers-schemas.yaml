@@ -52,6 +52,7 @@
         ttl_ms: {type: integer, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
+        deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
         one_shot: {type: boolean, description: The session was opened for this participant and is closed when it leaves.}
         repeated: {type: boolean, description: The request had already been done.}
         revision: {$ref: "#/components/schemas/Revision"}

@@ -26,6 +26,14 @@ components:
     Strings: {type: object, additionalProperties: {type: string}}
     Time: {type: string, format: date-time}
     Deadline: {type: string, format: date-time, description: "The session cannot expire before this time, by the clock of the responding member."}
+    DeadlineAfter:
+      type: integer
+      format: int64
+      minimum: 1
+      description: |
+        The milliseconds from the arrival of this request to `deadline`, rounded down. They include the wait. The
+        client may rely on the session until it sent this attempt, plus 0.999 times this value. If the field is
+        missing, or less than a third of the TTL remains, send a keepalive before you start to work.
 
     Session:
       type: object
@@ -50,6 +58,7 @@ components:
         generation: {$ref: "#/components/schemas/Generation"}
         member: {type: string, pattern: "^[0-9a-f]{16}$", description: Id of the member to which the session is attached.}
         deadline: {$ref: "#/components/schemas/Deadline"}
+        deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
         revision: {$ref: "#/components/schemas/Revision"}
     SessionAlive:
       description: A session with its deadline.
@@ -89,6 +98,7 @@ components:
         ttl_ms: {type: integer, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
+        deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
         position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
         ahead: {type: integer, minimum: 1, description: "The same as position. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
@@ -324,6 +334,7 @@ components:
         ttl_ms: {type: integer, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
+        deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
         position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others."}
         ahead: {type: integer, minimum: 1, description: "Number of holders and waiters ahead. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}

@@ -175,7 +175,7 @@ func (s *storedData) checkUsable(t *testing.T, c *clustertest.Cluster) {
 }
 
 // volatileFields have another value in each response.
-var volatileFields = []string{"revision", "deadline", "expected_wait", "generation", "member"}
+var volatileFields = []string{"revision", "deadline", "deadline_after_ms", "expected_wait", "generation", "member"}
 
 // findDifferences returns the fields and values of an old response that are missing or different in a new
 // one. New fields are allowed.

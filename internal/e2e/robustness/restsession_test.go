@@ -107,7 +107,9 @@ func (s restSession) request(ctx context.Context, r recipe) *grant {
 		return release(ctx, h.Session, "request_id", body["request_id"])
 	}
 	if oneShot { // it gets no keepalives
-		g.oneShot, g.held = h.Session, func() bool { return time.Since(h.Sent) < oneShotTTL }
+		g.oneShot, g.held = h.Session, func() bool { return time.Now().Before(h.SafeTime()) }
+	} else {
+		s.Extend(h.SafeTime())
 	}
 	return g
 }

@@ -3,6 +3,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -42,11 +43,19 @@ type Hold struct {
 	Repeated bool      `json:"repeated"` // an earlier request with the same id had this effect already
 	Revision int64     `json:"revision"`
 
+	DeadlineAfterMS int64 `json:"deadline_after_ms"` // from the request's arrival; 0: the member has not sent it
+
 	Endpoint string    `json:"-"` // URL of the member that answered
 	Sent     time.Time `json:"-"` // when the client sent the request that was answered
 	Status   int       `json:"-"` // the answer's HTTP status
 	Attempts int       `json:"-"` // how often the client has sent the request; also set after an error
 	Tokens   []int64   `json:"-"` // the tokens of all holds in the answer, sorted by name
+}
+
+// SafeTime returns the time until which the client may rely on the hold, by the rule of docs/http-api.md.
+func (h Hold) SafeTime() time.Time {
+	lasts := cmp.Or(time.Duration(h.DeadlineAfterMS)*time.Millisecond, time.Duration(h.TTL))
+	return h.Sent.Add(lasts - lasts/1000)
 }
 
 // String describes the hold for a test's messages.

@@ -71,10 +71,13 @@ func (s *Session) keepAlive(ctx context.Context) {
 }
 
 // renewed extends the deadline after an answered keepalive. sent is when the client sent that keepalive.
-func (s *Session) renewed(sent time.Time) {
+func (s *Session) renewed(sent time.Time) { s.Extend(sent.Add(s.TTL - s.TTL/1000)) }
+
+// Extend moves the deadline to a later time, such as the [Hold.SafeTime] of a grant.
+func (s *Session) Extend(deadline time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if deadline := sent.Add(s.TTL - s.TTL/1000); deadline.After(s.deadline) {
+	if deadline.After(s.deadline) {
 		s.deadline = deadline
 	}
 }
