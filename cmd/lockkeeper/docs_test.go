@@ -125,7 +125,7 @@ func flagsIn(text string) (names []string) {
 func TestFlagsInRunbookExist(t *testing.T) {
 	flags := allFlags()
 	// Commands of other programs: in a sentence, or in a block, where a backslash continues the line.
-	const programs = "(systemctl|journalctl|buildah|docker|git|kubectl|openssl|curl|zkCli) "
+	const programs = "(systemctl|journalctl|buildah|docker|git|helm|kubectl|openssl|curl|zkCli) "
 	otherPrograms := regexp.MustCompile("`" + programs + "[^`]*`|(?m)^" + programs + `(.*\\\n)*.*`)
 	for _, name := range []string{"runbook.md", "operations.md", "members.md", "backup.md", "capacity.md", "monitoring.md", "security.md"} {
 		text := otherPrograms.ReplaceAllString(docs(t)[name], "")

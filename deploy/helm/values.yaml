@@ -1,17 +1,27 @@
 # With these values the chart renders the manifests of deploy/kubernetes. values.schema.json lists the allowed
 # values; unknown names are errors.
 
+# The objects are named after the release. fullnameOverride replaces that name. nameOverride is appended to it, and
+# replaces the label app.kubernetes.io/name. The certificates must have the new names. Neither can change later.
+nameOverride: ""
+fullnameOverride: ""
+
+# For all objects and the pods, but not for the volumes.
+commonLabels: {}
+commonAnnotations: {}
+
 image:
   repository: lockkeeper
   tag: latest # empty: the chart's appVersion
+  digest: "" # for example sha256:…; it replaces the tag
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
 # 1, 3, 5 or 7. To change it in a running cluster, follow docs/kubernetes.md.
 members: 3
 
-# RollingUpdate: the chart refuses an upgrade while a member is not ready. OnDelete: an upgrade restarts no pod; you
-# delete them one by one.
+# RollingUpdate: the chart refuses an upgrade while only some members are ready. OnDelete: an upgrade restarts no pod;
+# you delete them one by one.
 updateStrategy: RollingUpdate
 
 # The chart refuses an upgrade that changes members or turns off security, because "helm upgrade --set" resets all
@@ -58,20 +68,64 @@ antiAffinity: required
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+podLabels: {}
 podAnnotations: {}
+# Empty: over zones, if possible. A constraint without a labelSelector selects the members.
+topologySpreadConstraints: []
+
+# Choose the user before the first start, because it owns the data. Also set by default: runAsNonRoot,
+# fsGroupChangePolicy and seccompProfile.
+podSecurityContext:
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+# true: leave these three out, because the platform chooses them.
+openShift: false
+# For the container. Set by default: allowPrivilegeEscalation, readOnlyRootFilesystem and capabilities.
+securityContext: {}
+
+# Members need no rights in Kubernetes.
+serviceAccount:
+  create: false
+  name: "" # empty: the name of the other objects with create, otherwise the namespace's default
+  labels: {}
+  annotations: {}
+
+# For the Service with one address.
+service:
+  labels: {}
+  annotations: {}
 
 zookeeper:
   enabled: true
 
 networkPolicy:
   enabled: true
-  # Labels of the pods in this namespace that may connect to REST and ZooKeeper. Neither authenticates its
+  # Labels of the pods that may connect to REST and ZooKeeper. Neither authenticates its
   # clients unless security.enabled is true.
   clientLabels:
     lockkeeper-client: "true"
+  # Names of other namespaces whose pods may connect, if they have those labels.
+  clientNamespaces: []
+  # Names of namespaces whose pods may all read the metrics, but nothing else.
+  monitoringNamespaces: []
+
+# For the Prometheus Operator. The rules are those of deploy/monitoring, and need the ServiceMonitor.
+serviceMonitor:
+  enabled: false
+  interval: "" # for example 30s; empty: that of Prometheus
+  labels: {}
+  annotations: {}
+prometheusRule:
+  enabled: false
+  labels: {}
+  annotations: {}
 
 # More flags for "lockkeeper serve", for example ["--log-level=debug"].
 extraArgs: []
+# More variables, as in a container's env and envFrom, for example [{name: GOMEMLIMIT, value: 3GiB}].
+extraEnv: []
+extraEnvFrom: []
 
 # Example application with sidecars, the same as in deploy/kubernetes/sidecar.
 example:

@@ -1,12 +1,16 @@
-# Three members that serve clients over TLS, and only those with an account. First create the Secrets that
-# docs/security.md describes, then run "kubectl apply -k deploy/kubernetes-protected". Put your changes, such as
-# the image, into an overlay.
+# Three members that serve clients over TLS, and only those with an account. docs/kubernetes.md creates their
+# Secrets, and has an overlay for your changes, such as the image.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../kubernetes
 patches:
   - path: statefulset.yaml
+  - target:
+      kind: Service
+      name: lockkeeper-members
+    patch: |
+      - {op: replace, path: /spec/ports/2, value: {name: status, port: 7072, targetPort: status}}
   - target:
       kind: NetworkPolicy
     patch: |

@@ -1,5 +1,5 @@
-# Three members. First create the Secret that docs/security.md describes, then run
-# "kubectl apply -k deploy/kubernetes". Put your changes, such as the image, into an overlay.
+# Three members whose clients need no account. docs/kubernetes.md creates their Secret, and has an overlay for your
+# changes, such as the image.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -20,8 +20,12 @@ spec:
     - name: peer
       port: 2380
       targetPort: peer
+    # For Prometheus.
+    - name: status
+      port: 7070
+      targetPort: http
 ---
-# For clients. It sends them to members that are ready.
+# One address for the console and for scripts. It sends them to members that are ready.
 apiVersion: v1
 kind: Service
 metadata:

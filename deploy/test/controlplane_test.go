@@ -27,25 +27,28 @@ import (
 // A controlPlane is Kubernetes without nodes: etcd, the API server and the controllers, in a network namespace. The API
 // server rejects anonymous requests, as those of k3s and Talos do.
 type controlPlane struct {
-	url       string // of the API server, which is also the issuer of JWTs
+	url       string // of the API server
 	dir       string // the working directory of scripts
 	namespace *clustertest.Namespace
 	podman    *podman
 	client    *http.Client // trusts the API server's CA
 }
 
-const adminToken = "token-of-the-test"
+const (
+	adminToken = "token-of-the-test"
+	issuerHost = "kubernetes.default.svc.cluster.local" // the API server's name as the issuer of JWTs
+)
 
 func startControlPlane(t *testing.T, p *podman, ns *clustertest.Namespace) *controlPlane {
 	t.Helper()
 	skiptest.RequirePrograms(t, "etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "helm", "nsenter")
-	c := &controlPlane{url: "https://" + ns.Address + ":6443", dir: t.TempDir(), namespace: ns, podman: p}
-	runProgram(t, nil, lockkeeperBinary(t), "cert", "create", c.dir+"/kube", "--member", "api="+ns.Address)
+	c := &controlPlane{url: "https://" + ns.Address, dir: t.TempDir(), namespace: ns, podman: p}
+	runProgram(t, nil, lockkeeperBinary(t), "cert", "create", c.dir+"/kube", "--member", "api="+ns.Address+","+issuerHost)
 	writeFile(t, c.dir+"/tokens.csv", adminToken+",admin,admin,system:masters\n")
 	writeFile(t, c.dir+"/kubeconfig", fmt.Sprintf(`
 clusters: [{name: test, cluster: {server: %q, certificate-authority: kube/api/http-ca.crt}}]
 users: [{name: admin, user: {token: %s}}]
-contexts: [{name: test, context: {cluster: test, user: admin, namespace: locks}}]
+contexts: [{name: test, context: {cluster: test, user: admin}}]
 current-context: test
 `, c.url, adminToken))
 	for name, target := range map[string]string{"deploy": repositoryRoot + "/deploy", "lockkeeper": lockkeeperBinary(t)} {
@@ -68,12 +71,28 @@ current-context: test
 	c.startDaemon(t, "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--bind-address="+ns.Address, "--advertise-address="+ns.Address,
 		"--tls-cert-file=kube/api/http.crt", "--tls-private-key-file=kube/api/http.key", "--service-cluster-ip-range=192.0.2.0/24",
 		"--watch-cache=false", "--enable-priority-and-fairness=false", // a faster start, also with an old etcd
-		"--anonymous-auth=false", "--token-auth-file=tokens.csv", "--authorization-mode=RBAC", "--service-account-issuer="+c.url,
+		"--anonymous-auth=false", "--token-auth-file=tokens.csv", "--authorization-mode=RBAC", "--service-account-issuer=https://"+issuerHost,
+		"--secure-port=443",
 		"--service-account-key-file=kube/api/member.crt", "--service-account-signing-key-file=kube/api/member.key")
 	waitFor(t, "the API server is ready", func() bool { return c.call(t.Context(), http.MethodGet, "/readyz", nil, nil) == nil })
 	c.startDaemon(t, "kube-controller-manager", "--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0", "--root-ca-file=kube/api/http-ca.crt",
 		"--controllers=statefulset,garbagecollector,serviceaccount,root-ca-cert-publisher,persistentvolume-binder,pvc-protection")
+	c.addStorage(t)
 	return c
+}
+
+// addStorage creates a default storage class, and the volumes that its driver would create on demand.
+func (c *controlPlane) addStorage(t *testing.T) {
+	t.Helper()
+	const volumes = 24 // a deleted claim does not free its volume
+	text := "---\n{apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: example.com/disk, allowVolumeExpansion: true, " +
+		"metadata: {name: disk, annotations: {storageclass.kubernetes.io/is-default-class: 'true'}}}"
+	for i := range volumes {
+		text += fmt.Sprintf("\n---\n{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk-%d}, spec: "+
+			"{storageClassName: disk, capacity: {storage: 20Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /unused}}}", i)
+	}
+	writeFile(t, c.dir+"/storage.yaml", text)
+	c.run(t, "kubectl create --validate=false --filename storage.yaml")
 }
 
 func writeFile(t *testing.T, path, text string) {
@@ -109,13 +128,14 @@ func (c *controlPlane) startDaemon(t *testing.T, line ...string) {
 	})
 }
 
-// try runs a shell script until a command fails, and returns all its output. A real kubelet would serve "kubectl exec"
-// and "kubectl attach"; here they call podman.
+// try runs a shell script until a command fails, and returns all its output. A real kubelet would serve kubectl's exec,
+// attach and logs; here they call podman.
 func (c *controlPlane) try(ctx context.Context, script string) (string, error) {
 	const prelude = `kubectl() {
-		case $1 in
-		exec) PODMAN exec "$2" "${@:4}" ;;
-		attach) PODMAN attach "$2" ;;
+		case "$1 ${3-}" in
+		"-n exec") PODMAN exec "$2_$4" "${@:6}" ;;
+		"-n attach") PODMAN attach "$2_$4" ;;
+		"-n logs") PODMAN logs "$2_$4" ;;
 		*) command kubectl "$@" ;;
 		esac
 	}

@@ -79,7 +79,14 @@ func TestChartRendersTheProtectedManifests(t *testing.T) {
 // "helm upgrade --reuse-values" keeps the values of an earlier chart, which had fewer.
 func TestChartAcceptsOlderValues(t *testing.T) {
 	t.Parallel()
-	chart, err := renderChart(t, "lockkeeper", map[string]any{"security": nil, "oidc": nil, "restore": nil, "previous": nil, "updateStrategy": nil})
+	values := map[string]any{"image": map[string]any{"digest": nil}}
+	values["networkPolicy"] = map[string]any{"clientNamespaces": nil, "monitoringNamespaces": nil}
+	for name := range strings.FieldsSeq(`security oidc restore previous updateStrategy nameOverride fullnameOverride commonLabels
+		commonAnnotations podLabels topologySpreadConstraints podSecurityContext securityContext serviceAccount service
+		openShift serviceMonitor prometheusRule extraEnv extraEnvFrom`) {
+		values[name] = nil
+	}
+	chart, err := renderChart(t, "lockkeeper", values)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,6 +186,8 @@ func TestChartSchemaRejectsWrongValues(t *testing.T) {
 		"an issuer without accounts":    {"oidc": map[string]any{"issuer": "https://example.com"}},
 		"a wrong type":                  {"tls": map[string]any{"enabled": "no"}},
 		"a size that is not a number":   {"storage": map[string]any{"size": "large"}},
+		"a digest without its kind":     {"image": map[string]any{"digest": "0123"}},
+		"a pattern for namespaces":      {"networkPolicy": map[string]any{"clientNamespaces": []any{"*"}}},
 		"an argument without dashes":    {"extraArgs": []any{"debug"}},
 	} {
 		if _, err := renderChart(t, "lockkeeper", values); err == nil {

@@ -113,15 +113,14 @@ func writeHosts(t *testing.T, hosts ...*host) {
 	}
 }
 
-// createSecrets creates certificates for all names with 'cert create'. It returns a directory with the Secrets of
-// docs/security.md: tls for connections between members, http-tls for clients.
+// createSecrets creates certificates for all names with 'cert create'. It returns a directory whose subdirectory tls has
+// the files of the members' Secret.
 func createSecrets(t *testing.T, names []string) string {
 	t.Helper()
 	dir := t.TempDir()
 	runProgram(t, nil, lockkeeperBinary(t), "cert", "create", dir, "--member", "lockkeeper="+strings.Join(names, ","))
 	for from, to := range map[string]string{
 		"member.crt": "tls/tls.crt", "member.key": "tls/tls.key", "members-ca.crt": "tls/ca.crt",
-		"http.crt": "http-tls/tls.crt", "http.key": "http-tls/tls.key", "http-ca.crt": "http-tls/ca.crt",
 	} {
 		to = filepath.Join(dir, to)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o700), os.Link(filepath.Join(dir, "lockkeeper", from), to)); err != nil {

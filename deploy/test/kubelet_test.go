@@ -3,6 +3,7 @@
 package deploy
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,17 +27,22 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// A kubelet stands in for Kubernetes's own, which would change the settings of the machine. It runs the StatefulSet's
-// pods with podman, and reports their readiness. It restarts no container.
+// A kubelet stands in for Kubernetes's own, which would change the settings of the machine. It runs pods with podman,
+// updates their Secrets, and reports their state. It restarts no container, and has only the images of example.com/lockkeeper.
 type kubelet struct {
 	*controlPlane
-	nodes   []*clustertest.Namespace // by the number of the pod
+	nodes   []*clustertest.Namespace // by the number of the member; other pods run in the hub
 	pending atomic.Value             // the name of a pod that finds no node
-	running map[string]types.UID     // the pods with a container, by name
+	running map[string]types.UID     // the pods with a container, by the container's name
+	secrets []corev1.Secret          // as of the current sync
 }
 
-// inLocks begins the API's paths in the namespace of the test.
-const inLocks = "/api/v1/namespaces/locks/"
+func containerName(pod *corev1.Pod) string { return pod.Namespace + "_" + pod.Name }
+
+// apiPath returns the API's path of an object in the namespace of a pod.
+func apiPath(pod *corev1.Pod, object string) string {
+	return "/api/v1/namespaces/" + pod.Namespace + "/" + object
+}
 
 func podHost(i int) string { return fmt.Sprintf("lockkeeper-%d.lockkeeper-members.locks.svc", i) }
 
@@ -67,9 +73,12 @@ func startKubelet(t *testing.T, c *controlPlane, nodes []*clustertest.Namespace)
 // sync stops the containers of deleted pods, then starts those of new pods.
 func (k *kubelet) sync(ctx context.Context) error {
 	var pods corev1.PodList
-	if err := k.call(ctx, http.MethodGet, inLocks+"pods", nil, &pods); err != nil {
+	var secrets corev1.SecretList
+	if err := errors.Join(k.call(ctx, http.MethodGet, "/api/v1/pods", nil, &pods),
+		k.call(ctx, http.MethodGet, "/api/v1/secrets?labelSelector=owner!=helm", nil, &secrets)); err != nil {
 		return err
 	}
+	k.secrets = secrets.Items
 	for name, uid := range k.running {
 		if !slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return p.UID == uid }) {
 			if _, err := k.podman.try("rm", "--force", "--time=60", name); err != nil {
@@ -80,7 +89,7 @@ func (k *kubelet) sync(ctx context.Context) error {
 	}
 	var errs []error
 	for _, pod := range pods.Items {
-		if pod.Name != k.pending.Load() {
+		if pod.Name != k.pending.Load() && strings.HasPrefix(pod.Spec.Containers[0].Image, "example.com/lockkeeper:") {
 			errs = append(errs, k.syncPod(ctx, &pod))
 		}
 	}
@@ -88,13 +97,25 @@ func (k *kubelet) sync(ctx context.Context) error {
 }
 
 func (k *kubelet) syncPod(ctx context.Context, pod *corev1.Pod) error {
-	number, _ := strconv.Atoi(strings.TrimPrefix(pod.Name, "lockkeeper-")) // the StatefulSet names its pods
-	node, container := k.nodes[number], pod.Spec.Containers[0]
-	if k.running[pod.Name] == "" {
+	node, container := k.namespace, pod.Spec.Containers[0]
+	if number, err := strconv.Atoi(strings.TrimPrefix(pod.Name, "lockkeeper-")); err == nil {
+		node = k.nodes[number]
+	}
+	if k.running[containerName(pod)] == "" {
 		if err := k.startContainer(ctx, pod, node); err != nil {
 			return err
 		}
-		k.running[pod.Name] = pod.UID
+		k.running[containerName(pod)] = pod.UID
+	}
+	if pod.Spec.RestartPolicy == corev1.RestartPolicyNever {
+		return k.reportExit(ctx, pod)
+	}
+	for _, v := range pod.Spec.Volumes {
+		if v.Secret != nil {
+			if _, err := k.prepareVolume(ctx, pod, v.Name); err != nil {
+				return err
+			}
+		}
 	}
 	probe := container.ReadinessProbe.HTTPGet
 	port := container.Ports[slices.IndexFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.Name == probe.Port.String() })]
@@ -111,14 +132,33 @@ func (k *kubelet) syncPod(ctx context.Context, pod *corev1.Pod) error {
 	}
 	since := metav1.NewTime(time.Now().Add(-time.Minute)) // saves the wait for minReadySeconds
 	pod.Status.Phase, pod.Status.Conditions = corev1.PodRunning, []corev1.PodCondition{{Type: corev1.PodReady, Status: ready, LastTransitionTime: since}}
-	return k.call(ctx, http.MethodPut, inLocks+"pods/"+pod.Name+"/status", pod, nil)
+	return k.call(ctx, http.MethodPut, apiPath(pod, "pods/"+pod.Name+"/status"), pod, nil)
 }
 
-// startContainer runs the locally built image, whichever the pod names.
+// reportExit sets the phase of a pod whose container has exited.
+func (k *kubelet) reportExit(ctx context.Context, pod *corev1.Pod) error {
+	if pod.Status.Phase != corev1.PodPending {
+		return nil
+	}
+	state, err := k.podman.try("inspect", "--format={{.State.Running}} {{.State.ExitCode}}", containerName(pod))
+	if err != nil || strings.HasPrefix(state, "true") {
+		return err
+	}
+	pod.Status.Phase = corev1.PodFailed
+	if state == "false 0" {
+		pod.Status.Phase = corev1.PodSucceeded
+	}
+	return k.call(ctx, http.MethodPut, apiPath(pod, "pods/"+pod.Name+"/status"), pod, nil)
+}
+
+// startContainer runs the locally built image, whichever tag the pod names.
 func (k *kubelet) startContainer(ctx context.Context, pod *corev1.Pod, node *clustertest.Namespace) error {
-	container, user := pod.Spec.Containers[0], pod.Spec.SecurityContext
-	line := append(k.podman.runFlags(pod.Name), inNetwork(node), fmt.Sprint("--interactive=", container.Stdin),
-		fmt.Sprint("--memory=", container.Resources.Limits.Memory().Value()), fmt.Sprintf("--user=%d:%d", *user.RunAsUser, *user.RunAsGroup))
+	container := pod.Spec.Containers[0]
+	line := append(k.podman.runFlags(containerName(pod)), inNetwork(node), "--replace", fmt.Sprint("--interactive=", container.Stdin),
+		fmt.Sprint("--memory=", container.Resources.Limits.Memory().Value()), "--add-host="+issuerHost+":"+k.namespace.Address)
+	if user := pod.Spec.SecurityContext; user.RunAsUser != nil {
+		line = append(line, fmt.Sprintf("--user=%d:%d", *user.RunAsUser, *user.RunAsGroup))
+	}
 	for i, node := range k.nodes {
 		line = append(line, "--add-host="+podHost(i)+":"+node.Address)
 	}
@@ -133,8 +173,10 @@ func (k *kubelet) startContainer(ctx context.Context, pod *corev1.Pod, node *clu
 		line = append(line, fmt.Sprintf("--mount=type=bind,source=%s,target=%s,ro=%t", dir, mount.MountPath, mount.ReadOnly))
 	}
 	line = append(line, k.podman.image)
+	// No Service has to notice that a member stops, which saves five seconds for each restart.
+	fill := strings.NewReplacer("$(POD_NAME)", pod.Name, "$(POD_NAMESPACE)", pod.Namespace, "--drain-delay=5s", "--drain-delay=0s")
 	for _, arg := range container.Args {
-		line = append(line, strings.NewReplacer("$(POD_NAME)", pod.Name, "$(POD_NAMESPACE)", pod.Namespace).Replace(arg))
+		line = append(line, fill.Replace(arg))
 	}
 	_, err := k.podman.try(line...)
 	return err
@@ -147,31 +189,43 @@ func (k *kubelet) prepareVolume(ctx context.Context, pod *corev1.Pod, name strin
 	switch v := pod.Spec.Volumes[slices.IndexFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })]; {
 	case v.PersistentVolumeClaim != nil:
 		var claim corev1.PersistentVolumeClaim
-		err = k.call(ctx, http.MethodGet, inLocks+"persistentvolumeclaims/"+v.PersistentVolumeClaim.ClaimName, nil, &claim)
+		err = k.call(ctx, http.MethodGet, apiPath(pod, "persistentvolumeclaims/"+v.PersistentVolumeClaim.ClaimName), nil, &claim)
 		dir = filepath.Join(k.dir, "volumes", string(claim.UID))
 	case v.Secret != nil:
-		var secret corev1.Secret
-		err = k.call(ctx, http.MethodGet, inLocks+"secrets/"+v.Secret.SecretName, nil, &secret)
-		maps.Copy(files, secret.Data)
+		i := slices.IndexFunc(k.secrets, func(s corev1.Secret) bool { return s.Namespace == pod.Namespace && s.Name == v.Secret.SecretName })
+		if i < 0 {
+			return "", fmt.Errorf("%s lacks its Secret %s", pod.Name, v.Secret.SecretName)
+		}
+		maps.Copy(files, k.secrets[i].Data)
 	default:
 		for _, source := range v.Projected.Sources {
 			if token := source.ServiceAccountToken; token != nil {
 				var request authenticationv1.TokenRequest
-				err = errors.Join(err, k.call(ctx, http.MethodPost, inLocks+"serviceaccounts/"+pod.Spec.ServiceAccountName+"/token", &request, &request))
+				request.Spec.Audiences = strings.Fields(token.Audience)
+				path := apiPath(pod, "serviceaccounts/"+pod.Spec.ServiceAccountName+"/token")
+				err = errors.Join(err, k.call(ctx, http.MethodPost, path, &request, &request))
 				files[token.Path] = []byte(request.Status.Token)
+			}
+			if source.ConfigMap == nil {
 				continue
 			}
 			var config corev1.ConfigMap
-			err = errors.Join(err, k.call(ctx, http.MethodGet, inLocks+"configmaps/"+source.ConfigMap.Name, nil, &config))
+			err = errors.Join(err, k.call(ctx, http.MethodGet, apiPath(pod, "configmaps/"+source.ConfigMap.Name), nil, &config))
 			for name, text := range config.Data {
 				files[name] = []byte(text)
 			}
 		}
 	}
-	group := int(*pod.Spec.SecurityContext.FSGroup)
-	err = errors.Join(err, os.MkdirAll(dir, 0o700), os.Chown(dir, 0, group), os.Chmod(dir, os.ModeSetgid|0o770))
+	group, dirMode, fileMode := 0, os.FileMode(0o755), os.FileMode(0o644)
+	if id := pod.Spec.SecurityContext.FSGroup; id != nil {
+		group, dirMode, fileMode = int(*id), os.ModeSetgid|0o770, 0o440
+	}
+	err = errors.Join(err, os.MkdirAll(dir, 0o700), os.Chown(dir, 0, group), os.Chmod(dir, dirMode))
 	for name, text := range files {
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), text, 0o440))
+		path := filepath.Join(dir, name)
+		if old, _ := os.ReadFile(path); !bytes.Equal(old, text) { // a missing file differs
+			err = errors.Join(err, os.WriteFile(path, text, fileMode), os.Chmod(path, fileMode))
+		}
 	}
 	return dir, err
 }

@@ -14,6 +14,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
@@ -39,6 +40,10 @@ func (m manifests) add(t *testing.T, file string, text []byte) {
 		switch header.APIVersion + "/" + header.Kind {
 		case "/":
 			continue // only comments
+		case "monitoring.coreos.com/v1/ServiceMonitor", "monitoring.coreos.com/v1/PrometheusRule":
+			object = &unstructured.Unstructured{}
+		case "v1/ServiceAccount":
+			object = &corev1.ServiceAccount{}
 		case "v1/Service":
 			object = &corev1.Service{}
 		case "apps/v1/StatefulSet":
@@ -55,7 +60,11 @@ func (m manifests) add(t *testing.T, file string, text []byte) {
 		if err := yaml.UnmarshalStrict(doc, object); err != nil {
 			t.Errorf("%s: %v", file, err)
 		}
-		m[header.Kind+"/"+header.Metadata.Name] = object
+		name := header.Kind + "/" + header.Metadata.Name
+		if m[name] != nil {
+			t.Errorf("%s: %s is given twice", file, name)
+		}
+		m[name] = object
 	}
 }
 

@@ -33,8 +33,7 @@ func TestManifestsRunMembers(t *testing.T) {
 	})
 	t.Run("kubernetes", func(t *testing.T) {
 		t.Parallel()
-		t.Run("plain", func(t *testing.T) { testKubernetesMembers(t, network.Members[5:]) })
-		t.Run("protected", func(t *testing.T) { testProtectedKubernetes(t, network.Members[5:8]) })
+		testKubernetesMembers(t, network.Members[5:])
 	})
 }
 
@@ -226,7 +225,7 @@ func testComposeSidecars(t *testing.T, names string, namespaces []*clustertest.N
 // testKubernetesMembers runs the pods of the StatefulSet with TLS. It restarts one with another address, as
 // Kubernetes does. Then it stops two: the last one must stay alive and report that it is not ready.
 func testKubernetesMembers(t *testing.T, namespaces []*clustertest.Namespace) {
-	pods, _ := startPods(t, baseManifests(t), namespaces)
+	pods := startPods(t, baseManifests(t), namespaces)
 	a, b, c := pods[0], pods[1], pods[2]
 
 	b.stop(syscall.SIGTERM)
@@ -257,9 +256,8 @@ func testKubernetesMembers(t *testing.T, namespaces []*clustertest.Namespace) {
 	}
 }
 
-// startPods starts the pods of a StatefulSet and waits until they are ready. It also returns the directory with their
-// Secrets.
-func startPods(t *testing.T, m manifests, namespaces []*clustertest.Namespace) (pods []*host, secrets string) {
+// startPods starts the pods of a StatefulSet and waits until they are ready.
+func startPods(t *testing.T, m manifests, namespaces []*clustertest.Namespace) (pods []*host) {
 	t.Helper()
 	set := getObject[*appsv1.StatefulSet](t, m, "StatefulSet/lockkeeper")
 	const namespace = "locks"
@@ -270,21 +268,16 @@ func startPods(t *testing.T, m manifests, namespaces []*clustertest.Namespace) (
 		names = append(names, name)
 		pods = append(pods, &host{name: name, namespace: namespaces[i], hostsFile: hostsFile})
 	}
-	secrets = createSecrets(t, names)
+	secrets := createSecrets(t, names)
 	container := set.Spec.Template.Spec.Containers[0]
 	for _, h := range pods {
 		pod, _, _ := strings.Cut(h.name, ".")
 		fill := strings.NewReplacer("$(POD_NAME)", pod, "$(POD_NAMESPACE)", namespace,
-			"/tls/", secrets+"/tls/", "/http-tls/", secrets+"/http-tls/", "/data/", t.TempDir()+"/")
+			"/tls/", secrets+"/tls/", "/data/", t.TempDir()+"/")
 		for _, arg := range container.Args {
 			h.args = append(h.args, fill.Replace(arg))
 		}
-		for _, env := range container.Env {
-			if env.Value != "" {
-				h.env = append(h.env, env.Name+"="+fill.Replace(env.Value))
-			}
-		}
 	}
 	startAll(t, pods)
-	return pods, secrets
+	return pods
 }

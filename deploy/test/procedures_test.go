@@ -3,120 +3,173 @@
 package deploy
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
-	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
 const (
-	upgradeKeepingValues = "helm upgrade lockkeeper deploy/helm --reset-then-reuse-values "
-	inFirstPod           = "kubectl exec lockkeeper-0 -- /lockkeeper "
+	plainUpgrade         = "helm upgrade lockkeeper deploy/helm -n locks "
+	upgradeKeepingValues = plainUpgrade + "--reset-then-reuse-values "
+	inFirstPod           = "kubectl -n locks exec lockkeeper-0 -- /lockkeeper "
+	waitForRollOut       = "\nkubectl -n locks rollout status statefulset lockkeeper\n"
 )
 
-// testChartInKubernetes installs the chart with accounts, and takes a lock. It then follows the procedures of
-// docs/kubernetes.md, and tries the upgrades that the chart must refuse. The lock must stay held.
+// Sections that several steps use.
+const (
+	certificatesStep = "#1-create-the-certificates"
+	membersStep      = "#2-start-the-members"
+	accountStep      = "#3-create-an-account"
+	lockStep         = "#4-take-a-lock"
+	renewal          = "#renew-the-certificates"
+)
+
+// A reader follows docs/kubernetes.md.
+type reader struct {
+	*kubelet
+	*page
+	token int64 // of a hold of the lock "orders", which must outlast each step
+}
+
+// testChartInKubernetes follows docs/kubernetes.md from an empty API server, and tries the mistakes that the chart and
+// the blocks must refuse. Each step needs the one before.
 func testChartInKubernetes(t *testing.T, p *podman) {
 	network := clustertest.NewNetwork(t, 5)
-	k := startKubelet(t, startControlPlane(t, p, network.Hub), network.Members)
-	k.install(t)
-	metrics, _ := get(network.Hub, "http://"+k.nodes[0].Address+":7072/metrics") // an error fails the check
-	checkFewSeries(t, metrics)
-	token := k.acquireWithJWT(t, "orders")
+	r := &reader{kubelet: startKubelet(t, startControlPlane(t, p, network.Hub), network.Members), page: readPage(t)}
 	for _, step := range []struct {
 		name    string
 		run     func(*testing.T)
 		members int // afterwards
 	}{
-		{"lost values", k.testLostValues, 3},
-		{"a member is down", k.testUpgradeWhileAMemberIsDown, 3},
-		{"enlarge", k.testLargerVolumes, 3},
-		{"add", func(t *testing.T) { k.follow(t, "Add members") }, 5},
-		{"fewer members by mistake", k.testFewerMembersByMistake, 5},
-		{"remove", func(t *testing.T) { k.follow(t, "Remove members") }, 3},
-		{"upgrade", func(t *testing.T) { k.follow(t, "Upgrade") }, 3},
-		{"restore", k.testRestore, 3},
+		{"install", r.testInstall, 3},
+		{"endpoints", r.testEndpoints, 3},
+		{"service accounts", r.testServiceAccounts, 3},
+		{"lost values", r.testLostValues, 3},
+		{"a member is down", r.testUpgradeWhileAMemberIsDown, 3},
+		{"upgrade", func(t *testing.T) { r.follow(t, "#upgrade") }, 3},
+		{"renew", r.testRenewal, 3},
+		{"enlarge", r.testLargerVolumes, 3},
+		{"add", func(t *testing.T) { r.follow(t, "#add-members") }, 5},
+		{"install again", r.testInstallAgain, 5},
+		{"fewer members by mistake", r.testFewerMembersByMistake, 5},
+		{"remove", func(t *testing.T) { r.follow(t, "#remove-members") }, 3},
+		{"lost volume", r.testLostVolume, 3},
+		{"restore", r.testRestore, 3},
+		{"wrong image", r.testWrongImage, 3},
+		{"kustomize", r.testKustomize, 3},
+		{"chart of 0.4.0", r.testOldRelease, 3},
 	} {
 		if !t.Run(step.name, func(t *testing.T) {
 			step.run(t)
-			k.waitForVoters(t, step.members, step.members)
-			if out := k.run(t, inFirstPod+"inspect orders"); !strings.Contains(out, fmt.Sprint(token)) {
-				t.Errorf("the lock has lost its holder with token %d:\n%s", token, out)
+			r.waitForVoters(t, step.members, step.members)
+			if out := r.run(t, inFirstPod+"inspect orders"); !strings.Contains(out, fmt.Sprint(r.token)) {
+				t.Errorf("the lock has lost its holder with token %d:\n%s", r.token, out)
 			}
 		}) {
-			return // each step needs the one before
+			return
 		}
+	}
+	for block, section := range r.unused {
+		t.Errorf("no step runs this block of %s:\n%s", section, block)
 	}
 }
 
-// follow runs the first block of commands in a section of docs/kubernetes.md.
-func (k *kubelet) follow(t *testing.T, heading string) string {
+// follow runs the first block of a section twice, and returns the first output.
+func (r *reader) follow(t *testing.T, section string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", "kubernetes.md"))
-	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
-	_, block, _ := strings.Cut(section, "```sh\n")
-	script, _, found := strings.Cut(block, "```")
-	if !found {
-		t.Fatalf("docs/kubernetes.md has no commands under %q (%v)", heading, err)
+	return r.runTwice(t, r.block(t, section, 0))
+}
+
+// runTwice returns the output of a block's first run. The second run must replace no member's pod or volume.
+func (r *reader) runTwice(t *testing.T, block string) string {
+	t.Helper()
+	out := r.run(t, block)
+	r.wantSamePods(t, func() { r.run(t, block) })
+	return out
+}
+
+func (r *reader) wantSamePods(t *testing.T, during func()) {
+	t.Helper()
+	ids := func() (all []string) {
+		for _, kind := range []string{"pods", "persistentvolumeclaims"} {
+			var list struct {
+				Items []struct{ Metadata struct{ UID string } }
+			}
+			r.read(t, "/api/v1/namespaces/locks/"+kind, &list)
+			all = append(all, fmt.Sprint(list.Items))
+		}
+		return all
 	}
-	return k.run(t, script)
+	before := ids()
+	during()
+	if !slices.Equal(ids(), before) {
+		t.Error("a member's pod or volume was replaced")
+	}
+}
+
+func (r *reader) read(t *testing.T, path string, result any) {
+	t.Helper()
+	if err := r.call(t.Context(), http.MethodGet, path, nil, result); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // wantRefused checks that a command fails with a message.
-func (k *kubelet) wantRefused(t *testing.T, command, message string) {
+func (r *reader) wantRefused(t *testing.T, command, message string) {
 	t.Helper()
-	if out, err := k.try(t.Context(), command); err == nil || !strings.Contains(out, message) {
+	if out, err := r.try(t.Context(), command); err == nil || !strings.Contains(out, message) {
 		t.Fatalf("%s: %v; want an error with %q:\n%s", command, err, message, out)
 	}
 }
 
+func wantText(t *testing.T, out, text string) {
+	t.Helper()
+	if !strings.Contains(out, text) {
+		t.Errorf("the output lacks %q:\n%s", text, out)
+	}
+}
+
 // waitForVoters waits until the metrics of the second member report these numbers.
-func (k *kubelet) waitForVoters(t *testing.T, voters, online int) {
+func (r *reader) waitForVoters(t *testing.T, voters, online int) {
 	t.Helper()
 	waitFor(t, fmt.Sprintf("%d of %d voters are online", online, voters), func() bool {
-		metrics, _ := get(k.namespace, "http://"+k.nodes[1].Address+":7072/metrics")
+		metrics, _ := get(r.namespace, "http://"+r.nodes[1].Address+":7072/metrics")
 		return strings.Contains(metrics, fmt.Sprintf("\nlockkeeper_server_voters %d\n", voters)) &&
 			strings.Contains(metrics, fmt.Sprintf("\nlockkeeper_server_online_voters %d\n", online))
 	})
 }
 
-// install creates volumes and the Secrets, and installs the chart.
-func (k *kubelet) install(t *testing.T) {
+// request sends a POST with the application's Secret, or without an account, and returns the answer.
+func (r *reader) request(t *testing.T, path string, withAccount bool) string {
 	t.Helper()
-	storage := "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: example.com/disk, allowVolumeExpansion: true}"
-	for i := range 8 { // five for the members, and three for the restore
-		storage += fmt.Sprintf("\n---\n{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk-%d}, spec: "+
-			"{storageClassName: disk, capacity: {storage: 20Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /unused}}}", i)
+	var secret corev1.Secret
+	r.read(t, "/api/v1/namespaces/billing/secrets/lockkeeper", &secret)
+	writeFile(t, r.dir+"/client-ca.crt", string(secret.Data["ca.crt"]))
+	flags := []string{"-XPOST", "--cacert", r.dir + "/client-ca.crt", "--resolve", podHost(0) + ":7070:" + r.nodes[0].Address}
+	if withAccount {
+		flags = append(flags, "--oauth2-bearer", strings.TrimSpace(string(secret.Data["secret"])))
 	}
-	writeFile(t, k.dir+"/storage.yaml", "---\n"+storage)
-	var names []string
-	for i := range k.nodes {
-		names = append(names, podHost(i))
-	}
-	k.run(t, fmt.Sprintf(`
-		ln -s %s secrets
-		kubectl create namespace locks
-		kubectl create --validate=false --filename storage.yaml
-		kubectl create secret generic lockkeeper-tls --from-file secrets/tls
-		kubectl create secret generic lockkeeper-http-tls --from-file secrets/http-tls
-		helm install lockkeeper deploy/helm --set security.enabled=true,storage.className=disk --set oidc.issuer=%s,oidc.inCluster=true \
-			--set 'extraArgs={--drain-delay=0s}'
-		kubectl rollout status statefulset lockkeeper
-		`+inFirstPod+`account create worker --role user --names orders --no-secret --claim sub=system:serviceaccount:locks:default`,
-		createSecrets(t, names), k.url))
+	out, _ := get(r.namespace, "https://"+podHost(0)+":7070"+path, flags...) // the caller checks the answer
+	return out
 }
 
-// acquireWithJWT takes a lock with a JWT of the API server, and returns the fencing token.
-func (k *kubelet) acquireWithJWT(t *testing.T, name string) int64 {
+// acquire takes a lock for an hour, and returns the fencing token.
+func (r *reader) acquire(t *testing.T, name string) int64 {
 	t.Helper()
-	out := k.run(t, fmt.Sprintf(`curl -sS --fail-with-body --retry 5 -X POST --cacert secrets/http-tls/ca.crt --resolve %[1]s:7070:%[2]s \
-		-H "Authorization: Bearer $(kubectl create token default --audience lockkeeper)" -o hold.json 'https://%[1]s:7070/v1/locks/%[3]s/acquire?ttl=1h' 2>curl.log ||
-		{ cat curl.log hold.json; false; }
-		cat hold.json`, podHost(0), k.nodes[0].Address, name))
+	out := r.request(t, "/v1/locks/"+name+"/acquire?ttl=1h", true)
 	var hold struct{ Token int64 }
 	if err := json.Unmarshal([]byte(out), &hold); err != nil || hold.Token == 0 {
 		t.Fatalf("the answer has no token (%v): %s", err, out)
@@ -124,60 +177,226 @@ func (k *kubelet) acquireWithJWT(t *testing.T, name string) int64 {
 	return hold.Token
 }
 
-func (k *kubelet) testLostValues(t *testing.T) {
-	k.wantRefused(t, "helm upgrade lockkeeper deploy/helm --set image.tag=new", "security.enabled is false")
-	k.run(t, "helm upgrade lockkeeper deploy/helm --set image.tag=new,previous.security=true --dry-run=server")
-	k.wantRefused(t, upgradeKeepingValues+"--set tls.enabled=false", "tls.enabled is false")
-	k.wantRefused(t, upgradeKeepingValues+"--set members=7,previous.members=3", "cannot grow from 3 to 7")
-	k.wantRefused(t, upgradeKeepingValues+"--set restore.enabled=true", "restore.enabled can change only")
-}
-
-func (k *kubelet) testFewerMembersByMistake(t *testing.T) {
-	k.wantRefused(t, "helm upgrade lockkeeper deploy/helm --set security.enabled=true", "members is 3, but the running cluster has 5")
-	k.wantRefused(t, upgradeKeepingValues+"--set members=3,previous.members=5", "lockkeeper-3 is still a member")
-}
-
-// podIDs returns a text that changes when Kubernetes replaces a pod.
-func (k *kubelet) podIDs(t *testing.T) string {
+func (r *reader) policy(t *testing.T) *networkingv1.NetworkPolicy {
 	t.Helper()
-	return k.run(t, "kubectl get pods --output=jsonpath='{.items[*].metadata.uid}'")
+	policy := &networkingv1.NetworkPolicy{}
+	r.read(t, "/apis/networking.k8s.io/v1/namespaces/locks/networkpolicies/lockkeeper", policy)
+	return policy
 }
 
-func (k *kubelet) testUpgradeWhileAMemberIsDown(t *testing.T) {
-	k.pending.Store("lockkeeper-0")
-	k.run(t, "kubectl delete pod lockkeeper-0; kubectl wait pod lockkeeper-0 --for=create --timeout=2m")
-	k.waitForVoters(t, 3, 2)
-	before := k.podIDs(t)
-	k.wantRefused(t, upgradeKeepingValues+"--set image.tag=new", "lockkeeper-0 is not ready")
-	k.run(t, upgradeKeepingValues+`--set image.tag=new,updateStrategy=OnDelete
-		kubectl wait statefulset lockkeeper --for=jsonpath='{.status.observedGeneration}'=2 --timeout=2m`)
-	if k.podIDs(t) != before {
-		t.Error("with OnDelete, Kubernetes has replaced a pod")
+// checkApplication checks the output of the page's pod, and that the members admit this pod, but no client without an account.
+func (r *reader) checkApplication(t *testing.T, out string) {
+	t.Helper()
+	wantText(t, out, "holder")
+	var pod corev1.Pod
+	r.read(t, "/api/v1/namespaces/billing/pods/first-lock", &pod)
+	if !slices.Contains(admittedPorts(t, r.policy(t), pod.Namespace, pod.Labels), "http") {
+		t.Error("the NetworkPolicy does not admit the application")
 	}
-	k.pending.Store("")
-	k.run(t, "kubectl wait pod --all --for=condition=Ready --timeout=2m\n"+
-		upgradeKeepingValues+"--set image.tag=latest,updateStrategy=RollingUpdate")
+	wantText(t, r.request(t, "/v1/locks/orders/acquire?ttl=1h", false), "unauthenticated")
 }
 
-func (k *kubelet) testLargerVolumes(t *testing.T) {
-	k.run(t, "kubectl wait pvc --all --for=jsonpath='{.status.phase}'=Bound --timeout=2m")
-	before := k.podIDs(t)
-	k.follow(t, "Enlarge the volumes")
-	if k.podIDs(t) != before {
-		t.Error("Kubernetes has replaced a pod")
+func (r *reader) testInstall(t *testing.T) {
+	r.follow(t, certificatesStep)
+	wantText(t, r.follow(t, membersStep), "account create")
+	metrics, _ := get(r.namespace, "http://"+r.nodes[0].Address+":7072/metrics") // an error fails the check
+	checkFewSeries(t, metrics)
+	r.follow(t, accountStep)
+	r.checkApplication(t, r.follow(t, lockStep))
+	r.token = r.acquire(t, "orders")
+}
+
+// handshake connects to a member as a client that dials host, and returns the member's certificate.
+func (r *reader) handshake(t *testing.T, member int, host, port string) *x509.Certificate {
+	t.Helper()
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(readText(t, r.dir, "tls/http-ca.crt")))
+	conn, err := r.namespace.Dial(t.Context(), "tcp", r.nodes[member].Address+":"+port)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if sizes := k.run(t, "kubectl get statefulset,pvc --output=jsonpath='{..requests.storage}'"); sizes != "20Gi 20Gi 20Gi 20Gi" {
+	defer conn.Close()
+	client := tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: host})
+	if err := client.HandshakeContext(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return client.ConnectionState().PeerCertificates[0]
+}
+
+// testEndpoints checks that the page and the chart's notes list each member, the one way in which all clients keep
+// their holds, and that the certificate has each name that clients may dial.
+func (r *reader) testEndpoints(t *testing.T) {
+	notes := r.run(t, "helm get notes lockkeeper -n locks")
+	for port, scheme := range map[string]string{"7070": "https://", "2181": ""} {
+		var list []string
+		for i := range 3 {
+			list = append(list, scheme+podHost(i)+":"+port)
+			for _, host := range []string{strings.TrimSuffix(podHost(i), ".locks.svc"), podHost(i), podHost(i) + ".cluster.local"} {
+				r.handshake(t, i, host, port)
+			}
+		}
+		wantText(t, sections(t, "kubernetes.md")["connect-clients"], "`"+strings.Join(list, ",")+"`")
+		wantText(t, notes, strings.Join(list, ","))
+	}
+	for _, host := range []string{"lockkeeper", "lockkeeper.locks", "lockkeeper.locks.svc", "lockkeeper.locks.svc.cluster.local"} {
+		r.handshake(t, 0, host, "7070")
+	}
+}
+
+func (r *reader) testServiceAccounts(t *testing.T) {
+	const section = "security.md#jwts-and-kubernetes-service-accounts"
+	indented := func(block int) string { return strings.ReplaceAll("\n"+r.block(t, section, block), "\n", "\n    ") }
+	writeFile(t, r.dir+"/members.yaml", "spec:\n template:\n  spec:"+indented(1))
+	r.run(t, "kubectl -n locks patch statefulset lockkeeper --patch-file members.yaml --dry-run=server") // the alternative to Helm
+	r.follow(t, section)
+	r.runTwice(t, r.block(t, section, 2))
+	writeFile(t, r.dir+"/jwt.yaml", "spec:"+indented(3))
+	withJWT := strings.Replace(r.block(t, lockStep, 0), "kubectl -n billing create -f - <<'EOF'",
+		"kubectl patch --local -f - --patch-file jwt.yaml -o yaml <<'EOF' | kubectl -n billing create -f -", 1)
+	wantText(t, r.run(t, strings.Replace(withJWT, "inspect, orders/42", "whoami", 1)), "billing-worker")
+}
+
+func (r *reader) testLostValues(t *testing.T) {
+	r.wantRefused(t, plainUpgrade+"--set image.tag=new", "security.enabled is false")
+	r.run(t, plainUpgrade+"--set image.tag=new,previous.security=true --dry-run=server")
+	r.wantRefused(t, upgradeKeepingValues+"--set tls.enabled=false", "tls.enabled is false")
+	r.wantRefused(t, upgradeKeepingValues+"--set members=7,previous.members=3", "cannot grow from 3 to 7")
+	r.wantRefused(t, upgradeKeepingValues+"--set restore.enabled=true", "restore.enabled can change only")
+	r.wantRefused(t, upgradeKeepingValues+"--set fullnameOverride=other", "would change from lockkeeper to other")
+}
+
+func (r *reader) testFewerMembersByMistake(t *testing.T) {
+	r.wantRefused(t, plainUpgrade+"--set security.enabled=true", "members is 3, but the running cluster has 5")
+	r.wantRefused(t, upgradeKeepingValues+"--set members=3,previous.members=5", "lockkeeper-3 is still a member")
+}
+
+func (r *reader) testUpgradeWhileAMemberIsDown(t *testing.T) {
+	r.pending.Store("lockkeeper-0")
+	r.run(t, "kubectl -n locks delete pod lockkeeper-0; kubectl -n locks wait pod lockkeeper-0 --for=create --timeout=2m")
+	r.wantSamePods(t, func() {
+		r.wantRefused(t, upgradeKeepingValues+"--set image.tag=new", "lockkeeper-0 is not ready")
+		wantText(t, r.run(t, upgradeKeepingValues+`--set image.tag=new,updateStrategy=OnDelete
+			generation=$(kubectl -n locks get statefulset lockkeeper -o jsonpath='{.metadata.generation}')
+			kubectl -n locks wait statefulset lockkeeper --for=jsonpath='{.status.observedGeneration}'=$generation --timeout=2m`), "RESTARTS NO POD")
+	})
+	r.pending.Store("")
+	r.run(t, "kubectl -n locks wait pod --all --for=condition=Ready --timeout=2m\n"+
+		upgradeKeepingValues+"--set image.tag=v0.4.0,updateStrategy=RollingUpdate"+waitForRollOut)
+}
+
+// waitForRenewal waits until all members serve the certificate for clients that is in the directory tls.
+func (r *reader) waitForRenewal(t *testing.T) {
+	t.Helper()
+	want, err := tls.LoadX509KeyPair(r.dir+"/tls/http/http.crt", r.dir+"/tls/http/http.key")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 3 {
+		waitFor(t, "the member uses the new certificate", func() bool { return r.handshake(t, i, "lockkeeper", "7070").Equal(want.Leaf) })
+	}
+	r.run(t, `kubectl -n locks get secret lockkeeper-tls -o jsonpath='{.data.tls\.crt}' | base64 -d | cmp - tls/peers/member.crt`)
+}
+
+func (r *reader) testRenewal(t *testing.T) {
+	old := r.handshake(t, 0, podHost(0), "7070")
+	// In another directory, the first step creates other CAs, which must not reach the cluster.
+	r.wantRefused(t, "mkdir elsewhere; cd elsewhere\n"+r.block(t, certificatesStep, 0)+r.block(t, renewal, 0), "members-ca.crt differ")
+	r.wantSamePods(t, func() { r.follow(t, renewal) })
+	r.waitForRenewal(t)
+	if r.handshake(t, 0, podHost(0), "7070").Equal(old) {
+		t.Error("the certificate is still the old one")
+	}
+}
+
+func (r *reader) testLargerVolumes(t *testing.T) {
+	r.run(t, "kubectl -n locks wait pvc --all --for=jsonpath='{.status.phase}'=Bound --timeout=2m")
+	r.wantSamePods(t, func() { wantText(t, r.follow(t, "#enlarge-the-volumes"), "rollout status") })
+	if sizes := r.run(t, "kubectl -n locks get statefulset,pvc -o jsonpath='{..requests.storage}'"); sizes != "20Gi 20Gi 20Gi 20Gi" {
 		t.Errorf("the StatefulSet and the claims request %q; want 20Gi each", sizes)
 	}
 }
 
-func (k *kubelet) testRestore(t *testing.T) {
-	k.follow(t, "Save a snapshot")
-	lost := k.acquireWithJWT(t, "orders/later")
-	if out := k.follow(t, "Restore a snapshot"); strings.Count(out, "restored to:") != 3 {
+// testInstallAgain checks that the first steps change nothing in a cluster that has been upgraded and has grown since.
+func (r *reader) testInstallAgain(t *testing.T) {
+	const versions = "kubectl get secret --all-namespaces -o jsonpath='{..resourceVersion}'" // Helm's releases are Secrets, too
+	before := r.run(t, versions)
+	r.run(t, r.block(t, certificatesStep, 0)+r.block(t, membersStep, 0)+r.block(t, accountStep, 0))
+	if r.run(t, versions) != before {
+		t.Error("the release or a Secret has changed")
+	}
+}
+
+func (r *reader) testLostVolume(t *testing.T) {
+	var claim corev1.PersistentVolumeClaim
+	r.read(t, "/api/v1/namespaces/locks/persistentvolumeclaims/data-lockkeeper-2", &claim)
+	r.podman.run(t, "kill", "locks_lockkeeper-2")
+	r.podman.wantExit(t, "locks_lockkeeper-2", "137")
+	if err := os.RemoveAll(r.dir + "/volumes/" + string(claim.UID)); err != nil {
+		t.Fatal(err)
+	}
+	r.run(t, "kubectl -n locks wait pod lockkeeper-2 --for=condition=Ready=false --timeout=2m")
+	r.follow(t, "#replace-a-lost-volume")
+}
+
+func (r *reader) testRestore(t *testing.T) {
+	r.follow(t, "#save-a-snapshot")
+	lost := r.acquire(t, "orders/later")
+	restore := r.block(t, "#restore-a-snapshot", 0)
+	if out := r.run(t, restore); strings.Count(out, "restored to:") != 3 {
 		t.Errorf("not all three members have restored the snapshot:\n%s", out)
 	}
-	if token := k.acquireWithJWT(t, "orders/later"); token <= lost {
+	if token := r.acquire(t, "orders/later"); token <= lost {
 		t.Errorf("the token after the restore is %d; want more than %d", token, lost)
+	}
+	r.wantSamePods(t, func() { r.wantRefused(t, restore, "locks.snapshot") }) // a second restore would repeat tokens
+}
+
+// startOver deletes the members with their data, and the application's Secret.
+func (r *reader) startOver(t *testing.T) {
+	t.Helper()
+	r.run(t, `kubectl -n locks delete statefulset,service,pdb,networkpolicy --all --cascade=foreground
+		kubectl -n locks delete pvc --all
+		kubectl -n locks delete secret --selector owner=helm
+		kubectl -n billing delete secret,pod --all`)
+}
+
+func (r *reader) testWrongImage(t *testing.T) {
+	r.startOver(t)
+	install := strings.NewReplacer("example.com/lockkeeper", "example.com/typo", "--timeout=5m", "--timeout=1s")
+	r.wantRefused(t, install.Replace(r.block(t, membersStep, 0)), "timed out")
+	r.run(t, "kubectl -n locks wait pod lockkeeper-2 --for=create --timeout=2m")
+	r.wantRefused(t, plainUpgrade+"--set image.tag=new", "security.enabled is false") // the other checks remain
+	wantText(t, r.follow(t, "#if-the-pods-never-start"), "No member was ready")
+	wantText(t, r.run(t, upgradeKeepingValues), "restarts no pod unless")
+	r.run(t, upgradeKeepingValues+"--set updateStrategy=OnDelete\n"+r.block(t, accountStep, 0)) // the correction has left no partition
+	r.token = r.acquire(t, "orders")
+}
+
+func (r *reader) testKustomize(t *testing.T) {
+	r.startOver(t)
+	r.run(t, "mkdir overlay")
+	writeFile(t, r.dir+"/overlay/kustomization.yaml", r.block(t, "#with-kustomize", 0))
+	r.runTwice(t, r.block(t, "#with-kustomize", 1))
+	r.checkApplication(t, r.run(t, r.block(t, accountStep, 0)+r.block(t, lockStep, 0)))
+	r.token = r.acquire(t, "orders")
+}
+
+// testOldRelease installs the chart of 0.4.0 with the certificates of its manual. It then upgrades and renews them.
+func (r *reader) testOldRelease(t *testing.T) {
+	r.startOver(t)
+	runProgram(t, nil, "git", "archive", "--prefix=old/", "--output="+r.dir+"/old.tar", buildtest.Fourth, "deploy/helm", "docs/security.md")
+	r.run(t, "tar -xf old.tar; rm -r tls; kubectl -n locks delete secret --all")
+	certificates := regexp.MustCompile(`(?s)\npods=.*?\nkubectl apply`).FindString(readText(t, r.dir, "old/docs/security.md"))
+	r.run(t, strings.TrimSuffix(certificates, "kubectl apply")+
+		"helm install lockkeeper old/deploy/helm -n locks --set image.repository=example.com/lockkeeper,security.enabled=true"+waitForRollOut+
+		r.block(t, certificatesStep, 0)+r.block(t, accountStep, 0))
+	r.token = r.acquire(t, "orders")
+	before := r.policy(t)
+	r.wantSamePods(t, func() { r.run(t, plainUpgrade+"--reuse-values"+waitForRollOut) })
+	r.run(t, r.block(t, renewal, 0))
+	r.waitForRenewal(t)
+	r.run(t, r.block(t, "#upgrade", 0))
+	if after := r.policy(t); after.Spec.String() != before.Spec.String() {
+		t.Errorf("the upgrade has changed whom the members admit, from %v to %v", &before.Spec, &after.Spec)
 	}
 }

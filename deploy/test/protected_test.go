@@ -3,15 +3,11 @@
 package deploy
 
 import (
-	"fmt"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-
-	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
@@ -33,20 +29,6 @@ func testProtectedCompose(t *testing.T, namespaces []*clustertest.Namespace) {
 	}
 	members := startCompose(t, file, namespaces, certs)
 	checkProtected(t, members[0], filepath.Join(certs, "http-ca.crt"))
-}
-
-// testProtectedKubernetes runs the pods of deploy/kubernetes-protected, and their probes.
-func testProtectedKubernetes(t *testing.T, namespaces []*clustertest.Namespace) {
-	m := renderKustomization(t, "kubernetes-protected")
-	pods, secrets := startPods(t, m, namespaces)
-	checkProtected(t, pods[0], filepath.Join(secrets, "http-tls", "ca.crt"))
-	c := getObject[*appsv1.StatefulSet](t, m, "StatefulSet/lockkeeper").Spec.Template.Spec.Containers[0]
-	for _, probe := range []*corev1.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
-		i := slices.IndexFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.Name == probe.HTTPGet.Port.String() })
-		if got := curl(t, pods[0], fmt.Sprintf("http://%s:%d%s", pods[0].namespace.Address, c.Ports[i].ContainerPort, probe.HTTPGet.Path)); got != "200" {
-			t.Errorf("the probe %s gets the status %s; want 200", probe.HTTPGet.Path, got)
-		}
-	}
 }
 
 // checkProtected checks that a member serves only clients with TLS and an account, which a command in its container

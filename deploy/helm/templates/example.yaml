@@ -29,22 +29,18 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        seccompProfile:
-          type: RuntimeDefault
+        {{- omit (include "lockkeeper.podSecurityContext" . | fromYaml) "fsGroup" "fsGroupChangePolicy" | toYaml | nindent 8 }}
       initContainers:
         # A native sidecar: it starts before the application, restarts independently, and stops after the
         # application. It gives up the leadership as soon as --app-health fails, even if the application still
         # works. So answer /healthz until the leader's work has ended, and let resources check the fencing token.
         - name: lockkeeper
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "lockkeeper.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           restartPolicy: Always
           args:
             - sidecar
-            - --endpoints={{ include "lockkeeper.endpoints" . }}
+            - --endpoints={{ include "lockkeeper.endpoints" (list . "" ":7070") }}
             - --status-listen=0.0.0.0:7072
             - --app-health=http://127.0.0.1:8080/healthz
             - --elect=orders/leader

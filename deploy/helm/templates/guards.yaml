@@ -2,8 +2,18 @@
 Renders nothing. It compares the values with the running cluster, and refuses an upgrade that would cost the quorum or
 the protection. "helm template" sees no cluster, and checks nothing.
 */ -}}
-{{- $name := .Release.Name }}
+{{- $name := include "lockkeeper.fullname" . }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $lost := "To keep the values of the last upgrade, add --reset-then-reuse-values or your file of values" }}
+{{- if and .Release.IsUpgrade (not $set) }}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- $release := dig "annotations" "meta.helm.sh/release-name" "" .metadata }}
+    {{- $chart := dig "labels" "helm.sh/chart" "" .metadata }}
+    {{- if and (eq $release $.Release.Name) (regexMatch (printf "^%s-[0-9]+[.]" $.Chart.Name) $chart) (hasSuffix "-members" (toString .spec.serviceName)) }}
+      {{- fail (printf "the name would change from %s to %s, which starts a new cluster without the data. Keep nameOverride and fullnameOverride. %s" .metadata.name $name $lost) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- /* While a volume is enlarged, the pods run without their StatefulSet. */}}
 {{- $template := dig "spec" "template" (lookup "v1" "Pod" .Release.Namespace (print $name "-0")) $set }}
 {{- if $template }}
@@ -21,7 +31,6 @@ the protection. "helm template" sees no cluster, and checks nothing.
 {{- end }}
 
 {{- $wanted := int .Values.members }}
-{{- $lost := "To keep the values of the last upgrade, add --reset-then-reuse-values or your file of values" }}
 {{- if ne $tls .Values.tls.enabled }}
   {{- fail (printf "tls.enabled is %t, but %t in the running cluster, and can change only with a restore. %s" .Values.tls.enabled $tls $lost) }}
 {{- end }}
@@ -41,6 +50,7 @@ the protection. "helm template" sees no cluster, and checks nothing.
   {{- fail "restore.enabled can change only while no member's pod exists; follow docs/kubernetes.md" }}
 {{- end }}
 
+{{- $down := list }}{{ $anyReady := false }}
 {{- range $i := until $members }}
   {{- $pod := printf "%s-%d" $name $i }}
   {{- $ready := false }}
@@ -51,8 +61,10 @@ the protection. "helm template" sees no cluster, and checks nothing.
   {{- if and $ready (ge $i $wanted) }}
     {{- fail (printf "%s is still a member, and would count for the quorum without its pod. Run \"lockkeeper member remove %s\" first" $pod $pod) }}
   {{- end }}
-  {{- if and (not $ready) (lt $i $wanted) (not $restore) (ne $.Values.updateStrategy "OnDelete") }}
-    {{- fail (printf "%s is not ready, so restarting another member could cost the quorum. Wait for it, or add --set updateStrategy=OnDelete and delete the pods yourself, %s first" $pod $pod) }}
-  {{- end }}
+  {{- if $ready }}{{ $anyReady = true }}{{ else if lt $i $wanted }}{{ $down = append $down $pod }}{{ end }}
+{{- end }}
+{{- /* Without a ready member, there is no quorum to lose. */}}
+{{- if and $down $anyReady (not $restore) (ne (toString .Values.updateStrategy) "OnDelete") }}
+  {{- fail (printf "%[1]s is not ready, so restarting another member could cost the quorum. Wait for it, or add --set updateStrategy=OnDelete, delete the pods yourself, %[1]s first, and set RollingUpdate again" (first $down)) }}
 {{- end }}
 {{- end }}

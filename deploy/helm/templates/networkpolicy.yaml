@@ -4,9 +4,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
-  labels:
-    {{- include "lockkeeper.labels" . | nindent 4 }}
+  name: {{ include "lockkeeper.fullname" . }}
+  {{- include "lockkeeper.metadata" (list . dict) | nindent 2 }}
 spec:
   podSelector:
     matchLabels:
@@ -27,6 +26,14 @@ spec:
         - podSelector:
             matchLabels:
               {{- toYaml .Values.networkPolicy.clientLabels | nindent 14 }}
+        {{- range .Values.networkPolicy.clientNamespaces }}
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: {{ quote . }}
+          podSelector:
+            matchLabels:
+              {{- toYaml $.Values.networkPolicy.clientLabels | nindent 14 }}
+        {{- end }}
       ports:
         - protocol: TCP
           port: http
@@ -34,9 +41,20 @@ spec:
         - protocol: TCP
           port: zookeeper
         {{- end }}
-        {{- if (.Values.security).enabled }}
+        {{- if include "lockkeeper.hasStatusPort" . }}
         # Prometheus may read /metrics here, without an account.
         - protocol: TCP
           port: status
         {{- end }}
+    {{- with .Values.networkPolicy.monitoringNamespaces }}
+    - from:
+        {{- range . }}
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: {{ quote . }}
+        {{- end }}
+      ports:
+        - protocol: TCP
+          port: status
+    {{- end }}
 {{- end }}

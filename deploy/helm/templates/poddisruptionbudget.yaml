@@ -3,9 +3,8 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
-  labels:
-    {{- include "lockkeeper.labels" . | nindent 4 }}
+  name: {{ include "lockkeeper.fullname" . }}
+  {{- include "lockkeeper.metadata" (list . dict) | nindent 2 }}
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: IfHealthyBudget

@@ -1,11 +1,11 @@
+{{- $name := include "lockkeeper.fullname" . }}
 # Gives each member a host name that survives restarts, for example lockkeeper-0.lockkeeper-members. The names
 # also resolve for members that are not ready, because members need each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-members
-  labels:
-    {{- include "lockkeeper.labels" . | nindent 4 }}
+  name: {{ $name }}-members
+  {{- include "lockkeeper.metadata" (list . dict) | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -18,14 +18,22 @@ spec:
     - name: peer
       port: 2380
       targetPort: peer
+    # For Prometheus.
+    - name: status
+      {{- if include "lockkeeper.hasStatusPort" . }}
+      port: 7072
+      targetPort: status
+      {{- else }}
+      port: 7070
+      targetPort: http
+      {{- end }}
 ---
-# For clients. It sends them to members that are ready.
+# One address for the console and for scripts. It sends them to members that are ready.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
-  labels:
-    {{- include "lockkeeper.labels" . | nindent 4 }}
+  name: {{ $name }}
+  {{- include "lockkeeper.metadata" (list . .Values.service) | nindent 2 }}
 spec:
   selector:
     {{- include "lockkeeper.selector" . | nindent 4 }}

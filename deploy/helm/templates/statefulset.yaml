@@ -1,20 +1,26 @@
+{{- $name := include "lockkeeper.fullname" . }}
+{{- $selector := include "lockkeeper.selector" . | fromYaml }}
 {{- $oidc := .Values.oidc | default dict }}
 {{- if and $oidc.issuer (not (.Values.security).enabled) }}{{ fail "oidc.issuer: clients need no account; set security.enabled to true" }}{{ end }}
 {{- if and $oidc.inCluster (not $oidc.issuer) }}{{ fail "oidc.inCluster: also set oidc.issuer, to the issuer in: kubectl get --raw /.well-known/openid-configuration" }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
-  labels:
-    {{- include "lockkeeper.labels" . | nindent 4 }}
+  name: {{ $name }}
+  {{- include "lockkeeper.metadata" (list . dict) | nindent 2 }}
 spec:
-  serviceName: {{ .Release.Name }}-members
+  serviceName: {{ $name }}-members
   replicas: {{ .Values.members }}
   # Start all members at once: the first becomes ready only with the second.
   podManagementPolicy: Parallel
   # An update restarts one member at a time, but does not wait for a member that was down before. See guards.yaml.
   updateStrategy:
     type: {{ .Values.updateStrategy | default "RollingUpdate" }}
+    {{- if and (ne (toString .Values.updateStrategy) "OnDelete") (include "lockkeeper.noneReady" .) }}
+    # The user must delete the pods that never started. Without a partition, they can return with the old template.
+    rollingUpdate:
+      partition: 0
+    {{- end }}
   minReadySeconds: 10
   # Keep the data of deleted pods. Without its data, a member has forgotten its votes.
   persistentVolumeClaimRetentionPolicy:
@@ -26,8 +32,8 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "lockkeeper.selector" . | nindent 8 }}
-      {{- with .Values.podAnnotations }}
+        {{- merge dict $selector (.Values.podLabels | default dict) (.Values.commonLabels | default dict) | toYaml | nindent 8 }}
+      {{- with merge dict (.Values.podAnnotations | default dict) (.Values.commonAnnotations | default dict) }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -47,19 +53,16 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
+      {{- with include "lockkeeper.serviceAccount" . }}
+      serviceAccountName: {{ . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       # A shutdown takes at most 30 s: 5 s drain delay, 5 s to hand over leadership, 10 s for clients to
       # leave, 10 s to close.
       terminationGracePeriodSeconds: 60
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
+        {{- include "lockkeeper.podSecurityContext" . | nindent 8 }}
       affinity:
         podAntiAffinity:
           # If two members shared a node, its failure would cost the quorum.
@@ -79,15 +82,13 @@ spec:
                     {{- include "lockkeeper.selector" . | nindent 20 }}
           {{- end }}
       topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              {{- include "lockkeeper.selector" . | nindent 14 }}
+        {{- $zones := dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway" }}
+        {{- range .Values.topologySpreadConstraints | default (list $zones) }}
+        - {{ include "lockkeeper.override" (list (dict "labelSelector" (dict "matchLabels" $selector)) .) | indent 10 | trim }}
+        {{- end }}
       containers:
         - name: lockkeeper
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "lockkeeper.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           {{- if (.Values.restore).enabled }}
           stdin: true
@@ -110,8 +111,8 @@ spec:
             - --peer-listen=0.0.0.0:2380
             # Use names, not IP addresses: the quorum's log stores them, and a restarted pod gets a new IP
             # address.
-            - --advertise-client=$(POD_NAME).{{ .Release.Name }}-members.$(POD_NAMESPACE).svc:2379
-            - --advertise-peer=$(POD_NAME).{{ .Release.Name }}-members.$(POD_NAMESPACE).svc:2380
+            - --advertise-client=$(POD_NAME).{{ $name }}-members.$(POD_NAMESPACE).svc:2379
+            - --advertise-peer=$(POD_NAME).{{ $name }}-members.$(POD_NAMESPACE).svc:2380
             - --initial-cluster={{ include "lockkeeper.founders" . }}
             {{- if .Values.tls.enabled }}
             - --tls-cert-file=/tls/tls.crt
@@ -153,6 +154,9 @@ spec:
             # the role admin.
             - name: LOCKKEEPER_ENDPOINTS
               value: unix:/data/lockkeeper/admin.sock
+            {{- else if include "lockkeeper.hasStatusPort" . }}
+            - name: LOCKKEEPER_STATUS_LISTEN
+              value: 0.0.0.0:7072
             {{- end }}
             - name: POD_NAME
               valueFrom:
@@ -166,8 +170,15 @@ spec:
             - name: TMPDIR
               value: /data
             {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
-            {{- if (.Values.security).enabled }}
+            {{- if include "lockkeeper.hasStatusPort" . }}
             - name: status
               containerPort: 7072
             {{- end }}
@@ -209,11 +220,7 @@ spec:
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop:
-                - ALL
+            {{- include "lockkeeper.securityContext" . | nindent 12 }}
           volumeMounts:
             {{- if (.Values.security).enabled }}
             - name: http-tls

@@ -1,0 +1,61 @@
+//go:build linux
+
+package deploy
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// A page has the blocks of docs/kubernetes.md, and of each section of another page that it links to.
+type page struct {
+	blocks map[string][]string // by section, as in "security.md#roles", or "#upgrade" for the page itself
+	unused map[string]string   // the section of each block that the test has not asked for
+}
+
+// sections returns the text below each heading of a page in docs, by anchor.
+func sections(t *testing.T, file string) map[string]string {
+	t.Helper()
+	texts, anchor, inBlock := map[string]string{}, "", false
+	for line := range strings.Lines(readText(t, repositoryRoot, "docs", file)) {
+		inBlock = inBlock != strings.HasPrefix(strings.TrimSpace(line), "```")
+		if strings.HasPrefix(line, "#") && !inBlock {
+			anchor = anchors(line)[0]
+		}
+		texts[anchor] += line
+	}
+	return texts
+}
+
+func readPage(t *testing.T) *page {
+	t.Helper()
+	p := &page{blocks: map[string][]string{}, unused: map[string]string{}}
+	block, link := regexp.MustCompile("(?s)```\\w*\n(.*?)```"), regexp.MustCompile(`\]\(([\w/-]+\.md)#?([^)]*)\)`)
+	add := func(section, text string) {
+		if text == "" {
+			t.Errorf("docs/kubernetes.md links to %s; want a section of that page", section)
+		}
+		p.blocks[section] = nil // several links may lead here
+		for _, found := range block.FindAllStringSubmatch(text, -1) {
+			p.blocks[section], p.unused[found[1]] = append(p.blocks[section], found[1]), section
+		}
+	}
+	for anchor, text := range sections(t, "kubernetes.md") {
+		add("#"+anchor, text)
+		for _, found := range link.FindAllStringSubmatch(text, -1) {
+			add(found[1]+"#"+found[2], sections(t, found[1])[found[2]])
+		}
+	}
+	return p
+}
+
+// block returns a block of a section, counted from 0.
+func (p *page) block(t *testing.T, section string, i int) string {
+	t.Helper()
+	if i >= len(p.blocks[section]) {
+		t.Fatalf("%s has no block %d", section, i)
+	}
+	delete(p.unused, p.blocks[section][i])
+	return p.blocks[section][i]
+}
