@@ -117,7 +117,8 @@ public final class Lockkeeper {
         try (var interrupts = new Interrupts(interruptible)) {
             while (true) {
                 interrupts.check();
-                var contender = new Contender(session(name), ZKPaths.makePath(curator.getNamespace(), name), kind, owner);
+                Session session = session(name);
+                var contender = new Contender(session, ZKPaths.makePath(curator.getNamespace(), name), kind, owner);
                 Optional<Hold> hold = Optional.empty();
                 Runnable stopWatchdog = Watchdog.watch(contender, false);
                 try {
@@ -126,7 +127,7 @@ public final class Lockkeeper {
                 } catch (KeeperException.SessionExpiredException e) {
                     interrupts.pause(Session.RETRY_MILLIS); // Curator opens the next session
                 } catch (KeeperException e) {
-                    throw new LockkeeperException("lock \"" + name + "\": " + e.getMessage(), e);
+                    throw new LockkeeperException("lock \"" + name + "\": " + Rejection.explain(session, e), e);
                 } catch (TimeoutException e) {
                     if (contender.hasWaited()) {
                         return Optional.empty();

@@ -20,11 +20,14 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.curator.framework.api.ACLProvider;
+import org.apache.curator.framework.recipes.leader.LeaderLatch;
+import org.apache.curator.framework.recipes.leader.LeaderLatchListener;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooDefs.OpCode;
 import org.apache.zookeeper.data.ACL;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -232,7 +235,7 @@ class AcquireTest extends Fixture {
     }
 
     @Test
-    void anAccountNeedsOnlyTheRightToItsNames(@TempDir Path data) throws Exception {
+    void anAccountNeedsOnlyTheRightToItsNamesAndARejectionNamesItsCause(@TempDir Path data) throws Exception {
         String any = "127.0.0.1:0";
         Member member = Member.awaitReady(closeLater(Child.lockkeeper("serve", "--require-account",
                 "--data-dir", data.toString(), "--http-listen", any, "--zookeeper-listen", any,
@@ -245,7 +248,59 @@ class AcquireTest extends Fixture {
         var provider = new LockkeeperLockProvider(client);
         provider.lock(ShedLockTest.job("jobs/billing/eu", Duration.ofHours(1))).orElseThrow().unlock();
         client.tryLock("jobs/billing/eu").orElseThrow().check();
-        assertThrows(LockkeeperException.class, () -> client.lock("jobs/stock"));
+        client.readWriteLock("jobs/billing/us").readLock().lock();
+        assertRejected(client, "jobs/stock", "may not lock that name");
+        assertRejected(new Lockkeeper(curator(member.zooKeeper(), LONG)), "jobs/billing", "has sent no secret;");
+        var wrong = closeLater(builder(member.zooKeeper(), LONG)
+                .authorization("digest", "billing:lk_billing_wrong".getBytes(UTF_8)).build());
+        wrong.start();
+        assertRejected(new Lockkeeper(wrong), "jobs/billing", "has refused the secret");
+    }
+
+    @Test
+    void aMissingChrootIsNamed() throws Exception {
+        var client = new Lockkeeper(curator(member().zooKeeper() + "/" + name, LONG));
+        assertRejected(client, "orders/42", "the chroot /" + name + " of the connection string does not exist");
+    }
+
+    private static void assertRejected(Lockkeeper client, String lock, String cause) {
+        for (Executable call : List.<Executable>of(() -> client.lock(lock), () -> client.tryLock(lock))) {
+            String message = assertThrows(LockkeeperException.class, call).getMessage();
+            assertTrue(message.contains(cause), message);
+        }
+    }
+
+    @Test
+    void aLeaderLatchListenerCannotWaitForItsOwnClientButForAnother() throws Exception {
+        var curator = curator();
+        Lockkeeper other = client();
+        var refused = new FutureTask<>(() -> new Lockkeeper(curator).lock(name));
+        var granted = new FutureTask<>(() -> other.tryLock(name));
+        var latch = closeLater(new LeaderLatch(curator, "/" + name + "-leader"));
+        latch.addListener(new LeaderLatchListener() {
+            @Override
+            public void isLeader() {
+                refused.run();
+                granted.run();
+            }
+
+            @Override
+            public void notLeader() {
+                // The test has ended.
+            }
+        });
+        latch.start();
+        Throwable refusal = assertThrows(ExecutionException.class, refused::get).getCause();
+        assertTrue(assertInstanceOf(IllegalStateException.class, refusal).getMessage().contains("another thread"));
+        granted.get().orElseThrow().check();
+    }
+
+    @Test
+    void aThreadThatWaitsForItsOwnLockGetsOneWarning() throws Exception {
+        Child program = closeLater(Child.java(NestingProgram.class, member().zooKeeper(), name));
+        assertEquals("", program.awaitLine("done"));
+        assertEquals(List.of("nested"), program.lines().filter(line -> line.contains("which it holds"))
+                .map(line -> line.replaceFirst(".*The thread (\\w+) waits.*", "$1")).toList());
     }
 
     @Test

@@ -62,6 +62,11 @@ final class Child implements AutoCloseable {
         }
     }
 
+    /** Returns the output so far. */
+    Stream<String> lines() throws IOException {
+        return Files.readString(output).lines();
+    }
+
     void send(String line) throws IOException {
         process.getOutputStream().write((line + "\n").getBytes(UTF_8));
         process.getOutputStream().flush();

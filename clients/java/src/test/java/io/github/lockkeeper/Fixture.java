@@ -88,6 +88,13 @@ class Fixture {
         answered.get();
     }
 
+    /** Returns after more round trips than a grant needs. */
+    static void awaitRoundTrips(CuratorFramework curator) throws Exception {
+        for (int i = 0; i < 10; i++) {
+            awaitEvents(curator);
+        }
+    }
+
     static <T> Future<T> inBackground(Callable<T> call) {
         var task = new FutureTask<>(call);
         Clock.daemon("test", task).start();

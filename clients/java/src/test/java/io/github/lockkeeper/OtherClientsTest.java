@@ -2,10 +2,12 @@ package io.github.lockkeeper;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
@@ -13,6 +15,7 @@ import org.apache.curator.framework.recipes.locks.InterProcessReadWriteLock;
 import org.apache.curator.framework.recipes.locks.InterProcessSemaphoreMutex;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class OtherClientsTest extends Fixture {
@@ -66,17 +69,87 @@ class OtherClientsTest extends Fixture {
     @ParameterizedTest
     @ValueSource(strings = {"read", "write", "mutex"})
     void eachLockOfCuratorWaitsForAWriteLockAndIsWaitedFor(String kind) throws Exception {
-        var sides = new InterProcessReadWriteLock(curator(), "/" + name);
-        InterProcessMutex other = switch (kind) {
-            case "read" -> sides.readLock();
-            case "write" -> sides.writeLock();
-            default -> new InterProcessMutex(curator(), "/" + name);
-        };
+        InterProcessMutex other = curatorLock(kind);
         other.acquire();
         Hold hold = lockAfter(client().withWriteLocks(), other::release);
         assertFalse(other.acquire(0, TimeUnit.SECONDS));
         hold.close();
         assertTrue(other.acquire(0, TimeUnit.SECONDS));
+    }
+
+    /** The last column says whether the other client waits for a reader. Kazoo's plain Lock ignores all readers. */
+    @ParameterizedTest
+    @CsvSource({
+        "rest, , false, true", "rest, &mode=write, false, true", "rest, &mode=read, true, false",
+        "rest, &mode=read&compat=all, true, false", "rest, &mode=write&compat=all, false, true",
+        "curator, mutex, false, true", "curator, write, false, true", "curator, read, true, false",
+        "kazoo, Lock, false, false", "kazoo, WriteLock, false, true", "kazoo, ReadLock, true, false",
+    })
+    void theReadWriteLockSharesAQueue(String client, String kind, boolean isReader, boolean waitsForReaders)
+            throws Exception {
+        HoldReadWriteLock lock = client().readWriteLock(name);
+        Callable<Release> other = switch (client) {
+            case "rest" -> () -> tryRest(kind == null ? "" : kind);
+            case "curator" -> () -> tryCurator(kind);
+            default -> () -> tryKazoo(kind);
+        };
+        lock.writeLock().lock();
+        assertNull(other.call());
+        lock.writeLock().unlock();
+
+        lock.readLock().lock();
+        Release release = other.call();
+        assertEquals(waitsForReaders, release == null);
+        lock.readLock().unlock();
+
+        release = release == null ? other.call() : release;
+        assertFalse(lock.writeLock().tryLock());
+        assertEquals(isReader, lock.readLock().tryLock());
+        if (isReader) {
+            lock.readLock().unlock();
+        }
+        HoldLock side = isReader ? lock.writeLock() : lock.readLock();
+        Future<Boolean> waiter = inBackground(() -> side.tryLock(1, TimeUnit.HOURS));
+        awaitContenders(2);
+        assertFalse(waiter.isDone());
+        release.run();
+        assertTrue(waiter.get());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aWriterThatBecomesAReaderAdmitsOnlyReaders(boolean isCurator) throws Exception {
+        Release downgrade;
+        Release release;
+        if (isCurator) {
+            var sides = new InterProcessReadWriteLock(curator(), "/" + name);
+            sides.writeLock().acquire();
+            downgrade = () -> {
+                sides.readLock().acquire();
+                sides.writeLock().release();
+            };
+            release = sides.readLock()::release;
+        } else {
+            String session = member().post("locks/" + name + "/acquire?ttl=5m&mode=write").ok().field("session");
+            downgrade = () -> member().post("locks/" + name + "/downgrade?session=" + session).ok();
+            release = () -> member().post("locks/" + name + "/release?session=" + session).ok();
+        }
+        var curator = curator();
+        HoldLock read = new Lockkeeper(curator).readWriteLock(name).readLock();
+        Future<?> reader = inBackground(() -> {
+            read.lock();
+            read.unlock();
+            return null;
+        });
+        awaitContenders(2);
+        Future<Hold> writer = enqueue(new Lockkeeper(curator).withWriteLocks());
+        awaitRoundTrips(curator);
+        downgrade.run();
+        reader.get();
+        awaitRoundTrips(curator);
+        assertFalse(writer.isDone());
+        release.run();
+        writer.get().check();
     }
 
     @Test
@@ -112,9 +185,7 @@ class OtherClientsTest extends Fixture {
         Future<Hold> waiter = enqueue(new Lockkeeper(curator));
         assertEquals(423, member().post(read).status());
         member().post("locks/" + name + "/release?session=" + second.field("session")).ok();
-        for (int i = 0; i < 10; i++) { // more round trips than a grant needs
-            awaitEvents(curator);
-        }
+        awaitRoundTrips(curator);
         assertFalse(waiter.isDone());
         member().post("locks/" + name + "/release?session=" + first.field("session")).ok();
         waiter.get().check();
@@ -168,6 +239,32 @@ class OtherClientsTest extends Fixture {
         assertFalse(waiter.isDone());
         release.run();
         return waiter.get();
+    }
+
+    /** Like the next two methods, it tries the lock once, and returns null if it is taken. */
+    private Release tryRest(String options) throws IOException {
+        var answer = member().post("locks/" + name + "/acquire?ttl=5m" + options);
+        return answer.status() == 423 ? null
+                : () -> member().post("locks/" + name + "/release?session=" + answer.ok().field("session")).ok();
+    }
+
+    private Release tryCurator(String kind) throws Exception {
+        InterProcessMutex lock = curatorLock(kind);
+        return lock.acquire(0, TimeUnit.SECONDS) ? lock::release : null;
+    }
+
+    private Release tryKazoo(String recipe) throws Exception {
+        Child program = kazoo(recipe);
+        return "held".equals(program.awaitLine("")) ? program::finish : null;
+    }
+
+    private InterProcessMutex curatorLock(String kind) throws InterruptedException {
+        var curator = curator();
+        return switch (kind) {
+            case "read" -> new InterProcessReadWriteLock(curator, "/" + name).readLock();
+            case "write" -> new InterProcessReadWriteLock(curator, "/" + name).writeLock();
+            default -> new InterProcessMutex(curator, "/" + name);
+        };
     }
 
     private Child command(String option) throws IOException {

@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.curator.utils.CloseableUtils;
 
@@ -26,6 +27,7 @@ final class Relay implements Closeable {
     private final Queue<Socket> sockets = new ConcurrentLinkedQueue<>();
     private final AtomicReference<Trigger> trigger = new AtomicReference<>();
     private final AtomicInteger accepted = new AtomicInteger();
+    private final AtomicLong answerBytes = new AtomicLong();
     private final int targetPort;
     private final boolean zooKeeper;
     private volatile Cut cut = Cut.NONE;
@@ -57,6 +59,11 @@ final class Relay implements Closeable {
     /** Returns the number of connections so far. */
     int connections() {
         return accepted.get();
+    }
+
+    /** Returns the size of all answers and events so far. */
+    long answerBytes() {
+        return answerBytes.get();
     }
 
     boolean isCut() {
@@ -108,6 +115,7 @@ final class Relay implements Closeable {
             while (true) {
                 byte[] data = read(in, direction);
                 if (direction == Cut.ANSWERS) {
+                    answerBytes.addAndGet(data.length);
                     Thread.sleep(answerMillis);
                 }
                 broken |= drops(direction);

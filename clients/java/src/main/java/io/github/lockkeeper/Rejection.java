@@ -1,0 +1,45 @@
+package io.github.lockkeeper;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import java.util.concurrent.CompletableFuture;
+import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.KeeperException.Code;
+import org.apache.zookeeper.client.ConnectStringParser;
+
+/** Explains why a member has rejected a request for a lock. ZooKeeper's protocol has only a code. */
+final class Rejection {
+    private static final long PROBE_NANOS = SECONDS.toNanos(5);
+
+    private Rejection() {}
+
+    static String explain(Session session, KeeperException rejection) {
+        String cause = switch (rejection.code()) {
+            case NOAUTH -> explainNoAuth(session);
+            case AUTHFAILED -> "the member has refused the secret: it is wrong or expired, or the member requires TLS";
+            case NONODE -> "the chroot " + chroot(session) + " of the connection string does not exist; create that"
+                    + " znode, or use Curator's namespace instead";
+            default -> null;
+        };
+        return cause == null ? rejection.getMessage() : cause + " (" + rejection.getMessage() + ")";
+    }
+
+    private static String explainNoAuth(Session session) {
+        // A sync needs no right to a name, so a member rejects it only if the client must log in.
+        var answer = new CompletableFuture<Code>();
+        session.zooKeeper().sync("/", (code, p, c) -> answer.complete(Code.get(code)), null);
+        return switch (answer.completeOnTimeout(Code.OPERATIONTIMEOUT, PROBE_NANOS, NANOSECONDS).join()) {
+            case NOAUTH -> "the cluster requires an account, and this client has sent no secret; give Curator's builder"
+                    + " authorization(\"digest\", \"ACCOUNT:SECRET\".getBytes())";
+            case OK -> "this client may not lock that name; use an account with the role user whose names include it,"
+                    + " and check the ACL of the lock's znode";
+            default -> "this client has sent no secret, or may not lock that name";
+        };
+    }
+
+    private static String chroot(Session session) {
+        return new ConnectStringParser(session.curator().getZookeeperClient().getCurrentConnectionString())
+                .getChrootPath();
+    }
+}

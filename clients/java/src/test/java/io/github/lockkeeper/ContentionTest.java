@@ -1,0 +1,67 @@
+package io.github.lockkeeper;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+
+class ContentionTest extends Fixture {
+    @Test
+    void aTryThatMustFailStaysOutOfTheQueue() throws Exception {
+        var curator = curator();
+        var client = new Lockkeeper(curator);
+        client.lock(name);
+        int changes = curator.checkExists().forPath("/" + name).getCversion();
+        assertTrue(client.tryLock(name).isEmpty());
+        assertFalse(client.readWriteLock(name).readLock().tryLock());
+        assertEquals(changes, curator.checkExists().forPath("/" + name).getCversion());
+    }
+
+    @Test
+    void manyWaitersAreServedInOrderWithoutAListForEach() throws Exception {
+        int threads = 500;
+        Relay relay = relay();
+        var client = new Lockkeeper(curator(relay.address(), LONG));
+        Hold first = client.lock(name);
+        var lastToken = new AtomicLong();
+        List<Future<Boolean>> waiters = new ArrayList<>();
+        for (int i = 0; i < threads; i++) {
+            waiters.add(inBackground(() -> {
+                try (Hold hold = client.lock(name)) {
+                    return lastToken.getAndSet(hold.token()) < hold.token();
+                }
+            }));
+        }
+        awaitContenders(1 + threads);
+        long before = relay.answerBytes();
+        first.close();
+        for (Future<Boolean> waiter : waiters) {
+            assertTrue(waiter.get());
+        }
+        long each = (relay.answerBytes() - before) / threads;
+        assertTrue(each < 10_000, each + " bytes for each grant; a list has 30,000 on average");
+    }
+
+    @Test
+    void aWaiterThatLeavesDoesNotPassOnALockThatItNeverHad() throws Exception {
+        var curator = curator();
+        var client = new Lockkeeper(curator);
+        Hold hold = client.lock(name);
+        var leaving = inBackground(() -> client.tryLock(name, Duration.ofHours(1)));
+        awaitContenders(2);
+        Future<Hold> waiter = enqueue(client);
+        awaitRoundTrips(curator);
+        leaving.cancel(true);
+        awaitContenders(2);
+        awaitRoundTrips(curator);
+        assertFalse(waiter.isDone());
+        hold.close();
+        waiter.get().check();
+    }
+}
