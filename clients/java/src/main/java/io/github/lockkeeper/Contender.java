@@ -2,12 +2,15 @@ package io.github.lockkeeper;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.apache.zookeeper.CreateMode.CONTAINER;
 import static org.apache.zookeeper.CreateMode.EPHEMERAL_SEQUENTIAL;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import org.apache.zookeeper.KeeperException;
@@ -23,6 +26,12 @@ import org.slf4j.LoggerFactory;
 /** One entry in a lock's queue, in one session. Its thread calls {@link #awaitTurn}. It must leave. */
 final class Contender {
     private static final Logger LOG = LoggerFactory.getLogger(Contender.class);
+
+    /** How long a call waits beyond its limit for entries that are leaving. */
+    private static final long GRACE_NANOS = SECONDS.toNanos(1);
+
+    /** The ids of this process's contenders that have not begun to leave. */
+    private static final Set<String> STAYING = ConcurrentHashMap.newKeySet();
 
     final Session session;
     final String directory;
@@ -46,6 +55,7 @@ final class Contender {
         this.mode = mode;
         this.owner = owner.clone();
         this.queue = LockQueue.open(this);
+        STAYING.add(id);
     }
 
     String path() {
@@ -74,10 +84,13 @@ final class Contender {
             if (own == null) {
                 throw new LockkeeperException("another client has deleted the waiter " + path, null);
             }
-            Entry ahead = lastBlocker(place.entries().subList(0, place.index()), deadline);
+            List<Entry> before = place.entries().subList(0, place.index());
+            Entry ahead = lastBlocker(before, deadline);
             if (ahead != null) {
                 waited = true;
-                if (!awaitChange(ahead, waitEnd, deadline)) {
+                // Without the grace, calls with short waits would keep failing behind each other on a free lock.
+                if (!awaitChange(ahead, waitEnd, deadline)
+                        && (anyBlockerStays(before) || !awaitChange(ahead, waitEnd + GRACE_NANOS, deadline))) {
                     return Optional.empty();
                 }
             } else if (sent.ageNanos() < session.timeoutNanos() / 3) { // else the hold would be nearly lost
@@ -90,7 +103,19 @@ final class Contender {
     private boolean isTaken(long deadline) throws KeeperException, InterruptedException, TimeoutException {
         // The list waits for the sync, so a member whose copy is old cannot hide a release.
         session.zooKeeper().sync(directory, (code, p, c) -> {}, null);
-        return lastBlocker(queue.list(deadline), deadline) != null;
+        return lastBlocker(queue.list(deadline).stream().filter(Contender::stays).toList(), deadline) != null;
+    }
+
+    private boolean anyBlockerStays(List<Entry> entries) {
+        return entries.stream().anyMatch(entry -> conflictsWith(entry) && stays(entry));
+    }
+
+    private static boolean stays(Entry entry) {
+        return !entry.isLocal() || STAYING.contains(entry.id());
+    }
+
+    private boolean conflictsWith(Entry entry) {
+        return mode != Mode.READ || !entry.shared();
     }
 
     /** Creates the entry unless that has happened, and returns its place, or null if it was deleted. */
@@ -154,7 +179,7 @@ final class Contender {
             throws KeeperException, InterruptedException, TimeoutException {
         for (int i = entries.size() - 1; i >= 0; i--) {
             Entry entry = entries.get(i);
-            if (entry.shared() && mode == Mode.READ) {
+            if (!conflictsWith(entry)) {
                 continue;
             }
             if (entry.isRecipe()) {
@@ -190,7 +215,7 @@ final class Contender {
     }
 
     private void warnOfOwnHold() {
-        if (!warned && queue.holders.stream().anyMatch(holder -> holder.thread.equals(thread))) {
+        if (LOG.isWarnEnabled() && !warned && queue.holders.stream().anyMatch(holder -> holder.thread.equals(thread))) {
             warned = true;
             LOG.warn("The thread {} waits for the lock \"{}\", which it holds. Unless another thread closes that hold,"
                     + " the wait cannot succeed. For nested calls, use reentrantLock of one Lockkeeper",
@@ -213,6 +238,7 @@ final class Contender {
      * at most for waitNanos, and ignores interrupts.
      */
     void leave(long waitNanos) {
+        STAYING.remove(id);
         queue.close(this);
         Entry ahead = watched;
         if (ahead != null) {

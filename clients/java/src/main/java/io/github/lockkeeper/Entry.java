@@ -91,6 +91,11 @@ record Entry(long sequence, boolean shared, String name) {
         return name.startsWith(LOCAL, CURATOR_ID_END - LOCAL.length());
     }
 
+    /** Returns the id of a local entry. */
+    String id() {
+        return name.substring("_c_".length(), CURATOR_ID_END);
+    }
+
     /** Reports whether the znode is an entry even if it is not ephemeral. */
     boolean isRecipe() {
         return RECIPE.matcher(name).matches();

@@ -75,7 +75,7 @@ final class LockQueue {
         return entries;
     }
 
-    /** Finds the entry whose name begins with stem. It returns null only if a list that this call requested lacks it. */
+    /** Finds the entry that begins with stem. It returns null only if a list requested by this call lacks it. */
     Place find(String stem, long deadline) throws KeeperException, InterruptedException, TimeoutException {
         Place place = find(stem, listed.get());
         if (place != null) {

@@ -74,7 +74,7 @@ record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
 
     private static Object field(Class<?> type, String name, Object instance) throws ReflectiveOperationException {
         Field field = type.getDeclaredField(name);
-        field.setAccessible(true);
+        field.setAccessible(true); // NOPMD: ZooKeeper's client has no method that returns its thread
         return field.get(instance);
     }
 

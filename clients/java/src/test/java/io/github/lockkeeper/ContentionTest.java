@@ -9,7 +9,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import org.apache.zookeeper.ZooDefs.OpCode;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ContentionTest extends Fixture {
     @Test
@@ -23,9 +26,24 @@ class ContentionTest extends Fixture {
         assertEquals(changes, curator.checkExists().forPath("/" + name).getCversion());
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void aShortWaitGivesALeavingEntryASecondButDoesNotPassIt(int millis) throws Exception {
+        Relay relay = relay();
+        var leaving = curator(relay.address(), LONG);
+        Hold hold = new Lockkeeper(leaving).lock(name);
+        relay.cutAt(OpCode.delete, Relay.Cut.REQUESTS);
+        Clock.daemon("test", hold::close).start();
+        await(relay::isCut);
+        Lockkeeper client = client();
+        long start = System.nanoTime();
+        assertTrue(client.tryLock(name, Duration.ofMillis(millis)).isEmpty());
+        assertTrue(System.nanoTime() - start >= Duration.ofSeconds(1).toNanos());
+    }
+
     @Test
     void manyWaitersAreServedInOrderWithoutAListForEach() throws Exception {
-        int threads = 500;
+        int threads = 300;
         Relay relay = relay();
         var client = new Lockkeeper(curator(relay.address(), LONG));
         Hold first = client.lock(name);
@@ -45,7 +63,7 @@ class ContentionTest extends Fixture {
             assertTrue(waiter.get());
         }
         long each = (relay.answerBytes() - before) / threads;
-        assertTrue(each < 10_000, each + " bytes for each grant; a list has 30,000 on average");
+        assertTrue(each < 5_000, each + " bytes for each grant; a list has 17,000 on average");
     }
 
     @Test

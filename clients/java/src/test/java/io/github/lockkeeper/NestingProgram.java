@@ -14,10 +14,10 @@ final class NestingProgram {
         try (var curator = Fixture.connect(Fixture.builder(arguments[0], Fixture.LONG))) {
             var client = new Lockkeeper(curator);
             client.lock(name).close();
-            var holder = Fixture.inBackground(() -> client.lock(name)).get();
-            Thread.currentThread().setName("other");
-            client.tryLock(name, WAIT);
-            holder.close();
+            try (Hold hold = Fixture.inBackground(() -> client.lock(name)).get()) {
+                Thread.currentThread().setName("other");
+                client.tryLock(hold.name(), WAIT);
+            }
 
             try (Hold hold = client.lock(name)) {
                 Thread.currentThread().setName("trying");
