@@ -115,6 +115,8 @@ func testManualCode(t *testing.T, w *workspace) {
 	cluster.MustRun(t, "release", "export", "--force")
 	program.WaitFor(t, "the export was interrupted")
 	program.PressEnter()
+	wantToken("stock/42", "reserving")
+	program.PressEnter()
 
 	t.Log("ShedLock")
 	wantToken("report", "reporting")

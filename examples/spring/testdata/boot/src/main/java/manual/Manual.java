@@ -34,6 +34,7 @@ public class Manual {
         } catch (InterruptedException e) {
             step("the export was interrupted");
         }
+        {{code "Lock and ReadWriteLock" "java"}}
 
         var spring = new AnnotationConfigApplicationContext();
         spring.registerBean(CuratorFramework.class, () -> curator);
@@ -70,6 +71,10 @@ public class Manual {
 
     static void ship(String item, long token) {
         step("shipping with token " + token);
+    }
+
+    static void reserve(long token) {
+        step("reserving with token " + token);
     }
 
     static void export(long token) throws InterruptedException {
