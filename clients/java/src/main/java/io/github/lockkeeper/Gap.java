@@ -7,6 +7,8 @@ import java.time.Duration;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.apache.curator.framework.CuratorFramework;
+import org.apache.curator.utils.ZKPaths;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Op;
 
@@ -15,6 +17,7 @@ import org.apache.zookeeper.Op;
  * other clients use too. All times are Unix milliseconds by the raft leader's clock.
  */
 final class Gap {
+    private static final String NOT_BEFORE = "/not-before";
     private static final long CLOCK_TOLERANCE_MILLIS = Duration.ofMinutes(5).toMillis();
     private static final Pattern TIME = Pattern.compile("\\s*+([+-]?0*\\d{1,19})?\\s*+");
 
@@ -29,17 +32,62 @@ final class Gap {
     Gap(Hold hold, long requestedNanos) {
         this.hold = hold;
         this.session = hold.contender.session;
-        this.path = hold.contender.directory + "/not-before";
+        this.path = hold.contender.directory + NOT_BEFORE;
         this.granted = hold.stat.getCtime();
         this.requestedNanos = requestedNanos;
+    }
+
+    /**
+     * Reports whether an earlier run's gap still lasts. It does not take the lock, so the skip is no hold in the lock's
+     * statistics and history. In any doubt it returns false, and {@link #begin} decides under the lock.
+     *
+     * @throws LockkeeperException if no member answers in time
+     */
+    static boolean lasts(CuratorFramework curator, String name) throws InterruptedException {
+        String directory = ZKPaths.makePath(curator.getNamespace(), name);
+        long deadline = System.nanoTime() + Session.requestNanos(curator);
+        try {
+            return Session.repeat(deadline, () -> lasts(Session.of(curator), directory, deadline));
+        } catch (KeeperException e) {
+            return false;
+        } catch (TimeoutException e) {
+            throw new LockkeeperException("lock \"" + name + "\": no member has answered in time", e);
+        }
+    }
+
+    private static boolean lasts(Session session, String directory, long deadline)
+            throws KeeperException, InterruptedException, TimeoutException {
+        Session.Znode value = session.read(deadline, directory + NOT_BEFORE, null);
+        Long notBefore = timeIn(value);
+        if (notBefore == null || notBefore <= 0) {
+            return false;
+        }
+        String lastCheck = directory + "/last-check";
+        Session.Znode before = session.read(deadline, lastCheck, null);
+        if (before != null && !before.text().isBlank()) { // the data of another program stays
+            return false;
+        }
+        try {
+            // Only a write gets the leader's time. The check fails if this member's copy of the gap is old.
+            session.commit(deadline, Op.check(directory + NOT_BEFORE, value.stat().getVersion()),
+                    session.write(lastCheck, "", before));
+        } catch (KeeperException.NodeExistsException ignored) {
+            // Another replica has just written it, so its time serves as well.
+        }
+        Session.Znode after = session.read(deadline, lastCheck, null);
+        return after != null && blocks(notBefore, value.stat().getMtime(), after.stat().getMtime());
     }
 
     /** Starts a gap at the grant of the hold. It returns false, and changes nothing, within an earlier run's gap. */
     boolean begin(Duration length) throws InterruptedException {
         long deadline = deadline();
         Session.Znode value = run(deadline, () -> session.read(deadline, path, null));
-        long notBefore = value == null ? 0 : timeIn(value);
-        if (notBefore > granted && !isFromWrongClock(notBefore, value.stat().getMtime())) {
+        Long notBefore = timeIn(value);
+        if (notBefore == null) { // another program's data, which a new gap would overwrite
+            throw new LockkeeperException(
+                    path + " is not a time in milliseconds; delete that value, or give the job another name", null);
+        }
+        if (value != null && blocks(notBefore, value.stat().getMtime(), granted)) {
             return false;
         }
         stored = notBefore;
@@ -62,19 +110,16 @@ final class Gap {
         return granted + NANOSECONDS.toMillis(System.nanoTime() - requestedNanos);
     }
 
-    private long timeIn(Session.Znode value) {
-        Matcher text = TIME.matcher(value.text());
+    /** Returns the end of a gap, 0 if the value is null or blank, and null if it has other data than a time. */
+    private static Long timeIn(Session.Znode value) {
+        Matcher text = TIME.matcher(value == null ? "" : value.text());
         BigInteger time = text.matches() ? new BigInteger(text.group(1) == null ? "0" : text.group(1)) : null;
-        if (time == null || time.bitLength() >= Long.SIZE) { // another program's data, which a new gap would overwrite
-            throw new LockkeeperException(
-                    path + " is not a time in milliseconds; delete that value, or give the job another name", null);
-        }
-        return time.longValue();
+        return time == null || time.bitLength() >= Long.SIZE ? null : time.longValue();
     }
 
-    /** Reports whether a gap was written far in the future. */
-    private boolean isFromWrongClock(long notBefore, long written) {
-        return written - granted > Math.max(notBefore - written, CLOCK_TOLERANCE_MILLIS);
+    /** Reports whether a gap lasts beyond now. One that was written far in the future is from a wrong clock. */
+    private static boolean blocks(long notBefore, long written, long now) {
+        return notBefore > now && written - now <= Math.max(notBefore - written, CLOCK_TOLERANCE_MILLIS);
     }
 
     private void store(long from, Duration length, long deadline) throws InterruptedException {

@@ -160,6 +160,10 @@ public final class Lockkeeper {
         }
     }
 
+    CuratorFramework curator() {
+        return curator;
+    }
+
     static boolean isValidName(String name) {
         try {
             PathUtils.validatePath("/" + name);

@@ -21,6 +21,7 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>{@code lockAtLeastFor} is stored in the cluster before the job starts, and counts by the cluster's clock.
+ *   <li>A skip within {@code lockAtLeastFor} does not take the lock.
  *   <li>{@code lockAtMostFor} frees no lock: a job that runs longer causes a warning. The lock of a crashed process is
  *       free after its session timeout.
  *   <li>A lost hold blocks other replicas until the job ends, unless its znode was deleted or its session has ended.
@@ -67,6 +68,9 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
             name = "shedlock-" + URLEncoder.encode(name, UTF_8);
         }
         try {
+            if (Gap.lasts(lockkeeper.curator(), name)) {
+                return Optional.empty();
+            }
             long requested = System.nanoTime();
             Optional<Hold> hold = lockkeeper.tryLock(name);
             return hold.isEmpty() ? Optional.empty() : start(job, hold.get(), requested);

@@ -71,6 +71,29 @@ class ShedLockTest extends Fixture {
     }
 
     @Test
+    void skipsTakeNoLockAlsoIfReplicasStartTogether() throws Exception {
+        var curator = curator();
+        List<LockProvider> replicas = List.of(provider(), provider(), provider());
+        replicas.get(0).lock(job(name, HOUR)).orElseThrow().unlock();
+        int before = curator.checkExists().forPath("/" + name).getCversion();
+        for (int round = 0; round < 5; round++) {
+            for (var skip : replicas.stream().map(each -> inBackground(() -> each.lock(job(name, HOUR)))).toList()) {
+                assertTrue(skip.get().isEmpty());
+            }
+        }
+        assertEquals(before + 1, curator.checkExists().forPath("/" + name).getCversion(), "only last-check is new");
+    }
+
+    @Test
+    void aSkipLeavesOtherDataInLastCheck() throws Exception {
+        var curator = curator();
+        provider().lock(job(name, HOUR)).orElseThrow().unlock();
+        curator.create().forPath("/" + name + "/last-check", "monday".getBytes(UTF_8));
+        assertFalse(runs());
+        assertEquals("monday", new String(curator.getData().forPath("/" + name + "/last-check"), UTF_8));
+    }
+
+    @Test
     void lockAtLeastForEndsByTheClustersClock() throws Exception {
         LockProvider provider = provider();
         SimpleLock lock = provider.lock(job(name, Duration.ofSeconds(2))).orElseThrow();
