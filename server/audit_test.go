@@ -225,6 +225,7 @@ func TestAuditLog(t *testing.T) {
 	first, second := a.call(lock).Path, a.call(lock).Path
 	a.call(jute.Operation{Op: jute.OpDelete, Path: first, Version: -1})
 	o.call(jute.Operation{Op: jute.OpDelete, Path: second, Version: -1})
+	a.call(jute.Operation{Op: jute.OpGetData, Path: "/zookeeper/config"}) // as Curator does on every connection: no entry
 	a.call(jute.Operation{Op: jute.OpGetData, Path: "/stock"})
 	a.call(jute.Operation{Op: jute.OpCreate, Path: "/stock", ACL: znode.OpenACL})
 	a.call(jute.Operation{Op: jute.OpCloseSession})

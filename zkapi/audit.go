@@ -81,6 +81,12 @@ func (c *conn) auditChange(q *jute.Operation, result *znode.Result, revision int
 	c.report(e)
 }
 
+// readsConfig reports whether q reads the list of servers, which is always empty. Curator does so on every connection
+// and ignores a refusal, so that refusal is no event for the audit log.
+func readsConfig(q *jute.Operation) bool {
+	return q.Op == jute.OpGetData && q.Path == "/zookeeper/config"
+}
+
 // auditRefusal records an operation that was rejected because the client has no right to it.
 func (c *conn) auditRefusal(q *jute.Operation) {
 	e := access.Entry{Action: q.Op.String(), Result: "not_permitted", Refused: true}

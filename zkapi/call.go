@@ -218,7 +218,7 @@ func (c *conn) queueReply(p *call) {
 	if p.closeAfter {
 		c.closeAfterOut = true
 	}
-	if r.Code == znode.ErrNoAuth && kindOf(q.Op) != writeCall { // else auditWrite has reported it
+	if r.Code == znode.ErrNoAuth && kindOf(q.Op) != writeCall && !readsConfig(&q.Operation) { // auditWrite reports the writes
 		c.auditRefusal(&q.Operation)
 	}
 }
