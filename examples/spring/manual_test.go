@@ -77,7 +77,7 @@ func testManualCode(t *testing.T, w *workspace) {
 		"15_000", "40_000", // the session must outlast a stall of the machine
 		"0 0 3 * * *", "-") // only the program calls the job
 	w.maven(t, dir, "mvn package")
-	program := startJar(t, "the manual's code", filepath.Join(dir, "target", "manual.jar"))
+	program := startJar(t, "the manual's code", "java", filepath.Join(dir, "target", "manual.jar"))
 
 	holder := func(name string) (entry clustertest.QueueEntry) {
 		t.Helper()

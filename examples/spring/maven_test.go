@@ -59,10 +59,16 @@ func (w *workspace) maven(t *testing.T, dir, line string) string {
 }
 
 // startJar starts a Java program, which ends with the test.
-func startJar(t *testing.T, name, jar string, args ...string) *exampletest.Process {
+func startJar(t *testing.T, name, java, jar string, args ...string) *exampletest.Process {
 	t.Helper()
 	options := append(strings.Fields(quickStart), "-jar", jar)
-	return exampletest.Start(t, name, exampletest.Command("java", append(options, args...)...))
+	return exampletest.Start(t, name, exampletest.Command(java, append(options, args...)...))
+}
+
+// javaWithVirtualThreads returns the path of an installed Java 21 or later, or else "java".
+func javaWithVirtualThreads() string {
+	found, _ := filepath.Glob("/usr/lib/jvm/*-2[1-9]-*/bin/java") // the pattern is valid
+	return append(found, "java")[0]
 }
 
 // copySources copies a Maven project without its build results.

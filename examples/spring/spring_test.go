@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
@@ -32,7 +33,9 @@ func TestSpring(t *testing.T) {
 	// The example is built first, so that the other builds run while its test waits for a session to expire.
 	example := filepath.Join(w.checkout, "examples", "spring")
 	w.maven(t, example, "mvn -Pcheck verify")
-	t.Run("one replica runs each tick", func(t *testing.T) { testReplicas(t, filepath.Join(example, "target", "report.jar")) })
+	jar := filepath.Join(example, "target", "report.jar")
+	t.Run("one replica runs each tick", func(t *testing.T) { testReplicas(t, jar) })
+	t.Run("a job keeps its lock after SIGTERM", func(t *testing.T) { testShutdown(t, jar) })
 	t.Run("the manual's JUnit test passes", func(t *testing.T) { testManualJUnit(t, w) })
 	t.Run("the manual's code does what it says", func(t *testing.T) { testManualCode(t, w) })
 }
@@ -46,7 +49,7 @@ func testReplicas(t *testing.T, jar string) {
 	s := &service{orders: filepath.Join(t.TempDir(), "orders")}
 	must(t, syscall.Mkfifo(s.orders, 0o600))
 	for i := range 3 {
-		s.replicas = append(s.replicas, startJar(t, fmt.Sprint("replica ", i+1), jar,
+		s.replicas = append(s.replicas, startJar(t, fmt.Sprint("replica ", i+1), "java", jar,
 			"--lockkeeper.members="+cluster.Members[0].ZooKeeper, "--lockkeeper.session-timeout=30s",
 			"--report.cron=* * * * * *", "--report.gap=1h", "--report.orders="+s.orders,
 			"--logging.level.net.javacrumbs.shedlock.core=debug")) // shows the skipped runs
@@ -78,6 +81,29 @@ func testReplicas(t *testing.T, jar string) {
 	nextTick()
 	s.finishRun(t, s.nextRun(t), "reported 1 orders")
 	s.wantSkips(t, nil)
+}
+
+// testShutdown stops a replica in a job. With virtual threads, Spring does not wait for the job by default. Before Java 21,
+// it ignores that setting and waits for one phase of its shutdown, which the test makes short.
+func testShutdown(t *testing.T, jar string) {
+	t.Parallel()
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	s := &service{orders: filepath.Join(t.TempDir(), "orders")}
+	must(t, syscall.Mkfifo(s.orders, 0o600))
+	s.replicas = append(s.replicas, startJar(t, "the replica", javaWithVirtualThreads(), jar,
+		"--lockkeeper.members="+cluster.Members[0].ZooKeeper, "--lockkeeper.session-timeout=40s",
+		"--report.cron=* * * * * *", "--report.gap=1h", "--report.orders="+s.orders,
+		"--spring.threads.virtual.enabled=true", "--spring.main.keep-alive=true", "--spring.lifecycle.timeout-per-shutdown-phase=1ms",
+		"--logging.level.org.springframework.context.annotation.AnnotationConfigApplicationContext=debug"))
+	runner := s.nextRun(t)
+	runner.Terminate(t)
+	runner.WaitFor(t, "Closing org.springframework")
+	clustertest.Sleep(t, 2*time.Second) // a slow machine can hide an early release, but cannot fail the test
+	if runner.Exited() {
+		t.Fatal("the replica has exited during the job")
+	}
+	s.finishRun(t, runner, "reported 1 orders") // the job checks its hold first
+	runner.Wait(t)
 }
 
 // A service is the replicas of the example.

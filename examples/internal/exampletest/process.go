@@ -144,6 +144,9 @@ func (p *Process) Kill(tb testing.TB) {
 	<-p.exited
 }
 
+// Terminate sends SIGTERM to the program and its descendants.
+func (p *Process) Terminate(tb testing.TB) { p.signalGroup(tb, syscall.SIGTERM) }
+
 // Pause stops the program and its descendants until [Process.Resume], like a machine that is suspended.
 func (p *Process) Pause(tb testing.TB) { p.signalGroup(tb, syscall.SIGSTOP) }
 
