@@ -33,7 +33,7 @@ func installClients(t *testing.T) []client {
 		{name: "once", roles: []role{holder, newcomer, deposed}, often: true, prepare: prepareOnce}, // it never waits
 		{name: "Python", roles: all, prepare: ownDriver(drivertest.Python(t, "sync"))},
 		{name: "TypeScript", roles: all, prepare: ownDriver(drivertest.TypeScript(t, "clients/typescript"))},
-		{name: "Java", roles: all, often: true, zooKeeper: true, prepare: sharedJVM(compileJava(t))},
+		{name: "Java", roles: all, often: true, zooKeeper: true, prepare: sharedJVM(drivertest.Java(t, "testdata/Driver.java"))},
 		{name: "sidecar", roles: all, often: true, prepare: prepareSidecar},
 	}
 }

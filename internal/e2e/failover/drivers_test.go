@@ -4,18 +4,11 @@ package failover
 
 import (
 	"encoding/json"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
-	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
 )
 
 // A driver is a running driver of a library.
@@ -111,25 +104,4 @@ func sharedJVM(commandLine []string) func(*contender) {
 		}
 		c.row.jvm.serve(c, c.endpoints)
 	}
-}
-
-// compileJava compiles the Java library and its driver, and returns the driver's command line.
-func compileJava(t *testing.T) []string {
-	skiptest.RequirePrograms(t, "java", "javac", "mvn")
-	const library = drivertest.Repository + "/clients/java"
-	pom, err := os.ReadFile(library + "/pom.xml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	const profile = "<id>check</id>" // it has a logger
-	withLogger := strings.Replace(string(pom), profile, profile+"<activation><activeByDefault>true</activeByDefault></activation>", 1)
-	dir := t.TempDir()
-	classPath := dir + ":" + zktest.MavenClassPath(t, "java-library", []byte(withLogger))
-	sources, _ := filepath.Glob(library + "/src/main/java/io/github/lockkeeper/*.java") // the pattern is valid
-	flags := []string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none", "-nowarn", "-cp", classPath, "-d", dir}
-	sources = append(sources, "testdata/Driver.java")
-	if out, err := exec.CommandContext(t.Context(), "javac", append(flags, sources...)...).CombinedOutput(); err != nil {
-		t.Fatalf("compile the Java driver: %v\n%s", err, out)
-	}
-	return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath, "Driver"}
 }

@@ -22,6 +22,10 @@ import (
 // ttl is the TTL of the clients' sessions. Some faults last longer, so clients also lose their sessions.
 const ttl = 8 * time.Second
 
+// busyLocks is how many of the suite's locks all clients use. They are hardly ever free, so the Java library has one more,
+// on which its tries can succeed.
+const busyLocks = 2
+
 // A sharedLock is a lock that clients of all protocols use, with the counter that it protects.
 type sharedLock struct {
 	name    string
@@ -124,8 +128,9 @@ func (c *clients) startProtocols(t *testing.T) {
 		c.start(fmt.Sprint("silent-", i+1), hub, c.runSilent)
 	}
 	if s.full {
-		c.startProgram(t, "curator", s.curator)
-		c.startProgram(t, "kazoo", s.kazoo)
+		c.startProgram(t, "curator", s.curator, s.locks[:busyLocks])
+		c.startProgram(t, "kazoo", s.kazoo, s.locks[:busyLocks])
+		c.startProgram(t, "java", s.java, s.locks)
 	}
 }
 
@@ -202,7 +207,7 @@ func (c *clients) stop(t *testing.T) {
 	}
 }
 
-func (c *clients) pickLock() *sharedLock { return c.suite.locks[rand.IntN(len(c.suite.locks))] }
+func (c *clients) pickLock() *sharedLock { return c.suite.locks[rand.IntN(busyLocks)] }
 
 // work counts several times under a lock. The function held returns an error if the client has lost the lock. Some
 // holds are long, so that clients have locks when faults begin.

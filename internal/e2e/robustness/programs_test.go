@@ -28,7 +28,7 @@ type program struct {
 // startProgram starts a client in another language. Its arguments are the servers, the session timeout in milliseconds,
 // its name, and the path and the counter's file of each lock. After each hold it sends "counted LOCK N", with the index
 // of the lock. It sends "violation TEXT" if another client has a later token while it holds the lock.
-func (c *clients) startProgram(t *testing.T, name string, command []string) {
+func (c *clients) startProgram(t *testing.T, name string, command []string, locks []*sharedLock) {
 	t.Helper()
 	var servers []string
 	for _, m := range c.suite.cluster.Members {
@@ -36,7 +36,7 @@ func (c *clients) startProgram(t *testing.T, name string, command []string) {
 	}
 	command = append(c.suite.network.Hub.Exec(), command...)
 	command = append(command, strings.Join(servers, ","), strconv.FormatInt(ttl.Milliseconds(), 10), name)
-	for _, l := range c.suite.locks {
+	for _, l := range locks {
 		command = append(command, "/"+l.name, l.counter.Path())
 	}
 	// Do not use the test's context: it ends before the cleanup, which must wait for the process.

@@ -16,6 +16,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clienttest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
 )
 
 // A workload is a set of clients with their checks.
@@ -47,6 +48,7 @@ type suite struct {
 	clockFile    *os.File // see clockOverlay
 	curator      []string // command lines of the clients in other languages
 	kazoo        []string
+	java         []string
 	from         release               // of the current round
 	outdated     []*clustertest.Member // members that still run it
 	snapshot     string                // path of the latest snapshot
@@ -65,6 +67,7 @@ func newSuite(t *testing.T, p plan) *suite {
 		}
 		s.clockBinary, s.clockFile = buildClockBinary(t)
 		s.curator, s.kazoo = childtest.Java(t, "testdata/CuratorCounter.java"), kazooCommand(t)
+		s.java = drivertest.Java(t, "testdata/LibraryCounter.java", drivertest.QuietJava...)
 	}
 	s.start(t)
 	return s
@@ -97,7 +100,7 @@ func (s *suite) start(t *testing.T) {
 		s.prepareWorkers(t)
 		return
 	}
-	for _, name := range []string{"a", "b"} {
+	for _, name := range []string{"a", "b", "java"} {
 		s.locks = append(s.locks, &sharedLock{name: "robustness/" + name, counter: clienttest.OpenCounter(t, filepath.Join(t.TempDir(), name))})
 	}
 	if s.full {
