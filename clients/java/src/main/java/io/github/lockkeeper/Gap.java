@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.utils.ZKPaths;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Op;
@@ -43,11 +42,11 @@ final class Gap {
      *
      * @throws LockkeeperException if no member answers in time
      */
-    static boolean lasts(CuratorFramework curator, String name) throws InterruptedException {
-        String directory = ZKPaths.makePath(curator.getNamespace(), name);
-        long deadline = System.nanoTime() + Session.requestNanos(curator);
+    static boolean lasts(Session session, String name) throws InterruptedException {
+        String directory = ZKPaths.makePath(session.curator().getNamespace(), name);
+        long deadline = System.nanoTime() + Session.requestNanos(session.curator());
         try {
-            return Session.repeat(deadline, () -> lasts(Session.of(curator), directory, deadline));
+            return Session.repeat(deadline, () -> lasts(session, directory, deadline));
         } catch (KeeperException e) {
             return false;
         } catch (TimeoutException e) {

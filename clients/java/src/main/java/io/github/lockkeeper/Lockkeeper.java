@@ -143,7 +143,7 @@ public final class Lockkeeper {
         }
     }
 
-    private Session session(String name) {
+    Session session(String name) {
         Session session = Session.of(curator);
         if (session.isEventThread()) {
             throw new IllegalStateException("lock \"" + name + "\": this thread delivers the Curator client's answers,"
@@ -158,10 +158,6 @@ public final class Lockkeeper {
             throw new IllegalArgumentException("\"" + name + "\" is not a lock's name; use words separated by single"
                     + " slashes, such as orders/42, without a leading slash, and not zookeeper as the first word");
         }
-    }
-
-    CuratorFramework curator() {
-        return curator;
     }
 
     static boolean isValidName(String name) {

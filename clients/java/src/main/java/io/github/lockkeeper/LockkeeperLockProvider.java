@@ -68,7 +68,7 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
             name = "shedlock-" + URLEncoder.encode(name, UTF_8);
         }
         try {
-            if (Gap.lasts(lockkeeper.curator(), name)) {
+            if (Gap.lasts(lockkeeper.session(name), name)) {
                 return Optional.empty();
             }
             long requested = System.nanoTime();
