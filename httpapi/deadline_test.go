@@ -43,7 +43,8 @@ func checkDeadlineAfter(t *testing.T, got map[string]any, sent, from, to time.Ti
 	}
 	deadline, err := time.Parse(time.RFC3339Nano, got["deadline"].(string))
 	// The difference is the request's arrival. It shows a figure that leaves out the wait, or counts from another attempt.
-	if arrival := deadline.Add(-lasts); err != nil || arrival.Before(sent.Add(-time.Millisecond)) || arrival.After(from.Add(2*time.Millisecond)) {
+	arrival := deadline.Add(-lasts)
+	if err != nil || arrival.Before(sent.Add(-time.Millisecond)) || arrival.After(from.Add(2*time.Millisecond)) {
 		t.Errorf("%v counts from %v after the request was sent, %v; want at most %v", got, arrival.Sub(sent), err, from.Sub(sent))
 	}
 }
@@ -90,7 +91,8 @@ func TestDeadlineAfterCountsFromTheAnsweredAttempt(t *testing.T) {
 				holder := atOnce(func() *httptest.ResponseRecorder { return send(`"ttl":"1m"`) })
 				fields := `"wait":"1m","request_id":"` + name + `","ttl":"1m"`
 				if !oneShot {
-					fields = fmt.Sprintf(`"wait":"1m","request_id":"%s","session":"%s"`, name, u.post(http.StatusOK, "sessions?ttl=1m")["session"])
+					session := u.post(http.StatusOK, "sessions?ttl=1m")["session"]
+					fields = fmt.Sprintf(`"wait":"1m","request_id":"%s","session":"%s"`, name, session)
 				}
 				var granted *httptest.ResponseRecorder
 				var wg sync.WaitGroup

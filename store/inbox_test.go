@@ -19,7 +19,8 @@ func TestARequestInTheInboxJoinsTheNextBatch(t *testing.T) {
 	mustDo(t, m, create("/a"))
 	for range 20 { // a tick can empty the inbox by chance
 		revisions := make(chan int64, 3)
-		err := m.Store.StartDuringCommit([3]*znode.Request{set("/a", "1"), set("/a", "2"), set("/a", "3")}, func(out znode.Outcome, err error) {
+		requests := [3]*znode.Request{set("/a", "1"), set("/a", "2"), set("/a", "3")}
+		err := m.Store.StartDuringCommit(requests, func(out znode.Outcome, err error) {
 			if err != nil || out.Code != znode.OK {
 				t.Errorf("set = %v, %v", out.Code, err)
 			}
