@@ -318,3 +318,25 @@ func TestCountersFollowTheVersionOfZooKeeper(t *testing.T) {
 		})
 	}
 }
+
+func TestTheNextSequenceNumberIsUnused(t *testing.T) {
+	last := counted(create(0, "/n2147483647", 0), math.MinInt32)
+	for name, tc := range map[string]struct {
+		before int32
+		last   txn
+		want   int64
+	}{
+		"the counter has wrapped":                 {math.MaxInt32, last, 1 << 31},
+		"it has stopped, and its number is taken": {math.MaxInt32, withDigest(last, nil), 1 << 31},
+		"it has stopped, and its number is free":  {math.MaxInt32, withDigest(counted(create(0, "/b", 0), math.MinInt32), nil), math.MaxInt32},
+		"a client has chosen the name":            {7, counted(last, 8), 8},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := history{1: counted(create(0, "/a", 0), tc.before), 2: tc.last}
+			s, _ := write(t, requireImport(t, []Source{without(t, h.server(t, 1, []int64{1, 2}), "currentEpoch")}, testOptions, "/a", ""))
+			if root, _ := s.Tree.Get("/"); root.Counters().Creates != tc.want {
+				t.Errorf("the next sequence number is %d; want %d", root.Counters().Creates, tc.want)
+			}
+		})
+	}
+}

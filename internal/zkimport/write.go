@@ -5,6 +5,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/zkdata"
@@ -39,6 +41,7 @@ func (im *Import) keys(yield func(key string, value []byte) bool) {
 	}
 	paths := slices.AppendSeq(make([]string, 0, len(st.Nodes)), maps.Keys(st.Nodes))
 	slices.Sort(paths)
+	exhausted := exhaustedCounters(st)
 	for i, path := range paths {
 		if path == zkdata.ConfigPath { // Curator would replace its connection string by the addresses in it
 			continue
@@ -54,8 +57,11 @@ func (im *Import) keys(yield func(key string, value []byte) bool) {
 		if n.Creates == 0 && n.Pzxid == n.Czxid {
 			continue
 		}
-		value = record.AppendCounters(value[:0], znode.Counters{Creates: int64(uint32(n.Creates)), Pzxid: n.Pzxid})
-		if !yield(record.CountersKey(path), value) {
+		counters := znode.Counters{Creates: int64(uint32(n.Creates)), Pzxid: n.Pzxid}
+		if exhausted[path] {
+			counters.Creates++
+		}
+		if value = record.AppendCounters(value[:0], counters); !yield(record.CountersKey(path), value) {
 			return
 		}
 	}
@@ -63,6 +69,21 @@ func (im *Import) keys(yield func(key string, value []byte) bool) {
 	_ = yield(record.MarkerKey, record.AppendMarker(nil, record.Marker{})) && // the keys before it are complete
 		yield(record.GuardKey, record.AppendGuard(nil, record.Guard{Format: record.Format3, Epoch: epoch, Zxid: st.Zxid})) &&
 		yield(record.EpochKey, record.AppendEpoch(nil, record.Epoch{Number: epoch}))
+}
+
+// exhaustedCounters returns the paths of the znodes whose sequence counter has stopped at ZooKeeper's highest number, and
+// that have a child with this number. Their next child needs a higher one.
+func exhaustedCounters(st *zkdata.State) map[string]bool {
+	last, paths := strconv.Itoa(math.MaxInt32), map[string]bool{}
+	for path := range st.Nodes {
+		if !strings.HasSuffix(path, last) {
+			continue
+		}
+		if dir, _ := znode.Split(path); st.Nodes[dir].Creates == math.MaxInt32 {
+			paths[dir] = true
+		}
+	}
+	return paths
 }
 
 func (im *Import) content(n *zkdata.Node, owner znode.SessionID) znode.Content {
