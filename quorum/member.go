@@ -110,12 +110,6 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.InsecureClientListen && r.clientListen.Scheme != "https" && !isLoopback(r.clientListen.Hostname()) {
-		r.Logger.Warn("client listener has no TLS and accepts any client", "url", r.clientListen.String())
-	}
-	if r.InsecurePeerListen && r.peerListen.Scheme != "https" && !isLoopback(r.peerListen.Hostname()) {
-		r.Logger.Warn("peer listener has no TLS and accepts any client", "url", r.peerListen.String())
-	}
 	if err := r.checkDifferFile(); err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ func (e *UnreachableError) Error() string {
 	}
 	text := "no member answers at " + strings.Join(reasons, ", ")
 	if e.nothingRunsLocally() {
-		text += "; 'lockkeeper serve' starts one"
+		text += "; if none listens at another address, 'lockkeeper serve' starts one"
 	}
 	return text
 }

@@ -33,6 +33,22 @@ func (c *Config) UnprotectedListeners() []string {
 	return list
 }
 
+// warnUnprotected logs one warning with all listeners that other machines can use without authentication.
+func (c *Config) warnUnprotected() {
+	var listeners []any
+	for _, name := range c.UnprotectedListeners() {
+		listeners = append(listeners, name+"-listen", map[string]string{"http": c.HTTPListen, "zookeeper": c.ZooKeeperListen}[name])
+	}
+	risk := "take any lock"
+	if !c.TLS.Enabled() && (OffLoopback(c.ClientListen) || OffLoopback(c.PeerListen)) {
+		listeners = append(listeners, "client-listen", c.ClientListen, "peer-listen", c.PeerListen)
+		risk = "change all data"
+	}
+	if len(listeners) > 0 {
+		c.Logger.With(listeners...).Warn("these listeners need no authentication; restrict access to them, or set --tls-dir", "anyone-can", risk)
+	}
+}
+
 // validateClientAccess checks the settings that decide which clients are served.
 func (c *Config) validateClientAccess(bad addProblem) {
 	switch t := c.HTTPTLS; {

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -27,6 +29,30 @@ func TestUnprotectedListeners(t *testing.T) {
 		tc.change(&cfg)
 		if got := cfg.UnprotectedListeners(); !slices.Equal(got, tc.want) {
 			t.Errorf("%s: UnprotectedListeners() = %q; want %q", tc.name, got, tc.want)
+		}
+	}
+}
+
+func TestOneWarningNamesAllUnprotectedListeners(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change func(c *Config)
+		want   string
+	}{
+		"on loopback":      {func(*Config) {}, ""},
+		"members with TLS": {func(c *Config) { c.PeerListen, c.TLS = ":2380", TLS{CertFile: "c"} }, ""},
+		"clients":          {func(c *Config) { c.ZooKeeperListen = ":2181" }, `zookeeper-listen=:2181 anyone-can="take any lock"`},
+		"clients and members": {
+			func(c *Config) { c.HTTPListen, c.ClientListen, c.PeerListen = ":7070", ":2379", ":2380" },
+			`http-listen=:7070 client-listen=:2379 peer-listen=:2380 anyone-can="change all data"`,
+		},
+	} {
+		var log strings.Builder
+		cfg := DefaultConfig()
+		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		tc.change(&cfg)
+		cfg.warnUnprotected()
+		if got := log.String(); !strings.Contains(got, tc.want) || strings.Count(got, "level=WARN") != min(len(tc.want), 1) {
+			t.Errorf("%s: the log is %q; want %q", name, got, tc.want)
 		}
 	}
 }

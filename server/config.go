@@ -85,6 +85,10 @@ type Config struct {
 	Version string       // of the program; published to the other members, and in /v1/status
 	Logger  *slog.Logger // nil: no log
 
+	// OnAnswering, unless nil, is called when the HTTP listeners begin to answer, which needs no quorum. A member that has
+	// waited for others calls it again when its API is complete. OnAnswering must not block.
+	OnAnswering func()
+
 	// Deprecated: Use ForceStop, which this field replaces unless it is nil.
 	Hurry <-chan struct{}
 }

@@ -58,6 +58,7 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 		return err
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	cfg.warnUnprotected()
 	m := newMember(cfg)
 	done := make(chan error, 1)
 	go func() { // Run waits for it, unless the member cannot be closed
@@ -271,7 +272,15 @@ func (m *member) open(ctx context.Context) error {
 			}
 		})
 	}
+	m.reportAnswering()
 	return nil
+}
+
+// reportAnswering calls Config.OnAnswering.
+func (m *member) reportAnswering() {
+	if m.cfg.OnAnswering != nil {
+		m.cfg.OnAnswering()
+	}
 }
 
 // clockSettles is how long a leader forgets no job after its clock was set forward, which may be a mistake.

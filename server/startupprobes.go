@@ -24,6 +24,7 @@ type startupProbes struct {
 	console         *console.Files // nil: off
 	log             *slog.Logger
 	listeners       []httpapi.Listener
+	onServing       func()
 
 	mu     sync.Mutex
 	list   []httpapi.AwaitedMember // the members that this one waits for
@@ -34,7 +35,9 @@ type startupProbes struct {
 // startQuorum starts the embedded etcd. While etcd waits for other members, the HTTP listeners serve probes. If
 // startQuorum returns a quorum.Member together with an error, the caller must close it.
 func (m *member) startQuorum(ctx context.Context) (*quorum.Member, error) {
-	probes := &startupProbes{member: m.cfg.Name, version: m.cfg.Version, console: m.console, log: m.log, listeners: m.httpListeners}
+	probes := &startupProbes{
+		member: m.cfg.Name, version: m.cfg.Version, console: m.console, log: m.log, listeners: m.httpListeners, onServing: m.reportAnswering,
+	}
 	cfg := m.cfg.quorumConfig()
 	cfg.Logger = m.log
 	cfg.PeerTLS, cfg.ClientTLS = m.certificates.forQuorum(), m.certificates.forQuorum()
@@ -76,6 +79,7 @@ func (p *startupProbes) setAwaited(list []quorum.AwaitedMember) {
 			}
 		})
 	}
+	p.onServing()
 }
 
 const (

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -84,7 +84,6 @@ func serve(ctx context.Context, a *app, cfg *serveConfig, flags *pflag.FlagSet) 
 		defer end()
 	}
 	logger.Info("starting", "version", cfg.Version, "member", cfg.Name, "data-dir", cfg.DataDir)
-	warnInsecure(logger, cfg)
 	warnAdvertisedHTTP(logger, cfg)
 
 	defer runtime.KeepAlive(heap.Reserve(os.DirFS("/")))
@@ -95,7 +94,16 @@ func serve(ctx context.Context, a *app, cfg *serveConfig, flags *pflag.FlagSet) 
 	var wg sync.WaitGroup
 	wg.Go(func() { forceStopOnSignal(ctx, done, force, logger) })
 	wg.Go(func() { reload.run(done, stop) })
-	err := server.Run(ctx, cfg.Config, func(at server.Addresses) { printReady(a.readyOut, &cfg.Config, at) })
+	systemd := newStartNotifier(os.Getenv("NOTIFY_SOCKET"), logger)
+	defer systemd.stop()
+	cfg.OnAnswering = systemd.answering
+	err := server.Run(ctx, cfg.Config, func(at server.Addresses) {
+		printReady(a.readyOut, &cfg.Config, at)
+		if cfg.Console && at.HTTP != "" {
+			logger.Info("serving the web console", "url", consoleURL(&cfg.Config, at.HTTP))
+		}
+		systemd.ready()
+	})
 	close(done)
 	wg.Wait()
 	if err != nil {
@@ -136,23 +144,6 @@ func forceStopOnSignal(ctx context.Context, done <-chan struct{}, force chan<- s
 	}
 }
 
-// warnInsecure logs listeners that other machines can reach without authentication.
-func warnInsecure(logger *slog.Logger, cfg *serveConfig) {
-	unprotected := cfg.UnprotectedListeners()
-	if slices.Contains(unprotected, "zookeeper") {
-		logger.Warn("ZooKeeper clients on other machines need no authentication; restrict access to this address, or set --http-cert-file",
-			"zookeeper-listen", cfg.ZooKeeperListen)
-	}
-	if slices.Contains(unprotected, "http") {
-		logger.Warn("REST clients on other machines need no authentication and can take any lock; restrict access to this address, or set --http-cert-file",
-			"http-listen", cfg.HTTPListen)
-	}
-	if cfg.InsecureClientListen && (server.OffLoopback(cfg.ClientListen) || server.OffLoopback(cfg.PeerListen)) {
-		logger.Warn("members communicate in plain text; anyone who reaches these addresses can change all data",
-			"client-listen", cfg.ClientListen, "peer-listen", cfg.PeerListen)
-	}
-}
-
 // warnAdvertisedHTTP logs an advertised address that clients cannot use: it has http://, but the member requires TLS.
 func warnAdvertisedHTTP(logger *slog.Logger, cfg *serveConfig) {
 	if cfg.HTTPTLS.Enabled() && strings.HasPrefix(cfg.AdvertiseHTTP, "http://") {
@@ -180,6 +171,22 @@ func printReady(w io.Writer, cfg *server.Config, at server.Addresses) {
 	}
 	// Ignore errors: the member also serves if its standard output is closed.
 	_, _ = fmt.Fprintln(w, strings.Join(line, " "))
+}
+
+// consoleURL returns the advertised URL of the web console, or else that of the bound address. For a wildcard address it
+// names loopback, which also fits a container that publishes the same port.
+func consoleURL(cfg *server.Config, bound string) string {
+	if host, port, _ := net.SplitHostPort(bound); net.ParseIP(host).IsUnspecified() {
+		bound = net.JoinHostPort("127.0.0.1", port)
+	}
+	address := cmp.Or(strings.TrimSuffix(cfg.AdvertiseHTTP, "/"), bound) + "/"
+	switch {
+	case strings.Contains(address, "://"):
+		return address
+	case cfg.HTTPTLS.Enabled():
+		return "https://" + address
+	}
+	return "http://" + address
 }
 
 // startError adds to an error of [server.Run] the flag to change and the remedy, if they are known.

@@ -53,3 +53,17 @@ func TestListenErrorNamesOneOfSeveralAddresses(t *testing.T) {
 		t.Errorf("the error is %q; want the flag and the second address", got)
 	}
 }
+
+func TestConsoleURL(t *testing.T) {
+	for _, tc := range []struct{ bound, advertised, cert, want string }{
+		{"[::]:7070", "", "", "http://127.0.0.1:7070/"},
+		{"192.0.2.1:8080", "", "http.crt", "https://192.0.2.1:8080/"},
+		{"[::]:7070", "lock1.example.com:7070", "", "http://lock1.example.com:7070/"},
+		{"[::]:7070", "https://lock.example.com/", "", "https://lock.example.com/"},
+	} {
+		cfg := server.Config{AdvertiseHTTP: tc.advertised, HTTPTLS: server.TLS{CertFile: tc.cert}}
+		if got := consoleURL(&cfg, tc.bound); got != tc.want {
+			t.Errorf("%+v: the URL is %s", tc, got)
+		}
+	}
+}

@@ -1,9 +1,11 @@
 # Three members on one machine, for trials. A failure of the machine or its disk stops all of them.
 #
 #   docker compose -f deploy/compose/compose.yaml up
+#   docker compose -f deploy/compose/compose.yaml run --rm handover
 #
-# REST listens on 127.0.0.1:7070, 7071 and 7072, and ZooKeeper on 2181, 2182 and 2183. Members use plain text
-# between each other. Do not attach other containers to this file's network: they could change all data.
+# The web console is at http://127.0.0.1:7070/. REST listens on 127.0.0.1:7070, 7071 and 7072, and ZooKeeper on 2181,
+# 2182 and 2183. Members use plain text between each other, and each logs one warning about that. Do not attach other
+# containers to this file's network: they could change all data.
 name: lockkeeper
 
 x-member: &member
@@ -64,6 +66,39 @@ services:
     ports: ["127.0.0.1:7072:7070", "127.0.0.1:2183:2181"]
     volumes:
       - {type: volume, source: c, target: /data}
+  # Two clients take turns with one lock, at different members. Because of its profile, "up" does not start it.
+  handover:
+    image: ${APP_IMAGE:-busybox:stable}
+    profiles: [handover]
+    depends_on: [a, b, c]
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    command:
+      - sh
+      - -euc
+      - |
+        post() { wget -q -Y off -O - --post-data '' "http://$$1:7070/v1/locks/demo/$$2"; }
+        field() { echo "$$hold" | grep -o "\"$$1\":[^,}]*" | head -n 1 | cut -d : -f 2 | tr -d '"'; }
+        client() {
+          echo "$$1 asks member $$2 for the lock demo"
+          hold=$$(post "$$2" "acquire?owner=$$1&ttl=30s&wait=1m")
+          echo "$$1 holds the lock, with token $$(field token)"
+          sleep 2
+          echo "$$1 releases the lock"
+          post "$$2" "release?session=$$(field session)" >/dev/null
+        }
+        for member in a b; do
+          until wget -q -Y off -O /dev/null "http://$$member:7070/readyz" 2>/dev/null; do
+            echo "waiting for member $$member"
+            sleep 1
+          done
+        done
+        client alice a &
+        sleep 1
+        client bob b
+        wait $$!
+        echo "The web console is at http://127.0.0.1:7070/"
 
 volumes:
   a:

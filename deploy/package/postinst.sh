@@ -8,7 +8,8 @@ if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	# An upgrade restarts the member. Upgrade one machine at a time to keep the quorum.
 	if [ "$1" = configure ] && [ -n "$2" ]; then
-		systemctl try-restart lockkeeper.service
+		# A member that cannot start must not leave the package half configured. systemd keeps restarting it.
+		systemctl try-restart lockkeeper.service || echo "Lockkeeper has not started again; see journalctl -u lockkeeper" >&2
 	fi
 fi
 if [ "$1" = configure ] && [ -z "$2" ]; then

@@ -38,8 +38,13 @@ type host struct {
 // command returns a command that runs lockkeeper on h.
 func (h *host) command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
+	return h.program(lockkeeperBinary(t), args...)
+}
+
+// program returns a command that runs a program on h.
+func (h *host) program(name string, args ...string) *exec.Cmd {
 	const script = `mount --bind "$HOSTS" /etc/hosts; unset HOSTS; exec "$@"`
-	line := slices.Concat(h.namespace.Exec(), []string{"unshare", "--mount", "sh", "-euc", script, "sh", lockkeeperBinary(t)}, args)
+	line := slices.Concat(h.namespace.Exec(), []string{"unshare", "--mount", "sh", "-euc", script, "sh", name}, args)
 	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Env = slices.Concat(h.env, []string{"PATH=" + os.Getenv("PATH"), "HOSTS=" + h.hostsFile})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

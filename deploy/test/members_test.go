@@ -3,11 +3,13 @@
 package deploy
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -65,6 +67,7 @@ type composeService struct {
 	Command     []string          `json:"command"`
 	NetworkMode string            `json:"network_mode"`
 	DependsOn   any               `json:"depends_on"`
+	Profiles    []string          `json:"profiles"`
 }
 
 type composeBuild struct {
@@ -93,8 +96,34 @@ type composeHealth struct {
 
 func testComposeMembers(t *testing.T, namespaces []*clustertest.Namespace) {
 	file := readCompose(t, "compose.yaml")
+	handover := file.Services["handover"]
+	delete(file.Services, "handover")
 	members := startCompose(t, file, namespaces, "")
+	testComposeHandover(t, &handover, &host{namespace: namespaces[3], hostsFile: members[0].hostsFile})
 	testComposeSidecars(t, members[0].hostsFile, namespaces[3:])
+	for _, h := range members {
+		h.stop(syscall.SIGKILL)
+		start, _, found := strings.Cut(h.log.String(), `msg="serving the web console" url=http://127.0.0.1:7070/`)
+		warnings := regexp.MustCompile(`level=WARN.*(-listen|listener).*`).FindAllString(start, -1) // a busy machine causes others
+		if !found || len(warnings) != 1 {
+			t.Errorf("%s must log the console's address, and one warning about its listeners:\n%s", h.name, &h.log)
+		}
+	}
+	testStartWithoutQuorum(t, members[0])
+}
+
+// testComposeHandover runs the service that shows a hand-over.
+func testComposeHandover(t *testing.T, s *composeService, h *host) {
+	skiptest.RequirePrograms(t, "busybox")
+	if len(s.Profiles) == 0 {
+		t.Error(`"docker compose up" starts the service handover`)
+	}
+	script := "alias wget='busybox wget'\n" + strings.ReplaceAll(s.Command[2], "$$", "$")
+	out, err := h.program("busybox", s.Command[0], s.Command[1], script).CombinedOutput()
+	turns := regexp.MustCompile(`(?s)holds the lock, with token (\d+)\n.*releases.*holds the lock, with token (\d+)\n.*releases`).FindSubmatch(out)
+	if err != nil || turns == nil || bytes.Compare(turns[1], turns[2]) >= 0 {
+		t.Errorf("want two holders in turn, with growing tokens: %v\n%s", err, out)
+	}
 }
 
 func readCompose(t *testing.T, name string) *composeFile {

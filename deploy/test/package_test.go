@@ -192,7 +192,7 @@ func TestSystemdUnitReloads(t *testing.T) {
 // user and the directories of the package below a temporary root directory.
 func TestSystemdFiles(t *testing.T) {
 	t.Parallel()
-	skiptest.RequirePrograms(t, "systemd-analyze", "systemd-sysusers", "systemd-tmpfiles")
+	skiptest.RequirePrograms(t, "systemd-analyze")
 	unit := filepath.Join("deploy", "systemd", "lockkeeper.service")
 	report := runProgram(t, nil, "systemd-analyze", "security", "--offline=true", "--no-pager", unit)
 	level := regexp.MustCompile(`Overall exposure level for \S+ ([0-9.]+)`).FindStringSubmatch(report)
@@ -203,6 +203,19 @@ func TestSystemdFiles(t *testing.T) {
 		t.Errorf("the exposure level of the unit is %s (%v); want below 3\n%s", level[1], err, report)
 	}
 
+	dir := packageRoot(t)
+	for path, mode := range map[string]os.FileMode{"var/lib/lockkeeper": 0o700, "etc/lockkeeper": 0o750} {
+		info, err := os.Stat(filepath.Join(dir, path))
+		if err != nil || info.Mode().Perm() != mode {
+			t.Errorf("%s: %v, %v; want %v", path, info, err, mode)
+		}
+	}
+}
+
+// packageRoot returns a root directory with the package's user and directories.
+func packageRoot(t *testing.T) string {
+	t.Helper()
+	skiptest.RequirePrograms(t, "systemd-sysusers", "systemd-tmpfiles")
 	if os.Getuid() != 0 {
 		skiptest.Skip(t, "creating users needs root")
 	}
@@ -224,10 +237,5 @@ func TestSystemdFiles(t *testing.T) {
 	}
 	runProgram(t, nil, "systemd-sysusers", "--root="+dir, "lockkeeper.conf")
 	runProgram(t, nil, "systemd-tmpfiles", "--root="+dir, "--create", "lockkeeper.conf")
-	for path, mode := range map[string]os.FileMode{"var/lib/lockkeeper": 0o700, "etc/lockkeeper": 0o750} {
-		info, err := os.Stat(filepath.Join(dir, path))
-		if err != nil || info.Mode().Perm() != mode {
-			t.Errorf("%s: %v, %v; want %v", path, info, err, mode)
-		}
-	}
+	return dir
 }

@@ -156,6 +156,7 @@ func TestComposeBuildsAMissingImage(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"compose.yaml", "protected.yaml"} {
 		services := readCompose(t, name).Services
+		delete(services, "handover") // a shell script in another image
 		var builders []string
 		for _, service := range slices.Sorted(maps.Keys(services)) {
 			s := services[service]

@@ -322,14 +322,19 @@ func UnavailableError(errs []error) error {
 			return other
 		}
 	}
-	advice := "if none runs, start one with 'lockkeeper serve'"
+	text := "no member can answer at these addresses:" + listErrors(errs) + "\n" + refusedAdvice
 	for _, err := range errs {
 		if !errors.Is(err, errRefused) { // a member may run, and a new one would found a second cluster
-			advice = "find the cause with 'lockkeeper doctor'"
+			text = "no member can answer (find the cause with 'lockkeeper doctor', or name others with --endpoints):" + listErrors(errs)
 		}
 	}
-	return exit.With(exit.Unavailable, fmt.Errorf("no member can answer (%s, or name others with --endpoints):%s", advice, listErrors(errs)))
+	return exit.With(exit.Unavailable, errors.New(text))
 }
+
+// refusedAdvice follows the errors if all endpoints refuse connections.
+const refusedAdvice = "If a member listens elsewhere, give --endpoints its address, or the socket in its --data-dir. For the\n" +
+	"systemd service, as root: --endpoints unix:/var/lib/lockkeeper/admin.sock\n" +
+	"If none runs, start the service, or 'lockkeeper serve'."
 
 // listErrors returns an indented line for each error, after a line break.
 func listErrors(errs []error) string {
