@@ -156,6 +156,13 @@ func TestPackageSaysWhatToDoNext(t *testing.T) {
 	if said := script("configure", "1.0.0"); said != "" {
 		t.Errorf("an upgrade prints %q; want nothing", said)
 	}
+
+	// On a machine with systemd, an upgrade completes although the member fails to start.
+	failing := `systemctl() { [ "$1" != try-restart ]; }; exec 2>&1; PATH=` + path + "\n" +
+		strings.ReplaceAll(readText(t, repositoryRoot, "deploy/package/postinst.sh"), "/run/systemd/system", path)
+	if said := runProgram(t, nil, "sh", "-c", failing, "postinst", "configure", "1.0.0"); !strings.Contains(said, "journalctl") {
+		t.Errorf("an upgrade whose restart fails prints %q; want where to find the cause", said)
+	}
 }
 
 // Go reads the listen backlog from /proc/sys/net/core/somaxconn. If the unit hides that file, the backlog is 128 instead
