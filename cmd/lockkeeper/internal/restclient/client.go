@@ -322,19 +322,15 @@ func UnavailableError(errs []error) error {
 			return other
 		}
 	}
-	text := "no member can answer at these addresses:" + listErrors(errs) + "\n" + refusedAdvice
+	advice := "if one listens elsewhere, give its address or the socket in its --data-dir, as root for example\n" +
+		"--endpoints unix:/var/lib/lockkeeper/admin.sock for the service; if none runs, start one with 'lockkeeper serve'"
 	for _, err := range errs {
 		if !errors.Is(err, errRefused) { // a member may run, and a new one would found a second cluster
-			text = "no member can answer (find the cause with 'lockkeeper doctor', or name others with --endpoints):" + listErrors(errs)
+			advice = "find the cause with 'lockkeeper doctor', or name others with --endpoints"
 		}
 	}
-	return exit.With(exit.Unavailable, errors.New(text))
+	return exit.With(exit.Unavailable, fmt.Errorf("no member can answer (%s):%s", advice, listErrors(errs)))
 }
-
-// refusedAdvice follows the errors if all endpoints refuse connections.
-const refusedAdvice = "If a member listens elsewhere, give --endpoints its address, or the socket in its --data-dir. For the\n" +
-	"systemd service, as root: --endpoints unix:/var/lib/lockkeeper/admin.sock\n" +
-	"If none runs, start the service, or 'lockkeeper serve'."
 
 // listErrors returns an indented line for each error, after a line break.
 func listErrors(errs []error) string {
