@@ -120,7 +120,8 @@ func testComposeHandover(t *testing.T, s *composeService, h *host) {
 	}
 	script := "alias wget='busybox wget'\n" + strings.ReplaceAll(s.Command[2], "$$", "$")
 	out, err := h.program("busybox", s.Command[0], s.Command[1], script).CombinedOutput()
-	turns := regexp.MustCompile(`(?s)holds the lock, with token (\d+)\n.*releases.*holds the lock, with token (\d+)\n.*releases`).FindSubmatch(out)
+	const turn = `holds the lock, with token (\d+)\n.*releases.*`
+	turns := regexp.MustCompile("(?s)" + turn + turn).FindSubmatch(out)
 	if err != nil || turns == nil || bytes.Compare(turns[1], turns[2]) >= 0 {
 		t.Errorf("want two holders in turn, with growing tokens: %v\n%s", err, out)
 	}

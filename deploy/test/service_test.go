@@ -61,7 +61,8 @@ func (m *machine) startService(t *testing.T) {
 		t.Fatal("the unit lacks Type=notify, ExecStart, User or Group")
 	}
 	socket := listenAsSystemd(t, m.root+"/var/notify")
-	member := m.shell(t, "NOTIFY_SOCKET=/var/notify exec setpriv --pdeathsig=keep --clear-groups --reuid="+found[2]+" --regid="+found[3]+" "+found[1])
+	asUser := "setpriv --pdeathsig=keep --clear-groups --reuid=" + found[2] + " --regid=" + found[3]
+	member := m.shell(t, "NOTIFY_SOCKET=/var/notify exec "+asUser+" "+found[1])
 	var log strings.Builder
 	member.Stderr = &log
 	if err := member.Start(); err != nil {
