@@ -31,6 +31,7 @@ type childConfig struct {
 	Dir            string   // data directory
 	Ports          ports    // listen ports
 	Cluster        string   // value of --initial-cluster, name=peer URL separated by commas; empty: a single member
+	PeerHost       string   // for etcd: the host at which the other servers reach it; empty: nearHost
 	Args           []string // more flags of the lockkeeper binary; child processes ignore them
 	ServeZooKeeper bool     // for members: whether to listen for ZooKeeper clients
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ func runEtcd(ctx context.Context, cfg childConfig, ready func(string)) error {
 	}
 	c.ListenClientUrls, c.AdvertiseClientUrls = []url.URL{*client}, []url.URL{*client}
 	c.ListenPeerUrls, c.AdvertisePeerUrls = []url.URL{*peer}, []url.URL{*peer}
+	c.AdvertisePeerUrls[0].Host = hostPort(cmp.Or(cfg.PeerHost, nearHost), cfg.Ports.Peer)
 	if c.InitialCluster = cfg.Cluster; cfg.Cluster == "" {
 		c.InitialCluster = c.InitialClusterFromName(c.Name)
 	}

@@ -17,6 +17,8 @@
 //	sessions     sessions that stay alive, come and go, or expire; 9 minutes
 //	holders      a member's CPU time for 10,000 idle sessions with a lock each; 2 minutes
 //	three        the scenarios locks and hot, with three members each; 3 minutes
+//	zones        three members with a delay between them, and crashes of the leader, compared with etcd and ZooKeeper;
+//	             about 5 minutes for each of -round-trips
 //	zk-locks     go-zookeeper's Lock on distinct paths, compared with Apache ZooKeeper; 1 minute
 //	zk-import    import, restore and start of 100,000 and 1,000,000 znodes, and ZooKeeper's start; 3 minutes
 //	zk-switch    the move of three ZooKeeper servers with Curator holders; 1 minute
@@ -43,6 +45,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func main() {
@@ -68,6 +71,8 @@ type bench struct {
 	dirCount int            // how many names newDir has returned
 	out      *report
 	log      io.Writer // progress messages
+
+	roundTrips []time.Duration // between the members of the scenario zones
 }
 
 // scenarios are the scenarios that -run selects, in the order in which they run.
@@ -85,6 +90,7 @@ var scenarios = []struct {
 	{"sessions", (*bench).sessions},
 	{"holders", (*bench).holders},
 	{"three", (*bench).three},
+	{"zones", (*bench).zones},
 	{"zk-locks", (*bench).zkLocks},
 	{"zk-import", (*bench).zkImport},
 	{"zk-switch", (*bench).zkSwitch},
@@ -101,7 +107,7 @@ const mainScenarios = "footprint,locks,hot,single,overload,three,zk-locks"
 
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	b := &bench{log: stderr}
-	var names, floods, child string
+	var names, floods, roundTrips, child string
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&names, "run", "all", "scenarios, separated by commas: "+strings.Join(scenarioNames(), ", ")+"; or main, or all")
@@ -112,6 +118,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.StringVar(&b.binary, "lockkeeper", "", "lockkeeper binary to measure; empty: build it from the checkout. growth and sessions ignore it")
 	flags.StringVar(&b.others, "others", "", "for the scenario builds: other lockkeeper binaries, separated by commas")
 	flags.StringVar(&floods, "floods", "all", "for the scenario overload: protocols with cluster sizes, such as stream-1,rest-3,zookeeper-3, or all")
+	flags.StringVar(&roundTrips, "round-trips", "2ms,20ms", "for the scenario zones: round trips between the members, separated by commas")
 	flags.StringVar(&child, "child", "", "internal: run as a server process with this JSON configuration")
 	chart := flags.Bool("chart", false, "measure nothing: read the output of a run from standard input, and print a chart of its rates as SVG")
 	if err := flags.Parse(args); err != nil {
@@ -131,6 +138,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return err
 	}
 	if b.floods, err = selectFloods(floods); err != nil {
+		return err
+	}
+	if b.roundTrips, err = parseRoundTrips(roundTrips); err != nil {
 		return err
 	}
 	if err := b.createDir(); err != nil {

@@ -57,7 +57,12 @@ func (r *report) addRatio(name string, ours, baseline *series, figure func(*resu
 	ratios := ratiosOf(ours, baseline, figure)
 	our, their := format(ours.median(figure)), format(baseline.median(figure))+" by "+baseline.name
 	r.note("%s: %s, %s; ratio %v", name, our, their, ratios)
-	r.ratios = append(r.ratios, fmt.Sprintf("| %s | %s | %s | %.4g |\n", name, our, their, ratios.median()))
+	r.addRatioRow(name, our, their, ratios.median())
+}
+
+// addRatioRow adds a row to the last table.
+func (r *report) addRatioRow(name, our, their string, ratio float64) {
+	r.ratios = append(r.ratios, fmt.Sprintf("| %s | %s | %s | %.4g |\n", name, our, their, ratio))
 }
 
 // write prints the report, followed by the ratios of addRatio as a Markdown table. drawChart reads that table.

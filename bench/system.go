@@ -63,13 +63,16 @@ func (p *system) close() error {
 // startChildren starts a child process for each of configs and returns their addresses. It starts them at
 // once, because no member of a cluster becomes ready alone.
 func (p *system) startChildren(ctx context.Context, configs []childConfig) ([]string, error) {
-	return p.start(ctx, configs, func(ctx context.Context, cfg childConfig) (runningServer, string, error) {
-		s, err := startChild(ctx, cfg)
-		if err != nil {
-			return nil, "", err
-		}
-		return s, s.address, nil
-	})
+	return p.start(ctx, configs, startChildServer)
+}
+
+// startChildServer is the starter of a child process.
+func startChildServer(ctx context.Context, cfg childConfig) (runningServer, string, error) {
+	s, err := startChild(ctx, cfg)
+	if err != nil {
+		return nil, "", err
+	}
+	return s, s.address, nil
 }
 
 // A starter starts a server, waits until it is ready, and returns its address. The server stops when ctx ends.

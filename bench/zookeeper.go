@@ -113,10 +113,6 @@ func startApacheZooKeeper(ctx context.Context, b *bench, members int) (_ *zkSyst
 			err = errors.Join(err, s.close())
 		}
 	}()
-	path, err := classPath()
-	if err != nil {
-		return nil, err
-	}
 	dir := b.newDir("zookeeper")
 	list, err := memberConfigs("zookeeper", dir, members)
 	if err != nil {
@@ -130,20 +126,12 @@ func startApacheZooKeeper(ctx context.Context, b *bench, members int) (_ *zkSyst
 		}
 	}
 	for i := range list {
-		cfg := &list[i]
-		address := fmt.Sprintf("127.0.0.1:%d", cfg.Ports.ZooKeeper)
-		text := fmt.Sprintf("%sdataDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\n%s", apacheConfig, cfg.Dir, cfg.Ports.ZooKeeper, ensemble)
-		file := filepath.Join(cfg.Dir, "zoo.cfg")
-		if err := errors.Join(os.MkdirAll(cfg.Dir, 0o755), os.WriteFile(file, []byte(text), 0o644),
-			os.WriteFile(filepath.Join(cfg.Dir, "myid"), fmt.Appendln(nil, i+1), 0o644)); err != nil {
-			return nil, err
-		}
-		server, err := startProgram(ctx, cfg.Dir, "java", "-cp", path, apacheMain, file)
+		server, err := startApacheServer(ctx, list[i], i+1, ensemble)
 		if err != nil {
 			return nil, err
 		}
 		s.servers = append(s.servers, server)
-		s.addresses = append(s.addresses, address)
+		s.addresses = append(s.addresses, hostPort(nearHost, list[i].Ports.ZooKeeper))
 	}
 	for i, address := range s.addresses {
 		if err := waitForZooKeeper(ctx, address); err != nil {
@@ -153,6 +141,21 @@ func startApacheZooKeeper(ctx context.Context, b *bench, members int) (_ *zkSyst
 	s.version, err = apacheVersion(ctx, s.addresses[0])
 	s.mutexes = zkMutexes(s.addresses)
 	return s, err
+}
+
+// startApacheServer starts the server with the given id. ensemble has the lines "server.ID=…" of its configuration.
+func startApacheServer(ctx context.Context, cfg childConfig, id int, ensemble string) (*program, error) {
+	path, err := classPath()
+	if err != nil {
+		return nil, err
+	}
+	text := fmt.Sprintf("%sdataDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\n%s", apacheConfig, cfg.Dir, cfg.Ports.ZooKeeper, ensemble)
+	file := filepath.Join(cfg.Dir, "zoo.cfg")
+	if err := errors.Join(os.MkdirAll(cfg.Dir, 0o755), os.WriteFile(file, []byte(text), 0o644),
+		os.WriteFile(filepath.Join(cfg.Dir, "myid"), fmt.Appendln(nil, id), 0o644)); err != nil {
+		return nil, err
+	}
+	return startProgram(ctx, cfg.Dir, "java", "-cp", path, apacheMain, file)
 }
 
 // apacheVersion returns the versions of the server and of Java.
