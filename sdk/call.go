@@ -43,6 +43,7 @@ type call struct {
 	accepted  bool          // a member has let it wait, or it continues a subscription; see outlastsLimit
 	delayed   bool          // waits until retryAt
 	finished  bool          // has its result
+	departure *departure    // nil unless the call is an abandoned acquire, or undoes one
 	abandoned bool          // no caller waits for the result; whatever the call acquires is released
 	answered  bool          // has had an answer since it was last sent
 	step      step          // of a call that keeps its place in the queue
@@ -203,6 +204,9 @@ func (c *Client) finishLocked(k *call, err error) {
 	if k.withdraws {
 		k.session.countWithdrawals(k.names(), -1)
 	}
+	if k.departure != nil {
+		k.endDeparture()
+	}
 	if k.adopts != nil {
 		removeCall(k.session.adoptions, k.adopts.key(), k)
 	}
@@ -265,6 +269,9 @@ func wake(ch chan<- struct{}) {
 // abandons the call and returns ctx's cause.
 func (c *Client) requestHold(ctx context.Context, k *call) error {
 	if err := c.awaitReleases(ctx, k); err != nil {
+		return err
+	}
+	if err := c.awaitDepartures(ctx, k); err != nil {
 		return err
 	}
 	k.holdValues = ctx
@@ -364,6 +371,9 @@ func (c *Client) abandon(k *call) bool {
 	}
 	k.abandoned = true
 	k.onFinish = func(*wire.Frame, error) {}
+	if k.acquires() && k.session != nil {
+		k.beginDeparture(k.frame.ID)
+	}
 	if k.released != nil {
 		k.onFinish = func(_ *wire.Frame, err error) { c.handleLateReleaseLocked(k, err) }
 	}

@@ -1,6 +1,8 @@
 package sdk
 
 import (
+	"cmp"
+	"context"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -52,18 +54,21 @@ func (c *Client) undoAcquireLocked(k *call) {
 	} else {
 		f.RequestID = k.frame.RequestID
 	}
-	c.cleanUpLocked(k.session, f, 0)
+	if undo := c.cleanUpLocked(k.session, f, 0); undo != nil && !undo.finished {
+		undo.beginDeparture(k.frame.ID)
+	}
 }
 
-// cleanUpLocked sends a release for which no caller waits, after a delay.
-func (c *Client) cleanUpLocked(s *Session, f wire.Frame, delay time.Duration) {
+// cleanUpLocked sends a release for which no caller waits, after a delay. It returns nil if the session has ended.
+func (c *Client) cleanUpLocked(s *Session, f wire.Frame, delay time.Duration) *call {
 	if s.phase == sessionEnded {
-		return
+		return nil
 	}
 	k := newCall(s, f)
 	k.abandoned, k.withdraws = true, true
 	k.onFinish = func(*wire.Frame, error) {}
 	c.startAfterLocked(k, delay)
+	return k
 }
 
 func (s *Session) countWithdrawals(names []string, delta int) {
@@ -73,4 +78,59 @@ func (s *Session) countWithdrawals(names []string, delta int) {
 			delete(s.withdrawals, name)
 		}
 	}
+}
+
+// A departure is a call that takes a failed or abandoned acquire out of its queues: that acquire itself, or its release.
+type departure struct {
+	acquire uint64        // the id of the acquire
+	ended   chan struct{} // closed when the call is finished
+}
+
+func (k *call) beginDeparture(acquire uint64) {
+	k.departure = &departure{acquire, make(chan struct{})}
+	for _, name := range k.names() {
+		k.session.departures[name] = append(k.session.departures[name], k)
+	}
+}
+
+func (k *call) endDeparture() {
+	for _, name := range k.names() {
+		removeCall(k.session.departures, name, k)
+	}
+	close(k.departure.ended)
+}
+
+// awaitDepartures blocks a try until the earlier acquires that its session has given up have left its queues, or until
+// ctx ends. A member could refuse the try because of them.
+func (c *Client) awaitDepartures(ctx context.Context, k *call) error {
+	if k.frame.WaitMS != 0 || k.enqueues() || k.session == nil {
+		return nil
+	}
+	var last uint64 // id of the latest call before k
+	for {
+		c.mu.Lock()
+		last = cmp.Or(last, c.lastID)
+		d := k.departureBefore(last)
+		c.mu.Unlock()
+		if d == nil {
+			return nil
+		}
+		select {
+		case <-d.ended:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// departureBefore returns the departure from one of k's queues of an acquire with an id up to last, or nil.
+func (k *call) departureBefore(last uint64) *departure {
+	for _, name := range k.names() {
+		for _, other := range k.session.departures[name] {
+			if other.departure.acquire <= last {
+				return other.departure
+			}
+		}
+	}
+	return nil
 }

@@ -39,6 +39,7 @@ type Session struct {
 	calls           map[uint64]*call     // those of Client.calls that use this session
 	contenders      map[contenderKey]int // the number of its holds and running acquires; see mayBlockItselfLocked
 	withdrawals     map[string]int       // by name, the number of running calls that withdraw
+	departures      map[string][]*call   // by name, the running calls that have a departure
 	confirmed       time.Duration        // when its holds last had their turn to be confirmed, by the client's clock
 	reentrantLocks  map[reentrantKey]*reentrantLock
 	earlyLosses     map[holdKey]*LostError // losses that arrived before the grant of their hold
