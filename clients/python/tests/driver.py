@@ -96,7 +96,7 @@ class SyncDriver:
     def run(self):
         for line in sys.stdin:
             command = json.loads(line)
-            if command["do"] in ("connect", "observe", "cancel", "check", "close"):
+            if command["do"] in ("connect", "observe", "cancel", "check", "close", "drop"):
                 self.execute(command)
             else:
                 threading.Thread(target=self.execute, args=(command,), daemon=True).start()
@@ -135,6 +135,8 @@ class SyncDriver:
                     holds[command["target"]].release()
                 case "close":
                     self.client.close()
+                case "drop":
+                    self.client = None
             emit(command, "done", **result)
 
     def lead(self, command):
@@ -216,6 +218,8 @@ class AsyncDriver:
                     await holds[command["target"]].release()
                 case "close":
                     await self.client.close()
+                case "drop":
+                    self.client = None
             emit(command, "done", **result)
 
     def hold(self, command, hold):

@@ -8,6 +8,7 @@ Duration = float | timedelta
 
 MAX_SECONDS = 100 * 365 * 24 * 3600  # of a duration; the members have the same limit
 MAX_PERMITS = 2**31 - 1
+MAX_NAMES = 4096  # a member closes the stream after a request with more
 
 
 def seconds(field: str, value: Duration, *, least: float = 0.001) -> float:
@@ -38,6 +39,11 @@ def names(value: Iterable[str]) -> list[str]:
         raise TypeError(f"names is {value!r}; pass a list, such as ['accounts/1', 'accounts/2']")
     if not (result := sorted(text("a name", each) for each in value)):
         raise ValueError("names is empty; pass at least one name")
+    if len(result) > MAX_NAMES:
+        raise ValueError(
+            f"names has {len(result)} names, and no member accepts more than {MAX_NAMES}; "
+            "use fewer locks, or one lock for all of them"
+        )
     return result
 
 

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable
 from types import TracebackType
 from typing import Any, NoReturn, Self, TypeVar, Unpack
 
-from . import _arguments
+from . import _arguments, _origin
 from ._arguments import Duration
 from ._base import BaseClient, BaseHold, BaseObservation
 from ._contender import Contender
@@ -162,7 +162,7 @@ class AsyncClient(BaseClient):
         compat: Compat = None,
     ) -> PendingHold:
         """Acquire a lock, as `Client.lock` does. Use the result in `async with`, or await it."""
-        request = Request(self._core, owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold)
         return PendingHold(_acquire(request.lock(name, shared, write, timeout), cancel))
 
     def lock_all(
@@ -179,7 +179,7 @@ class AsyncClient(BaseClient):
         compat: Compat = None,
     ) -> PendingHold:
         """Acquire several locks, as `Client.lock_all` does. Use the result in `async with`, or await it."""
-        request = Request(self._core, owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold)
         return PendingHold(_acquire(request.lock_all(names, shared, write, timeout), cancel))
 
     def semaphore(
@@ -197,7 +197,7 @@ class AsyncClient(BaseClient):
     ) -> PendingHold:
         """Acquire permits, as `Client.semaphore` does. Use the result in `async with`, or await it."""
         _arguments.semaphore_rest(rest)
-        request = Request(self._core, owner, reason, None, max_hold)
+        request = Request(self._core, _origin.of_task(), owner, reason, None, max_hold)
         return PendingHold(_acquire(request.semaphore(name, limit, permits, timeout), cancel))
 
     async def lead(
@@ -214,7 +214,7 @@ class AsyncClient(BaseClient):
     ) -> T:
         """Await `work(hold)` while this program leads an election, as `Client.lead` does."""
         _arguments.callback("work", work, may_be_async=True)
-        request = Request(self._core, owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold)
         while True:
             contender = request.campaign(name, value)
             try:
@@ -242,7 +242,7 @@ class AsyncClient(BaseClient):
     ) -> bool:
         """Await `work(hold)` if the job is due, as `Client.once` does. Returns whether it ran."""
         _arguments.callback("work", work, may_be_async=True)
-        request = Request(self._core, owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold)
         job = request.job(name, gap, retry_failed, expect, forget)
         try:
             hold = await _acquire(job, cancel)

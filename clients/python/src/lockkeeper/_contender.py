@@ -10,6 +10,7 @@ from ._calls import Call
 from ._core import Core
 from ._errors import Error, Held, Lost, frame_error
 from ._latch import Latch
+from ._origin import Origin
 from ._session import RETRY_PAUSE, Session
 from ._wire import HELD, WAITS, Frame, Kind
 
@@ -27,7 +28,9 @@ class Contender:
     Any thread may use the latches, and the methods up to `release`. The others run in the engine's thread.
     """
 
-    def __init__(self, core: Core, request: Frame, timeout: float | None, max_hold: float) -> None:
+    def __init__(
+        self, core: Core, origin: Origin, request: Frame, timeout: float | None, max_hold: float
+    ) -> None:
         self.name = request.names[0] if request.names else request.name
         self.token = 0  # until the grant
         self.tokens: dict[str, int] = {}  # by name
@@ -35,11 +38,14 @@ class Contender:
         self.lost = Latch()
         self.finished = Latch()  # the release has an outcome for the program, or needs none
         self.patience = timeout or core.request_timeout  # after this time, the caller calls `time_out`
+        self.origin = origin
+        self.shared = request.mode == "read"
         self.core = core  # keeps the client open
         self.finalizer: object = None  # acts if the program drops the hold before its release
         self._thread = threading.get_ident()  # that asked for it; under gevent, the greenlet
         self._engine = core.engine()
         self._request, self._timeout = request, timeout
+        self._names = request.names or [request.name]
         self._max_hold, self._hold_until = max_hold, math.inf
         self._session: Session | None = None
         self._call: Call | None = None
@@ -166,12 +172,38 @@ class Contender:
             self._begin()
 
     def _begin(self) -> None:
-        self._submit(self._request, self._on_acquire)
+        assert self._session
+        self._call = Call(self._request, self._on_acquire, self._on_waiting)
+        # A member runs requests concurrently. It could refuse a try because of an entry that is leaving.
+        self._submit_after(self._session.departures(self._names) if self._timeout == 0 else [], self._call)
+
+    def _submit_after(self, departures: list[Latch], call: Call) -> None:
+        if self._call is not call or self._session is not self._engine.session:
+            return
+        if pending := [each for each in departures if not each.is_set]:
+            pending[0].subscribe(lambda: self._submit_after(pending, call))
+        else:
+            self._engine.calls.submit(call)
 
     def _on_waiting(self, frame: Frame) -> None:
         self._has_waited = True
         if frame.contenders:
             self._blocker = frame
+        if self._session and not self._released and self._request.kind not in _SEMAPHORE:
+            self._warn_of_own_holds(self._session, frame.name)
+
+    def _warn_of_own_holds(self, session: Session, blocked: str) -> None:
+        """Warn if the caller holds a lock of this wait. The wait continues: another thread may release."""
+        for name in self._names:
+            for hold in session.held_by.get((self.origin.caller, name), ()):
+                # A second read waits only behind a writer, which waits for the first read.
+                compatible = self.shared and hold.shared and self._request.names and name != blocked
+                if hold.is_active and not compatible:
+                    self._engine.warn_once(
+                        (self.origin.place, hold.origin.place),
+                        f'lock "{name:.200}": a thread or task waits for itself at {self.origin}, because it '
+                        f"holds the lock since {hold.origin}; locks are not reentrant, so release it first",
+                    )
 
     def _on_acquire(self, answer: Frame) -> None:
         assert self._session
@@ -184,7 +216,7 @@ class Contender:
             self._blocker = answer if answer.contenders else self._blocker
             refused = only_attempt and code == answer.code
             if self._request.names and not refused:  # an earlier attempt may still hold the other locks
-                self._leaving = True
+                self._begin_leaving()
                 self._send_release()
             else:  # a refusal leaves nothing to release
                 self._finish()
@@ -224,8 +256,7 @@ class Contender:
 
     def _hold(self, session: Session, tokens: dict[str, int]) -> None:
         self.tokens, self.token = tokens, tokens[self.name]
-        for key in tokens.items():
-            session.holds[key] = self
+        session.add_hold(self, is_lock=self._request.kind not in _SEMAPHORE)
         if self._max_hold < math.inf:
             self._hold_until = _clock.now() + self._max_hold
             self._engine.timers.set(self._on_max_hold, self._hold_until)
@@ -269,10 +300,16 @@ class Contender:
         else:
             self.fail(engine.connector.unavailable(str(self)))
 
+    def _begin_leaving(self) -> None:
+        self._leaving = True
+        if self._session:
+            self._session.add_departure(self._names, self.finished)
+
     def _leave(self) -> None:
         if self._leaving or self.finished.is_set:
             return
-        self._leaving, call = True, self._call
+        self._begin_leaving()
+        call = self._call
         if self._session is None or self._session is not self._engine.session:
             self._finish()
             return
@@ -326,8 +363,7 @@ class Contender:
     def _leave_session(self) -> None:
         session, self._session, self._call = self._session, None, None
         if session:
-            for key in self.tokens.items():
-                session.holds.pop(key, None)
+            session.remove_hold(self)
             self._engine.leave(self, session)
 
     def _finish(self) -> None:

@@ -15,7 +15,7 @@ import socket
 import threading
 import weakref
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import Protocol
 
 from . import _clock
@@ -72,6 +72,7 @@ class Engine:
         self._renewal_sent = self._paused = self._wake_at = self._linger_until = self._ping_at = 0.0
         self._stop_at = math.inf
         self._limit_warning_at = -math.inf
+        self._warned: set[Hashable] = set()
         self._inbox: deque[Callable[[], None]] = deque()
         self._sleeping = False
         self._bell, self._ear = socket.socketpair()
@@ -133,6 +134,12 @@ class Engine:
         now = _clock.now()
         if now >= self._limit_warning_at:
             self._limit_warning_at = now + LIMIT_WARNING_INTERVAL
+            log_in_background(logging.WARNING, message)
+
+    def warn_once(self, key: Hashable, message: str) -> None:
+        """Log a warning, unless one with this key was logged before."""
+        if key not in self._warned:
+            self._warned.add(key)
             log_in_background(logging.WARNING, message)
 
     def _close_if_unused(self, session: Session) -> None:

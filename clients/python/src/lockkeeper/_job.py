@@ -17,6 +17,7 @@ from ._core import Core
 from ._errors import Error, Held, frame_error
 from ._latch import Latch
 from ._log import log_in_background
+from ._origin import Origin
 from ._wire import Frame, Kind
 
 ANY_VERSION = -1
@@ -42,8 +43,10 @@ class JobOptions:
 class Job(Contender):
     """The contender of `once`. The program's thread may use `due`, `running` and `ended`, too."""
 
-    def __init__(self, core: Core, request: Frame, max_hold: float, options: JobOptions) -> None:
-        super().__init__(core, request, timeout=0, max_hold=max_hold)
+    def __init__(
+        self, core: Core, origin: Origin, request: Frame, max_hold: float, options: JobOptions
+    ) -> None:
+        super().__init__(core, origin, request, timeout=0, max_hold=max_hold)
         self.due = False  # this hold has started a gap
         self.ended = Latch()  # the result is recorded, or the client has given that up
         self._options = options

@@ -10,6 +10,7 @@ from ._contender import Contender
 from ._core import Core
 from ._job import Job, JobOptions
 from ._multilock import MultiLock
+from ._origin import Origin
 from ._wire import Frame, Kind
 
 Compat = Literal["all"] | None
@@ -26,9 +27,15 @@ class Request:
     """The arguments that all kinds of acquires have. The methods add those of one kind."""
 
     def __init__(
-        self, core: Core, owner: str | None, reason: str, compat: ElectionCompat, max_hold: Duration | None
+        self,
+        core: Core,
+        origin: Origin,
+        owner: str | None,
+        reason: str,
+        compat: ElectionCompat,
+        max_hold: Duration | None,
     ) -> None:
-        self._core = core
+        self._core, self._origin = core, origin
         self._max_hold = math.inf if max_hold is None else _arguments.seconds("max_hold", max_hold)
         self._owner = core.default_owner() if owner is None else _arguments.text("owner", owner)
         self._reason = _arguments.text("reason", reason)
@@ -38,7 +45,7 @@ class Request:
         timeout = _timeout(timeout)
         request = self._frame(Kind.ACQUIRE if timeout == 0 else Kind.ENQUEUE, name)
         request.mode, request.transient = _mode(shared, write), timeout != 0
-        return Contender(self._core, request, timeout, self._max_hold)
+        return Contender(self._core, self._origin, request, timeout, self._max_hold)
 
     def lock_all(
         self, names: Iterable[str], shared: bool, write: bool, timeout: Duration | None
@@ -47,7 +54,7 @@ class Request:
         request = self._frame(Kind.ACQUIRE_ALL, "")
         request.names = _arguments.names(names)
         request.mode, request.wait_ms = _mode(shared, write), 0 if timeout == 0 else -1
-        return MultiLock(self._core, request, timeout, self._max_hold)
+        return MultiLock(self._core, self._origin, request, timeout, self._max_hold)
 
     def semaphore(self, name: str, limit: int | None, permits: int, timeout: Duration | None) -> Contender:
         timeout = _timeout(timeout)
@@ -55,12 +62,12 @@ class Request:
         request.permit_limit = 0 if limit is None else _arguments.count("limit", limit)
         request.permits = _arguments.count("permits", permits, limit or _arguments.MAX_PERMITS)
         request.deadlock, request.transient = "", timeout != 0
-        return Contender(self._core, request, timeout, self._max_hold)
+        return Contender(self._core, self._origin, request, timeout, self._max_hold)
 
     def campaign(self, name: str, value: str) -> Contender:
         request = self._frame(Kind.CAMPAIGN, name)
         request.value, request.wait_ms = _arguments.text("value", value), -1
-        return Contender(self._core, request, None, self._max_hold)
+        return Contender(self._core, self._origin, request, None, self._max_hold)
 
     def job(self, name: str, gap: Duration, retry_failed: bool, expect: Duration | None, forget: bool) -> Job:
         _arguments.flag("retry_failed", retry_failed)
@@ -72,7 +79,7 @@ class Request:
         if 0 < expect_ms <= gap_ms:
             raise ValueError(f"expect is {expect!r}, not above gap; pass more than the job's interval")
         options = JobOptions(gap_ms, retry_failed, expect_ms, forget)
-        return Job(self._core, self._frame(Kind.ACQUIRE, name), self._max_hold, options)
+        return Job(self._core, self._origin, self._frame(Kind.ACQUIRE, name), self._max_hold, options)
 
     def _frame(self, kind: Kind, name: str) -> Frame:
         return Frame(

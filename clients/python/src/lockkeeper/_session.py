@@ -4,11 +4,14 @@ import itertools
 import math
 import os
 import socket
-from typing import Protocol
+from collections.abc import Hashable, Sequence
+from typing import Protocol, TypeVar
 
 from . import _clock
 from ._calls import Call, Calls
 from ._errors import Error
+from ._latch import Latch
+from ._origin import Origin
 from ._wire import Frame, Kind
 
 CLOCK_TOLERANCE = 0.999  # the members' clocks may run 0.1 % faster
@@ -21,9 +24,16 @@ RETRY_PAUSE = 1.0  # seconds until a failed release or close is repeated
 MAX_CONFIRMED_HOLDS, MAX_CONFIRMED_BYTES = 4096, 256 << 10
 HOLD_OVERHEAD = 32  # bytes of an encoded hold besides its name
 
+K = TypeVar("K")
+V = TypeVar("V")
+
 
 class Participant(Protocol):
     """A contender, as its session and the engine use it."""
+
+    origin: Origin
+    shared: bool
+    tokens: dict[str, int]
 
     @property
     def is_active(self) -> bool: ...
@@ -66,6 +76,8 @@ class Session:
         self.late_attaches = 0  # requests without an answer that may still attach the session
         self.contenders: dict[Participant, None] = {}  # in order of arrival
         self.holds: dict[tuple[str, int], Participant] = {}  # by name and token
+        self.held_by: dict[tuple[Hashable, str], set[Participant]] = {}  # locks, by caller and name
+        self._departures: dict[str, set[Latch]] = {}  # by name
         self._prefix, self._numbers = os.urandom(16).hex(), itertools.count()
         self._open_id, self._first_open = "", -math.inf
         self._unconfirmed: list[tuple[str, int]] = []  # the holds that have not had their turn in this round
@@ -79,6 +91,32 @@ class Session:
 
     def new_request_id(self) -> str:
         return f"{self._prefix}-{next(self._numbers)}"
+
+    def add_hold(self, hold: Participant, *, is_lock: bool) -> None:
+        for name, token in hold.tokens.items():
+            self.holds[name, token] = hold
+            if is_lock:
+                self.held_by.setdefault((hold.origin.caller, name), set()).add(hold)
+
+    def remove_hold(self, hold: Participant) -> None:
+        for name, token in hold.tokens.items():
+            self.holds.pop((name, token), None)
+            _discard(self.held_by, (hold.origin.caller, name), hold)
+
+    def add_departure(self, names: Sequence[str], left: Latch) -> None:
+        """Record that a contender is leaving these queues, until the engine sets the latch."""
+
+        def remove() -> None:
+            for name in names:
+                _discard(self._departures, name, left)
+
+        for name in names:
+            self._departures.setdefault(name, set()).add(left)
+        left.subscribe(remove)
+
+    def departures(self, names: Sequence[str]) -> list[Latch]:
+        """Return the latches of the contenders that are leaving these queues."""
+        return [left for name in names for left in self._departures.get(name, ())]
 
     def renewal(self, now: float, paused: float, max_frame: int) -> Frame:
         """Return the request that opens, attaches or renews the session."""
@@ -139,3 +177,11 @@ class Session:
 
         request = Frame(kind=Kind.CLOSE, session=self.id, attachment=self.attachment)
         calls.submit(Call(request, on_close, sessionless=True))
+
+
+def _discard(sets: dict[K, set[V]], key: K, value: V) -> None:
+    """Remove a value from the set with this key, and the set if it is then empty."""
+    if values := sets.get(key):
+        values.discard(value)
+        if not values:
+            del sets[key]

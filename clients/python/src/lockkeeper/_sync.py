@@ -10,7 +10,7 @@ from collections.abc import Callable, Coroutine, Iterable
 from types import TracebackType
 from typing import Self, TypeVar, Unpack, overload
 
-from . import _arguments, _clock, _dropped
+from . import _arguments, _clock, _dropped, _origin
 from ._arguments import Duration
 from ._base import BaseClient, BaseHold, BaseObservation
 from ._contender import Contender
@@ -150,7 +150,7 @@ class Client(BaseClient):
         Curator's InterProcessReadWriteLock waits for it too. After `timeout` the call raises `Held`, or
         `Unavailable` if no member answers. 0 does not wait for the holder, and None waits without limit.
         """
-        request = Request(self._core, owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold)
         return _acquire(request.lock(name, shared, write, timeout), on_lost, in_with=_called_by_with())
 
     def lock_all(
@@ -171,7 +171,7 @@ class Client(BaseClient):
         Calls with the same names in another order do not deadlock. The hold is lost as soon as one of its
         locks is; its release then frees the others.
         """
-        request = Request(self._core, owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold)
         return _acquire(request.lock_all(names, shared, write, timeout), on_lost, in_with=_called_by_with())
 
     def semaphore(
@@ -192,7 +192,7 @@ class Client(BaseClient):
         All programs must pass the same `limit`, or None for the one that the semaphore has already.
         """
         _arguments.semaphore_rest(rest)
-        request = Request(self._core, owner, reason, None, max_hold)
+        request = Request(self._core, _origin.of_thread(), owner, reason, None, max_hold)
         return _acquire(request.semaphore(name, limit, permits, timeout), on_lost, in_with=_called_by_with())
 
     @overload
@@ -248,7 +248,7 @@ class Client(BaseClient):
         _arguments.callback("work", work, may_be_async=False)
         if stop is not None and not callable(getattr(stop, "is_set", None)):
             raise TypeError(f"stop is {stop!r}; pass a threading.Event")
-        request = Request(self._core, owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold)
         while not (stop and stop.is_set()):
             contender = request.campaign(name, value)
             try:
@@ -289,7 +289,7 @@ class Client(BaseClient):
         deletes the job's values ten minutes after the gap. The two exclude each other.
         """
         _arguments.callback("work", work, may_be_async=False)
-        request = Request(self._core, owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold)
         job = request.job(name, gap, retry_failed, expect, forget)
         try:
             hold = _acquire(job, on_lost, in_with=True)
