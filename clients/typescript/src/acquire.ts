@@ -40,6 +40,7 @@ export function acquire(client: Client, request: Request, { timeoutMs, signal, m
     const wait: Wait = {
       cluster,
       maxHoldMs,
+      isTry: timeoutMs === 0,
       accepted: false,
       granted(holder) {
         stopWaiting();
@@ -81,6 +82,8 @@ export function acquire(client: Client, request: Request, { timeoutMs, signal, m
 interface Wait {
   readonly cluster: Cluster;
   readonly maxHoldMs: number | undefined;
+  /** The call does not wait for other holders. */
+  readonly isTry: boolean;
   /** A member has let the call wait. From then on, a member's limit does not end it. */
   accepted: boolean;
   granted(holder: Holder): void;
@@ -106,7 +109,10 @@ class Waiter implements Participant {
     this.#request = request;
     this.#wait = wait;
     session.join(this);
-    this.#call = this.#send(request);
+    const departures = wait.isTry && session.departures.before(request);
+    this.#call = departures
+      ? session.callAfter(departures, request, (answer) => this.#handle(answer))
+      : this.#send(request);
   }
 
   /** Returns the error for a time-out, or undefined unless the session has a connection and a member has made the request wait. */
@@ -120,6 +126,7 @@ class Waiter implements Participant {
     const wait = this.#takeWait();
     if (!wait) return;
     wait.failed(error);
+    this.#session.departures.begin(this, this.#request);
     if (this.#call.request.kind === Kind.AWAIT) {
       this.#session.withdraw(this.#call); // the release ends it
       this.#release();
@@ -203,6 +210,7 @@ class Waiter implements Participant {
   }
 
   #release(): void {
+    this.#session.departures.begin(this, this.#request);
     sendRelease(this.#session, this.#request, 0, () => this.#session.leave(this));
   }
 }

@@ -7,6 +7,9 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 // 100 years, the limit of the members.
 const MAX_DURATION_MS = 100 * 365 * 24 * 3600_000;
 
+// A member closes the stream after a request with more names.
+const MAX_NAMES = 4096;
+
 /** A rule returns what a value must be, or nothing if it is valid. */
 type Rule = (value: unknown) => string | undefined;
 
@@ -109,6 +112,11 @@ export function checkNames(names: unknown): void {
   if (!Array.isArray(names) || names.length === 0)
     throw new TypeError(`names must be an array such as ["accounts/1", "accounts/2"], not ${inspect(names)}`);
   for (const name of names) checkName(name);
+  const { size } = new Set(names);
+  if (size > MAX_NAMES)
+    throw new RangeError(
+      `names has ${size} names, and no member accepts more than ${MAX_NAMES}; use fewer locks, or one lock for all of them`,
+    );
 }
 
 /** Returns the options and the function of a call whose options are optional. */

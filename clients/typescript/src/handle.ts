@@ -30,6 +30,7 @@ export async function run<T>(holder: Holder, work: () => T | PromiseLike<T>): Pr
 
 class Handle {
   readonly #holder: Holder;
+  readonly mode: Hold["mode"];
 
   constructor(holder: Holder) {
     // The hold can be lost right after its grant. The program's listeners would never learn of that loss.
@@ -38,6 +39,7 @@ class Handle {
       holder.check();
     }
     this.#holder = holder;
+    this.mode = holder.mode;
   }
 
   // These are no methods, so that a callback can take ({ check, token }).

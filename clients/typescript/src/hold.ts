@@ -3,6 +3,7 @@ import { LockkeeperError, LostError, memberError, throwToCaller } from "./errors
 import { type Entry, type HeldLock, listedLocks, type Loss } from "./holds.js";
 import { isNotHeld, nameOf, type Request, sendRelease } from "./request.js";
 import type { End, Participant, Session } from "./session.js";
+import type { Hold } from "./types.js";
 import { type Frame, Kind, State } from "./wire.js";
 
 /** A Holder follows a hold from its grant until it is released or lost. Programs get only a handle of it. */
@@ -14,6 +15,8 @@ export class Holder implements Entry, Participant {
   readonly token: number;
 
   readonly locks: readonly HeldLock[];
+
+  readonly mode: Hold["mode"];
 
   /** The time of the grant, by the leader's clock. */
   readonly sinceMs: number;
@@ -41,6 +44,7 @@ export class Holder implements Entry, Participant {
     this.name = nameOf(acquire);
     this.token = acquire.names ? 0 : (grant.token ?? 0);
     this.locks = acquire.names ? listedLocks(grant) : [{ name: this.name, token: this.token }];
+    this.mode = modeOf(acquire);
     this.sinceMs = grant.sinceMs ?? 0;
     this.#session = session;
     this.#acquire = acquire;
@@ -183,6 +187,7 @@ export class Holder implements Entry, Participant {
     if (this.#left || (this.loss && this.#session.ended())) return this.#leave();
     if (this.#freeing) return;
     this.#freeing = true;
+    this.#session.departures.begin(this, this.#acquire);
     sendRelease(this.#session, this.#acquire, this.token, (answer, repeated) => {
       if (answer.kind === Kind.OK || (answer.code === "not_held" && repeated)) return this.#leave();
       if (!isNotHeld(answer)) return this.#leave(memberError(`release ${JSON.stringify(this.name)}`, answer));
@@ -214,6 +219,12 @@ export class Holder implements Entry, Participant {
     this.#finishRelease?.(this.loss ?? error);
     this.#finishRelease = undefined;
   }
+}
+
+function modeOf({ mode, permits }: Request): Hold["mode"] {
+  if (permits) return undefined;
+  if (mode === "read") return "shared";
+  return mode === "write" ? "write" : "exclusive";
 }
 
 // provesLoss reads the answer to a QUEUE or SEMAPHORE with a token. An error proves nothing, and neither does a cut list.

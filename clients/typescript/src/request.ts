@@ -7,9 +7,14 @@ import { type Frame, Kind } from "./wire.js";
  */
 export type Request = Frame & { name: string };
 
+// A message lists at most this many names.
+const MAX_LISTED_NAMES = 10;
+
 /** Returns a request's name for messages. */
 export function nameOf({ name, names }: Request): string {
-  return names?.join(", ") ?? name;
+  if (!names) return name;
+  const more = names.length - MAX_LISTED_NAMES;
+  return names.slice(0, MAX_LISTED_NAMES).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
 /** Reports whether the answer to a release says that the hold had ended before. */

@@ -3,6 +3,7 @@ import { hostname } from "node:os";
 import { clearTimeout, CLOCK_INTERVAL_MS, jitter, now, setTimeout } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import type { Connection, Listener } from "./connection.js";
+import { Departures } from "./departures.js";
 import { type LockkeeperError, memberError } from "./errors.js";
 import { holdKey, Holds, listedLocks } from "./holds.js";
 import { type Frame, Kind } from "./wire.js";
@@ -56,6 +57,8 @@ export interface Call {
   attempts: number;
   /** The request's id while it is unanswered on the current connection; otherwise 0. */
   id: number;
+  /** The call waits for the promise of callAfter, also on a new connection. */
+  blocked?: boolean;
   /** Set by withdraw. */
   onSettled?: () => void;
 }
@@ -81,6 +84,7 @@ export class Session {
   #end?: End;
 
   readonly holds = new Holds();
+  readonly departures = new Departures();
 
   constructor(cluster: Cluster, ttlMs: number) {
     this.#cluster = cluster;
@@ -110,6 +114,7 @@ export class Session {
 
   /** Removes a participant. The holder of a lost hold leaves only when its program has stopped the work. */
   leave(participant: Participant): void {
+    this.departures.end(participant);
     if (!this.#participants.delete(participant) || this.#participants.size > 0) return;
     this.#timer.unref();
     // After an outage, the service gives the session a whole TTL again. Its entries would block the queues that long.
@@ -130,6 +135,17 @@ export class Session {
       this.#unsent.add(call);
       this.#sendCalls();
     }
+    return call;
+  }
+
+  /** Like call, but sends the request only when ready has resolved. */
+  callAfter(ready: Promise<unknown>, request: Frame, listener: Listener): Call {
+    const call = { request, listener, attempts: 0, id: 0, blocked: true };
+    this.#calls.add(call);
+    void ready.then(() => {
+      call.blocked = false;
+      this.#resume(call);
+    });
     return call;
   }
 
@@ -282,7 +298,7 @@ export class Session {
     for (const participant of [...this.#participants])
       participant.attached?.(answer, (name, token) => listed.has(holdKey({ name, token })));
     this.#attached = true;
-    this.#unsent = new Set(this.#calls);
+    this.#unsent = new Set([...this.#calls].filter(({ blocked }) => !blocked));
     this.#sendCalls();
   }
 
@@ -338,10 +354,12 @@ export class Session {
   }
 
   #repeatAfter(call: Call, delayMs: number): void {
-    setTimeout(() => {
-      if (this.#calls.has(call) && call.id === 0) this.#unsent.add(call);
-      this.#sendCalls();
-    }, delayMs).unref();
+    setTimeout(() => this.#resume(call), delayMs).unref();
+  }
+
+  #resume(call: Call): void {
+    if (this.#calls.has(call) && call.id === 0) this.#unsent.add(call);
+    this.#sendCalls();
   }
 
   #settle(call: Call): void {

@@ -4,6 +4,9 @@
 export interface Hold extends AsyncDisposable {
   readonly name: string;
 
+  /** The mode in which the lock is held. Terms and jobs are "exclusive", and permits have no mode. */
+  readonly mode?: LockOptions["mode"];
+
   /** The fencing token, which grows with each grant. Send it with each write, and let the resource reject older ones. */
   readonly token: number;
 

@@ -116,6 +116,9 @@ const commands = {
     await (endWork ? endWork(fail) : hold.release());
   },
   close: () => client.close(),
+  drop() {
+    client = undefined;
+  },
 };
 
 async function execute(command) {

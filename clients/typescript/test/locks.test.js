@@ -73,6 +73,31 @@ test("a call that does not wait, or not long enough, names the holder and leaves
   await member.untilQueue("busy", ["first"]);
 });
 
+test("ifAvailable gets a lock that the client has just given up", async (t) => {
+  const locks = newClient(t, member);
+  const tryLock = () => locks.request("given up", { ifAvailable: true }, (hold) => hold?.name);
+  for (let round = 0; round < 20; round++) {
+    const stop = new AbortController();
+    const abandoned = assert.rejects(locks.lock("given up", { signal: stop.signal }), { name: "AbortError" });
+    stop.abort();
+    assert.equal(await tryLock(), "given up");
+    await abandoned;
+    void (await locks.lock("given up")).release();
+    assert.equal(await tryLock(), "given up");
+  }
+});
+
+test("a hold has the mode of its lock", async (t) => {
+  const locks = newClient(t, member);
+  const modeOf = (hold) => hold.mode;
+  for (const mode of [undefined, "exclusive", "shared", "write"]) {
+    assert.equal(await locks.request("mode", { mode }, modeOf), mode ?? "exclusive");
+    assert.equal(await locks.requestAll(["mode"], { mode }, modeOf), mode ?? "exclusive");
+  }
+  assert.equal(await locks.lead("mode", modeOf), "exclusive");
+  assert.equal(modeOf(await locks.semaphore("modeless", { limit: 1 })), undefined);
+});
+
 test("a wait that no member has answered does not report the lock as held", async (t) => {
   const relay = await startRelay(member);
   const locks = newClient(t, relay, { ttlMs: 600_000 });

@@ -124,23 +124,30 @@ for (const [timers, head] of [
   });
 }
 
+write("empty.cjs", "");
 const banner = 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
 for (const [name, file, ...flags] of [
   ["an ES module", "bundle.mjs", "--format=esm"],
   ["an ES module with the usual banner", "bundle.mjs", "--format=esm", `--banner:js=${banner}`],
   ["an ES module without ws", "bundle.mjs", "--format=esm", "--external:ws", "--minify"],
   ["CommonJS", "bundle.cjs", "--format=cjs"],
+  [
+    "CommonJS with an empty bufferutil, as Next.js does",
+    "bundle.cjs",
+    "--format=cjs",
+    "--alias:bufferutil=./empty.cjs",
+  ],
 ]) {
   test(`esbuild bundles the client as ${name}`, async () => {
     write(
       "entry.mjs",
       `import { Lockkeeper } from "lockkeeper-client";
       const same = Lockkeeper === require("lockkeeper-client").Lockkeeper;
-      new Lockkeeper().request("bundle", (hold) => console.log(hold.name, same, "require" in globalThis));`,
+      new Lockkeeper().request("bundle", (hold) => console.log(hold.name, same, "require" in globalThis, "WS_NO_BUFFER_UTIL" in process.env));`,
     );
     const path = join(flags.includes("--external:ws") ? project : temporaryDir(), file);
     await run(tool("esbuild"), "entry.mjs", "--bundle", "--platform=node", `--outfile=${path}`, ...flags);
-    assert.equal(await run(process.execPath, path), "bundle true false\n");
+    assert.equal(await run(process.execPath, path), "bundle true false false\n");
   });
 }
 

@@ -1,0 +1,31 @@
+import type { Request } from "./request.js";
+
+/**
+ * Departures has the waiters and holders of a session that are leaving their queues. A member runs requests
+ * concurrently, so it could refuse a try because of an entry that the program has given up already.
+ */
+export class Departures {
+  readonly #byName = new Map<string, Promise<unknown>>(); // resolves when all that have begun so far have ended
+  readonly #ends = new Map<object, () => void>();
+
+  begin(participant: object, { name, names = [name] }: Request): void {
+    if (this.#ends.has(participant)) return;
+    const ended = new Promise<void>((resolve) => this.#ends.set(participant, resolve));
+    for (const name of names) {
+      const all = this.#byName.get(name)?.then(() => ended) ?? ended;
+      this.#byName.set(name, all);
+      void all.then(() => this.#byName.get(name) === all && this.#byName.delete(name));
+    }
+  }
+
+  end(participant: object): void {
+    this.#ends.get(participant)?.();
+    this.#ends.delete(participant);
+  }
+
+  /** Returns a promise for the end of the current departures from the request's queues, or undefined if there are none. */
+  before({ name, names = [name] }: Request): Promise<unknown> | undefined {
+    const pending = names.flatMap((name) => this.#byName.get(name) ?? []);
+    return pending.length > 0 ? Promise.all(pending) : undefined;
+  }
+}
