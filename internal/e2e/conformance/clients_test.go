@@ -22,6 +22,7 @@ type client struct {
 	noCancel bool     // a wait, except a campaign, can only time out
 
 	changesHolds bool // it can downgrade and hand over
+	hasMetadata  bool // a lock can have metadata
 	onlyMutexes  bool // its lock_all has no modes
 }
 
@@ -38,7 +39,7 @@ func installClient(t *testing.T, name string) client {
 	t.Helper()
 	switch name {
 	case "go":
-		return client{name: name, command: drivertest.Go(t), changesHolds: true, onlyMutexes: true}
+		return client{name: name, command: drivertest.Go(t), changesHolds: true, hasMetadata: true, onlyMutexes: true}
 	case "python":
 		return client{name: name, command: drivertest.Python(t, "sync"), noCancel: true}
 	case "asyncio":

@@ -115,6 +115,15 @@ func severalAddresses(s *scene, c client) {
 		d.exit()
 	})
 
+	s.run("a refused address does not keep the program alive", func(s *scene) {
+		p := s.deploy(c)
+		p.names.set(clusterName, p.spare[0], p.addresses[0])
+		d := p.startAt(clusterName)
+		d.roundTrip()
+		d.send(command{Do: "drop"}).done()
+		d.exit()
+	})
+
 	s.run("each connection begins at the next address", func(s *scene) {
 		p := s.deploy(c)
 		p.names.set(clusterName, p.addresses...)

@@ -4,7 +4,6 @@ package conformance
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -182,21 +181,5 @@ func briefStreams(s *scene, c client) {
 		}
 		remove()
 		k.next(fault.outcome...)
-	}
-}
-
-// oversizedRequests asks for more than fits into a message. A member would close each stream that carries the request.
-func oversizedRequests(s *scene, c client) {
-	d := s.start(c, longTTL)
-	verify := d.witness()
-	l := lock()
-	l.Reason = strings.Repeat("x", 1<<20)
-	if e := d.send(l).fails("other"); !strings.Contains(e.Message, "262144") {
-		s.t.Errorf("%s: the error %q does not name the limit", c.name, e.Message)
-	}
-	d.roundTrip()
-	verify()
-	if len(d.proxy.seen(acquires(l))) > 0 {
-		s.t.Errorf("%s has sent the request", c.name)
 	}
 }

@@ -83,6 +83,9 @@ func TestScenarios(t *testing.T) {
 		{"60 a job leaves the values of other programs", eachClient(foreignValues)},
 		{"61 a run or a skip stores the expectation", eachClient(expectedJob)},
 		{"62 a job to forget stores nothing without its mark", eachClient(jobToForget)},
+		{"63 requests that exceed a message are sent in several", eachClient(oversizedBacklog)},
+		{"64 a keepalive lists no more holds than a frame may", oversizedKeepAlive},
+		{"65 a try is not refused because of an abandoned wait", eachClient(tryAfterAbandonedWait)},
 	})
 }
 

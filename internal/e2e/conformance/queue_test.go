@@ -217,6 +217,9 @@ func twoTasks(s *scene, c client) {
 		second.release()
 		s.awaitFree(first.command)
 	}
+	if d.trace.logged("waits for itself") {
+		s.t.Errorf("%s takes two tasks for one", c.name)
+	}
 }
 
 func longHold(s *scene, c client) {
@@ -332,4 +335,38 @@ func abandonAtEachMoment(d *driver, newCommand func() command, cancel bool) {
 		d.roundTrip()
 		k.stillHeld()
 	}
+}
+
+// tryAfterAbandonedWait abandons a wait whose grant is on its way, and then tries the lock, which only that wait holds.
+func tryAfterAbandonedWait(s *scene, c client) {
+	d := s.start(c, longTTL)
+	verify := d.witness()
+	for _, l := range []command{lock(), semaphore(), several()} {
+		for _, cut := range []bool{false, true} {
+			granted := answerTo(acquires(l))
+			stop := d.proxy.withhold(granted)
+			before := len(d.proxy.seen(granted))
+			for timeout := settle; len(d.proxy.seen(granted)) == before; timeout *= 2 { // a wait can end before it has begun
+				d.send(l.within(timeout)).fails("held", "unavailable")
+			}
+			grants := stop()
+			try := d.send(l.within(0))
+			clustertest.Sleep(s.t, settle) // a try that is sent too early is refused
+			if cut {
+				d.proxy.cut()
+			} else {
+				d.proxy.deliver(grants...)
+			}
+			for e := try.next("held", "error"); e.Event != "held"; e = try.next("held", "error") {
+				if e.Kind != "unavailable" { // on a loaded machine, the request timeout can pass
+					s.t.Fatalf("%s: got %s for a lock that only its abandoned wait has", c.name, e)
+				}
+				try = d.send(l.within(0))
+			}
+			try.stillHeld()
+			try.release()
+			s.awaitFree(l)
+		}
+	}
+	verify()
 }

@@ -78,6 +78,11 @@ func runGoDriver() {
 			go func(k *goCall) { reply(c.ID, k.changeHold(c)) }(calls[c.Target])
 		case "close":
 			reply(c.ID, d.close())
+		case "drop":
+			d.mu.Lock()
+			d.client = nil
+			d.mu.Unlock()
+			reply(c.ID, nil)
 		default:
 			ctx, cancel := context.WithCancel(context.Background())
 			k := &goCall{id: c.ID, cancel: cancel, released: make(chan struct{}, 1)}
@@ -138,6 +143,9 @@ func (d *goDriver) run(ctx context.Context, c Command, k *goCall) error {
 	}
 	if c.Compat == "all" {
 		options = append(options, sdk.WithCompatAll())
+	}
+	if c.Metadata != nil {
+		options = append(options, sdk.WithMetadata(c.Metadata))
 	}
 	if c.RetryFailed {
 		options = append(options, sdk.WithRetryFailed())

@@ -27,6 +27,8 @@ type Command struct {
 	Names     []string `json:"names,omitempty"` // of lock_all; Name is then one of them, for rivals, and is not sent
 	MaxHoldMS int64    `json:"max_hold_ms,omitempty"`
 
+	Metadata map[string]string `json:"metadata,omitempty"`
+
 	RetryFailed bool  `json:"retry_failed,omitempty"`
 	ExpectMS    int64 `json:"expect_ms,omitempty"`
 	Forget      bool  `json:"forget,omitempty"`
