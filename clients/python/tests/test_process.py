@@ -68,7 +68,7 @@ def test_greenlets_exclude_each_other_and_stay_alive(member, name, early):
         import warnings; warnings.simplefilter("ignore")  # gevent warns if ssl was imported before
         {create if early else GEVENT}
         {GEVENT if early else create}
-        import asyncio, sys, gevent
+        import asyncio, logging, sys, gevent
 
         name, total = sys.argv[1], 0
 
@@ -80,6 +80,8 @@ def test_greenlets_exclude_each_other_and_stay_alive(member, name, early):
                 total = before + 1
 
         gevent.joinall([gevent.spawn(add) for _ in range(50)], raise_error=True)
+        # Only the next block may cause this warning.
+        logging.getLogger("lockkeeper").addFilter(lambda each: "waits for itself" not in each.getMessage())
         with client.lock(name):
             with gevent.Timeout({0.1 if early else 6}, False):
                 client.lock(name)
