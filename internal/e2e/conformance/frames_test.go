@@ -4,7 +4,6 @@ package conformance
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -84,16 +83,16 @@ func oversizedBacklog(s *scene, c client) {
 // oversizedKeepAlive gives each client more holds than a frame can list, at a member whose messages have room for all.
 func oversizedKeepAlive(s *scene) {
 	const perCall = 512
-	s = s.withOwnCluster(1, clustertest.Options{Flags: []string{"--max-stream-frame-bytes=1048576", fmt.Sprint("--max-lock-names=", perCall)}})
+	flags := []string{"--max-stream-frame-bytes=1048576", fmt.Sprint("--max-lock-names=", perCall)}
+	s = s.withOwnCluster(1, clustertest.Options{Flags: flags})
+	full := answerTo(func(k *packet) bool { return k.Kind == wire.Touch && len(k.Holds) == wire.MaxHolds })
 	eachClient(func(s *scene, c client) {
 		d := s.start(c, 2*confirmTTL)
 		verify := d.witness()
 		for range wire.MaxHolds / perCall {
 			d.hold(manyLocks(perCall))
 		}
-		s.eventually("a keepalive is full", func() bool {
-			return slices.ContainsFunc(d.proxy.seen(answerTo(frames(wire.Touch))), func(k *packet) bool { return len(k.request.Holds) == wire.MaxHolds })
-		})
+		s.eventually("a keepalive is full", func() bool { return len(d.proxy.seen(full)) > 0 })
 		verify()
 	})(s)
 }
