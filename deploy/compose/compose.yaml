@@ -94,9 +94,9 @@ services:
             sleep 1
           done
         done
-        client alice a &
+        client worker-1 a &
         sleep 1
-        client bob b
+        client worker-2 b
         wait $$!
         echo "The web console is at http://127.0.0.1:7070/"
 
