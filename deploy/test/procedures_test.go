@@ -59,7 +59,6 @@ func testChartInKubernetes(t *testing.T, p *podman) {
 		{"service accounts", r.testServiceAccounts, 3},
 		{"lost values", r.testLostValues, 3},
 		{"a member is down", r.testUpgradeWhileAMemberIsDown, 3},
-		{"upgrade", func(t *testing.T) { r.follow(t, "#upgrade") }, 3},
 		{"renew", r.testRenewal, 3},
 		{"enlarge", r.testLargerVolumes, 3},
 		{"add", func(t *testing.T) { r.follow(t, "#add-members") }, 5},
@@ -70,7 +69,7 @@ func testChartInKubernetes(t *testing.T, p *podman) {
 		{"restore", r.testRestore, 3},
 		{"wrong image", r.testWrongImage, 3},
 		{"kustomize", r.testKustomize, 3},
-		{"chart of 0.4.0", r.testOldRelease, 3},
+		{"upgrade from 0.4.0", r.testOldRelease, 3},
 	} {
 		if !t.Run(step.name, func(t *testing.T) {
 			step.run(t)
@@ -354,8 +353,7 @@ func (r *reader) testRestore(t *testing.T) {
 // startOver deletes the members with their data, and the application's Secret.
 func (r *reader) startOver(t *testing.T) {
 	t.Helper()
-	r.run(t, `kubectl -n locks delete statefulset,service,pdb,networkpolicy --all --cascade=foreground
-		kubectl -n locks delete pvc --all
+	r.run(t, `kubectl -n locks delete statefulset,service,pdb,networkpolicy,pvc --all
 		kubectl -n locks delete secret --selector owner=helm
 		kubectl -n billing delete secret,pod --all`)
 }
@@ -395,7 +393,10 @@ func (r *reader) testOldRelease(t *testing.T) {
 	r.wantSamePods(t, func() { r.run(t, plainUpgrade+"--reuse-values"+waitForRollOut) })
 	r.run(t, r.block(t, renewal, 0))
 	r.waitForRenewal(t)
-	r.run(t, r.block(t, "#upgrade", 0))
+	r.follow(t, "#upgrade")
+	if images := r.run(t, "kubectl -n locks get pods -o jsonpath='{..image}'"); strings.Count(images, ":v2") != 3 {
+		t.Errorf("the pods have the images %s; want the new one", images)
+	}
 	if after := r.policy(t); after.Spec.String() != before.Spec.String() {
 		t.Errorf("the upgrade has changed whom the members admit, from %v to %v", &before.Spec, &after.Spec)
 	}
