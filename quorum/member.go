@@ -83,9 +83,10 @@ type Member struct {
 
 	differences   atomic.Uint64 // number of comparisons in which this member's data differed from another's
 	suspect       atomic.Uint64 // the leader that this member wants to vote out; 0: none
-	handedOver    atomic.Bool   // see HandedOver
 	mayCompact    atomic.Int64  // see AllowCompaction
 	committedTerm atomic.Uint64 // term in which this member has committed an entry as the only voter; 0: none; see commitInTerm
+
+	handedOver atomic.Pointer[time.Time] // see HandedOver
 
 	closeOnce sync.Once
 	closeErr  error

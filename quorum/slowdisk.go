@@ -34,13 +34,15 @@ func (m *Member) slowDiskLoop() {
 		if m.handOverToFasterDisk(took) {
 			clock.Sleep(m.ctx, slowHandOverPause)
 		}
-		m.handedOver.Store(false)
 		run = slowRun{}
 	}
 }
 
-// HandedOver reports whether this member is giving leadership to one with a faster disk, or has done so in the last minute.
-func (m *Member) HandedOver() bool { return m.handedOver.Load() }
+// HandedOver reports whether this member has begun to give leadership to one with a faster disk in the last minute.
+func (m *Member) HandedOver() bool {
+	began := m.handedOver.Load()
+	return began != nil && time.Since(*began) < slowHandOverPause
+}
 
 // A slowRun counts consecutive slow fsyncs. The zero slowRun has no reading yet.
 type slowRun struct {
@@ -88,7 +90,7 @@ func (m *Member) handOverToFasterDisk(took time.Duration) bool {
 		}
 		m.log.Warn("handing over leadership, because this member's disk is slow",
 			"fsync", took, "successor", result.member.Name, "successor_fsync", result.Write)
-		m.handedOver.Store(true) // already now: with such a disk, this member learns of its successor only seconds later
+		m.handedOver.Store(new(time.Now())) // already now: with such a disk, it learns of its successor only seconds later
 		return m.handOver(result.member.ID)
 	}
 	return false

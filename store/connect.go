@@ -19,6 +19,9 @@ import (
 // pollInterval is the time between two attempts, for example to connect to the leader or to load the tree.
 const pollInterval = 25 * time.Millisecond
 
+// errStreamReplaced ends a forwarding stream that has not broken.
+var errStreamReplaced = errors.New("this member opens another stream")
+
 // connectLoop keeps one forwarding stream open to the leader, which may be this member. The stream carries
 // this member's requests and keepalives.
 func (s *Store) connectLoop() {
@@ -115,11 +118,11 @@ func (s *Store) connectRemote(leader uint64) error {
 	defer func() { _ = conn.Close() }() // fails only if it is closed already
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	ctx, cancel := context.WithCancel(s.ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(s.ctx)
+	defer cancel(nil)
 	reconnect := make(chan struct{})
 	wg.Go(func() {
-		defer cancel()
+		defer cancel(errStreamReplaced)
 		s.watchLeader(ctx, leader, reconnect)
 	})
 	g, err := conn.NewStream(ctx, &streamDesc, "/"+ForwardServiceName+"/"+streamMethod)
@@ -145,19 +148,19 @@ func (s *Store) connectRemote(leader uint64) error {
 	}
 
 	wg.Go(func() {
-		defer cancel()
+		defer cancel(nil)
 		if quorum.WaitUntilSilent(ctx, conn, func() { s.leaderAnswered.Store(int64(clock.Boot())) }) {
 			s.log.Warn("connection to the leader is silent, reconnecting", "leader", leader)
 		}
 	})
 	wg.Go(func() {
-		defer cancel()
+		defer cancel(nil)
 		s.sendRemote(ctx, g, id)
 	})
 	for {
 		var b wrapperspb.BytesValue
 		if err := g.RecvMsg(&b); err != nil {
-			if ctx.Err() == nil { // this member has not ended the stream itself
+			if s.ctx.Err() == nil && !errors.Is(context.Cause(ctx), errStreamReplaced) {
 				s.wg.Go(func() { s.q.ReplaceIfEnded(s.ctx, leader) })
 			}
 			return err

@@ -3,9 +3,11 @@
 package faults
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,8 +17,8 @@ import (
 
 const refusedMessage = "the leader's peer port refuses connections"
 
-// TestKilledLeaderIsReplacedBeforeTheTimeout kills the leader fifty times. Raft itself needs the election timeout. So does
-// a split vote, which can follow if a follower gets no CPU during its turn.
+// TestKilledLeaderIsReplacedBeforeTheTimeout kills the leader fifty times, while its followers forward requests. Raft itself
+// needs the election timeout. So does a split vote, which can follow if a follower gets no CPU during its turn.
 func TestKilledLeaderIsReplacedBeforeTheTimeout(t *testing.T) {
 	runParallel(t, heavyLoad)
 	const kills, splitVotes, election = 50, 5, 3 * time.Second
@@ -27,10 +29,12 @@ func TestKilledLeaderIsReplacedBeforeTheTimeout(t *testing.T) {
 		for _, m := range c.Members {
 			writeAt(t, c, m)
 		}
+		stop := keepWriting(t, c, c.Others(leader))
 		killed := time.Now()
 		leader.Kill(t)
 		writeAt(t, c, c.Others(leader)[0])
 		pauses = append(pauses, time.Since(killed))
+		stop()
 		leader.Restart(t)
 		c.WaitReady(t, leader)
 	}
@@ -81,7 +85,13 @@ func TestResetsChangeNoLeader(t *testing.T) {
 	const data = "tcp flags & psh == psh"
 	rules := []string{"tcp dport 2379 " + data, "tcp dport 2380 " + data}
 	heals := []func(){reject(t, network, 1, rules...), reject(t, network, 2, rules...)}
-	clustertest.Sleep(t, 700*time.Millisecond) // each follower sends something twice a second
+	for _, m := range c.Members[1:] {
+		client := c.Client(clustertest.ClientOptions{Endpoints: []string{m.URL()}})
+		if _, err := client.OpenSession(withTimeout(t, 300*time.Millisecond), time.Hour); err == nil {
+			t.Errorf("%s forwards requests in spite of the firewall", m.Name)
+		}
+		client.Close()
+	}
 	for _, heal := range heals {
 		heal()
 	}
@@ -110,6 +120,28 @@ func reject(t *testing.T, network *clustertest.Network, from int, matches ...str
 		rules = append(rules, fmt.Sprintf("ip saddr %s %s reject with tcp reset", network.Members[from].Address, match))
 	}
 	return network.Members[0].Filter(t, "type filter hook input priority 0", rules...)
+}
+
+// keepWriting returns when clients send requests to each of the members, without a pause and until stop is called.
+func keepWriting(t *testing.T, c *clustertest.Cluster, members []*clustertest.Member) (stop func()) {
+	const clientsEach = 8
+	ctx, cancel := context.WithCancel(t.Context())
+	var begun, ended sync.WaitGroup
+	for _, m := range slices.Repeat(members, clientsEach) {
+		begun.Add(1)
+		ended.Go(func() {
+			client := c.Client(clustertest.ClientOptions{Endpoints: []string{m.URL()}})
+			defer client.Close()
+			for once := sync.OnceFunc(begun.Done); ctx.Err() == nil; once() {
+				_, _ = client.CheckFence(ctx, "load", time.Now().UnixMicro()) // a refusal is a write too
+			}
+		})
+	}
+	begun.Wait()
+	return func() {
+		cancel()
+		ended.Wait()
+	}
 }
 
 // writeAt opens a session at one member, and returns the epoch.
