@@ -30,11 +30,15 @@ final class Contender {
     /** How long a call waits beyond its limit for entries that are leaving. */
     private static final long GRACE_NANOS = SECONDS.toNanos(1);
 
+    /** The bytes of a name's length and sequence number in a list. */
+    private static final int NAME_OVERHEAD = 4 + 10;
+
     /** The ids of this process's contenders that have not begun to leave. */
     private static final Set<String> STAYING = ConcurrentHashMap.newKeySet();
 
     final Session session;
     final String directory;
+    final int listBytes; // that its names add to a list of the queue
     private final Mode mode;
     private final byte[] owner;
     private final String id = Entry.newId();
@@ -54,6 +58,7 @@ final class Contender {
         this.directory = directory;
         this.mode = mode;
         this.owner = owner.clone();
+        this.listBytes = mode.names(id).mapToInt(name -> name.length() + NAME_OVERHEAD).sum();
         this.queue = LockQueue.open(this);
         STAYING.add(id);
     }
@@ -201,6 +206,7 @@ final class Contender {
     /** Waits for a change of the entry ahead, of this one or of the connection. It returns false at waitEnd. */
     private boolean awaitChange(Entry ahead, long waitEnd, long deadline)
             throws KeeperException, InterruptedException, TimeoutException {
+        warnOfOwnHold();
         if (waitEnd - System.nanoTime() <= 0) {
             return false;
         }
@@ -210,7 +216,6 @@ final class Contender {
             queue.discardListWith(ahead); // many more entries may have left
             return true;
         }
-        warnOfOwnHold();
         return events.tryAcquire(waitEnd - System.nanoTime(), NANOSECONDS);
     }
 

@@ -66,7 +66,10 @@ public final class Hold implements AutoCloseable {
         return contender.directory.substring(1);
     }
 
-    /** Returns the fencing token. It is greater than the tokens of all earlier holds of this lock. */
+    /**
+     * Returns the fencing token. It is greater than the tokens of all earlier holds that exclude this one. Readers that
+     * share a lock can get it out of their tokens' order.
+     */
     public long token() {
         return stat.getCzxid();
     }

@@ -24,7 +24,7 @@ import java.util.concurrent.locks.Lock;
  * also:
  *
  * <ul>
- *   <li>{@link LockLostException}, if the thread has the lock already and its hold is lost;
+ *   <li>{@link LockLostException}, if the thread's hold is lost, also right after its grant;
  *   <li>{@link IllegalMonitorStateException}, if this is a write lock and the thread has only the read lock.
  * </ul>
  *

@@ -25,6 +25,9 @@ import org.apache.zookeeper.ZooKeeper;
 final class LockQueue {
     private static final Map<Key, LockQueue> OPEN = new ConcurrentHashMap<>();
 
+    /** One in this many bytes of a list is left for the entries of other clients, and for those that are leaving. */
+    private static final int SPARE_SHARE = 10;
+
     private record Key(ZooKeeper zooKeeper, String directory) {}
 
     /** A list, and the index of a contender's entry in it. */
@@ -38,17 +41,29 @@ final class LockQueue {
     private final Set<Contender> contenders = ConcurrentHashMap.newKeySet();
     private final AtomicReference<List<Entry>> listed = new AtomicReference<>(List.of());
     private final Lock listing = new ReentrantLock(); // a monitor would pin virtual threads
+    private long ownBytes; // of the contenders' names in a list; guarded by OPEN
 
     private LockQueue(Session session, Key key) {
         this.session = session;
         this.key = key;
     }
 
-    /** Returns the contender's queue, which it must close. */
+    /**
+     * Returns the contender's queue, which it must close.
+     *
+     * @throws LockkeeperException if the list would be too long. ZooKeeper's client would drop its connection at each
+     *     list, and lose the holds of other locks.
+     */
     static LockQueue open(Contender contender) {
         return OPEN.compute(new Key(contender.session.zooKeeper(), contender.directory), (key, old) -> {
             LockQueue queue = old == null ? new LockQueue(contender.session, key) : old;
+            int limit = contender.session.maxAnswerBytes();
+            if (queue.ownBytes + contender.listBytes > limit - limit / SPARE_SHARE) {
+                throw new LockkeeperException("lock \"" + key.directory().substring(1) + "\": too many calls of"
+                        + " this client wait; use fewer threads, or raise -Djute.maxbuffer above " + limit, null);
+            }
             queue.contenders.add(contender);
+            queue.ownBytes += contender.listBytes;
             return queue;
         });
     }
@@ -57,7 +72,9 @@ final class LockQueue {
     void close(Contender contender) {
         holders.remove(contender);
         OPEN.computeIfPresent(key, (k, queue) -> {
-            queue.contenders.remove(contender);
+            if (queue.contenders.remove(contender)) {
+                queue.ownBytes -= contender.listBytes;
+            }
             return queue.contenders.isEmpty() ? null : queue;
         });
     }

@@ -19,6 +19,7 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.client.ZKClientConfig;
 import org.apache.zookeeper.data.Stat;
 import org.apache.zookeeper.proto.CreateRequest;
 import org.apache.zookeeper.server.ZooKeeperThread;
@@ -81,6 +82,12 @@ record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
     /** Returns the session timeout that the member has granted. */
     long timeoutNanos() {
         return MILLISECONDS.toNanos(zooKeeper.getSessionTimeout());
+    }
+
+    /** Returns the size of the largest answer that the client accepts. */
+    int maxAnswerBytes() {
+        return zooKeeper.getClientConfig()
+                .getInt(ZKClientConfig.JUTE_MAXBUFFER, ZKClientConfig.CLIENT_MAX_PACKET_LENGTH_DEFAULT);
     }
 
     /** Returns how long a call may wait for the cluster: Curator's connection timeout. */

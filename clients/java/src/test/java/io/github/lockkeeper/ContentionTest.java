@@ -2,6 +2,7 @@ package io.github.lockkeeper;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.zookeeper.ZooDefs.OpCode;
+import org.apache.zookeeper.client.ZKClientConfig;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -64,6 +66,25 @@ class ContentionTest extends Fixture {
         }
         long each = (relay.answerBytes() - before) / threads;
         assertTrue(each < 5_000, each + " bytes for each grant; a list has 17,000 on average");
+    }
+
+    @Test
+    void aCallThatWouldOverflowTheListFailsAlone() throws Exception {
+        var config = new ZKClientConfig();
+        config.setProperty(ZKClientConfig.JUTE_MAXBUFFER, "2000");
+        var client = new Lockkeeper(closeLater(connect(builder(member().zooKeeper(), LONG).zkClientConfig(config))));
+        Hold first = client.lock(name);
+        List<Future<Hold>> waiters = new ArrayList<>();
+        while (waiters.size() < 14) {
+            waiters.add(enqueue(client));
+        }
+        var refusal = assertThrows(LockkeeperException.class, () -> client.lock(name));
+        assertTrue(refusal.getMessage().contains("jute.maxbuffer"), refusal.getMessage());
+        first.close();
+        for (Future<Hold> waiter : waiters) {
+            waiter.get().close();
+        }
+        client.lock(name).check();
     }
 
     @Test

@@ -260,7 +260,7 @@ class HoldLockTest extends Fixture {
             threads.add(Clock.daemon("test", work));
         }
         threads.forEach(Thread::start);
-        for (int i = 0; !results.stream().allMatch(Future::isDone); i++) {
+        for (int i = 0; i < 2_000 && !results.stream().allMatch(Future::isDone); i++) {
             threads.get(i % threads.size()).interrupt();
             Thread.sleep(5);
         }
