@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -34,6 +35,7 @@ type kubelet struct {
 	nodes   []*clustertest.Namespace // by the number of the member; other pods run in the hub
 	pending atomic.Value             // the name of a pod that finds no node
 	running map[string]types.UID     // the pods with a container, by the container's name
+	passed  map[types.UID]time.Time  // when each pod has last passed its readiness probe
 	secrets []corev1.Secret          // as of the current sync
 }
 
@@ -48,7 +50,7 @@ func podHost(i int) string { return fmt.Sprintf("lockkeeper-%d.lockkeeper-member
 
 // startKubelet runs a kubelet until the test ends.
 func startKubelet(t *testing.T, c *controlPlane, nodes []*clustertest.Namespace) *kubelet {
-	k := &kubelet{controlPlane: c, nodes: nodes, running: map[string]types.UID{}}
+	k := &kubelet{controlPlane: c, nodes: nodes, running: map[string]types.UID{}, passed: map[types.UID]time.Time{}}
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for t.Context().Err() == nil {
@@ -124,7 +126,13 @@ func (k *kubelet) syncPod(ctx context.Context, pod *corev1.Pod) error {
 		return err
 	}
 	ready := corev1.ConditionFalse
-	if resp, err := k.client.Do(req); err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK {
+	resp, err := k.client.Do(req)
+	if err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK {
+		k.passed[pod.UID] = time.Now()
+	}
+	// The real kubelet tolerates some failed probes. This one saves that time only if the process has ended.
+	patience := time.Duration(container.ReadinessProbe.FailureThreshold*container.ReadinessProbe.PeriodSeconds) * time.Second
+	if time.Since(k.passed[pod.UID]) < patience && !errors.Is(err, syscall.ECONNREFUSED) {
 		ready = corev1.ConditionTrue
 	}
 	if old := pod.Status.Conditions; len(old) > 0 && old[0].Status == ready {

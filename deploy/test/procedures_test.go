@@ -262,6 +262,7 @@ func (r *reader) testLostValues(t *testing.T) {
 	r.wantRefused(t, upgradeKeepingValues+"--set members=7,previous.members=3", "cannot grow from 3 to 7")
 	r.wantRefused(t, upgradeKeepingValues+"--set restore.enabled=true", "restore.enabled can change only")
 	r.wantRefused(t, upgradeKeepingValues+"--set fullnameOverride=other", "would change from lockkeeper to other")
+	r.wantRefused(t, upgradeKeepingValues+"--set nameOverride=lock", "labels would change")
 }
 
 func (r *reader) testFewerMembersByMistake(t *testing.T) {

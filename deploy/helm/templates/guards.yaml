@@ -3,6 +3,9 @@ Renders nothing. It compares the values with the running cluster, and refuses an
 the protection. "helm template" sees no cluster, and checks nothing.
 */ -}}
 {{- $name := include "lockkeeper.fullname" . }}
+{{- if gt (len $name) 52 }}
+  {{- fail (printf "the name %s has more than 52 characters, so Kubernetes could create no pod. Set a shorter fullnameOverride" $name) }}
+{{- end }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $lost := "To keep the values of the last upgrade, add --reset-then-reuse-values or your file of values" }}
 {{- if and .Release.IsUpgrade (not $set) }}
@@ -13,6 +16,10 @@ the protection. "helm template" sees no cluster, and checks nothing.
       {{- fail (printf "the name would change from %s to %s, which starts a new cluster without the data. Keep nameOverride and fullnameOverride. %s" .metadata.name $name $lost) }}
     {{- end }}
   {{- end }}
+{{- end }}
+{{- /* Helm would update the Services before Kubernetes refuses the StatefulSet, and the members would lose their names. */}}
+{{- if and $set (ne (dig "spec" "selector" "matchLabels" dict $set | toJson) (include "lockkeeper.selector" . | fromYaml | toJson)) }}
+  {{- fail (printf "the pods' labels would change. Keep nameOverride and fullnameOverride. %s" $lost) }}
 {{- end }}
 {{- /* While a volume is enlarged, the pods run without their StatefulSet. */}}
 {{- $template := dig "spec" "template" (lookup "v1" "Pod" .Release.Namespace (print $name "-0")) $set }}
