@@ -83,7 +83,7 @@ func (s *Session) countWithdrawals(names []string, delta int) {
 // A departure is a call that takes a failed or abandoned acquire out of its queues: that acquire itself, or its release.
 type departure struct {
 	acquire uint64        // the id of the acquire
-	ended   chan struct{} // closed when the call is finished
+	ended   chan struct{} // closed when the call is finished, or the members reject the client
 }
 
 func (k *call) beginDeparture(acquire uint64) {
@@ -98,6 +98,7 @@ func (k *call) endDeparture() {
 		removeCall(k.session.departures, name, k)
 	}
 	close(k.departure.ended)
+	k.departure = nil
 }
 
 // awaitDepartures blocks a try until the earlier acquires that its session has given up have left its queues, or until

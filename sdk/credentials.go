@@ -93,6 +93,9 @@ func (c *Client) reportRejection(err error) {
 		}
 	}
 	for _, k := range c.calls {
+		if k.departure != nil {
+			k.endDeparture() // so that the tries behind it get the next rejection
+		}
 		switch {
 		case k.finished, k.abandoned, k.releases():
 		case k.acquires() && k.sends > 0:

@@ -85,10 +85,13 @@ def test_a_task_gets_the_warning_and_other_tasks_do_not(name, warnings, waits):
 
 
 def wait_in_vain(waits, acquire, *arguments, **options):
-    waits.clear()
-    while not waits:
+    def has_waited():
         with contextlib.suppress(lockkeeper.Held, lockkeeper.Unavailable):
             acquire(*arguments, timeout=0.2, **options)
+        return waits
+
+    waits.clear()
+    eventually(has_waited)
 
 
 def test_a_second_read_gets_the_warning_only_behind_a_writer(client, rival, member, name, warnings, waits):

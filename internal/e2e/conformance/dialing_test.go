@@ -94,6 +94,20 @@ func (d *driver) member() int {
 	return granted[len(granted)-1].link.member
 }
 
+// refusedAddress checks that the attempt at a refused address leaves no timer that keeps the program alive.
+func refusedAddress(s *scene, c client) {
+	p := s.deploy(c)
+	p.names.set(clusterName, p.spare[0], p.addresses[0])
+	d := p.startAt(clusterName)
+	d.roundTrip()
+	d.send(command{Do: "drop"}).done()
+	began := time.Now()
+	d.exit()
+	if took := time.Since(began); took > 4*time.Second {
+		s.t.Errorf("the program has ended after %v", took)
+	}
+}
+
 func severalAddresses(s *scene, c client) {
 	s.run("dead and silent addresses are passed over", func(s *scene) {
 		p := s.deploy(c)
@@ -112,15 +126,6 @@ func severalAddresses(s *scene, c client) {
 		d.proxy.cut()
 		d.roundTrip()
 		verify()
-		d.exit()
-	})
-
-	s.run("a refused address does not keep the program alive", func(s *scene) {
-		p := s.deploy(c)
-		p.names.set(clusterName, p.spare[0], p.addresses[0])
-		d := p.startAt(clusterName)
-		d.roundTrip()
-		d.send(command{Do: "drop"}).done()
 		d.exit()
 	})
 

@@ -94,6 +94,7 @@ func TestTimedScenarios(t *testing.T) {
 		{"an unreported loss is found within a TTL", eachClient(missingReports(confirmTTL))},
 		{"a killed waiter leaves within three seconds", eachClient(killedWaiter(3 * time.Second))},
 		{"a waiter keeps its place during a brief break", eachClient(briefBreak)},
+		{"a refused address does not keep the program alive", eachClient(refusedAddress)},
 	})
 }
 

@@ -202,7 +202,8 @@ class Contender:
                     self._engine.warn_once(
                         (self.origin.place, hold.origin.place),
                         f'lock "{name:.200}": a thread or task waits for itself at {self.origin}, because it '
-                        f"holds the lock since {hold.origin}; locks are not reentrant, so release it first",
+                        f"holds the lock since {hold.origin}; locks are not reentrant, so release it first, "
+                        "unless another thread or task will",
                     )
 
     def _on_acquire(self, answer: Frame) -> None:
