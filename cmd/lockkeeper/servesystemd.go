@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -47,7 +48,6 @@ func sendDatagram(socket, text string) error {
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
 	_, err = io.WriteString(conn, text)
-	return err
+	return errors.Join(err, conn.Close())
 }

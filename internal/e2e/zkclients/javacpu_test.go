@@ -20,7 +20,8 @@ func BenchmarkJavaWaiters(b *testing.B) {
 	kinds := []string{"Hold", "Lock", "InterProcessMutex"}
 	cluster := clustertest.Start(b, 1, clustertest.Options{})
 	java := drivertest.Java(b, "testdata/Waiters.java", append([]string{"-XX:TieredStopAtLevel=4"}, drivertest.QuietJava...)...)
-	program := childtest.Start(b, exec.CommandContext(b.Context(), java[0], append(java[1:], cluster.Members[0].ZooKeeper, strconv.Itoa(threads))...))
+	java = append(java, cluster.Members[0].ZooKeeper, strconv.Itoa(threads))
+	program := childtest.Start(b, exec.CommandContext(b.Context(), java[0], java[1:]...))
 	millis := map[string][]float64{}
 	for b.Loop() {
 		for round := range 1 + rounds {
