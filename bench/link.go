@@ -84,7 +84,7 @@ func (l *link) close() {
 
 // forward connects front with the server's port, until one side or ctx ends. It resets front if the port stays closed.
 func (l *link) forward(ctx context.Context, front net.Conn, port int) {
-	defer front.Close()
+	defer func() { _ = front.Close() }()
 	accepted := time.Now()
 	var dialer net.Dialer
 	back, err := dialer.DialContext(ctx, "tcp", hostPort(nearHost, port))
@@ -95,7 +95,7 @@ func (l *link) forward(ctx context.Context, front net.Conn, port int) {
 		_ = front.(*net.TCPConn).SetLinger(0)
 		return
 	}
-	defer back.Close()
+	defer func() { _ = back.Close() }()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for from, to := range map[net.Conn]net.Conn{front: back, back: front} {
@@ -144,7 +144,7 @@ func deliver(conn net.Conn, chunks <-chan chunk) {
 		return
 	}
 	timer := os.NewFile(uintptr(fd), "timerfd")
-	defer timer.Close()
+	defer func() { _ = timer.Close() }()
 	var expirations [8]byte
 	for c := range chunks {
 		if wait := time.Until(c.due); wait > 0 {

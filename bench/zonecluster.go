@@ -172,7 +172,7 @@ func etcdLeads(ctx context.Context, address string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	status, err := client.Status(ctx, address)
 	return err == nil && status.Leader == status.Header.MemberId, err
 }
