@@ -84,3 +84,25 @@ func TestRejectedClientReportsItAndContinuesLater(t *testing.T) {
 		}
 	})
 }
+
+// The failed Lock cannot leave the queue meanwhile, and a try waits for that.
+func TestRejectionEndsATryBehindAFailedLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, check := newFakeCluster(fakeTTL), &credentialCheck{}
+		c := f.client(t, check.option())
+		hold := lock(t, c.Mutex("mine"))
+		lock(t, f.client(t).Mutex("taken"))
+		time.AfterFunc(time.Millisecond, func() {
+			check.rejects.Store(true)
+			f.cut()
+		})
+		_, err := c.Mutex("taken").Lock(t.Context())
+		wantError(t, "the waiting Lock", err, ErrUnauthenticated)
+		_, err = c.Mutex("taken").TryLock(t.Context())
+		wantError(t, "the try", err, ErrUnauthenticated)
+		check.rejects.Store(false)
+		if err := hold.Unlock(t.Context()); err != nil {
+			t.Errorf("the try has waited until the session's end: Unlock = %v", err)
+		}
+	})
+}
