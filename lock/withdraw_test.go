@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	acquiring "github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
@@ -244,6 +245,30 @@ func TestWaiterKeepsItsPlaceWhenTheMemberStops(t *testing.T) {
 		t.Errorf("tokens %v are left of %v; want the repeated requests", left, before)
 	}
 	if took := time.Since(start); took < time.Second {
+		t.Errorf("the waiter was kept for only %v", took)
+	}
+}
+
+// A sidecar's waiter stays for longer, but also leaves before the member has closed.
+func TestSidecarHasMoreTimeToRepeatWhenTheMemberStops(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	if _, err := m.Locks.Acquire(membertest.StepContext(t), lock.Request{Name: "a", Session: membertest.OpenSession(t, m)}, 0); err != nil {
+		t.Fatal(err)
+	}
+	stopping, stop := context.WithCancelCause(acquiring.WithRoute(membertest.StepContext(t), acquiring.Sidecar))
+	request, ended := lock.Request{Name: "a", Session: membertest.OpenSession(t, m), RequestID: "gone"}, make(chan error, 1)
+	go func() {
+		_, err := m.Locks.Acquire(stopping, request, membertest.WaitForever)
+		ended <- err
+	}()
+	waitForTokens(t, m, 2)
+	start := time.Now()
+	stop(store.ErrClosed)
+	membertest.CheckError(t, "the wait", <-ended, store.ErrClosed)
+	m.Locks.Finish(membertest.StepContext(t))
+	waitForTokens(t, m, 1)
+	if took := time.Since(start); took < 4*time.Second {
 		t.Errorf("the waiter was kept for only %v", took)
 	}
 }

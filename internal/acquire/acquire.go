@@ -45,6 +45,7 @@ type Acquisition struct {
 	KeepAliveSent time.Duration
 
 	client *access.Client // nil: the listener requires no account
+	route  Route
 	first  firstRequest
 	late   lateOutcome
 }
@@ -56,6 +57,7 @@ func (c *Core) Init(ctx context.Context, a *Acquisition, requestID string, numbe
 	}
 	a.ID, a.Tracked, a.Rules = max(rand.Uint64(), 1), c.store.SupportsAttempts(), rule.All //nolint:gosec // unique, not secret
 	a.RequestID, a.Number, a.Repeatable, a.client = requestID, int32(number), requestID != "", access.ClientOf(ctx)
+	a.route, _ = ctx.Value(routeKey{}).(Route)
 	return nil
 }
 

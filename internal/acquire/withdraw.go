@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -16,6 +17,13 @@ import (
 // keepPlaceAfterStop is how long a waiter stays in the queue after this member's shutdown has ended the
 // wait. The client repeats its request at another member and finds the waiter.
 const keepPlaceAfterStop = 2 * time.Second
+
+// A sidecar always repeats its request, but may be slow: it has little CPU time, and first opens a connection. So its
+// waiter stays for sidecarPatience longer, unless the repetition has arrived.
+const (
+	sidecarPatience = 3 * time.Second
+	repetitionPoll  = 100 * time.Millisecond
+)
 
 // A lateOutcome is the outcome of a request whose caller has stopped waiting. The withdrawal begins when the outcome
 // has arrived and the caller has abandoned the acquisition, in either order.
@@ -63,7 +71,10 @@ func (c *Core) withdraw(a *Acquisition, pause time.Duration) {
 		a.OutcomeUnknown()
 	}
 	a.CallerGone()
+	patienceEnds := clock.Boot() + pause + sidecarPatience
 	c.After(pause, func(ctx context.Context) error {
+		for pause > 0 && a.route == Sidecar && clock.Boot() < patienceEnds && c.isOnlyAttempt(a) && clock.Sleep(ctx, repetitionPoll) {
+		}
 		for {
 			var step attempt.Step
 			c.store.View(func(t *znode.Tree, _ int64) { step = a.Next(t) })
@@ -81,6 +92,16 @@ func (c *Core) withdraw(a *Acquisition, pause time.Duration) {
 			a.Outcome(&out)
 		}
 	})
+}
+
+// isOnlyAttempt reports whether the request is in its queue, and no other attempt uses that entry.
+func (c *Core) isOnlyAttempt(a *Acquisition) (only bool) {
+	c.store.View(func(t *znode.Tree, _ int64) {
+		p := &a.Parts[0]
+		n := p.Find(t, p.UUID, 0)
+		only = n != nil && len(n.Attempts()) == 1
+	})
+	return only
 }
 
 // CloseInBackground closes a one-shot session without blocking. It retries until the outcome is known.
