@@ -127,7 +127,10 @@ func TestFlagsInRunbookExist(t *testing.T) {
 	// Commands of other programs: in a sentence, or in a block, where a backslash continues the line.
 	const programs = "(systemctl|journalctl|buildah|docker|git|helm|kubectl|openssl|curl|zkCli) "
 	otherPrograms := regexp.MustCompile("`" + programs + "[^`]*`|(?m)^" + programs + `(.*\\\n)*.*`)
-	for _, name := range []string{"runbook.md", "operations.md", "members.md", "backup.md", "capacity.md", "monitoring.md", "security.md"} {
+	for _, name := range []string{
+		"runbook.md", "operations.md", "members.md", "backup.md", "capacity.md", "monitoring.md",
+		"security.md", "security-reference.md",
+	} {
 		text := otherPrograms.ReplaceAllString(docs(t)[name], "")
 		for _, flag := range flagsIn(text) {
 			if !flags[flag] {

@@ -10,7 +10,7 @@ import (
 
 // A page has the blocks of docs/kubernetes.md, and of each section of another page that it links to.
 type page struct {
-	blocks map[string][]string // by section, as in "security.md#roles", or "#upgrade" for the page itself
+	blocks map[string][]string // by section, as in "backup.md#after-a-restore", or "#upgrade" for the page itself
 	unused map[string]string   // the section of each block that the test has not asked for
 }
 
