@@ -1,5 +1,5 @@
 // Package job defines the data of a scheduled job: the end of its gap, and the record of its last run. The clients in
-// other languages share the formats, which docs/run-under-a-lock.md describes.
+// other languages share the formats, which docs/run-under-a-lock-reference.md describes.
 package job
 
 import (
