@@ -30,6 +30,7 @@ func newLock(a *app) *cobra.Command {
 			"  lockkeeper lock encoder --permits 1 --limit 4 -- ./encode.sh",
 		ValidArgsFunction: completeLockCommand(a),
 	}
+	groupFlags(cmd, lockGroups)
 	return setUpRun(a, cmd, &runConfig{})
 }
 

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/spf13/cobra"
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
@@ -30,6 +31,7 @@ func main() {
 	a.interruptIgnored = interruptIgnored
 	log.SetOutput(a.messages) // for the default logger, to which the SDK and libraries write
 	grpclog.SetLoggerV2(a.grpcLogger())
+	cobra.EnableCommandSorting = false // the help lists commands in the order of newRoot
 	err := a.run(ctx)
 	stop()
 	a.finish(err)

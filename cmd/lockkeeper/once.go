@@ -30,6 +30,7 @@ func newOnce(a *app) *cobra.Command {
 			"  lockkeeper once nightly-report --reset",
 		ValidArgsFunction: completeLockCommand(a),
 	}
+	groupFlags(cmd, onceGroups)
 	cfg := newOnceConfig()
 	runJob := setUpRun(a, cmd, cfg).RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -13,14 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 )
 
-// The groups of commands in 'lockkeeper --help'.
-const (
-	groupLocks     = "locks"
-	groupElections = "elections"
-	groupCluster   = "cluster"
-	groupData      = "data"
-)
-
+// newRoot lists the commands in the order of the help: those that are used most come first.
 func newRoot(a *app) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lockkeeper",
@@ -46,12 +39,13 @@ func newRoot(a *app) *cobra.Command {
 		}
 		return flagError(cmd, err)
 	})
-	addGroup(root, groupLocks, "Locks and barriers:",
-		newLock(a), newOnce(a), newJobs(a), newLocks(a), newSemaphores(a), newNames(a), newInspect(a), newAcquire(a), newRenew(a),
-		newRelease(a), newSessions(a), newDeadlocks(a), newEvents(a), newBarrier(a), newSidecar(a))
-	addGroup(root, groupElections, "Elections:", newElect(a), newLeader(a), newElections(a))
-	addGroup(root, groupCluster, "Cluster:", newServe(a), newTop(a), newStatus(a), newHealth(a), newDoctor(a), newMember(a), newCert(a), newAccount(a), newWhoAmI(a))
-	addGroup(root, groupData, "Data:", newStored(a), newFence(a), newSnapshot(a), newImport(a), newDefrag(a))
+	addGroup(root, "Run a member:", newServe(a))
+	addGroup(root, "Take locks:", newLock(a), newOnce(a), newElect(a), newSidecar(a), newAcquire(a), newRenew(a), newRelease(a), newBarrier(a))
+	addGroup(root, "See who holds and who waits:", newInspect(a), newLocks(a), newJobs(a), newLeader(a), newElections(a), newSemaphores(a),
+		newNames(a), newSessions(a), newEvents(a), newDeadlocks(a))
+	addGroup(root, "Operate the cluster:", newStatus(a), newTop(a), newDoctor(a), newHealth(a), newMember(a), newCert(a), newAccount(a),
+		newWhoAmI(a))
+	addGroup(root, "Manage data:", newSnapshot(a), newStored(a), newFence(a), newDefrag(a), newImport(a))
 	root.AddCommand(newVersion(a), newMan(), newGuard(a))
 	acceptSpellings(root)
 	return root
@@ -89,10 +83,10 @@ func parentCommand(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Com
 }
 
 // addGroup adds commands to root under a title of their own.
-func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
-	root.AddGroup(&cobra.Group{ID: id, Title: title})
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
 	for _, cmd := range commands {
-		cmd.GroupID = id
+		cmd.GroupID = title
 	}
 	root.AddCommand(commands...)
 }

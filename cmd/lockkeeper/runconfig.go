@@ -99,9 +99,10 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 	case c.Barrier != nil, c.Once != nil: // have none of these flags
 	case c.Elect != nil:
 		bindElection(fs, c.Elect, &c.Again)
-		fs.StringVar(&c.Compat, "compat", "", "`all`: for kazoo with members of 0.3.0 or earlier; latch: share the election with Curator's LeaderLatch instead of its LeaderSelector")
+		fs.StringVar(&c.Compat, "compat", "",
+			"`latch`: share the election with Curator's LeaderLatch instead of its LeaderSelector; all: as for lock")
 	default:
-		fs.StringVar(&c.Compat, "compat", "", "with the value `all`, kazoo clients wait even with members of 0.3.0 or earlier")
+		fs.StringVar(&c.Compat, "compat", "", "`all`: for kazoo during an upgrade (docs/upgrading-older.md)")
 		fs.StringArrayVar(&c.Also, "also", nil, "`name` of another lock to take together with NAME, all or none; repeatable")
 		fs.StringVar(&c.Mode, "mode", "", "`read`: share the lock with other readers; write: exclude all others. Required to work with Curator's InterProcessReadWriteLock; omit it for InterProcessMutex (default: exclusive)")
 		fs.DurationVar(&c.LockDelay, "lock-delay", 0, "time that nobody gets the lock after the session has expired (default: none)")

@@ -61,7 +61,7 @@ func newServe(a *app) *cobra.Command {
 		},
 	}
 	cfg.bind(cmd.Flags())
-	cmd.SetUsageFunc(printServeUsage)
+	groupFlags(cmd, serveGroups)
 	return cmd
 }
 
