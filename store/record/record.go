@@ -31,7 +31,7 @@ import (
 // the storage format.
 const Version = 1
 
-// A Format is a storage format. docs/upgrading.md says which versions of Lockkeeper read each, and when a cluster switches.
+// A Format is a storage format. docs/upgrading-older.md says which versions read each, and when a cluster switches.
 type Format byte
 
 // The storage formats.
