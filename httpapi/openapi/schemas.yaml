@@ -12,14 +12,14 @@ components:
     Text: {type: string, maxLength: 1024}
     Permits: {type: integer, minimum: 1, maximum: 2147483647, description: "Permits held or requested. Absent for a lock."}
     PermitLimit: {type: integer, minimum: 1, maximum: 2147483647, description: Number of permits of the semaphore.}
-    Compat: {type: string, enum: ["", all], description: "With all, kazoo clients wait for this lock even while a member of version 0.3.0 or earlier leads."}
+    Compat: {type: string, enum: ["", all], description: "With all, the request creates the aliases for kazoo clients at once."}
     Mode: {type: string, enum: ["", read, write], description: "read shares the lock with other readers. write is exclusive, and can be downgraded to read. The default is exclusive, too."}
     LockDelay: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Lock-delay: how long nobody can get the lock after its holder's session has expired. After a reader, other readers still can."}
     Names: {type: array, items: {$ref: "#/components/schemas/Name"}, minItems: 1, maxItems: 100, uniqueItems: true}
     Count: {type: integer, minimum: 1, description: Number of releases that a reentrant hold needs.}
     DeadlockMode: {type: string, enum: ["", refuse, report], description: "Handling of a wait that would close a cycle of waits. The default is a setting of the member."}
     Expected: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Expected wait, estimated from the lock's recent holds. Absent if there are none, during a lock-delay, and once the holder has exceeded the usual time."}
-    ElectionCompat: {type: string, enum: ["", all, latch], description: "With all, kazoo clients wait even while a member of version 0.3.0 or earlier leads. latch is compatible with Curator's LeaderLatch instead of its LeaderSelector."}
+    ElectionCompat: {type: string, enum: ["", all, latch], description: "With all, the request creates the aliases for kazoo clients at once. latch is compatible with Curator's LeaderLatch instead of its LeaderSelector."}
     Value: {type: string, description: Value that the leader publishes.}
     Priority: {type: integer, minimum: 0, maximum: 1000000, default: 0, description: A leader with a lower priority is asked to hand over.}
     Warning: {type: string, description: "The requested ttl is outside the limits. A new session gets the nearest allowed one."}
