@@ -252,7 +252,28 @@ func TestWaiterKeepsItsPlaceWhenTheMemberStops(t *testing.T) {
 // A sidecar's waiter stays for longer, but also leaves before the member has closed.
 func TestSidecarHasMoreTimeToRepeatWhenTheMemberStops(t *testing.T) {
 	t.Parallel()
-	m := membertest.StartOne(t)
+	m, stopped := stopWaitOfSidecar(t)
+	m.Locks.Finish(membertest.StepContext(t))
+	waitForTokens(t, m, 1)
+	if took := time.Since(stopped); took < 4*time.Second {
+		t.Errorf("the waiter was kept for only %v", took)
+	}
+}
+
+func TestTimedWaiterLeavesWithinAShortDrainTimeout(t *testing.T) {
+	m, _ := stopWaitOfSidecar(t)
+	drain, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if m.Locks.Finish(drain); drain.Err() != nil {
+		t.Error("the drain has ended before the waiter was removed")
+	}
+	waitForTokens(t, m, 1)
+}
+
+// stopWaitOfSidecar lets a sidecar wait for lock a, and ends the wait as a shutdown does.
+func stopWaitOfSidecar(t *testing.T) (m *membertest.Member, stopped time.Time) {
+	t.Helper()
+	m = membertest.StartOne(t)
 	if _, err := m.Locks.Acquire(membertest.StepContext(t), lock.Request{Name: "a", Session: membertest.OpenSession(t, m)}, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -263,14 +284,10 @@ func TestSidecarHasMoreTimeToRepeatWhenTheMemberStops(t *testing.T) {
 		ended <- err
 	}()
 	waitForTokens(t, m, 2)
-	start := time.Now()
+	stopped = time.Now()
 	stop(store.ErrClosed)
 	membertest.CheckError(t, "the wait", <-ended, store.ErrClosed)
-	m.Locks.Finish(membertest.StepContext(t))
-	waitForTokens(t, m, 1)
-	if took := time.Since(start); took < 4*time.Second {
-		t.Errorf("the waiter was kept for only %v", took)
-	}
+	return m, stopped
 }
 
 // waitForTokens waits until the queue of lock a has n contenders, and returns their tokens.

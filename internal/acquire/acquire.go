@@ -25,11 +25,16 @@ type Core struct {
 
 	store    *store.Store
 	sessions *lease.Sessions
+
+	patience    context.Context // of the waits for repetitions
+	endPatience context.CancelFunc
 }
 
 // New returns a Core. The caller must Close it.
 func New(s *store.Store, sessions *lease.Sessions, log *slog.Logger) *Core {
-	return &Core{Retrier: store.NewRetrier(log), store: s, sessions: sessions}
+	c := &Core{Retrier: store.NewRetrier(log), store: s, sessions: sessions}
+	c.patience, c.endPatience = context.WithCancel(context.Background())
+	return c
 }
 
 // An Acquisition is an [attempt.Acquire] with its session. Unless its client gets a hold or a ticket, the caller must
@@ -44,8 +49,7 @@ type Acquisition struct {
 	Confirm       bool
 	KeepAliveSent time.Duration
 
-	client *access.Client // nil: the listener requires no account
-	route  Route
+	caller Caller
 	first  firstRequest
 	late   lateOutcome
 }
@@ -56,8 +60,7 @@ func (c *Core) Init(ctx context.Context, a *Acquisition, requestID string, numbe
 		return &lease.InputError{Field: "attempt", Problem: "needs a request_id", Fix: "send the same request_id with each attempt, or omit attempt"}
 	}
 	a.ID, a.Tracked, a.Rules = max(rand.Uint64(), 1), c.store.SupportsAttempts(), rule.All //nolint:gosec // unique, not secret
-	a.RequestID, a.Number, a.Repeatable, a.client = requestID, int32(number), requestID != "", access.ClientOf(ctx)
-	a.route, _ = ctx.Value(routeKey{}).(Route)
+	a.RequestID, a.Number, a.Repeatable, a.caller = requestID, int32(number), requestID != "", CallerOf(ctx)
 	return nil
 }
 

@@ -14,15 +14,16 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// keepPlaceAfterStop is how long a waiter stays in the queue after this member's shutdown has ended the
-// wait. The client repeats its request at another member and finds the waiter.
-const keepPlaceAfterStop = 2 * time.Second
-
-// A sidecar always repeats its request, but may be slow: it has little CPU time, and first opens a connection. So its
-// waiter stays for sidecarPatience longer, unless the repetition has arrived.
+// After this member's shutdown has ended a wait, the waiter stays in the queue, so that its client can repeat the request
+// at another member.
 const (
+	keepPlaceAfterStop = 2 * time.Second
+	// A sidecar always repeats its request, but may be slow: it has little CPU time, and first opens a connection. So its
+	// waiter stays for this much longer, unless the repetition has arrived.
 	sidecarPatience = 3 * time.Second
 	repetitionPoll  = 100 * time.Millisecond
+	// withdrawalTime is the last part of the shutdown, which is left for removing these waiters.
+	withdrawalTime = 500 * time.Millisecond
 )
 
 // A lateOutcome is the outcome of a request whose caller has stopped waiting. The withdrawal begins when the outcome
@@ -40,13 +41,13 @@ func (c *Core) Abandon(a *Acquisition, cause error) {
 	switch {
 	case a.late.expected:
 		if a.late.events.Add(1) == 2 {
-			c.withdraw(a, 0)
+			c.withdraw(a, false)
 		}
 	case !a.MayHaveJoined():
 	case errors.Is(cause, store.ErrClosed) && a.Repeatable:
-		c.withdraw(a, keepPlaceAfterStop)
+		c.withdraw(a, true)
 	default:
-		c.withdraw(a, 0)
+		c.withdraw(a, false)
 	}
 }
 
@@ -58,12 +59,12 @@ func (c *Core) lateOutcomeOf(a *Acquisition) func(znode.Outcome, error) {
 			a.late.outcome = &out
 		}
 		if a.late.events.Add(1) == 2 {
-			c.withdraw(a, 0)
+			c.withdraw(a, false)
 		}
 	}
 }
 
-func (c *Core) withdraw(a *Acquisition, pause time.Duration) {
+func (c *Core) withdraw(a *Acquisition, keepPlace bool) {
 	switch {
 	case a.late.outcome != nil:
 		a.Outcome(a.late.outcome)
@@ -71,9 +72,10 @@ func (c *Core) withdraw(a *Acquisition, pause time.Duration) {
 		a.OutcomeUnknown()
 	}
 	a.CallerGone()
-	patienceEnds := clock.Boot() + pause + sidecarPatience
-	c.After(pause, func(ctx context.Context) error {
-		for pause > 0 && a.route == Sidecar && clock.Boot() < patienceEnds && c.isOnlyAttempt(a) && clock.Sleep(ctx, repetitionPoll) {
+	c.Do(func(ctx context.Context) error {
+		if keepPlace {
+			keepPlace = false // not again after an error
+			c.awaitRepetition(a)
 		}
 		for {
 			var step attempt.Step
@@ -83,7 +85,7 @@ func (c *Core) withdraw(a *Acquisition, pause time.Duration) {
 			}
 			as := access.ForCleanup(ctx)
 			if step.State != attempt.CleanUp {
-				as = access.WithClient(ctx, a.client)
+				as = access.WithClient(ctx, a.caller.client)
 			}
 			out, err := c.store.Do(as, &znode.Request{Session: step.Session, Ops: step.Ops})
 			if err != nil {
@@ -92,6 +94,29 @@ func (c *Core) withdraw(a *Acquisition, pause time.Duration) {
 			a.Outcome(&out)
 		}
 	})
+}
+
+// awaitRepetition gives the client of a the time to repeat its request.
+func (c *Core) awaitRepetition(a *Acquisition) {
+	end := clock.Boot() + keepPlaceAfterStop + sidecarPatience
+	clock.Sleep(c.patience, keepPlaceAfterStop)
+	for a.caller.Route == Sidecar && clock.Boot() < end && c.isOnlyAttempt(a) && clock.Sleep(c.patience, repetitionPoll) {
+	}
+}
+
+// Finish waits until all withdrawals have ended or ctx ends. Shortly before ctx's deadline, it stops waiting for
+// repetitions. Otherwise the member would close first, and a waiter without a client could get the lock.
+func (c *Core) Finish(ctx context.Context) {
+	if deadline, ok := ctx.Deadline(); ok {
+		defer time.AfterFunc(time.Until(deadline)-withdrawalTime, c.endPatience).Stop()
+	}
+	c.Retrier.Finish(ctx)
+}
+
+// Close cancels the withdrawals and waits until they have ended.
+func (c *Core) Close() {
+	c.endPatience()
+	c.Retrier.Close()
 }
 
 // isOnlyAttempt reports whether the request is in its queue, and no other attempt uses that entry.
