@@ -162,7 +162,7 @@ func manyReaders(s *scene) {
 		s.force(read, forced.token)
 		reconnect()
 		forced.lost("unknown", "forced")
-		s.eventually("a keepalive has asked about the reader", func() bool { return len(d.proxy.seen(answerTo(confirms(reader)))) > 0 })
+		d.proxy.await(s, "a keepalive has asked about the reader", answerTo(confirms(reader)))
 		verify()
 	})(s)
 }

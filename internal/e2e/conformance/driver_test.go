@@ -265,40 +265,52 @@ func (k *call) releaseLost() {
 	}
 }
 
-// A trace records a driver's commands, events, standard error and frames. A failed test prints its end.
+// A trace records a driver's commands, events, standard error and frames. A failed test prints its end. Lines are
+// formatted only then: with the race detector, that would slow the proxy so much that clients leave it.
 type trace struct {
-	mu    sync.Mutex
-	lines []string
+	mu     sync.Mutex
+	lines  []func() string // the latest ones
+	stderr strings.Builder
 }
 
+const traceLines = 100
+
 func newTrace(t *testing.T, name string) *trace {
-	const shown = 100
 	tr := &trace{}
 	t.Cleanup(func() {
 		tr.mu.Lock()
 		defer tr.mu.Unlock()
 		if t.Failed() {
-			t.Logf("the end of the trace of %s:\n%s", name, strings.Join(tr.lines[max(0, len(tr.lines)-shown):], "\n"))
+			var text strings.Builder
+			for _, line := range tr.lines {
+				text.WriteString(line())
+			}
+			t.Logf("the end of the trace of %s:\n%s", name, &text)
 		}
 	})
 	return tr
 }
 
+// add records a line. The arguments must not change afterwards.
 func (tr *trace) add(format string, args ...any) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	tr.lines = append(tr.lines, time.Now().Format("04:05.000 ")+fmt.Sprintf(format, args...))
+	now := time.Now()
+	tr.lines = append(tr.lines, func() string { return now.Format("04:05.000 ") + fmt.Sprintf(format, args...) + "\n" })
+	tr.lines = tr.lines[max(0, len(tr.lines)-traceLines):]
 }
 
 // logged reports whether the driver's standard error has the text.
 func (tr *trace) logged(text string) bool {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	return slices.ContainsFunc(tr.lines, func(line string) bool { return strings.Contains(line, " stderr ") && strings.Contains(line, text) })
+	return strings.Contains(tr.stderr.String(), text)
 }
 
 // Write records standard error.
 func (tr *trace) Write(text []byte) (int, error) {
 	tr.add("stderr   %s", strings.TrimSpace(string(text)))
-	return len(text), nil
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	return tr.stderr.Write(text)
 }

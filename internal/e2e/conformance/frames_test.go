@@ -92,7 +92,7 @@ func oversizedKeepAlive(s *scene) {
 		for range wire.MaxHolds / perCall {
 			d.hold(manyLocks(perCall))
 		}
-		s.eventually("a keepalive is full", func() bool { return len(d.proxy.seen(full)) > 0 })
+		d.proxy.await(s, "a keepalive is full", full)
 		verify()
 	})(s)
 }

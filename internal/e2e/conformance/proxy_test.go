@@ -158,10 +158,10 @@ func (p *proxy) passes(k *packet) bool {
 	}
 	p.packets = append(p.packets, k)
 	if slices.ContainsFunc(p.filters, func(f *filter) bool { return (*f)(k) }) {
-		p.trace.add("%s WITHHELD", k)
+		p.trace.add("%s WITHHELD", new(*k))
 		return false
 	}
-	p.trace.add("%s", k)
+	p.trace.add("%s", new(*k))
 	return true
 }
 
@@ -191,7 +191,7 @@ func (p *proxy) forward(packets []*packet) {
 // deliver sends withheld or invented packets in one message.
 func (p *proxy) deliver(packets ...*packet) {
 	for _, k := range packets {
-		p.trace.add("%s DELIVERED", k)
+		p.trace.add("%s DELIVERED", new(*k))
 	}
 	p.forward(packets)
 }
@@ -246,6 +246,19 @@ func (p *proxy) seen(matches filter) []*packet {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(p.packets), func(k *packet) bool { return !matches(k) })
+}
+
+// await waits until a packet has matched. It looks at each packet once, so it does not slow a busy proxy.
+func (p *proxy) await(s *scene, condition string, matches filter) {
+	s.t.Helper()
+	checked := 0
+	s.eventually(condition, func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		found := slices.ContainsFunc(p.packets[checked:], matches)
+		checked = len(p.packets)
+		return found
+	})
 }
 
 // admit limits new connections to the endpoints for which admits returns true. nil admits all.
