@@ -179,7 +179,7 @@ func testSignalEndsWait(t *testing.T, c *clustertest.Cluster) {
 	k.signal(t, syscall.SIGTSTP) // must not stop the sidecar, because no shell could resume it
 	k.signal(t, syscall.SIGTERM)
 	k.checkExit(t, 143)
-	runContainer(t, c, `exit 0`, "--lock", "waited", "--wait", "300ms").checkExit(t, 112)
+	runContainer(t, c, `exit 0`, "--lock", "waited", "--wait", "5s").checkExit(t, 112) // 115 if it is too short to join the queue
 	holder.createFile(t, "stop")
 	holder.checkExit(t, 0)
 	if _, err := os.Stat(filepath.Join(k.dir, "ran")); err == nil {
