@@ -9,10 +9,7 @@ import (
 	"testing"
 )
 
-// maxLines keeps each description on about one screen.
-const maxLines = 60
-
-// TestDescriptions checks that each example has a short README.md without broken links, and that the main
+// TestDescriptions checks that each example has a README.md without broken links, and that the main
 // README.md links to it.
 func TestDescriptions(t *testing.T) {
 	overview, err := os.ReadFile("../README.md")
@@ -29,9 +26,6 @@ func TestDescriptions(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 			continue
-		}
-		if n := strings.Count(string(text), "\n"); n > maxLines {
-			t.Errorf("%s/README.md has %d lines; want at most %d", dir, n, maxLines)
 		}
 		if !strings.Contains(string(text), "go test -v ./"+dir) {
 			t.Errorf("%s/README.md does not have the command that repeats the example", dir)

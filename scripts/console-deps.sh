@@ -21,6 +21,6 @@ copy preact/dist/preact.mjs preact.js
 copy preact/hooks/dist/hooks.mjs hooks.js
 copy htm/dist/htm.mjs htm.js
 cp "$work/preact/LICENSE" LICENSE.preact
-sed 's/^ *//' "$work/htm/LICENSE" >LICENSE.htm # the binary embeds it, and needs no indentation
+cp "$work/htm/LICENSE" LICENSE.htm
 sha256sum -- *.js LICENSE.* >SHA256SUMS
 echo "httpapi/console/vendor has preact $preact and htm $htm"

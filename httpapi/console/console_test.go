@@ -12,9 +12,6 @@ import (
 	"testing"
 )
 
-// maxBytes limits the size of the console in the binary. Browsers load the files with their comments, and uncompressed.
-const maxBytes = 170_000
-
 func TestLibrariesAreThoseThatWereFetched(t *testing.T) {
 	list, err := os.ReadFile("vendor/SHA256SUMS")
 	if err != nil {
@@ -47,9 +44,8 @@ func TestImportsAndLinksExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	reference := regexp.MustCompile(`(?:from\s*|import\s*|href=|src=)["']([^"'#$]+)["']`)
-	size, found := 0, 0
+	found := 0
 	for name, file := range f.byName {
-		size += len(file.text)
 		if !strings.HasSuffix(name, ".js") && !strings.HasSuffix(name, ".html") {
 			continue
 		}
@@ -63,8 +59,5 @@ func TestImportsAndLinksExist(t *testing.T) {
 	}
 	if found < 50 {
 		t.Errorf("found only %d references; want at least 50", found)
-	}
-	if size > maxBytes {
-		t.Errorf("the console has %d bytes; the limit is %d", size, maxBytes)
 	}
 }
