@@ -28,6 +28,9 @@ go test -race -timeout 2h -count "$((4 * factor))" \
 echo "== comparison with Apache ZooKeeper: $((200 * factor)) random scripts"
 go test -race -timeout 6h ./zkapi/differential -scripts "$((200 * factor))"
 
+echo "== fault tests against members with the race detector"
+scripts/race-members.sh
+
 export LK_TEST_FULL_LOAD=1 # the clients of the following tests do not pause
 
 echo "== fault tests: $((3 * factor)) times"

@@ -51,6 +51,16 @@ func Binary(tb testing.TB) string {
 	return path
 }
 
+// memberBinary returns the binary that members run: the one in LK_TEST_MEMBER, such as a build with the race detector,
+// or else that of Binary.
+func memberBinary(tb testing.TB) string {
+	tb.Helper()
+	if path := os.Getenv("LK_TEST_MEMBER"); path != "" {
+		return path
+	}
+	return Binary(tb)
+}
+
 func (b *binaryBuild) get() (string, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

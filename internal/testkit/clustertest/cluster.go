@@ -64,7 +64,7 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 	tb.Helper()
 	binary := o.Binary
 	if binary == "" {
-		binary = Binary(tb)
+		binary = memberBinary(tb)
 	}
 	c := &Cluster{dial: (&net.Dialer{}).DialContext}
 	if o.Network != nil {

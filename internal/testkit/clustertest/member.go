@@ -298,7 +298,7 @@ func NewMember(tb testing.TB, name string, flags ...string) *Member {
 		HTTP: loopbackAddress(ports[0]), Client: loopbackAddress(ports[1]), Peer: loopbackAddress(ports[2]), ZooKeeper: loopbackAddress(ports[3]),
 	}
 	m.command = append([]string{
-		Binary(tb), "serve", "--name", m.Name, "--data-dir", m.DataDir,
+		memberBinary(tb), "serve", "--name", m.Name, "--data-dir", m.DataDir,
 		"--http-listen", m.HTTP, "--client-listen", m.Client, "--peer-listen", m.Peer, "--zookeeper-listen", m.ZooKeeper,
 	}, flags...)
 	tb.Cleanup(func() { m.cleanUp(tb) })
