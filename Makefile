@@ -44,7 +44,7 @@ SOAK ?= 1
 # The main module's packages. Suites run real processes, and need Java, root or the repository's history. The others
 # need only Go, except for their tests named TestSystem….
 ALL    = $(patsubst github.com/lockkeeper/lockkeeper/%,./%,$(shell $(GO) list ./...))
-SUITES = $(filter-out ./internal/e2e/arch ./internal/e2e/holds,$(filter ./internal/e2e/% ./zkapi/differential,$(ALL)))
+SUITES = $(filter-out ./internal/e2e/arch,$(filter ./internal/e2e/% ./zkapi/differential,$(ALL)))
 UNITS  = $(filter-out $(SUITES),$(ALL))
 
 # $(call having,PREFIX,PACKAGES) returns the packages that have a test with this prefix. Linking the others takes time.
@@ -85,7 +85,7 @@ test: build ## run the tests that need only Go
 	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 4 -skip '^Test(System|Timed)' $(UNITS)
 
 .PHONY: test-all
-test-all: test-deps alone race suites modules python typescript java readme fuzz check lint ## run all other tests and checks; installs missing programs (Debian, root)
+test-all: test-deps check lint alone race suites modules python typescript java readme fuzz ## run all other tests and checks; installs missing programs (Debian, root)
 	@scripts/slowest.sh
 
 .PHONY: test-deps
@@ -185,7 +185,7 @@ holds-kills: build # check that a sidecar keeps no lock of a caller that has lef
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' HOLDS_KILLS=$(or $(KILLS),50) \
 		CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestCallersThatLeaveKeepNoLock$$' -v -count=1 -timeout 0
 holds-rules: # show that "holds" finds errors: take out the rules that keep both sides in agreement, one at a time
-	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestMissingRulesAreFound$$' -v -count=1 -timeout 0
+	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestReplacementsFitTheSources$$' -v -count=1 -timeout 0
 
 .PHONY: many-jobs
 many-jobs: build # check that JOBS (100000) stored jobs cost an idle member nothing, and are forgotten although the leader dies

@@ -14,7 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 )
 
-// rulesVariable makes TestMissingRulesAreFound run its changed builds, which takes some minutes.
+// rulesVariable makes TestReplacementsFitTheSources also run the changed builds, which takes some minutes.
 const rulesVariable = "HOLDS_RULES"
 
 const repository = "../../.."
@@ -114,9 +114,9 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 	},
 }
 
-// TestMissingRulesAreFound takes one rule at a time out of the product, and expects TestProgramAndClusterAgree to fail for
-// that reason. Without rulesVariable, it checks only that the replacements fit the sources.
-func TestMissingRulesAreFound(t *testing.T) {
+// TestReplacementsFitTheSources checks that each text of missingRules occurs once. Only with rulesVariable does it take the
+// rules out of the product, one at a time, and expect TestProgramAndClusterAgree to fail for that reason.
+func TestReplacementsFitTheSources(t *testing.T) {
 	for _, missing := range missingRules {
 		t.Run(missing.rule, func(t *testing.T) {
 			source, err := os.ReadFile(filepath.Join(repository, missing.file))
