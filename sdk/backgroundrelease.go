@@ -8,42 +8,41 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
-// releaseInBackground is release without waiting for the answer, for one hold or for those of a MultiLock. The holds
-// have ended. The caller must not hold Client.mu.
+// beginRelease ends the hold, and returns the result of Release. If ended is true, the caller releases the lock.
+func (h *Hold) beginRelease() (ended bool, _ error) {
+	if h.exit() {
+		return false, nil
+	}
+	h.endIfOverdue()
+	if h.endForRelease() {
+		return true, nil
+	}
+	if err := h.endCause(); isLoss(err) {
+		return false, annotate("release", h.name, err)
+	}
+	return false, annotate("release", h.name, ErrNotHeld)
+}
+
+// releaseInBackground releases holds that have ended, without waiting for the answers. The caller must not hold Client.mu.
 func (c *Client) releaseInBackground(holds ...*Hold) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Unlike submit, this leaves the write to writeLoop, so that the caller's next request can join the message.
-	c.releaseInBackgroundLocked(holds)
-}
-
-func (c *Client) releaseInBackgroundLocked(holds []*Hold) {
-	k := newReleaseCall(holds...)
-	k.onFinish = func(_ *wire.Frame, err error) { c.handleReleasedLocked(k, err) }
-	c.releaseCount++
 	for _, h := range holds {
+		k := newReleaseCall(h)
+		k.onFinish = func(_ *wire.Frame, err error) { c.handleReleasedLocked(k, err) }
 		h.enterPhase(phaseReleasing)
 		h.notifyState()
 		c.releasing[h.name] = append(c.releasing[h.name], k)
-	}
-	if err := c.submitLocked(k); err != nil {
-		c.handleReleasedLocked(k, err)
+		// Unlike submit, this leaves the write to writeLoop, so that the caller's next request can join the message.
+		c.submitReleaseLocked(k)
 	}
 }
 
 // handleReleasedLocked records the result of a background release, and wakes the requests that wait for it.
 func (c *Client) handleReleasedLocked(k *call, err error) {
 	defer close(k.done)
-	c.releaseCount--
-	for _, h := range k.released {
-		removeCall(c.releasing, h.name, k)
-	}
-	if err != nil && len(k.released) > 1 { // the error may be about one lock only
-		for _, h := range k.released {
-			c.releaseInBackgroundLocked([]*Hold{h})
-		}
-		return
-	}
+	h := k.released
+	removeCall(c.releasing, h.name, k)
 	outcome := phaseReleased // after other errors as well: the program has given up the hold
 	switch {
 	case errors.Is(err, ErrLost):
@@ -51,23 +50,21 @@ func (c *Client) handleReleasedLocked(k *call, err error) {
 	case err != nil && !matchesAny(err, ErrNotHeld, ErrReleased, ErrClosed):
 		c.cfg.log.Warn("release failed, the lock may stay held until its session ends", "lock", k.frame.Name, "err", err)
 	}
-	for _, h := range k.released {
-		// After ErrClosed, Close is running, and checks that the lock becomes free. A postponed release continues.
-		if !errors.Is(err, ErrClosed) && !isPostponed(err) {
-			c.forgetHoldLocked(h)
-		}
-		h.enterPhase(outcome)
-		h.notifyState()
+	// After ErrClosed, Close is running, and checks that the lock becomes free. A postponed release continues.
+	if !errors.Is(err, ErrClosed) && !isPostponed(err) {
+		c.forgetHoldLocked(h)
 	}
+	h.enterPhase(outcome)
+	h.notifyState()
 }
 
-// awaitReleases blocks until the background releases that could change the answer to k have their results, or until
-// ctx ends. It does not wait for releases that begin later.
+// awaitEarlierCalls blocks until the background releases and the departures that could change the answer to k have their
+// results, or until ctx ends. It does not wait for those that begin later.
 //
 // A member runs the requests of a stream concurrently, so k can reach the leader before an earlier release. A plain
 // Lock does not mind: it waits behind the released hold, and gets a new token. The release names the old token, so it
 // never ends the new hold. Such a Lock is therefore sent at once, and can share the release's commit.
-func (c *Client) awaitReleases(ctx context.Context, k *call) error {
+func (c *Client) awaitEarlierCalls(ctx context.Context, k *call) error {
 	f := &k.frame
 	seesQueue := f.WaitMS == 0 || f.MaxQueue > 0 || k.cfg.onWait != nil
 	refuses := f.Deadlock == string(DeadlockRefuse) && k.cfg.recipe != semaphoreRecipe
@@ -78,28 +75,25 @@ func (c *Client) awaitReleases(ctx context.Context, k *call) error {
 	for {
 		c.mu.Lock()
 		last = cmp.Or(last, c.lastID)
-		r := c.releaseBeforeLocked(k, last, refuses)
+		ended := cmp.Or(c.releaseBeforeLocked(k, last, refuses), k.departureBefore(last))
 		c.mu.Unlock()
-		if r == nil {
+		if ended == nil {
 			return nil
 		}
 		select {
-		case <-r.done:
+		case <-ended:
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		}
-		if len(r.released) > 1 {
-			last = 0 // the client may now release these locks one by one
 		}
 	}
 }
 
-// releaseBeforeLocked returns a background release with an id up to last that concerns one of k's locks or, with
-// byOwner, another lock of k's owner, which could be part of a deadlock. It returns nil if there is none.
-func (c *Client) releaseBeforeLocked(k *call, last uint64, byOwner bool) *call {
+// releaseBeforeLocked returns the channel done of a background release with an id up to last that concerns one of k's
+// locks or, with byOwner, another lock of k's owner, which could be part of a deadlock. It returns nil if there is none.
+func (c *Client) releaseBeforeLocked(k *call, last uint64, byOwner bool) <-chan struct{} {
 	for _, name := range k.names() {
 		if pending := c.releasing[name]; len(pending) > 0 && pending[0].frame.ID <= last {
-			return pending[0]
+			return pending[0].done
 		}
 	}
 	if !byOwner {
@@ -107,8 +101,8 @@ func (c *Client) releaseBeforeLocked(k *call, last uint64, byOwner bool) *call {
 	}
 	for _, pending := range c.releasing {
 		for _, r := range pending {
-			if r.frame.ID <= last && r.session == k.session && r.released[0].cfg.owner == k.cfg.owner {
-				return r
+			if r.frame.ID <= last && r.session == k.session && r.released.cfg.owner == k.cfg.owner {
+				return r.done
 			}
 		}
 	}

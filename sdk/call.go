@@ -20,7 +20,7 @@ type call struct {
 	frame       wire.Frame      // as it is sent, unless step says otherwise
 	session     *Session        // must be attached before the call is sent; nil: none
 	cfg         *lockConfig     // options of the lock that the call requests; nil: it requests none
-	released    []*Hold         // the holds that the call releases; nil: none
+	released    *Hold           // the hold that the call releases; nil: none
 	ticket      *Ticket         // the ticket whose position the call updates; nil: the call is not from Ticket.Wait
 	adopts      *Hold           // the hold that Adopt asks for; nil: the call is not from Adopt
 	withdraws   bool            // a release without a Hold, such as one by a ticket or a request id
@@ -85,11 +85,18 @@ func (c *Client) requestID(number uint64) string {
 
 // submit sends a call, or keeps it until it can be sent. It returns an error if the client or the session has
 // ended, or if a limit is reached.
-func (c *Client) submit(k *call) error {
+func (c *Client) submit(k *call) (err error) {
+	c.inOneMessage(func() { err = c.submitLocked(k) })
+	return err
+}
+
+// inOneMessage runs submit with Client.mu held. The requests that it submits share a message, as far as the member's
+// limits allow.
+func (c *Client) inOneMessage(submit func()) {
 	c.mu.Lock()
 	st := c.stream
 	isWriter := st != nil && st.becomeWriter()
-	err := c.submitLocked(k)
+	submit()
 	var message []byte
 	if isWriter {
 		message = st.takeAsCaller()
@@ -98,7 +105,6 @@ func (c *Client) submit(k *call) error {
 	if message != nil {
 		st.writeAsCaller(c, message)
 	}
-	return err
 }
 
 func (c *Client) submitLocked(k *call) error {
@@ -151,6 +157,9 @@ func (c *Client) registerLocked(k *call) {
 	if k.withdraws {
 		k.session.countWithdrawals(k.names(), 1)
 	}
+	if k.released != nil {
+		c.releaseCount++
+	}
 	c.calls[k.frame.ID] = k
 	if k.session != nil {
 		k.session.calls[k.frame.ID] = k
@@ -196,6 +205,9 @@ func (c *Client) finishLocked(k *call, err error) {
 	if s := k.session; s != nil && s.calls[k.frame.ID] == k {
 		delete(s.calls, k.frame.ID)
 		s.countContenders(k.cfg, -1, k.names()...)
+		if k.released != nil {
+			c.releaseCount--
+		}
 	}
 	c.clearInFlightLocked(k)
 	if k.mayReturnHold() {
@@ -268,10 +280,7 @@ func wake(ch chan<- struct{}) {
 // requestHold submits a call that asks for a hold or for a ticket, and waits for the result. If ctx ends first, it
 // abandons the call and returns ctx's cause.
 func (c *Client) requestHold(ctx context.Context, k *call) error {
-	if err := c.awaitReleases(ctx, k); err != nil {
-		return err
-	}
-	if err := c.awaitDepartures(ctx, k); err != nil {
+	if err := c.awaitEarlierCalls(ctx, k); err != nil {
 		return err
 	}
 	k.holdValues = ctx

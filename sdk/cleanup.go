@@ -1,8 +1,6 @@
 package sdk
 
 import (
-	"cmp"
-	"context"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -101,35 +99,16 @@ func (k *call) endDeparture() {
 	k.departure = nil
 }
 
-// awaitDepartures blocks a try until the earlier acquires that its session has given up have left its queues, or until
-// ctx ends. A member could refuse the try because of them.
-func (c *Client) awaitDepartures(ctx context.Context, k *call) error {
+// departureBefore returns the channel ended of a departure from one of a try's queues, of an acquire with an id up to
+// last: a member could refuse the try because of that acquire. It returns nil if there is none, or if k is no try.
+func (k *call) departureBefore(last uint64) <-chan struct{} {
 	if k.frame.WaitMS != 0 || k.enqueues() || k.session == nil {
 		return nil
 	}
-	var last uint64 // id of the latest call before k
-	for {
-		c.mu.Lock()
-		last = cmp.Or(last, c.lastID)
-		d := k.departureBefore(last)
-		c.mu.Unlock()
-		if d == nil {
-			return nil
-		}
-		select {
-		case <-d.ended:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// departureBefore returns the departure from one of k's queues of an acquire with an id up to last, or nil.
-func (k *call) departureBefore(last uint64) *departure {
 	for _, name := range k.names() {
 		for _, other := range k.session.departures[name] {
 			if other.departure.acquire <= last {
-				return other.departure
+				return other.departure.ended
 			}
 		}
 	}

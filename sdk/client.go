@@ -30,8 +30,8 @@ type Client struct {
 	calls          map[uint64]*call             // calls without a result, by id
 	awaitingStream []*call                      // calls that wait for the next stream, except those in Session.awaitingAttach
 	delayed        []*call                      // calls that wait for their next retry
-	releasing      map[string][]*call           // background releases without a result, by the name of each lock
-	releaseCount   int                          // number of these calls
+	releasing      map[string][]*call           // background releases without a result, by the name of the lock
+	releaseCount   int                          // calls that release a hold; WithMaxPending does not count them
 	unconfirmed    []*Hold                      // wait for room in a keepalive; see holdsToConfirmLocked
 	sessions       map[uint64]*Session          // sessions that have not ended, by number
 	byID           map[SessionID]*Session       // open sessions

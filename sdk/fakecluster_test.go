@@ -27,6 +27,7 @@ type fakeCluster struct {
 	raised     map[uint64]time.Duration // TTLs of sessions that have asked for a longer one
 	streams    []*fakeStream
 	keepAlives int
+	messages   int
 	attaches   map[uint64]int // number of attaches of each session, including the one that opened it
 
 	delay   func(f *wire.Frame) bool // reports whether runDelayed executes the request later; nil: never
@@ -213,6 +214,7 @@ func (s *fakeStream) Write(message []byte) error {
 	time.Sleep(s.cluster.writeTime * time.Duration(len(message)>>10))
 	s.cluster.mu.Lock()
 	defer s.cluster.mu.Unlock()
+	s.cluster.messages++
 	var f wire.Frame
 	for d := wire.NewDecoder(message); ; {
 		if err := d.Next(&f); errors.Is(err, io.EOF) {

@@ -136,17 +136,11 @@ func (h *Hold) State() State {
 // matches [ErrNotHeld]. A reentrant lock ([WithReentrant]) is released after as many calls of Unlock as of
 // Lock.
 func (h *Hold) Unlock(ctx context.Context) error {
-	if h.exit() {
-		return nil
+	k, err := h.beginUnlock()
+	if k != nil {
+		err = h.session.client.release(ctx, k)
 	}
-	if err := h.Err(); err != nil && isLoss(err) {
-		return annotate("unlock", h.name, err)
-	}
-	h.endForRelease()
-	if p := h.phase.Load(); p == phaseReleased || p == phaseLost || h.isOrphaned() {
-		return annotate("unlock", h.name, h.session.client.takeLateResult(h))
-	}
-	return annotate("unlock", h.name, h.session.client.release(ctx, h))
+	return annotate("unlock", h.name, err)
 }
 
 // Release is Unlock without the wait: it ends the hold's context with [ErrReleased] and returns at once. The client
@@ -161,18 +155,11 @@ func (h *Hold) Unlock(ctx context.Context) error {
 // client has not learned of yet: State and [OnState] report the outcome later. If the hold was released before, the
 // error matches [ErrNotHeld]. For a reentrant lock, Release counts like Unlock.
 func (h *Hold) Release() error {
-	if h.exit() {
-		return nil
-	}
-	h.endIfOverdue()
-	if h.endForRelease() {
+	ended, err := h.beginRelease()
+	if ended {
 		h.session.client.releaseInBackground(h)
-		return nil
 	}
-	if err := h.endCause(); isLoss(err) {
-		return annotate("release", h.name, err)
-	}
-	return annotate("release", h.name, ErrNotHeld)
+	return err
 }
 
 // errReleaseBegun is the cause of the end of a hold whose state is Uncertain until its release has an outcome.

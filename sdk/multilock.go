@@ -177,71 +177,56 @@ func (m *MultiHold) Err() error {
 
 // Unlock releases all locks. It works like [Hold.Unlock] and joins the errors of the locks.
 func (m *MultiHold) Unlock(ctx context.Context) error {
-	if m.Err() != nil {
-		return m.unlockEach(ctx) // a lock was lost, or Unlock was called before: the holds may be in different states
+	c := m.client
+	calls, results := make([]*call, len(m.holds)), make([]error, len(m.holds))
+	for i, h := range m.holds {
+		calls[i], results[i] = h.beginUnlock()
 	}
-	k := newReleaseCall(m.holds...)
-	for _, h := range m.holds {
-		h.markProgramDone()
-		h.endForRelease()
-		h.enterPhase(phaseReleasing)
-		h.notifyState()
-	}
-	err := m.client.submit(k)
-	if err == nil {
-		if err := m.client.await(ctx, k); err != nil {
-			return fmt.Errorf("unlock: %w: %w", ErrUncertain, err)
+	c.inOneMessage(func() {
+		for _, k := range calls {
+			if k != nil {
+				c.submitReleaseLocked(k)
+			}
 		}
-		err = k.err
-	}
-	if err != nil && !isSessionEnd(err) {
-		return m.explainFailure(ctx, k, err)
-	}
+	})
 	var errs []error
-	for _, h := range m.holds {
-		errs = append(errs, annotate("unlock", h.name, m.client.finishRelease(h, k, err, false)))
+	for i, k := range calls {
+		if k != nil {
+			results[i] = c.awaitRelease(ctx, k)
+		}
+		errs = append(errs, annotate("unlock", m.holds[i].name, results[i]))
 	}
-	return errors.Join(errs...)
+	err := errors.Join(errs...)
+	if errors.Is(err, ErrUncertain) {
+		m.keepResults(results)
+	}
+	return err
 }
 
-// explainFailure finds out which locks the error of the release k is about, by releasing each of them again.
-func (m *MultiHold) explainFailure(ctx context.Context, k *call, err error) error {
-	if each := m.unlockEach(ctx); each != nil {
-		return each
+// keepResults keeps the results that an uncertain Unlock already has. The next Unlock would otherwise report ErrNotHeld for
+// the locks whose releases were confirmed in time.
+func (m *MultiHold) keepResults(results []error) {
+	m.client.mu.Lock()
+	defer m.client.mu.Unlock()
+	for i, h := range m.holds {
+		if !errors.Is(results[i], ErrUncertain) {
+			h.lateResult = &results[i]
+		}
 	}
-	// A repeated acquire can get one of the locks anew, with a later token. The error is then about k's token.
-	if slices.ContainsFunc(m.holds, func(h *Hold) bool { return int64(h.token) != k.frame.Token }) {
-		return nil
-	}
-	// A repeated release counts ErrNotHeld as a success, so only the first answer shows that a lock was gone.
-	if errors.Is(err, ErrLost) || errors.Is(err, ErrNotHeld) && k.sends == 1 {
-		return fmt.Errorf("unlock: %w", err)
-	}
-	return nil
 }
 
 // Release releases all locks without waiting for the service. It works like [Hold.Release] and joins the errors of
 // the locks.
 func (m *MultiHold) Release() error {
-	if m.Err() != nil { // the holds may be in different states
-		var errs []error
-		for _, h := range m.holds {
-			errs = append(errs, h.Release())
-		}
-		return errors.Join(errs...)
-	}
-	for _, h := range m.holds {
-		h.markProgramDone()
-		h.endForRelease()
-	}
-	m.client.releaseInBackground(m.holds...)
-	return nil
-}
-
-func (m *MultiHold) unlockEach(ctx context.Context) error {
+	var holds []*Hold
 	var errs []error
 	for _, h := range m.holds {
-		errs = append(errs, h.Unlock(ctx))
+		ended, err := h.beginRelease()
+		if ended {
+			holds = append(holds, h)
+		}
+		errs = append(errs, err)
 	}
+	m.client.releaseInBackground(holds...)
 	return errors.Join(errs...)
 }

@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"context"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -16,14 +17,7 @@ func TestMultiHoldContextChecksTheClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asleep atomic.Int64
 		f := newFakeCluster(fakeTTL)
-		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
-			if r.Kind == wire.AcquireAll {
-				s.sendLocked(&wire.Frame{
-					Kind: wire.OK, ID: r.ID, State: wire.Held, Names: r.Names, Contenders: []wire.Contender{{Token: 7}, {Token: 7}},
-				})
-			}
-			return r.Kind != wire.AcquireAll
-		}
+		grantAll(f)
 		c := f.client(t, func(cfg *config) {
 			clock := cfg.clock
 			cfg.clock = func() time.Duration { return clock() + time.Duration(asleep.Load()) }
@@ -65,5 +59,77 @@ func TestMultiLockSendsCompatAll(t *testing.T) {
 				t.Errorf("the requests have compat %q", compat)
 			}
 		})
+	})
+}
+
+// grantAll makes the fake cluster grant each request for several locks, each lock with a token of its own.
+func grantAll(f *fakeCluster) {
+	f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
+		if r.Kind != wire.AcquireAll {
+			return true
+		}
+		answer := &wire.Frame{Kind: wire.OK, ID: r.ID, State: wire.Held, Names: r.Names}
+		for _, name := range r.Names {
+			f.token++
+			f.queues[name] = []*fakeWaiter{{token: f.token, session: r.Session}}
+			answer.Contenders = append(answer.Contenders, wire.Contender{Token: f.token})
+		}
+		s.sendLocked(answer)
+		return false
+	}
+}
+
+func lockMany(t *testing.T, c *Client, n int) *MultiHold {
+	t.Helper()
+	names := make([]string, n)
+	for i := range names {
+		names[i] = "many/" + strconv.Itoa(i)
+	}
+	m, err := c.MultiLock(names).Lock(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestReleasesOfSeveralLocksShareAMessage(t *testing.T) {
+	for _, n := range []int{2, 500} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(fakeTTL)
+			grantAll(f)
+			c := f.client(t)
+			for name, release := range map[string]func(*MultiHold) error{
+				"Unlock":  func(m *MultiHold) error { return m.Unlock(t.Context()) },
+				"Release": (*MultiHold).Release,
+			} {
+				m := lockMany(t, c, n)
+				f.locked(func() { f.messages = 0 })
+				wantError(t, name, release(m), nil)
+				synctest.Wait()
+				if f.messages != 1 {
+					t.Errorf("%s of %d locks has sent %d messages; want 1", name, n, f.messages)
+				}
+			}
+		})
+	}
+}
+
+func TestUnlockOfManyLocksNeitherMeetsNorUsesUpALimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		f.maxInFlight, f.writeTime = 128, time.Millisecond
+		grantAll(f)
+		c := f.client(t, WithMaxPending(4))
+		m := lockMany(t, c, 500)
+		unlocked := make(chan error)
+		go func() { unlocked <- m.Unlock(t.Context()) }()
+		synctest.Wait() // the first releases are being written
+		lock(t, c.Mutex("other"))
+		wantError(t, "Unlock", <-unlocked, nil)
+		for _, h := range m.Holds() {
+			if _, queued := f.queue(h.Name()); queued != 0 {
+				t.Fatalf("%s is still held", h.Name())
+			}
+		}
 	})
 }

@@ -12,50 +12,64 @@ import (
 // error and a lost hold, and after the caller has stopped waiting, the next Unlock returns the result. Release has none: only a
 // reported loss makes the hold lost. TestOutcomesOfARelease lists all differences.
 
-// release asks the service to release the lock, and waits for the answer. The caller has already canceled the
-// hold's context, so that the program's work stops first.
-func (c *Client) release(ctx context.Context, h *Hold) error {
+// beginUnlock ends the hold, so that the program's work stops first, and returns the call that releases the lock. If no
+// request is needed, it returns nil and the result of Unlock.
+func (h *Hold) beginUnlock() (*call, error) {
+	if h.exit() {
+		return nil, nil
+	}
+	if err := h.Err(); err != nil && isLoss(err) {
+		return nil, err
+	}
+	h.endForRelease()
+	if p := h.phase.Load(); p == phaseReleased || p == phaseLost || h.isOrphaned() {
+		return nil, h.session.client.takeLateResult(h)
+	}
+	return newUnlockCall(h), nil
+}
+
+// newUnlockCall is newReleaseCall for a caller that waits for the answer. An earlier call may have released the hold.
+func newUnlockCall(h *Hold) *call {
 	k := newReleaseCall(h)
-	repeated := !h.enterPhase(phaseReleasing)
-	if repeated {
+	if k.maybeDone = !h.enterPhase(phaseReleasing); k.maybeDone {
 		h.unlockedAgain.Store(true)
 	}
 	h.notifyState()
-	err := c.submit(k)
-	if err == nil {
-		if err := c.await(ctx, k); err != nil {
-			return fmt.Errorf("%w: %w", ErrUncertain, err)
-		}
-		err = k.err
-	}
-	return c.finishRelease(h, k, err, repeated)
+	return k
 }
 
-// newReleaseCall returns a call that releases one hold, or the holds of a MultiLock that have the first one's token.
-func newReleaseCall(holds ...*Hold) *call {
-	h := holds[0]
+func newReleaseCall(h *Hold) *call {
 	k := newCall(h.session, wire.Frame{Kind: wire.Release, Name: h.name, Token: int64(h.token)})
-	k.released = holds
-	switch {
-	case len(holds) > 1:
-		k.frame.Kind, k.frame.Name = wire.ReleaseAll, ""
-		for _, h := range holds {
-			k.frame.Names = append(k.frame.Names, h.name)
-		}
-	case h.permits > 0:
+	k.released = h
+	if h.permits > 0 {
 		k.frame.Kind = wire.ReleasePermits
 	}
 	return k
 }
 
-// finishRelease records that the call k has ended with err, and returns the error for the caller. repeated means that an
-// earlier call may have released the hold.
-func (c *Client) finishRelease(h *Hold, k *call, err error, repeated bool) error {
+// release sends the call of newUnlockCall, and waits for the answer.
+func (c *Client) release(ctx context.Context, k *call) error {
+	c.inOneMessage(func() { c.submitReleaseLocked(k) })
+	return c.awaitRelease(ctx, k)
+}
+
+// submitReleaseLocked submits a release, or finishes it with the reason why that is not possible.
+func (c *Client) submitReleaseLocked(k *call) {
+	if err := c.submitLocked(k); err != nil {
+		c.finishLocked(k, err)
+	}
+}
+
+// awaitRelease waits for the result of a release, records it, and returns the error for the caller.
+func (c *Client) awaitRelease(ctx context.Context, k *call) error {
+	if err := c.await(ctx, k); err != nil {
+		return fmt.Errorf("%w: %w", ErrUncertain, err)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	h.lateResult = nil
-	err = c.recordReleaseLocked(h, err, repeated || k.sends > 1)
-	if errors.Is(err, ErrSessionLost) && (repeated || !k.hadNoEffect()) {
+	k.released.lateResult = nil
+	err := c.recordReleaseLocked(k.released, k.err, k.maybeDone || k.sends > 1)
+	if errors.Is(err, ErrSessionLost) && !k.hadNoEffect() {
 		return fmt.Errorf("%w: %w", ErrUncertain, err) // the lock may have been released before the session was lost
 	}
 	return err
@@ -89,23 +103,12 @@ func (c *Client) recordReleaseLocked(h *Hold, err error, repeated bool) error {
 // handleLateReleaseLocked records an answer that has arrived after Unlock has returned, and keeps the result for the next
 // Unlock. The program need not call that, and the hold would otherwise stay in the session.
 func (c *Client) handleLateReleaseLocked(k *call, err error) {
-	if isSessionEnd(err) {
-		return
-	}
-	for _, h := range k.released {
-		switch {
-		case h.phase.Load() != phaseReleasing:
-		case err != nil && int64(h.token) != k.frame.Token: // k could not release this one of several locks
-			own := newReleaseCall(h)
-			own.onFinish = func(_ *wire.Frame, err error) { c.handleLateReleaseLocked(own, err) }
-			_ = c.submitLocked(own) // it fails only if the session or the client has ended
-		case err == nil || len(k.released) == 1: // an error about several locks does not show the outcome for each
-			h.lateResult = new(c.recordReleaseLocked(h, err, k.sends > 1 || h.unlockedAgain.Load()))
-		}
+	if h := k.released; !isSessionEnd(err) && h.phase.Load() == phaseReleasing {
+		h.lateResult = new(c.recordReleaseLocked(h, err, k.sends > 1 || h.unlockedAgain.Load()))
 	}
 }
 
-// takeLateResult returns the result of handleLateReleaseLocked once, and otherwise ErrNotHeld.
+// takeLateResult returns the result that was kept for the next Unlock once, and otherwise ErrNotHeld.
 func (c *Client) takeLateResult(h *Hold) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

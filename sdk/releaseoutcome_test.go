@@ -28,15 +28,15 @@ type releaseScene struct {
 	holds   []*Hold
 	unlock  func(context.Context) error // of the Hold or the MultiHold
 
-	secondToken int64 // of the second of several locks; 0: that of the first
-
 	// Guarded by cluster.mu.
-	answers    []string            // for the next requests; the last one is repeated
-	unanswered []func(code string) // each answers a request that got answerNone
+	answers    []string                       // for the requests about each lock; the last one is repeated
+	requests   map[string]int                 // their number so far, by lock
+	unanswered map[string][]func(code string) // by lock; each answers a request that got answerNone
 }
 
 func newReleaseScene(t *testing.T, answers ...string) *releaseScene {
 	s := &releaseScene{t: t, cluster: newFakeCluster(fakeTTL), answers: answers}
+	s.requests, s.unanswered = map[string]int{}, map[string][]func(string){}
 	s.cluster.afterRequest = s.answer
 	s.client = s.cluster.client(t)
 	return s
@@ -53,17 +53,15 @@ func (s *releaseScene) answer(st *fakeStream, r *wire.Frame) bool {
 	}
 	switch r.Kind {
 	case wire.Campaign, wire.AcquireAll:
-		granted := []wire.Contender{{Token: 7}, {Token: cmp.Or(s.secondToken, 7)}}
+		granted := []wire.Contender{{Token: 7}, {Token: 9}} // a repeated acquire can get a lock again, with a later token
 		st.sendLocked(&wire.Frame{Kind: wire.OK, ID: id, State: wire.Held, Token: 7, Names: r.Names, Contenders: granted})
-	case wire.Release, wire.ReleaseAll, wire.HandOver:
-		if code := s.answers[0]; code == answerNone {
-			s.unanswered = append(s.unanswered, send)
+	case wire.Release, wire.HandOver:
+		if code := s.answers[min(s.requests[r.Name], len(s.answers)-1)]; code == answerNone {
+			s.unanswered[r.Name] = append(s.unanswered[r.Name], send)
 		} else {
 			send(code)
 		}
-		if len(s.answers) > 1 {
-			s.answers = s.answers[1:]
-		}
+		s.requests[r.Name]++
 	default:
 		return true
 	}
@@ -100,29 +98,44 @@ func closeSession(s *releaseScene) { _ = s.holds[0].Session().Close(s.t.Context(
 func closeClient(s *releaseScene)  { _ = s.client.Close(s.t.Context()) }
 func stopClient(s *releaseScene)   { s.client.stop() }
 func unlockHolds(s *releaseScene)  { _ = s.unlock(s.t.Context()) }
-func orphanHold(s *releaseScene)   { s.holds[0].Orphan() }
 
-func loseHold(s *releaseScene) {
-	h := s.holds[0]
-	report := &wire.Frame{Kind: wire.HoldLost, Session: uint64(h.Session().ID()), Name: h.Name(), Token: int64(h.Token()), Cause: "forced"}
-	s.cluster.locked(func() { s.cluster.sessions[report.Session].sendLocked(report) })
+func orphanHold(s *releaseScene) {
+	for _, h := range s.holds {
+		h.Orphan()
+	}
 }
 
-// answerLate returns an event that answers the oldest request without an answer.
+func loseHold(s *releaseScene) {
+	for _, h := range s.holds {
+		report := &wire.Frame{Kind: wire.HoldLost, Session: uint64(h.Session().ID()), Name: h.Name(), Token: int64(h.Token()), Cause: "forced"}
+		s.cluster.locked(func() { s.cluster.sessions[report.Session].sendLocked(report) })
+	}
+}
+
+// answerLate returns an event that answers each lock's oldest request without an answer.
 func answerLate(code string) func(*releaseScene) {
-	return func(s *releaseScene) { s.cluster.locked(func() { s.unanswered[0](code) }) }
+	return func(s *releaseScene) {
+		for _, h := range s.holds {
+			s.answerLate(h.Name(), code)
+		}
+	}
+}
+
+func (s *releaseScene) answerLate(name, code string) {
+	s.cluster.locked(func() { s.unanswered[name][0](code) })
 }
 
 // releaseWays each take their holds, and return the call that gives them up.
 var releaseWays = [...]struct {
-	name string
-	take func(*releaseScene) func(context.Context) error
+	name    string
+	outcome int // the index in outcomes: several locks have the outcome of one
+	take    func(*releaseScene) func(context.Context) error
 }{
-	{"Hold.Unlock", func(s *releaseScene) func(context.Context) error { return s.takeOne().Unlock }},
-	{"MultiHold.Unlock", func(s *releaseScene) func(context.Context) error { return s.takeTwo().Unlock }},
-	{"Hold.Release", func(s *releaseScene) func(context.Context) error { return withoutContext(s.takeOne().Release) }},
-	{"MultiHold.Release", func(s *releaseScene) func(context.Context) error { return withoutContext(s.takeTwo().Release) }},
-	{"Term.HandOver", func(s *releaseScene) func(context.Context) error {
+	{"Hold.Unlock", 0, func(s *releaseScene) func(context.Context) error { return s.takeOne().Unlock }},
+	{"MultiHold.Unlock", 0, func(s *releaseScene) func(context.Context) error { return s.takeTwo().Unlock }},
+	{"Hold.Release", 1, func(s *releaseScene) func(context.Context) error { return withoutContext(s.takeOne().Release) }},
+	{"MultiHold.Release", 1, func(s *releaseScene) func(context.Context) error { return withoutContext(s.takeTwo().Release) }},
+	{"Term.HandOver", 2, func(s *releaseScene) func(context.Context) error {
 		term := s.takeTerm()
 		return func(ctx context.Context) error { return term.HandOver(ctx, 9) }
 	}},
@@ -132,7 +145,7 @@ func withoutContext(f func() error) func(context.Context) error {
 	return func(context.Context) error { return f() }
 }
 
-// A releaseCase is a course of events, and the outcome for each of releaseWays.
+// A releaseCase is a course of events, and its outcomes.
 type releaseCase struct {
 	name    string
 	answers []string
@@ -140,20 +153,25 @@ type releaseCase struct {
 	// Events before the call, while it may wait, and after its context has ended; nil: none.
 	before, during, after func(*releaseScene)
 
-	want outcomes
+	want      outcomes
+	multiHold string // the outcome of MultiHold.Unlock if it differs from that of Hold.Unlock
 }
 
 // An outcome has the call's error, the states of its holds some seconds later, and the error of an Unlock after that.
-type outcomes [len(releaseWays)]string
+type outcomes [3]string
 
 func TestOutcomesOfARelease(t *testing.T) {
 	for _, tt := range releaseCases {
-		for i, way := range releaseWays {
+		for _, way := range releaseWays {
 			t.Run(tt.name+"/"+way.name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s := newReleaseScene(t, tt.answers...)
-					if got := s.play(&tt, way.take(s)); got != tt.want[i] {
-						t.Errorf("the outcome is %q; want %q", got, tt.want[i])
+					want := tt.want[way.outcome]
+					if way.name == "MultiHold.Unlock" {
+						want = cmp.Or(tt.multiHold, want)
+					}
+					if got := s.play(&tt, way.take(s)); got != want {
+						t.Errorf("the outcome is %q; want %q", got, want)
 					}
 				})
 			})
@@ -253,21 +271,28 @@ func TestUnlockWithAnEndedContextLeavesNothingInTheSession(t *testing.T) {
 	})
 }
 
-// A repeated acquire can get one lock again, with a later token. The joint release names only the first lock's token.
-func TestUnlockWithAnEndedContextReleasesALockWithAnotherToken(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newReleaseScene(t, answerNone, answerOK, wire.CodeNotHeld)
-		s.secondToken = 9
-		m := s.takeTwo()
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		wantError(t, "Unlock", m.Unlock(ctx), ErrUncertain)
-		synctest.Wait()
-		answerLate(wire.CodeNotHeld)(s)
-		synctest.Wait()
-		wantState(t, m.Holds()[1], Released)
-		wantError(t, "the second Unlock", m.Unlock(t.Context()), nil)
-	})
+func TestTheNextUnlockOfSeveralLocksReturnsTheOutcomeOfAll(t *testing.T) {
+	for _, tt := range []struct{ inTime, late, want string }{
+		{answerOK, answerOK, "nil"},
+		{answerOK, wire.CodeNotHeld, "NotHeld"},
+		{wire.CodeHoldLost, answerOK, "Lost"},
+	} {
+		for _, names := range [][2]string{{"x", "y"}, {"y", "x"}} {
+			synctest.Test(t, func(t *testing.T) {
+				s := newReleaseScene(t, answerNone)
+				m := s.takeTwo()
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				time.AfterFunc(time.Second/2, func() { s.answerLate(names[0], tt.inTime) })
+				wantError(t, "Unlock", m.Unlock(ctx), ErrUncertain)
+				s.answerLate(names[1], tt.late)
+				synctest.Wait()
+				if got := sentinelsOf(m.Unlock(t.Context())); got != tt.want {
+					t.Errorf("after %s for %s and a late %s, the next Unlock = %s; want %s", tt.inTime, names[0], tt.late, got, tt.want)
+				}
+			})
+		}
+	}
 }
 
 func TestAHoldIsNotLostIfItsSecondUnlockOvertakesTheFirst(t *testing.T) {

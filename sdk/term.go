@@ -157,5 +157,5 @@ func (c *Client) handOver(ctx context.Context, h *Hold, candidate Token) error {
 		defer c.mu.Unlock()
 		return c.recordReleaseLocked(h, k.err, false)
 	}
-	return errors.Join(k.err, c.release(ctx, h)) // the service rejected the hand-over, so the leader resigns
+	return errors.Join(k.err, c.release(ctx, newUnlockCall(h))) // the service rejected the hand-over, so the leader resigns
 }
