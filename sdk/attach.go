@@ -15,8 +15,8 @@ func (c *Client) newSessionLocked(cfg sessionConfig) *Session {
 	}
 	s := &Session{
 		client: c, cfg: cfg, number: c.lastSession, opened: make(chan struct{}), requestID: c.requestID(c.lastSession),
-		holds: map[holdKey]*Hold{}, earlyLosses: map[holdKey]*LostError{},
-		earlyHandOvers: map[holdKey]Contender{}, adoptions: map[holdKey][]*call{}, withdrawals: map[string]int{},
+		holds: map[holdKey]*Hold{}, earlyHandOvers: map[holdKey]Contender{},
+		adoptions: map[holdKey][]*call{}, withdrawals: map[string]int{},
 		departures: map[string][]*call{},
 		calls:      map[uint64]*call{}, contenders: map[contenderKey]int{},
 	}

@@ -34,9 +34,6 @@ func (c *Client) newHoldLocked(k *call, h *Hold) (*Hold, error) {
 	if err := s.Err(); err != nil {
 		return nil, h.holdCause(err) // the session has ended, or is being closed
 	}
-	if lost := s.earlyLosses[h.key()]; lost != nil {
-		return nil, lost
-	}
 	switch old := s.holds[h.key()]; {
 	case old != nil && old.endCause() == nil:
 		return old, nil
@@ -64,11 +61,9 @@ func (c *Client) newHoldLocked(k *call, h *Hold) (*Hold, error) {
 func (c *Client) acquireDoneLocked(s *Session) {
 	s.pendingAcquires--
 	if s.pendingAcquires == 0 {
-		clear(s.earlyLosses)
 		clear(s.earlyHandOvers)
 	}
 }
 
-// maxEarlyReports limits each of Session.earlyLosses and Session.earlyHandOvers: the reports about holds whose grant has
-// not arrived. Further reports are dropped.
+// maxEarlyReports limits Session.earlyHandOvers. Further reports are dropped.
 const maxEarlyReports = 1024

@@ -6,16 +6,11 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
-// handleHoldLostLocked handles a member's report of a loss, which may arrive before the grant of its hold.
+// handleHoldLostLocked handles a member's report of a loss. No grant of that hold follows the report: the member answers
+// hold_lost instead.
 func (c *Client) handleHoldLostLocked(f *wire.Frame) {
-	s := c.byID[SessionID(f.Session)]
-	if s == nil {
-		return
-	}
-	lost := lostErrorFromFrame(f)
-	known := c.handleLossLocked(s, lost)
-	if !known && s.pendingAcquires > 0 && len(s.earlyLosses) < maxEarlyReports {
-		s.earlyLosses[holdKey{lost.Name, lost.Token}] = lost
+	if s := c.byID[SessionID(f.Session)]; s != nil {
+		c.handleLossLocked(s, lostErrorFromFrame(f))
 	}
 }
 
@@ -36,14 +31,12 @@ func listedHolds(answer *wire.Frame) []holdKey {
 	return keys
 }
 
-// handleLossLocked ends the hold that lost names, and reports whether the client had it.
-func (c *Client) handleLossLocked(s *Session, lost *LostError) bool {
+// handleLossLocked ends the hold that lost names, and the calls of Adopt for it, whose answers may be older than the loss.
+func (c *Client) handleLossLocked(s *Session, lost *LostError) {
 	c.failAdoptionsLocked(s, lost)
-	h := s.holds[holdKey{lost.Name, lost.Token}]
-	if h != nil {
+	if h := s.holds[holdKey{lost.Name, lost.Token}]; h != nil {
 		c.endHoldLocked(h, lost)
 	}
-	return h != nil
 }
 
 func (c *Client) endHoldLocked(h *Hold, cause error) {

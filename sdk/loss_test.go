@@ -85,17 +85,20 @@ func TestLostSessionEndsAllItsHolds(t *testing.T) {
 	}
 }
 
-func TestLockFailsWhenTheLossArrivesBeforeTheGrant(t *testing.T) {
+// A member replaces a grant that a loss has overtaken, but not the answer to the QUEUE of Adopt.
+func TestAdoptFailsWhenALossOvertakesItsAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)
 		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
-			if r.Kind == wire.Enqueue {
-				s.sendLocked(&wire.Frame{Kind: wire.HoldLost, Session: r.Session, Name: r.Name, Token: f.token, Cause: "forced"})
+			if r.Kind == wire.Queue {
+				s.sendLocked(&wire.Frame{Kind: wire.HoldLost, Session: r.Session, Name: r.Name, Token: r.Token, Cause: "forced"})
 			}
 			return true
 		}
-		_, err := f.client(t).Mutex("x").Lock(t.Context())
-		wantError(t, "Lock", err, ErrLost)
+		h := lock(t, f.client(t).Mutex("x"))
+		h.Orphan()
+		_, err := h.Session().Adopt(t.Context(), "x", h.Token(), 0)
+		wantError(t, "Adopt", err, ErrLost)
 	})
 }
 

@@ -42,11 +42,10 @@ type Session struct {
 	departures      map[string][]*call   // by name, the running calls that have a departure
 	confirmed       time.Duration        // when its holds last had their turn to be confirmed, by the client's clock
 	reentrantLocks  map[reentrantKey]*reentrantLock
-	earlyLosses     map[holdKey]*LostError // losses that arrived before the grant of their hold
-	earlyHandOvers  map[holdKey]Contender  // requests to hand over that arrived before the grant of their term
-	raisingTTL      bool                   // a request for a longer TTL has no answer yet
-	checkingRelease bool                   // the session was closed, and the client checks whether its locks are free
-	unreleased      int                    // number of holds for which this check has not succeeded
+	earlyHandOvers  map[holdKey]Contender // requests to hand over that arrived before the grant of their term
+	raisingTTL      bool                  // a request for a longer TTL has no answer yet
+	checkingRelease bool                  // the session was closed, and the client checks whether its locks are free
+	unreleased      int                   // number of holds for which this check has not succeeded
 }
 
 // A sessionPhase is the state of a session on the current stream. The service accepts a session's requests
