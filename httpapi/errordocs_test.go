@@ -13,8 +13,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// docs/http-api.md must list each error code of the REST API with its status. docs/runbook.md must explain these
-// codes, and those that only streams or the sidecar use. Neither may list a code that does not exist.
+// docs/http-api.md must list each error code of the REST API with its status. docs/runbook.md must explain the
+// codes that only streams or the sidecar use. Neither may list a code that does not exist.
 func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 	read := func(path ...string) string {
 		text, err := os.ReadFile(filepath.Join(append([]string{".."}, path...)...))
@@ -23,14 +23,15 @@ func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 		}
 		return string(text)
 	}
-	// known has the codes of the REST API with their statuses. codes has the codes of all APIs. Both start with the
+	// known has the codes of the REST API with their statuses, and rest has them without. Both start with the
 	// one code that is not in problems: connlimit.go writes it directly to the connection.
 	known := []string{"too_many_connections 503"}
-	codes := []string{"too_many_connections"}
+	rest := []string{"too_many_connections"}
 	for _, p := range problems {
 		known = append(known, fmt.Sprintf("%s %d", p.code, p.status))
-		codes = append(codes, p.code)
+		rest = append(rest, p.code)
 	}
+	var codes []string // of streams and the sidecar
 	for _, m := range regexp.MustCompile(`Code\w+ += "([a-z_]+)"`).FindAllStringSubmatch(read("httpapi", "wire", "codes.go"), -1) {
 		codes = append(codes, m[1])
 	}
@@ -68,6 +69,7 @@ func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 	_, api, _ := strings.Cut(read("docs", "http-api.md"), "\n## Errors\n")
 	compare("docs/http-api.md", rows(api, "(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\|"), known)
 	_, runbook, _ := strings.Cut(read("docs", "runbook.md"), "\n## Error codes\n")
+	codes = slices.DeleteFunc(codes, func(code string) bool { return slices.Contains(rest, code) })
 	compare("docs/runbook.md", rows(runbook, "(?m)^\\| `([a-z_]+)` \\|"), codes)
 
 	// The runbook also lists the error codes that ZooKeeper clients receive. Package znode has a text for each,

@@ -228,25 +228,16 @@ func TestLinksInDocs(t *testing.T) {
 	}
 }
 
-// The runbook must have the right exit code for each error code of a member.
-func TestExitCodesInRunbook(t *testing.T) {
-	texts := docs(t)
-	status := map[string]int{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\|").FindAllStringSubmatch(texts["http-api.md"], -1) {
-		status[m[1]], _ = strconv.Atoi(m[2])
-	}
+// The table of errors must have the right exit code for each error code of a member.
+func TestExitCodesInTableOfErrors(t *testing.T) {
 	rows := 0
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| (\\d+|–) \\|").FindAllStringSubmatch(texts["runbook.md"], -1) {
+	row := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\| ([^|]*) \\|")
+	for _, m := range row.FindAllStringSubmatch(docs(t)["http-api.md"], -1) {
 		rows++
-		if m[2] == "–" {
-			if status[m[1]] != 0 {
-				t.Errorf("docs/runbook.md lacks the exit code for %s", m[1])
-			}
-			continue
-		}
-		p := &restclient.ProblemError{Status: status[m[1]], Code: m[1]}
-		if got := strconv.Itoa(p.ExitStatus()); got != m[2] || p.Status == 0 {
-			t.Errorf("docs/runbook.md: %s (status %d) has the exit code %s; want %s", m[1], p.Status, m[2], got)
+		status, _ := strconv.Atoi(m[2])
+		p := &restclient.ProblemError{Status: status, Code: m[1]}
+		if want := strconv.Itoa(p.ExitStatus()); m[3] != want {
+			t.Errorf("docs/http-api.md: %s (status %d) has the exit code %s; want %s", m[1], status, m[3], want)
 		}
 	}
 	if rows < 50 {
