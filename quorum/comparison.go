@@ -11,10 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/client/pkg/v3/types"
-	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
@@ -100,47 +96,44 @@ func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) err
 	}
 
 	// A hash depends on the last compaction. So the others begin at once, and this member hashes its view after them.
-	var own mvcc.KeyValueHash
-	others, count := map[uint64]uint32{}, map[uint32]int{}
-	var reached []int64 // the current revisions of the members that agree
+	own := mvcc.KeyValueHash{Revision: view.revision, CompactRevision: view.compacted}
+	var others []peerHash
 	atOnce := max(len(members)/2, 1)
 	if allAtOnce {
 		atOnce = len(members)
 	}
 	for group := range slices.Chunk(asked, atOnce) {
-		for _, a := range m.askForHashes(ctx, transport, group, view.revision, timeout) {
-			if a.HashKVResponse == nil || a.CompactRevision != view.compacted || a.HashRevision != view.revision {
-				continue
-			}
-			if len(others) == 0 {
-				if own, err = view.hash(ctx); err != nil {
-					return err
-				}
-				count[own.Hash]++
-			}
-			others[a.member] = a.Hash
-			count[a.Hash]++
-			if a.Hash == own.Hash {
-				reached = append(reached, a.GetHeader().GetRevision())
+		// Each member has further time to hash: one that is given up goes on hashing, beside the next one.
+		groupCtx, cancel := context.WithTimeout(ctx, timeout+time.Duration(m.SizeInUse()/slowHashRate)*time.Second)
+		answers := m.collectHashes(groupCtx, transport, group, own, timeout)
+		cancel()
+		if len(others) == 0 && len(answers) > 0 {
+			if own, err = view.hash(ctx); err != nil {
+				return err
 			}
 		}
-		if count[own.Hash] > len(members)/2 {
+		others = append(others, answers...)
+		if verdictOf(own.Hash, others, len(members)) == verdictMajority {
 			break
 		}
 	}
 	if m.evaluateHashes(own, others) {
 		return m.Err()
 	}
-	agreeing := 1 + len(reached)
-	prevails := agreeing > len(members)/2 || askLeader && mostFrequent(own.Hash, count)
-	if agreeing < 2 || !prevails {
-		err := fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, agreeing, len(members), view.revision)
-		if len(others) > len(reached) {
-			return fmt.Errorf("%w; %w", err, errOtherHash)
+	var reached []int64 // the current revisions of the members that agree
+	for _, other := range others {
+		if other.hash == own.Hash {
+			reached = append(reached, other.reached)
 		}
-		return err
 	}
-	return m.checkComplete(ctx, slices.Min(reached))
+	if verdictOf(own.Hash, others, len(members)).confirms(askLeader) {
+		return m.checkComplete(ctx, slices.Min(reached))
+	}
+	err = fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, 1+len(reached), len(members), view.revision)
+	if len(others) > len(reached) {
+		return fmt.Errorf("%w; %w", err, errOtherHash)
+	}
+	return err
 }
 
 // membersToAsk returns the members whose hashes a round may request, in order. The first round has the followers that
@@ -176,45 +169,6 @@ func (m *Member) membersToAsk(ctx context.Context, transport *http.Transport, me
 		return followers
 	}
 	return slices.Concat(leader, followers, silent)
-}
-
-// mostFrequent reports whether hash has a higher count than every other one.
-func mostFrequent(hash uint32, count map[uint32]int) bool {
-	for other, n := range count {
-		if other != hash && n >= count[hash] {
-			return false
-		}
-	}
-	return true
-}
-
-// A peerHash is another member's answer. The response is nil if there was none.
-type peerHash struct {
-	member uint64
-	*etcdserverpb.HashKVResponse
-}
-
-// askForHashes asks members for their hashes at revision, all at once. Each has wait to reach that revision, and further
-// time to hash: a member that is given up goes on hashing, beside the next one.
-func (m *Member) askForHashes(ctx context.Context, via http.RoundTripper, ask []MemberInfo, revision int64, wait time.Duration) []peerHash {
-	reachBy := time.Now().Add(wait)
-	ctx, cancel := context.WithTimeout(ctx, wait+time.Duration(m.SizeInUse()/slowHashRate)*time.Second)
-	defer cancel()
-	answers := make([]peerHash, len(ask))
-	var wg sync.WaitGroup
-	for i, info := range ask {
-		wg.Go(func() {
-			for {
-				r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), &http.Client{Transport: via}, info.PeerURLs[0], revision)
-				answers[i] = peerHash{info.ID, r}
-				if !errors.Is(err, rpctypes.ErrFutureRev) || time.Now().After(reachBy) || !clock.Sleep(ctx, minComparePause) {
-					return
-				}
-			}
-		})
-	}
-	wg.Wait()
-	return answers
 }
 
 // checkComplete checks that this member applies the whole log; another member has already reached revision. The

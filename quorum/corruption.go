@@ -5,15 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
-	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -82,71 +79,45 @@ func (m *Member) hashToCompare() (h mvcc.KeyValueHash, ok bool) {
 	return list[len(list)-behind], true
 }
 
-// fetchHashes returns the other members' hashes for h's compaction, by member ID. It omits members that
-// do not answer in time or no longer have the hash. It reads the certificates each time, because they may
-// have been replaced, and returns an error only if it cannot read them.
-func (m *Member) fetchHashes(h mvcc.KeyValueHash, timeout time.Duration) (map[uint64]uint32, error) {
+// fetchHashes collects all other members' hashes for h's compaction, without waiting for a member that is behind. It reads
+// the certificates each time, because they may have been replaced, and returns an error only if it cannot read them.
+func (m *Member) fetchHashes(h mvcc.KeyValueHash, timeout time.Duration) ([]peerHash, error) {
 	transport, err := m.cfg.peerTransport()
 	if err != nil {
 		return nil, err
 	}
 	defer transport.CloseIdleConnections()
-	hashes := map[uint64]uint32{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, info := range m.Members() {
-		if info.Self || len(info.PeerURLs) == 0 {
-			continue
-		}
-		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(m.ctx, timeout)
-			defer cancel()
-			r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), &http.Client{Transport: transport}, info.PeerURLs[0], h.Revision)
-			if err != nil || r.CompactRevision != h.CompactRevision || r.HashRevision != h.Revision {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			hashes[info.ID] = r.Hash
-		})
-	}
-	wg.Wait()
-	return hashes, nil
+	ctx, cancel := context.WithTimeout(m.ctx, timeout)
+	defer cancel()
+	return m.collectHashes(ctx, transport, m.Members(), h, 0), nil
 }
 
 // evaluateHashes compares this member's hash with the others. If a majority agrees on a different hash, it creates
 // differFile, reports this member as stopped with ErrDataDiffers and returns true. It only logs any other difference.
-func (m *Member) evaluateHashes(own mvcc.KeyValueHash, others map[uint64]uint32) (stopped bool) {
-	count := map[uint32]int{own.Hash: 1}
-	var differ []string
-	for _, info := range m.Members() {
-		hash, known := others[info.ID]
-		if !known {
-			continue
-		}
-		count[hash]++
-		if hash != own.Hash {
-			differ = append(differ, memberLabel(types.ID(info.ID), info.Name))
+func (m *Member) evaluateHashes(own mvcc.KeyValueHash, others []peerHash) (stopped bool) {
+	members := m.Members()
+	var differing []peerHash // without members that were removed since they answered
+	var names []string
+	for _, info := range members {
+		if i := slices.IndexFunc(others, func(p peerHash) bool { return p.member == info.ID && p.hash != own.Hash }); i >= 0 {
+			differing, names = append(differing, others[i]), append(names, memberLabel(types.ID(info.ID), info.Name))
 		}
 	}
-	if len(differ) == 0 {
+	if len(differing) == 0 {
 		return false
 	}
 	m.differences.Add(1)
-	slices.Sort(differ)
-	for hash, n := range count {
-		if hash == own.Hash || n <= len(m.Members())/2 {
-			continue
-		}
-		err := fmt.Errorf("%w: a majority differs at revision %d", ErrDataDiffers, own.Revision)
-		if werr := m.cfg.writeDifferFile(err); werr != nil {
-			m.log.Error("cannot mark the data directory", "err", werr)
-		}
-		m.exit.setCause(err)
-		return true
+	if verdictOf(own.Hash, differing, len(members)) != verdictOutvoted {
+		slices.Sort(names)
+		m.log.Error("members have different data", "this", m.Name(), "others", names, "revision", own.Revision)
+		return false
 	}
-	m.log.Error("members have different data", "this", m.Name(), "others", differ, "revision", own.Revision)
-	return false
+	err := fmt.Errorf("%w: a majority differs at revision %d", ErrDataDiffers, own.Revision)
+	if werr := m.cfg.writeDifferFile(err); werr != nil {
+		m.log.Error("cannot mark the data directory", "err", werr)
+	}
+	m.exit.setCause(err)
+	return true
 }
 
 // Differences returns how many comparisons have found a difference between this member's data and

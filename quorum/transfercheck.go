@@ -56,11 +56,7 @@ func (m *Member) checkUndisputed(own mvcc.KeyValueHash, timeout time.Duration) e
 	if err != nil {
 		return err
 	}
-	count := map[uint32]int{own.Hash: 1}
-	for _, hash := range others {
-		count[hash]++
-	}
-	if m.evaluateHashes(own, others) || !mostFrequent(own.Hash, count) {
+	if m.evaluateHashes(own, others) || !verdictOf(own.Hash, others, len(m.Members())).undisputed() {
 		return errUnconfirmed
 	}
 	return cmp.Or(m.Err(), context.Cause(m.ctx)) // Close makes fetchHashes omit members
