@@ -29,15 +29,28 @@ const (
 // A mistake changes no leader: this member asks only for pre-votes, and a member that still hears the leader gives none.
 func (m *Member) ReplaceIfEnded(ctx context.Context, leader uint64) {
 	info, _, err := m.findMember(leader)
-	if err != nil || len(info.PeerURLs) == 0 || m.raft == nil || m.isLearner() {
+	own, voters := m.turnAmongVoters(leader)
+	if err != nil || len(info.PeerURLs) == 0 || m.raft == nil || own < 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.Election)
 	defer cancel()
 	if before := m.raft.Status(); before.Lead == leader && m.refuses(ctx, info.PeerURLs[0]) {
 		m.log.Info("the leader's peer port refuses connections, asking for votes", "leader", info.Name)
-		m.campaignInTurns(ctx, leader, before.GetTerm())
+		m.campaignInTurns(ctx, own, voters, before.GetTerm())
 	}
+}
+
+// turnAmongVoters returns this member's index among the voters other than leader, and their number. A learner gets -1.
+func (m *Member) turnAmongVoters(leader uint64) (own, voters int) {
+	var ids []uint64
+	for _, info := range m.Members() {
+		if !info.Learner && info.ID != leader {
+			ids = append(ids, info.ID)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Index(ids, m.ID()), len(ids)
 }
 
 // refuses connects to a peer listener until it answers, refuses the connection, or ctx ends. A reset proves nothing: a process
@@ -59,16 +72,8 @@ func (m *Member) refuses(ctx context.Context, address string) bool {
 // campaignInTurns makes this member give pre-votes, and ask for them whenever it has its turn. Two members that asked at once
 // would split the vote, and a single one might lack entries. It returns when the term has ended, because a further
 // campaign would disturb the election.
-func (m *Member) campaignInTurns(ctx context.Context, leader, term uint64) {
-	var voters []uint64
-	for _, info := range m.Members() {
-		if !info.Learner && info.ID != leader {
-			voters = append(voters, info.ID)
-		}
-	}
-	slices.Sort(voters)
-	own := slices.Index(voters, m.ID())
-	if own < 0 || m.raft.ForgetLeader(ctx) != nil {
+func (m *Member) campaignInTurns(ctx context.Context, own, voters int, term uint64) {
+	if m.raft.ForgetLeader(ctx) != nil {
 		return
 	}
 	heard := 0
@@ -81,7 +86,7 @@ func (m *Member) campaignInTurns(ctx context.Context, leader, term uint64) {
 		if status.GetTerm() != term || heard > lateMessages || m.raft.ForgetLeader(ctx) != nil {
 			return
 		}
-		if turn%len(voters) == own && raftCaughtUp(status) && m.raft.Campaign(ctx) != nil {
+		if turn%voters == own && raftCaughtUp(status) && m.raft.Campaign(ctx) != nil {
 			return
 		}
 		pause = m.cfg.Heartbeat / 2 // a message takes less, if the heartbeat is as long as a round trip

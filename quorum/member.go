@@ -206,7 +206,9 @@ func (m *Member) tryStartEtcd(ctx context.Context, mode startMode) error {
 			return err
 		}
 		m.etcd, m.server, m.cleanup = res.etcd, res.etcd.Server, cleanup
-		m.raft = etcdRaft(m.server)
+		if m.raft = etcdRaft(m.server); m.raft == nil {
+			m.log.Error("cannot begin elections before the timeout; build with the version of etcd in Lockkeeper's go.mod")
+		}
 		return nil
 	case <-m.exit.halted: // StartEtcd may never return
 		cleanup()
