@@ -60,7 +60,7 @@ func Finish[T any](ctx context.Context, s *Service, b acquire.Begun[T]) (T, erro
 }
 
 func (s *Service) checkBegin(ctx context.Context, r *Request) (*lock.Locker, error) {
-	locker, ok := s.Locks.(*lock.Locker)
+	locker, ok := s.Locks.(*lock.Locker) // a wrapper must see each request, so it takes the way through Do
 	if !ok || r.Session == 0 || !r.ClientKeepsAlive {
 		return nil, ErrNotServed
 	}

@@ -51,6 +51,9 @@ var (
 
 // A Config configures a [Server]. Service, Revision and ErrorCode are required.
 type Config struct {
+	// Service.Locks is a [*lock.Locker], or a wrapper that embeds one. With any other type, New logs a warning: keepalives
+	// then confirm no holds, and the waiters of dead clients stay. A wrapper that changes the names of locks must also
+	// change them in EndedAmong and WithdrawInBackground.
 	Service *api.Service
 
 	Member   uint64       // this member's numeric id; [Hello] has its name
@@ -85,12 +88,23 @@ type Hello struct {
 	Endpoints []string // HTTP addresses of all members
 }
 
+// A holdKeeper has the methods of [lock.Locker] that a Server needs beyond [api.Locks], which cannot gain methods.
+type holdKeeper interface {
+	EndedAmong(holds []lock.HoldID) []lock.HoldID
+	AwaitSessions(ctx context.Context, d time.Duration, sessions []lease.ID) bool
+	WithdrawInBackground(r lock.Release)
+	WatchQueue(ticket string) (changed func() bool)
+}
+
+var _ holdKeeper = (*lock.Locker)(nil)
+
 // A Server serves streams. It is safe for concurrent use. Close stops it.
 type Server struct {
 	cfg     Config
 	limits  Limits
 	log     *slog.Logger
 	metrics *metrics
+	keeper  holdKeeper // cfg.Service.Locks; nil if it lacks the methods
 
 	numStreams atomic.Int64 // len(streams), for callers that hold a stream's mutex
 
@@ -121,6 +135,9 @@ func New(cfg Config) (*Server, error) {
 	var err error
 	if srv.metrics, err = newMetrics(srv); err != nil {
 		return nil, err
+	}
+	if srv.keeper, _ = cfg.Service.Locks.(holdKeeper); srv.keeper == nil {
+		srv.log.Warn("streams confirm no holds and remove no dead waiters; embed *lock.Locker in the type of Service.Locks")
 	}
 	srv.running, srv.stop = context.WithCancel(context.Background())
 	cfg.Service.Sessions.AddSubscriber(srv)

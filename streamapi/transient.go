@@ -56,8 +56,7 @@ func (s *stream) resumeTransientLocked(f *wire.Frame) {
 // that were attached to it. The waiters of a member that is stopping keep their places.
 func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 	srv, waits := s.server, s.paused
-	locker, ok := srv.cfg.Service.Locks.(*lock.Locker)
-	if !ok || len(waits) == 0 {
+	if srv.keeper == nil || len(waits) == 0 {
 		return
 	}
 	srv.serving.Go(func() {
@@ -65,14 +64,14 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 		for _, w := range waits {
 			waiting = append(waiting, w.session)
 		}
-		if !locker.AwaitSessions(srv.running, transientGrace, waiting) {
+		if !srv.keeper.AwaitSessions(srv.running, transientGrace, waiting) {
 			return
 		}
 		for requestID, w := range waits {
 			r := lock.Release{Name: w.name, Session: w.session, RequestID: requestID, Generation: sessions[w.session].generation}
 			srv.mu.Lock() // after Drain, the locker may be closing
 			if r.Generation != 0 && !srv.draining {
-				locker.WithdrawInBackground(r)
+				srv.keeper.WithdrawInBackground(r)
 			}
 			srv.mu.Unlock()
 		}

@@ -60,8 +60,8 @@ type waitSnapshot struct {
 
 // snapshotWaitLocked returns the wait of j. Most waits end before the first call, and so need no watch of their queue.
 func (s *stream) snapshotWaitLocked(j *job) waitSnapshot {
-	if locker, ok := s.server.cfg.Service.Locks.(*lock.Locker); ok && j.queueChanged == nil {
-		j.queueChanged = locker.WatchQueue(j.ticket)
+	if s.server.keeper != nil && j.queueChanged == nil {
+		j.queueChanged = s.server.keeper.WatchQueue(j.ticket)
 	}
 	return waitSnapshot{j, j.request.ID, j.ticket, j.lockName, j.queueChanged}
 }
