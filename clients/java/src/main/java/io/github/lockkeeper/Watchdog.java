@@ -8,6 +8,7 @@ import java.net.UnknownHostException;
 import java.util.IdentityHashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
+import javax.security.auth.login.Configuration;
 import org.apache.zookeeper.Testable;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ConnectStringParser;
@@ -71,11 +72,24 @@ final class Watchdog {
 
     private static Watchdog start(Contender contender) {
         // Each reconnect would wait for a reverse lookup whose result only SASL uses, and members have no SASL.
-        contender.session.zooKeeper().getClientConfig()
-                .setProperty(ZKClientConfig.ZK_SASL_CLIENT_CANONICALIZE_HOSTNAME, "false");
+        ZKClientConfig config = contender.session.zooKeeper().getClientConfig();
+        if (!hasSaslLogin(config)) {
+            config.setProperty(ZKClientConfig.ZK_SASL_CLIENT_CANONICALIZE_HOSTNAME, "false");
+        }
         var watchdog = new Watchdog(contender);
         Clock.after(CHECK_NANOS, watchdog::check);
         return watchdog;
+    }
+
+    /** Whether the program logs in to a ZooKeeper. That client may share the configuration, and need the lookup. */
+    private static boolean hasSaslLogin(ZKClientConfig config) {
+        String section = config.getProperty(
+                ZKClientConfig.LOGIN_CONTEXT_NAME_KEY, ZKClientConfig.LOGIN_CONTEXT_NAME_KEY_DEFAULT);
+        try {
+            return Configuration.getConfiguration().getAppConfigurationEntry(section) != null;
+        } catch (SecurityException e) {
+            return false; // the JAAS file cannot be read
+        }
     }
 
     private void count(int moreUsers, int moreHolds) {

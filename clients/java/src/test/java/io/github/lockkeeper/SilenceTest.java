@@ -10,6 +10,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
+import javax.security.auth.login.AppConfigurationEntry;
+import javax.security.auth.login.Configuration;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.zookeeper.ClientCnxnSocketNetty;
 import org.apache.zookeeper.ZooDefs.OpCode;
@@ -62,6 +64,26 @@ class SilenceTest extends Fixture {
 
         failOver(curator, relays);
         hold.check();
+    }
+
+    @Test
+    void onlyAProgramWithASaslLoginKeepsTheReverseLookup() throws Exception {
+        Configuration.setConfiguration(new Configuration() {
+            @Override
+            public AppConfigurationEntry[] getAppConfigurationEntry(String section) {
+                return "Kerberos".equals(section) ? new AppConfigurationEntry[0] : null;
+            }
+        });
+        closeLater(() -> Configuration.setConfiguration(null));
+        for (String section : List.of("Kerberos", "Client")) {
+            var config = new ZKClientConfig();
+            config.setProperty(ZKClientConfig.LOGIN_CONTEXT_NAME_KEY, section);
+            config.setProperty(ZKClientConfig.ENABLE_CLIENT_SASL_KEY, "false"); // members have no SASL
+            var curator = closeLater(connect(builder(relay().address(), LONG).zkClientConfig(config)));
+            new Lockkeeper(curator).lock(name).close();
+            assertEquals("Kerberos".equals(section),
+                    config.getBoolean(ZKClientConfig.ZK_SASL_CLIENT_CANONICALIZE_HOSTNAME, true), section);
+        }
     }
 
     @Test
