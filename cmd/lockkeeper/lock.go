@@ -23,7 +23,7 @@ func newLock(a *app) *cobra.Command {
 			"and signals are forwarded to it.\n\n" +
 			"If the lock is lost or cannot be renewed, COMMAND and all its descendants get SIGTERM, and SIGKILL\n" +
 			"after --grace, before another client can get the lock. After a forced release, two holders may work for\n" +
-			"a while. docs/run-under-a-lock.md has the details and the limits.\n\n" + lockExitHelp,
+			"a while. docs/run-under-a-lock-reference.md has the details and the limits.\n\n" + lockExitHelp,
 		Example: "  lockkeeper lock nightly-report -- ./report.sh --all\n" +
 			"  lockkeeper lock deploy/web --try --reason 'release 42' -- make deploy\n" +
 			"  lockkeeper lock orders/42 --wait 30s -- sh -c 'flush && push \"$LOCKKEEPER_TOKEN\"'\n" +
