@@ -109,10 +109,7 @@ func TestSessionThatIsLostDuringItsAttachIsNotRenewed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f, paused := newFakeCluster(fakeTTL), new(atomic.Int64)
-				c := f.client(t, func(cfg *config) {
-					clock := cfg.clock
-					cfg.clock = func() time.Duration { return clock() + time.Duration(paused.Load()) }
-				})
+				c := f.client(t, withPauses(paused))
 				s := lock(t, c.Mutex("x")).Session()
 				attaches := make(chan uint64, len(tt.answers))
 				f.locked(func() {
@@ -146,4 +143,22 @@ func TestSessionThatIsLostDuringItsAttachIsNotRenewed(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Each cluster grants the same locks, and the other one may even have a session with the same id.
+func TestClientDoesNotContinueInAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, cluster := newFakeCluster(fakeTTL), "first"
+		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
+			if r.Kind == wire.Hello {
+				s.sendLocked(&wire.Frame{Kind: wire.OK, ID: r.ID, Cluster: cluster})
+			}
+			return r.Kind != wire.Hello
+		}
+		h := lock(t, f.client(t).Mutex("x"))
+		f.locked(func() { cluster = "second" })
+		f.cut()
+		time.Sleep(fakeTTL)
+		wantState(t, h, Lost)
+	})
 }

@@ -72,3 +72,27 @@ func TestCutQueueProvesALossOnlyIfItReachesAWaiter(t *testing.T) {
 		t.Error("a list with all holders does not count as a loss")
 	}
 }
+
+func TestOnlyAProvenLossEndsAHoldAtOnceAfterAnAttach(t *testing.T) {
+	for _, proven := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(fakeTTL)
+			f.omitNames = !proven // the client then asks for each lock
+			f.reject = func(r *wire.Frame) *wire.Frame {
+				if r.Kind == wire.Queue {
+					return &wire.Frame{Code: wire.CodeNotPermitted}
+				}
+				return nil
+			}
+			c := f.client(t)
+			kept, lost := lock(t, c.Mutex("kept")), lock(t, c.Mutex("lost"))
+			f.forceRelease("lost", false)
+			f.cut()
+			time.Sleep(time.Second) // no keepalive is due yet
+			wantState(t, kept, Held)
+			if err := lost.Err(); (err != nil) != proven {
+				t.Errorf("the loss is proven: %t, but Err() = %v", proven, err)
+			}
+		})
+	}
+}

@@ -1,7 +1,9 @@
 package sdk
 
 import (
+	"cmp"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,5 +85,135 @@ func TestKeepAliveDoesNotRenewASessionThatWasAttachedAfterItsSending(t *testing.
 		m.answer(wire.Open)
 		m.answer(wire.Touch)
 		wantDeadline(t, s, opened, fakeTTL)
+	})
+}
+
+// withPauses returns an option whose clock is ahead by paused. Timers do not see that time.
+func withPauses(paused *atomic.Int64) Option {
+	return func(cfg *config) {
+		clock := cfg.clock
+		cfg.clock = func() time.Duration { return clock() + time.Duration(paused.Load()) }
+	}
+}
+
+func TestKeepAliveDoesNotRenewASessionThatIsStillBeingAttached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newSlowMember(wire.Attach, wire.Touch)
+		s, opened := open(t, m.client(t, WithEagerRenewal())), time.Now()
+		time.Sleep(time.Second / 2)
+		m.cut()
+		<-m.received
+		<-m.received
+		m.answer(wire.Touch)
+		wantDeadline(t, s, opened, fakeTTL)
+	})
+}
+
+func TestFailedKeepAliveRenewsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		s, opened := open(t, f.client(t)), time.Now()
+		f.locked(func() {
+			f.down[memberA], f.down[memberB] = true, true
+			f.reject = func(*wire.Frame) *wire.Frame { return &wire.Frame{Code: wire.CodeInternal} }
+		})
+		time.Sleep(fakeTTL / 2)
+		wantDeadline(t, s, opened, fakeTTL)
+	})
+}
+
+// A member answers a repeated OPEN with the session of the first one, and does not renew it.
+func TestDeadlineCountsFromTheFirstOpenWithItsRequestID(t *testing.T) {
+	for _, breaks := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(fakeTTL)
+			first, last := map[string]time.Time{}, ""
+			f.reject = func(r *wire.Frame) *wire.Frame {
+				if r.Kind != wire.Open {
+					return nil
+				}
+				isFirst := last == ""
+				first[r.RequestID], last = cmp.Or(first[r.RequestID], time.Now()), r.RequestID
+				if isFirst {
+					return &wire.Frame{Code: wire.CodeUncertain, RetryMS: 1000}
+				}
+				return nil
+			}
+			s := open(t, f.client(t))
+			if time.Sleep(time.Second / 4); breaks {
+				f.cut()
+			}
+			<-s.opened
+			synctest.Wait()
+			wantDeadline(t, s, first[last], fakeTTL)
+		})
+	}
+}
+
+// After a restore, the session can have a shorter TTL again. The ATTACH itself must ask for none: it could take effect
+// after the TTL has grown.
+func TestDeadlineFollowsTheTTLInTheAnswerToAnAttach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		s := open(t, f.client(t))
+		var attached time.Time
+		f.locked(func() {
+			f.ttl = fakeTTL / 3
+			f.afterRequest = func(_ *fakeStream, r *wire.Frame) bool {
+				if r.Kind == wire.Attach {
+					attached = time.Now()
+				}
+				if r.TTLMS != 0 {
+					t.Errorf("a request asks for a TTL of %d ms", r.TTLMS)
+				}
+				return true
+			}
+		})
+		f.cut()
+		time.Sleep(time.Second / 2)
+		synctest.Wait()
+		wantDeadline(t, s, attached, fakeTTL/3)
+	})
+}
+
+func TestContextEndsAtTheDeadlineWithoutACall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		h := lock(t, f.client(t).Mutex("x"))
+		f.locked(func() { f.down[memberA], f.down[memberB] = true, true })
+		f.cut()
+		deadline := h.Deadline()
+		<-h.Context().Done()
+		if late := time.Since(deadline); late > time.Millisecond {
+			t.Errorf("the context has ended %v after the deadline", late)
+		}
+	})
+}
+
+// The program may have passed the deadline on, for example to the guard of a command.
+func TestAnswerAfterTheDeadlineRenewsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, paused := newSlowMember(wire.Touch), new(atomic.Int64)
+		s := open(t, m.client(t, withPauses(paused)))
+		<-m.received
+		synctest.Wait()
+		paused.Store(int64(time.Until(s.Deadline())))
+		m.locked(m.answers[wire.Touch])
+		synctest.Wait()
+		wantError(t, "Err", s.Err(), ErrSessionLost)
+	})
+}
+
+func TestGrantAfterTheDeadlineIsNoHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, paused := newFakeCluster(fakeTTL), new(atomic.Int64)
+		s := open(t, f.client(t, withPauses(paused)))
+		deliver := holdAnswers(f, wire.Enqueue)
+		result := make(chan error)
+		go func() { result <- errorOf(s.Mutex("y").Lock(t.Context())) }()
+		synctest.Wait()
+		paused.Store(int64(fakeTTL))
+		deliver()
+		wantError(t, "Lock", <-result, ErrSessionLost)
 	})
 }

@@ -169,3 +169,53 @@ func TestAdoptOfAWaiterReturnsNoHoldAndDisturbsNone(t *testing.T) {
 		wantState(t, h, Held)
 	})
 }
+
+func TestWaitDoesNotOvertakeALeave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		f.delay = func(r *wire.Frame) bool { return r.Kind == wire.Leave }
+		ticket := enqueue(t, f.client(t).Mutex("x"))
+		go ticket.Leave(t.Context())
+		synctest.Wait()
+		wantError(t, "Wait", errorOf(ticket.Wait(t.Context())), ErrNoTicket)
+	})
+}
+
+// cancelBeforeGrant cancels a Lock of x that the member has granted. The grant arrives in deliver.
+func cancelBeforeGrant(t *testing.T, f *fakeCluster, c *Client) (deliver func()) {
+	t.Helper()
+	deliver = holdAnswers(f, wire.Enqueue)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	wantError(t, "Lock", errorOf(c.Mutex("x").Lock(ctx)), context.DeadlineExceeded)
+	return deliver
+}
+
+func TestGrantOfACancelledLockIsReleasedEvenIfItWasAdopted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		deliver := cancelBeforeGrant(t, f, c)
+		token, _ := f.queue("x")
+		h, err := c.Session().Adopt(t.Context(), "x", Token(token), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		deliver()
+		synctest.Wait()
+		wantContenders(t, f, "x", 0)
+		wantState(t, h, Lost)
+	})
+}
+
+func TestTryWaitsUntilACancelledLockHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		deliver := cancelBeforeGrant(t, f, c)
+		result := make(chan error, 1)
+		go func() { result <- errorOf(c.Mutex("x").TryLock(t.Context())) }()
+		deliver()
+		wantError(t, "TryLock", <-result, nil)
+	})
+}

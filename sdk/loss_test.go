@@ -117,3 +117,31 @@ func TestWaiterQueuesAgainWhenTheDefaultSessionIsLost(t *testing.T) {
 		wantState(t, next, Held)
 	})
 }
+
+func TestSessionEndsWhenTheAnswerToAKeepAliveListsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
+			if r.Kind == wire.Touch {
+				s.sendLocked(&wire.Frame{Kind: wire.OK, ID: r.ID, Lost: []wire.Lost{{Session: f.lastID, Cause: "closed"}}})
+			}
+			return r.Kind != wire.Touch
+		}
+		h := lock(t, f.client(t).Mutex("x"))
+		time.Sleep(fakeTTL / 2)
+		wantState(t, h, Lost)
+	})
+}
+
+func TestContextOfDoEndsWithItsHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		err := f.client(t).Do(t.Context(), "x", func(ctx context.Context, _ Token) error {
+			f.forceRelease("x", true)
+			synctest.Wait()
+			wantError(t, "the cause of the context", context.Cause(ctx), ErrLost)
+			return nil
+		})
+		wantError(t, "Do", err, ErrLost)
+	})
+}

@@ -18,10 +18,7 @@ func TestMultiHoldContextChecksTheClock(t *testing.T) {
 		var asleep atomic.Int64
 		f := newFakeCluster(fakeTTL)
 		grantAll(f)
-		c := f.client(t, func(cfg *config) {
-			clock := cfg.clock
-			cfg.clock = func() time.Duration { return clock() + time.Duration(asleep.Load()) }
-		})
+		c := f.client(t, withPauses(&asleep))
 		m, err := c.MultiLock([]string{"x", "y"}).Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -130,6 +127,24 @@ func TestUnlockOfManyLocksNeitherMeetsNorUsesUpALimit(t *testing.T) {
 			if _, queued := f.queue(h.Name()); queued != 0 {
 				t.Fatalf("%s is still held", h.Name())
 			}
+		}
+	})
+}
+
+func TestMultiLockReleasesAGrantThatItCannotReturn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, released := newFakeCluster(fakeTTL), false
+		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
+			if r.Kind == wire.AcquireAll {
+				s.sendLocked(&wire.Frame{Kind: wire.OK, ID: r.ID, State: wire.Held, Names: r.Names}) // without tokens
+			}
+			released = released || r.Kind == wire.ReleaseAll
+			return r.Kind != wire.AcquireAll
+		}
+		wantError(t, "Lock", errorOf(f.client(t).MultiLock([]string{"x", "y"}).Lock(t.Context())), ErrUnsupported)
+		synctest.Wait()
+		if !released {
+			t.Error("the locks are not released")
 		}
 	})
 }

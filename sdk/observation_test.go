@@ -76,3 +76,16 @@ func TestObservationBecomesUnknownWhenTheServiceIsSilent(t *testing.T) {
 		next(LeaderKnown)
 	})
 }
+
+func TestObservationDoesNotReturnToAnEarlierLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newObservation(newFakeCluster(fakeTTL).client(t), "e")
+		o.started(&wire.Frame{TTLMS: time.Hour.Milliseconds()})
+		for _, revision := range []int64{8, 7} {
+			o.handlePush(&wire.Frame{Revision: revision, Known: wire.HasLeader, Contenders: []wire.Contender{{Token: revision}}})
+		}
+		if l, err := o.Next(t.Context()); err != nil || l.State != LeaderUnknown {
+			t.Errorf("Next = %+v, %v; want an unknown leader", l, err)
+		}
+	})
+}

@@ -118,3 +118,26 @@ func TestTheEndOfARunLongAfterItsGapNeedsTheHoldIfTheJobIsToBeForgotten(t *testi
 		})
 	}
 }
+
+// Another client can run the job between a client's first look at the gap and its grant, or after it has lost its hold.
+func TestGapIsCheckedAndStoredUnderTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		serveData(f, new(time.Duration))
+		serve := f.afterRequest
+		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
+			switch isFree := len(f.queues["job"]) == 0; {
+			case r.Kind == wire.GetValue && isFree:
+				s.sendLocked(&wire.Frame{Kind: wire.Error, ID: r.ID, Code: wire.CodeNoValue})
+				return false
+			case r.Kind == wire.PutValue && (r.Lock != "job" || r.Token != f.token):
+				t.Errorf("the write of %s does not depend on the hold", r.Name)
+			}
+			return serve(s, r)
+		}
+		m := f.client(t).Mutex("job")
+		wantError(t, "the first TryLockOnce", errorOf(m.TryLockOnce(t.Context(), time.Hour)), nil)
+		wantError(t, "Unlock", m.Unlock(t.Context()), nil)
+		wantError(t, "the second TryLockOnce", errorOf(m.TryLockOnce(t.Context(), time.Hour)), ErrTooSoon)
+	})
+}

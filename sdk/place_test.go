@@ -182,3 +182,20 @@ func TestWaitsAtALimitShareOneWarningAMinute(t *testing.T) {
 		}
 	})
 }
+
+// A member removes a marked waiter whose client has died. A ticket must keep its place.
+func TestOnlyTheWaiterOfALockIsTransient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, transient := newFakeCluster(fakeTTL), map[string]bool{}
+		f.afterRequest = func(_ *fakeStream, r *wire.Frame) bool {
+			transient[r.Name] = r.Transient
+			return true
+		}
+		c := f.client(t)
+		lock(t, c.Mutex("lock"))
+		enqueue(t, c.Mutex("ticket"))
+		if !transient["lock"] || transient["ticket"] {
+			t.Errorf("the marks are %v", transient)
+		}
+	})
+}

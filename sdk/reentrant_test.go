@@ -133,3 +133,11 @@ func TestTryLockCallsOfOneOwnerSucceedTogether(t *testing.T) {
 		}
 	})
 }
+
+func TestWriterDoesNotEnterTheHoldOfAReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newFakeCluster(fakeTTL).client(t).RWMutex("x", WithReentrant(), WithLockOwner("thread"))
+		wantError(t, "RLock", errorOf(m.RLock(t.Context())), nil)
+		wantError(t, "TryLock", errorOf(m.TryLock(t.Context())), ErrHeld)
+	})
+}

@@ -284,3 +284,36 @@ func (c *fakeCluster) closePartly(id SessionID, answer func(s *fakeStream, r *wi
 		}
 	})
 }
+
+func TestCloseEndsTheContextsOfItsHoldsBeforeItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		h := lock(t, f.client(t).Mutex("x"))
+		work, cancel := context.WithCancel(h.Context()) // unlike the hold's own context, it does not ask the session
+		defer cancel()
+		f.locked(func() {
+			f.afterRequest = func(_ *fakeStream, r *wire.Frame) bool {
+				if r.Kind == wire.Close && work.Err() == nil {
+					t.Error("the lock is free, and the work still runs")
+				}
+				return true
+			}
+		})
+		wantError(t, "Close", h.Session().Close(t.Context()), nil)
+	})
+}
+
+// The other participants would take the close for the end of this program's work.
+func TestLostSessionInADoubleBarrierStaysOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		h := lock(t, c.Mutex("x"))
+		wantError(t, "Enter", c.DoubleBarrier("b", 1).Enter(t.Context()), nil)
+		f.outage(h)
+		wantError(t, "Unlock", h.Unlock(t.Context()), ErrLost)
+		lock(t, c.Mutex("y"))
+		time.Sleep(time.Minute)
+		wantContenders(t, f, "x", 1)
+	})
+}

@@ -88,8 +88,9 @@ func TestTTLGrowsWithThePauses(t *testing.T) {
 }
 
 // A member of an earlier version ignores the TTL in a keepalive. One with an earlier leader answers with the old TTL.
+// An answer that lists a lost session has renewed nothing.
 func TestSessionKeepsItsTTLIfTheServiceCannotRaiseIt(t *testing.T) {
-	for _, answer := range []int64{0, fakeTTL.Milliseconds()} {
+	for _, answer := range []wire.Frame{{}, {TTLMS: fakeTTL.Milliseconds()}, {TTLMS: 2 * fakeTTL.Milliseconds(), Lost: []wire.Lost{{}}}} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFakeCluster(fakeTTL)
 			asked := 0
@@ -98,7 +99,8 @@ func TestSessionKeepsItsTTLIfTheServiceCannotRaiseIt(t *testing.T) {
 					return true
 				}
 				asked++
-				s.sendLocked(&wire.Frame{Kind: wire.OK, ID: request.ID, TTLMS: answer})
+				answer.Kind, answer.ID = wire.OK, request.ID
+				s.sendLocked(&answer)
 				return false
 			}
 			c, pauseUntil := pausableClient(t, f, WithTTL(fakeTTL), WithTTLMax(time.Minute))
@@ -115,6 +117,30 @@ func TestSessionKeepsItsTTLIfTheServiceCannotRaiseIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRaisedTTLCountsFromTheSendingOfItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c, pauseUntil := pausableClient(t, f, WithTTL(fakeTTL), WithTTLMax(time.Minute))
+		s := open(t, c)
+		var sent time.Time
+		f.locked(func() {
+			f.afterRequest = func(st *fakeStream, r *wire.Frame) bool {
+				if r.TTLMS == 0 {
+					return true
+				}
+				answer := &wire.Frame{Kind: wire.OK, ID: r.ID, TTLMS: r.TTLMS}
+				sent = time.Now()
+				time.AfterFunc(time.Second/2, func() { st.sendLocked(answer) })
+				return false
+			}
+		})
+		pauseUntil(s, 2*time.Second)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		wantDeadline(t, s, sent, 2*fakeTTL)
+	})
 }
 
 func TestTTLMaxMustNotBeBelowTheTTL(t *testing.T) {

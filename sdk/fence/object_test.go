@@ -129,6 +129,29 @@ func TestStampedRejectsALateWriterWhenTheBodyReturns(t *testing.T) {
 	}
 }
 
+// The ETag of S3 is a hash of the body, and a copy of an object may lack its metadata.
+func TestStampedBodyIsUniqueAndHasItsToken(t *testing.T) {
+	plain := objectServer(t)
+	store := fence.Stamped(plain)
+	var stored [2]fence.Object
+	for i := range stored {
+		err := fence.PutObject(t.Context(), store, "a", 7, []byte("same"))
+		if err == nil {
+			stored[i], err = plain.Get(t.Context(), "a")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if string(stored[0].Body) == string(stored[1].Body) {
+		t.Errorf("two writes have stored the same body, %q", stored[0].Body)
+	}
+	if err := plain.Put(t.Context(), "copy", fence.Object{Body: stored[1].Body}); err != nil {
+		t.Fatal(err)
+	}
+	wantObject(t, store, "copy", "same", 7)
+}
+
 // S3 answers a conditional write to a deleted object with 404.
 func TestPutObjectWritesAgainAfterADelete(t *testing.T) {
 	for _, answer := range []error{fence.ErrPrecondition, fence.ErrNoObject} {
