@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,10 +32,7 @@ func TestLostDiskAndLaggingMemberKeepTheLock(t *testing.T) {
 	deleteData(t, withoutDisk)
 
 	withoutDisk.Restart(t)
-	waiting := waitMissingMembers(t, c, withoutDisk)
-	if want := complete.Name + " " + lagging.Name; waiting != want {
-		t.Errorf("the member without its disk waits for %q; want %q", waiting, want)
-	}
+	waitMissingMembers(t, c, withoutDisk, complete.Name, lagging.Name)
 	lagging.Restart(t)
 	clustertest.Eventually(t, clustertest.WaitTimeout, "the member without its disk has ended", func() bool {
 		if l := c.Leader(t.Context(), complete); l != nil {
@@ -95,9 +93,7 @@ func TestDisksLostAfterRestore(t *testing.T) {
 		m.Restart(t)
 	}
 	for _, m := range c.Members[1:] {
-		if waiting := waitMissingMembers(t, c, m); waiting != kept.Name {
-			t.Errorf("%s waits for %q; want %s", m.Name, waiting, kept.Name)
-		}
+		waitMissingMembers(t, c, m, kept.Name)
 	}
 	kept.Restart(t)
 	for _, m := range c.Members[1:] {
@@ -135,12 +131,12 @@ func TestMemberWithoutItsDataRejoins(t *testing.T) {
 	c.WaitLeaderIs(t, m)
 }
 
-// waitMissingMembers waits until a starting member reports which others it waits for, and returns their
-// names. The command status must report the same as /readyz.
-func waitMissingMembers(t *testing.T, c *clustertest.Cluster, m *clustertest.Member) string {
+// waitMissingMembers waits until a starting member reports that it waits for exactly these others. At first it can also miss
+// one that is still starting. The command status must report the same as /readyz.
+func waitMissingMembers(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, want ...string) {
 	t.Helper()
 	var names []string
-	clustertest.Eventually(t, clustertest.WaitTimeout, m.Name+" reports the members that it waits for", func() bool {
+	clustertest.Eventually(t, clustertest.WaitTimeout, m.Name+" waits for "+strings.Join(want, " and "), func() bool {
 		if m.Ended() {
 			t.Fatalf("%s has ended", m.Name)
 		}
@@ -152,7 +148,7 @@ func waitMissingMembers(t *testing.T, c *clustertest.Cluster, m *clustertest.Mem
 		for _, a := range r.WaitingFor {
 			names = append(names, a.Name)
 		}
-		return len(names) > 0
+		return slices.Equal(names, want)
 	})
 	result := c.Run(t, "status", "--endpoints", m.URL())
 	for _, name := range names {
@@ -160,7 +156,6 @@ func waitMissingMembers(t *testing.T, c *clustertest.Cluster, m *clustertest.Mem
 			t.Errorf("status ends with code %d: %s%s; want %s and the flag --found-anyway", result.Code, result.Out, result.Err, name)
 		}
 	}
-	return strings.Join(names, " ")
 }
 
 func deleteData(t *testing.T, m *clustertest.Member) {
