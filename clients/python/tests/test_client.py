@@ -16,6 +16,9 @@ from support import PATIENCE, eventually
 
 import lockkeeper
 from lockkeeper import Error, Held, Lost, Unavailable, _clock, _connector, _stream
+from lockkeeper._calls import Calls
+from lockkeeper._engine import Engine
+from lockkeeper._wire import Frame, Kind
 
 
 def test_threads_exclude_each_other_and_get_growing_tokens(client, name):
@@ -396,3 +399,28 @@ def test_an_unconfirmed_release_continues(relay, member, name):
         relay.cut()
         relay.open.set()
         eventually(lambda: member.queue(name) == [])
+
+
+def test_a_release_reports_a_loss_whose_push_has_not_arrived(client, member, monkeypatch, name):
+    handle = Engine._handle
+    monkeypatch.setattr(Engine, "_handle", lambda self, f: f.kind == Kind.HOLD_LOST or handle(self, f))
+    hold = client.lock(name)
+    member.force_release(name)
+    with pytest.raises(Lost):
+        hold.release()
+
+
+def test_after_a_loss_in_the_release_of_several_locks_each_is_released(client, member, monkeypatch, name):
+    send = Calls.send
+
+    def refuse_release_all(self, call, *arguments):
+        if call.request.kind == Kind.RELEASE_ALL:
+            call.on_answer(Frame(kind=Kind.ERROR, code="not_held"))
+        else:
+            send(self, call, *arguments)
+
+    monkeypatch.setattr(Calls, "send", refuse_release_all)
+    names = [name, f"{name}-2"]
+    with pytest.raises(Lost):
+        client.lock_all(names).release()
+    assert [member.queue(each) for each in names] == [[], []]

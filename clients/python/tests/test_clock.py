@@ -2,7 +2,7 @@ import asyncio
 import types
 
 import pytest
-from support import PATIENCE, eventually
+from support import PATIENCE, eventually, run_python
 
 import lockkeeper
 from lockkeeper import Lost, _clock
@@ -24,6 +24,44 @@ def test_the_event_reads_the_clock(client, suspend, name):
     assert not hold.lost.is_set()
     suspend(300, only_here=True)
     assert hold.lost.wait(0)
+
+
+def test_a_lost_hold_enters_no_block(client, suspend, name):
+    hold = client.lock(name)
+    suspend(300, only_here=True)
+    with pytest.raises(Lost, match="expired"), hold:
+        pytest.fail("the block runs")
+
+
+def test_a_check_reads_the_clock_for_max_hold(client, suspend, name):
+    hold = client.lock(name, max_hold=100)
+    suspend(100, only_here=True)
+    with pytest.raises(Lost, match="max_hold"):
+        hold.check()
+
+
+def test_the_next_session_gets_a_stream_without_the_keepalives_of_the_last(relay, suspend, name):
+    with lockkeeper.Client(relay.url, ttl=300) as client:
+        hold = client.lock(name)
+        before = relay.connections
+        suspend(300)
+        client.lock(f"{name}/next").release()
+        assert relay.connections > before
+        assert hold.lost.is_set()
+
+
+def test_the_clock_counts_a_suspend():
+    source = """
+        import time
+        suspended, read, wall = 0, time.clock_gettime, time.time
+        boottime = getattr(time, "CLOCK_BOOTTIME", None)
+        time.clock_gettime = lambda clock: read(clock) + (suspended if clock == boottime else 0)
+        time.time = lambda: wall() + suspended
+        from lockkeeper import _clock
+        before, suspended = _clock.now(), 3600
+        print(_clock.now() - before > 3599)
+    """
+    assert run_python(source) == ["True"]
 
 
 def test_a_suspend_within_the_ttl_loses_nothing(client, suspend, name):

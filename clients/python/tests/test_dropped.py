@@ -12,10 +12,31 @@ import pytest
 from support import PATIENCE, eventually
 
 import lockkeeper
+from lockkeeper import _dropped
 
 
 class TimeLimit(Exception):
     pass
+
+
+def test_this_pythons_with_statement_is_recognized():
+    """If this fails with a new Python, add its bytecode to `_dropped._entry_instructions`."""
+    seen = []
+
+    class Block(contextlib.nullcontext):
+        def __enter__(self):
+            seen.append(_dropped.is_entering(sys._getframe(1)))
+
+    def block():
+        seen.append(_dropped.enters_next(sys._getframe(1)))
+        return Block()
+
+    for _ in range(100):  # the interpreter specializes code that runs often
+        seen.clear()
+        with block():
+            pass
+        block().__enter__()
+        assert seen == [True, True, False, False]
 
 
 def interrupt(function, point):
