@@ -145,6 +145,7 @@ export async function startRelay(member) {
     address: `127.0.0.1:${server.address().port}`,
     refusing: false,
     cut: () => sockets.forEach((socket) => socket.destroy()),
+    isIdle: () => [...sockets].every((socket) => socket.destroyed),
     keepBack: () => (kept = []),
     untilKept: (text) => eventually(() => assert(Buffer.concat(kept.map(({ bytes }) => bytes)).includes(text))),
     /** Delivers all kept bytes in one write. */

@@ -4,7 +4,17 @@ import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LostError } from "lockkeeper-client";
 import { now } from "../dist/clock.js";
-import { aborted, block, eventually, newClient, startMember, startRelay, temporaryDir } from "./support.js";
+import { Kind } from "../dist/wire.js";
+import {
+  aborted,
+  block,
+  eventually,
+  newClient,
+  startFrameRelay,
+  startMember,
+  startRelay,
+  temporaryDir,
+} from "./support.js";
 
 const member = await startMember();
 after(() => member.stop());
@@ -67,6 +77,47 @@ test("after a suspension, the signals abort by themselves, and a listener sees n
   moveWallClock(HOUR_MS);
   await noticed;
   assert.deepEqual(seen, [true, true]);
+});
+
+test("the safe time is the granted TTL, less the drift", async (t) => {
+  const hold = await newClient(t, member, { ttlMs: 2 * HOUR_MS }).lock("granted"); // a member grants at most an hour
+  moveWallClock(0.9991 * HOUR_MS);
+  assert.throws(hold.check, expired);
+});
+
+test("a repeated OPEN counts from its first attempt", async (t) => {
+  let opens = 0;
+  const relay = await startFrameRelay(member, ({ kind, id }) => {
+    const isFirstOpen = kind === Kind.OPEN && ++opens === 1;
+    if (isFirstOpen) moveWallClock(HOUR_MS / 4);
+    if (isFirstOpen || kind === Kind.TOUCH || kind === Kind.ATTACH)
+      return { kind: Kind.ERROR, id, code: "too_many_requests" };
+  });
+  const hold = await newClient(t, relay, { ttlMs: HOUR_MS }).lock("reopened");
+  moveWallClock((3 * HOUR_MS) / 4);
+  assert.throws(hold.check, expired);
+});
+
+test("an answer after the safe time renews nothing", async (t) => {
+  let late = false;
+  const relay = await startFrameRelay(member, ({ kind, id }) => {
+    if (!late || (kind !== Kind.TOUCH && kind !== Kind.ATTACH)) return;
+    late = false;
+    moveWallClock(HOUR_MS / 2);
+    return { kind: Kind.OK, id };
+  });
+  const hold = await newClient(t, relay, { ttlMs: HOUR_MS }).lock("late");
+  late = true;
+  moveWallClock(HOUR_MS / 2);
+  await aborted(hold.signal);
+});
+
+test("at the safe time, the client closes the session's stream", async (t) => {
+  const relay = await startRelay(member);
+  const hold = await newClient(t, relay, { ttlMs: HOUR_MS }).lock("stream");
+  moveWallClock(HOUR_MS);
+  assert.throws(hold.check, expired);
+  await eventually(() => assert(relay.isIdle()));
 });
 
 test("once writes nothing without its lock when the job may be forgotten", async (t) => {
