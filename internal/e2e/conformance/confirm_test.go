@@ -49,6 +49,39 @@ func cutAttachLists(k *packet) (withhold bool) {
 	return false
 }
 
+// blindKeepAlives turns each answer to a keepalive into a plain OK. Keepalives then hide no other rule that is missing.
+func blindKeepAlives(k *packet) (withhold bool) {
+	if answerTo(frames(wire.Touch))(k) {
+		k.Frame = wire.Frame{Kind: wire.OK, ID: k.ID}
+	}
+	return false
+}
+
+// failedKeepAlives changes the answers to keepalives. The member keeps the session, and so reports no loss.
+func failedKeepAlives(s *scene, c client) {
+	d := s.start(c, shortTTL)
+	k := d.hold(lock())
+	remove := d.proxy.filter(func(k *packet) bool {
+		if answerTo(frames(wire.Touch, wire.Attach))(k) {
+			k.Frame = wire.Frame{Kind: wire.Error, ID: k.ID, Code: wire.CodeTooManyRequests, Message: "injected", RetryMS: 500}
+		}
+		return false
+	})
+	k.lost("expired")
+	remove()
+
+	k = d.hold(lock())
+	requests := d.proxy.seen(acquires(k.command))
+	session := requests[len(requests)-1].Session
+	d.proxy.filter(func(answer *packet) bool {
+		if answerTo(frames(wire.Touch))(answer) {
+			answer.Lost = []wire.Lost{{Session: session, Cause: "closed"}}
+		}
+		return false
+	})
+	k.lost("closed", "expired") // on a loaded machine, the TTL can pass first
+}
+
 // missingReports drops all reports of a loss. The client must notice the losses within the limit.
 func missingReports(limit time.Duration) func(*scene, client) {
 	return func(s *scene, c client) {

@@ -135,6 +135,17 @@ func failedReleases(s *scene, c client) {
 	if n, m := len(d.proxy.seen(releasesOf(invalid))), len(d.proxy.seen(releasesOf(forbidden))); n > 1 || m > 0 {
 		s.t.Errorf("%s has sent %d releases for an invalid name and %d for a forbidden one, want at most 1 and 0", c.name, n, m)
 	}
+
+	// The refusal of a repeated request says nothing about its first attempt.
+	repeated := lock().within(0)
+	granted := d.proxy.trap(answerTo(acquires(repeated)))
+	k = d.send(repeated)
+	granted()
+	trapped = d.proxy.trap(acquires(repeated))
+	d.proxy.cut()
+	d.proxy.refuse(trapped(), wire.CodeNotPermitted)
+	k.fails("other")
+	s.awaitFree(repeated)
 	verify()
 
 	// The client's close either frees the locks, or reports that it has failed.

@@ -246,6 +246,26 @@ func repeatedJob(s *scene, c client) {
 	values.wantRecord(k, "not_started")
 }
 
+// lateStartOfJob delays each write before the work until the lock is lost.
+func lateStartOfJob(s *scene, c client) {
+	d := s.start(c, longTTL)
+	for _, key := range []string{"not-before", "last-run"} {
+		j := job(time.Hour)
+		write := d.proxy.trap(writes(j, key))
+		k := d.send(j)
+		late := write()
+		d.proxy.linger(late.link)
+		s.force(j, s.queue(j).holders[0].Token)
+		d.proxy.await(s, "the client is notified of the loss", func(p *packet) bool { return p.Kind == wire.HoldLost && p.Name == j.Name })
+		d.proxy.deliver(late)
+		d.proxy.await(s, "the member has answered", func(p *packet) bool { return p.request == late })
+		k.fails("lost", "other") // the Go SDK can return the write's ErrNotHolder
+		if value := s.valuesOf(j).get(key); value != nil {
+			s.t.Errorf("%s has written %s without its lock: %s", c.name, key, value)
+		}
+	}
+}
+
 // lateEndOfJob delays each write after a failed run until the next run has begun.
 func lateEndOfJob(s *scene, c client) {
 	d, next := s.start(c, longTTL), s.start(c, longTTL)

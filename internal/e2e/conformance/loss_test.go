@@ -13,6 +13,7 @@ import (
 
 func forcedRelease(s *scene, c client) {
 	d := s.start(c, longTTL)
+	d.proxy.filter(blindKeepAlives)
 	witness := d.hold(lock())
 	for _, l := range []command{lock(), semaphore()} {
 		k := d.hold(l)

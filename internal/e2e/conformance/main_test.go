@@ -86,6 +86,8 @@ func TestScenarios(t *testing.T) {
 		{"63 requests that exceed a message are sent in several", eachClient(oversizedBacklog)},
 		{"64 a keepalive lists no more holds than a frame may", oversizedKeepAlive},
 		{"65 a try is not refused because of an abandoned wait", eachClient(tryAfterAbandonedWait)},
+		{"66 a keepalive that fails renews nothing", eachClient(failedKeepAlives)},
+		{"67 a job that has lost its lock does not write its start", eachClient(lateStartOfJob)},
 	})
 }
 

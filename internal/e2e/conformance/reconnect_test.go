@@ -4,6 +4,7 @@ package conformance
 
 import (
 	"cmp"
+	"net/http"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -12,6 +13,7 @@ import (
 
 func forcedWhileDisconnected(s *scene, c client) {
 	d := s.start(c, longTTL)
+	d.proxy.filter(blindKeepAlives)
 	kept := []*call{d.hold(lock()), d.hold(semaphore()), d.hold(election()), d.hold(several())}
 	for _, listed := range []bool{true, false} {
 		if !listed {
@@ -31,6 +33,13 @@ func forcedWhileDisconnected(s *scene, c client) {
 		for _, k := range kept {
 			k.stillHeld()
 		}
+	}
+
+	reconnect := d.proxy.disconnect()
+	s.request(http.MethodDelete, "/v1/sessions/"+s.queue(kept[0].command).holders[0].Session, nil, new(struct{}))
+	reconnect()
+	for _, k := range kept {
+		k.lost("closed", "unknown")
 	}
 }
 
@@ -167,13 +176,16 @@ func lateRequests(s *scene, c client) {
 		}
 	}
 
-	k := d.hold(lock())
+	p.filter(blindKeepAlives)
+	k, forced := d.hold(lock()), d.hold(lock())
 	trapped := p.trap(frames(wire.Attach))
 	p.cut()
 	late := trapped()
 	p.abandon(late.link)
 	d.roundTrip()
 	deliverLate(late)
+	s.force(forced.command, forced.token) // the client sends no request, so only DETACHED makes it attach again
+	forced.lost("forced", "unknown")
 	d.roundTrip()
 	k.stillHeld()
 	s.force(k.command, k.token) // the client must get the session's pushes again

@@ -103,7 +103,15 @@ func absentWaiter(s *scene, c client) {
 	for _, w := range waiting {
 		s.await(w.command, 1, 0)
 	}
+	attached := d.proxy.trap(answerTo(frames(wire.Attach)))
 	reconnect()
+	answer := attached()
+	clustertest.Sleep(s.t, settle)
+	waits := frames(wire.Await, wire.Enqueue, wire.EnqueuePermits)
+	if early := d.proxy.seen(func(k *packet) bool { return k.link == answer.link && waits(k) }); len(early) > 0 {
+		s.t.Fatalf("%s has repeated a wait before its ATTACH was answered: %s", c.name, early[0])
+	}
+	d.proxy.deliver(answer)
 	for _, w := range waiting {
 		s.await(w.command, 1, 1)
 		w.rival.release()
