@@ -184,8 +184,8 @@ func WithOnState(f func(*Hold, State)) Option { return WithLockOptions(OnState(f
 // in turn and remembers them while lookups fail, so list each member with this option.
 func WithHTTPClient(h *http.Client) Option { return func(c *config) { c.http = h } }
 
-// WithMaxPending limits the number of unanswered requests, including those that wait for locks. Further
-// requests fail with [ErrTooManyRequests], except releases. The default is [DefaultMaxPending].
+// WithMaxPending limits the number of unanswered requests, including those that wait for locks, but not the releases of
+// holds. Further requests fail with [ErrTooManyRequests], except releases. The default is [DefaultMaxPending].
 func WithMaxPending(n int) Option { return func(c *config) { c.maxPending = n } }
 
 // WithMaxUnsent limits the bytes of requests that are not sent yet. Further requests fail with

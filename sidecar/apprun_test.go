@@ -1,7 +1,9 @@
 package sidecar
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -119,5 +121,18 @@ func TestSessionIsClosedAfterTheStopTimeout(t *testing.T) {
 	stopInBackground(t, r)()
 	if holderToken(t, name) != 0 {
 		t.Error("the lock is held after the stop")
+	}
+}
+
+// The next process of the application must not inherit the holds of its predecessor.
+func TestRunEndsIfTheApplicationWasGoneOnlyForAMoment(t *testing.T) {
+	s := &sidecar{monitor: newAppMonitor(App{}, slog.New(slog.DiscardHandler))}
+	for _, present := range []bool{true, false, true} {
+		s.monitor.set(present, "it has restarted")
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	if _, stopping := s.waitForAppGone(ctx, 0); stopping {
+		t.Error("the run continues until the sidecar stops")
 	}
 }

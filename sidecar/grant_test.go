@@ -207,6 +207,22 @@ func TestKeepAliveDoesNotReturnAHoldThatIsBeingUndone(t *testing.T) {
 	checkProblem(t, request(t, http.MethodPost, lock+"/keepalive", ""), http.StatusConflict, "not_held")
 }
 
+func TestKeepAliveDoesNotReturnAHoldWhoseReleaseIsRepeated(t *testing.T) {
+	t.Parallel()
+	var releases atomic.Int32
+	app := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if releases.Add(1) <= 2 { // the third comes after a pause
+			w.WriteHeader(http.StatusInternalServerError)
+			return
+		}
+		member.ServeHTTP(w, r)
+	}, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
+	lock := app + "/v1/locks/" + testName(t, "l")
+	token := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+	request(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), "")
+	checkProblem(t, request(t, http.MethodPost, lock+"/keepalive", ""), http.StatusConflict, "not_held")
+}
+
 func TestHoldOfAnUnsettledAcquireReachesNoOtherRequest(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

@@ -3,8 +3,10 @@ package sidecar
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -64,5 +66,20 @@ func TestEndlessPIDFileIsRejected(t *testing.T) {
 	m := &appMonitor{app: App{PIDFile: "/dev/zero"}}
 	if _, err := m.readProcessID(); !errors.Is(err, smallfile.ErrTooLarge) {
 		t.Errorf("readProcessID = %v; want %v", err, smallfile.ErrTooLarge)
+	}
+}
+
+// Each brief presence would take the claims and run their hooks.
+func TestZombieIsNotPresentEvenForAMoment(t *testing.T) {
+	t.Parallel()
+	zombie := exec.CommandContext(t.Context(), "true")
+	must(0, zombie.Start())
+	defer zombie.Wait()
+	stat := fmt.Sprintf("/proc/%d/stat", zombie.Process.Pid)
+	eventually(t, "the process has ended", func() bool { return strings.Contains(string(must(os.ReadFile(stat))), ") Z ") })
+	m := newAppMonitor(App{Watch: WatchPID, PID: zombie.Process.Pid}, slog.New(slog.DiscardHandler))
+	err := m.watchOneProcess(t.Context())
+	if present, _, _ := m.status(); present {
+		t.Errorf("the application was present until %v", err)
 	}
 }

@@ -223,3 +223,17 @@ func TestRefusedRequestOfACallerThatHasLeftNeedsNoUndo(t *testing.T) {
 	eventually(t, "the sidecar begins its undo", func() bool { return undoing.Err() != nil })
 	eventually(t, "the sidecar sends no more releases", func() bool { return time.Since(*last.Load()) > maxUndoDelay+time.Second })
 }
+
+// A second forced release would take the lock from the next holder.
+func TestRequestThatCannotBeRepeatedIsSentOnceIfItsConnectionBreaks(t *testing.T) {
+	t.Parallel()
+	var copies atomic.Int32
+	app := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if copies.Add(1) == 1 {
+			panic(http.ErrAbortHandler)
+		}
+		member.ServeHTTP(w, r)
+	})
+	resp := request(t, http.MethodPost, app+"/v1/locks/"+testName(t, "l")+"/release?force=true", "")
+	checkProblem(t, resp, http.StatusServiceUnavailable, "uncertain")
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -84,6 +85,7 @@ type guardFixture struct {
 	guard  *guard
 	events chan Report
 	wg     sync.WaitGroup
+	strays atomic.Bool // they are included
 
 	mu  sync.Mutex
 	log []string // signals and reports, each with its time: "24s terminated", "24s ending overdue"
@@ -115,7 +117,7 @@ func (s *guardFixture) signal(sig syscall.Signal) {
 	}
 }
 
-func (s *guardFixture) includeStrays() {}
+func (s *guardFixture) includeStrays() { s.strays.Store(true) }
 
 func (s *guardFixture) forward(sig syscall.Signal, _ bool) { s.signal(sig) }
 
@@ -186,6 +188,23 @@ func TestGuardKillsWhenItsCallerIsGone(t *testing.T) {
 		close(s.guard.calls)
 		s.expect(t, time.Minute, "1s killed", "1s ending orphaned")
 	})
+}
+
+// The command may exit with 0 before a signal ends it, which alone would be a normal end.
+func TestGuardIncludesTheStraysWhenTheLockIsInDoubt(t *testing.T) {
+	for name, event := range map[string]func(*guardFixture){
+		"no renewal comes":   func(*guardFixture) { time.Sleep(15 * time.Second) },
+		"the caller is gone": func(s *guardFixture) { close(s.guard.calls) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newGuardFixture(t)
+			event(s)
+			synctest.Wait()
+			if !s.strays.Load() {
+				t.Errorf("%s, and the strays are not included", name)
+			}
+		})
+	}
 }
 
 func TestGuardEndsProcessesThatTheCommandLeftBehind(t *testing.T) {

@@ -4,9 +4,12 @@ package supervise
 
 import (
 	"errors"
+	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
 	"time"
 
@@ -44,4 +47,42 @@ func TestInheritedCommandStartsOnlyInTimeAndUnderItsGuard(t *testing.T) {
 			}
 		})
 	}
+}
+
+// runHeirsGuard takes the guard's place in startInherited, until its standard input ends.
+func runHeirsGuard(file string) {
+	runtime.LockOSThread()
+	c := shellCommand(`echo $$ > "$1"; exec sleep 600`, file)
+	if heir, err := Start("guard"); err == nil && heir.call(call{Run: &c, Parent: os.Getpid()}) == nil {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+	}
+}
+
+func TestInheritedCommandDiesWithItsGuard(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "pid")
+	guard := exec.CommandContext(t.Context(), os.Args[0], "heirs-guard", file)
+	input, err := guard.StdinPipe()
+	if err := errors.Join(err, guard.Start()); err != nil {
+		t.Fatal(err)
+	}
+	pid := waitForFile(t, file)[0]
+	if err := errors.Join(input.Close(), guard.Wait()); err != nil {
+		t.Fatal(err)
+	}
+	waitForExit(t, pid, testTimeout)
+}
+
+func TestStopReachesACommandInASharedGroup(t *testing.T) {
+	c := shellCommand("exec sleep 600")
+	c.ShareGroup = true
+	g := start(t, c)
+	nextReport(t, g, Started)
+	if err := g.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	nextReport(t, g, Ending)
+	if r := nextReport(t, g, Exited); r.Signal != syscall.SIGTERM {
+		t.Errorf("report = %+v; want SIGTERM", r)
+	}
+	nextReport(t, g, Gone)
 }

@@ -1,0 +1,121 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// These tests call the parts of a sidecar directly, for moments that a request cannot hit reliably.
+
+// startRun returns a run of the application, with its session, in a sidecar without listeners.
+func startRun(t *testing.T) (*appRun, *sdk.Session) {
+	t.Helper()
+	s := &sidecar{cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler), memberClient: testClient, connected: make(chan struct{})}
+	client := must(sdk.Dial(t.Context(), []string{member}))
+	s.client.Store(client)
+	close(s.connected)
+	run := newAppRun(s, 0)
+	t.Cleanup(func() {
+		run.stopReleasing(errAppGone)
+		run.wg.Wait()
+		_ = client.Close(context.WithoutCancel(t.Context()))
+	})
+	return run, must(run.openSession(t.Context()))
+}
+
+// A hookedContext calls a function whenever its user begins to wait.
+type hookedContext struct {
+	context.Context
+	hook func()
+}
+
+func (c hookedContext) Done() <-chan struct{} {
+	c.hook()
+	return c.Context.Done()
+}
+
+func TestGrantIsWithheldAfterALossDuringTheStartOfItsWatch(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		lose func(t *testing.T, first *sdk.Hold)
+		want error
+	}{
+		"of the first lock": {func(t *testing.T, first *sdk.Hold) { forceRelease(t, first.Name()) }, errHoldLost},
+		"of the session":    {func(t *testing.T, first *sdk.Hold) { _ = first.Session().Close(t.Context()) }, errSessionLost},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run, session := startRun(t)
+			body := fmt.Sprintf(`{"session":"%s","names":[%q,%q]}`, session.ID(), testName(t, "a"), testName(t, "b"))
+			grant := []byte(requestOK(t, http.MethodPost, member+"/v1/multilocks/acquire", body).text)
+			first := must(run.holds.track(t.Context(), Lock, &parseReports(grant)[0], session)).hold
+			ctx := hookedContext{t.Context(), sync.OnceFunc(func() {
+				tt.lose(t, first)
+				<-first.Context().Done()
+			})}
+			if err := run.approveGrant(ctx, &proxyRequest{kind: Lock}, grant); !errors.Is(err, tt.want) {
+				t.Errorf("approveGrant = %v; want %v", err, tt.want)
+			}
+		})
+	}
+}
+
+func TestGrantInTheApplicationsOwnSessionIsWithheldIfItsCallerHasLeft(t *testing.T) {
+	t.Parallel()
+	run, _ := startRun(t)
+	ctx, leave := context.WithCancel(t.Context())
+	leave()
+	err := run.approveGrant(ctx, &proxyRequest{undo: &proxyRequest{}}, []byte(`{"session":"0000000000000007","state":"held"}`))
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("approveGrant = %v; want the caller's error", err)
+	}
+}
+
+// A brokenWriter is the connection of a caller that has left unnoticed.
+type brokenWriter struct{ http.ResponseWriter }
+
+func (brokenWriter) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+func TestGrantIsUndoneIfItsResponseCannotBeWritten(t *testing.T) {
+	t.Parallel()
+	run, _ := startRun(t)
+	name, response := testName(t, "l"), httptest.NewRecorder()
+	p := &proxyRequest{method: http.MethodPost, path: "/v1/locks/" + name + "/acquire", kind: Lock}
+	run.serve(brokenWriter{response}, httptest.NewRequestWithContext(t.Context(), p.method, p.path, nil), p, true)
+	run.wg.Wait()
+	if token := holderToken(t, name); response.Code != http.StatusOK || token != 0 {
+		t.Errorf("the status is %d, and the lock has the holder %d; want 200 and none", response.Code, token)
+	}
+}
+
+// The sidecar would choose the hold of some thread.
+func TestReleaseByNameGetsNoTokenAmongSeveralHolds(t *testing.T) {
+	h := newRequestHolds(nil)
+	for i, want := range []int64{7, 0} {
+		h.tracked[holdKey{"readers", int64(7 + i)}] = &trackedHold{delivered: true}
+		if got := h.onlyToken("readers"); got != want {
+			t.Errorf("the token among %d holds is %d; want %d", len(h.tracked), got, want)
+		}
+	}
+}
+
+// After a pause of the sidecar, a probe can come before the claim's goroutine has seen the loss.
+func TestClaimDoesNotShowAHoldThatHasEnded(t *testing.T) {
+	t.Parallel()
+	_, session := startRun(t)
+	var c claim
+	c.held.Store(must(session.Mutex(testName(t, "l")).Lock(t.Context())))
+	forceRelease(t, testName(t, "l"))
+	<-c.held.Load().Lost()
+	if c.currentHold() != nil {
+		t.Error("the claim is shown as held")
+	}
+}
