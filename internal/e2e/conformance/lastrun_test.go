@@ -121,11 +121,12 @@ func skippedJob(s *scene, c client) {
 	}
 
 	// Another machine runs the job between the check and the acquire.
+	other := s.start(c, longTTL) // first, because the delayed acquire has a time limit
 	j = job(time.Hour)
 	acquire := d.proxy.trap(acquires(j))
 	k := d.send(j)
 	late := acquire()
-	finish(s.start(c, longTTL).hold(j))
+	finish(other.hold(j))
 	d.proxy.deliver(late)
 	if k.done().Ran {
 		s.t.Errorf("%s reports a run without one", c.name)
