@@ -180,5 +180,8 @@ test("a call says why no member answers", async (t) => {
     );
   await fails(member, /the member speaks HTTPS; write https:/);
   await fails(https, /name the members' authority in caFile/);
+  const plain = await startMember();
+  t.after(() => plain.stop());
+  await fails({ address: `https://${plain.address}` }, /the member does not speak HTTPS; write http:/);
   await fails({ address: `unix:${join(dir, "none.sock")}` }, /none.sock \(connect ENOENT/);
 });
