@@ -4,21 +4,11 @@ import (
 	"context"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/barrier"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
-
-// A waitContext calls onWait when a call begins to wait. By then, Set has read its member's tree.
-type waitContext struct {
-	context.Context
-	onWait func()
-}
-
-func (c waitContext) Done() <-chan struct{} {
-	c.onWait()
-	return c.Context.Done()
-}
 
 // A member that is behind must not reject a barrier because of a lock that has been released.
 func TestLaggingMemberLooksAgainBeforeItRejects(t *testing.T) {
@@ -34,7 +24,30 @@ func TestLaggingMemberLooksAgainBeforeItRejects(t *testing.T) {
 	if _, err := leader.Locks.Release(patient(t), lock.Release{Name: "deploy", Session: hold.Session}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := behind.Barriers.Set(waitContext{patient(t), resume}, "deploy", "", ""); err != nil {
+	if _, err := behind.Barriers.Set(membertest.OnWait(patient(t), resume), "deploy", "", ""); err != nil {
 		t.Errorf("Set at a member that was behind = %v; want no error", err)
+	}
+
+	// Nor does it let a wait pass, or answer a request without doing it.
+	closeUnseen := func(name string) context.Context {
+		resume()
+		resume = membertest.Stall(t, behind)
+		if _, err := leader.Barriers.Set(patient(t), name, "", ""); err != nil {
+			t.Fatal(err)
+		}
+		return membertest.OnWait(patient(t), resume)
+	}
+	_, err = behind.Barriers.Wait(closeUnseen("a"), "a", 0, nil)
+	membertest.CheckError(t, "Wait at a member that was behind", err, barrier.ErrClosed)
+	if s, err := behind.Barriers.Remove(closeUnseen("b"), "b"); err != nil || s.Repeated {
+		t.Errorf("Remove at a member that was behind = %+v, %v; want that it opens the barrier", s, err)
+	}
+	session := membertest.OpenSession(t, leader)
+	ctx := closeUnseen("c")
+	if _, err := leader.Barriers.Enter(patient(t), barrier.Entry{Name: "d", ID: "p", Session: session, Count: 1}, 0); err != nil {
+		t.Fatal(err)
+	}
+	if p, err := behind.Barriers.Leave(ctx, barrier.Exit{Name: "d", ID: "p", Session: session}, 0); err != nil || p.Repeated {
+		t.Errorf("Leave at a member that was behind = %+v, %v; want that the participant leaves", p, err)
 	}
 }

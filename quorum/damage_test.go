@@ -1,11 +1,17 @@
 package quorum_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
 // A crash can leave a follower's database ahead of its log. Such a member must start any number of times before it
@@ -37,5 +43,51 @@ func TestMemberWhoseDatabaseIsAheadStartsAgainWithoutAQuorum(t *testing.T) {
 	}
 	for range 2 {
 		quorumtest.Close(t, quorumtest.Start(t, configs[0]))
+	}
+}
+
+func TestOnlyVoterDoesNotStartWithFilesThatDisagree(t *testing.T) {
+	t.Parallel()
+	cfg := quorumtest.Config(t, "a")
+	run := func(value string) (saved string) {
+		m := quorumtest.Start(t, cfg)
+		quorumtest.WaitReady(t, m)
+		put(t, m, "a", value)
+		quorumtest.Close(t, m)
+		saved = t.TempDir()
+		if err := os.CopyFS(saved, os.DirFS(cfg.DataDir)); err != nil {
+			t.Fatal(err)
+		}
+		return saved
+	}
+	older, newer := run("1"), run("2")
+	for want, damage := range map[string]func(dir string) error{
+		"the log in member/wal is missing": func(dir string) error { return os.RemoveAll(filepath.Join(dir, "wal")) },
+		"older than the database": func(dir string) error {
+			log := filepath.Join(dir, "wal")
+			return errors.Join(os.RemoveAll(log), os.Rename(filepath.Join(older, "member", "wal"), log))
+		},
+		"have changed since the member stopped": func(dir string) error {
+			db, err := bbolt.Open(filepath.Join(dir, "snap", "db"), 0o600, nil)
+			if err != nil {
+				return err
+			}
+			err = db.Update(func(tx *bbolt.Tx) error {
+				return tx.Bucket(schema.MembersRemoved.Name()).Put([]byte("1"), []byte("removed"))
+			})
+			return errors.Join(err, db.Close())
+		},
+	} {
+		cfg.DataDir = t.TempDir()
+		if err := errors.Join(os.CopyFS(cfg.DataDir, os.DirFS(newer)), damage(filepath.Join(cfg.DataDir, "member"))); err != nil {
+			t.Fatal(err)
+		}
+		m, err := quorum.Start(t.Context(), cfg)
+		if err == nil {
+			quorumtest.Close(t, m)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Start = %v; want an error with %q", err, want)
+		}
 	}
 }

@@ -2,10 +2,15 @@ package zkapi
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"net"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // The writer can stall after awaitConfirmed, while the reader answers newer requests. A client would take such an
@@ -24,8 +29,32 @@ func TestOutputWaitsForARecentConfirmation(t *testing.T) {
 		t.Error("the writer was not woken to wait for a confirmation")
 	}
 
+	c.keepAliveConfirmed(clock.Boot() - c.timeout*2/5)
+	if err := c.writeOutput(); err != nil || written.Len() > 0 {
+		t.Fatalf("after the late confirmation of an old keepalive, writeOutput wrote %q and returned %v; want no output", &written, err)
+	}
+
 	c.keepAliveConfirmed(clock.Boot())
 	if err := c.writeOutput(); err != nil || written.String() != "answer" {
 		t.Errorf("with a new confirmation, writeOutput wrote %q and returned %v; want the answer", &written, err)
+	}
+}
+
+func TestConnectionClosesWithoutAConfirmation(t *testing.T) {
+	c := &conn{timeout: 3 * time.Hour}
+	c.unconfirmedSince.Store(1)
+	for now, want := range map[time.Duration]error{2 * time.Hour: nil, 2*time.Hour + 1: errUnconfirmed} {
+		if err := c.closeReason(now); !errors.Is(err, want) {
+			t.Errorf("%v after the last confirmed keepalive: %v; want %v", now, err, want)
+		}
+	}
+}
+
+func TestWriteWithAnUnknownOutcomeClosesItsConnection(t *testing.T) {
+	nc, _ := net.Pipe()
+	c := newConn(&Server{ctx: t.Context()}, nc, "127.0.0.1")
+	c.onWriteDone(&call{}, &znode.Outcome{}, store.ErrUncertain)
+	if cause := context.Cause(c.ctx); !errors.Is(cause, store.ErrUncertain) {
+		t.Errorf("the connection has ended with %v; want %v", cause, store.ErrUncertain)
 	}
 }

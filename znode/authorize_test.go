@@ -50,6 +50,10 @@ func TestRolesAllowOperations(t *testing.T) {
 		{"raise a fence", func(string) Op { return Op{Kind: OpFence, Path: "a/disk", Czxid: 1 << 40} }, User},
 		{"delete another session's znode", func(string) Op { return remove("/a/held") }, Operator},
 		{"set a limit", func(string) Op { return Op{Kind: OpSetPermits, Path: "/a/sem", Permits: SemaphoreOp{Limit: 4}} }, Operator},
+		{"delete a fence", func(string) Op { return Op{Kind: OpDeleteFence, Path: "a/disk"} }, Operator},
+		{"release another session's permits", func(string) Op {
+			return Op{Kind: OpReleasePermits, Path: "/a/sem", Protected: someID, Version: -1, Session: Session{ID: 1}}
+		}, Operator},
 		{"create elsewhere", func(id string) Op { return create("/b/" + id) }, Admin},
 		{"raise a fence elsewhere", func(string) Op { return Op{Kind: OpFence, Path: "ab", Czxid: 1 << 40} }, Admin},
 		{"create an account", func(id string) Op { return accountOp(id, `{"role":"user"}`) }, Admin},

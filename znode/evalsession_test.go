@@ -303,3 +303,34 @@ func TestCloseContinuesBeforeTheTreeShowsThePreviousBatch(t *testing.T) {
 		t.Errorf("two batches delete %v; want 4 different ephemerals", got)
 	}
 }
+
+func TestExpiredWaiterStartsNoLockDelay(t *testing.T) {
+	w := newTestTree(t)
+	w.open(1)
+	w.open(2)
+	w.mustAs(1, enqueue(1, Attempt{}))
+	waits := enqueue(2, Attempt{})
+	waits.LockDelay = 1000
+	waiter := w.mustAs(2, waits)
+	w.batch.Expire(2, w.zxid+1, w.now)
+	w.commit(t)
+	if w.exists(waiter.Path) {
+		t.Error("the waiter stays in the queue")
+	}
+}
+
+func TestClosingSessionIsNeitherAttachedNorGrantedPermits(t *testing.T) {
+	w := newTestTree(t)
+	w.batch.CloseLimit = 1
+	w.open(1)
+	w.open(2)
+	w.mustAs(1, permits(idOf(1), 1, 1))
+	waiter := w.mustAs(2, permits(idOf(2), 1, 1))
+	w.mustAs(2, Op{Kind: OpCloseSession})
+	attach := Op{Kind: OpAttachSession, Session: Session{ID: 2, Owner: Owner{Member: 1, Generation: 9}, TTL: 1}}
+	w.mustReject(ErrSessionExpired, Request{Ops: []Op{attach}})
+	w.mustAs(1, releasePermits(idOf(1)))
+	if !w.exists(waiter.Path) {
+		t.Error("the waiter has got a permit")
+	}
+}

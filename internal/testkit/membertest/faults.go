@@ -230,3 +230,27 @@ func Stall(t testing.TB, m *Member) (resume func()) {
 	t.Cleanup(resume)
 	return resume
 }
+
+// MoveUnseen attaches a session to a connection with this generation, by a request that stays in m's inbox for now. The
+// next request at m follows it into the log, although m's tree has not shown the move to that request's caller.
+func MoveUnseen(tb testing.TB, m *Member, id znode.SessionID, generation int64) {
+	tb.Helper()
+	move := znode.Op{Kind: znode.OpAttachSession, Session: znode.Session{ID: id, Owner: znode.Owner{Member: 1, Generation: generation}}}
+	if _, err := m.Store.Begin(tb.Context(), &znode.Request{Ops: []znode.Op{move}}, func() {}); err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// OnWait returns a context that calls f whenever a call begins to wait. If f resumes a member after [Stall], a call that
+// does not wait for that member's tree sees the old one.
+func OnWait(ctx context.Context, f func()) context.Context { return waitContext{ctx, f} }
+
+type waitContext struct {
+	context.Context
+	onWait func()
+}
+
+func (c waitContext) Done() <-chan struct{} {
+	c.onWait()
+	return c.Context.Done()
+}

@@ -1,0 +1,76 @@
+package lock_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
+)
+
+func TestLaggingMemberAnswersNothingFromItsOldTree(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3)
+	leader, behind := membertest.WaitLeader(t, members...), membertest.WaitFollower(t, members...)
+	listed := func(ctx context.Context, h lock.Hold, read store.Read) error {
+		q, err := behind.Locks.Queue(ctx, h.Name, 1, read)
+		if err == nil && q.Total == 0 {
+			return errors.New("the lock is free")
+		}
+		return err
+	}
+	for name, call := range map[string]func(context.Context, lock.Hold) error{
+		"a linearizable read": func(ctx context.Context, h lock.Hold) error { return listed(ctx, h, store.Read{Linearizable: true}) },
+		"a read at a revision": func(ctx context.Context, h lock.Hold) error {
+			return listed(ctx, h, store.Read{MinRevision: h.Revision})
+		},
+		"a wait with a ticket": func(ctx context.Context, h lock.Hold) error {
+			_, err := behind.Locks.Await(ctx, h.Ticket, 0)
+			return err
+		},
+		"a release": func(ctx context.Context, h lock.Hold) error {
+			_, err := behind.Locks.Release(ctx, lock.Release{Name: h.Name, Session: h.Session})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			session := membertest.OpenSession(t, leader)
+			resume := membertest.Stall(t, behind)
+			h := enqueue(t, leader, lock.Request{Name: name, Session: session})
+			if err := call(membertest.OnWait(membertest.StepContext(t), resume), h); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestLeaderRejectsALateRequestOfAnEarlierConnection(t *testing.T) {
+	t.Parallel()
+	m, ctx := membertest.StartOne(t), membertest.StepContext(t)
+	for name, call := range map[string]func(lock.Hold) error{
+		"acquire": func(h lock.Hold) error {
+			_, err := m.Locks.Acquire(ctx, lock.Request{Name: "other", Session: h.Session, Generation: 1}, 0)
+			return err
+		},
+		"release": func(h lock.Hold) error {
+			_, err := m.Locks.Release(ctx, lock.Release{Name: h.Name, Session: h.Session, Generation: 1})
+			return err
+		},
+		"downgrade": func(h lock.Hold) error {
+			_, err := m.Locks.Downgrade(ctx, h.Name, h.Session, 1, h.Token)
+			return err
+		},
+	} {
+		s, err := m.Sessions.Open(ctx, lease.Options{TTL: lease.MaxTTL, Owner: znode.Owner{Member: 1, Generation: 1}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h := acquire(t, m, lock.Request{Name: name, Session: s.Session.ID, Mode: lock.ModeWrite})
+		membertest.MoveUnseen(t, m, h.Session, 2)
+		membertest.CheckError(t, name, call(h), znode.ErrSessionMoved)
+	}
+}
