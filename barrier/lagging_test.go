@@ -44,8 +44,13 @@ func TestLaggingMemberLooksAgainBeforeItRejects(t *testing.T) {
 	}
 	session := membertest.OpenSession(t, leader)
 	ctx := closeUnseen("c")
-	if _, err := leader.Barriers.Enter(patient(t), barrier.Entry{Name: "d", ID: "p", Session: session, Count: 1}, 0); err != nil {
+	entered, err := leader.Barriers.Enter(patient(t), barrier.Entry{Name: "d", ID: "p", Session: session, Count: 1}, 0)
+	if err != nil {
 		t.Fatal(err)
+	}
+	late := barrier.Exit{Name: "d", ID: "p", Session: session, Token: entered.Token - 1}
+	if p, err := leader.Barriers.Leave(patient(t), late, 0); err != nil || p.Participants != 1 {
+		t.Errorf("Leave of an earlier round = %+v, %v; want that the participant stays", p, err)
 	}
 	if p, err := behind.Barriers.Leave(ctx, barrier.Exit{Name: "d", ID: "p", Session: session}, 0); err != nil || p.Repeated {
 		t.Errorf("Leave at a member that was behind = %+v, %v; want that the participant leaves", p, err)

@@ -131,6 +131,8 @@ func TestWritesThatAreRejected(t *testing.T) {
 	do(znode.Op{Kind: znode.OpCreate, Path: "/parent/child", ACL: znode.OpenACL})
 	do(znode.Op{Kind: znode.OpCreate, Path: "/readable", ACL: []znode.ACL{{Perms: znode.PermRead, Scheme: "world", ID: "anyone"}}})
 	do(znode.Op{Kind: znode.OpCreate, Path: "/secret", ACL: []znode.ACL{{Perms: znode.PermAll, Scheme: "digest", ID: "ann:x"}}})
+	const delayed = "delayed/x-lock-0000000000" // like a holder in its lock-delay
+	do(znode.Op{Kind: znode.OpCreate, Path: "/" + delayed, ACL: znode.OpenACL, Node: znode.TTL, TTL: znode.MaxTTL, Parents: true})
 	var contender string
 	m.Store.View(func(t *znode.Tree, _ int64) {
 		dir, _ := t.Get("/held")
@@ -140,6 +142,7 @@ func TestWritesThatAreRejected(t *testing.T) {
 		"held":        data.ErrNotAValue, // a container
 		contender:     data.ErrNotAValue,
 		"ephemeral":   data.ErrNotAValue,
+		delayed:       data.ErrNotAValue,
 		"ephemeral/x": data.ErrNotAValue,
 		"readable":    znode.ErrNoAuth,
 		"readable/x":  znode.ErrNoAuth,
@@ -150,6 +153,7 @@ func TestWritesThatAreRejected(t *testing.T) {
 	}
 	for name, want := range map[string]error{
 		"held": data.ErrNotFound, contender: data.ErrNotAValue, "ephemeral": data.ErrNotAValue, "parent/none": data.ErrNotFound,
+		delayed: data.ErrNotAValue,
 	} {
 		_, err := m.Data.Delete(ctx, name, data.AnyVersion, data.Guard{})
 		membertest.CheckError(t, "Delete of "+name, err, want)

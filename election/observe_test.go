@@ -10,6 +10,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 func observe(t testing.TB, m *membertest.Member) *election.Observer {
@@ -99,5 +100,26 @@ func TestNumberOfObserversIsLimited(t *testing.T) {
 	observe(t, m)
 	if _, err := m.Elections.Observe("/x"); err == nil {
 		t.Error("Observe accepted the name /x")
+	}
+}
+
+func TestExpiredHolderInItsLockDelayIsNoLeader(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	membertest.SubmitAsZooKeeper(t, m, 0, znode.Op{
+		Kind: znode.OpCreate, Path: "/e/_c_00000000-0000-4000-8000-000000000000-lock-0000000000",
+		ACL: znode.OpenACL, Node: znode.TTL, TTL: znode.MaxTTL, Parents: true,
+	})
+	o, err := m.Elections.Observe("e")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.Close()
+	seen := next(t, o)
+	for seen.State == election.Unknown {
+		seen = next(t, o)
+	}
+	if seen.State != election.NoLeader {
+		t.Errorf("got %+v; want no leader", seen)
 	}
 }

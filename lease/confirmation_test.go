@@ -1,12 +1,14 @@
 package lease_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -33,5 +35,23 @@ func TestEndOfASessionIsNoConfirmation(t *testing.T) {
 func TestDeadlineCountsFromTheSending(t *testing.T) {
 	if left := time.Until(lease.Deadline(clock.Boot()-time.Minute, time.Hour)); left > 59*time.Minute {
 		t.Errorf("%v are left of an hour that began a minute ago", left)
+	}
+}
+
+func TestKeepAlivesOfAConnection(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	id := open(t, m, lease.Options{TTL: lease.MaxTTL, Owner: znode.Owner{Member: 1, Generation: 2}}).Session.ID
+	current := []lease.Attachment{{ID: id, Generation: 2}}
+
+	_, err := m.Sessions.KeepAlive(patient(t), id, 1)
+	membertest.CheckError(t, "KeepAlive of an earlier connection", err, znode.ErrSessionMoved)
+
+	m.Close() // now no keepalive is confirmed
+	_, err = m.Sessions.KeepAliveAll(membertest.Context(t, time.Millisecond), current)
+	membertest.CheckError(t, "KeepAliveAll without a confirmation", err, store.ErrUnavailable)
+	expire := sync.OnceFunc(func() { m.Sessions.Changed(&znode.Change{Kind: znode.SessionClosed, Session: id, Expired: true}) })
+	if lost, err := m.Sessions.KeepAliveAll(membertest.OnWait(patient(t), expire), current); err != nil || len(lost) != 1 {
+		t.Errorf("KeepAliveAll while the session expires = %v, %v; want that it is lost", lost, err)
 	}
 }

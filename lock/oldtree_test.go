@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
+	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -30,6 +32,20 @@ func TestLaggingMemberAnswersNothingFromItsOldTree(t *testing.T) {
 		},
 		"a wait with a ticket": func(ctx context.Context, h lock.Hold) error {
 			_, err := behind.Locks.Await(ctx, h.Ticket, 0)
+			return err
+		},
+		"an attach": func(ctx context.Context, h lock.Hold) error {
+			_, err := leader.Sessions.Attach(t.Context(), h.Session, 1, 0)
+			if err == nil {
+				_, err = behind.Sessions.Attach(ctx, h.Session, 2, 0)
+			}
+			return err
+		},
+		"a write of a value": func(ctx context.Context, _ lock.Hold) error {
+			v, err := leader.Data.Put(t.Context(), "value", nil, data.AnyVersion, data.Guard{})
+			if err == nil {
+				_, err = behind.Data.Put(ctx, "value", nil, v.Version, data.Guard{})
+			}
 			return err
 		},
 		"a release": func(ctx context.Context, h lock.Hold) error {
@@ -73,4 +89,13 @@ func TestLeaderRejectsALateRequestOfAnEarlierConnection(t *testing.T) {
 		membertest.MoveUnseen(t, m, h.Session, 2)
 		membertest.CheckError(t, name, call(h), znode.ErrSessionMoved)
 	}
+}
+
+func TestWaiterThatCannotLeaveIsNotRefused(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	acquire(t, m, lock.Request{Name: "a", TTL: lease.MaxTTL})
+	waiter := lock.Request{Name: "a", Session: membertest.OpenSession(t, m), OnWait: func(string) { m.Store.Close() }}
+	_, err := m.Locks.Acquire(membertest.StepContext(t), waiter, time.Millisecond)
+	membertest.CheckError(t, "Acquire", err, store.ErrUncertain)
 }

@@ -172,6 +172,13 @@ func TestWaitersSurviveALogGap(t *testing.T) {
 	}
 	go ask(waiter)
 	waitForQueueLength(t, m, "gap", 2)
+	acquire(t, leader, lock.Request{Name: "freed", TTL: lease.MaxTTL})
+	granted := make(chan error, 1)
+	go func() {
+		_, err := m.Locks.Acquire(ctx, lock.Request{Name: "freed", Session: s, ClientKeepsAlive: true}, forever)
+		granted <- err
+	}()
+	waitForQueueLength(t, m, "freed", 2)
 	sub, err := m.Locks.Subscribe("", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -180,10 +187,12 @@ func TestWaitersSurviveALogGap(t *testing.T) {
 	membertest.Isolate(m)
 	go ask(inFlight)
 	waitForQueueLength(t, leader, "gap", 3)
+	release(t, leader, lock.Release{Name: "freed", Force: true})
 	membertest.ForceLogGap(t, leader)
 	membertest.Heal(m)
 
 	is(t, "acquire during the gap", (<-inFlight).err, store.ErrUncertain)
+	is(t, "a wait that was granted during the gap", membertest.Receive(t, "that wait", granted), nil)
 	for _, m := range members {
 		waitForQueueLength(t, m, "gap", 2)
 	}

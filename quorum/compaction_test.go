@@ -98,3 +98,21 @@ func TestCompactionLimitsDatabaseSize(t *testing.T) {
 		return m.SizeInUse() < before+5<<20
 	})
 }
+
+func TestCompactionEndsAtTheAllowedRevision(t *testing.T) {
+	t.Parallel()
+	const allowed = 3
+	cfg := quorumtest.Config(t, "a")
+	cfg.CompactEvery, cfg.KeepRevisions = 20*time.Millisecond, 1
+	m := quorumtest.Start(t, cfg)
+	m.AllowCompaction(0)
+	quorumtest.WaitReady(t, m)
+	for range 3 * allowed {
+		put(t, m, "a", "1")
+	}
+	m.AllowCompaction(allowed)
+	quorumtest.Eventually(t, "the member compacts", func() bool { return m.CompactedRevision() >= allowed })
+	if got := m.CompactedRevision(); got != allowed {
+		t.Errorf("the member has compacted up to %d; want %d", got, allowed)
+	}
+}

@@ -1,6 +1,7 @@
 package quorum_test
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -76,6 +77,24 @@ func TestTwoSoundMembersOfFiveStartBesideADamagedOne(t *testing.T) {
 	quorumtest.Eventually(t, "the damaged member finds a difference", func() bool { return bad.Differences() > 0 })
 	if bad.Status().Ready {
 		t.Error("the damaged member is ready")
+	}
+}
+
+func TestTwoAgainstTwoConfirmNoData(t *testing.T) {
+	t.Parallel()
+	_, members := startDamaged(t, 5)
+	if err := quorum.CorruptValue(members[3], "a"); err != nil {
+		t.Fatal(err)
+	}
+	closeMembers(t, members[0])
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan error, 1)
+	go func() { result <- members[1].CompareData(ctx) }()
+	quorumtest.Eventually(t, "a round that asks all members has ended", func() bool { return members[1].Differences() > 2 || len(result) > 0 })
+	cancel()
+	if err := <-result; !errors.Is(err, context.Canceled) {
+		t.Errorf("CompareData = %v; want that it asks until its context ends", err)
 	}
 }
 

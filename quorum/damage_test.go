@@ -1,14 +1,12 @@
 package quorum_test
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"go.etcd.io/bbolt"
-	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -68,14 +66,9 @@ func TestOnlyVoterDoesNotStartWithFilesThatDisagree(t *testing.T) {
 			return errors.Join(os.RemoveAll(log), os.Rename(filepath.Join(older, "member", "wal"), log))
 		},
 		"have changed since the member stopped": func(dir string) error {
-			db, err := bbolt.Open(filepath.Join(dir, "snap", "db"), 0o600, nil)
-			if err != nil {
-				return err
-			}
-			err = db.Update(func(tx *bbolt.Tx) error {
-				return tx.Bucket(schema.MembersRemoved.Name()).Put([]byte("1"), []byte("removed"))
-			})
-			return errors.Join(err, db.Close())
+			file := filepath.Join(dir, "snap", "db")
+			db, err := os.ReadFile(file)
+			return errors.Join(err, os.WriteFile(file, bytes.ReplaceAll(db, []byte(`"name":"a"`), []byte(`"name":"b"`)), 0o600))
 		},
 	} {
 		cfg.DataDir = t.TempDir()

@@ -109,9 +109,9 @@ func TestRestore(t *testing.T) {
 		t.Errorf("the snapshot has %q at revision %d, %v; want %q at %d", keys, rev, err, want, at)
 	}
 
-	last := at
+	last, cluster, cfg := at, m.ClusterID(), quorumtest.Config(t, "restored")
 	for bumps := range int64(2) {
-		cfg := quorumtest.Config(t, "restored")
+		cfg.DataDir = filepath.Join(t.TempDir(), "data") // each restore is another cluster, also at the same addresses
 		first, err := quorum.Restore(ctx, cfg, quorum.RestoreOptions{
 			Snapshot: file, Bumps: bumps + 1, Ops: []quorum.Op{{Key: "b", Delete: true}, {Key: "c", Value: []byte("5")}},
 		})
@@ -124,9 +124,10 @@ func TestRestore(t *testing.T) {
 		r := quorumtest.Start(t, cfg)
 		quorumtest.WaitReady(t, r)
 		got, _, err := contents(ctx, r, "", 0)
-		if err != nil || len(got) < 2 || r.Revision() < first || r.ClusterID() == m.ClusterID() {
+		if err != nil || len(got) < 2 || r.Revision() < first || r.ClusterID() == m.ClusterID() || r.ClusterID() == cluster {
 			t.Errorf("the restored member has %q at %d in cluster %x, %v", got, r.Revision(), r.ClusterID(), err)
 		}
+		cluster = r.ClusterID()
 		if last = put(t, r, "d", "6"); last <= first {
 			t.Errorf("a write after the restore has revision %d; want above %d", last, first)
 		}

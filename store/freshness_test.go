@@ -1,10 +1,14 @@
 package store
 
 import (
+	"context"
+	"errors"
+	"math"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/rule"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -36,5 +40,21 @@ func TestSyncOfAnEarlierTreeDoesNotVouchForTheNext(t *testing.T) {
 	}
 	if later(); !isClosed(c.reached()) {
 		t.Error("the new tree does not catch up")
+	}
+}
+
+func TestSyncWaitsUntilTheDataIsConfirmed(t *testing.T) {
+	t.Parallel()
+	s := New(Config{})
+	s.q = quorumtest.StartOne(t)
+	s.revisions.reach(math.MaxInt64)
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if err := s.Sync(ctx); !errors.Is(err, ErrUnavailable) {
+		t.Errorf("before the data is confirmed, Sync = %v; want %v", err, ErrUnavailable)
+	}
+	close(s.trusted)
+	if err := s.Sync(t.Context()); err != nil {
+		t.Errorf("afterwards, Sync = %v", err)
 	}
 }

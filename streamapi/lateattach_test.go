@@ -12,10 +12,10 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// hookedSessions runs a function after each open, and another one after each look-up. Its closes fail.
+// hookedSessions runs a function after each open, look-up and keepalive. Its closes fail.
 type hookedSessions struct {
 	*lease.Sessions
-	opened, found func(lease.ID)
+	opened, found, renewed func(lease.ID)
 }
 
 func (s hookedSessions) Open(ctx context.Context, o lease.Options) (lease.KeepAliveResult, error) {
@@ -32,6 +32,14 @@ func (s hookedSessions) GetLocal(id lease.ID) (lease.Session, int64, bool) {
 		s.found(id)
 	}
 	return session, revision, ok
+}
+
+func (s hookedSessions) KeepAliveAll(ctx context.Context, list []lease.Attachment) ([]lease.LostError, error) {
+	lost, err := s.Sessions.KeepAliveAll(ctx, list)
+	if s.renewed != nil {
+		s.renewed(list[0].ID)
+	}
+	return lost, err
 }
 
 func (hookedSessions) Close(context.Context, lease.ID, znode.Owner) (int64, error) {
@@ -51,7 +59,7 @@ func TestStreamMissesNoEndOrMoveOfASession(t *testing.T) {
 		p.mustOK(wire.Frame{Kind: wire.Hello})
 		return p
 	}
-	// If one of these fails, the OPEN succeeds, which fails the test.
+	// If one of these fails, the request succeeds, which fails the test.
 	end := func(id lease.ID) { _, _ = m.Sessions.Close(ctx, id, anyConnection) }
 	move := func(id lease.ID) { _, _ = m.Sessions.Attach(ctx, id, 1, 0) }
 	open := wire.Frame{Kind: wire.Open, TTLMS: lease.MaxTTL.Milliseconds()}
@@ -82,6 +90,12 @@ func TestStreamMissesNoEndOrMoveOfASession(t *testing.T) {
 		close(attached)
 		late.await(answer)
 		newer.mustOK(wire.Frame{Kind: wire.Touch, Sessions: []uint64{session}})
+	})
+	t.Run("a keepalive does not report the TTL of another connection", func(t *testing.T) {
+		p := greet(t, start(hookedSessions{renewed: move}))
+		if got := p.mustOK(wire.Frame{Kind: wire.Touch, Sessions: []uint64{p.mustOK(open).Session}, TTLMS: open.TTLMS}); got.TTLMS != 0 {
+			t.Errorf("the answer has a TTL of %d ms", got.TTLMS)
+		}
 	})
 	t.Run("a request behind a move", func(t *testing.T) {
 		p := greet(t, start(hookedSessions{}))

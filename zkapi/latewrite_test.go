@@ -12,7 +12,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-func TestRequestsDependOnTheLeader(t *testing.T) {
+func TestConnectionEndsWithItsSessionOrItsStore(t *testing.T) {
 	m := membertest.StartOne(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -33,6 +33,18 @@ func TestRequestsDependOnTheLeader(t *testing.T) {
 	}
 
 	c := open()
+	if _, err := m.Sessions.Close(t.Context(), znode.SessionID(c.session.SessionID), znode.Owner{}); err != nil {
+		t.Fatal(err)
+	}
+	c.expectClosed()
+
+	c = open()
+	if _, err := m.Sessions.Attach(t.Context(), znode.SessionID(c.session.SessionID), 1, 0); err != nil {
+		t.Fatal(err)
+	}
+	c.expectClosed()
+
+	c = open()
 	membertest.MoveUnseen(t, m, znode.SessionID(c.session.SessionID), 2)
 	c.send(jute.Request{Operation: create("/late", jute.FlagPersistent)})
 	c.expectClosed()

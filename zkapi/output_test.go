@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -56,5 +57,24 @@ func TestWriteWithAnUnknownOutcomeClosesItsConnection(t *testing.T) {
 	c.onWriteDone(&call{}, &znode.Outcome{}, store.ErrUncertain)
 	if cause := context.Cause(c.ctx); !errors.Is(cause, store.ErrUncertain) {
 		t.Errorf("the connection has ended with %v; want %v", cause, store.ErrUncertain)
+	}
+}
+
+func TestWriterSendsNoKeepAliveForASilentClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3*keepAliveRetry)
+		defer cancel()
+		c := &conn{ctx: ctx, timeout: time.Hour, wakeWriter: make(chan struct{}, 1)}
+		c.confirmedSentAt.Store(int64(clock.Boot() - c.timeout/2))
+		c.lastMessageAt.Store(c.confirmedSentAt.Load())
+		if err := c.awaitConfirmed(); err == nil || c.unconfirmedSince.Load() != 0 {
+			t.Errorf("awaitConfirmed = %v; want that it waits in vain, without a keepalive", err)
+		}
+	})
+}
+
+func TestWriteWaitsBehindADeferredOne(t *testing.T) {
+	if c := (&conn{deferredWrites: 1}); !c.deferWrite(&call{}, &znode.Request{}) {
+		t.Error("a write without a conflict of its own overtakes the deferred one")
 	}
 }

@@ -35,10 +35,12 @@ func TestLeaderChecksTheConditionsOfAnOperation(t *testing.T) {
 	writes := enqueue(3, Attempt{})
 	writes.Path = "/l/_c_" + idOf(3) + "-__WRIT__"
 	writer := w.mustAs(1, writes)
+	writes.Path, writes.Protected = "/l/_c_"+idOf(6)+"-__READ__", idOf(6)
+	reader := w.mustAs(1, writes)
 	permit := w.mustAs(1, permits(idOf(4), 1, 1))
 	w.mustAs(1, ephemeral("/participant"), Op{Kind: OpFence, Path: "f", Czxid: 9})
 	full, crowded := enqueue(5, Attempt{}), ephemeral("/second")
-	full.Limit, crowded.Limit = 3, 1
+	full.Limit, crowded.Limit = 4, 1
 	path, token, stale := holder.Path, holder.Stat.Czxid, holder.Stat.Czxid-1
 	for _, tt := range []struct {
 		name    string
@@ -50,6 +52,7 @@ func TestLeaderChecksTheConditionsOfAnOperation(t *testing.T) {
 		{"a withdrawal needs the session", 2, withdrawal(holder, numbered(1), false), ErrNotOwner},
 		{"a withdrawal needs the version", 1, versioned(withdrawal(holder, numbered(1), false), 5), ErrBadVersion},
 		{"a holder does not wait", 1, Op{Kind: OpCheckWaiting, Path: path, Czxid: token}, ErrNoNode},
+		{"a reader behind a writer waits", 1, Op{Kind: OpCheckWaiting, Path: reader.Path, Czxid: reader.Stat.Czxid}, OK},
 		{"a waiter is known by its token", 1, Op{Kind: OpCheckWaiting, Path: waiter.Path, Czxid: stale}, ErrNoNode},
 		{"a write needs the token", 1, Op{Kind: OpSetData, Path: path, Czxid: stale, Version: -1}, ErrNoNode},
 		{"a write of an own znode needs the session", 2, Op{Kind: OpSetData, Path: path, Own: true, Version: -1}, ErrNotOwner},

@@ -322,3 +322,13 @@ func TestLockDelayOnlyAfterAnExpiredHolder(t *testing.T) {
 		}
 	}
 }
+
+func TestFenceOfThePreviousBatchCounts(t *testing.T) {
+	w := newTestTree(t)
+	w.evaluate(&Request{Ops: []Op{{Kind: OpFence, Path: "f", Czxid: 9}}})
+	next := NewBatch(w.tree)
+	next.SetPrevious(w.batch)
+	if code, _ := next.Evaluate(&Request{Ops: []Op{{Kind: OpFence, Path: "f", Czxid: 8}}}, w.zxid+1, w.now); code != ErrStaleToken {
+		t.Errorf("a lower token gets %v; want %v", code, ErrStaleToken)
+	}
+}
