@@ -60,7 +60,8 @@ func TestLeaderChecksTheConditionsOfAnOperation(t *testing.T) {
 		{"a waiter cannot downgrade", 1, Op{Kind: OpDowngrade, Path: writer.Path}, ErrNotHolder},
 		{
 			"a release of permits needs the token", 1,
-			Op{Kind: OpReleasePermits, Path: "/s", Protected: idOf(4), Czxid: permit.Stat.Czxid - 1, Version: -1}, ErrNoNode,
+			Op{Kind: OpReleasePermits, Path: "/s", Protected: idOf(4), Czxid: permit.Stat.Czxid - 1, Version: -1},
+			ErrNoNode,
 		},
 		{"a fence that was raised since stays", 1, Op{Kind: OpDeleteFence, Path: "f", Czxid: 8}, ErrStaleToken},
 		{"a full queue takes no waiter", 1, full, ErrAtLimit},
