@@ -91,7 +91,7 @@ func TestTwoAgainstTwoConfirmNoData(t *testing.T) {
 	defer cancel()
 	result := make(chan error, 1)
 	go func() { result <- members[1].CompareData(ctx) }()
-	quorumtest.Eventually(t, "a round that asks all members has ended", func() bool { return members[1].Differences() > 2 || len(result) > 0 })
+	quorumtest.Eventually(t, "a round has asked all members", func() bool { return members[1].Differences() > 2 || len(result) > 0 })
 	cancel()
 	if err := <-result; !errors.Is(err, context.Canceled) {
 		t.Errorf("CompareData = %v; want that it asks until its context ends", err)
