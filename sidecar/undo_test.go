@@ -230,7 +230,7 @@ func TestRequestThatCannotBeRepeatedIsSentOnceIfItsConnectionBreaks(t *testing.T
 	var copies atomic.Int32
 	app := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 		if copies.Add(1) == 1 {
-			panic(http.ErrAbortHandler)
+			panic(http.ErrAbortHandler) //nolint:forbidigo // breaks the connection
 		}
 		member.ServeHTTP(w, r)
 	})

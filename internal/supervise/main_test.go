@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	case len(os.Args) == 3 && os.Args[1] == "heirs-guard":
 		runHeirsGuard(os.Args[2])
-		os.Exit(0)
+		return
 	case len(os.Args) == 3 && os.Args[1] == "init":
 		os.Exit(runInit(os.Args[2]))
 	}

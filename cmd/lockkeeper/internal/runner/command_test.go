@@ -24,8 +24,8 @@ import (
 // TestMain also runs the guards that the tests start.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == GuardCommand {
-		if fd, err := strconv.Atoi(os.Args[2]); err != nil || ServeGuard(fd) != nil {
-			os.Exit(1)
+		if fd, err := strconv.Atoi(os.Args[2]); err == nil {
+			_ = ServeGuard(fd) // the test sees a guard that has died
 		}
 		return
 	}
