@@ -186,7 +186,7 @@ func TestEachStreamRequestRefusesClientsWithoutTheRight(t *testing.T) {
 		if !kind.IsRequest() || kind == wire.Cancel {
 			continue
 		}
-		f := wire.Frame{Kind: kind, ID: uint64(kind), Name: "a", Session: 7}
+		f := wire.Frame{Kind: kind, ID: uint64(kind), Name: "a", Session: 7, Holds: []wire.HoldID{{Session: 7, Name: "a", Token: 1}}}
 		if err := conn.Write(t.Context(), websocket.MessageBinary, wire.AppendFrame(nil, &f)); err != nil {
 			t.Fatal(err)
 		}
@@ -196,6 +196,9 @@ func TestEachStreamRequestRefusesClientsWithoutTheRight(t *testing.T) {
 		}
 		if refused := answer.Code == wire.CodeNotPermitted; refused == slices.Contains(allowed, kind) {
 			t.Errorf("kind %d: %+v", kind, answer)
+		}
+		if len(answer.Holds) > 0 {
+			t.Errorf("kind %d reveals that a hold of a forbidden name has ended", kind)
 		}
 	}
 }
