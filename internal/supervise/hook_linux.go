@@ -85,6 +85,8 @@ func (r *hookRun) watch(ctx context.Context, c *Command) (result error) {
 			switch {
 			case !ok:
 				return errors.New("the process 'lockkeeper guard' was killed, and the hook with it")
+			case report.Kind == Failed && report.Why == Overdue:
+				return r.overdueError(c.Deadline)
 			case report.Kind == Failed:
 				return &fs.PathError{Op: "fork/exec", Path: c.Path, Err: report.Errno}
 			case report.Kind == Exited:

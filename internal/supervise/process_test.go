@@ -113,6 +113,14 @@ func TestFailedStartReportsTheErrno(t *testing.T) {
 	}
 }
 
+func TestCommandDoesNotStartAfterItsTimeToEnd(t *testing.T) {
+	c := shellCommand("")
+	c.Margin = time.Hour
+	if r := nextReport(t, start(t, c), Failed); r.Why != Overdue {
+		t.Errorf("report = %+v; want overdue", r)
+	}
+}
+
 func TestSignalsReachTheGroup(t *testing.T) {
 	dir := t.TempDir()
 	g := start(t, shellCommand(`trap 'echo got > "$1"/usr1; exit 3' USR1; echo ready > "$1"/ready; while :; do sleep 0.05; done`, dir))

@@ -66,6 +66,10 @@ func Serve(fd int) error {
 		report:   func(r Report) { writeReport(conn, r) },
 	}
 
+	if clock.now() >= first.Run.Deadline-first.Run.Margin { // the caller was paused, and another may hold the lock
+		g.report(Report{Kind: Failed, Why: Overdue})
+		return nil
+	}
 	p, err := startGroup(first.Run)
 	if err != nil {
 		g.report(failure(err))

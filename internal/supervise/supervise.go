@@ -87,7 +87,7 @@ type ReportKind string
 // at all. Only Stopped can come more than once.
 const (
 	Started ReportKind = "started" // the command runs; PID is set
-	Failed  ReportKind = "failed"  // the command could not be started; Errno is set; the last report
+	Failed  ReportKind = "failed"  // the command could not be started; Errno is set, or Why if it was too late; the last report
 	Stopped ReportKind = "stopped" // a signal such as SIGTSTP has suspended the command; Signal is set
 	Ending  ReportKind = "ending"  // the guard has sent its first signal to end the command or its processes; Why is set
 	Exited  ReportKind = "exited"  // the command has ended; Code is set, and Signal if a signal has ended it
@@ -115,7 +115,7 @@ type Report struct {
 	PID    int            `json:",omitempty"` // of the command; also the number of its process group, if it has its own
 	Code   int            `json:",omitempty"` // exit code as a shell reports it: that of the command, or 128 + Signal
 	Signal syscall.Signal `json:",omitempty"`
-	Why    EndReason      `json:",omitempty"` // of Ending
+	Why    EndReason      `json:",omitempty"` // of Ending and Failed
 	Errno  syscall.Errno  `json:",omitempty"` // of Failed
 	All    bool           `json:",omitempty"` // of Left: the guard ends all descendants, not only the group
 }

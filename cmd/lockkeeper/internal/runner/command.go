@@ -163,6 +163,10 @@ func (w *watcher) handleReport(r supervise.Report) error {
 	case supervise.Started:
 		w.launched = true
 	case supervise.Failed:
+		if r.Why == supervise.Overdue {
+			w.started = time.Time{}
+			return w.lostBeforeStart()
+		}
 		return programError(w.cfg.Command[0], r.Errno)
 	case supervise.Stopped:
 		w.onStopped(r.Signal)

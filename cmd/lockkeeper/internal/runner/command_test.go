@@ -59,7 +59,7 @@ func TestResultOfARunThatItsLockMayNotCover(t *testing.T) {
 	}{
 		{
 			name: "only the margin is left", script: "exec sleep 60", left: killMargin(time.Hour),
-			code: exit.Lost, text: "so the command was ended (exit code 137)",
+			code: exit.Lost, text: "the command was not run",
 		},
 		{name: "the granted TTL is too short for the grace", left: time.Hour, grace: time.Hour, code: exit.RunFailure, text: "granted a TTL"},
 		{name: "the release has no answer", left: time.Hour, release: sdk.ErrUncertain, code: exit.RunUncertain, text: "no member can confirm"},

@@ -3,6 +3,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ func (w *watcher) reportLoss(err error) {
 
 // lostBeforeStart handles a hold that was lost before the command started.
 func (w *watcher) lostBeforeStart() error {
-	err := w.hold.Err()
+	err := cmp.Or(w.hold.Err(), errNoRenewal)
 	w.lost = true
 	w.reportLoss(err)
 	return exit.With(exit.Lost, fmt.Errorf("%s was lost before the command could start: %s; the command was not run", w.cfg.subject(), lossCause(err)))
