@@ -3,44 +3,42 @@
 package deploy
 
 import (
+	"bytes"
+	"encoding/json"
+	"fmt"
 	"maps"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"helm.sh/helm/v4/pkg/chart/common"
-	"helm.sh/helm/v4/pkg/chart/common/util"
-	"helm.sh/helm/v4/pkg/chart/v2/loader"
-	"helm.sh/helm/v4/pkg/engine"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // renderChart renders the chart as "helm install NAME" does, including the check of the values by the schema.
 func renderChart(t *testing.T, name string, values map[string]any) (manifests, error) {
 	t.Helper()
-	chart, err := loader.Load(filepath.Join(repositoryRoot, "deploy", "helm"))
+	skiptest.RequirePrograms(t, "helm")
+	input, err := json.Marshal(values)
 	if err != nil {
 		t.Fatal(err)
 	}
-	release := common.ReleaseOptions{Name: name, Namespace: "locks", IsInstall: true}
-	top, err := util.ToRenderValuesWithSchemaValidation(chart, values, release, common.DefaultCapabilities, false)
+	var problem strings.Builder
+	helm := exec.CommandContext(t.Context(), "helm", "template", name, filepath.Join("deploy", "helm"), "--namespace=locks", "--values=-")
+	helm.Dir, helm.Stdin, helm.Stderr = repositoryRoot, bytes.NewReader(input), &problem
+	text, err := helm.Output()
 	if err != nil {
-		return nil, err
-	}
-	files, err := engine.Render(chart, top)
-	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %s", err, &problem)
 	}
 	m := manifests{}
-	for _, file := range slices.Sorted(maps.Keys(files)) {
-		if strings.HasSuffix(file, ".yaml") {
-			m.add(t, file, []byte(files[file]))
-		}
-	}
+	m.add(t, "deploy/helm", text)
 	for _, object := range m {
 		if o, ok := object.(metav1.Object); ok {
 			labels := o.GetLabels()
@@ -179,6 +177,7 @@ func TestChartAppliesItsValues(t *testing.T) {
 
 func TestChartSchemaRejectsWrongValues(t *testing.T) {
 	t.Parallel()
+	rejection := regexp.MustCompile("schema|execution error") // the second is a template's own check
 	for name, values := range map[string]map[string]any{
 		"an even number of members":     {"members": 2},
 		"an unknown value":              {"replicas": 3},
@@ -190,8 +189,8 @@ func TestChartSchemaRejectsWrongValues(t *testing.T) {
 		"a pattern for namespaces":      {"networkPolicy": map[string]any{"clientNamespaces": []any{"*"}}},
 		"an argument without dashes":    {"extraArgs": []any{"debug"}},
 	} {
-		if _, err := renderChart(t, "lockkeeper", values); err == nil {
-			t.Errorf("the schema accepts %s", name)
+		if _, err := renderChart(t, "lockkeeper", values); !rejection.MatchString(fmt.Sprint(err)) {
+			t.Errorf("the chart accepts %s: %v", name, err)
 		}
 	}
 }

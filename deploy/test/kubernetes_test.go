@@ -16,9 +16,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"sigs.k8s.io/kustomize/api/krusty"
-	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // manifests has decoded objects by kind and name, for example "Service/lockkeeper".
@@ -77,16 +77,9 @@ func baseManifests(t *testing.T) manifests {
 // renderKustomization returns the objects that "kubectl apply -k" creates from a directory in deploy.
 func renderKustomization(t *testing.T, dir string) manifests {
 	t.Helper()
-	objects, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), filepath.Join(repositoryRoot, "deploy", dir))
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := objects.AsYaml()
-	if err != nil {
-		t.Fatal(err)
-	}
+	skiptest.RequirePrograms(t, "kubectl")
 	m := manifests{}
-	m.add(t, dir, text)
+	m.add(t, dir, []byte(runProgram(t, nil, "kubectl", "kustomize", filepath.Join("deploy", dir))))
 	return m
 }
 
