@@ -133,7 +133,7 @@ func TestRejectedCreateAddsNoAliases(t *testing.T) {
 }
 
 // kazoo waits behind 10,000 entries, in whatever order they leave, and no request adds much to its batch.
-func TestAliasesInALongQueue(t *testing.T) {
+func TestNoRaceAliasesInALongQueue(t *testing.T) {
 	const entries = 10_000
 	for _, infix := range []string{"-lock-", "-__READ__"} {
 		for _, order := range []string{"first to last", "last to first"} {

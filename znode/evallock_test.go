@@ -207,7 +207,7 @@ func TestCheckHolder(t *testing.T) {
 }
 
 // Many readers and nested names make the tree and the batch use the queue's indexes.
-func TestCheckHolderAmongReadersAndNestedNames(t *testing.T) {
+func TestNoRaceCheckHolderAmongReadersAndNestedNames(t *testing.T) {
 	const many = 2 * maxSliceItems
 	for _, nestedBefore := range []int{0, 1, 2} { // how many entries join before the names
 		w := newTestTree(t)

@@ -16,9 +16,9 @@ import (
 
 const pageSize = 512
 
-// TestCheckPagesAcceptsOnlyReadableFiles flips each bit of a database in turn. Unless CheckPages reports it, bbolt must
+// TestNoRaceCheckPagesAcceptsOnlyReadableFiles flips each bit of a database in turn. Unless CheckPages reports it, bbolt must
 // read all buckets without a fault, and find all keys of the small ones.
-func TestCheckPagesAcceptsOnlyReadableFiles(t *testing.T) {
+func TestNoRaceCheckPagesAcceptsOnlyReadableFiles(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "db")
 	createDatabase(t, path)
