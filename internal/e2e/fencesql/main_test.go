@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
-
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 )
 
 // A suite runs the tests and then stops the shared PostgreSQL.
@@ -31,5 +29,5 @@ func TestMain(m *testing.M) {
 		m.Run() // the parent process checks the result
 		return
 	}
-	goleak.VerifyTestMain(suite{m}, quorumtest.IgnoreEtcd()...)
+	goleak.VerifyTestMain(suite{m})
 }

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/fence"
-	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
 )
 
 // stoppedTTL is the TTL of the holders that the test stops.
@@ -90,7 +90,7 @@ func TestStoppedHolder(t *testing.T) {
 	if _, err := d.ExecContext(t.Context(), "CREATE TABLE IF NOT EXISTS stopped (name text PRIMARY KEY, value text)"); err != nil {
 		t.Fatal(err)
 	}
-	s := sdktest.Start(t)
+	s := clustertest.Start(t, 1, clustertest.Options{})
 	client := dial(t, s.Endpoints()[0])
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
