@@ -251,9 +251,14 @@ func TestAccountUsesItsOwnNames(t *testing.T) {
 		t.Fatalf("acquire: %d %v", status, hold)
 	}
 	session := hold["session"].(string)
-	for _, path := range []string{"/v1/sessions/" + session + "/keepalive", "/v1/locks/stock/keepalive"} {
-		if status, body := s.send(other, "POST", path, `{"session":"`+session+`"}`); status != http.StatusForbidden && status != http.StatusBadRequest {
-			t.Errorf("POST %s with another account's session: %d %v; want a refusal", path, status, body)
+	for _, r := range []struct{ method, path, body string }{ // the leader checks none of these
+		{"POST", "/v1/sessions/" + session + "/keepalive", ""},
+		{"POST", "/v1/locks/stock/keepalive", `{"session":"` + session + `"}`},
+		{"GET", "/v1/sessions/" + session, ""},
+		{"GET", "/v1/sessions/" + session + "/holds", ""},
+	} {
+		if status, body := s.send(other, r.method, r.path, r.body); status != http.StatusForbidden {
+			t.Errorf("%s %s with another account's session: %d %v; want a refusal", r.method, r.path, status, body)
 		}
 	}
 	if status, body := s.send(other, "DELETE", "/v1/sessions/"+session, ""); status != http.StatusForbidden {

@@ -55,3 +55,21 @@ func TestKeepAlivesOfAConnection(t *testing.T) {
 		t.Errorf("KeepAliveAll while the session expires = %v, %v; want that it is lost", lost, err)
 	}
 }
+
+func TestEarlierConnectionRenewsNoSession(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	id := open(t, m, lease.Options{TTL: lease.MaxTTL, Owner: znode.Owner{Member: 1, Generation: 2}}).Session.ID
+	for _, generation := range []int64{1, 2} {
+		pending := m.Sessions.ExpectKeepAlive(id)
+		if lost, err := m.Sessions.KeepAliveAll(patient(t), []lease.Attachment{{ID: id, Generation: generation}}); err != nil || len(lost) > 0 {
+			t.Fatalf("KeepAliveAll with generation %d = %v, %v", generation, lost, err)
+		}
+		marker := clock.Boot() + time.Hour
+		m.Sessions.Confirmed(id, marker) // answers pending unless a keepalive has
+		sent, err := pending.Wait(patient(t))
+		if renewed := sent != marker; err != nil || renewed != (generation == 2) {
+			t.Errorf("generation %d has renewed the session of generation 2: %v, %v", generation, renewed, err)
+		}
+	}
+}

@@ -155,6 +155,35 @@ func TestALostLockDoesNotHideAnUnfinishedRelease(t *testing.T) {
 	}
 }
 
+// A checkedContext calls onCheck whenever a call checks whether the context has ended.
+type checkedContext struct {
+	context.Context
+	onCheck func()
+}
+
+func (c checkedContext) Err() error {
+	c.onCheck()
+	return c.Context.Err()
+}
+
+// The time runs out when the first lock is released, and nothing was sent for the second.
+func TestPartialReleaseDoesNotReportThatNothingWasDone(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	s := acquire(t, m, lock.Request{Name: "a", Session: session(t, m)}).Session
+	ctx, cancel := context.WithCancel(patient(t))
+	defer cancel()
+	endAfterRelease := func() {
+		if _, _, held := m.Locks.SessionHolds(s, 1); held == 0 {
+			cancel()
+		}
+	}
+	_, err := m.Locks.ReleaseAll(checkedContext{ctx, endAfterRelease}, []string{"a", "b"}, lock.Release{Session: s})
+	is(t, "the partial release", err, store.ErrUncertain)
+	_, err = m.Locks.ReleaseAll(ctx, []string{"a", "b"}, lock.Release{Session: s})
+	is(t, "a release that changes nothing", err, store.ErrUnavailable)
+}
+
 // TestAcquireAllNeverDeadlocks has many callers acquire several of five locks, named in any order. All of
 // them must finish, and no lock may be held twice.
 func TestAcquireAllNeverDeadlocks(t *testing.T) {

@@ -70,7 +70,7 @@ func TestWaitWritesOnlyForATicketThatNoEnqueueHasReturned(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
 	s := session(t, m)
-	acquire(t, m, lock.Request{Name: "a"})
+	hold := acquire(t, m, lock.Request{Name: "a"})
 	ctx, giveUp := context.WithCancel(t.Context())
 	announced, done := make(chan string, 1), make(chan error, 1)
 	go func() {
@@ -78,7 +78,8 @@ func TestWaitWritesOnlyForATicketThatNoEnqueueHasReturned(t *testing.T) {
 		done <- err
 	}()
 	tickets := []string{membertest.Receive(t, "the waiter's ticket", announced), enqueue(t, m, lock.Request{Name: "a", Session: s}).Ticket}
-	for i, writes := range []int32{1, 0} {
+	tickets = append(tickets, hold.Ticket)
+	for i, writes := range []int32{1, 0, 1} {
 		var h lock.Hold
 		for range 3 {
 			var err error

@@ -14,6 +14,7 @@ import (
 	acquiring "github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -401,5 +402,25 @@ func TestSlowMemberGivesClientsMoreTimeToAttachUnlessTheirSessionsCouldExpire(t 
 	}
 	if len(short) == 0 || !<-short {
 		t.Error("a client with a short TTL has got more time too")
+	}
+}
+
+func TestTimeToAttachBeginsAgainWithANewLeader(t *testing.T) {
+	t.Parallel()
+	const grace = 200 * time.Millisecond
+	members := membertest.Start(t, 3)
+	m := members[0]
+	var tookOver time.Time
+	changeLeader := sync.OnceFunc(func() {
+		epoch := m.Store.Epoch()
+		quorumtest.Eventually(t, "a new leader takes over", func() bool {
+			membertest.MoveLeader(t.Context(), members)
+			return poll.Until(membertest.Context(t, 5*time.Second), 10*time.Millisecond, func() bool { return m.Store.Epoch() > epoch })
+		})
+		<-membertest.Context(t, grace).Done() // now the first grace is over
+		tookOver = time.Now()
+	})
+	if !m.Locks.AwaitSessions(membertest.OnWait(patient(t), changeLeader), grace, nil) || time.Since(tookOver) < grace {
+		t.Errorf("clients had %v to attach at the new leader; want at least %v", time.Since(tookOver), grace)
 	}
 }

@@ -364,11 +364,12 @@ func TestStartRejectsDataOfAnotherCluster(t *testing.T) {
 		}
 		advice = append(advice, err.Error())
 	}
-	running := configs[0]
-	running.InitialCluster = nil
+	running, joining := configs[0], configs[1]
+	running.InitialCluster, joining.InitialCluster, joining.Join = nil, nil, running.ClientURL
+	if _, err := quorum.Start(t.Context(), joining); !errors.Is(err, quorum.ErrOtherCluster) {
+		t.Fatalf("with --join of a member that is down, Start = %v; want ErrOtherCluster", err)
+	}
 	quorumtest.WaitReady(t, quorumtest.Start(t, running))
-	joining := configs[1]
-	joining.InitialCluster, joining.Join = nil, running.ClientURL
 	if _, err := quorum.Start(t.Context(), joining); !errors.Is(err, quorum.ErrOtherCluster) {
 		t.Errorf("with --join, Start = %v; want ErrOtherCluster", err)
 	}

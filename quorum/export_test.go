@@ -67,6 +67,9 @@ func LockDatabase(m *Member) (unlock func()) {
 // Commit writes the pending changes of m's database to disk now.
 func Commit(m *Member) { m.server.Backend().ForceCommit() }
 
+// ForgetCommit makes m forget that it has committed an entry in its term, as after an election.
+func ForgetCommit(m *Member) { m.committedTerm.Store(0) }
+
 // StopEtcd stops m's etcd without closing m.
 func StopEtcd(m *Member) { m.server.HardStop() }
 

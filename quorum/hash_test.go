@@ -60,6 +60,19 @@ func TestViewHasTheHashOfEtcd(t *testing.T) {
 	check(m, 10)
 }
 
+// Equal data has another hash after each compaction, so a comparison would stop a sound member.
+func TestHashesOfDifferentCompactionsAreNotCompared(t *testing.T) {
+	t.Parallel()
+	m := quorumtest.StartThree(t)[0]
+	quorumtest.Eventually(t, "the others have hashes of the same compaction", func() bool {
+		n, err := quorum.ComparableHashes(m, 0)
+		return n == 2 && err == nil
+	})
+	if n, err := quorum.ComparableHashes(m, 1); n != 0 || err != nil {
+		t.Errorf("%d hashes of another compaction are compared, error %v; want none", n, err)
+	}
+}
+
 func TestComparisonAsksOneOfThreeMembersAtATime(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int64

@@ -27,3 +27,15 @@ func BothHashes(ctx context.Context, m *Member, meanwhile func()) (etcd, view mv
 	view, err = v.hash(ctx)
 	return etcd, view, err
 }
+
+// ComparableHashes returns how many other members have a hash that m would compare with its current one, if its last
+// compaction were later by this number of revisions.
+func ComparableHashes(m *Member, later int64) (int, error) {
+	own, _, err := m.server.KV().HashStorage().HashByRev(m.Revision())
+	if err != nil {
+		return 0, err
+	}
+	own.CompactRevision += later
+	others, err := m.fetchHashes(own, compareTimeout)
+	return len(others), err
+}

@@ -2,6 +2,7 @@ package quorum_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -234,6 +235,18 @@ func TestUnconfirmedLeaderDoesNotSendItsDatabase(t *testing.T) {
 				awaitDiffers(t, bad)
 			}
 		})
+	}
+}
+
+// That no member disputes the data is enough only if the cluster has no quorum without the receiver.
+func TestLeaderWithAQuorumSendsItsDatabaseOnlyWhenItIsReady(t *testing.T) {
+	t.Parallel()
+	cfg := quorumtest.Config(t, "m1")
+	cfg.Election = 50 * time.Second // the time in which a quorum must answer
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	if err := quorum.MayShareBeforeReady(m); !errors.Is(err, quorum.ErrUnconfirmed) {
+		t.Errorf("a leader that is not ready decides %v; want %v", err, quorum.ErrUnconfirmed)
 	}
 }
 

@@ -22,3 +22,12 @@ func RaftLog(m *Member) (first, last uint64) {
 func LogReceiveFailure(m *Member, err error) {
 	m.server.Logger().Warn(receiveFailedMessage, zap.Error(err))
 }
+
+// ErrUnconfirmed is the reason why a member does not send its database.
+var ErrUnconfirmed = errUnconfirmed
+
+// MayShareBeforeReady returns nil if m, which is ready, might send its database even if it were not.
+func MayShareBeforeReady(m *Member) error {
+	unready := &Member{cfg: m.cfg, log: m.log, server: m.server, exit: m.exit, ctx: m.ctx, padding: m.padding}
+	return unready.mayShareData()
+}

@@ -146,3 +146,14 @@ func TestElectionDisconnectsNoClient(t *testing.T) {
 	default:
 	}
 }
+
+// The client's watches are lost with the old tree, so it would never learn of a change.
+func TestReloadOfTheTreeDisconnectsZooKeeperClients(t *testing.T) {
+	t.Parallel()
+	m, _ := startCluster(t, 1)
+	ended := idleClients(t, m)
+	m.storeParts().OnReload()
+	if client := membertest.Receive(t, "the end of a client", ended); client != "ZooKeeper's client" {
+		t.Errorf("%s is disconnected; want ZooKeeper's client", client)
+	}
+}

@@ -152,10 +152,16 @@ func blockStore(t *testing.T, m *member, wait func()) {
 // startThree runs a cluster of three members until the test ends.
 func startThree(t *testing.T) (leader *member, followers []*member) {
 	t.Helper()
+	return startCluster(t, 3)
+}
+
+// startCluster runs a cluster of n members until the test ends.
+func startCluster(t *testing.T, n int) (leader *member, followers []*member) {
+	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	ports, founders := freeport.Ports(t, 12), map[string]string{}
+	ports, founders := freeport.Ports(t, 4*n), map[string]string{}
 	var members []*member
-	for i := range 3 {
+	for i := range n {
 		address := func(k int) string { return fmt.Sprintf("127.0.0.1:%d", ports[4*i+k]) }
 		cfg := DefaultConfig()
 		cfg.Name, cfg.DataDir, cfg.Logger = fmt.Sprint("m", i), t.TempDir(), slog.New(slog.DiscardHandler)

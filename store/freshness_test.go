@@ -3,12 +3,16 @@ package store
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -56,5 +60,37 @@ func TestSyncWaitsUntilTheDataIsConfirmed(t *testing.T) {
 	close(s.trusted)
 	if err := s.Sync(t.Context()); err != nil {
 		t.Errorf("afterwards, Sync = %v", err)
+	}
+}
+
+func TestTreeIsAsRecentAsTheStartOfTheLastCompletedSync(t *testing.T) {
+	t.Parallel()
+	s := New(Config{})
+	s.q = quorumtest.StartOne(t)
+	close(s.trusted)
+	s.wg.Go(s.syncLoop)
+	defer s.Close()
+	awaitSync := func() int64 {
+		var awaited []int64
+		quorumtest.Eventually(t, "a Sync waits for the tree", func() bool {
+			s.revisions.mu.Lock()
+			defer s.revisions.mu.Unlock()
+			awaited = slices.Collect(maps.Values(s.revisions.waiting))
+			return len(awaited) > 0
+		})
+		return awaited[0]
+	}
+	revision, beforeWrite := awaitSync(), clock.Boot()
+	if _, err := s.q.Txn(t.Context(), quorum.Txn{Ops: []quorum.Op{{Key: "a"}}}); err != nil {
+		t.Fatal(err)
+	}
+	s.revisions.reach(revision)
+	awaitSync()
+	synced := s.SyncedAt()
+	if synced == 0 || synced > beforeWrite {
+		t.Errorf("SyncedAt = %v; want a time up to %v, because the tree lacks a later write", synced, beforeWrite)
+	}
+	if s.Close(); s.SyncedAt() != synced {
+		t.Errorf("a Sync that has failed has moved SyncedAt from %v to %v", synced, s.SyncedAt())
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -21,5 +23,22 @@ func TestRequestDoesNotOvertakeTheBacklogWhenTheWindowGrows(t *testing.T) {
 	}
 	if got := b.take(0, nil); !slices.Equal(got, want) {
 		t.Errorf("the inbox returns %v; want %v", got, want)
+	}
+}
+
+// Otherwise the member would extend the session of a client that has gone.
+func TestEachRequestButACleanupIsAKeepAlive(t *testing.T) {
+	for _, cleanup := range []bool{false, true} {
+		s, ctx := New(Config{}), t.Context()
+		s.forwarder = replication.NewForwarder(1, 1, rule.All)
+		if cleanup {
+			ctx = access.ForCleanup(ctx)
+		}
+		if _, err := s.Begin(ctx, &znode.Request{Session: 1}, func() {}); err != nil {
+			t.Fatal(err)
+		}
+		if s.drainInbox(); s.forwarder.HasKeepAlives() == cleanup {
+			t.Errorf("cleanup: %v, keepalive: %v; want one of the two", cleanup, s.forwarder.HasKeepAlives())
+		}
 	}
 }

@@ -1,0 +1,14 @@
+package lock
+
+import "github.com/lockkeeper/lockkeeper/internal/attempt"
+
+// MayAnswer reports whether an attempt that has reached a state with a ticket's contender may answer from the current tree.
+func (l *Locker) MayAnswer(ticket string, state attempt.State) (bool, error) {
+	c, err := parseTicket(ticket)
+	if err != nil {
+		return false, err
+	}
+	var a acquisition
+	a.Parts = []attempt.Part{{Contender: *c}}
+	return l.readHolds(&a, state, make([]Hold, 1))
+}
