@@ -87,8 +87,8 @@ final class Watchdog {
                 ZKClientConfig.LOGIN_CONTEXT_NAME_KEY, ZKClientConfig.LOGIN_CONTEXT_NAME_KEY_DEFAULT);
         try {
             return Configuration.getConfiguration().getAppConfigurationEntry(section) != null;
-        } catch (SecurityException e) {
-            return false; // the JAAS file cannot be read
+        } catch (SecurityException | IllegalArgumentException e) {
+            return false; // the JAAS file cannot be read, or another library's configuration lacks the section
         }
     }
 

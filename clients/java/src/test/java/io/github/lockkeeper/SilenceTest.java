@@ -71,11 +71,14 @@ class SilenceTest extends Fixture {
         Configuration.setConfiguration(new Configuration() {
             @Override
             public AppConfigurationEntry[] getAppConfigurationEntry(String section) {
+                if ("Unknown".equals(section)) {
+                    throw new IllegalArgumentException(section); // ZooKeeper's client accepts this
+                }
                 return "Kerberos".equals(section) ? new AppConfigurationEntry[0] : null;
             }
         });
         closeLater(() -> Configuration.setConfiguration(null));
-        for (String section : List.of("Kerberos", "Client")) {
+        for (String section : List.of("Kerberos", "Client", "Unknown")) {
             var config = new ZKClientConfig();
             config.setProperty(ZKClientConfig.LOGIN_CONTEXT_NAME_KEY, section);
             config.setProperty(ZKClientConfig.ENABLE_CLIENT_SASL_KEY, "false"); // members have no SASL
