@@ -75,7 +75,9 @@ func (c *Core) withdraw(a *Acquisition, keepPlace bool) {
 	c.Do(func(ctx context.Context) error {
 		if keepPlace {
 			keepPlace = false // not again after an error
-			c.awaitRepetition(a)
+			if c.awaitRepetition(ctx, a); ctx.Err() != nil {
+				return store.ErrClosed // as after a crash, the waiter keeps its place
+			}
 		}
 		for {
 			var step attempt.Step
@@ -96,8 +98,9 @@ func (c *Core) withdraw(a *Acquisition, keepPlace bool) {
 	})
 }
 
-// awaitRepetition gives the client of a the time to repeat its request.
-func (c *Core) awaitRepetition(a *Acquisition) {
+// awaitRepetition gives the client of a the time to repeat its request. ctx ends when the Core closes.
+func (c *Core) awaitRepetition(ctx context.Context, a *Acquisition) {
+	defer context.AfterFunc(ctx, c.endPatience)()
 	end := clock.Boot() + keepPlaceAfterStop + sidecarPatience
 	clock.Sleep(c.patience, keepPlaceAfterStop)
 	for a.caller.Route == Sidecar && clock.Boot() < end && c.isOnlyAttempt(a) && clock.Sleep(c.patience, repetitionPoll) {
@@ -111,12 +114,6 @@ func (c *Core) Finish(ctx context.Context) {
 		defer time.AfterFunc(time.Until(deadline)-withdrawalTime, c.endPatience).Stop()
 	}
 	c.Retrier.Finish(ctx)
-}
-
-// Close cancels the withdrawals and waits until they have ended.
-func (c *Core) Close() {
-	c.endPatience()
-	c.Retrier.Close()
 }
 
 // isOnlyAttempt reports whether the request is in its queue, and no other attempt uses that entry.
