@@ -80,9 +80,8 @@ func (m *member) drainClients() (err error) {
 		m.zk.Drain(ctx)
 	}
 	httpClosed.Wait()
-	if m.quorum != nil && m.quorum.Err() == nil { // Finish waits for the removal of ended requests from their queues, which needs a running etcd
-		m.locks.Finish(ctx)
-		m.barriers.Finish(ctx)
+	if m.quorum != nil && m.quorum.Err() == nil { // the removal needs a running etcd
+		m.removeWaiters(m.cfg.DrainTimeout - time.Since(started))
 	}
 	if m.zk != nil {
 		m.zk.Close()
@@ -93,4 +92,16 @@ func (m *member) drainClients() (err error) {
 	}
 	m.log.Debug("clients drained", "took", time.Since(started))
 	return err
+}
+
+// minRemovalTime is left for removeWaiters even if a stuck client has used up DrainTimeout.
+const minRemovalTime = 500 * time.Millisecond
+
+// removeWaiters waits until the requests that have ended have left their queues. Otherwise a waiter without a client could
+// get a lock.
+func (m *member) removeWaiters(left time.Duration) {
+	ctx, cancel := m.drainContext(max(left, minRemovalTime))
+	defer cancel()
+	m.locks.Finish(ctx)
+	m.barriers.Finish(ctx)
 }

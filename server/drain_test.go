@@ -1,9 +1,11 @@
 package server_test
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -62,6 +64,55 @@ func TestDrainDelayOfEveryReadyMember(t *testing.T) {
 		}
 		return readiness(second) == "shutting_down"
 	})
+}
+
+// A client that never finishes its request uses up the drain. The waiter of another client still leaves its queue.
+func TestTimedStuckClientLeavesTimeToRemoveWaiters(t *testing.T) {
+	cfg := memberConfig(t, "a")
+	cfg.DrainTimeout = time.Second
+	stop, stopped := runMember(t, cfg)
+	quorumtest.Eventually(t, "the member is ready", func() bool { return readiness(cfg) == "ready" })
+	const acquire = "POST /v1/locks/a/acquire?ttl=1h&wait=1h&request_id=%d HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n%s\r\n"
+	send := func(id, length int, header string) net.Conn {
+		conn, err := net.Dial("tcp", cfg.HTTPListen)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		fmt.Fprintf(conn, acquire, id, length, header)
+		return conn
+	}
+	for entries := 1; entries <= 2; entries++ {
+		send(entries, 0, "")
+		quorumtest.Eventually(t, "the request is in the queue", func() bool { return queueLength(t, cfg, "a") == entries })
+	}
+	if line, err := bufio.NewReader(send(3, 10, "Expect: 100-continue\r\n")).ReadString('\n'); !strings.Contains(line, "100 Continue") {
+		t.Fatalf("the member does not wait for the body: %q, %v", line, err)
+	}
+	stop()
+	<-stopped
+
+	runMember(t, cfg)
+	quorumtest.Eventually(t, "the member is ready again", func() bool { return readiness(cfg) == "ready" })
+	if n := queueLength(t, cfg, "a"); n != 1 {
+		t.Errorf("the queue has %d entries; want only the holder", n)
+	}
+}
+
+// queueLength returns the number of a lock's holders and waiters.
+func queueLength(t *testing.T, cfg server.Config, name string) int {
+	t.Helper()
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Get("http://" + cfg.HTTPListen + "/v1/locks/" + name + "?consistency=linearizable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var queue struct{ Contenders int }
+	if err := json.NewDecoder(resp.Body).Decode(&queue); err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("read the queue: %s, %v", resp.Status, err)
+	}
+	return queue.Contenders
 }
 
 // memberConfig returns the settings of a member with free ports on 127.0.0.1 and a temporary data directory.
