@@ -280,6 +280,20 @@ func TestTimedWaiterLeavesWithinAShortDrainTimeout(t *testing.T) {
 	waitForTokens(t, m, 1)
 }
 
+// A member that closes without a drain acts as if it had crashed: the client may be about to repeat its request.
+func TestForcedStopLeavesAKeptWaiterInItsQueue(t *testing.T) {
+	t.Parallel()
+	m, stopped := stopWaitOfSidecar(t)
+	m.Locks.Close()
+	kept := time.Since(stopped) < 5*time.Second // on a very slow machine, the waiter's time was over before Close
+	if err := m.Store.Barrier(patient(t)); err != nil {
+		t.Fatal(err)
+	}
+	if q := queue(t, m, "a"); kept && q.Total != 2 {
+		t.Errorf("the queue has %d entries; want the holder and the waiter", q.Total)
+	}
+}
+
 // stopWaitOfSidecar lets a sidecar wait for lock a, and ends the wait as a shutdown does.
 func stopWaitOfSidecar(t *testing.T) (m *membertest.Member, stopped time.Time) {
 	t.Helper()
