@@ -65,7 +65,7 @@ func (w *watcher) release(ctx context.Context, runErr error) error {
 	until, ok := w.bootDeadline()
 	heldUntilEnd := ok && clock.Boot() < until
 	w.finishJob(ctx, runErr)
-	ctx, cancel := context.WithTimeoutCause(ctx, releaseTimeout, sdk.ErrUncertain) // without an answer, the outcome is unknown
+	ctx, cancel := context.WithTimeoutCause(ctx, releaseTimeout, fmt.Errorf("no answer within %v", releaseTimeout))
 	defer cancel()
 	err := w.releaseOrHandOver(ctx)
 	if err == nil {
