@@ -61,6 +61,7 @@ func (s *stream) startRequest(j *job) bool {
 	}
 	j.started, j.reportedPosition = s.elapsed(), -1
 	s.inFlight[f.ID] = j
+	s.hasAdmitted = true
 	s.resumeTransientLocked(f)
 	if !s.beginLocked(j) {
 		s.enqueueJobLocked(j)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,7 @@ type stream struct {
 	wake          chan struct{}   // wakes the writer, the goroutine of writeLoop
 	workDone      chan struct{}   // closed when all workers and subscriptions have returned
 	largeSlots    chan struct{}   // limits the answers in progress that may be as large as MaxFrameBytes
+	hasAdmitted   bool            // a request of the current message was admitted; only the reader uses it
 
 	wg sync.WaitGroup // counts workers and subscriptions
 
@@ -176,7 +178,13 @@ func (s *stream) readLoop() error {
 			s.close(wire.CloseNotBinary, "send binary messages, not text")
 			continue // until the writer has closed the connection; receive ignores all further messages
 		}
+		s.hasAdmitted = false
 		s.receive(buf.Bytes())
+		if !s.hasAdmitted {
+			// No limit slows down a flood of rejected or ignored frames, so its reader never has to wait. Each such reader
+			// would delay the member's other work by a whole time slice, again and again.
+			runtime.Gosched()
+		}
 		if buf.Cap() > maxReusedMessage {
 			buf = bytes.Buffer{}
 		}
