@@ -41,7 +41,10 @@ func TestFailedRequestIsUndone(t *testing.T) {
 				default:
 					member.ServeHTTP(response, r)
 					w.WriteHeader(response.Code)
-					undone <- response.Code
+					select {
+					case undone <- response.Code:
+					default: // the sidecar repeats an undo that is slow
+					}
 				}
 			})
 			path := "/v1/" + tt.route + "/" + name
