@@ -49,6 +49,16 @@ const (
 	observer role = "observer" // has no session, and must notice an election's new leader
 )
 
+// nice lowers a client's priority below that of members and proxies, which would have machines of their own. Newcomers come
+// before the other clients: they have the least time, and would spend it waiting for a core while all others reconnect.
+func (r role) nice(command []string) []string {
+	niceness := "15"
+	if r == newcomer {
+		niceness = "5"
+	}
+	return append([]string{"nice", "-n", niceness}, command...)
+}
+
 // A contender is a client with its own connection, and one role.
 type contender struct {
 	row       *row
@@ -117,7 +127,7 @@ func prepareCommand(c *contender, flags ...string) {
 	command := slices.Concat([]string{clustertest.Binary(c.row.t)}, flags, job)
 	var pid int // set before the grant
 	c.begin = func() {
-		p, err := c.row.startProgram(c.name, clientGroup, command, c.environment(), func(line string) {
+		p, err := c.row.startProgram(c.name, clientGroup, c.role.nice(command), c.environment(), func(line string) {
 			var token int64
 			if _, err := fmt.Sscan(line, &token, &pid); err == nil {
 				c.grant(token)
@@ -154,7 +164,7 @@ func prepareSidecar(c *contender) {
 		return s, err
 	}
 	c.begin = func() {
-		if _, err := r.startProgram(c.name, clientGroup, command, c.environment(), func(string) {}); err != nil {
+		if _, err := r.startProgram(c.name, clientGroup, c.role.nice(command), c.environment(), func(string) {}); err != nil {
 			c.end(err)
 			return
 		}

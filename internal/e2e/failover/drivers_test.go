@@ -93,14 +93,14 @@ func (d *driver) serve(c *contender, endpoints string) {
 
 // ownDriver gives each contender a process. Clients in one process would share their resolver, and so help or hinder each other.
 func ownDriver(commandLine []string) func(*contender) {
-	return func(c *contender) { c.row.startDriver(c.name, commandLine, c.environment()).serve(c, "") }
+	return func(c *contender) { c.row.startDriver(c.name, c.role.nice(commandLine), c.environment()).serve(c, "") }
 }
 
 // sharedJVM runs all contenders of a row in one process, because a JVM takes long to start.
 func sharedJVM(commandLine []string) func(*contender) {
 	return func(c *contender) {
 		if c.row.jvm == nil {
-			c.row.jvm = c.row.startDriver("Java", commandLine, nil)
+			c.row.jvm = c.row.startDriver("Java", holder.nice(commandLine), nil)
 		}
 		c.row.jvm.serve(c, c.endpoints)
 	}

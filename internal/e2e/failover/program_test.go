@@ -25,9 +25,6 @@ type program struct {
 // startProgram starts a program with these environment variables, and calls onLine for each line of its standard output.
 // All its output goes to the row's log, under the label. Any goroutine may call it.
 func (r *row) startProgram(label string, group uint32, command, env []string, onLine func(string)) (*program, error) {
-	if group == clientGroup { // members and proxies would have machines of their own
-		command = append([]string{"nice", "-n", "10"}, command...)
-	}
 	command = append(r.network.Hub.Exec(), command...)
 	cmd := exec.CommandContext(r.t.Context(), command[0], command[1:]...)
 	cmd.Dir, cmd.Stderr, cmd.WaitDelay = drivertest.Repository, logWriter{r.log, label}, time.Second
