@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
@@ -94,13 +95,10 @@ func (m *member) drainClients() (err error) {
 	return err
 }
 
-// minRemovalTime is left for removeWaiters even if a stuck client has used up DrainTimeout.
-const minRemovalTime = 500 * time.Millisecond
-
 // removeWaiters waits until the requests that have ended have left their queues. Otherwise a waiter without a client could
-// get a lock.
+// get a lock. It has some time for that even if a stuck client has used up DrainTimeout.
 func (m *member) removeWaiters(left time.Duration) {
-	ctx, cancel := m.drainContext(max(left, minRemovalTime))
+	ctx, cancel := m.drainContext(max(left, acquire.WithdrawalTime))
 	defer cancel()
 	m.locks.Finish(ctx)
 	m.barriers.Finish(ctx)

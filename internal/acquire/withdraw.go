@@ -22,9 +22,10 @@ const (
 	// waiter stays for this much longer, unless the repetition has arrived.
 	sidecarPatience = 3 * time.Second
 	repetitionPoll  = 100 * time.Millisecond
-	// withdrawalTime is the last part of the shutdown, which is left for removing these waiters.
-	withdrawalTime = 500 * time.Millisecond
 )
+
+// WithdrawalTime is the last part of a member's shutdown, which is left for removing the waiters whose requests have ended.
+const WithdrawalTime = 500 * time.Millisecond
 
 // A lateOutcome is the outcome of a request whose caller has stopped waiting. The withdrawal begins when the outcome
 // has arrived and the caller has abandoned the acquisition, in either order.
@@ -75,7 +76,8 @@ func (c *Core) withdraw(a *Acquisition, keepPlace bool) {
 	c.Do(func(ctx context.Context) error {
 		if keepPlace {
 			keepPlace = false // not again after an error
-			if c.awaitRepetition(ctx, a); ctx.Err() != nil {
+			c.awaitRepetition(ctx, a)
+			if ctx.Err() != nil {
 				return store.ErrClosed // as after a crash, the waiter keeps its place
 			}
 		}
@@ -111,7 +113,7 @@ func (c *Core) awaitRepetition(ctx context.Context, a *Acquisition) {
 // repetitions. Otherwise the member would close first, and a waiter without a client could get the lock.
 func (c *Core) Finish(ctx context.Context) {
 	if deadline, ok := ctx.Deadline(); ok {
-		defer time.AfterFunc(time.Until(deadline)-withdrawalTime, c.endPatience).Stop()
+		defer time.AfterFunc(time.Until(deadline)-WithdrawalTime, c.endPatience).Stop()
 	}
 	c.Retrier.Finish(ctx)
 }

@@ -36,7 +36,7 @@ var allowedImports = map[string][]string{
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
 		"internal/clock", "internal/damage", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "internal/smallfile", "barrier", "data",
 		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share", "internal/stall",
-		"internal/usage", "internal/jobindex", "internal/stored",
+		"internal/usage", "internal/jobindex", "internal/stored", "internal/acquire",
 	},
 	"api": {
 		"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share",
