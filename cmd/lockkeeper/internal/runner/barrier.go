@@ -87,7 +87,7 @@ func (w *watcher) printRemaining(ctx context.Context) {
 	ctx, stop := context.WithTimeout(ctx, time.Second)
 	defer stop()
 	if g, err := w.hold.(participant).barrier.State(ctx); err == nil && g.Total > 1 {
-		w.printf("the command has ended (exit code %d); waiting for %d others to leave %s", w.code, g.Total-1, w.cfg.subject())
+		w.printf("the command has ended (exit code %d); waiting for %d more to leave %s", w.code, g.Total-1, w.cfg.subject())
 	}
 }
 
