@@ -22,28 +22,37 @@ func TestFailedRequestIsUndone(t *testing.T) {
 		{"semaphores", "acquire?limit=1"},
 		{"double-barriers", "enter?count=1"},
 	} {
+		action, _, _ := strings.Cut(tt.take, "?")
 		for _, status := range []int{http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusForbidden} {
 			name := testName(t, tt.route+"/"+strings.ReplaceAll(http.StatusText(status), " ", ""))
-			var posts atomic.Int32
+			var mu sync.Mutex // the sidecar repeats a request that is slow
+			var attempts, undos int
 			undone := make(chan int, 1)
 			app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 				if r.Method != http.MethodPost {
 					member.ServeHTTP(w, r)
 					return
 				}
+				mu.Lock()
+				defer mu.Unlock()
+				isAttempt := strings.HasSuffix(r.URL.Path, action)
+				if isAttempt {
+					attempts++
+				} else {
+					undos++
+				}
 				response := httptest.NewRecorder()
-				switch posts.Add(1) {
-				case 1:
+				switch {
+				case isAttempt && attempts == 1:
 					member.ServeHTTP(response, r)
 					w.WriteHeader(http.StatusBadGateway)
-				case 2, 3:
+				case isAttempt, undos == 1:
 					w.WriteHeader(status)
 				default:
 					member.ServeHTTP(response, r)
 					w.WriteHeader(response.Code)
-					select {
-					case undone <- response.Code:
-					default: // the sidecar repeats an undo that is slow
+					if undos == 2 {
+						undone <- response.Code
 					}
 				}
 			})
