@@ -100,6 +100,8 @@ func (m *member) drainClients() (err error) {
 func (m *member) removeWaiters(left time.Duration) {
 	ctx, cancel := m.drainContext(max(left, acquire.WithdrawalTime))
 	defer cancel()
-	m.locks.Finish(ctx)
-	m.barriers.Finish(ctx)
+	var removals sync.WaitGroup // side by side, because both may begin only in the last moment
+	removals.Go(func() { m.locks.Finish(ctx) })
+	removals.Go(func() { m.barriers.Finish(ctx) })
+	removals.Wait()
 }
