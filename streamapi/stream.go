@@ -174,12 +174,12 @@ func (s *stream) readLoop() error {
 			return err
 		}
 		s.noteReceived()
-		if kind != websocket.MessageBinary {
-			s.close(wire.CloseNotBinary, "send binary messages, not text")
-			continue // until the writer has closed the connection; receive ignores all further messages
-		}
 		s.hasAdmitted = false
-		s.receive(buf.Bytes())
+		if kind == websocket.MessageBinary {
+			s.receive(buf.Bytes())
+		} else { // receive ignores all further messages, until the writer has closed the connection
+			s.close(wire.CloseNotBinary, "send binary messages, not text")
+		}
 		if !s.hasAdmitted {
 			// No limit slows down a flood of rejected or ignored frames, so its reader never has to wait. Each such reader
 			// would delay the member's other work by a whole time slice, again and again.
