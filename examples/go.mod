@@ -4,6 +4,8 @@ module github.com/lockkeeper/lockkeeper/examples
 
 go 1.26.0
 
+ignore node_modules
+
 replace github.com/lockkeeper/lockkeeper => ../
 
 require (
