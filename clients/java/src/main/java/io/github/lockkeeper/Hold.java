@@ -51,7 +51,7 @@ public final class Hold implements AutoCloseable {
         this.session = contender.session;
         this.timeoutNanos = session.timeoutNanos();
         this.confirmed = confirmed;
-        this.stopWatchdog = Watchdog.watch(contender, true);
+        this.stopWatchdog = Watchdog.watch(contender, this);
     }
 
     static Hold start(Contender contender, Stat stat, Clock.Moment confirmed) {
@@ -189,8 +189,10 @@ public final class Hold implements AutoCloseable {
     }
 
     /** Returns for how long the session is still certain to live. */
-    private long safeNanos() {
-        return (long) (Math.min(timeoutNanos, session.timeoutNanos()) * SAFE_SHARE) - confirmed.ageNanos();
+    long safeNanos() {
+        synchronized (monitor) {
+            return (long) (Math.min(timeoutNanos, session.timeoutNanos()) * SAFE_SHARE) - confirmed.ageNanos();
+        }
     }
 
     private void scheduleTick() {

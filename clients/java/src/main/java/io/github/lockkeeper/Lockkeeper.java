@@ -120,7 +120,7 @@ public final class Lockkeeper {
                 Session session = session(name);
                 var contender = new Contender(session, ZKPaths.makePath(curator.getNamespace(), name), kind, owner);
                 Optional<Hold> hold = Optional.empty();
-                Runnable stopWatchdog = Watchdog.watch(contender, false);
+                Runnable stopWatchdog = Watchdog.watch(contender, null);
                 try {
                     hold = interrupts.repeat(deadline, () -> contender.awaitTurn(start + wait, deadline));
                     return hold;

@@ -5,8 +5,11 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.Pattern;
 import javax.security.auth.login.Configuration;
 import org.apache.zookeeper.Testable;
@@ -37,6 +40,9 @@ final class Watchdog {
 
     private static final int PROBES_PER_TIMEOUT = 5;
 
+    /** The share of the session timeout that a hold needs to reach the next member. */
+    private static final double MOVE_SHARE = 0.2;
+
     /** ZooKeeper's client shows its counters only in toString. Callbacks would be late behind a backlog. */
     private static final Pattern COUNTERS = Pattern.compile(" recv:(\\d+) .* pendingresp:(\\d+)");
 
@@ -47,8 +53,8 @@ final class Watchdog {
 
     private final Session session;
     private final String path; // a path that the session's account may use
+    private final Set<Hold> holds = new HashSet<>();
     private int users;
-    private int holds;
 
     // Only the timer's thread uses these.
     private Traffic traffic;
@@ -60,13 +66,18 @@ final class Watchdog {
         this.path = contender.directory;
     }
 
-    /** Watches the contender's session until the result is run, which must happen exactly once. */
-    static Runnable watch(Contender contender, boolean isHold) {
-        int held = isHold ? 1 : 0;
+    /**
+     * Watches the contender's session until the result is run, which must happen exactly once. The hold is null for a
+     * waiter.
+     */
+    static Runnable watch(Contender contender, Hold hold) {
         synchronized (RUNNING) {
             Watchdog watchdog = RUNNING.computeIfAbsent(contender.session.zooKeeper(), key -> start(contender));
-            watchdog.count(1, held);
-            return () -> watchdog.count(-1, -held);
+            watchdog.users++;
+            if (hold != null) {
+                watchdog.holds.add(hold);
+            }
+            return () -> watchdog.remove(hold);
         }
     }
 
@@ -92,21 +103,19 @@ final class Watchdog {
         }
     }
 
-    private void count(int moreUsers, int moreHolds) {
+    private void remove(Hold hold) {
         synchronized (RUNNING) {
-            users += moreUsers;
-            holds += moreHolds;
+            users--;
+            holds.remove(hold);
         }
     }
 
     private void check() {
-        boolean hasHolds;
         synchronized (RUNNING) {
             if (users == 0) {
                 RUNNING.remove(session.zooKeeper());
                 return;
             }
-            hasHolds = holds > 0;
         }
         Clock.after(CHECK_NANOS, this::check);
         long before = unchangedNanos;
@@ -121,10 +130,21 @@ final class Watchdog {
             }
         } else if (before < LOOKUP_NANOS && unchangedNanos >= LOOKUP_NANOS) {
             lookUpMembers();
-        } else if (hasHolds && unchangedNanos >= Math.max(session.timeoutNanos() / 3, MIN_SILENCE_NANOS)) {
+        } else if (unchangedNanos >= MIN_SILENCE_NANOS && mustLeave()) {
             unchangedNanos = 0;
             Clock.daemon("lockkeeper-reconnect", this::disconnect).start();
         }
+    }
+
+    /** Reports whether a hold cannot wait longer. Late answers before the silence may have used up its time. */
+    private boolean mustLeave() {
+        List<Hold> current;
+        synchronized (RUNNING) { // a hold takes this monitor inside its own
+            current = List.copyOf(holds);
+        }
+        long timeout = session.timeoutNanos();
+        boolean isLong = unchangedNanos >= timeout / 3;
+        return current.stream().anyMatch(hold -> isLong || hold.safeNanos() <= timeout * MOVE_SHARE);
     }
 
     /** Updates traffic, which is null without a connection, and the time since its last change. */

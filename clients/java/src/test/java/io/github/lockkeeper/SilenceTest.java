@@ -44,6 +44,25 @@ class SilenceTest extends Fixture {
     }
 
     @Test
+    void aHoldLeavesEarlierAfterLateAnswers() throws Exception {
+        List<Relay> relays = List.of(relay(), relay());
+        var curator = curator(addresses(relays), LONG);
+        Hold hold = new Lockkeeper(curator).lock(name);
+        int millisPerAnswer = 100;
+        relays.forEach(relay -> relay.delayAnswers(millisPerAnswer));
+        int answers = LONG / 3 / millisPerAnswer + 5; // with the usual silence, they would take all of the hold's time
+        var answered = new CountDownLatch(answers);
+        var zooKeeper = curator.getZookeeperClient().getZooKeeper();
+        for (int i = 0; i < 2 * answers; i++) { // the hold's confirmations wait behind them
+            zooKeeper.exists("/", false, (code, p, c, s) -> answered.countDown(), null);
+        }
+        answered.await();
+
+        failOver(curator, relays);
+        hold.check();
+    }
+
+    @Test
     void aHoldLeavesASilentMemberWithTls(@TempDir Path directory) throws Exception {
         Path tls = directory.resolve("tls");
         assertEquals(0, closeLater(Child.lockkeeper("cert", "create", tls.toString(), "--member", "a=127.0.0.1"))
@@ -125,6 +144,14 @@ class SilenceTest extends Fixture {
         client().lock(name);
         enqueue(client);
         assertTrue(millisUntilItLeaves(curator, relay) > PAST_THE_LIMIT);
+    }
+
+    @Test
+    void aHoldWithTimeLeftWaitsForAThirdOfTheTimeout() throws Exception {
+        Relay relay = relay();
+        var curator = curator(relay.address(), LONG);
+        new Lockkeeper(curator).lock(name);
+        assertTrue(millisUntilItLeaves(curator, relay) >= LONG / 3);
     }
 
     @Test
