@@ -85,7 +85,7 @@ test: build ## run the tests that need only Go
 	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 4 -skip '^Test(System|Timed)' $(UNITS)
 
 .PHONY: test-all
-test-all: test-deps alone beside-linters ## run all other tests and checks; installs missing programs (Debian, root)
+test-all: test-deps check lint alone race suites modules python typescript java readme fuzz ## run all other tests and checks; installs missing programs (Debian, root)
 	@scripts/slowest.sh
 
 .PHONY: test-deps
@@ -108,14 +108,6 @@ lint: ## run golangci-lint on the new code of all modules
 alone: build # the tests that assert durations, one package at a time, and those of the suites that need no race detector
 	$(GO_TEST) -p 1 -parallel 4 -run '^TestTimed' $(call having,TestTimed,$(ALL))
 	$(GO_TEST) -p 1 -run '^TestNoRace' $(call having,TestNoRace,$(SUITES))
-
-# The linters only compute, whereas tests often wait. So the linters get the time that the tests leave idle, and no more.
-# Their output follows that of the tests.
-.PHONY: beside-linters
-beside-linters: build
-	chrt --idle 0 $(MAKE) --no-print-directory check lint 2>&1 | { failed=0; \
-		$(MAKE) --no-print-directory race suites modules python typescript java readme fuzz </dev/null || failed=1; \
-		cat; exit $$failed; }
 
 .PHONY: race
 race: build # the packages of "make test" with the race detector, and their tests that need other programs
