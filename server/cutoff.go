@@ -15,6 +15,7 @@ import (
 var (
 	errBehind   = fmt.Errorf("%w: it does not get the leader's log", stall.ErrStalled)
 	errNoQuorum = fmt.Errorf("%w: it has no quorum", stall.ErrStalled)
+	errSlowDisk = fmt.Errorf("%w: its disk is slow", stall.ErrStalled)
 )
 
 // slowProgress is the time from which a check of the disk and the tree explains why a member is behind.
@@ -95,6 +96,7 @@ func (m *member) watchSyncs(ctx context.Context) {
 		before := handedOver
 		if handedOver = m.quorum.HandedOver(); handedOver && !before {
 			m.api.DisconnectStreams()
+			m.closeZooKeeperConnections(errSlowDisk)
 		}
 		// A starting member has no clients yet, and those of the only member have no other. Raft deposes a leader that is cut off.
 		leader := m.quorum.Leader()

@@ -7,8 +7,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/go-zookeeper/zk"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
@@ -209,6 +212,13 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 	}()
 	clustertest.Eventually(t, poll.Timeout, "the waiter waits", func() bool { return must(client.Queue(ctx, "a"))(t).Contenders == 2 })
 	epoch := must(c.Status(ctx, leader))(t).Epoch
+	var disconnected atomic.Bool
+	zooKeeper := connectGoZooKeeper(t, leader.ZooKeeper, time.Minute, func(e zk.Event) {
+		if e.State == zk.StateDisconnected {
+			disconnected.Store(true)
+		}
+	})
+	must(zooKeeper.Sync("/"))(t)
 	leader.DelayFsync(t, fsync)
 	followers[0].DelayFsync(t, fsync)
 	speedUp := followers[1].DelayFsync(t, fsync)
@@ -221,6 +231,9 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 	}
 	if now := must(c.Status(ctx, leader))(t); now.Epoch != epoch {
 		t.Fatalf("while all disks are slow, %s has taken over from %s", now.Leader, leader.Name)
+	}
+	if disconnected.Load() {
+		t.Error("while all disks are slow, the leader has disconnected a ZooKeeper client")
 	}
 
 	stream, _, err := openRawSession(ctx, leader, time.Hour)
@@ -236,6 +249,7 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 	})
 	c.WaitLeaderIs(t, followers[1])
 	checkStreamsAreSentAway(t, leader, stream)
+	clustertest.Eventually(t, poll.Timeout, "the former leader disconnects its ZooKeeper client", disconnected.Load)
 	if len(flags) > 0 { // with such disks, the rest would take most of the minute
 		return
 	}
