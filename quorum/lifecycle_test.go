@@ -158,7 +158,9 @@ func startWithOpenStream(t *testing.T) *quorum.Member {
 func startWithoutQuorum(t *testing.T) *quorum.Member {
 	t.Helper()
 	configs := quorumtest.Configs(t, 3)
-	for _, m := range quorumtest.StartAll(t, configs...) {
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...) // a member that has saved no state would wait for the others in Start
+	for _, m := range members {
 		quorumtest.Close(t, m)
 	}
 	return quorumtest.Start(t, configs[0])
