@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 )
 
 // Start starts a fake member and counts its requests.
@@ -36,10 +38,8 @@ func Answer(body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }
 }
 
-// ClosedEndpoint returns an endpoint without a listener.
+// ClosedEndpoint returns an endpoint without a listener. No other server gets its port until the test ends.
 func ClosedEndpoint(t *testing.T) string {
 	t.Helper()
-	srv := httptest.NewServer(http.NotFoundHandler())
-	srv.Close()
-	return srv.URL
+	return fmt.Sprintf("http://127.0.0.1:%d", freeport.Ports(t, 1)[0])
 }
