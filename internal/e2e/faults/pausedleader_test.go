@@ -5,6 +5,7 @@ package faults
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -89,19 +90,25 @@ func TestPausedLeaderAnswersCorrectlyAfterItResumes(t *testing.T) {
 	leader.Resume(t)
 	resumed := time.Now()
 
-	// From now on the resumed member must know that the rival has the lock. If it breaks a connection that it
-	// did not serve in time, repeat the request.
-	clustertest.Eventually(t, clustertest.WaitTimeout, "the resumed member answers", func() bool {
+	// From now on the resumed member must know that the rival has the lock. It may break a connection that it did not
+	// serve in time, and turn clients away until it has the successor's log. Its first answer about the lock counts.
+	isAnswer := func(err error) bool {
+		return err == nil || !slices.Contains([]string{"", "unavailable", "uncertain"}, clustertest.ErrorCode(err))
+	}
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the resumed member answers an acquire", func() bool {
 		_, err = direct.Acquire(ctx, "pause/rival", clustertest.Acquire{Session: owners[0].Session})
-		return err == nil || clustertest.ErrorCode(err) != ""
+		return isAnswer(err)
 	})
 	if code := clustertest.ErrorCode(err); code != "lock_held" {
 		t.Errorf("the resumed member answered %v to an acquire of the rival's lock; want lock_held", err)
 	}
-	q, err := direct.Queue(ctx, "pause/rival")
-	if err != nil || q.Holder == nil || q.Holder.Token != rival.Token {
-		t.Errorf("the resumed member returned the queue %+v, %v; want a holder with token %d", q, err, rival.Token)
-	}
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the resumed member answers a read", func() bool {
+		q, err := direct.Queue(ctx, "pause/rival")
+		if isAnswer(err) && (err != nil || q.Holder == nil || q.Holder.Token != rival.Token) {
+			t.Errorf("the resumed member returned the queue %+v, %v; want a holder with token %d", q, err, rival.Token)
+		}
+		return isAnswer(err)
+	})
 	wg.Wait()
 
 	granted, uncertain, broken := 0, 0, 0
