@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/stall"
 )
@@ -30,4 +31,7 @@ func (a *API) Disconnect() {
 }
 
 // DisconnectStreams is Disconnect for WebSocket streams alone, whose clients repeat their requests by themselves.
-func (a *API) DisconnectStreams() { a.streamServer.Abort() }
+func (a *API) DisconnectStreams() {
+	a.streamsBroken.Store(new(time.Now()))
+	a.streamServer.Abort()
+}

@@ -1,10 +1,6 @@
 package httpapi
 
 import (
-	"context"
-	"time"
-
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/streamapi"
 )
 
@@ -32,28 +28,12 @@ func (a *API) hello() streamapi.Hello {
 // serveStream upgrades the connection to a WebSocket and serves it until it closes. An error means that there was no
 // upgrade; the caller sends it as an HTTP response.
 func (c *call) serveStream() error {
-	c.yieldToBetterMembers()
+	if err := c.api.yieldToBetterMembers(c.r.Context()); err != nil {
+		return err
+	}
 	if err := c.api.streamServer.Serve(c.w, c.r); err != nil {
 		return err
 	}
 	c.sentStatus = c.w.Status()
 	return nil
-}
-
-const (
-	// streamDelay is how long a member without a quorum, or with a slow disk, delays a new stream. The client's parallel attempt
-	// then picks another member. A refusal would fail clients that connect during an outage, and wait for its end.
-	streamDelay = time.Second
-	healthPoll  = 25 * time.Millisecond
-)
-
-// yieldToBetterMembers waits for at most streamDelay while this member knows that another would serve the client better.
-func (c *call) yieldToBetterMembers() {
-	ctx, cancel := context.WithTimeout(c.r.Context(), streamDelay)
-	defer cancel()
-	for c.api.shutdown.Err() == nil {
-		if h := c.api.cfg.Health(); h.Quorum && !h.SlowDisk || !clock.Sleep(ctx, healthPoll) {
-			return
-		}
-	}
 }

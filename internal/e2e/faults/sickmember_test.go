@@ -272,12 +272,18 @@ func checkStreamsAreSentAway(t *testing.T, m *clustertest.Member, open *rawStrea
 	if err := open.waitClosed(); err != nil {
 		t.Errorf("the stream at the former leader: %v", err)
 	}
-	began := time.Now()
-	again := must(dialRawStream(t.Context(), m))(t)
-	_ = again.conn.Close()
-	if took := time.Since(began); took < time.Second {
-		t.Errorf("the former leader has accepted a stream after %v", took)
-	}
+	clustertest.Eventually(t, poll.Timeout, "the former leader accepts a stream again", func() bool {
+		began := time.Now()
+		again, err := dialRawStream(t.Context(), m)
+		if err != nil { // while its clients move
+			return false
+		}
+		_ = again.conn.Close()
+		if took := time.Since(began); took < time.Second {
+			t.Errorf("the former leader has accepted a stream after %v", took)
+		}
+		return true
+	})
 }
 
 func TestDoctorReportsABlockedPeerPort(t *testing.T) {

@@ -1,0 +1,44 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/stall"
+)
+
+const (
+	// streamDelay is how long a member without a quorum, or with a slow disk, delays a new stream. The client's parallel attempt
+	// then picks another member. A refusal would fail clients that connect during an outage, and wait for its end.
+	streamDelay = time.Second
+	healthPoll  = 25 * time.Millisecond
+
+	// movingTime is how long a member with a slow disk admits no stream after it has broken its streams. All their clients
+	// connect at once, so even a balancer that takes the members in turn picks this one for all attempts of some.
+	movingTime = 3 * time.Second
+)
+
+var errClientsAreMoving = fmt.Errorf("%w: its disk is slow; connect to another member, or try again", stall.ErrStalled)
+
+// yieldToBetterMembers makes a new stream wait for at most streamDelay while this member knows that another would serve the
+// client better. An error refuses the stream, so that the client makes further attempts.
+func (a *API) yieldToBetterMembers(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, streamDelay)
+	defer cancel()
+	for a.shutdown.Err() == nil {
+		h := a.cfg.Health()
+		if h.Quorum && !h.SlowDisk {
+			return nil
+		}
+		if clock.Sleep(ctx, healthPoll) {
+			continue
+		}
+		if broken := a.streamsBroken.Load(); h.SlowDisk && broken != nil && time.Since(*broken) < movingTime {
+			return errClientsAreMoving
+		}
+		return nil
+	}
+	return nil
+}
