@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
@@ -83,15 +84,14 @@ func TestDialErrorSaysWhatAnsweredAtTheEndpoint(t *testing.T) {
 	plain, secure := httptest.NewServer(http.HandlerFunc(missing)), httptest.NewTLSServer(http.HandlerFunc(missing))
 	defer plain.Close()
 	defer secure.Close()
-	closed := httptest.NewServer(nil)
-	closed.Close()
+	closed := fakemember.ClosedEndpoint(t)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
 	defer proxy.Close()
 	noUpgrade := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
 	defer noUpgrade.Close()
 	const http2Settings = "\x00\x00\x06\x04\x00\x00\x00\x00\x00\x00\x05\x00\x00\x40\x00" // sent first by etcd's client port
 	for name, tt := range map[string]struct{ endpoint, want string }{
-		"nothing":                             {closed.URL, "connection refused"},
+		"nothing":                             {closed, "connection refused"},
 		"etcd's client port":                  {"http://" + serveRaw(t, http2Settings), "this is not Lockkeeper's HTTP port; it is 7070 unless --http-listen says otherwise"},
 		"a server that closes the connection": {"http://" + serveRaw(t, ""), "it closed the connection without an answer; Lockkeeper's HTTP port is 7070"},
 		"another web server":                  {plain.URL, "this is not Lockkeeper's HTTP port"},

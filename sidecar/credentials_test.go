@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
 )
 
 // startGuardedMember starts a server that forwards requests to the member if they carry the secret.
@@ -74,10 +76,9 @@ func TestRejectedSidecarIsUnavailable(t *testing.T) {
 	if err := os.WriteFile(file, []byte("lk_sidecar_1"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	stopped := httptest.NewServer(nil)
-	stopped.Close()
+	stopped := fakemember.ClosedEndpoint(t)
 	r := startSidecar(t, func(c *Config) {
-		c.Endpoints, c.SecretFile = []string{startGuardedMember(t, &secret), stopped.URL}, file
+		c.Endpoints, c.SecretFile = []string{startGuardedMember(t, &secret), stopped}, file
 		c.Limits.RetryTimeout = testTimeout
 	})
 	requestOK(t, http.MethodGet, r.appURL+"/v1/locks/x", "")

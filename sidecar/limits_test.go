@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
 )
 
 // Rejected requests must not affect earlier requests, holds and streams.
@@ -131,13 +132,9 @@ func TestSlowSubscriberIsDisconnected(t *testing.T) {
 // The listeners open before a member answers. Requests fail when their time limit has passed.
 func TestSidecarStartsWithoutAReachableMember(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close() // nothing listens on this address
+	closed := fakemember.ClosedEndpoint(t)
 	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: testName(t, "l")}), func(c *Config) {
-		c.Endpoints, c.Limits.RetryTimeout, c.Limits.StartTimeout = []string{"http://" + l.Addr().String()}, 200*time.Millisecond, 100*time.Millisecond
+		c.Endpoints, c.Limits.RetryTimeout, c.Limits.StartTimeout = []string{closed}, 200*time.Millisecond, 100*time.Millisecond
 	})
 	requestOK(t, http.MethodGet, r.statusURL+"/healthz", "")
 	if a := request(t, http.MethodGet, r.statusURL+"/readyz", ""); a.status != http.StatusServiceUnavailable || a.string("status") != "unreachable" {
