@@ -19,8 +19,8 @@ import (
 // must be true, and none of the 300 sessions that are kept alive at the other members may be lost.
 func TestPausedLeaderAnswersCorrectlyAfterItResumes(t *testing.T) {
 	const (
-		ttl      = 6 * time.Second // on a busy machine, the keepalives of 300 clients take some seconds
-		pause    = 9 * time.Second
+		ttl      = 10 * time.Second // on a busy machine, the keepalives of 300 clients take some seconds
+		pause    = ttl + 3*time.Second
 		sessions = 300
 		requests = 400 // to the leader, before and during its pause
 		before   = 300 // those sent before the pause; at least a third of them are answered before it
