@@ -111,7 +111,7 @@ func (w *warnings) Handle(_ context.Context, r slog.Record) error {
 func TestTimedCloseIsPrompt(t *testing.T) {
 	const limit = 3 * time.Second
 	for name, start := range map[string]func(*testing.T) *quorum.Member{
-		"the member has never had a quorum": startWithoutQuorum,
+		"the member has had no quorum since its start": startWithoutQuorum,
 		"the member leads": func(t *testing.T) *quorum.Member {
 			members := quorumtest.StartThree(t)
 			return quorumtest.WaitLeader(t, members[:]...)
