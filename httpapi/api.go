@@ -139,7 +139,7 @@ type API struct {
 	shutdown          context.Context // done when waits and streams must end
 	startShutdown     context.CancelFunc
 	waits             atomic.Pointer[waitScope] // of the waits and event streams since the last Disconnect
-	streamsBroken     atomic.Pointer[time.Time] // the last call of DisconnectStreams; nil: none
+	streamsSentAway   atomic.Pointer[time.Time] // the last call of SendStreamsAway; nil: none
 }
 
 // New returns an API with the settings in cfg. It fails if cfg is invalid or if a metric is already

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/stall"
 )
@@ -31,7 +30,4 @@ func (a *API) Disconnect() {
 }
 
 // DisconnectStreams is Disconnect for WebSocket streams alone, whose clients repeat their requests by themselves.
-func (a *API) DisconnectStreams() {
-	a.streamsBroken.Store(new(time.Now()))
-	a.streamServer.Abort()
-}
+func (a *API) DisconnectStreams() { a.streamServer.Abort() }

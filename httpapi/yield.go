@@ -15,12 +15,18 @@ const (
 	streamDelay = time.Second
 	healthPoll  = 25 * time.Millisecond
 
-	// movingTime is how long a member with a slow disk admits no stream after it has broken its streams. All their clients
+	// movingTime is how long a member with a slow disk admits no stream after it has sent its streams away. Their clients
 	// connect at once, so even a balancer that takes the members in turn picks this one for all attempts of some.
 	movingTime = 3 * time.Second
 )
 
 var errClientsAreMoving = fmt.Errorf("%w: its disk is slow; connect to another member, or try again", stall.ErrStalled)
+
+// SendStreamsAway is DisconnectStreams for a member with a slow disk, whose clients should not come back at once.
+func (a *API) SendStreamsAway() {
+	a.streamsSentAway.Store(new(time.Now()))
+	a.DisconnectStreams()
+}
 
 // yieldToBetterMembers makes a new stream wait for at most streamDelay while this member knows that another would serve the
 // client better. An error refuses the stream, so that the client makes further attempts.
@@ -28,14 +34,13 @@ func (a *API) yieldToBetterMembers(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, streamDelay)
 	defer cancel()
 	for a.shutdown.Err() == nil {
-		h := a.cfg.Health()
-		if h.Quorum && !h.SlowDisk {
+		if h := a.cfg.Health(); h.Quorum && !h.SlowDisk {
 			return nil
 		}
 		if clock.Sleep(ctx, healthPoll) {
 			continue
 		}
-		if broken := a.streamsBroken.Load(); h.SlowDisk && broken != nil && time.Since(*broken) < movingTime {
+		if sent := a.streamsSentAway.Load(); sent != nil && time.Since(*sent) < movingTime {
 			return errClientsAreMoving
 		}
 		return nil

@@ -11,26 +11,28 @@ import (
 
 func TestMemberYieldsNewStreamsToBetterOnes(t *testing.T) {
 	const never = -1
-	healthy, slow := Health{Quorum: true}, Health{Quorum: true, SlowDisk: true}
+	slow := Health{Quorum: true, SlowDisk: true}
 	for name, tt := range map[string]struct {
-		health    Health
-		brokenAgo time.Duration // when the member has broken its streams
-		delay     time.Duration
-		want      error
+		health  Health
+		sentAgo time.Duration // when the member has sent its streams away
+		delay   time.Duration
+		want    error
 	}{
-		"healthy":                           {healthy, 0, 0, nil},
-		"no quorum":                         {Health{}, 0, streamDelay, nil},
+		"healthy":                           {Health{Quorum: true}, never, 0, nil},
+		"no quorum":                         {Health{}, never, streamDelay, nil},
 		"slow disk, with its streams":       {slow, never, streamDelay, nil},
 		"slow disk, its clients move":       {slow, time.Second, streamDelay, errClientsAreMoving},
 		"slow disk, its clients have moved": {slow, movingTime - streamDelay, streamDelay, nil},
+		"slow disk, and later no quorum":    {Health{SlowDisk: true}, movingTime, streamDelay, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := &API{cfg: Config{Health: func() Health { return tt.health }}, shutdown: t.Context(), streamServer: &streamapi.Server{}}
-				if tt.brokenAgo != never {
-					a.DisconnectStreams()
-					time.Sleep(tt.brokenAgo)
+				if tt.sentAgo != never {
+					a.SendStreamsAway()
+					time.Sleep(tt.sentAgo)
 				}
+				a.DisconnectStreams() // a member without a quorum does so again and again
 				began := time.Now()
 				err := a.yieldToBetterMembers(t.Context())
 				if took := time.Since(began); took != tt.delay || !errors.Is(err, tt.want) {

@@ -95,7 +95,7 @@ func (m *member) watchSyncs(ctx context.Context) {
 		// Each answer waits for this member's slow disk, and another member is known to be faster.
 		before := handedOver
 		if handedOver = m.quorum.HandedOver(); handedOver && !before {
-			m.api.DisconnectStreams()
+			m.api.SendStreamsAway()
 			m.closeZooKeeperConnections(errSlowDisk)
 		}
 		// A starting member has no clients yet, and those of the only member have no other. Raft deposes a leader that is cut off.
