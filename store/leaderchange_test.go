@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -157,4 +158,26 @@ func trueRejections(t *testing.T, members []*membertest.Member) {
 	}
 	wg.Wait()
 	waitForMoves()
+}
+
+// With slow disks, a read index waits for several fsyncs. A takeover would restart all TTLs, and keep dead clients' locks.
+func TestSlowReadIndexCausesNoTakeover(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3, func(c *membertest.Config) {
+		c.Quorum.Election, c.Store.StallLimit = 8*time.Second, 24*time.Second
+	})
+	leader := membertest.WaitLeader(t, members...)
+	session := membertest.OpenSession(t, leader)
+	quorumtest.Eventually(t, "no takeover is due for the format", leader.Store.SupportsAttempts)
+	mustDo(t, leader, create("/before"))
+	epoch := leader.Store.Epoch()
+
+	membertest.Isolate(leader)
+	time.AfterFunc(2500*time.Millisecond, func() { membertest.Heal(leader) })
+	if _, err := leader.Sessions.KeepAlive(membertest.StepContext(t), session, 0); err != nil {
+		t.Fatal(err)
+	}
+	if now := leader.Store.Epoch(); now != epoch {
+		t.Errorf("the epoch has grown from %d to %d", epoch, now)
+	}
 }

@@ -94,14 +94,12 @@ func (s *Store) proposeTxn(p *proposal) {
 	})
 }
 
-// readIndexTimeout limits how long the writer waits for a read index. Without a quorum there is no answer.
-const readIndexTimeout = 2 * time.Second
-
 // readIndex waits in the background until this member's etcd has applied all earlier commits of the quorum.
-// It then reports etcd's revision to the writer.
+// It then reports etcd's revision to the writer, or an error after the stall limit: without a quorum there is no answer. The
+// error causes a takeover, so the limit must allow for several slow fsyncs.
 func (s *Store) readIndex(readID uint64) {
 	s.wg.Go(func() {
-		ctx, cancel := context.WithTimeout(s.ctx, readIndexTimeout)
+		ctx, cancel := context.WithTimeout(s.ctx, s.cfg.StallLimit)
 		defer cancel()
 		err := s.q.ReadIndex(ctx)
 		revision := s.q.Revision()
