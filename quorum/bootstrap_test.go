@@ -96,7 +96,7 @@ func TestFounderWithoutDataRejoinsOnlyAfterItsRemoval(t *testing.T) {
 			t.Fatalf("Start with a list that %s = %v; want ErrDataLost and the command that solves it", tc.list, err)
 		}
 	}
-	if err := members[0].RemoveMember(ctx, gone.ID(), false); err != nil {
+	if err := removeWhenAllAnswer(t, members[0], gone.ID()); err != nil {
 		t.Fatal(err)
 	}
 	again := quorumtest.Start(t, configs[2])
@@ -444,7 +444,7 @@ func TestMemberStartsWithOldAndNewInitialCluster(t *testing.T) {
 	members := quorumtest.StartAll(t, configs...)
 	quorumtest.WaitReady(t, members...)
 	quorumtest.Close(t, members[2])
-	if err := members[0].RemoveMember(t.Context(), members[2].ID(), false); err != nil {
+	if err := removeWhenAllAnswer(t, members[0], members[2].ID()); err != nil {
 		t.Fatal(err)
 	}
 	fresh := quorumtest.Config(t, "m4")

@@ -116,7 +116,8 @@ func (t TLS) readPair(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 
 // Dial returns a connection to the --client-listen of another member. It connects on first use. The
 // caller must close it. The error wraps ErrNoMember if the member is unknown here or has not
-// published its address yet.
+// published its address yet. The handshakes may take up to [SilentAfter], because a new attempt would only add to the
+// load of a busy member.
 func (m *Member) Dial(member uint64) (*grpc.ClientConn, error) {
 	for _, info := range m.Members() {
 		if info.ID != member || len(info.ClientURLs) == 0 {
@@ -128,7 +129,7 @@ func (m *Member) Dial(member uint64) (*grpc.ClientConn, error) {
 		}
 		return m.cfg.dial(addr,
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxTxnBytes), grpc.MaxCallSendMsgSize(MaxTxnBytes)),
-			grpc.WithConnectParams(grpc.ConnectParams{Backoff: dialBackoff, MinConnectTimeout: time.Second}))
+			grpc.WithConnectParams(grpc.ConnectParams{Backoff: dialBackoff, MinConnectTimeout: SilentAfter}))
 	}
 	return nil, fmt.Errorf("member %s: %w", hexID(member), ErrNoMember)
 }

@@ -168,7 +168,7 @@ func (m *Member) readmitLearner(ctx context.Context, req joinRequest, urls types
 		if sameDirectory {
 			return newJoinReply(m.server.Cluster().Members()), nil
 		}
-	} else if alive, _ := m.pingAll(ctx, []MemberInfo{{ID: uint64(learner.ID)}}); len(alive) > 0 {
+	} else if alive, _ := m.pingAll(ctx, []MemberInfo{{ID: uint64(learner.ID)}}, 1); len(alive) > 0 {
 		return nil, status.Errorf(codes.AlreadyExists, "%s is the address of the running learner %q (%s): choose another --peer-listen or --advertise-peer", req.PeerURL, learner.Name, hexID(learner.ID))
 	}
 	if err := m.removeNow(ctx, uint64(learner.ID)); err != nil {

@@ -53,7 +53,7 @@ func (m *Member) TransferLeadership(ctx context.Context) error {
 	if len(others) == 0 {
 		return ErrNoOtherVoter
 	}
-	alive, _ := m.pingAll(ctx, others)
+	alive, _ := m.pingAll(ctx, others, 1)
 	errs := []error{fmt.Errorf("%w: %d of %d other voters answered", ErrCannotLead, len(alive), len(others))}
 	for _, other := range alive {
 		err := m.tryMoveLeader(ctx, other.ID)
@@ -82,7 +82,7 @@ func (m *Member) TransferLeadershipTo(ctx context.Context, id uint64) error {
 	if m.Leader() == id {
 		return nil
 	}
-	if alive, _ := m.pingAll(ctx, []MemberInfo{to}); len(alive) == 0 {
+	if alive, _ := m.pingAll(ctx, []MemberInfo{to}, 1); len(alive) == 0 {
 		return fmt.Errorf("%w: %s does not answer", ErrCannotLead, to.label())
 	}
 	return m.tryMoveLeader(ctx, id)

@@ -63,7 +63,7 @@ func TestReplaceAMember(t *testing.T) {
 	if err := leader.TransferLeadershipTo(ctx, deadID); !errors.Is(err, quorum.ErrCannotLead) {
 		t.Errorf("TransferLeadershipTo to a dead member = %v; want ErrCannotLead", err)
 	}
-	if err := alive.RemoveMember(ctx, deadID, false); err != nil {
+	if err := removeWhenAllAnswer(t, alive, deadID); err != nil {
 		t.Fatalf("removing the dead member: %v", err)
 	}
 	if err := alive.RemoveMember(ctx, deadID, false); !errors.Is(err, quorum.ErrNoMember) {
@@ -109,7 +109,7 @@ func TestReplaceAMember(t *testing.T) {
 	if err := m.TransferLeadershipTo(ctx, m.ID()); err != nil {
 		t.Fatal(err)
 	}
-	if err := leader.RemoveMember(ctx, m.ID(), false); err != nil {
+	if err := removeWhenAllAnswer(t, leader, m.ID()); err != nil {
 		t.Fatalf("removing the leader: %v", err)
 	}
 	if got := leader.Leader(); got != leader.ID() {

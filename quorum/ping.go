@@ -16,7 +16,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
-// pingTimeout is how long pingAll waits for answers.
+// pingTimeout is how long pingAll first waits for answers.
 const pingTimeout = time.Second
 
 // Ping measures the round trip to another member's client listener, and returns the median of the given number of
@@ -78,9 +78,18 @@ func median(list []time.Duration) time.Duration {
 	return list[len(list)/2]
 }
 
-// pingAll pings all members of list concurrently, and returns those that answer and those that do not.
-func (m *Member) pingAll(ctx context.Context, list []MemberInfo) (alive, silent []MemberInfo) {
-	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+// pingAll pings all members of list concurrently, and returns those that answer and those that do not. A ping takes up to
+// five round trips. So if fewer than need answer, and the election timeout allows for distant members, it asks again.
+func (m *Member) pingAll(ctx context.Context, list []MemberInfo, need int) (alive, silent []MemberInfo) {
+	alive, silent = m.pingWithin(ctx, list, pingTimeout)
+	if len(alive) < need && m.cfg.Election > pingTimeout && ctx.Err() == nil {
+		return m.pingWithin(ctx, list, m.cfg.Election)
+	}
+	return alive, silent
+}
+
+func (m *Member) pingWithin(ctx context.Context, list []MemberInfo, limit time.Duration) (alive, silent []MemberInfo) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	answered := make([]bool, len(list))
 	var wg sync.WaitGroup
