@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
@@ -61,6 +63,9 @@ func runWithMember(run func() int) (code int, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
+	if err := awaitReadyz(); err != nil {
+		return 0, err
+	}
 	if initialRoot, err = rootStat(); err != nil {
 		return 0, err
 	}
@@ -105,6 +110,25 @@ func startMember(change func(*server.Config)) (at server.Addresses, stop func() 
 		result <- err
 		return at, nil, stop()
 	}
+}
+
+// awaitReadyz waits until the member reports that it serves. That can be a moment after it has joined its quorum.
+func awaitReadyz() error {
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+member.HTTP+"/readyz", http.NoBody)
+	if err != nil {
+		return err
+	}
+	request.Close = true
+	ready := poll.Until(ctx, 5*time.Millisecond, func() bool {
+		r, err := http.DefaultClient.Do(request)
+		return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
+	})
+	if !ready {
+		return errors.New("the member's /readyz does not answer 200")
+	}
+	return nil
 }
 
 // initialRoot is the Stat of the root before the first test.
