@@ -16,7 +16,7 @@ const (
 	healthPoll  = 25 * time.Millisecond
 
 	// movingTime is how long a member with a slow disk admits no stream after it has sent its streams away. Their clients
-	// connect at once, so even a balancer that takes the members in turn picks this one for all attempts of some.
+	// connect at once, so even a balancer that takes the members in turn can pick this one for all attempts of some.
 	movingTime = 3 * time.Second
 )
 
@@ -33,17 +33,14 @@ func (a *API) SendStreamsAway() {
 func (a *API) yieldToBetterMembers(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, streamDelay)
 	defer cancel()
-	for a.shutdown.Err() == nil {
-		if h := a.cfg.Health(); h.Quorum && !h.SlowDisk {
+	for ctx.Err() == nil {
+		if h := a.cfg.Health(); h.Quorum && !h.SlowDisk || a.shutdown.Err() != nil {
 			return nil
 		}
-		if clock.Sleep(ctx, healthPoll) {
-			continue
-		}
-		if sent := a.streamsSentAway.Load(); sent != nil && time.Since(*sent) < movingTime {
-			return errClientsAreMoving
-		}
-		return nil
+		clock.Sleep(ctx, healthPoll)
+	}
+	if sent := a.streamsSentAway.Load(); sent != nil && time.Since(*sent) < movingTime {
+		return errClientsAreMoving
 	}
 	return nil
 }

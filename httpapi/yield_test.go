@@ -2,10 +2,13 @@ package httpapi
 
 import (
 	"errors"
+	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/streamapi"
 )
 
@@ -40,5 +43,22 @@ func TestMemberYieldsNewStreamsToBetterOnes(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestRefusedStreamGetsUnavailableWithTheCause(t *testing.T) {
+	b := newFixture()
+	var a *API
+	b.Health = func() Health {
+		if a != nil {
+			a.SendStreamsAway() // at each poll, so that the test's speed does not matter
+		}
+		return Health{Quorum: true, CaughtUp: true, SlowDisk: true}
+	}
+	a = b.start(t)
+	rec := do(t, a, http.MethodGet, wire.Path, "", "Connection", "Upgrade", "Upgrade", "websocket")
+	body := rec.Body.String()
+	if rec.Code != http.StatusServiceUnavailable || !strings.Contains(body, `"code":"unavailable"`) || !strings.Contains(body, "its disk is slow") {
+		t.Errorf("the upgrade gets %d %s; want 503 with the cause", rec.Code, body)
 	}
 }

@@ -275,8 +275,10 @@ func checkStreamsAreSentAway(t *testing.T, m *clustertest.Member, open *rawStrea
 	clustertest.Eventually(t, poll.Timeout, "the former leader accepts a stream again", func() bool {
 		began := time.Now()
 		again, err := dialRawStream(t.Context(), m)
-		if err != nil { // while its clients move
+		if err != nil && strings.Contains(err.Error(), "503 Service Unavailable") { // while its clients move
 			return false
+		} else if err != nil {
+			t.Fatal(err)
 		}
 		_ = again.conn.Close()
 		if took := time.Since(began); took < time.Second {
