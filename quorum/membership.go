@@ -200,12 +200,8 @@ func (m *Member) findMember(id uint64) (found MemberInfo, voters []MemberInfo, e
 // but there must be voters.
 func (m *Member) checkQuorum(ctx context.Context, change string, voters []MemberInfo, force bool) ([]MemberInfo, error) {
 	need := len(voters)/2 + 1
-	enough := need
-	if force {
-		enough = 0
-	}
-	alive, silent := m.pingAll(ctx, voters, enough)
-	if len(voters) > 0 && len(alive) >= enough {
+	alive, silent := m.pingAll(ctx, voters, need)
+	if len(voters) > 0 && (len(alive) >= need || force) {
 		return alive, nil
 	}
 	e := &QuorumError{Change: change, Voters: len(voters), Need: need}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -16,8 +17,11 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
-// pingTimeout is how long pingAll first waits for answers.
-const pingTimeout = time.Second
+// How long pingAll waits for answers: usually, and at most. A refusal must reach a command within its five seconds.
+const (
+	pingTimeout    = time.Second
+	maxPingTimeout = 3 * time.Second
+)
 
 // Ping measures the round trip to another member's client listener, and returns the median of the given number of
 // tries, which must be at least 1. An extra round trip, which does not count, opens the connection. An error means
@@ -79,28 +83,25 @@ func median(list []time.Duration) time.Duration {
 }
 
 // pingAll pings all members of list concurrently, and returns those that answer and those that do not. A ping takes up to
-// five round trips. So if fewer than need answer, and the election timeout allows for distant members, it asks again.
+// five round trips. So while fewer than need have answered, an election timeout that allows for distant members extends the wait.
 func (m *Member) pingAll(ctx context.Context, list []MemberInfo, need int) (alive, silent []MemberInfo) {
-	alive, silent = m.pingWithin(ctx, list, pingTimeout)
-	if len(alive) < need && m.cfg.Election > pingTimeout && ctx.Err() == nil {
-		return m.pingWithin(ctx, list, m.cfg.Election)
-	}
-	return alive, silent
-}
-
-func (m *Member) pingWithin(ctx context.Context, list []MemberInfo, limit time.Duration) (alive, silent []MemberInfo) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, min(max(pingTimeout, m.cfg.Election), maxPingTimeout))
 	defer cancel()
 	answered := make([]bool, len(list))
+	var answers atomic.Int64
 	var wg sync.WaitGroup
 	for i, info := range list {
 		wg.Go(func() {
-			if info.Self {
-				answered[i] = true
-				return
+			if !info.Self {
+				if _, err := m.Ping(ctx, info.ID, 1); err != nil {
+					return
+				}
 			}
-			_, err := m.Ping(ctx, info.ID, 1)
-			answered[i] = err == nil
+			answered[i] = true
+			if answers.Add(1) == int64(need) {
+				time.AfterFunc(pingTimeout-time.Since(began), cancel)
+			}
 		})
 	}
 	wg.Wait()
