@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,7 +122,8 @@ func TestTimedCloseIsPrompt(t *testing.T) {
 			leader, _ := startTxnWithoutQuorum(t)
 			return leader
 		},
-		"a stream is open": startWithOpenStream,
+		"a stream is open":                        startWithOpenStream,
+		"the leader waits for a member's version": startWithVersionRequest,
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := start(t)
@@ -131,6 +134,29 @@ func TestTimedCloseIsPrompt(t *testing.T) {
 			}
 		})
 	}
+}
+
+// startWithVersionRequest returns a leader whose etcd has just asked for a version, and gets no answer.
+func startWithVersionRequest(t *testing.T) *quorum.Member {
+	t.Helper()
+	var silent, asked atomic.Bool
+	configs := quorumtest.Configs(t, 3)
+	for i := range configs {
+		c := &configs[i]
+		c.AdvertisePeerURL = startPeerProxy(t, c.PeerURL, func(r *http.Request) {
+			if silent.Load() && r.URL.Path == "/version" && r.Header["Padding"] == nil { // the member's own pings have that header
+				asked.Store(true)
+				<-r.Context().Done()
+			}
+		})
+		c.InitialCluster[c.Name] = c.AdvertisePeerURL
+	}
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	leader := quorumtest.WaitLeader(t, members...)
+	silent.Store(true)
+	quorumtest.Eventually(t, "the leader asks for a version", asked.Load)
+	return leader
 }
 
 // startWithOpenStream starts a single member, and opens a stream on its client listener.

@@ -23,7 +23,9 @@ func (m *Member) takeOverLinks() {
 		return
 	}
 	for original, own := range map[*http.Transport]http.RoundTripper{
-		streams: m.withDialer(streams), requests: m.withDialer(requests), pipeline: newDatabaseSender(m, m.withDialer(pipeline)),
+		streams:  m.withDialer(streams),
+		requests: stoppableTransport{m.withDialer(requests), m.server.StoppingNotify()},
+		pipeline: newDatabaseSender(m, m.withDialer(pipeline)),
 	} {
 		original.RegisterProtocol("http", own)
 		original.RegisterProtocol("https", own)
@@ -40,6 +42,27 @@ func (m *Member) withDialer(original *http.Transport) *http.Transport {
 	}
 	m.transports = append(m.transports, transport)
 	return transport
+}
+
+// A stoppableTransport stops waiting for an answer when etcd begins to stop. A leader's etcd asks each member for its version,
+// and would delay its stop by several seconds for each silent one.
+type stoppableTransport struct {
+	next     http.RoundTripper
+	stopping <-chan struct{}
+}
+
+func (t stoppableTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancel(r.Context()) // not canceled after an answer, whose body the caller still reads
+	answered := make(chan struct{})
+	defer close(answered)
+	go func() {
+		select {
+		case <-t.stopping:
+			cancel()
+		case <-answered:
+		}
+	}()
+	return t.next.RoundTrip(r.WithContext(ctx))
 }
 
 // closeLinks must be called after etcd has stopped.
