@@ -11,7 +11,7 @@ import (
 
 const (
 	// streamDelay is how long a member without a quorum, or with a slow disk, delays a new stream. The client's parallel attempt
-	// then picks another member. A refusal would fail clients that connect during an outage, and wait for its end.
+	// then picks another member. The lack of a quorum causes no refusal: clients connect during an outage, and wait for its end.
 	streamDelay = time.Second
 	healthPoll  = 25 * time.Millisecond
 

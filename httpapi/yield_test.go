@@ -58,7 +58,8 @@ func TestRefusedStreamGetsUnavailableWithTheCause(t *testing.T) {
 	a = b.start(t)
 	rec := do(t, a, http.MethodGet, wire.Path, "", "Connection", "Upgrade", "Upgrade", "websocket")
 	body := rec.Body.String()
-	if rec.Code != http.StatusServiceUnavailable || !strings.Contains(body, `"code":"unavailable"`) || !strings.Contains(body, "its disk is slow") {
+	explained := strings.Contains(body, `"code":"unavailable"`) && strings.Contains(body, "its disk is slow")
+	if rec.Code != http.StatusServiceUnavailable || !explained {
 		t.Errorf("the upgrade gets %d %s; want 503 with the cause", rec.Code, body)
 	}
 }
