@@ -21,8 +21,10 @@ type Retrier struct {
 	cancel context.CancelFunc
 	log    *slog.Logger
 
-	mu sync.Mutex // held while work starts, so that Close waits for it
-	wg sync.WaitGroup
+	// A sync.WaitGroup would panic if work starts while Finish waits.
+	mu      sync.Mutex // held while work starts, so that Close waits for it
+	running int
+	idle    chan struct{} // closed when running falls to 0
 }
 
 // NewRetrier returns a Retrier that logs rejected work. The caller must Close it.
@@ -43,7 +45,11 @@ func (r *Retrier) After(pause time.Duration, fn func(ctx context.Context) error)
 	if r.ctx.Err() != nil {
 		return
 	}
-	r.wg.Go(func() {
+	if r.running++; r.running == 1 {
+		r.idle = make(chan struct{})
+	}
+	go func() {
+		defer r.workEnded()
 		if pause > 0 && !clock.Sleep(r.ctx, pause) {
 			return
 		}
@@ -58,7 +64,15 @@ func (r *Retrier) After(pause time.Duration, fn func(ctx context.Context) error)
 			}
 			clock.Sleep(r.ctx, cleanupRetryPause)
 		}
-	})
+	}()
+}
+
+func (r *Retrier) workEnded() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.running--; r.running == 0 {
+		close(r.idle)
+	}
 }
 
 // CleanupError returns nil if code, the outcome of deleting a znode, shows that the znode is gone, or that a
@@ -73,15 +87,16 @@ func CleanupError(code znode.Code) error {
 	return code
 }
 
-// Finish waits until all work has ended or ctx ends. Do and After must not be called meanwhile.
+// Finish waits until no work runs or ctx ends.
 func (r *Retrier) Finish(ctx context.Context) {
-	done := make(chan struct{})
-	go func() { // ends at the latest with Close
-		r.wg.Wait()
-		close(done)
-	}()
+	r.mu.Lock()
+	running, idle := r.running, r.idle
+	r.mu.Unlock()
+	if running == 0 {
+		return
+	}
 	select {
-	case <-done:
+	case <-idle:
 	case <-ctx.Done():
 	}
 }
@@ -91,5 +106,5 @@ func (r *Retrier) Close() {
 	r.mu.Lock()
 	r.cancel()
 	r.mu.Unlock()
-	r.wg.Wait()
+	r.Finish(context.Background())
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,4 +38,27 @@ func TestRetrierRepeatsUntilSuccessOrFinalError(t *testing.T) {
 			t.Errorf("functions ran %d, %d, %d and %d times; want 3, 1, 1 and 1", succeeds, closed, rejected, canceled)
 		}
 	})
+}
+
+// A member's drain waits for its clean-ups while timers and late answers start further ones.
+func TestRetrierTakesWorkWhileFinishWaits(t *testing.T) {
+	r := NewRetrier(slog.New(slog.DiscardHandler))
+	defer r.Close()
+	const count = 10_000
+	var done atomic.Int64
+	go func() {
+		for range count {
+			r.Do(func(context.Context) error { done.Add(1); return nil })
+			runtime.Gosched()
+		}
+	}()
+	for done.Load() < count {
+		r.Finish(t.Context())
+		runtime.Gosched()
+	}
+
+	r.After(10*time.Millisecond, func(context.Context) error { done.Add(1); return nil })
+	if r.Finish(t.Context()); done.Load() != count+1 {
+		t.Error("Finish has returned before the last work")
+	}
 }
