@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -256,6 +257,37 @@ func TestWaiterKeepsItsPlaceWhenTheMemberStops(t *testing.T) {
 	}
 	if took := time.Since(start); took < time.Second {
 		t.Errorf("the waiter was kept for only %v", took)
+	}
+}
+
+// The shutdown ends the request while the tree applies its entry, so its outcome arrives during the drain.
+func TestWaiterInFlightKeepsItsPlaceWhenTheMemberStops(t *testing.T) {
+	t.Parallel()
+	stopping, stop := context.WithCancelCause(patient(t))
+	defer stop(nil)
+	var armed atomic.Bool
+	ended := make(chan struct{})
+	m := membertest.StartOne(t, func(c *membertest.Config) {
+		c.Observers = []store.Observer{store.ChangeFunc(func(*znode.Change) {
+			if armed.Swap(false) {
+				stop(store.ErrClosed)
+				<-ended
+			}
+		})}
+	})
+	acquire(t, m, lock.Request{Name: "a"})
+	request := lock.Request{Name: "a", Session: session(t, m), RequestID: "gone"}
+	began := time.Now()
+	armed.Store(true)
+	_, err := m.Locks.Acquire(stopping, request, forever)
+	close(ended)
+	m.Locks.Finish(patient(t))
+	is(t, "the wait", err, store.ErrUncertain)
+	if took := time.Since(began); took < time.Second {
+		t.Errorf("the drain has ended after only %v", took)
+	}
+	if q := queue(t, m, "a"); q.Total != 1 {
+		t.Errorf("after the drain, the queue has %d entries; want only the holder", q.Total)
 	}
 }
 

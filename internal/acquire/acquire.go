@@ -84,7 +84,7 @@ func (c *Core) OneShotOp(ctx context.Context, a *Acquisition, o lease.Options, k
 // states Uncertain, OtherOwner and Rejected as errors if they mean the same for all recipes.
 func (c *Core) Advance(ctx context.Context, a *Acquisition) (attempt.State, error) {
 	if a.first.call != nil {
-		if err := a.first.end(ctx, a.Outcome, c.lateOutcomeOf(a)); err != nil {
+		if err := a.first.end(ctx, a.Outcome, a.late.receive); err != nil {
 			a.late.expected = errors.Is(err, store.ErrUncertain)
 			return 0, err
 		}
@@ -125,7 +125,7 @@ func (c *Core) send(ctx context.Context, a *Acquisition, step attempt.Step) erro
 		keepAlive = c.sessions.ExpectKeepAlive(step.Session)
 	}
 	sent := clock.Boot()
-	out, err := c.store.DoWithCleanup(ctx, request, c.lateOutcomeOf(a))
+	out, err := c.store.DoWithCleanup(ctx, request, a.late.receive)
 	if confirm && (err != nil || out.Code != znode.OK) {
 		keepAlive.Drop()
 	}

@@ -31,8 +31,24 @@ const WithdrawalTime = 500 * time.Millisecond
 // has arrived and the caller has abandoned the acquisition, in either order.
 type lateOutcome struct {
 	expected bool
-	events   atomic.Int32 // how many of the two have happened
+	events   atomic.Int32  // how many of the two have happened
+	both     chan struct{} // closed by the second one; made by Abandon, because most requests never need it
 	outcome  *znode.Outcome
+}
+
+func (l *lateOutcome) addEvent() {
+	if l.events.Add(1) == 2 {
+		close(l.both)
+	}
+}
+
+// receive gets an outcome for which the caller has not waited, or an error if it will never be known. It may run in the
+// apply loop.
+func (l *lateOutcome) receive(out znode.Outcome, err error) {
+	if err == nil {
+		l.outcome = &out
+	}
+	l.addEvent()
 }
 
 // Abandon withdraws an acquisition without blocking, and retries until the outcome is known. If this member fails
@@ -41,63 +57,61 @@ type lateOutcome struct {
 func (c *Core) Abandon(a *Acquisition, cause error) {
 	switch {
 	case a.late.expected:
-		if a.late.events.Add(1) == 2 {
-			c.withdraw(a, false)
-		}
+		a.late.both = make(chan struct{})
+		a.late.addEvent()
 	case !a.MayHaveJoined():
-	case errors.Is(cause, store.ErrClosed) && a.Repeatable:
-		c.withdraw(a, true)
-	default:
-		c.withdraw(a, false)
+		return
 	}
-}
-
-// lateOutcomeOf returns the function that gets an outcome for which the caller has not waited, or an error if it will
-// never be known. The function may run in the apply loop.
-func (c *Core) lateOutcomeOf(a *Acquisition) func(znode.Outcome, error) {
-	return func(out znode.Outcome, err error) {
-		if err == nil {
-			a.late.outcome = &out
-		}
-		if a.late.events.Add(1) == 2 {
-			c.withdraw(a, false)
-		}
-	}
-}
-
-func (c *Core) withdraw(a *Acquisition, keepPlace bool) {
-	switch {
-	case a.late.outcome != nil:
-		a.Outcome(a.late.outcome)
-	case a.late.expected:
-		a.OutcomeUnknown()
-	}
-	a.CallerGone()
+	begun, keepPlace := false, errors.Is(cause, store.ErrClosed) && a.Repeatable
 	c.Do(func(ctx context.Context) error {
-		if keepPlace {
-			keepPlace = false // not again after an error
-			c.awaitRepetition(ctx, a)
+		if !begun { // not again after an error
+			begun = true
+			a.awaitLateOutcome(ctx)
+			a.CallerGone()
+			if keepPlace {
+				c.awaitRepetition(ctx, a)
+			}
 			if ctx.Err() != nil {
 				return store.ErrClosed // as after a crash, the waiter keeps its place
 			}
 		}
-		for {
-			var step attempt.Step
-			c.store.View(func(t *znode.Tree, _ int64) { step = a.Next(t) })
-			if step.State == attempt.Done {
-				return nil
-			}
-			as := access.ForCleanup(ctx)
-			if step.State != attempt.CleanUp {
-				as = access.WithClient(ctx, a.caller.client)
-			}
-			out, err := c.store.Do(as, &znode.Request{Session: step.Session, Ops: step.Ops})
-			if err != nil {
-				return err // a withdrawal can be sent twice
-			}
-			a.Outcome(&out)
-		}
+		return c.withdraw(ctx, a)
 	})
+}
+
+// awaitLateOutcome passes the late outcome to the acquisition, if one is expected and arrives before ctx ends.
+func (a *Acquisition) awaitLateOutcome(ctx context.Context) {
+	if !a.late.expected {
+		return
+	}
+	select {
+	case <-ctx.Done():
+	case <-a.late.both:
+		if a.late.outcome != nil {
+			a.Outcome(a.late.outcome)
+		} else {
+			a.OutcomeUnknown()
+		}
+	}
+}
+
+func (c *Core) withdraw(ctx context.Context, a *Acquisition) error {
+	for {
+		var step attempt.Step
+		c.store.View(func(t *znode.Tree, _ int64) { step = a.Next(t) })
+		if step.State == attempt.Done {
+			return nil
+		}
+		as := access.ForCleanup(ctx)
+		if step.State != attempt.CleanUp {
+			as = access.WithClient(ctx, a.caller.client)
+		}
+		out, err := c.store.Do(as, &znode.Request{Session: step.Session, Ops: step.Ops})
+		if err != nil {
+			return err // a withdrawal can be sent twice
+		}
+		a.Outcome(&out)
+	}
 }
 
 // awaitRepetition gives the client of a the time to repeat its request. ctx ends when the Core closes.
