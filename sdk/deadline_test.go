@@ -99,13 +99,18 @@ func withPauses(paused *atomic.Int64) Option {
 func TestKeepAliveDoesNotRenewASessionThatIsStillBeingAttached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newSlowMember(wire.Attach, wire.Touch)
-		s, opened := open(t, m.client(t, WithEagerRenewal())), time.Now()
-		time.Sleep(time.Second / 2)
+		m.ttl = 3 * time.Second
+		c := m.client(t)
+		s, opened := open(t, c), time.Now()
+		c.mu.Lock()
+		c.noteAnswerTime(time.Second) // it now sends a keepalive before the attach times out
+		c.mu.Unlock()
+		time.Sleep(time.Second / 10)
 		m.cut()
 		<-m.received
 		<-m.received
 		m.answer(wire.Touch)
-		wantDeadline(t, s, opened, fakeTTL)
+		wantDeadline(t, s, opened, m.ttl)
 	})
 }
 

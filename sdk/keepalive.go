@@ -165,9 +165,11 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 		timeout = min(max(shortest/6, minAnswerTimeout), maxAnswerTimeout)
 		interval = min(shortest/3, maxKeepAliveInterval)
 		if patient := min(slowFactor*c.slowAnswer, slowAnswerTimeout, shortest/2); patient > timeout {
-			timeout, interval = patient, interval/4 // an earlier keepalive leaves as much time for another member
+			// An earlier keepalive leaves as much time for another member. Its answer also extends the wait for a slow attach.
+			timeout, interval = patient, interval/4
 		}
-		if c.cfg.eager {
+		// Each answer restarts the timeout, and a member that cannot attach may still answer keepalives.
+		if c.cfg.eager && st.pendingRenewals == 0 {
 			interval = min(interval, shortest/eagerKeepAlives)
 		}
 	}

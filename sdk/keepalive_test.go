@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -169,6 +170,73 @@ func TestClientLeavesASilentMemberBeforeTheTTLEnds(t *testing.T) {
 			}
 			wantState(t, h, Held)
 		}
+	})
+}
+
+// A member whose tree lags leaves an attach unanswered, but still answers keepalives.
+func TestClientLeavesAMemberThatAnswersKeepAlivesButNoAttach(t *testing.T) {
+	for _, eager := range []bool{false, true} {
+		for _, others := range []int{0, 1} {
+			t.Run(fmt.Sprintf("eager %v, %d other sessions", eager, others), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					f := newFakeCluster(fakeTTL)
+					c := f.client(t, func(cfg *config) { cfg.eager = eager })
+					h := lock(t, c.Mutex("a"))
+					for range others {
+						if _, err := c.OpenSession(t.Context()); err != nil {
+							t.Fatal(err)
+						}
+					}
+					attaches := 0
+					f.locked(func() {
+						f.delay = func(r *wire.Frame) bool {
+							if r.Kind != wire.Attach || SessionID(r.Session) != h.Session().ID() {
+								return false
+							}
+							attaches++
+							return attaches <= 2
+						}
+					})
+					f.cut()
+					time.Sleep(fakeTTL / 2)
+					f.locked(func() {
+						if attaches != 3 {
+							t.Errorf("the client has sent %d attaches in half a TTL; want 3, one after each sixth", attaches)
+						}
+					})
+					time.Sleep(fakeTTL)
+					wantState(t, h, Held)
+				})
+			})
+		}
+	}
+}
+
+// If all members are slow, the limit for a short TTL must not make the client leave each of them just before its answer.
+func TestClientWithAShortTTLAttachesAtSlowMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ttl = 5 * time.Second
+		f := newFakeCluster(ttl)
+		h := lock(t, f.client(t, WithEagerRenewal()).Mutex("a"))
+		var late sync.WaitGroup
+		defer late.Wait()
+		f.locked(func() {
+			f.afterRequest = func(s *fakeStream, request *wire.Frame) bool {
+				if request.Kind != wire.Attach {
+					return true
+				}
+				answer := wire.Frame{Kind: wire.OK, ID: request.ID, Session: request.Session, TTLMS: ttl.Milliseconds()}
+				answer.Total, answer.Contenders, answer.Names = 1, []wire.Contender{{Token: int64(h.Token())}}, []string{"a"}
+				late.Go(func() {
+					time.Sleep(slowAnswerTimeout + 200*time.Millisecond)
+					f.locked(func() { s.sendLocked(&answer) })
+				})
+				return false
+			}
+		})
+		f.cut()
+		time.Sleep(2 * ttl)
+		wantState(t, h, Held)
 	})
 }
 

@@ -234,6 +234,17 @@ func silentMembers(s *scene, c client) {
 		})
 	})
 
+	s.run("a client leaves a member that does not answer its ATTACH", func(s *scene) {
+		d := s.start(c, longTTL)
+		k := d.hold(lock())
+		trapped := d.proxy.trap(frames(wire.Attach))
+		d.proxy.cut()
+		first := trapped().link
+		s.eventually("the client has left", first.ended.Load)
+		d.roundTrip()
+		k.stillHeld()
+	})
+
 	s.run("a slow attempt continues beside the next ones", func(s *scene) {
 		d := s.start(c, longTTL)
 		hello := frames(wire.Hello)
