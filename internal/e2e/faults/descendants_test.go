@@ -3,6 +3,8 @@
 package faults
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -51,4 +53,32 @@ func TestJobOutsideTheGroupEndsWithTheLock(t *testing.T) {
 			runLock(t, c, "check", `DAEMON='`+filepath.Join(w.dir, "running")+`'; `+checkNoDaemonScript).checkExit(t, 0)
 		})
 	}
+}
+
+// TestLockStaysWhileItsJobSurvivesSIGKILL kills the guard of a job that waits for a frozen disk, and so cannot end.
+func TestLockStaysWhileItsJobSurvivesSIGKILL(t *testing.T) {
+	runParallel(t, lightLoad)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	disk := filepath.Join(t.TempDir(), "disk")
+	clustertest.MountImage(t, disk, "16m")
+	defer clustertest.FreezeDisk(t, disk)()
+	flags := []string{"--gap", "1h", "--retry-failed", "--ttl", "10m", "--timeout", "1m", "--skip-exit-code", "9"}
+	w := runVerb(t, c, "once", "job", `echo > "$1"/ready; exec > /dev/null 2>&1; echo > '`+disk+`/file'`, flags...)
+	w.waitFile(t, "ready")
+	guard := childPID(t, w.cmd.Process.Pid)
+	job := childPID(t, guard)
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the job waits for the disk", func() bool {
+		stderr, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/2", job))
+		return stderr == os.DevNull && statFields(job)[statState] == "D"
+	})
+	if err := syscall.Kill(guard, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	w.checkExit(t, 113)
+	if !strings.Contains(w.out.String(), "is not released") {
+		t.Error("the output does not say that the lock stays")
+	}
+	runLock(t, c, "job", "true", "--try", "--timeout", "1m").checkExit(t, 112)
+	forceRelease(t, c, "job")
+	runVerb(t, c, "once", "job", "true", flags...).checkExit(t, 9) // the run has not failed, so its gap stays
 }
