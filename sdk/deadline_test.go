@@ -103,7 +103,7 @@ func TestKeepAliveDoesNotRenewASessionThatIsStillBeingAttached(t *testing.T) {
 		c := m.client(t)
 		s, opened := open(t, c), time.Now()
 		c.mu.Lock()
-		c.noteAnswerTime(time.Second) // it now sends a keepalive before the attach times out
+		c.noteAnswerTime(time.Second) // the client now sends a keepalive before the attach times out
 		c.mu.Unlock()
 		time.Sleep(time.Second / 10)
 		m.cut()

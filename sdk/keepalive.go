@@ -168,8 +168,8 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 			// An earlier keepalive leaves as much time for another member. Its answer also extends the wait for a slow attach.
 			timeout, interval = patient, interval/4
 		}
-		// Each answer restarts the timeout, and a member that cannot attach may still answer keepalives.
-		if c.cfg.eager && st.pendingRenewals == 0 {
+		// Answers to eager keepalives would restart the timeout, and keep the client at a member that cannot attach.
+		if c.cfg.eager && !c.awaitsAttachLocked() {
 			interval = min(interval, shortest/eagerKeepAlives)
 		}
 	}
@@ -195,6 +195,16 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 	c.startRenewalLocked(k)
 	st.keepAliveSent = k.lastSent
 	*next = min(*next, timeout)
+}
+
+// awaitsAttachLocked reports whether an open session is being attached to the stream.
+func (c *Client) awaitsAttachLocked() bool {
+	for _, s := range c.sessions {
+		if s.phase == sessionAttaching && s.id.Load() != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // noteAnswerTime records how long a renewal has taken. After slow answers, the client renews earlier and waits

@@ -212,6 +212,26 @@ func TestClientLeavesAMemberThatAnswersKeepAlivesButNoAttach(t *testing.T) {
 	}
 }
 
+// A sidecar opens sessions beside its holds, and an overloaded cluster answers keepalives first.
+func TestEagerClientKeepsItsStreamWhileANewSessionIsSlowToOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t, WithEagerRenewal())
+		lock(t, c.Mutex("a"))
+		f.locked(func() { f.delay = func(r *wire.Frame) bool { return r.Kind == wire.Open } })
+		ctx, cancel := context.WithTimeout(t.Context(), fakeTTL)
+		defer cancel()
+		if _, err := c.OpenSession(ctx); err == nil {
+			t.Fatal("the session has opened without an answer")
+		}
+		f.locked(func() {
+			if f.delay = nil; len(f.streams) != 1 {
+				t.Errorf("the client has opened %d streams; want 1", len(f.streams))
+			}
+		})
+	})
+}
+
 // If all members are slow, the limit for a short TTL must not make the client leave each of them just before its answer.
 func TestClientWithAShortTTLAttachesAtSlowMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

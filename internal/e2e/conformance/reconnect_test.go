@@ -241,6 +241,9 @@ func silentMembers(s *scene, c client) {
 		d.proxy.cut()
 		first := trapped().link
 		s.eventually("the client has left", first.ended.Load)
+		if sent := d.proxy.seen(func(k *packet) bool { return k.link == first && k.Kind == wire.Touch }); len(sent) > 1 {
+			s.t.Errorf("%s has stayed for %d keepalives", c.name, len(sent))
+		}
 		d.roundTrip()
 		k.stillHeld()
 	})
