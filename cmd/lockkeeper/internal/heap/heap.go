@@ -32,6 +32,7 @@ func Reserve(root fs.FS) []byte {
 	var reserved []byte
 	if os.Getenv("GOGC") == "" {
 		reserved = make([]byte, floor)
+		dropPages(reserved)
 	}
 	if memory := memoryLimit(root); memory > 0 {
 		debug.SetMemoryLimit(memory/10*9 + int64(len(reserved))) // Go counts the reserved bytes
