@@ -20,7 +20,7 @@ const floor = 64 << 20
 //
 // Unless GOGC is set, it allocates floor bytes, which Go counts as heap in use. The next collection then
 // starts only after at least as many new bytes. The reserved bytes take no memory, because the program never
-// writes to them. The caller must keep the result reachable.
+// writes to them; see dropPages. The caller must keep the result reachable.
 //
 // If the process has a memory limit, from its container or systemd unit, Reserve sets Go's own limit to
 // nine tenths of it. Go then collects garbage more often before the limit is reached, and the kernel does
