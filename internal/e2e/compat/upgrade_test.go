@@ -13,11 +13,15 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// TestRollingUpgrade upgrades the members of the first and of the last release one by one while clients of every
+// TestTimedRollingUpgrade upgrades the members of the first and of the last release one by one while clients of every
 // protocol work, and kills each once after its upgrade. One of the clients is compiled with the SDK of the release.
 // No request may fail, and no stored data may change. Programs and commands of the release must work with the upgraded
-// members, whose REST API and metrics must be complete.
-func TestRollingUpgrade(t *testing.T) { forReleases(t, firstAndLast, testRollingUpgrade) }
+// members, whose REST API and metrics must be complete. No keepalive may be a second late, so the test runs alone.
+func TestTimedRollingUpgrade(t *testing.T) {
+	for _, commit := range firstAndLast {
+		t.Run(commit[:7], func(t *testing.T) { testRollingUpgrade(t, buildtest.ReleaseAt(t, commit)) })
+	}
+}
 
 func testRollingUpgrade(t *testing.T, r *buildtest.Version) {
 	programs := buildExamples(t, r, r.Tree)

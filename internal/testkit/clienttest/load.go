@@ -66,8 +66,13 @@ type Load struct {
 }
 
 // Start starts the built-in clients and the given programs. It returns when all of them have held locks.
+//
+// A hold in jeopardy fails the test, which leaves a keepalive only a sixth of [TTL]. So the test must run alone.
 func Start(t *testing.T, c *clustertest.Cluster, programs ...Program) *Load {
 	t.Helper()
+	if !strings.HasPrefix(t.Name(), "TestTimed") {
+		t.Fatal("these clients assert a duration: begin the test's name with TestTimed")
+	}
 	programs = append([]Program{curator(t)}, programs...)
 	l := &Load{journal: NewJournal(t), pacer: newPacer(), clients: []string{"stream", "rest"}}
 	for _, p := range programs {
