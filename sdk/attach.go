@@ -40,11 +40,14 @@ func (c *Client) attachLocked(s *Session) {
 	s.phase = sessionAttaching
 	k := newCall(nil, wire.Frame{Kind: wire.Open, TTLMS: s.cfg.ttl.Milliseconds(), Labels: s.cfg.labels, RequestID: s.requestID})
 	k.renewal = true
+	st := c.stream
 	if id := s.id.Load(); id != 0 {
 		// Send no TTL, so that the session keeps its current one. A late attach could otherwise shorten a raised TTL.
 		k.frame = wire.Frame{Kind: wire.Attach, Session: id}
+		if st.pendingAttaches++; st.pendingAttaches == 1 {
+			st.attachProgress = c.cfg.clock()
+		}
 	}
-	st := c.stream
 	k.onFinish = func(answer *wire.Frame, err error) { c.handleAttachLocked(st, s, k, answer, err) }
 	c.startRenewalLocked(k)
 }
@@ -60,6 +63,9 @@ func (c *Client) startRenewalLocked(k *call) {
 }
 
 func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wire.Frame, err error) {
+	if k.frame.Kind == wire.Attach {
+		st.pendingAttaches, st.attachProgress = st.pendingAttaches-1, c.cfg.clock()
+	}
 	if k.maybeDone { // an attempt without a clear answer may still take effect; see handleMovedLocked
 		s.lateAttaches, s.lastLateAttach = s.lateAttaches+1, k.lastSent
 	}
@@ -101,6 +107,7 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 		c.cfg.log.Warn("the service changed the TTL", "session", s.ID(), "asked", asked, "granted", granted)
 	}
 	s.phase, s.attached = sessionAttached, c.cfg.clock()
+	c.attachTimedOut = false
 	c.renewLocked(s, sent)
 	if err := s.endCause(); err != nil && isLoss(err) { // the answer came after the deadline
 		c.abandonSessionLocked(s, err)

@@ -43,6 +43,7 @@ type Client struct {
 	raisedTTL      time.Duration                // the longest TTL that a session has reached with WithTTLMax; new sessions start with it
 	nextCheck      time.Duration                // when keepAliveLoop must run again, by the client's clock; 0: no session is open
 	slowAnswer     time.Duration                // how long members have recently needed for a renewal; see noteAnswerTime
+	attachTimedOut bool                         // the client has left a member during an attach, and no session was attached since
 	paused         time.Duration                // how long the process was paused, not yet reported to the service
 
 	clusterID, clusterIDFrom string // the cluster of the first member that reported one, and the endpoint of that member

@@ -155,32 +155,50 @@ func (c *Client) retryDelayedLocked(now time.Duration, next *time.Duration) {
 	})
 }
 
-// sendKeepAliveLocked sends one keepalive for all sessions of the stream, at intervals of a third of shortest, their
-// shortest TTL (0: there are no sessions). It gives up the stream if the answer to a keepalive or an attach takes longer
-// than a sixth of that TTL, which leaves time to continue at another member. The constants above bound both times.
+// renewalTimesLocked returns the interval of keepalives, the timeout for the next answer to any renewal, and the timeout
+// for the next answer to an attach. shortest is the shortest TTL of the sessions; 0: there are none. Usually the interval
+// is a third of it and both timeouts are a sixth, which leaves time to continue at another member.
+func (c *Client) renewalTimesLocked(shortest time.Duration) (interval, timeout, attachTimeout time.Duration) {
+	if shortest == 0 {
+		timeout = min(max(firstAnswerTimeout, 2*c.slowAnswer), maxAnswerTimeout)
+		return maxKeepAliveInterval, timeout, timeout
+	}
+	interval = min(shortest/3, maxKeepAliveInterval)
+	timeout = min(max(shortest/6, minAnswerTimeout), maxAnswerTimeout)
+	attachTimeout = timeout
+	if patient := min(slowFactor*c.slowAnswer, slowAnswerTimeout, shortest/2); patient > timeout {
+		// An earlier keepalive leaves as much time for another member. An attach needs a commit, and gets more time.
+		interval, timeout, attachTimeout = interval/4, patient, max(patient, shortest/3)
+		if c.attachTimedOut { // probably all members are slow
+			attachTimeout *= 2
+		}
+	}
+	// During an attach, noteAnswerTime would count the pause before an eager keepalive as a slow answer.
+	if c.cfg.eager && c.stream.pendingAttaches == 0 {
+		interval = min(interval, shortest/eagerKeepAlives)
+	}
+	return interval, timeout, attachTimeout
+}
+
+// sendKeepAliveLocked sends one keepalive for all sessions of the stream when it is due. It gives up the stream if
+// an answer is overdue. Attaches have their own timeout, because a member that lags still answers keepalives.
 func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Duration) {
 	st := c.stream
-	timeout, interval := min(max(firstAnswerTimeout, 2*c.slowAnswer), maxAnswerTimeout), maxKeepAliveInterval
-	if shortest > 0 {
-		timeout = min(max(shortest/6, minAnswerTimeout), maxAnswerTimeout)
-		interval = min(shortest/3, maxKeepAliveInterval)
-		if patient := min(slowFactor*c.slowAnswer, slowAnswerTimeout, shortest/2); patient > timeout {
-			// An earlier keepalive leaves as much time for another member. Its answer also extends the wait for a slow attach.
-			timeout, interval = patient, interval/4
-		}
-		// Answers to eager keepalives would restart the timeout, and keep the client at a member that cannot attach.
-		if c.cfg.eager && !c.awaitsAttachLocked() {
-			interval = min(interval, shortest/eagerKeepAlives)
-		}
-	}
+	interval, timeout, attachTimeout := c.renewalTimesLocked(shortest)
+	left := maxKeepAliveInterval // until an answer is overdue
 	if st.pendingRenewals > 0 {
-		if now >= st.lastProgress+timeout {
-			c.noteAnswerTime(timeout)
-			st.fail(errMemberSilent)
-			return
-		}
-		*next = min(*next, st.lastProgress+timeout-now)
+		left = st.lastProgress + timeout - now
 	}
+	if st.pendingAttaches > 0 {
+		left = min(left, st.attachProgress+attachTimeout-now)
+	}
+	if left <= 0 {
+		c.noteAnswerTime(timeout)
+		c.attachTimedOut = st.pendingAttaches > 0
+		st.fail(errMemberSilent)
+		return
+	}
+	*next = min(*next, left)
 	if st.keepAlivePending {
 		return
 	}
@@ -195,16 +213,6 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 	c.startRenewalLocked(k)
 	st.keepAliveSent = k.lastSent
 	*next = min(*next, timeout)
-}
-
-// awaitsAttachLocked reports whether an open session is being attached to the stream.
-func (c *Client) awaitsAttachLocked() bool {
-	for _, s := range c.sessions {
-		if s.phase == sessionAttaching && s.id.Load() != 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // noteAnswerTime records how long a renewal has taken. After slow answers, the client renews earlier and waits

@@ -212,6 +212,69 @@ func TestClientLeavesAMemberThatAnswersKeepAlivesButNoAttach(t *testing.T) {
 	}
 }
 
+// After a timeout, a client with a short TTL sends keepalives more often than an attach may take.
+func TestClientWithAShortTTLLeavesAMemberThatAnswersKeepAlivesButNoAttach(t *testing.T) {
+	for _, ttl := range []time.Duration{3 * time.Second, 4 * time.Second, 5 * time.Second, 5900 * time.Millisecond} {
+		for _, eager := range []bool{false, true} {
+			t.Run(fmt.Sprintf("TTL %v, eager %v", ttl, eager), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					f := newFakeCluster(ttl)
+					h := lock(t, f.client(t, func(cfg *config) { cfg.eager = eager }).Mutex("a"))
+					var attaches int
+					f.locked(func() {
+						f.delay = func(r *wire.Frame) bool { // the first member answers no keepalive, the second no attach
+							if r.Kind == wire.Attach {
+								attaches++
+							}
+							return r.Kind == wire.Touch && attaches == 0 || r.Kind == wire.Attach && attaches == 1
+						}
+					})
+					time.Sleep(2 * ttl)
+					wantState(t, h, Held)
+					f.locked(func() {
+						if attaches != 2 {
+							t.Errorf("the client has sent %d attaches; want 2", attaches)
+						}
+					})
+				})
+			})
+		}
+	}
+}
+
+// Each session costs a commit, so all attaches together may take longer than the timeout of one.
+func TestClientKeepsItsStreamWhileAttachesAreAnsweredOneByOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		var sessions []*Session
+		for range 4 {
+			s, err := c.OpenSession(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			sessions = append(sessions, s)
+		}
+		attaches := 0
+		defer delayAttaches(f, fakeTTL, func() time.Duration {
+			attaches++
+			return time.Duration(attaches) * fakeTTL / 8
+		})()
+		f.cut()
+		time.Sleep(2 * fakeTTL)
+		for _, s := range sessions {
+			if err := s.Err(); err != nil {
+				t.Error(err)
+			}
+		}
+		f.locked(func() {
+			if attaches != len(sessions) {
+				t.Errorf("the client has sent %d attaches; want %d", attaches, len(sessions))
+			}
+		})
+	})
+}
+
 // A sidecar opens sessions beside its holds, and an overloaded cluster answers keepalives first.
 func TestEagerClientKeepsItsStreamWhileANewSessionIsSlowToOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -234,30 +297,42 @@ func TestEagerClientKeepsItsStreamWhileANewSessionIsSlowToOpen(t *testing.T) {
 
 // If all members are slow, the limit for a short TTL must not make the client leave each of them just before its answer.
 func TestClientWithAShortTTLAttachesAtSlowMembers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const ttl = 5 * time.Second
-		f := newFakeCluster(ttl)
-		h := lock(t, f.client(t, WithEagerRenewal()).Mutex("a"))
-		var late sync.WaitGroup
-		defer late.Wait()
-		f.locked(func() {
-			f.afterRequest = func(s *fakeStream, request *wire.Frame) bool {
-				if request.Kind != wire.Attach {
-					return true
-				}
-				answer := wire.Frame{Kind: wire.OK, ID: request.ID, Session: request.Session, TTLMS: ttl.Milliseconds()}
-				answer.Total, answer.Contenders, answer.Names = 1, []wire.Contender{{Token: int64(h.Token())}}, []string{"a"}
-				late.Go(func() {
-					time.Sleep(slowAnswerTimeout + 200*time.Millisecond)
-					f.locked(func() { s.sendLocked(&answer) })
+	for _, ttl := range []time.Duration{3 * time.Second, 5 * time.Second} {
+		for _, eager := range []bool{false, true} {
+			t.Run(fmt.Sprintf("TTL %v, eager %v", ttl, eager), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					f := newFakeCluster(ttl)
+					s := open(t, f.client(t, func(cfg *config) { cfg.eager = eager }))
+					defer delayAttaches(f, ttl, func() time.Duration { return ttl * 6 / 10 })()
+					f.cut()
+					time.Sleep(2 * ttl)
+					if err := s.Err(); err != nil {
+						t.Error(err)
+					}
 				})
-				return false
+			})
+		}
+	}
+}
+
+// delayAttaches makes the members answer each attach after a delay. The result waits for these answers.
+func delayAttaches(f *fakeCluster, ttl time.Duration, delay func() time.Duration) (wait func()) {
+	var late sync.WaitGroup
+	f.locked(func() {
+		f.afterRequest = func(s *fakeStream, request *wire.Frame) bool {
+			if request.Kind != wire.Attach {
+				return true
 			}
-		})
-		f.cut()
-		time.Sleep(2 * ttl)
-		wantState(t, h, Held)
+			answer := wire.Frame{Kind: wire.OK, ID: request.ID, Session: request.Session, TTLMS: ttl.Milliseconds()}
+			due := time.After(delay())
+			late.Go(func() {
+				<-due
+				f.locked(func() { s.sendLocked(&answer) })
+			})
+			return false
+		}
 	})
+	return late.Wait
 }
 
 func TestClientWaitsLongerForMembersThatHaveBeenSlow(t *testing.T) {

@@ -30,6 +30,8 @@ type stream struct {
 	spareBuffer      []byte        // reused for the next message
 	pendingRenewals  int           // unanswered keepalives, OPENs and ATTACHes; see call.renewal
 	lastProgress     time.Duration // when pendingRenewals last rose from 0, or a renewal last got an answer that was no temporary error
+	pendingAttaches  int           // unfinished ATTACHes
+	attachProgress   time.Duration // when pendingAttaches last rose from 0, or one of them finished
 	keepAliveSent    time.Duration // when the last keepalive was sent; before the first one, when the client connected
 	keepAlivePending bool          // the last keepalive has no answer yet
 	overdueChecked   time.Duration // when checkOverdueLocked last ran
