@@ -242,6 +242,30 @@ func TestClientWithAShortTTLLeavesAMemberThatAnswersKeepAlivesButNoAttach(t *tes
 	}
 }
 
+func TestEagerClientDoesNotCountThePauseBeforeAKeepAliveAsASlowAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ttl = 5 * time.Second
+		f := newFakeCluster(ttl)
+		open(t, f.client(t, WithEagerRenewal()))
+		attaches := 0
+		f.locked(func() {
+			f.delay = func(r *wire.Frame) bool {
+				if r.Kind == wire.Attach {
+					attaches++
+				}
+				return r.Kind == wire.Attach && attaches == 1
+			}
+		})
+		f.cut()
+		time.Sleep(ttl / 4)
+		f.locked(func() {
+			if attaches != 2 {
+				t.Errorf("the client has sent %d attaches in a quarter of the TTL; want 2, the second after a sixth", attaches)
+			}
+		})
+	})
+}
+
 // Each session costs a commit, so all attaches together may take longer than the timeout of one.
 func TestClientKeepsItsStreamWhileAttachesAreAnsweredOneByOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
