@@ -280,7 +280,7 @@ func TestClientKeepsItsStreamWhileAttachesAreAnsweredOneByOne(t *testing.T) {
 			sessions = append(sessions, s)
 		}
 		attaches := 0
-		defer delayAttaches(f, fakeTTL, func() time.Duration {
+		defer delayAttaches(f, wire.Frame{TTLMS: fakeTTL.Milliseconds()}, func() time.Duration {
 			attaches++
 			return time.Duration(attaches) * fakeTTL / 8
 		})()
@@ -326,28 +326,29 @@ func TestClientWithAShortTTLAttachesAtSlowMembers(t *testing.T) {
 			t.Run(fmt.Sprintf("TTL %v, eager %v", ttl, eager), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					f := newFakeCluster(ttl)
-					s := open(t, f.client(t, func(cfg *config) { cfg.eager = eager }))
-					defer delayAttaches(f, ttl, func() time.Duration { return ttl * 6 / 10 })()
+					h := lock(t, f.client(t, func(cfg *config) { cfg.eager = eager }).Mutex("a"))
+					answer := wire.Frame{TTLMS: ttl.Milliseconds(), Total: 1, Names: []string{"a"}}
+					answer.Contenders = []wire.Contender{{Token: int64(h.Token())}}
+					defer delayAttaches(f, answer, func() time.Duration { return ttl * 6 / 10 })()
 					f.cut()
 					time.Sleep(2 * ttl)
-					if err := s.Err(); err != nil {
-						t.Error(err)
-					}
+					wantState(t, h, Held)
 				})
 			})
 		}
 	}
 }
 
-// delayAttaches makes the members answer each attach after a delay. The result waits for these answers.
-func delayAttaches(f *fakeCluster, ttl time.Duration, delay func() time.Duration) (wait func()) {
+// delayAttaches makes the members answer each attach with these fields, after a delay. The result waits for these answers.
+func delayAttaches(f *fakeCluster, fields wire.Frame, delay func() time.Duration) (wait func()) {
 	var late sync.WaitGroup
 	f.locked(func() {
 		f.afterRequest = func(s *fakeStream, request *wire.Frame) bool {
 			if request.Kind != wire.Attach {
 				return true
 			}
-			answer := wire.Frame{Kind: wire.OK, ID: request.ID, Session: request.Session, TTLMS: ttl.Milliseconds()}
+			answer := fields
+			answer.Kind, answer.ID, answer.Session = wire.OK, request.ID, request.Session
 			due := time.After(delay())
 			late.Go(func() {
 				<-due
