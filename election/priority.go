@@ -5,9 +5,8 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"github.com/tidwall/btree"
-
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/sorted"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -44,8 +43,8 @@ func (e *Elections) AddSubscriber(s Subscriber) {
 // Only they can cause a request to hand over.
 type priorityQueue struct {
 	byPath   map[string]entry
-	order    *btree.BTreeG[entry] // see byPriority
-	reported requestKey           // the last request that subscribers received
+	order    *sorted.Set[entry] // see byPriority
+	reported requestKey         // the last request that subscribers received
 }
 
 // An entry is a candidate in a priorityQueue.
@@ -105,11 +104,11 @@ func (e *Elections) setPriorityLocked(dir string, n entry) {
 		return
 	}
 	if q == nil {
-		q = &priorityQueue{byPath: map[string]entry{}, order: btree.NewBTreeGOptions(byPriority, btree.Options{NoLocks: true})}
+		q = &priorityQueue{byPath: map[string]entry{}, order: sorted.NewSet(byPriority)}
 		e.priorities[dir] = q
 	}
 	q.byPath[n.path] = n
-	q.order.Set(n)
+	q.order.Insert(n)
 }
 
 // Applied reports new requests to hand over and wakes observers after all changes of a revision. It is part

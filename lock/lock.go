@@ -40,9 +40,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidwall/btree"
-
 	"github.com/lockkeeper/lockkeeper/internal/acquire"
+	"github.com/lockkeeper/lockkeeper/internal/sorted"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock/deadlock"
@@ -95,17 +94,17 @@ type Locker struct {
 	core   *acquire.Core // submits requests, and removes abandoned contenders in the background
 	pinned pinnedTickets
 
-	mu        sync.Mutex                   // guards the fields below; the apply loop locks the store's tree first, then mu
-	signals   map[string]*grantSignal      // for callers that wait, by the path of their contender
-	heldSince map[string]int64             // by the holder's znode: start of the hold, in Unix milliseconds
-	heldLocks *btree.Map[string, struct{}] // paths of the locks with a holder, or in their lock-delay
-	contended map[string]struct{}          // paths of the queues that may have a waiter; see trackContended
-	rebuiltAt int64                        // when the tree was last rebuilt, in Unix milliseconds
-	ended     endedHolds                   // how recent holds and waits have ended
+	mu        sync.Mutex              // guards the fields below; the apply loop locks the store's tree first, then mu
+	signals   map[string]*grantSignal // for callers that wait, by the path of their contender
+	heldSince map[string]int64        // by the holder's znode: start of the hold, in Unix milliseconds
+	heldLocks *pathSet                // paths of the locks with a holder, or in their lock-delay
+	contended map[string]struct{}     // paths of the queues that may have a waiter; see trackContended
+	rebuiltAt int64                   // when the tree was last rebuilt, in Unix milliseconds
+	ended     endedHolds              // how recent holds and waits have ended
 	permits   permitHolds
 	recipes   recipeIndex
 
-	semaphoresUsed btree.Map[string, int64] // see SemaphoreUsed
+	semaphoresUsed sorted.Map[int64] // see SemaphoreUsed
 	events         eventLog
 
 	subscribers []Subscriber // notified of lost holds
@@ -132,7 +131,7 @@ func New(cfg Config) *Locker {
 	l := &Locker{
 		cfg: cfg, log: cfg.Logger, sessions: cfg.Sessions, store: cfg.Store, core: acquire.New(cfg.Store, cfg.Sessions, cfg.Logger), Stats: newStats(),
 		signals: map[string]*grantSignal{}, heldSince: map[string]int64{}, contended: map[string]struct{}{},
-		heldLocks: btree.NewMap[string, struct{}](0), waitStates: deadlock.Index{}, holdTimes: newHoldTimes(cfg.HoldTimesKept),
+		heldLocks: new(pathSet), waitStates: deadlock.Index{}, holdTimes: newHoldTimes(cfg.HoldTimesKept),
 	}
 	l.permits.holds = map[permitHoldKey]*permitHoldState{}
 	l.events.kept = cfg.EventsKept

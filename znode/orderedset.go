@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidwall/btree"
+	"github.com/lockkeeper/lockkeeper/internal/sorted"
 )
 
 // maxSliceItems is the largest number of items that an orderedSet keeps in a slice. With more, it uses
@@ -17,7 +17,7 @@ const maxSliceItems = 32
 type orderedSet[T comparable] struct {
 	less  func(a, b T) bool
 	slice []T // used while tree is nil
-	tree  *btree.BTreeG[T]
+	tree  *sorted.Set[T]
 }
 
 func (s *orderedSet[T]) len() int {
@@ -38,7 +38,7 @@ func (s *orderedSet[T]) search(pivot T) int {
 // insert adds x. It replaces an item that is neither before nor after x.
 func (s *orderedSet[T]) insert(x T) {
 	if s.tree != nil {
-		s.tree.Set(x)
+		s.tree.Insert(x)
 		return
 	}
 	i := s.search(x)
@@ -50,12 +50,12 @@ func (s *orderedSet[T]) insert(x T) {
 		s.slice = slices.Insert(s.slice, i, x)
 		return
 	}
-	s.tree = btree.NewBTreeGOptions(s.less, btree.Options{NoLocks: true})
+	s.tree = sorted.NewSet(s.less)
 	for _, y := range s.slice {
-		s.tree.Set(y)
+		s.tree.Insert(y)
 	}
 	s.slice = nil
-	s.tree.Set(x)
+	s.tree.Insert(x)
 }
 
 func (s *orderedSet[T]) remove(x T) {
@@ -117,7 +117,7 @@ func (s *orderedSet[T]) at(i int) T {
 	if s.tree == nil {
 		return s.slice[i]
 	}
-	x, _ := s.tree.GetAt(i)
+	x, _ := s.tree.At(i)
 	return x
 }
 

@@ -10,8 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/tidwall/btree"
-
+	"github.com/lockkeeper/lockkeeper/internal/sorted"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/notice"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -22,7 +21,7 @@ import (
 const jobsPerStep = 250
 
 // A jobSet has jobs in the order of their names.
-type jobSet = btree.Map[string, *Job]
+type jobSet = sorted.Map[*Job]
 
 // An Index has the jobs in one member's tree. It must be one of the store's observers. Its methods are safe for concurrent
 // use.
@@ -35,7 +34,7 @@ type Index struct {
 	now                  int64      // the time for which the sets are right
 	all                  jobSet     // also has deleted jobs, for rememberGone
 	failed, overdue, due jobSet
-	timers               *btree.BTreeG[*Job]
+	timers               *sorted.Set[*Job]
 }
 
 // New returns an empty index for the tree of st.
@@ -43,7 +42,7 @@ func New(st *store.Store) *Index {
 	byWake := func(a, b *Job) bool { return a.wake < b.wake || a.wake == b.wake && a.Name < b.Name }
 	return &Index{
 		store: st, running: map[string]struct{}{}, now: time.Now().UnixMilli(),
-		timers: btree.NewBTreeGOptions(byWake, btree.Options{NoLocks: true}),
+		timers: sorted.NewSet(byWake),
 	}
 }
 
@@ -149,7 +148,7 @@ func (x *Index) file(j *Job) {
 		j.wake = j.goneAt + rememberGone
 	}
 	if j.wake != never {
-		x.timers.Set(j)
+		x.timers.Insert(j)
 	}
 }
 
@@ -183,7 +182,7 @@ func (x *Index) fireTimers() (more bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for range jobsPerStep {
-		j, ok := x.timers.Min()
+		j, ok := x.timers.At(0)
 		if !ok || j.wake > x.now {
 			return false
 		}

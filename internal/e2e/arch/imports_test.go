@@ -64,11 +64,10 @@ var allowedImports = map[string][]string{
 	},
 	"sdk":       {"httpapi/wire", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
 	"sdk/fence": {"sdk"}, // for tokens and errors
-	"election":  {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock"},
+	"election":  {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock", "internal/sorted"},
 	"lock": {
 		"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode",
-		"internal/clock", "internal/lifetime",
-		"internal/usage",
+		"internal/clock", "internal/lifetime", "internal/sorted", "internal/usage",
 	},
 	"internal/stored":  {"access", "data", "internal/barrierdata", "internal/job", "internal/jobindex", "lease", "lock", "store", "znode"},
 	"lock/deadlock":    {"znode"},
@@ -88,7 +87,7 @@ var allowedImports = map[string][]string{
 	"quorum": {
 		"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/memberhttp", "internal/pemfile",
 	},
-	"znode":         {"internal/barrierdata", "internal/rule"}, // the rules that the simulation can disable
+	"znode":         {"internal/barrierdata", "internal/sorted", "internal/rule"}, // the rules that the simulation can disable
 	"access":        {"internal/redact", "znode"},
 	"access/issuer": {"access"},
 
@@ -110,7 +109,7 @@ var allowedImports = map[string][]string{
 	"internal/version":    {},
 	"internal/idleconn":   {},
 	"internal/job":        {},
-	"internal/jobindex":   {"access", "internal/clock", "internal/job", "lock", "notice", "store", "znode"},
+	"internal/jobindex":   {"access", "internal/clock", "internal/job", "internal/sorted", "lock", "notice", "store", "znode"},
 	"internal/lifetime":   {},
 	"internal/logqueue":   {},
 	"internal/memberhttp": {"internal/redact", "internal/pemfile"},
@@ -122,6 +121,7 @@ var allowedImports = map[string][]string{
 	"internal/operation":  {"access", "znode"},
 	"internal/rule":       {},
 	"internal/share":      {},
+	"internal/sorted":     {},
 	"internal/suggest":    {},
 
 	"internal/supervise": {"internal/clock"},
@@ -146,6 +146,7 @@ var restrictedImports = []struct {
 	{"go.etcd.io/etcd/client/v3", []string{"quorum"}},
 	{"google.golang.org/grpc", []string{"quorum", "store", "cmd/lockkeeper"}}, // the command only sets gRPC's log
 	{"github.com/gin-gonic/gin", []string{"httpapi"}},
+	{"github.com/tidwall/btree", []string{"internal/sorted"}},
 	{"github.com/spf13/cobra", []string{"cmd/lockkeeper"}},
 	{"github.com/spf13/pflag", []string{"cmd/lockkeeper", cli + "settings"}},
 	{"github.com/lmittmann/tint", []string{"cmd/lockkeeper"}},
@@ -158,8 +159,9 @@ var restrictedImports = []struct {
 var purePackages = map[string][]string{
 	"internal/attempt": {},
 	"internal/zkdata":  {"github.com/golang/snappy"},
-	"znode":            {"github.com/tidwall/btree"},
-	"zkapi/jute":       {"github.com/tidwall/btree"}, // needed by znode
+	"internal/sorted":  {"github.com/tidwall/btree"},
+	"znode":            {},
+	"zkapi/jute":       {},
 
 	"store/replication": {"sync"}, // for the mutex that lets other goroutines read the tree
 	"lease/deadline":    {},
