@@ -11,13 +11,15 @@ GO      ?= go
 VERSION ?= $(shell scripts/version.sh)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 
-# There are only two kinds of builds: release builds, and builds with the race detector, which needs cgo. With
-# -trimpath, all directories and targets share the build cache.
-export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+# There are only two kinds of builds: release builds, and builds with the race detector, which needs cgo. With the same
+# flags, all directories and targets share the build cache. The flags leave out two slow parts that no build uses: gin's codec
+# for MessagePack, and the information for debuggers.
+BUILD_FLAGS    := $(shell cat scripts/go-flags.txt)
+export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell $(GO) env GOFLAGS)) $(BUILD_FLAGS)
 build check lint fuzz stress: export CGO_ENABLED := 0
 
 # Compilers and linkers are faster if they collect less garbage. See also scripts/go-test.sh.
-build check lint: export GOGC := 200
+build check lint: export GOGC := 400
 
 # The versions of the tools. They run from the caches of Go and npm, and are not in go.mod.
 GOFUMPT     := $(GO) run mvdan.cc/gofumpt@v0.12.0

@@ -13,7 +13,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$dist"
 
 build() { # build ARCH FILE
-	CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOFLAGS= go build -trimpath -buildvcs=false \
+	CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOFLAGS=$(<scripts/go-flags.txt) go build -buildvcs=false \
 		-ldflags "-s -w -buildid= -X main.version=$version" -o "$2" ./cmd/lockkeeper
 }
 

@@ -6,7 +6,7 @@ set -euo pipefail
 results=$(cd "$(dirname "$0")/.." && pwd)/bin/test-results.txt
 mkdir -p "${results%/*}"
 
-export CGO_ENABLED=0 GOGC=300 # compiling and linking are faster with this GOGC; the tests run without it
+export CGO_ENABLED=0 GOGC=400 # compiling and linking are faster with this GOGC; the tests run without it
 race=-race=false packages=()
 for arg; do
 	case $arg in

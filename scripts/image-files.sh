@@ -10,9 +10,10 @@ mkdir -p "$files"/{data,root/etc/ssl/certs,root/usr/share/doc/lockkeeper}
 root=$(cd "$files/root" && pwd)
 cd "$(dirname "$0")/.."
 
-export CGO_ENABLED=0 GOOS= GOARCH= GOFLAGS=
-GOOS=linux GOARCH=$arch go build -trimpath -buildvcs=false \
+GOFLAGS=$(<scripts/go-flags.txt)
+export CGO_ENABLED=0 GOOS= GOARCH= GOFLAGS
+GOOS=linux GOARCH=$arch go build -buildvcs=false \
 	-ldflags "-s -w -buildid= -X main.version=$version" -o "$root/lockkeeper" ./cmd/lockkeeper
 # For public issuers of JWTs, and for members and webhooks with certificates of public CAs.
-go -C deploy/image/roots run -trimpath . >"$root/etc/ssl/certs/ca-certificates.crt"
+go -C deploy/image/roots run . >"$root/etc/ssl/certs/ca-certificates.crt"
 scripts/licences.sh --image >"$root/usr/share/doc/lockkeeper/third-party-licences.txt"

@@ -134,7 +134,7 @@ func exportedPackages(t *testing.T, tree string, patterns ...string) map[string]
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly,GoFiles"}, patterns...)...)
 	cmd.Dir = tree
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath", "GOWORK=off")
+	cmd.Env = buildtest.Environ()
 	cmd.Stderr = t.Output()
 	out, err := cmd.Output()
 	if err != nil {

@@ -112,11 +112,11 @@ func extract(commit, tree string) error {
 	return errors.Join(Run(strings.TrimSpace(string(root)), "git", "archive", "--output", archive, commit), Run(tree, "tar", "-xf", archive))
 }
 
-// Run runs a command in a directory, without cgo and without the flags of this test run.
+// Run runs a command in a directory, with the environment of [Environ].
 func Run(dir, name string, args ...string) error {
 	cmd := exec.CommandContext(context.Background(), name, args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath", "GOWORK=off")
+	cmd.Env = Environ()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s %v: %w\n%s", name, args, err, out)
 	}

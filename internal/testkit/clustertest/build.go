@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 )
 
 const (
@@ -80,11 +82,8 @@ func (b *binaryBuild) get() (string, error) {
 		return "", b.err
 	}
 	path := filepath.Join(b.dir, "lockkeeper")
-	cmd := exec.CommandContext(context.Background(), "go", "build", "-o", path, mainPackage)
-	cmd.Dir = strings.TrimSpace(string(root))
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-trimpath")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		b.err = fmt.Errorf("build %s: %w\n%s", mainPackage, err, out)
+	b.err = buildtest.Run(strings.TrimSpace(string(root)), "go", "build", "-o", path, mainPackage)
+	if b.err != nil {
 		return "", b.err
 	}
 	b.path = path
