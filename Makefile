@@ -38,7 +38,7 @@ CORES    ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 PARALLEL ?= $(shell echo $$(($(CORES) + 1)))
 
 # golangci-lint reports findings only in code that is newer than this commit.
-LINT_SINCE := 18a92076
+LINT_SINCE := 6f9e6dbd
 
 # How long "make soak" takes, roughly in hours.
 SOAK ?= 1

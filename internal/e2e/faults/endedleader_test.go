@@ -46,9 +46,9 @@ func TestKilledLeaderIsReplacedBeforeTheTimeout(t *testing.T) {
 }
 
 // TestMistakenFollowerChangesNoLeader has a firewall refuse one follower's connections to a leader that runs. When that
-// leader is killed, the follower does not keep a member of the last release from electing another.
+// leader is killed, the follower does not keep a member of 0.4.0 from electing another.
 func TestMistakenFollowerChangesNoLeader(t *testing.T) {
-	for name, commit := range map[string]string{"equal members": "", "beside the last release": buildtest.Last} {
+	for name, commit := range map[string]string{"equal members": "", "beside 0.4.0": buildtest.Fourth} {
 		t.Run(name, func(t *testing.T) {
 			runParallel(t, lightLoad)
 			c, network := startWithLeader(t)
