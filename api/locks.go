@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -79,12 +80,24 @@ func releaseOf(r *Request) lock.Release {
 	}
 }
 
-// KeepAlive keeps a session alive, and returns its hold of a lock or its waiter in the lock's queue.
+// holdKeeper has a method of [lock.Locker] that is not in [Locks], because other programs may implement that interface.
+type holdKeeper interface {
+	KeepHoldAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error)
+}
+
+var _ holdKeeper = (*lock.Locker)(nil)
+
+// KeepAlive keeps a session alive, and returns its hold of a lock or its waiter in the lock's queue. With r.Token, it
+// fails unless that hold or waiter still exists.
 func (s *Service) KeepAlive(ctx context.Context, r *Request) (lock.Hold, error) {
 	if err := requireSession(r); err != nil {
 		return lock.Hold{}, err
 	}
-	return s.Locks.KeepAlive(ctx, r.Name, r.Session, r.Generation)
+	if r.Token == 0 {
+		return s.Locks.KeepAlive(ctx, r.Name, r.Session, r.Generation)
+	}
+	locks, ok := s.Locks.(holdKeeper)
+	return ifServed(ok, func() (lock.Hold, error) { return locks.KeepHoldAlive(ctx, r.Name, r.Session, r.Generation, r.Token) })
 }
 
 // Downgrade changes a hold from mode write to mode read.

@@ -56,6 +56,7 @@ func shared(method, pattern string, op operation.Rules, handle func(*call) error
 
 func routes() []route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
+	keepHoldAlive := change(holdFields|fields("token"), (*api.Service).KeepAlive, (*call).sendHold)
 	return []route{
 		shared(post, "/v1/sessions", operation.OpenSession, change(fields("ttl", "labels", "request_id"), (*api.Service).OpenSession, (*call).sendSession)),
 		{method: get, pattern: "/v1/sessions", needs: znode.Operator, handle: (*call).listSessions},
@@ -71,7 +72,7 @@ func routes() []route {
 		shared(post, "/v1/locks/{name}/acquire", operation.Acquire, change(acquireFields|fields("wait"), (*api.Service).Acquire, (*call).sendHold)),
 		shared(post, "/v1/locks/{name}/enqueue", operation.Acquire, change(acquireFields, (*api.Service).Enqueue, (*call).sendHold)),
 		shared(post, "/v1/locks/{name}/release", operation.Release, change(releaseFields, (*api.Service).Release, (*call).sendReleased)),
-		shared(post, "/v1/locks/{name}/keepalive", operation.KeepAlive, change(holdFields, (*api.Service).KeepAlive, (*call).sendHold)),
+		shared(post, "/v1/locks/{name}/keepalive", operation.KeepAlive, keepHoldAlive),
 		shared(post, "/v1/locks/{name}/downgrade", operation.Downgrade, change(holdFields|fields("token"), (*api.Service).Downgrade, (*call).sendHold)),
 		shared(get, "/v1/locks/{name}/blockers", operation.Read, (*call).getBlockers),
 		shared(get, "/v1/deadlocks", operation.Read, search((*api.Service).Deadlocks, (*call).sendDeadlocks)),
@@ -120,7 +121,7 @@ func routes() []route {
 		shared(post, "/v1/elections/{name}/proclaim", operation.Proclaim, change(holdFields|fields("token", "value"), (*api.Service).Proclaim, (*call).sendProclaimed)),
 		shared(post, "/v1/elections/{name}/resign", operation.Release, change(releaseFields, (*api.Service).Release, (*call).sendReleased)),
 		shared(post, "/v1/elections/{name}/handover", operation.Release, change(holdFields|fields("token", "candidate"), (*api.Service).HandOver, (*call).sendReleased)),
-		shared(post, "/v1/elections/{name}/keepalive", operation.KeepAlive, change(holdFields, (*api.Service).KeepAlive, (*call).sendHold)),
+		shared(post, "/v1/elections/{name}/keepalive", operation.KeepAlive, keepHoldAlive),
 
 		{method: get, pattern: "/v1/events", needs: operation.Subscribe.Needs, handle: (*call).events, class: exempt},
 		{method: get, pattern: "/v1/history/{name}", needs: znode.Viewer, handle: search((*api.Service).History, (*call).sendHistory)},

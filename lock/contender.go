@@ -43,7 +43,7 @@ func positionOf(kind attempt.Kind, n *znode.Node) int {
 // notHeldError.
 func (l *Locker) findOwn(ctx context.Context, c *attempt.Contender, token Token) error {
 	err := l.store.Find(ctx, func(t *znode.Tree, _ int64) bool {
-		if c.Kind == attempt.Permits && token != 0 { // it may be the token that the hold had as a waiter
+		if token != 0 { // a hand-over or a grant of permits may have given the contender a new token
 			token = l.currentToken(holdKey{token, c.Dir})
 		}
 		n := c.Find(t, "", int64(token))

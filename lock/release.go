@@ -153,6 +153,12 @@ func (l *Locker) KeepAlive(ctx context.Context, name string, session lease.ID, g
 	return l.keepAlive(ctx, attempt.Lock, name, session, generation, 0)
 }
 
+// KeepHoldAlive is [Locker.KeepAlive] for the hold or waiter with the token. It fails if that one has ended, even if the
+// session has the lock again. A waiter's token from before a hand-over counts as in [Locker.CurrentToken].
+func (l *Locker) KeepHoldAlive(ctx context.Context, name string, session lease.ID, generation int64, token Token) (Hold, error) {
+	return l.keepAlive(ctx, attempt.Lock, name, session, generation, token)
+}
+
 func (l *Locker) keepAlive(ctx context.Context, kind attempt.Kind, name string, session lease.ID, generation int64, token Token) (Hold, error) {
 	path, err := Path(name)
 	if err != nil {

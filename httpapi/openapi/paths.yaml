@@ -364,9 +364,11 @@ paths:
       summary: Keep a hold alive
       description: |
         Keeps the session alive and reports whether it still holds the lock or waits for it.
+        The token selects the hold. Without it, the response can describe another hold of the session.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
+        - $ref: "#/components/parameters/QueryToken"
       requestBody: {$ref: "#/components/requestBodies/KeepAlive"}
       responses:
         "200": {$ref: "#/components/responses/Held200"}
@@ -797,6 +799,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
+        - $ref: "#/components/parameters/QueryToken"
       requestBody: {$ref: "#/components/requestBodies/KeepAlive"}
       responses:
         "200": {$ref: "#/components/responses/Held200"}

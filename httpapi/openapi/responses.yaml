@@ -273,6 +273,7 @@
             properties:
               session: {$ref: "#/components/schemas/SessionID"}
               generation: {$ref: "#/components/schemas/Generation"}
+              token: {$ref: "#/components/schemas/Token"}
     OneHold:
       content:
         application/json:
