@@ -58,13 +58,15 @@ func requireTicket(r *Request) error {
 
 // Release releases a lock or an election's term.
 func (s *Service) Release(ctx context.Context, r *Request) (lock.ReleaseResult, error) {
-	return s.release(ctx, r, Locks.Release, "give the session that acquire returned, or set force to take the lock from its holder")
+	return s.release(ctx, r, Locks.Release)
 }
 
-// release releases a hold with a method of s.Locks. fix is the advice for a request without a session.
-func (s *Service) release(ctx context.Context, r *Request, method func(Locks, context.Context, lock.Release) (lock.ReleaseResult, error), fix string) (lock.ReleaseResult, error) {
+type releaseMethod func(Locks, context.Context, lock.Release) (lock.ReleaseResult, error)
+
+// release releases a hold with a method of s.Locks.
+func (s *Service) release(ctx context.Context, r *Request, method releaseMethod) (lock.ReleaseResult, error) {
 	if r.Session == 0 && !r.Force {
-		return lock.ReleaseResult{}, BadInput("session", "is missing", fix)
+		return lock.ReleaseResult{}, BadInput("session", "is missing", "give the session and the token that acquire returned")
 	}
 	d, err := method(s.Locks, ctx, releaseOf(r))
 	if err == nil {

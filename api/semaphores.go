@@ -28,7 +28,7 @@ func (s *Service) EnqueuePermits(ctx context.Context, r *Request) (lock.Hold, er
 
 // ReleasePermits releases all permits of a hold.
 func (s *Service) ReleasePermits(ctx context.Context, r *Request) (lock.ReleaseResult, error) {
-	return s.release(ctx, r, Locks.ReleasePermits, "give the session that acquire returned, or set force and give the token of the hold to end")
+	return s.release(ctx, r, Locks.ReleasePermits)
 }
 
 // KeepPermitsAlive keeps a session alive, and returns its hold of a semaphore.

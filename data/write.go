@@ -78,7 +78,7 @@ func (v *Values) Put(ctx context.Context, name string, data []byte, version int3
 // error for a missing value matches [ErrNotFound], and that it also deletes a ZooKeeper client's data in a container.
 func (v *Values) Delete(ctx context.Context, name string, version int32, g Guard) (revision int64, err error) {
 	if version == NoVersion {
-		return 0, &lease.InputError{Field: "version", Problem: "requires that there is no value to delete", Fix: "give the version that an earlier call returned, or leave it out"}
+		return 0, &lease.InputError{Field: "version", Problem: "requires that there is no value to delete", Fix: "give the version that an earlier call returned"}
 	}
 	newOp := func(path string, n *znodeInfo) (znode.Op, error) {
 		switch {

@@ -88,7 +88,7 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 	case zkLeader:
 		return lock.ReleaseResult{}, &lease.InputError{
 			Field: "session", Problem: "belongs to a ZooKeeper client, which would not notice a hand-over and would continue to lead",
-			Fix: "stop that client, or close its session: the next candidate in the queue then leads",
+			Fix: "stop that client: the next candidate in the queue leads when its session has ended",
 		}
 	case zkClient:
 		return lock.ReleaseResult{}, resignInsteadError("is a ZooKeeper client, and ZooKeeper clients do not support hand-overs")

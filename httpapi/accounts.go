@@ -199,7 +199,7 @@ func (c *call) decodeFields(targets map[string]any) error {
 			return unknownKey(key, "field", slices.Sorted(maps.Keys(targets)))
 		}
 		if string(raw) == "null" {
-			return badInput(key, "is null", "leave it out")
+			return nullField(key)
 		}
 		if err := json.Unmarshal(raw, into); err != nil {
 			if _, wrongType := errors.AsType[*json.UnmarshalTypeError](err); wrongType {

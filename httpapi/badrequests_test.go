@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -90,6 +91,37 @@ func TestErrorsSuggestAPathOrNameALimit(t *testing.T) {
 	} {
 		if fix, _ := decodeJSON(t, do(t, a, http.MethodPost, tc.path, tc.body))["fix"].(string); !strings.Contains(fix, tc.fix) {
 			t.Errorf("%s: the fix is %q; want %q", tc.path, fix, tc.fix)
+		}
+	}
+}
+
+// Without the rejected field, or with force, each of these requests could end another hold or skip a check.
+func TestErrorsAdviseNoUnsafeStep(t *testing.T) {
+	const release = "POST /v1/locks/a/release"
+	unsafe := regexp.MustCompile(`leave .*out|omit|remove|no body|set force`)
+	a := newFixture().start(t)
+	for _, tt := range []struct{ request, body, fix string }{
+		{release, `{"token":null}`, "do not send this one"},
+		{release, `{"session":null}`, "do not send this one"},
+		{release, `{"request_id":null}`, "give it a value"},
+		{release, `{"generation":null}`, "give it a value"},
+		{release, `{"token":}`, "JSON object"},
+		{release, `[9]`, "an object"},
+		{release, `{"Token":9}`, "token"},
+		{release, `{"token":9}`, "give the session"},
+		{release + "?tokn=9", "", "token"},
+		{release + "?token=null", "", "earlier response"},
+		{"POST /v1/semaphores/a/release", `{"token":9}`, "give the session"},
+		{"POST /v1/locks/a/keepalive", `{"token":null}`, "do not send this one"},
+		{"POST /v1/locks/a/acquire", `{"last_token":null}`, "give it a value"},
+		{"POST /v1/locks/a/acquire", `{"owner":null,"reentrant":true}`, "give it a value"},
+		{"DELETE /v1/data/a?token=9", "", "if_token"},
+		{"DELETE /v1/data/a?version=null", "", "earlier response"},
+	} {
+		method, path, _ := strings.Cut(tt.request, " ")
+		fix, _ := wantProblem(t, do(t, a, method, path, tt.body), http.StatusBadRequest, "bad_request")["fix"].(string)
+		if unsafe.MatchString(fix) || !strings.Contains(fix, tt.fix) {
+			t.Errorf("%s %s: the fix is %q; want a safe one with %q", tt.request, tt.body, fix, tt.fix)
 		}
 	}
 }

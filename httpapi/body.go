@@ -102,11 +102,11 @@ func eachField(body []byte, set func(key string, raw []byte) error) error {
 			return err
 		}
 		reason := json.Unmarshal(body, new(json.RawMessage)) // json.Valid gives none
-		return badInput("body", fmt.Sprintf("is not JSON: %v", reason), "send one JSON object, or no body for the defaults")
+		return badInput("body", fmt.Sprintf("is not JSON: %v", reason), "send one JSON object")
 	}
 	rest := bytes.TrimLeft(body, jsonSpace)
 	if rest[0] != '{' {
-		return badInput("body", "is not a JSON object", `send an object such as {"ttl": "30s"}, or no body for the defaults`)
+		return badInput("body", "is not a JSON object", `send an object such as {"ttl": "30s"}`)
 	}
 	// The JSON is valid, so from here on only the end of each name and value must be found.
 	rest = bytes.TrimLeft(rest[1:], jsonSpace)

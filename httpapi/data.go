@@ -102,7 +102,7 @@ func versionParam(q url.Values) (int32, error) {
 	}
 	n, err := strconv.ParseInt(q.Get(paramVersion), 10, 32)
 	if err != nil || n < 0 {
-		return 0, badInput(paramVersion, fmt.Sprintf("%q is not a version", shorten(q.Get(paramVersion))), "give the version from an earlier response, none to create the value, or leave it out")
+		return 0, badInput(paramVersion, fmt.Sprintf("%q is not a version", shorten(q.Get(paramVersion))), "give the version from an earlier response, or none to create the value")
 	}
 	return int32(n), nil
 }

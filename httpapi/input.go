@@ -133,7 +133,7 @@ func (c *call) readInput(allowed fieldSet) error {
 		return err
 	}
 	if c.in.Reason != "" && !c.in.Force && allowed&forceField != 0 {
-		return badInput("reason", "is only for a forced release", "leave it out, or set force")
+		return badInput("reason", "is only for a forced release", "leave it out")
 	}
 	if c.in.TTL != 0 {
 		c.out.ttlWarning = c.ttlWarning(c.in.TTL)
@@ -203,7 +203,7 @@ func (in *input) addField(key string, allowed fieldSet) (*field, error) {
 func (f *field) setJSON(in *input, l *Limits, raw []byte) error {
 	switch {
 	case raw[0] == 'n':
-		return badInput(f.name, "is null", "leave it out")
+		return nullField(f.name)
 	case strings.IndexByte(f.kind.firstBytes, raw[0]) < 0:
 		return badInput(f.name, f.kind.problem, f.kind.fix)
 	case f.target != nil:

@@ -27,11 +27,25 @@ func shorten(text string) string {
 	return strings.ToValidUTF8(text[:most], "") + "…"
 }
 
-// unknownKey returns the error for a key that is not in allowed. noun is "field" or "parameter".
+// nullField returns the error for a field that is null. It advises to leave out only fields that describe a request.
+// Without one of the others, a request could end another thread's hold, skip a check, or give an account all names.
+func nullField(name string) error {
+	fix := "give it a value"
+	switch name {
+	case "session", "token":
+		fix = "give the " + name + " from the earlier response; if that request has failed, do not send this one"
+	case "reason", "labels", "metadata":
+		fix += ", or leave it out"
+	}
+	return badInput(name, "is null", fix)
+}
+
+// unknownKey returns the error for a key that is not in allowed. noun is "field" or "parameter". The advice is not to
+// leave the key out, because it may be a misspelled token or condition.
 func unknownKey(key, noun string, allowed []string) error {
-	fix := "leave it out; this request takes none"
+	fix := "check the method and the path; this request takes no " + noun + "s"
 	if len(allowed) > 0 {
-		fix = "leave it out; the " + noun + "s are " + strings.Join(allowed, ", ")
+		fix = "check its name; the " + noun + "s are " + strings.Join(allowed, ", ")
 	}
 	return badInput(shorten(key), "is not a "+noun+" of this request", fix)
 }

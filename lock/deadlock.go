@@ -71,7 +71,8 @@ type DeadlockError struct {
 func (e *DeadlockError) Error() string {
 	text := fmt.Sprintf("waiting for lock %q would never end: %s", e.Name, describeCycle(e.Cycle))
 	if len(e.Cycle) == 1 { // the request waits for its own hold, for example a reader that wants to write
-		text += "; release it first, set reentrant=true in both requests, or acquire in mode write first and downgrade later"
+		text += "; if threads share the session, give each its own owner. If this thread holds the lock, " +
+			"release it first, set reentrant=true in both requests, or acquire in mode write first and downgrade later"
 	}
 	return text
 }

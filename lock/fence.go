@@ -36,7 +36,7 @@ func (l *Locker) DeleteFence(ctx context.Context, name string, token Token) (Fen
 		return Fence{}, err
 	}
 	if token < 0 || token > maxToken {
-		return Fence{}, &lease.InputError{Field: "token", Problem: fmt.Sprintf("%d is not a token", token), Fix: "send the fence's highest token, or none"}
+		return Fence{}, &lease.InputError{Field: "token", Problem: fmt.Sprintf("%d is not a token", token), Fix: "send the fence's highest token"}
 	}
 	if !l.store.SupportsAttempts() {
 		return Fence{}, ErrOldMembers

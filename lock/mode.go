@@ -86,7 +86,7 @@ func (l *Locker) Downgrade(ctx context.Context, name string, session lease.ID, g
 	if l.isForeign(ctx, &c) { // the holder would continue to write beside the readers
 		return Hold{}, &lease.InputError{
 			Field: "session", Problem: "belongs to another client, and only the holder can downgrade",
-			Fix: "downgrade in the holder's program, or release the lock by force",
+			Fix: "downgrade in the holder's program",
 		}
 	}
 	switch modeOf(c.Path) {

@@ -35,7 +35,7 @@ func (l *Locker) prepareRelease(ctx context.Context, kind attempt.Kind, r *Relea
 	}
 	if !r.Force {
 		if r.Session == 0 {
-			return nil, &lease.InputError{Field: "session", Problem: "is missing", Fix: "send the session that acquire returned, or set force"}
+			return nil, &lease.InputError{Field: "session", Problem: "is missing", Fix: "send the session that acquire returned"}
 		}
 		if _, err := l.sessions.Owner(ctx, r.Session, r.Generation); err != nil {
 			return nil, err

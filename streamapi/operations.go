@@ -55,7 +55,7 @@ func (s *stream) readRequest(j *job) error {
 	case f.PermitLimit < 0 || f.PermitLimit > math.MaxInt32:
 		return api.BadInput("permit_limit", "is not between 1 and 2^31-1", "send a number of permits, or leave it out")
 	case f.DataVersion < -2 || f.DataVersion > math.MaxInt32:
-		return api.BadInput("data_version", "is not between -2 and 2^31-1", "send the data_version of an earlier answer, -1 for any version, or -2 to create the value")
+		return api.BadInput("data_version", "is not between -2 and 2^31-1", "send the data_version of an earlier answer, -2 to create the value, or -1 to overwrite any version")
 	}
 	j.in = api.Request{
 		Request: lock.Request{
