@@ -185,7 +185,7 @@ func (c *call) addSecret() error {
 
 // decodeFields decodes the fields of the request's JSON body, if it has one.
 func (c *call) decodeFields(targets map[string]any) error {
-	if _, err := c.query(); err != nil || len(c.body) == 0 {
+	if _, err := c.query(); err != nil || isEmptyBody(c.body) {
 		return err
 	}
 	seen := map[string]bool{}

@@ -83,6 +83,19 @@ func checkMediaType(header string) error {
 	return fmt.Errorf("%w: send Content-Type: application/json, not %s", errMediaType, shorten(header))
 }
 
+// isEmptyBody reports whether a body is absent, or is one that axios and PHP send instead of none: {}, [] or null.
+func isEmptyBody(body []byte) bool {
+	value := bytes.Trim(body, jsonSpace)
+	if len(value) < 2 {
+		return len(body) == 0
+	}
+	first, inner, last := value[0], value[1:len(value)-1], value[len(value)-1]
+	if first == '{' && last == '}' || first == '[' && last == ']' {
+		return len(bytes.TrimLeft(inner, jsonSpace)) == 0
+	}
+	return string(value) == "null"
+}
+
 // formPattern matches a form, such as the body of curl -d ttl=30s.
 var formPattern = regexp.MustCompile(`^[a-z_]+=[^\s{}"]*$`)
 

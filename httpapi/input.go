@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/election"
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -54,6 +55,9 @@ var (
 	permitFields   = queueFields | fields("permits", "limit")
 	campaignFields = queueFields | fields("compat", "deadlock", "value", "priority")
 )
+
+// oneShotFields are accepted by the requests that open a session if they name none.
+var oneShotFields = fields("session", "ttl")
 
 // The fields of requests about a lock that a session already holds or waits for.
 var (
@@ -153,9 +157,21 @@ func (c *call) ttlWarning(ttl time.Duration) string {
 	return ""
 }
 
+// hasBody reports whether a request with these fields has a body that counts.
+//
+// Sidecars up to 0.5.0 add no session to a request with a body such as null, and rely on its rejection. If it opened a
+// session instead, nothing would renew the application's lock. Later sidecars forward no such body.
+func (c *call) hasBody(allowed fieldSet) bool {
+	if !isEmptyBody(c.body) {
+		return true
+	}
+	return len(c.body) > 0 && allowed&oneShotFields == oneShotFields && strings.HasPrefix(c.r.UserAgent(), memberhttp.SidecarAgent)
+}
+
 func (in *input) read(c *call, allowed fieldSet) error {
+	hasBody := c.hasBody(allowed)
 	if c.r.URL.RawQuery == "" {
-		if len(c.body) == 0 {
+		if !hasBody {
 			return nil
 		}
 		return eachField(c.body, func(key string, raw []byte) error {
@@ -166,7 +182,7 @@ func (in *input) read(c *call, allowed fieldSet) error {
 			return f.setJSON(in, &c.api.limits, raw)
 		})
 	}
-	if len(c.body) > 0 {
+	if hasBody {
 		return badInput("query", "cannot be combined with a body", "put all fields into the body, or all into the query")
 	}
 	q, err := c.query(allowed.names(true)...)

@@ -161,7 +161,9 @@ func checkResponse(t testing.TB, req *http.Request, body string, status int, hea
 		return
 	}
 	again := req.Clone(t.Context())
-	if body != "" {
+	if isEmptyBody([]byte(body)) && !strings.HasPrefix(req.URL.Path, "/v1/data/") {
+		again.Body, again.ContentLength = http.NoBody, 0
+	} else if body != "" {
 		again.Body = io.NopCloser(strings.NewReader(body))
 		again.ContentLength = int64(len(body))
 		if route.Operation.RequestBody.Value.Content.Get("application/json") != nil {

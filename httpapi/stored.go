@@ -65,7 +65,7 @@ func (c *call) prune() error {
 	switch {
 	case err != nil:
 		return err
-	case len(c.body) > 0: // a prefix in there must not be ignored
+	case !isEmptyBody(c.body): // a prefix in there must not be ignored
 		return badInput("body", "is not read by this request", "send query parameters")
 	}
 	age, err := parseDuration("unchanged_for", q.Get("unchanged_for"))

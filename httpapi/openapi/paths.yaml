@@ -16,7 +16,8 @@ info:
     strings. Tokens and revisions are numbers below 2^53.
 
     A request with a JSON body can have its scalar fields in the query instead, except those of
-    accounts. A request with both is rejected.
+    accounts. A request with both is rejected. The bodies `{}`, `[]` and `null` count as no body,
+    except as data.
 
     HEAD works wherever GET does. /healthz and /readyz also answer OPTIONS like GET.
 

@@ -1,0 +1,41 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+)
+
+func TestEmptyJSONIsNoBody(t *testing.T) {
+	a, _ := newMemberAPI(t)
+	for _, body := range []string{"{}", "[]", "null", " { }\n", "[\n]", "null\r\n"} {
+		send := func(method, path string, want map[string]any) map[string]any {
+			t.Helper()
+			return wantFields(t, do(t, a, method, path, body), http.StatusOK, want)
+		}
+		hold := send(http.MethodPost, "/v1/locks/a/acquire?ttl=10m", map[string]any{"ttl": "10m0s"})
+		send(http.MethodPost, "/v1/locks/a/keepalive"+holdQuery(hold), map[string]any{"state": "held"})
+		send(http.MethodPost, fmt.Sprintf("/v1/sessions/%s/keepalive", hold["session"]), nil)
+		send(http.MethodPost, "/v1/locks/a/release"+holdQuery(hold), map[string]any{"state": "released"})
+		hold = send(http.MethodPost, "/v1/locks/a/acquire?ttl=10m", nil)
+		send(http.MethodDelete, fmt.Sprintf("/v1/tickets/%s", hold["ticket"]), map[string]any{"state": "released"})
+	}
+}
+
+// An older sidecar forwards these requests without its session, and would not renew their locks.
+func TestEmptyJSONOfASidecarOpensNoSession(t *testing.T) {
+	a, _ := newMemberAPI(t)
+	for _, tt := range []struct{ path, body string }{
+		{"locks/a/acquire?wait=1s", "{}"},
+		{"locks/a/acquire", "null"},
+		{"locks/a/enqueue", "[]"},
+		{"elections/e/campaign", "null"},
+		{"semaphores/s/acquire?limit=1", "[]"},
+		{"double-barriers/b/enter?count=1", "{}"},
+	} {
+		answer := do(t, a, http.MethodPost, "/v1/"+tt.path, tt.body, "User-Agent", memberhttp.SidecarAgent+"0000000000000007")
+		wantProblem(t, answer, http.StatusBadRequest, "bad_request")
+	}
+}
