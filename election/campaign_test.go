@@ -24,6 +24,7 @@ func znodeData(m *membertest.Member, path string) (data string) {
 
 // A candidate's value is the same for readers over this package and, where possible, in the znode's raw data.
 func TestValueIsReadAsItWasWritten(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	for _, test := range []struct {
 		name     string
@@ -70,6 +71,7 @@ func TestValueIsReadAsItWasWritten(t *testing.T) {
 }
 
 func TestOnlyTheLeaderProclaims(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	a, b := session(t, m), session(t, m)
 	first := lead(t, m, candidate("n", a, "a", 0))
@@ -111,6 +113,7 @@ func TestOnlyTheLeaderProclaims(t *testing.T) {
 }
 
 func TestCampaignRejectsBadRequests(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	s := session(t, m)
 	for _, test := range []struct {

@@ -20,6 +20,7 @@ func handOver(t testing.TB, m *membertest.Member, s lease.ID, token, to lock.Tok
 // The candidate leads ahead of the others, at any member and with any compat setting. Its old token, ticket
 // and request id still work.
 func TestHandOverMakesTheCandidateTheLeader(t *testing.T) {
+	t.Parallel()
 	members := membertest.Start(t, 3)
 	for _, compat := range []lock.Compat{lock.CompatCurator, lock.CompatAll, lock.CompatLatch} {
 		t.Run("compat "+string(compat), func(t *testing.T) {
@@ -75,6 +76,7 @@ func TestHandOverMakesTheCandidateTheLeader(t *testing.T) {
 }
 
 func TestMovedCandidateResignsWithItsOldToken(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	a, b := session(t, m), session(t, m)
 	first := lead(t, m, candidate("n", a, "a", 0))
@@ -92,6 +94,7 @@ func TestMovedCandidateResignsWithItsOldToken(t *testing.T) {
 
 // A campaign that times out while the leader hands over to it either leads or leaves the queue.
 func TestHandOverToACandidateThatTimesOut(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	for range 20 {
 		a, b := session(t, m), session(t, m)
@@ -137,6 +140,7 @@ func checkLeft(t testing.TB, m *membertest.Member, s lease.ID) {
 }
 
 func TestZooKeeperLeaderCannotHandOver(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	z, err := m.Sessions.Open(patient(t), lease.Options{Labels: map[string]string{"door": "zookeeper"}})
 	if err != nil {
@@ -149,6 +153,7 @@ func TestZooKeeperLeaderCannotHandOver(t *testing.T) {
 }
 
 func TestHandOverRejectsBadCalls(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	a, b := session(t, m), session(t, m)
 	first := lead(t, m, candidate("n", a, "a", 0))
@@ -184,6 +189,7 @@ func TestHandOverRejectsBadCalls(t *testing.T) {
 }
 
 func TestOneShotSessionEndsAfterItsHandOver(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	first := lead(t, m, candidate("n", 0, "a", 0))
 	second := enqueue(t, m, candidate("n", session(t, m), "b", 0))

@@ -24,6 +24,7 @@ func observe(t testing.TB, m *membertest.Member) *election.Observer {
 }
 
 func TestObserverReportsEachChange(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	o := observe(t, m)
 	if now := next(t, o); now.State != election.NoLeader {
@@ -63,6 +64,7 @@ func TestObserverReportsEachChange(t *testing.T) {
 }
 
 func TestObserverReportsUnknownWithoutAQuorum(t *testing.T) {
+	t.Parallel()
 	members := membertest.Start(t, 3, func(c *membertest.Config) {
 		c.Election = election.Config{StaleAfter: time.Second, CheckInterval: 100 * time.Millisecond}
 	})
@@ -90,6 +92,7 @@ func TestObserverReportsUnknownWithoutAQuorum(t *testing.T) {
 }
 
 func TestNumberOfObserversIsLimited(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t, func(c *membertest.Config) { c.Election.MaxObservers = 1 })
 	o := observe(t, m)
 	if _, err := m.Elections.Observe("x"); !errors.Is(err, lock.ErrTooManySubscribers) {

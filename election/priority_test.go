@@ -15,6 +15,7 @@ func (c requestRecorder) HandOverRequested(r election.HandOverRequest) { c <- r 
 
 // The request names the waiting candidate with the highest priority. A new leader receives it, too.
 func TestLeaderReceivesHandOverRequests(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	requests := make(requestRecorder, 100)
 	m.Elections.AddSubscriber(requests)

@@ -36,6 +36,7 @@ func (f *recordedEvents) SessionMoved(id lease.ID, owner znode.Owner) {
 }
 
 func TestAttach(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	f := &recordedEvents{ended: map[lease.ID]lease.Cause{}, moved: map[lease.ID]znode.Owner{}}
 	m.Sessions.AddSubscriber(f)
@@ -72,6 +73,7 @@ func TestAttach(t *testing.T) {
 // TestLaggingMemberRejectsNoLiveSession calls a member whose tree does not show yet what other
 // members have done with a session. It must wait for its tree before it rejects the session.
 func TestLaggingMemberRejectsNoLiveSession(t *testing.T) {
+	t.Parallel()
 	members := membertest.Start(t, 3)
 	leader, behind := membertest.WaitLeader(t, members...), membertest.WaitFollower(t, members...)
 	for _, call := range []struct {
@@ -134,6 +136,7 @@ func TestLaggingMemberRejectsNoLiveSession(t *testing.T) {
 }
 
 func TestRaiseTTL(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	owner := znode.Owner{Member: 1, Generation: 2}
 	for _, test := range []struct {
@@ -169,6 +172,7 @@ func TestRaiseTTL(t *testing.T) {
 }
 
 func TestKeepAliveAll(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	a := open(t, m, lease.Options{}).Session.ID
 	b := open(t, m, lease.Options{Owner: znode.Owner{Member: 1, Generation: 1}}).Session.ID

@@ -45,6 +45,7 @@ func TestGrantedTTL(t *testing.T) {
 }
 
 func TestSessions(t *testing.T) {
+	t.Parallel()
 	members := membertest.Start(t, 3)
 	a, b := members[0], members[1]
 
@@ -207,6 +208,7 @@ func TestSessions(t *testing.T) {
 }
 
 func TestSessionLimit(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t, func(c *membertest.Config) {
 		c.Lease = lease.Config{MaxSessions: 3, MinTTL: time.Minute, MaxTTL: time.Minute}
 	})
@@ -231,6 +233,7 @@ func TestSessionLimit(t *testing.T) {
 }
 
 func TestMetricsCountOneShotSessions(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	r := prometheus.NewPedanticRegistry()
 	m.Sessions.Register(r)

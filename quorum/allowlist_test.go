@@ -35,6 +35,7 @@ var echo = grpc.ServiceDesc{
 }
 
 func TestClientListenerRejectsEtcdServices(t *testing.T) {
+	t.Parallel()
 	cfg := quorumtest.Config(t, "m1")
 	served := make(chan map[string]grpc.ServiceInfo, 1)
 	cfg.ServicePrefix = []string{"lockkeeper.test"}

@@ -12,6 +12,7 @@ import (
 // TestHistoryIsLimitedInBytes writes one large value repeatedly. Its history must not fill the
 // disk.
 func TestHistoryIsLimitedInBytes(t *testing.T) {
+	t.Parallel()
 	const size, writes = 256 << 10, 100
 	cfg := quorumtest.Config(t, "m1")
 	cfg.KeepBytes, cfg.CompactEvery = 4*size, 10*time.Millisecond
@@ -30,6 +31,7 @@ func TestHistoryIsLimitedInBytes(t *testing.T) {
 }
 
 func TestHistoryBeforeARestartIsLimitedInBytes(t *testing.T) {
+	t.Parallel()
 	const size, writes = 256 << 10, 40
 	cfg := quorumtest.Config(t, "m1")
 	m := quorumtest.Start(t, cfg)
@@ -79,6 +81,7 @@ func TestNoRaceRaftLogIsLimitedInBytes(t *testing.T) {
 
 // TestCompactionLimitsDatabaseSize writes the same key repeatedly.
 func TestCompactionLimitsDatabaseSize(t *testing.T) {
+	t.Parallel()
 	cfg := quorumtest.Config(t, "m1")
 	cfg.CompactEvery, cfg.KeepRevisions = 50*time.Millisecond, 100
 	m := quorumtest.Start(t, cfg)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestMemberStopsWhenItsDataDiffersFromTheMajority(t *testing.T) {
+	t.Parallel()
 	configs := quorumtest.Configs(t, 3)
 	for i := range configs {
 		configs[i].CompactEvery, configs[i].KeepRevisions, configs[i].CompareEvery = 20*time.Millisecond, 1, 50*time.Millisecond

@@ -21,6 +21,7 @@ import (
 // TestDefragIsRejectedDuringASnapshot calls Defrag while a snapshot is read. Defragmentation would
 // wait for the end of the read, and the member would apply nothing meanwhile.
 func TestDefragIsRejectedDuringASnapshot(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	put(t, m, "a", string(make([]byte, 1<<20)))
 	reader, writer := io.Pipe()
@@ -59,6 +60,7 @@ func TestDefragIsRejectedDuringASnapshot(t *testing.T) {
 
 // TestSnapshotIsRejectedDuringADefrag calls Snapshot and Defrag while etcd has locked the database to rewrite it.
 func TestSnapshotIsRejectedDuringADefrag(t *testing.T) {
+	t.Parallel()
 	defrag, cfg := quorumtest.NewDefragPause(), quorumtest.Config(t, "m1")
 	cfg.Logger = slog.New(defrag)
 	m := quorumtest.Start(t, cfg)
@@ -86,6 +88,7 @@ func TestSnapshotIsRejectedDuringADefrag(t *testing.T) {
 
 // TestDefragReportsTheEndOfItsContext ends the context while Defrag waits for a reader of the database.
 func TestDefragReportsTheEndOfItsContext(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	reader := quorum.OpenSnapshotReader(m)
 	defer reader.Close()
@@ -103,6 +106,7 @@ func TestDefragReportsTheEndOfItsContext(t *testing.T) {
 // TestDefragIsRejectedDuringATransferUnderWrites keeps the database in commits for most of the time, while it is read
 // as for a member that catches up.
 func TestDefragIsRejectedDuringATransferUnderWrites(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -136,6 +140,7 @@ func TestDefragIsRejectedDuringATransferUnderWrites(t *testing.T) {
 
 // TestLeaderHandsOverBeforeADefrag commits at the other members while the former leader's database is locked.
 func TestLeaderHandsOverBeforeADefrag(t *testing.T) {
+	t.Parallel()
 	defrag, configs := quorumtest.NewDefragPause(), quorumtest.Configs(t, 3)
 	for i := range configs {
 		configs[i].Logger = slog.New(defrag)
@@ -191,6 +196,7 @@ func TestDefragOnOneProcessor(t *testing.T) {
 }
 
 func TestDefragAndMeasureDisk(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	for range 20 {
 		put(t, m, "a", string(make([]byte, 1<<20)))

@@ -7,6 +7,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
+// The test is not parallel, because all members of the process share the counts.
 func TestFsyncCounts(t *testing.T) {
 	cfg := quorumtest.Config(t, "m1")
 	cfg.NoFsync = false

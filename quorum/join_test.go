@@ -12,6 +12,7 @@ import (
 )
 
 func TestJoin(t *testing.T) {
+	t.Parallel()
 	three := quorumtest.StartThree(t)
 	first := quorumtest.WaitLeader(t, three[:]...)
 	rev := put(t, first, "a", "1")
@@ -100,6 +101,7 @@ func TestJoin(t *testing.T) {
 }
 
 func TestJoinEndsWithContext(t *testing.T) {
+	t.Parallel()
 	cfg := quorumtest.Config(t, "m1")
 	cfg.Join = "127.0.0.1:1"
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestMoveLeader(t *testing.T) {
+	t.Parallel()
 	members := quorumtest.StartThree(t)
 	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
 	defer cancel()
@@ -45,6 +46,7 @@ func TestMoveLeader(t *testing.T) {
 }
 
 func TestTransferLeadershipWithoutOtherVoter(t *testing.T) {
+	t.Parallel()
 	if err := quorumtest.StartOne(t).TransferLeadership(t.Context()); !errors.Is(err, quorum.ErrNoOtherVoter) {
 		t.Errorf("TransferLeadership = %v; want ErrNoOtherVoter", err)
 	}
@@ -76,6 +78,7 @@ func TestTimedTransferLeadershipSkipsDeadMembers(t *testing.T) {
 }
 
 func TestCloseTransfersLeadership(t *testing.T) {
+	t.Parallel()
 	members := quorumtest.StartThree(t)
 	leader := quorumtest.WaitLeader(t, members[:]...)
 	term := leader.Term()

@@ -12,6 +12,7 @@ import (
 )
 
 func TestKeepKeyReplacesALostLease(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)

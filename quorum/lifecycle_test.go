@@ -22,6 +22,7 @@ import (
 )
 
 func TestStartAloneAndRestart(t *testing.T) {
+	t.Parallel()
 	cfg := quorumtest.Config(t, "m1")
 	m := quorumtest.Start(t, cfg)
 	quorumtest.WaitReady(t, m)
@@ -52,6 +53,7 @@ func TestStartAloneAndRestart(t *testing.T) {
 // TestSingleMemberRestartsWithALongLog restarts a member whose log is so long that etcd compacts it
 // during the start. An election before raft has applied the log would panic.
 func TestSingleMemberRestartsWithALongLog(t *testing.T) {
+	t.Parallel()
 	cfg := quorumtest.Config(t, "m1")
 	m := quorumtest.Start(t, cfg)
 	quorumtest.WaitReady(t, m)
@@ -70,6 +72,7 @@ func TestSingleMemberRestartsWithALongLog(t *testing.T) {
 // TestOnlyVoterLeadsWithoutElectionTimeout starts a single member, which can win an election at
 // once. The member must not wait for an election timeout, and must not request a read index before
 // it leads, because etcd logs a warning for that.
+// The test is not parallel, because etcd also warns of slow requests.
 func TestOnlyVoterLeadsWithoutElectionTimeout(t *testing.T) {
 	w := &warnings{}
 	cfg := quorumtest.Config(t, "m1")
@@ -207,6 +210,7 @@ func startTxnWithoutQuorum(t *testing.T) (*quorum.Member, <-chan error) {
 }
 
 func TestCloseWithoutQuorum(t *testing.T) {
+	t.Parallel()
 	m := startWithoutQuorum(t)
 	select {
 	case <-m.Ready():
@@ -220,6 +224,7 @@ func TestCloseWithoutQuorum(t *testing.T) {
 }
 
 func TestCloseAfterLosingQuorum(t *testing.T) {
+	t.Parallel()
 	leader, result := startTxnWithoutQuorum(t)
 	quorumtest.Close(t, leader)
 	if err := <-result; !errors.Is(err, quorum.ErrUnknown) && !errors.Is(err, quorum.ErrDropped) {
@@ -229,6 +234,7 @@ func TestCloseAfterLosingQuorum(t *testing.T) {
 
 // TestCloseEndsRunningCalls closes a member while all kinds of calls run.
 func TestCloseEndsRunningCalls(t *testing.T) {
+	t.Parallel()
 	cfg := quorumtest.Config(t, "m1")
 	cfg.CompactEvery, cfg.KeepRevisions = 5*time.Millisecond, 10
 	cfg.ServicePrefix = []string{"lockkeeper.test"}

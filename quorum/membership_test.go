@@ -12,6 +12,7 @@ import (
 )
 
 func TestThreeMembersReplicateWrites(t *testing.T) {
+	t.Parallel()
 	members := quorumtest.StartThree(t)
 	leader := quorumtest.WaitLeader(t, members[:]...)
 	for i, m := range members {
@@ -38,6 +39,7 @@ func TestThreeMembersReplicateWrites(t *testing.T) {
 // TestReplaceAMember replaces a dead member in a cluster of three, and tries the changes that must
 // be rejected on the way.
 func TestReplaceAMember(t *testing.T) {
+	t.Parallel()
 	three := quorumtest.StartThree(t)
 	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
 	defer cancel()
@@ -150,6 +152,7 @@ func TestMembershipChangesWithoutAQuorumChangeNothing(t *testing.T) {
 }
 
 func TestErrorsHaveIDsWithLeadingZeros(t *testing.T) {
+	t.Parallel()
 	err := quorumtest.StartOne(t).RemoveMember(t.Context(), 0xabc, false)
 	if !errors.Is(err, quorum.ErrNoMember) || !strings.Contains(err.Error(), "0000000000000abc") {
 		t.Errorf("removing an unknown member = %v; want ErrNoMember and the id with 16 digits", err)
@@ -157,6 +160,7 @@ func TestErrorsHaveIDsWithLeadingZeros(t *testing.T) {
 }
 
 func TestLastVoterCannotBeRemoved(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	var e *quorum.QuorumError
 	if err := m.RemoveMember(t.Context(), m.ID(), true); !errors.As(err, &e) || e.Voters != 0 || !errors.Is(err, quorum.ErrLosesQuorum) {

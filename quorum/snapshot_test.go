@@ -17,6 +17,7 @@ import (
 )
 
 func TestSnapshot(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	put(t, m, "a", "needle in a database")
 	var buf bytes.Buffer
@@ -58,6 +59,7 @@ func saveSnapshot(t *testing.T, m *quorum.Member) string {
 }
 
 func TestLockedSnapshotIsNotReportedAsDamaged(t *testing.T) {
+	t.Parallel()
 	file := saveSnapshot(t, quorumtest.StartOne(t))
 	other, err := bbolt.Open(file, 0o600, &bbolt.Options{NoFreelistSync: true}) // locks the file, but does not change it
 	if err != nil {
@@ -80,6 +82,7 @@ func TestLockedSnapshotIsNotReportedAsDamaged(t *testing.T) {
 
 // TestRestore saves a member's keys and restores them into a new member, twice.
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
 	defer cancel()
 	m := quorumtest.StartOne(t)
@@ -161,6 +164,7 @@ func (c endsOnceFilled) Err() error {
 }
 
 func TestRestoreIntoNewVolume(t *testing.T) {
+	t.Parallel()
 	file := saveSnapshot(t, quorumtest.StartOne(t))
 	cfg := quorumtest.Config(t, "restored")
 	cfg.DataDir = t.TempDir()
@@ -179,6 +183,7 @@ func TestRestoreIntoNewVolume(t *testing.T) {
 // TestFailedRestoreKeepsTheDataDirectory ends a restore into an existing directory. The next restore needs the
 // directory's owner.
 func TestFailedRestoreKeepsTheDataDirectory(t *testing.T) {
+	t.Parallel()
 	file := saveSnapshot(t, quorumtest.StartOne(t))
 	cfg := quorumtest.Config(t, "restored")
 	cfg.DataDir = t.TempDir()

@@ -27,6 +27,7 @@ import (
 )
 
 func TestTLS(t *testing.T) {
+	t.Parallel()
 	files := certificate(t)
 	secure := func(name string) quorum.Config {
 		cfg := quorumtest.Config(t, name)

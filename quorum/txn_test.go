@@ -14,6 +14,7 @@ import (
 )
 
 func TestTxnGuards(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	first := put(t, m, "a", "1")
 	second := put(t, m, "a", "2")
@@ -50,6 +51,7 @@ func TestTxnGuards(t *testing.T) {
 }
 
 func TestTxnAppliesAllOpsInOneRevision(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	put(t, m, "gone", "x")
 	res, err := m.Txn(t.Context(), quorum.Txn{Ops: []quorum.Op{
@@ -65,6 +67,7 @@ func TestTxnAppliesAllOpsInOneRevision(t *testing.T) {
 }
 
 func TestTxnRejectsTooLargeAndEmpty(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	before := m.Revision()
 	large := quorum.Txn{Ops: []quorum.Op{{Key: "a", Value: make([]byte, quorum.MaxTxnBytes)}}}
@@ -88,6 +91,7 @@ func TestTxnRejectsTooLargeAndEmpty(t *testing.T) {
 }
 
 func TestTxnWithoutQuorumHasUnknownOutcome(t *testing.T) {
+	t.Parallel()
 	members := quorumtest.StartThree(t)
 	leader := quorumtest.WaitLeader(t, members[:]...)
 	op := quorum.Txn{Ops: []quorum.Op{{Key: "a", Value: []byte("1")}}}

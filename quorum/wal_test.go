@@ -46,6 +46,7 @@ func checkRestart(t *testing.T, cfg quorum.Config, revision int64) {
 }
 
 func TestLogFilesBeforeASnapshotAreRemoved(t *testing.T) {
+	t.Parallel()
 	m, cfg := fillLogFiles(t)
 	var last int64
 	for range 1100 { // enough for a snapshot
@@ -57,6 +58,7 @@ func TestLogFilesBeforeASnapshotAreRemoved(t *testing.T) {
 }
 
 func TestLogFilesSinceASnapshotAreKept(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name string
 		stop func(*quorum.Member)

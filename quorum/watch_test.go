@@ -14,6 +14,7 @@ import (
 )
 
 func TestWatchOrder(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	w, err := m.Watch(t.Context(), 2)
 	if err != nil {
@@ -69,6 +70,7 @@ func TestWatchOrder(t *testing.T) {
 
 // TestWatchKeepsRevisionsForASlowReader writes more than the watch buffers before it reads.
 func TestWatchKeepsRevisionsForASlowReader(t *testing.T) {
+	t.Parallel()
 	m := quorumtest.StartOne(t)
 	w, err := m.Watch(t.Context(), 0)
 	if err != nil {
@@ -92,6 +94,7 @@ func TestWatchKeepsRevisionsForASlowReader(t *testing.T) {
 }
 
 func TestWatchReportsAGapAfterCompaction(t *testing.T) {
+	t.Parallel()
 	cfg := quorumtest.Config(t, "m1")
 	cfg.CompactEvery, cfg.KeepRevisions = 20*time.Millisecond, 10
 	m := quorumtest.Start(t, cfg)

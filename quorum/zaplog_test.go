@@ -15,6 +15,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
+// The test is not parallel, because etcd also warns of slow requests.
 func TestEtcdInfoIsLoggedAsDebug(t *testing.T) {
 	for _, tt := range []struct {
 		level slog.Level

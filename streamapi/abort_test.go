@@ -15,6 +15,7 @@ import (
 
 // The reset shows that the kernel has dropped the data that the client had not read.
 func TestAbortResetsTheConnection(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*httptest.Server){"without TLS": (*httptest.Server).Start, "with TLS": (*httptest.Server).StartTLS} {
 		t.Run(name, func(t *testing.T) {
 			srv, err := New(Config{Service: fakeService})

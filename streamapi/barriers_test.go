@@ -10,6 +10,7 @@ import (
 )
 
 func TestBarrierOverAStream(t *testing.T) {
+	t.Parallel()
 	url := serveWithData(t)
 	p, _ := dialWithSession(t, url)
 	if a := p.mustOK(wire.Frame{Kind: wire.AwaitBarrier, Name: "gate", WaitMS: -1}); a.Closed {
@@ -46,6 +47,7 @@ func TestBarrierOverAStream(t *testing.T) {
 }
 
 func TestDoubleBarrierOverAStream(t *testing.T) {
+	t.Parallel()
 	url := serveWithData(t)
 	p, session := dialWithSession(t, url)
 	enter := wire.Frame{Kind: wire.Enter, Name: "start", Session: session, Count: 2, WaitMS: -1, Participant: "one", Owner: "ann"}
@@ -101,6 +103,7 @@ func TestDoubleBarrierOverAStream(t *testing.T) {
 }
 
 func TestRequestsWithoutAServiceAreRejected(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	_, url := serve(t, m, streamapi.Limits{})
 	p, _ := dialWithSession(t, url)

@@ -18,6 +18,7 @@ import (
 
 // Each broken stream is closed with the status for its error. Another stream works all the time.
 func TestProtocolErrorsCloseOnlyTheirStream(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	srv, url := serve(t, m, streamapi.Limits{MaxFrameBytes: 64 << 10, MaxStreams: 3, HelloTimeout: time.Second, Silence: 3 * time.Second})
 	other, s := dialWithSession(t, url)
@@ -118,6 +119,7 @@ func TestProtocolErrorsCloseOnlyTheirStream(t *testing.T) {
 }
 
 func TestCloseNotifiesClientsAndEndsWaits(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	srv, url := serve(t, m, streamapi.Limits{})
 	p, s := dialWithSession(t, url)
@@ -141,6 +143,7 @@ func TestCloseNotifiesClientsAndEndsWaits(t *testing.T) {
 }
 
 func TestCloseAbortsStreamsAfterItsDeadline(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	srv, url := serve(t, m, streamapi.Limits{})
 	conn, _, err := websocket.Dial(context.Background(), url, &websocket.DialOptions{Subprotocols: []string{wire.Subprotocol}})
@@ -160,6 +163,7 @@ func TestCloseAbortsStreamsAfterItsDeadline(t *testing.T) {
 
 // A broken stream ends its waits. Its sessions and their holds stay, and requests can be repeated.
 func TestSessionsSurviveABrokenStream(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	srv, url := serve(t, m, streamapi.Limits{})
 	p, s := dialWithSession(t, url)

@@ -11,6 +11,7 @@ import (
 
 // The stream at the old member can no longer use the session.
 func TestSessionMovesToAnotherMember(t *testing.T) {
+	t.Parallel()
 	members := membertest.Start(t, 3)
 	_, urlA := serve(t, members[0], streamapi.Limits{})
 	_, urlB := serve(t, members[1], streamapi.Limits{})
@@ -32,6 +33,7 @@ func TestSessionMovesToAnotherMember(t *testing.T) {
 
 // A member that missed a part of the log does not know which holds were lost, so it closes its streams.
 func TestStreamsCloseAfterAGapInTheLog(t *testing.T) {
+	t.Parallel()
 	members := membertest.Start(t, 3, func(c *membertest.Config) {
 		c.Quorum.KeepRevisions, c.Quorum.CompactEvery = 10, 100*time.Millisecond
 	})

@@ -12,6 +12,7 @@ import (
 )
 
 func TestKeepAliveReportsTheHoldsThatHaveEnded(t *testing.T) {
+	t.Parallel()
 	_, url := serve(t, membertest.StartOne(t), streamapi.Limits{})
 	p, session := dialWithSession(t, url)
 	other, otherSession := dialWithSession(t, url)
@@ -46,6 +47,7 @@ func TestKeepAliveReportsTheHoldsThatHaveEnded(t *testing.T) {
 }
 
 func TestTreeFromBeforeAGrantEndsNoHold(t *testing.T) {
+	t.Parallel()
 	members := membertest.Start(t, 3)
 	leader, follower := membertest.WaitLeader(t, members...), membertest.WaitFollower(t, members...)
 	_, url := serve(t, leader, streamapi.Limits{})
@@ -58,6 +60,7 @@ func TestTreeFromBeforeAGrantEndsNoHold(t *testing.T) {
 }
 
 func TestQueueWithATokenListsOnlyThatContender(t *testing.T) {
+	t.Parallel()
 	_, url := serve(t, membertest.StartOne(t), streamapi.Limits{})
 	p, session := dialWithSession(t, url)
 	var tokens []int64

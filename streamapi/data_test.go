@@ -8,6 +8,7 @@ import (
 )
 
 func TestDataOverAStream(t *testing.T) {
+	t.Parallel()
 	url := serveWithData(t)
 	p, session := dialWithSession(t, url)
 	put := wire.Frame{Kind: wire.PutValue, Name: "x", Data: []byte("\x00one"), DataVersion: -1}

@@ -13,6 +13,7 @@ import (
 // Two streams close a cycle of waits. The last request is rejected, or listed if it only asks for a report.
 // Answers and pushes about a wait report how long it may take.
 func TestDeadlocksAreRejectedAndListed(t *testing.T) {
+	t.Parallel()
 	_, url := serve(t, membertest.StartOne(t), streamapi.Limits{})
 	a, s := dialWithSession(t, url)
 	b, r := dialWithSession(t, url)
@@ -56,6 +57,7 @@ func TestDeadlocksAreRejectedAndListed(t *testing.T) {
 
 // An answer has room for only some links of this chain. Its limit must show that the others are missing.
 func TestShortenedChainHasALimit(t *testing.T) {
+	t.Parallel()
 	_, url := serve(t, membertest.StartOne(t), streamapi.Limits{})
 	c, s := dialWithSession(t, url)
 	const actors = 10

@@ -43,6 +43,7 @@ func (c slowCluster) awaitQueue(name string, n int) {
 }
 
 func TestRequestsThatEndDuringTheirCommitAreWithdrawn(t *testing.T) {
+	t.Parallel()
 	c := startSlowCluster(t)
 	_, url := serve(t, c.follower, streamapi.Limits{RequestTimeout: time.Hour})
 	_, impatientURL := serve(t, c.follower, streamapi.Limits{RequestTimeout: 2 * time.Second})
@@ -86,6 +87,7 @@ func TestRequestsThatEndDuringTheirCommitAreWithdrawn(t *testing.T) {
 	}
 }
 
+// The test is not parallel, because it counts all goroutines.
 func TestAcquiresOfFreeLocksNeedNoGoroutine(t *testing.T) {
 	const n = 800
 	c := startSlowCluster(t)
@@ -113,6 +115,7 @@ func TestAcquiresOfFreeLocksNeedNoGoroutine(t *testing.T) {
 }
 
 func TestAFloodLeavesOtherStreamsTheirPartAndAllKeepAlives(t *testing.T) {
+	t.Parallel()
 	const limit, ordinary = 16, 14 // an eighth is for releases
 	c := startSlowCluster(t)
 	var inFlight atomic.Int64

@@ -13,6 +13,7 @@ import (
 )
 
 func TestKeepAliveReportsAPause(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	reports := map[lease.ID]time.Duration{} // each test case waits for its answer, which comes after the report
 	_, url := serveConfig(t, m, func(cfg *streamapi.Config) {
@@ -42,6 +43,7 @@ func TestKeepAliveReportsAPause(t *testing.T) {
 }
 
 func TestKeepAliveRaisesTheTTL(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	_, url := serve(t, m, streamapi.Limits{})
 	p, first := dialWithSession(t, url)

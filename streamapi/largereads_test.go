@@ -13,6 +13,7 @@ import (
 )
 
 func TestLargeReadsWaitForTheLeaderTogether(t *testing.T) {
+	t.Parallel()
 	const limit = 40 // far more than a stream's slots for large answers
 	m := membertest.StartOne(t)
 	var waiting, inFlight atomic.Int64

@@ -16,6 +16,7 @@ import (
 )
 
 func TestStreamRejectsRequestsAboveItsLimits(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	_, url := serveWithLimits(t, m, streamapi.Limits{MaxWaiting: 1, MaxSessions: 2, MaxSubscriptions: 1}, api.Limits{MaxNameBytes: 10, MaxTextBytes: 10, MaxLabelBytes: 10, MaxMetadataBytes: 10, MaxRequestIDBytes: 10})
 	long := strings.Repeat("x", 11)
@@ -100,6 +101,7 @@ func sendExcessRequests(t *testing.T) time.Duration {
 }
 
 func TestStreamClosesWhenItsClientDoesNotRead(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	srv, url := serve(t, m, streamapi.Limits{MaxUnsentBytes: 512 << 10, WriteTimeout: 2 * time.Second})
 	conn, _, err := websocket.Dial(context.Background(), url, &websocket.DialOptions{Subprotocols: []string{wire.Subprotocol}})

@@ -43,6 +43,7 @@ func (c faultyConn) Write(b []byte) (int, error) {
 }
 
 func TestStreamsAreCountedByTheReasonForTheirEnd(t *testing.T) {
+	t.Parallel()
 	hello := wire.AppendFrame(nil, &wire.Frame{Kind: wire.Hello, ID: 1})
 	for _, tt := range []struct {
 		name     string
@@ -97,6 +98,7 @@ func TestStreamsAreCountedByTheReasonForTheirEnd(t *testing.T) {
 
 // A client can close its stream with any of thousands of status codes. They must not become label values.
 func TestUnknownStatusCodesAreCountedTogether(t *testing.T) {
+	t.Parallel()
 	srv, err := New(Config{Service: fakeService, Member: 1, ErrorCode: func(error) (string, bool) { return "any", false }})
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 // A wait for several locks also counts against the limit on waits.
 func TestWaitForSeveralLocksOutlastsTheRequestTimeout(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	_, url := serve(t, m, streamapi.Limits{RequestTimeout: time.Second, MaxWaiting: 1})
 	a, s1 := dialWithSession(t, url)
@@ -35,6 +36,7 @@ func TestWaitForSeveralLocksOutlastsTheRequestTimeout(t *testing.T) {
 
 // The client is notified of each lock that the request waits for, and the request counts as one wait.
 func TestWaitForSeveralLocksReportsEachLock(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	_, url := serve(t, m, streamapi.Limits{MaxWaiting: 1})
 	a, s1 := dialWithSession(t, url)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestStream(t *testing.T) {
+	t.Parallel()
 	m := membertest.StartOne(t)
 	_, url := serve(t, m, streamapi.Limits{})
 
@@ -222,6 +223,7 @@ func TestStream(t *testing.T) {
 	})
 }
 
+// The test is not parallel, because it measures the memory of the process.
 func TestOneRequestKeepsManySessionsAlive(t *testing.T) {
 	const sessions = 2000
 	m := membertest.StartOne(t)
