@@ -34,6 +34,8 @@ var acquireActions = []action{
 	{"Client.Do", locks, 1, do},
 	{"Client.Once", locks, 1, once},
 	{"Client.Locker", locks, 1, lockLocker},
+	{"goroutines share a Mutex", locks, 1, share(mutexSection)},
+	{"goroutines share a Locker", locks, 1, share(lockerSection)},
 	{"Mutex.Enqueue", locks, 8, enqueue},
 	{"Semaphore.Enqueue", semaphores, 8, enqueuePermits},
 	{"Ticket.Wait", locks | semaphores, 12, about(tickets, waitForTicket)},
@@ -267,15 +269,7 @@ func lockLocker(s *sequence) {
 		}
 	}))
 	s.lockers = append(s.lockers, locker)
-	s.call(name, &wait{names: []string{name}, tag: tag}, func(context.Context) (err error) {
-		defer func() {
-			if reason := recover(); reason != nil {
-				err = reason.(error) // any other panic must end the test
-			}
-		}()
-		locker.Lock()
-		return nil
-	})
+	s.call(name, &wait{names: []string{name}, tag: tag}, func(context.Context) error { return lockOrRecover(locker) })
 }
 
 func enqueue(s *sequence) {
