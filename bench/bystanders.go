@@ -164,7 +164,7 @@ func holdOverStream(ctx context.Context, at endpoint, name string) (*bystander, 
 	if err != nil {
 		return nil, err
 	}
-	return &bystander{newMutex: func(name string) mutex { return sdkMutex{c.Mutex(name)} }, loss: hold.Err}, nil
+	return &bystander{newMutex: func(name string) mutex { return newSDKMutex(c.Mutex(name)) }, loss: hold.Err}, nil
 }
 
 // holdOverREST takes a lock as docs/http-api.md describes: it sends a keepalive every third of the TTL, on a connection

@@ -86,7 +86,7 @@ func (f *flood) connectStream(ctx context.Context, address string, workers []cyc
 	}
 	f.closers = append(f.closers, func() { _ = closeClient(c) }) // the session may not have survived the flood
 	for i := range workers {
-		workers[i].newMutex = func(name string) mutex { return sdkMutex{c.Mutex(name)} }
+		workers[i].newMutex = func(name string) mutex { return newSDKMutex(c.Mutex(name)) }
 	}
 	return nil
 }

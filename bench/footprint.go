@@ -68,7 +68,7 @@ func (b *bench) measureFootprint(ctx context.Context, member *program, address, 
 	defer func() { err = errors.Join(err, closeClient(client)) }()
 	var mutexes []mutex
 	for _, name := range newLocksComparison("").lockNames() {
-		mutexes = append(mutexes, sdkMutex{client.Mutex(name)})
+		mutexes = append(mutexes, newSDKMutex(client.Mutex(name)))
 	}
 	cycle := func(ctx context.Context, worker, _ int) error {
 		if err := mutexes[worker].Lock(ctx); err != nil {

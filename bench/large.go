@@ -176,8 +176,10 @@ func (b *bench) endLargeSession(ctx context.Context, p *system, n int) (longest 
 	m := other.Mutex("bench/other")
 	cycle := func() error {
 		begun := time.Now()
-		_, err := m.Lock(ctx)
-		err = errors.Join(err, m.Unlock(ctx))
+		hold, err := m.Lock(ctx)
+		if err == nil {
+			err = hold.Unlock(ctx)
+		}
 		longest = max(longest, time.Since(begun))
 		return err
 	}

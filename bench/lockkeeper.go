@@ -84,31 +84,27 @@ func sdkMutexes(clients []*sdk.Client, adapt func(*sdk.Mutex) mutex) func(contex
 	}
 }
 
-// A sdkMutex makes an [sdk.Mutex] a mutex: its Lock does not return the hold. The Unlock of the sdk.Mutex releases
-// that hold.
-type sdkMutex struct{ *sdk.Mutex }
-
-func newSDKMutex(m *sdk.Mutex) mutex { return sdkMutex{m} }
-
-// Lock implements mutex.
-func (m sdkMutex) Lock(ctx context.Context) error {
-	_, err := m.Mutex.Lock(ctx)
-	return err
-}
-
-// A noWaitMutex is a mutex whose Unlock does not wait for the member.
-type noWaitMutex struct {
+// A sdkMutex makes an [sdk.Mutex] a mutex: it keeps the hold for Unlock.
+type sdkMutex struct {
 	mutex *sdk.Mutex
 	hold  *sdk.Hold
 }
 
-func newNoWaitMutex(m *sdk.Mutex) mutex { return &noWaitMutex{mutex: m} }
+func newSDKMutex(m *sdk.Mutex) mutex { return &sdkMutex{mutex: m} }
 
 // Lock implements mutex.
-func (m *noWaitMutex) Lock(ctx context.Context) (err error) {
+func (m *sdkMutex) Lock(ctx context.Context) (err error) {
 	m.hold, err = m.mutex.Lock(ctx)
 	return err
 }
+
+// Unlock implements mutex.
+func (m *sdkMutex) Unlock(ctx context.Context) error { return m.hold.Unlock(ctx) }
+
+// A noWaitMutex is a mutex whose Unlock does not wait for the member.
+type noWaitMutex struct{ sdkMutex }
+
+func newNoWaitMutex(m *sdk.Mutex) mutex { return &noWaitMutex{sdkMutex{mutex: m}} }
 
 // Unlock implements mutex.
 func (m *noWaitMutex) Unlock(context.Context) error { return m.hold.Release() }

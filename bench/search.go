@@ -95,9 +95,11 @@ func longestAcquireDuring(ctx context.Context, m *sdk.Mutex, work func() error) 
 	wg.Go(func() {
 		for failed == nil && !ended.Load() {
 			begun := time.Now()
-			if _, failed = m.Lock(ctx); failed == nil {
+			var hold *sdk.Hold
+			hold, failed = m.Lock(ctx)
+			if failed == nil {
 				longest = max(longest, time.Since(begun))
-				failed = m.Unlock(ctx)
+				failed = hold.Unlock(ctx)
 			}
 		}
 	})
