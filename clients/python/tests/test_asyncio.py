@@ -137,6 +137,23 @@ def test_cancels_at_any_moment_leave_nothing(locks, member, name):
     asyncio.run(main())
 
 
+@pytest.mark.parametrize(("call", "options"), [("lead", {}), ("once", {"gap": 60})])
+def test_the_callers_deadline_ends_the_work_and_frees_all_locks(member, name, call, options):
+    async def main():
+        async with asyncio.timeout(None) as deadline, lockkeeper.AsyncClient(ttl=300) as locks:
+            other = await locks.lock(f"{name}-other")
+
+            async def work(_):
+                deadline.reschedule(0)
+                await other.lost.wait()
+
+            await getattr(locks, call)(name, work, **options)
+
+    with pytest.raises(TimeoutError):
+        asyncio.run(main())
+    assert member.queue(name) == member.queue(f"{name}-other") == []
+
+
 def test_lead_cancels_the_work_and_campaigns_again(locks, member, name):
     steps = []
 
