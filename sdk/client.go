@@ -136,6 +136,8 @@ func (c *Client) ClusterID() string {
 // call Close. Pending requests of a session, such as Lock, fail with [ErrReleased], and others with [ErrClosed]. If ctx
 // ends first, or the client cannot find out whether all locks are free, the error matches [ErrUncertain], and the
 // service ends the sessions after their TTL. Later calls of Close return nil at once.
+//
+// If ctx has ended before the call, for example by a signal, Close still waits for up to a second.
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	if c.closed {

@@ -7,10 +7,9 @@
 //	c, err := sdk.Dial(ctx, []string{"http://127.0.0.1:7070"})
 //	...
 //	defer c.Close(ctx)
-//	hold, err := c.Mutex("orders/42").Lock(ctx)
-//	...
-//	defer hold.Unlock(ctx)
-//	err = work(hold.Context(), hold.Token())
+//	err = c.Mutex("orders/42").Do(ctx, func(ctx context.Context, token sdk.Token) error {
+//		return work(ctx, token) // ctx ends if the lock is lost
+//	})
 //
 // # Guarantees
 //

@@ -13,7 +13,8 @@ import (
 
 // A DoubleBarrier blocks its participants until enough of them have entered, and again until all of them
 // have left. Each DoubleBarrier value is one participant at a time. The participant belongs to a session
-// and leaves when the session ends. Its methods are safe for concurrent use.
+// and leaves when the session ends. Its methods are safe for concurrent use, but Leave always applies to the
+// latest Enter, so give each worker its own DoubleBarrier.
 type DoubleBarrier struct {
 	client  *Client
 	session *Session // nil: the client's default session

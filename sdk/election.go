@@ -111,8 +111,8 @@ func (e *Election) queryCandidates(ctx context.Context, limit int64) (Queue, err
 	return queueFromWire(e.mutex.name, answer), nil
 }
 
-// Run campaigns, and calls f when this candidate leads. The context of f ends with ctx and with the term. f
-// must then return. If the lead was lost, Run campaigns again, whatever f returns.
+// Run campaigns, and calls f when this candidate leads. The context of f derives from ctx, and also ends with the term.
+// f must then return. If the lead was lost, Run campaigns again, whatever f returns.
 //
 // The context of f also ends, with [ErrAsked], when a candidate with a higher priority waits, unless
 // [WithoutHandOver] is set. When f has returned, Run hands the lead over to that candidate, and campaigns
@@ -136,9 +136,8 @@ func (e *Election) Run(ctx context.Context, value string, f func(ctx context.Con
 
 // runTerm calls f during a term, and ends the term. If again is true, Run campaigns again and ignores err.
 func (e *Election) runTerm(ctx context.Context, term *Term, f func(context.Context, *Term) error) (again bool, err error) {
-	termCtx, cancel := context.WithCancelCause(term.Context())
+	termCtx, cancel := term.hold.workContext(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
 	successor := Token(0) // of the candidate that Run hands the lead over to; 0: none
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
@@ -172,7 +171,7 @@ func (e *Election) runTerm(ctx context.Context, term *Term, f func(context.Conte
 			err = context.Cause(ctx)
 		}
 		return false, err
-	case termCtx.Err() == nil, errors.Is(term.Err(), ErrReleased):
+	case term.Err() == nil && termCtx.Err() == nil, errors.Is(term.Err(), ErrReleased):
 		return false, err // f has finished its work or has ended the term itself
 	}
 	return true, nil

@@ -97,16 +97,16 @@ func ExampleMutex_TryLock() {
 	// Output: true held by host-7
 }
 
-func ExampleMutex_Unlock() {
+func ExampleHold_Unlock() {
 	ctx := context.Background()
 	c := client("host-7")
 	defer c.Close(ctx)
-	m := c.Mutex("unlock")
-	if _, err := m.Lock(ctx); err != nil {
+	hold, err := c.Mutex("unlock").Lock(ctx)
+	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(m.Unlock(ctx))
-	fmt.Println(errors.Is(m.Unlock(ctx), sdk.ErrNotHeld))
+	fmt.Println(hold.Unlock(ctx))
+	fmt.Println(errors.Is(hold.Unlock(ctx), sdk.ErrNotHeld))
 	// Output:
 	// <nil>
 	// true
@@ -255,6 +255,19 @@ func ExampleClient_Do() {
 	// Output:
 	// alone: true true
 	// <nil>
+}
+
+func ExampleMutex_Do() {
+	ctx := context.Background()
+	c := client("host-7")
+	defer c.Close(ctx)
+	m := c.Mutex("orders/44", sdk.WithMaxHold(10*time.Millisecond))
+	err := m.Do(ctx, func(ctx context.Context, _ sdk.Token) error {
+		<-ctx.Done() // work that takes too long
+		return nil
+	})
+	fmt.Println(errors.Is(err, sdk.ErrMaxHold))
+	// Output: true
 }
 
 func ExampleClient_Locker() {

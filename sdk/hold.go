@@ -173,7 +173,7 @@ func (h *Hold) exit() bool {
 	if h.reentrant != nil && h.reentrant.exit(h) {
 		return true
 	}
-	if h.reentrant == nil || h.reentrant.allUnlocked(h) {
+	if h.reentrant == nil || h.unlocksDue() == 0 {
 		h.markProgramDone()
 	}
 	return false

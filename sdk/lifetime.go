@@ -18,6 +18,7 @@ type lifetime struct {
 	lost   chan struct{} // closed when the lifetime ends by a loss
 	ctx    *lifetimeContext
 	cancel context.CancelCauseFunc
+	work   map[context.Context]context.CancelCauseFunc // the results of workContext that are in use
 }
 
 // end ends the lifetime. It returns false if the lifetime had ended before.
@@ -33,6 +34,9 @@ func (l *lifetime) end(cause error) bool {
 	}
 	if l.cancel != nil {
 		l.cancel(cause)
+	}
+	for _, cancel := range l.work {
+		cancel(cause)
 	}
 	return true
 }
@@ -76,6 +80,31 @@ func (l *lifetime) context() context.Context {
 		l.ctx, l.cancel = &lifetimeContext{inner: inner, checkClock: l.checkClock}, cancel
 	}
 	return l.ctx
+}
+
+// workContext returns a child of ctx that also ends with the lifetime. Unlike with [context.AfterFunc], it has ended when end
+// returns, and so before a release is sent. The caller must cancel it.
+func (l *lifetime) workContext(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	// A cancel calls methods of the parent, and end runs under mutexes that those of a lifetimeContext can need. So ctx, which
+	// may be one, is only the grandparent.
+	parent, cancelParent := context.WithCancelCause(ctx)
+	work, cancel := context.WithCancelCause(parent)
+	l.checkClock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.work == nil {
+		l.work = map[context.Context]context.CancelCauseFunc{}
+	}
+	l.work[work] = cancel
+	if l.cause != nil {
+		cancel(l.cause)
+	}
+	return work, func(cause error) {
+		cancelParent(cause)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.work, work)
+	}
 }
 
 // A lifetimeContext checks the clock on each call. So a program that was paused, or whose machine was

@@ -13,7 +13,8 @@ import (
 //
 // Lock blocks until the lock is held. It retries after errors, but panics if the lock can never be
 // acquired, for example because the client is closed or the name is invalid. Unlock waits up to 5 seconds for
-// the service, and passes errors only to the logger of [WithLogger].
+// the service, and passes errors only to the logger of [WithLogger]. Goroutines can share a Locker: call Unlock
+// exactly once for each Lock, also after a loss. It chooses the hold as [Mutex.Unlock] does.
 func (c *Client) Locker(name string, opts ...LockOption) sync.Locker {
 	return &locker{mutex: c.Mutex(name, opts...)}
 }
@@ -42,7 +43,7 @@ func isFinal(err error) bool {
 func (l *locker) Unlock() {
 	ctx, cancel := context.WithTimeout(context.Background(), unlockTimeout)
 	defer cancel()
-	if err := l.mutex.Unlock(ctx); err != nil {
+	if err := l.mutex.unlock(ctx); err != nil {
 		l.mutex.client.cfg.log.Warn("unlock failed", "lock", l.mutex.name, "err", err)
 	}
 }

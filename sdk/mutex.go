@@ -3,7 +3,6 @@ package sdk
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -16,9 +15,7 @@ type Mutex struct {
 	session *Session // nil: the client's default session
 	name    string
 	cfg     *lockConfig
-
-	mu   sync.Mutex
-	last *Hold // the last hold that Lock, TryLock or a ticket returned
+	turns   turnList // of the holds that Lock, TryLock or a ticket has returned
 }
 
 func newMutex(c *Client, s *Session, name string, r *recipe, opts []LockOption) *Mutex {
@@ -52,24 +49,32 @@ func (m *Mutex) acquire(ctx context.Context, verb string, waitMS int64) (*Hold, 
 	return m.remember(k.hold), nil
 }
 
-// Unlock releases the last hold that Lock, TryLock or a [Ticket] of this Mutex returned; see [Hold.Unlock].
-// The error matches [ErrNotHeld] if there is none.
-func (m *Mutex) Unlock(ctx context.Context) error {
-	m.mu.Lock()
-	h := m.last
-	m.mu.Unlock()
-	if h == nil {
-		return annotate("unlock", m.name, ErrNotHeld)
+// Unlock releases the hold that Lock, TryLock or a [Ticket] of this Mutex returned; see [Hold.Unlock]. The error matches
+// [ErrNotHeld] if there is none. Call it exactly once for each Lock, also after a loss. A second call can release another
+// goroutine's lock, even if the first has returned [ErrUncertain].
+//
+// If a goroutine got the lock while a lost hold still needed its Unlock, its Unlock ends its own newest hold. Any other
+// caller then ends the oldest hold, and gets the loss.
+//
+// Deprecated: use [Hold.Unlock] or [Mutex.Do], which cannot end the hold of another goroutine.
+func (m *Mutex) Unlock(ctx context.Context) error { return m.unlock(ctx) }
+
+func (m *Mutex) unlock(ctx context.Context) error {
+	u := m.turns.beginUnlock()
+	err := u.err
+	if u.release != nil {
+		err = m.client.release(ctx, u.release)
 	}
-	err := h.Unlock(ctx)
-	if !errors.Is(err, ErrUncertain) && h.endCause() != nil { // a reentrant lock may still be held
-		m.mu.Lock()
-		if m.last == h {
-			m.last = nil
+	if !errors.Is(err, ErrUncertain) {
+		m.turns.reported(u.hold)
+	}
+	if u.doubt != nil {
+		m.client.cfg.waitLog.Warn("after a loss, Unlock cannot identify its caller's hold and ends the oldest; use Hold.Unlock or Mutex.Do", "lock", m.name)
+		if !errors.Is(err, u.doubt) {
+			err = errors.Join(u.doubt, err)
 		}
-		m.mu.Unlock()
 	}
-	return err
+	return annotate("unlock", m.name, err)
 }
 
 // Enqueue joins the lock's queue and returns without waiting for the lock. The ticket keeps its place until
@@ -85,38 +90,39 @@ func (m *Mutex) Enqueue(ctx context.Context) (*Ticket, error) {
 
 // remember stores the hold for Unlock.
 func (m *Mutex) remember(h *Hold) *Hold {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.last = h
+	if m.cfg.recipe == mutexRecipe { // the others have no such Unlock
+		m.turns.add(h)
+	}
 	return h
 }
 
-// unlockTimeout is how long [Client.Do], [Election.Run] and the Unlock of a [Client.Locker] wait for the answer to
+// unlockTimeout is how long [Mutex.Do], [Election.Run] and the Unlock of a [Client.Locker] wait for the answer to
 // a release. After that, the release continues in the background.
 const unlockTimeout = 5 * time.Second
 
-// Do calls f while it holds the lock called name, and then releases the lock. The context of f ends with
-// ctx, and when the lock is lost. f must then return.
-//
-// Do returns the error of f, joined with the error of the release. If the result matches [ErrLost], another
-// client may have held the lock while f was running. If the lock cannot be acquired, Do returns the error
-// of [Mutex.Lock] without calling f.
+// Do calls f while it holds the lock called name. It is [Mutex.Do] for a lock without options of its own.
 func (c *Client) Do(ctx context.Context, name string, f func(ctx context.Context, token Token) error) error {
-	hold, err := c.Mutex(name).Lock(ctx)
+	return c.Mutex(name).Do(ctx, f)
+}
+
+// Do calls f while it holds the lock, and then releases the lock, even if ctx has ended or f panics. The context of f
+// derives from ctx, with its deadline, and also ends when the lock is lost. f must then return.
+//
+// Do returns the error of f, joined with the error of the release. If the result matches [ErrLost], [ErrMaxHold] or
+// [ErrNoProgress], another client may have held the lock while f was running. If the lock cannot be acquired, Do returns
+// the error of [Mutex.Lock] without calling f.
+func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token Token) error) error {
+	k, err := m.request(ctx, wire.Frame{Kind: wire.Acquire, WaitMS: -1}) // not Lock, so that m.Unlock cannot end the hold
 	if err != nil {
-		return err
+		return annotate("lock", m.name, err)
 	}
-	return hold.run(ctx, f)
+	return k.hold.run(ctx, f)
 }
 
 // run calls f with a context that ends with ctx and with the hold, and then releases the lock.
 func (h *Hold) run(ctx context.Context, f func(context.Context, Token) error) (err error) {
-	holdCtx, cancel := context.WithCancelCause(h.Context())
-	stop := context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })
-	defer func() {
-		stop()
-		cancel(nil)
-	}()
+	holdCtx, cancel := h.workContext(ctx)
+	defer cancel(nil)
 	// Deferred, so that the lock is released even if f panics.
 	defer func() { err = errors.Join(err, h.unlockWithTimeout(ctx)) }()
 	return f(holdCtx, h.Token())

@@ -155,8 +155,8 @@ func WithOwner(owner string) Option { return func(c *config) { c.owner = owner }
 
 // WithLogger sets the logger for events that interest operators: failed connections, changes to another
 // member, pauses of this process, and lost sessions. By default the client logs only to [slog.Default], and only a
-// warning if [Dial] or another call waits long for a connection, or waits for room at a member, or if
-// the time of [WithExpect] cannot be stored.
+// warning if [Dial] or another call waits long for a connection, or waits for room at a member, if
+// the time of [WithExpect] cannot be stored, or if [Mutex.Unlock] cannot identify its caller's hold.
 func WithLogger(log *slog.Logger) Option {
 	return func(c *config) {
 		if log != nil {

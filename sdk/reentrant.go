@@ -150,11 +150,14 @@ func (r *reentrantLock) exit(h *Hold) bool {
 	return false
 }
 
-// allUnlocked reports whether every Lock call of the hold has had its Unlock.
-func (r *reentrantLock) allUnlocked(h *Hold) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return h.lockCount <= 0
+// unlocksDue returns how many calls of Unlock the hold needs. Only a reentrant lock counts them: for others it is always 1.
+func (h *Hold) unlocksDue() int {
+	if h.reentrant == nil {
+		return 1
+	}
+	h.reentrant.mu.Lock()
+	defer h.reentrant.mu.Unlock()
+	return max(h.lockCount, 0)
 }
 
 // preventReentry prevents further Lock calls from returning the hold. Each earlier Lock call still needs its

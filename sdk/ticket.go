@@ -106,6 +106,9 @@ func (t *Ticket) Leave(ctx context.Context) error {
 	if h != nil && h.Err() == nil {
 		return h.Unlock(ctx)
 	}
+	if h != nil {
+		h.markProgramDone() // a lost hold needs no Unlock after Leave
+	}
 	return annotate("leave the queue of", t.mutex.name, c.leaveQueue(ctx, t))
 }
 

@@ -32,6 +32,7 @@ var acquireActions = []action{
 	{"Election.TryCampaign", elections, 3, campaign(tries, (*sdk.Election).TryCampaign)},
 	{"Election.Run", elections, 3, runElection},
 	{"Client.Do", locks, 1, do},
+	{"Mutex.Do", locks, 1, doWithOptions},
 	{"Client.Once", locks, 1, once},
 	{"Client.Locker", locks, 1, lockLocker},
 	{"goroutines share a Mutex", locks, 1, share(mutexSection)},
@@ -250,6 +251,11 @@ func do(s *sequence) {
 	client, name := s.client, s.name(locks)
 	w := &wait{names: []string{name}}
 	s.call(name, w, func(ctx context.Context) error { return client.Do(ctx, name, s.job(name, w)) })
+}
+
+func doWithOptions(s *sequence) {
+	q := s.request(locks, blocks)
+	s.call(q.text, q.wait, func(ctx context.Context) error { return q.Mutex(q.name, q.options...).Do(ctx, s.job(q.name, q.wait)) })
 }
 
 func once(s *sequence) {
