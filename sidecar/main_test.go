@@ -3,6 +3,7 @@ package sidecar
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -328,8 +330,14 @@ func (l *eventStream) next(t *testing.T, event, name string, unwanted ...string)
 	}
 }
 
-// testName returns a lock name that no other test uses.
-func testName(t *testing.T, what string) string { return fmt.Sprintf("%s/%s", t.Name(), what) }
+// testRuns has a random id for each *testing.T. The member outlasts a test, and so do some of the test's locks.
+var testRuns sync.Map
+
+// testName returns a lock name that no other test uses, nor another run of this one.
+func testName(t *testing.T, what string) string {
+	run, _ := testRuns.LoadOrStore(t, rand.Text()[:8])
+	return fmt.Sprintf("%s-%s/%s", t.Name(), run, what)
+}
 
 func must[T any](v T, err error) T {
 	if err != nil {
