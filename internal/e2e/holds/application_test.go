@@ -31,6 +31,7 @@ var applicationActions = []action{
 	{"sidecar: repeat a request", queues, 10, about(idle((*order).hasID), repeat)},
 	{"sidecar: repeat a granted request", queues, 30, about(idle((*order).isGrantedWithID), repeat)},
 	{"sidecar: release", queues, 16, about(idle(anyOrder), giveBack)},
+	{"sidecar: forget a failed request", queues, 30, about(idle((*order).hasOnlyID), forget)},
 	{"sidecar: leave a request", queues, 6, cancelCall},
 	{"sidecar: delay answers", queues, 10, delayAnswers},
 	{"sidecar: lose the session", queues, 4, loseSession},
@@ -42,6 +43,8 @@ var applicationActions = []action{
 type application struct {
 	sidecar
 	limited    bool   // the sidecar watches only one hold
+	explicit   bool   // it sends the optional fields with their defaults, as generated clients do
+	idPercent  int    // the share of its requests that have their own request_id
 	ownSession string // which the application has opened at a member
 	events     sync.WaitGroup
 	starting   sync.RWMutex // keeps requests from a new sidecar until the application reads its events
@@ -89,6 +92,10 @@ func (o *order) hasOwnSession() bool { return o.body["session"] != nil }
 
 func (o *order) isGrantedWithID() bool { return o.hasID() && len(o.holds) > 0 }
 
+func (o *order) hasOnlyID() bool {
+	return o.hasID() && len(o.holds) == 0 && !o.hasTicket() && !o.hasOwnSession()
+}
+
 // isIntact reports whether no step has ended another client's hold or wait at the order's names.
 func (s *sequence) isIntact(o *order) bool {
 	return !slices.ContainsFunc(o.names, func(name string) bool { return s.disturbed[name] })
@@ -113,6 +120,7 @@ func (s *sequence) startApplication() (stop func(), err error) {
 	}
 	s.app = &application{
 		sidecar: sidecar(fmt.Sprint("127.0.0.1:", ports[0])), limited: s.chance(20), ownSession: own.Session,
+		explicit: s.chance(50), idPercent: oneOf(s, 30, 30, 100),
 		lost: map[holdKey]bool{}, overdue: map[string]string{}, awaited: map[holdKey]time.Time{},
 	}
 	if err := s.startSidecar(); err != nil {
@@ -137,7 +145,7 @@ func (s *sequence) startApplication() (stop func(), err error) {
 func (s *sequence) startSidecar() error {
 	s.app.starting.Lock()
 	defer s.app.starting.Unlock()
-	flags := []string{"--ttl", s.mode.ttl.String()}
+	flags := []string{"--app-always", "--ttl", s.mode.ttl.String()}
 	if s.app.limited {
 		flags = append(flags, "--max-holds", "1")
 	}
@@ -145,7 +153,11 @@ func (s *sequence) startSidecar() error {
 	if err != nil {
 		return err
 	}
-	follow, err := s.app.followLosses(s.lose)
+	follow, err := s.app.followEvents(func(event string, e entry) {
+		if event == "lost" {
+			s.lose(e)
+		}
+	})
 	if err != nil {
 		kill(process)
 		return err
@@ -198,7 +210,10 @@ func askFor(r recipe, route string) func(*sequence) {
 		default:
 			o.body["mode"] = oneOf(s, "write", "write", readMode)
 		}
-		if s.chance(30) {
+		if s.app.explicit {
+			addDefaults(route, o.body)
+		}
+		if s.chance(s.app.idPercent) {
 			o.body["request_id"], o.body["attempt"] = s.prefix+o.tag, 0
 			if s.chance(30) {
 				o.body["session"] = s.app.ownSession
@@ -207,6 +222,29 @@ func askFor(r recipe, route string) func(*sequence) {
 		s.app.orders = append(s.app.orders, o)
 		repeat(s, o)
 	}
+}
+
+// addDefaults adds the optional fields that have a default in the OpenAPI description. Each order has its own wait and permits.
+func addDefaults(path string, body fields) {
+	switch {
+	case strings.HasPrefix(path, "/v1/multilocks/"):
+	case strings.HasSuffix(path, "/release"), strings.HasSuffix(path, "/resign"):
+		body["force"] = false
+	case strings.HasPrefix(path, "/v1/locks/"):
+		body["reentrant"] = false
+	case strings.HasPrefix(path, "/v1/elections/"):
+		body["priority"] = 0
+	}
+}
+
+// forget gives up an order without a release, as most programs do after a time-out.
+func forget(s *sequence, o *order) {
+	s.record("#" + o.tag)
+	s.dropOrder(o)
+}
+
+func (s *sequence) dropOrder(o *order) {
+	s.app.orders = where(s.app.orders, func(other *order) bool { return other != o })
 }
 
 // repeat sends the next attempt of an order.
@@ -313,12 +351,16 @@ func (s *sequence) lose(e entry) {
 	}
 }
 
-// giveBack releases what the application knows of an order. It repeats each request until the answer is final.
+// giveBack releases what the application knows of an order. It repeats each request until the answer is final. An
+// impatient caller leaves at once, and relies on the sidecar to complete the release.
 func giveBack(s *sequence, o *order) {
 	var requests []question
 	post := func(path string, body fields) {
 		if o.hasOwnSession() {
 			body["session"] = s.app.ownSession
+		}
+		if s.app.explicit {
+			addDefaults(path, body)
 		}
 		requests = append(requests, question{method: http.MethodPost, path: path, body: body})
 	}
@@ -341,18 +383,25 @@ func giveBack(s *sequence, o *order) {
 	if o.released = true; len(requests) == 0 {
 		return
 	}
-	s.launch(fmt.Sprintf("#%s", o.tag), nil, time.Hour, func(ctx context.Context) (err error) {
+	impatient := !o.hasOwnSession() && s.chance(30)
+	s.launch(fmt.Sprintf("#%s impatient=%t", o.tag, impatient), nil, time.Hour, func(ctx context.Context) (err error) {
+		caller, leave := context.WithCancel(ctx)
+		defer leave()
+		if impatient {
+			leave()
+		}
 		for i, q := range requests {
 			first := i == 0
+			q.keepsReading = impatient
 			clustertest.PollEvery(ctx, 50*time.Millisecond, func() bool {
-				if _, err = s.app.ask(ctx, q, &struct{}{}); first {
+				if _, err = s.app.ask(caller, q, &struct{}{}); first {
 					s.checkForwarded(o, err)
 				}
 				first = false
-				return isEnded(err)
+				return isEnded(err) || impatient && clustertest.ErrorCode(err) == "uncertain"
 			})
 		}
-		s.locked(func() { s.app.orders = where(s.app.orders, func(other *order) bool { return other != o }) })
+		s.locked(func() { s.dropOrder(o) })
 		return err
 	})
 }

@@ -31,7 +31,7 @@ type sidecar string
 
 // start starts a process at the address, and returns when that has reached a member.
 func (at sidecar) start(binary string, log io.Writer, endpoints []string, flags ...string) (*exec.Cmd, error) {
-	cmd := exec.CommandContext(context.Background(), binary, "sidecar", "--app-always", "--listen", string(at), "--log-level", "warn",
+	cmd := exec.CommandContext(context.Background(), binary, "sidecar", "--listen", string(at), "--log-level", "warn",
 		"--endpoints", strings.Join(endpoints, ","))
 	cmd.Args = append(cmd.Args, flags...)
 	cmd.Stderr, cmd.SysProcAttr = log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -151,9 +151,9 @@ func awaitAnswer(ctx context.Context, conn *net.TCPConn) (readable bool) {
 	return readable
 }
 
-// followLosses subscribes to the sidecar's events, and calls lost for each loss. follow returns when the process has ended.
-func (at sidecar) followLosses(lost func(entry)) (follow func(), err error) {
-	conn, err := at.send(question{method: http.MethodGet, path: "/events"})
+// followEvents opens GET /app. follow calls handle for each event, and returns when the stream has ended.
+func (at sidecar) followEvents(handle func(event string, e entry)) (follow func(), err error) {
+	conn, err := at.send(question{method: http.MethodGet, path: "/app"})
 	if err != nil {
 		return nil, err
 	}
@@ -168,8 +168,8 @@ func (at sidecar) followLosses(lost func(entry)) (follow func(), err error) {
 				Event string
 				entry
 			}
-			if data, ok := strings.CutPrefix(lines.Text(), "data: "); ok && json.Unmarshal([]byte(data), &event) == nil && event.Event == "lost" {
-				lost(event.entry)
+			if data, ok := strings.CutPrefix(lines.Text(), "data: "); ok && json.Unmarshal([]byte(data), &event) == nil {
+				handle(event.Event, event.entry)
 			}
 		}
 	}, nil
