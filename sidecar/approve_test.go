@@ -61,7 +61,7 @@ func TestGrantIsWithheldAfterALossDuringTheStartOfItsWatch(t *testing.T) {
 				tt.lose(t, first)
 				<-first.Context().Done()
 			})}
-			if err := run.approveGrant(ctx, &proxyRequest{kind: Lock}, grant); !errors.Is(err, tt.want) {
+			if err := run.approveGrant(ctx, &proxyRequest{route: route{kind: Lock}}, grant); !errors.Is(err, tt.want) {
 				t.Errorf("approveGrant = %v; want %v", err, tt.want)
 			}
 		})
@@ -88,8 +88,8 @@ func TestGrantIsUndoneIfItsResponseCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	run, _ := startRun(t)
 	name, response := testName(t, "l"), httptest.NewRecorder()
-	p := &proxyRequest{method: http.MethodPost, path: "/v1/locks/" + name + "/acquire", kind: Lock}
-	run.serve(brokenWriter{response}, httptest.NewRequestWithContext(t.Context(), p.method, p.path, nil), p, true)
+	p := newPost("/v1/locks/"+name+"/acquire", "", "")
+	run.serve(brokenWriter{response}, httptest.NewRequestWithContext(t.Context(), p.method, p.path, nil), p)
 	run.wg.Wait()
 	if token := holderToken(t, name); response.Code != http.StatusOK || token != 0 {
 		t.Errorf("the status is %d, and the lock has the holder %d; want 200 and none", response.Code, token)

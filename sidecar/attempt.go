@@ -16,10 +16,10 @@ func (s *sidecar) sendAttempt(ctx context.Context, endpoint string, p *proxyRequ
 	}
 	p.attempts++
 	numbered, add := *p, maps.Clone(p.attemptFields)
-	if add["attempt"] = p.attempts; len(p.body) == 0 {
-		numbered.addToQuery(add)
-	} else {
-		numbered.addToBody(add)
+	add["attempt"] = p.attempts
+	maps.DeleteFunc(add, func(name string, _ any) bool { return p.has(name) })
+	for name, value := range add {
+		numbered.add(name, value)
 	}
 	resp, err := s.sendUntilFailover(ctx, endpoint, &numbered)
 	var problem struct{ Field string }

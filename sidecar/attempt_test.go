@@ -18,6 +18,9 @@ func startSidecarBehind(t *testing.T, action string, handle func(w http.Response
 	return startSidecar(t, append(tweaks, behind(t, action, handle))...).appURL
 }
 
+// actionOf returns the last segment of a path.
+func actionOf(path string) string { return path[strings.LastIndexByte(path, '/')+1:] }
+
 // behind is the tweak of startSidecarBehind.
 func behind(t *testing.T, action string, handle func(w http.ResponseWriter, r *http.Request, member http.Handler)) func(*Config) {
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
-	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -71,7 +69,7 @@ func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *pro
 	select {
 	case <-answered:
 	case err := <-gaveUp:
-		if ctx.Err() == nil && p.repeatable && p.wait() > 0 {
+		if ctx.Err() == nil && p.repeatable() && p.wait() > 0 {
 			// If the member works, a closed connection would remove the waiter before the next attempt has its place.
 			linger := time.AfterFunc(lingerTime, func() { cancel(err) })
 			context.AfterFunc(sendCtx, func() { linger.Stop() })
@@ -120,7 +118,7 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-reconnected:
-			if p.repeatable {
+			if p.repeatable() {
 				return fmt.Errorf("%s: %w", endpoint, errFailover)
 			}
 			reconnected = nil
@@ -178,13 +176,12 @@ func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyReques
 // hasStoppedWaiting reports whether a member says that the request is not waiting: it has not arrived, or has its
 // result. The question needs no commit. The result is false for requests that have no such question.
 func (s *sidecar) hasStoppedWaiting(ctx context.Context, endpoint string, p *proxyRequest) (bool, error) {
-	action := actionOf(p.path)
-	dir := strings.TrimSuffix(p.path, action)
 	question := &proxyRequest{method: p.method, path: p.path, session: p.session}
 	switch {
-	case strings.HasPrefix(dir, "/v1/tickets/"), strings.HasPrefix(dir, "/v1/barriers/"): // the same, without the wait
-	case (action == "acquire" || action == "campaign") && dir != "/v1/multilocks/" && p.session != "" && p.text("session") == p.session:
-		question.path, question.query = dir+"keepalive", url.Values{"session": {p.session}}.Encode()
+	case p.route.ask == withoutWait:
+	case p.route.ask == byKeepAlive && p.namedSession() == p.session:
+		question.path = p.withAction("keepalive")
+		question.add("session", p.session)
 	default:
 		return false, nil
 	}

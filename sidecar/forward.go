@@ -66,19 +66,19 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 	lastErr := errNoMember
 	var rejected error // a member's rejection of the credentials; reported even if other members fail afterwards
 	p.received = time.Now()
-	var deadline time.Time // set only when all members have failed, because p.wait has to parse the body
+	deadline := p.received.Add(p.wait() + s.cfg.Limits.RetryTimeout)
 	for {
 		for _, endpoint := range s.endpoints() {
 			resp, err := s.sendAttempt(ctx, endpoint, p)
 			p.inDoubt = p.inDoubt || err != nil && !isNotSent(err) || err == nil && isUncertain(resp)
 			switch {
-			case err == nil && !(p.repeatable && isTemporary(resp)):
+			case err == nil && !(p.repeatable() && isTemporary(resp)):
 				return resp, nil
 			case ctx.Err() != nil:
 				return nil, context.Cause(ctx)
 			case err == nil:
 				lastErr = fmt.Errorf("%s returned %d: %s", endpoint, resp.status, bytes.TrimSpace(resp.body[:min(len(resp.body), 256)]))
-			case !p.repeatable && !isNotSent(err):
+			case !p.repeatable() && !isNotSent(err):
 				return nil, err
 			case errors.Is(err, errNoMember):
 				return nil, err
@@ -97,9 +97,6 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 		}
 		if rejected != nil { // a retry would not help before the credentials files are replaced
 			return nil, fmt.Errorf("%w; last error: %w", errNoMember, rejected)
-		}
-		if deadline.IsZero() {
-			deadline = p.received.Add(p.wait() + s.cfg.Limits.RetryTimeout)
 		}
 		if time.Now().After(deadline) {
 			return nil, fmt.Errorf("%w; last error: %w", errNoMember, lastErr)
@@ -156,7 +153,7 @@ func (s *sidecar) checkCluster(ctx context.Context, endpoint string) error {
 	if c == nil || c.Endpoint() == endpoint || c.ClusterID() == "" {
 		return nil
 	}
-	resp, err := s.send(ctx, endpoint, &proxyRequest{method: http.MethodGet, path: "/readyz"})
+	resp, err := s.send(ctx, endpoint, newRead("/readyz", ""))
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ const streamHeartbeat = 10 * time.Second
 func (s *sidecar) appHandler() http.Handler {
 	mux := s.commonRoutes()
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, r *http.Request) {
-		s.forward(r.Context(), w, &proxyRequest{method: r.Method, path: "/openapi.yaml", repeatable: true})
+		s.forward(r.Context(), w, newRead("/openapi.yaml", ""))
 	})
 	mux.HandleFunc("GET /app", s.serveEvents)
 	mux.HandleFunc("GET /events", s.serveEvents)

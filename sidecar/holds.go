@@ -80,7 +80,7 @@ func (h *requestHolds) noteRelease(p *proxyRequest, body []byte) {
 	for _, r := range parseReports(body) {
 		h.kindOfHold(p, &r) // forgets a candidate's ticket
 		switch {
-		case actionOf(p.path) == "handover":
+		case p.route.effect == handsOver:
 			h.handedOver(&r)
 		case r.State == "released":
 			h.untrack(holdKey{r.Name, r.Token}, "")
@@ -109,7 +109,7 @@ func (h *requestHolds) kindOfHold(p *proxyRequest, r *holdReport) Kind {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	kind, ticket := p.kind, p.ticket
+	kind, ticket := p.route.kind, p.ticket
 	if _, known := h.candidates[ticket]; known {
 		kind = Election
 		if r.State == "released" {

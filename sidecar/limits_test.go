@@ -208,7 +208,7 @@ func TestRequestEndsIfMembersHaveNoQuorum(t *testing.T) {
 			limit time.Duration
 		}{{"", 20 * time.Second}, {`{"wait":"30s"}`, 50 * time.Second}} {
 			started := time.Now()
-			_, err := s.sendToMembers(t.Context(), &proxyRequest{method: http.MethodPost, body: []byte(x.body), repeatable: true})
+			_, err := s.sendToMembers(t.Context(), newPost("/v1/locks/l/acquire", "", x.body))
 			if took := time.Since(started); !errors.Is(err, errNoMember) || took > x.limit {
 				t.Errorf("request %q ended after %v with %v; want %v within %v", x.body, took, err, errNoMember, x.limit)
 			}

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -17,8 +16,9 @@ import (
 // application's current run. A run begins when the sidecar detects the application, and ends when the application
 // is gone.
 func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
+	p := newRequest(r.Method, r.URL)
 	slots := s.requestSlots
-	if r.Method == http.MethodDelete || slices.Contains(releaseActions, actionOf(r.URL.Path)) {
+	if r.Method == http.MethodDelete || p.route.effect.reducesHold() {
 		slots = s.releaseSlots
 	}
 	select {
@@ -28,26 +28,18 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusTooManyRequests, "too_many_requests", "the sidecar is handling too many requests", "try again in a second; the limit is --max-requests")
 		return
 	}
-	path := r.URL.Path
-	for _, prefix := range memberOnlyPaths {
-		if path != prefix && !strings.HasPrefix(path, prefix+"/") {
-			continue
-		}
-		if prefix == "/v1/sessions" && r.Method == http.MethodPost && path == prefix {
-			s.serveSession(w, r)
+	switch p.route.effect {
+	case onlyAtMembers, closesSession:
+		refuse(w, http.StatusNotFound, "not_here", "sidecars do not forward "+r.Method+" "+r.URL.Path, "send the request to a member")
+		return
+	case opensSession:
+		s.serveSession(w, r)
+		return
+	case renewsSession:
+		if err := s.checkRenewal(r.Context(), cmp.Or(p.names...)); err != nil {
+			s.refuseUnanswered(w, err)
 			return
 		}
-		if prefix == "/v1/sessions" && r.Method != http.MethodDelete {
-			if id, renews := strings.CutSuffix(strings.TrimPrefix(path, "/v1/sessions/"), "/keepalive"); renews {
-				if err := s.checkRenewal(r.Context(), id); err != nil {
-					s.refuseUnanswered(w, err)
-					return
-				}
-			}
-			break // forwarded below
-		}
-		refuse(w, http.StatusNotFound, "not_here", "sidecars do not forward "+r.Method+" "+path, "send the request to a member")
-		return
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, int64(s.cfg.Limits.MaxBodyBytes)))
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
@@ -58,23 +50,19 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		refuseField(w, "body", "cannot be read: "+err.Error(), "send the whole body")
 		return
 	}
-	p := &proxyRequest{method: r.Method, path: r.URL.EscapedPath(), query: r.URL.RawQuery, header: r.Header, body: body}
-	p.repeatable = r.Method == http.MethodGet || r.Method == http.MethodPost && slices.Contains(repeatableActions, actionOf(path))
-	kind, usesSession := kindOf(r.Method, path)
-	if kind == "" && !usesSession {
+	p.header = r.Header
+	p.parse(r.URL.RawQuery, body)
+	if !p.route.effect.concernsHold() {
 		s.forward(r.Context(), w, p)
 		return
 	}
-	p.normalize(path, kind)
 	if name := p.conflictingClaim(s.isClaimed); name != "" {
 		refuse(w, http.StatusConflict, "claimed", fmt.Sprintf("the sidecar itself holds or waits for %q", name), "use GET /leader or GET /held, or remove the name from the sidecar's locks and elections")
 		return
 	}
-	if usesSession {
-		if field := p.sessionField(); field != "" {
-			refuseField(w, field, "applies only to a new session, but the request uses the application's session", "remove it, and set --ttl and --labels of the sidecar")
-			return
-		}
+	if field := p.sessionField(); field != "" {
+		refuseField(w, field, "applies only to a new session, but the request uses the application's session", "remove it, and set --ttl and --labels of the sidecar")
+		return
 	}
 	run := s.joinAppRun(r.Context())
 	if run == nil {
@@ -82,13 +70,13 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer run.wg.Done()
-	run.serve(w, r, p, usesSession)
+	run.serve(w, r, p)
 }
 
 // serve forwards a request that may concern a hold.
-func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest, usesSession bool) {
+func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest) {
 	s, lifetime := run.sidecar, run.ctx
-	if p.givesUp() {
+	if p.route.effect.givesUp() {
 		lifetime = run.releasing
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
@@ -100,28 +88,27 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 		return
 	}
 	p.session = session.ID().String()
-	if usesSession {
-		s.warnOfReleaseByName(p)
-		p.addDefaults(r.URL.Path, p.session, s.client.Load().Owner(), run.holds.onlyToken)
-		if p.has("reentrant") {
-			run.holds.reentrant.Store(true)
-		}
+	s.warnOfReleaseByName(p)
+	p.addDefaults(s.client.Load().Owner(), run.holds.onlyToken)
+	if p.has("reentrant") {
+		run.holds.reentrant.Store(true)
 	}
-	namesOneAcquire := p.namesOneAcquire(run.holds.reentrant.Load())
-	p.repeatable = p.repeatable || namesOneAcquire
+	if p.route.effect.reducesHold() {
+		p.namesOneAcquire = p.ticket != "" || p.has("request_id") || p.has("token") && !run.holds.reentrant.Load()
+	}
 	var live *sdk.Session
-	if p.givesUp() { // a former session may still have the hold
+	if p.route.effect.givesUp() { // a former session may still have the hold
 		live, _ = s.sessions.find(p.namedSession())
 	} else {
 		live, err = s.findSession(ctx, p.namedSession(), false)
 	}
-	if live != nil && p.undo == nil && !namesOneAcquire { // it could get a hold that is being released
-		err = run.holds.awaitReleases(ctx, p.names())
+	if live != nil && p.undo == nil && !p.namesOneAcquire { // it could get a hold that is being released
+		err = run.holds.awaitReleases(ctx, p.names)
 	}
 	switch {
 	case err != nil:
 		s.refuseUnanswered(w, err)
-	case p.givesUp():
+	case p.route.effect.givesUp():
 		run.forwardRelease(ctx, w, p)
 	case p.undo != nil && run.holds.numReleases() > s.cfg.Limits.MaxRequests: // it could become one more
 		refuse(w, http.StatusTooManyRequests, "too_many_requests", "the sidecar still repeats too many releases",
@@ -136,10 +123,7 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 
 // warnOfReleaseByName logs the first release in the sidecar's session that does not name its hold.
 func (s *sidecar) warnOfReleaseByName(p *proxyRequest) {
-	if !slices.Contains(releaseActions, actionOf(p.path)) || p.isForced() || p.has("token") || p.has("request_id") {
-		return
-	}
-	if named := p.namedSession(); named == "" || named == p.session {
+	if p.namesNoHold() {
 		s.warnedOfName.Do(func() {
 			s.log.Warn("a release names no hold, so it can end the hold of another thread; send the token or request_id of the acquire", "path", p.path)
 		})

@@ -179,9 +179,9 @@ func TestTicketsOfFormerCandidatesAreForgotten(t *testing.T) {
 	} {
 		h := newRequestHolds(&sidecar{})
 		for _, r := range responses {
-			p := &proxyRequest{kind: Election, ticket: ticket(r[0])}
+			p := &proxyRequest{route: route{kind: Election}, ticket: ticket(r[0])}
 			if r[0] != "" {
-				p.kind = Lock // as kindOf returns for a ticket
+				p.route.kind = Lock // as in the routes of tickets
 			}
 			h.noteRelease(p, []byte(r[1]))
 		}

@@ -4,9 +4,18 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"reflect"
 	"testing"
 )
+
+// newPost returns a request of an application with the session "s-1".
+func newPost(path, query, body string) *proxyRequest {
+	p := newRequest(http.MethodPost, &url.URL{Path: path})
+	p.parse(query, []byte(body))
+	p.session = "s-1"
+	return p
+}
 
 // addDefaults only inserts fields into a JSON object. It changes no other body.
 func FuzzAddDefaults(f *testing.F) {
@@ -16,9 +25,10 @@ func FuzzAddDefaults(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, body []byte, action byte) {
-		path := "/v1/locks/a/" + []string{"acquire", "release", "keepalive", "enter"}[action%4]
-		p := &proxyRequest{method: http.MethodPost, path: path, body: bytes.Clone(body)}
-		p.addDefaults(path, "s-1", `who "7"`, func(string) int64 { return 42 })
+		path := "/v1/" + []string{"locks/a/acquire", "locks/a/release", "locks/a/keepalive", "double-barriers/a/enter"}[action%4]
+		p := newPost(path, "", "")
+		p.params = parseParams("", bytes.Clone(body))
+		p.addDefaults(`who "7"`, func(string) int64 { return 42 })
 		if p.undo != nil && !json.Valid(p.undo.body) {
 			t.Errorf("invalid undo request: %s", p.undo.body)
 		}
@@ -76,8 +86,8 @@ func TestUndoRequestNeedsAGeneratedRequestID(t *testing.T) {
 		{"/v1/locks/a/release", "", `{}`, ""},
 		{"/v1/locks/a/acquire", "%zz", ``, ""},
 	} {
-		p := &proxyRequest{method: http.MethodPost, path: x.path, query: x.query, body: []byte(x.body)}
-		p.addDefaults(x.path, "s-1", "me", func(string) int64 { return 0 })
+		p := newPost(x.path, x.query, x.body)
+		p.addDefaults("me", func(string) int64 { return 0 })
 		undo := ""
 		if p.undo != nil {
 			undo = p.undo.path

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -112,6 +111,5 @@ func (s *sidecar) findSession(ctx context.Context, id string, renews bool) (*sdk
 
 // newSessionRead returns the request that reads a session.
 func newSessionRead(id string) *proxyRequest {
-	path := "/v1/sessions/" + url.PathEscape(id)
-	return &proxyRequest{method: http.MethodGet, path: path, query: "consistency=linearizable", repeatable: true}
+	return newRead("/v1/sessions/"+id, "consistency=linearizable")
 }

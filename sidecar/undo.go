@@ -89,7 +89,7 @@ func (run *appRun) undo(p *proxyRequest, answered <-chan forwardResult, cancel c
 	if p.undo == nil {
 		return
 	}
-	done := run.holds.beginRelease(p.undo.names())
+	done := run.holds.beginRelease(p.undo.names)
 	run.wg.Go(func() {
 		defer settle()
 		defer time.AfterFunc(releaseTimeout, func() { cancel(errNoMember) }).Stop()
@@ -112,8 +112,8 @@ func (run *appRun) undo(p *proxyRequest, answered <-chan forwardResult, cancel c
 // forwardRelease forwards a request that ends a hold. If the request names a hold of the sidecar's session and fails, or its
 // caller leaves, forwardRelease repeats it in the background. Otherwise the sidecar would renew a hold that is given up.
 func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
-	names := p.names()
-	if actionOf(p.path) == "leave" {
+	names := p.names
+	if p.route.effect == leaves {
 		names = nil // it waits for the other participants, so their requests must not wait for it
 	}
 	done := run.holds.beginRelease(names)
@@ -121,7 +121,7 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 	if result.succeeded() {
 		run.holds.noteRelease(p, result.resp.body)
 	}
-	if result.isUnsettled() && p.namedSession() == p.session && p.namesOneAcquire(run.holds.reentrant.Load()) {
+	if result.isUnsettled() && p.namedSession() == p.session && p.namesOneAcquire {
 		run.repeatRelease(p, done)
 		result.err = &uncertainError{fmt.Errorf("the sidecar repeats the release in the background: %w", result.failure())}
 	} else {

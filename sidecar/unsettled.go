@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"sync"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
@@ -52,7 +51,7 @@ func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forward
 		}
 		if other := run.holds.otherDelivered(report); other != "" && p.ticket == "" && p.changesNothing() && !p.has("token") {
 			// A keepalive by name may return any hold of a read lock or a semaphore. The caller can only mean a delivered one.
-			return run.sidecar.exchange(ctx, &proxyRequest{method: http.MethodGet, path: "/v1/tickets/" + string(other), repeatable: true})
+			return run.sidecar.exchange(ctx, newRead("/v1/tickets/"+string(other), ""))
 		}
 		if err := run.sidecar.await(ctx, settled); err != nil {
 			if !p.changesNothing() {
@@ -60,7 +59,7 @@ func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forward
 			}
 			return forwardResult{err: err}
 		}
-		if !p.repeatable {
+		if !p.repeatable() {
 			return result
 		}
 	}

@@ -1,0 +1,122 @@
+package sidecar
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+)
+
+// params are the query and the body of a request, with the fields of one of them. Invalid and duplicate fields stay, for the
+// member to reject. A copy can be changed without affecting the original.
+type params struct {
+	query   string
+	body    []byte
+	fields  []field
+	invalid bool // members reject this query or body, so it has no fields and gets none
+}
+
+// A field is a parameter of a query, or a member of a JSON object.
+type field struct {
+	name string
+	text string          // the value as in a query: a string has no quotation marks
+	raw  json.RawMessage // the value as in a body
+}
+
+func parseParams(query string, body []byte) params {
+	p := params{query: query, body: body}
+	switch {
+	case len(body) == 0:
+		p.parseQuery()
+	case query == "":
+		p.parseBody()
+	default:
+		p.invalid = true
+	}
+	return p
+}
+
+func (p *params) parseQuery() {
+	values, err := url.ParseQuery(p.query)
+	if err != nil {
+		p.invalid = true
+		return
+	}
+	for name, texts := range values {
+		for _, text := range texts {
+			p.fields = append(p.fields, field{name: name, text: text})
+		}
+	}
+}
+
+func (p *params) parseBody() {
+	decoder := json.NewDecoder(bytes.NewReader(p.body))
+	if first, _ := decoder.Token(); first != json.Delim('{') || !json.Valid(p.body) {
+		p.invalid = true
+		return
+	}
+	for decoder.More() { // the object is valid, so the decoder cannot fail
+		name, _ := decoder.Token()
+		f := field{name: fmt.Sprint(name)}
+		_ = decoder.Decode(&f.raw)
+		f.text = string(f.raw)
+		_ = json.Unmarshal(f.raw, &f.text) // changes only a string
+		p.fields = append(p.fields, f)
+	}
+}
+
+// field returns the last field with that name, or the zero value.
+func (p *params) field(name string) field {
+	for _, f := range slices.Backward(p.fields) {
+		if f.name == name {
+			return f
+		}
+	}
+	return field{}
+}
+
+func (p *params) has(name string) bool    { return p.field(name).name != "" }
+func (p *params) text(name string) string { return p.field(name).text }
+
+func (p *params) isTrue(name string) bool {
+	f := p.field(name)
+	return string(f.raw) == "true" || f.raw == nil && f.text == "true"
+}
+
+// add adds a field unless it is there, and reports whether it has done so.
+func (p *params) add(name string, value any) bool {
+	if p.invalid || p.has(name) {
+		return false
+	}
+	raw, _ := json.Marshal(value) // only strings, numbers and lists of strings
+	p.encode(append(slices.Clip(p.fields), field{name, fmt.Sprint(value), raw}))
+	return true
+}
+
+// remove removes the field with that name, unless it is given twice.
+func (p *params) remove(name string) {
+	others := slices.DeleteFunc(slices.Clone(p.fields), func(f field) bool { return f.name == name })
+	if len(others) == len(p.fields)-1 {
+		p.encode(others)
+	}
+}
+
+// encode replaces the fields, and writes them to the body if there is one, and else to the query.
+func (p *params) encode(fields []field) {
+	p.fields = fields
+	if len(p.body) == 0 {
+		values := url.Values{}
+		for _, f := range fields {
+			values.Add(f.name, f.text)
+		}
+		p.query = values.Encode()
+		return
+	}
+	body := []byte("{")
+	for _, f := range fields {
+		name, _ := json.Marshal(f.name) // a string
+		body = fmt.Appendf(body, "%s:%s,", name, f.raw)
+	}
+	p.body = append(bytes.TrimSuffix(body, []byte(",")), '}')
+}
