@@ -126,11 +126,11 @@ func (run *appRun) drain(deadline time.Time) {
 		cancel()
 	})
 	holds := run.holds.revoke()
-	events, names := make([]Event, len(holds)), make([]string, len(holds))
+	names := make([]string, len(holds))
 	for i, t := range holds {
-		events[i], names[i] = t.event(Lost, errStopping.Error()), t.hold.Name()
+		names[i] = t.hold.Name()
+		run.sidecar.notifier.publish(t.event(Lost, errStopping.Error()))
 	}
-	run.sidecar.notifier.publishAll(events)
 	for _, t := range holds {
 		select {
 		case <-t.hold.Context().Done():

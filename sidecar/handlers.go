@@ -1,11 +1,13 @@
 package sidecar
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -18,8 +20,8 @@ import (
 // timeLayout is the format of times in responses.
 const timeLayout = time.RFC3339Nano
 
-// streamHeartbeat is the interval of the comments that keep an idle event stream alive, and the time limit for
-// each write.
+// streamHeartbeat is the interval of the comments that keep an idle event stream alive, and the time that a reader
+// has for the rest of a closed stream.
 const streamHeartbeat = 10 * time.Second
 
 // appHandler serves the listener of the application.
@@ -164,45 +166,35 @@ func (s *sidecar) serveEvents(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusTooManyRequests, "too_many_listeners", "too many event streams are open, or the sidecar is stopping", "close some streams; the limit is --max-listeners")
 		return
 	}
+	control := http.NewResponseController(w)
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	defer unsubscribe()
+	wg.Go(func() { // until then, a write may wait: the reader can need long for a burst of events
+		<-events.open.Done()
+		_ = control.SetWriteDeadline(time.Now().Add(streamHeartbeat))
+	})
 	if r.URL.Path == "/app" {
 		defer s.monitor.connectionOpened()()
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
-	control := http.NewResponseController(w)
-	write := func(format string, args ...any) bool {
-		_ = control.SetWriteDeadline(time.Now().Add(streamHeartbeat))
-		if _, err := fmt.Fprintf(w, format, args...); err != nil {
-			return false
+	const heartbeat = ": here\n\n"
+	for text := heartbeat; ; {
+		if _, err := fmt.Fprint(w, text); err != nil || control.Flush() != nil {
+			return
 		}
-		return control.Flush() == nil
-	}
-	if !write(": here\n\n") {
-		return
-	}
-	heartbeat := time.Tick(streamHeartbeat)
-	for {
-		select {
-		case e, ok := <-events:
-			if !ok || !write("event: %s\ndata: %s\n\n", e.Event, e.json()) {
-				return
-			}
-		case <-heartbeat:
-			if !write(": here\n\n") {
-				return
-			}
-		case <-r.Context().Done():
-			for { // the sidecar may have stopped: write the events of the last releases
-				select {
-				case e, ok := <-events:
-					if ok && write("event: %s\ndata: %s\n\n", e.Event, e.json()) {
-						continue
-					}
-				default:
-				}
-				return
-			}
+		ended := r.Context().Err() != nil || events.open.Err() != nil // the remaining events are still written
+		ctx, cancel := context.WithTimeout(r.Context(), streamHeartbeat)
+		e, ok := events.next(ctx)
+		cancel()
+		switch {
+		case ok:
+			text = fmt.Sprintf("event: %s\ndata: %s\n\n", e.Event, e.json())
+		case ended:
+			return
+		default:
+			text = heartbeat
 		}
 	}
 }

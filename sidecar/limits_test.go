@@ -96,7 +96,7 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 func TestSlowSubscriberIsDisconnected(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()
-	n, err := newNotifier(Notify{}, 2, nil, func(Event) {}, cfg.logger())
+	n, err := newNotifier(&cfg, nil, func(Event) {})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,19 +107,20 @@ func TestSlowSubscriberIsDisconnected(t *testing.T) {
 	defer leave()
 	quick, leaveToo, _ := n.subscribe()
 	defer leaveToo()
+	maxUnreadEvents := 4 * cfg.Limits.MaxHolds
 	for range maxUnreadEvents + 1 {
 		n.publish(Event{Event: Lost})
-		<-quick
+		quick.next(t.Context())
 	}
 	got := 0
-	for range slow { // ends because the channel is closed
+	for _, ok := slow.next(t.Context()); ok; _, ok = slow.next(t.Context()) { // ends because the queue is closed
 		got++
 	}
 	if got != maxUnreadEvents {
 		t.Errorf("the slow subscriber received %d events; want %d", got, maxUnreadEvents)
 	}
 	n.publish(Event{Event: Held})
-	if e := <-quick; e.Event != Held {
+	if e, _ := quick.next(t.Context()); e.Event != Held {
 		t.Errorf("the fast subscriber received %+v", e)
 	}
 	n.close(t.Context())

@@ -5,10 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"maps"
+	"math"
 	"net/http"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -52,11 +51,11 @@ func (e *Event) json() []byte {
 }
 
 const (
-	maxQueuedEvents = 256 // capacity of the queue of each sink: the webhook, the file and the signal
-	maxUnreadEvents = 64  // an event stream that falls further behind is closed
+	eventsPerHold  = 4   // each queue has room for so many events of each hold, because an outage concerns all holds at once
+	minSinkQueue   = 256 // lowest limit of the queue of the webhook, the file or the signal
+	minStreamQueue = 64  // lowest limit of the queue of an event stream
 	// firstPostDelay is the pause after the first failed attempt to post an event; it doubles each time.
 	firstPostDelay = 200 * time.Millisecond
-	maxPacing      = time.Second // see publishAll
 )
 
 // A notifier passes events on to all receivers. Slow receivers never block it.
@@ -69,18 +68,29 @@ type notifier struct {
 
 	ctx     context.Context // for webhook requests and writes to the file; cancelled when close returns or its context ends
 	cancel  context.CancelFunc
-	sinks   []chan Event // queues of the file, the webhook and the signal
+	sinks   []sink
+	burst   int // number of events that each queue must be able to take
 	dropped atomic.Int64
 	wg      sync.WaitGroup
 
 	mu         sync.Mutex
 	closed     bool
 	maxStreams int
-	listeners  map[chan Event]struct{} // one for each open event stream
+	listeners  map[*eventQueue]struct{} // one for each open event stream
 }
 
-func newNotifier(cfg Notify, maxStreams int, signal func(syscall.Signal) error, count func(Event), log *slog.Logger) (*notifier, error) {
-	n := &notifier{cfg: cfg, log: log, signal: signal, count: count, client: newHTTPClient(), maxStreams: maxStreams, listeners: map[chan Event]struct{}{}}
+// A sink is a receiver that stays: the file, the webhook or the signal.
+type sink struct {
+	queue      *eventQueue
+	onlyLosses bool
+}
+
+func newNotifier(config *Config, signal func(syscall.Signal) error, count func(Event)) (*notifier, error) {
+	cfg, holds := config.Notify, min(config.Limits.MaxHolds, math.MaxInt/eventsPerHold-len(config.Claims))+len(config.Claims)
+	n := &notifier{
+		cfg: cfg, log: config.logger(), signal: signal, count: count, client: newHTTPClient(), burst: eventsPerHold * holds,
+		maxStreams: config.Limits.MaxListeners, listeners: map[*eventQueue]struct{}{},
+	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	if cfg.File != "" {
 		// The file is opened once. Stop the sidecar to rotate it.
@@ -90,30 +100,34 @@ func newNotifier(cfg Notify, maxStreams int, signal func(syscall.Signal) error, 
 		}
 		// A named pipe that is not read must not block close.
 		context.AfterFunc(n.ctx, func() { _ = f.SetWriteDeadline(time.Now()) })
-		n.addSink(func(e Event) { n.writeToFile(f, e) }, func() { _ = f.Close() })
+		n.addSink(sink{}, func(e Event) { n.writeToFile(f, e) }, func() { _ = f.Close() })
 	}
 	if cfg.Webhook != "" {
-		n.addSink(n.postToWebhook, func() {})
+		n.addSink(sink{}, n.postToWebhook, func() {})
 	}
 	if cfg.Signal != 0 {
-		n.addSink(n.signalLoss, func() {})
+		n.addSink(sink{onlyLosses: true}, n.signalLoss, func() {})
 	}
 	return n, nil
 }
 
 // addSink starts a goroutine that passes each event to handle.
-func (n *notifier) addSink(handle func(Event), closeSink func()) {
-	queue := make(chan Event, maxQueuedEvents)
-	n.sinks = append(n.sinks, queue)
+func (n *notifier) addSink(s sink, handle func(Event), closeSink func()) {
+	s.queue = newEventQueue(max(n.burst, minSinkQueue))
+	n.sinks = append(n.sinks, s)
 	n.wg.Go(func() {
 		defer closeSink()
-		for e := range queue {
+		for {
+			e, ok := s.queue.next(n.ctx)
+			if !ok {
+				return
+			}
 			handle(e)
 		}
 	})
 }
 
-// publish passes an event to all receivers without blocking. A sink whose queue is full misses the event. An
+// publish passes an event to all receivers without blocking. A sink whose queue is full misses an event. An
 // event stream that is too far behind is closed, so that its client notices the gap.
 func (n *notifier) publish(e Event) {
 	e.Time = time.Now().UTC()
@@ -124,63 +138,40 @@ func (n *notifier) publish(e Event) {
 	if n.closed {
 		return
 	}
-	for _, queue := range n.sinks {
-		select {
-		case queue <- e:
-		default:
+	for _, s := range n.sinks {
+		if s.onlyLosses && e.Event != Lost {
+			continue
+		}
+		if dropped, full := s.queue.pushOrDrop(e); full {
 			n.dropped.Add(1)
-			n.log.Error("event dropped: queue is full", "event", e.Event, "name", e.Name)
+			n.log.Error("event dropped: queue is full", "event", dropped.Event, "name", dropped.Name)
 		}
 	}
 	for queue := range n.listeners {
-		select {
-		case queue <- e:
-		default:
+		if queued := queue.push(e); !queued {
+			n.log.Warn("an event stream is not read, so the sidecar closes it", "unread", queue.limit)
 			delete(n.listeners, queue)
-			close(queue)
+			queue.close()
 		}
 	}
 }
 
-// publishAll publishes more events than a queue can take at once. For up to maxPacing in all, it waits for receivers that
-// fall behind.
-func (n *notifier) publishAll(events []Event) {
-	ctx, cancel := context.WithTimeout(n.ctx, maxPacing)
-	defer cancel()
-	for _, e := range events {
-		for ctx.Err() == nil && n.isCongested() {
-			clock.Sleep(ctx, time.Millisecond)
-		}
-		n.publish(e)
-	}
-}
-
-// isCongested reports whether a receiver's queue is more than half full.
-func (n *notifier) isCongested() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	queues := slices.AppendSeq(slices.Clone(n.sinks), maps.Keys(n.listeners))
-	return slices.ContainsFunc(queues, func(queue chan Event) bool { return len(queue) > cap(queue)/2 })
-}
-
-// subscribe returns a channel with all new events. The channel is closed when its reader is too slow or the
+// subscribe returns a queue with all new events. The queue is closed when its reader is too slow or the
 // sidecar stops. ok is false if there are too many subscribers or the sidecar stops; otherwise the caller must
 // call unsubscribe.
-func (n *notifier) subscribe() (events chan Event, unsubscribe func(), ok bool) {
+func (n *notifier) subscribe() (events *eventQueue, unsubscribe func(), ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.closed || len(n.listeners) >= n.maxStreams {
 		return nil, nil, false
 	}
-	events = make(chan Event, maxUnreadEvents)
+	events = newEventQueue(max(n.burst, minStreamQueue))
 	n.listeners[events] = struct{}{}
 	return events, func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		if _, there := n.listeners[events]; there {
-			delete(n.listeners, events)
-			close(events)
-		}
+		delete(n.listeners, events)
+		events.close()
 	}, true
 }
 
@@ -192,10 +183,10 @@ func (n *notifier) close(ctx context.Context) {
 	n.closed = true
 	for queue := range n.listeners {
 		delete(n.listeners, queue)
-		close(queue)
+		queue.close()
 	}
-	for _, queue := range n.sinks {
-		close(queue)
+	for _, s := range n.sinks {
+		s.queue.close()
 	}
 	n.mu.Unlock()
 	n.wg.Wait()
@@ -226,10 +217,7 @@ func (n *notifier) postToWebhook(e Event) {
 	}
 }
 
-func (n *notifier) signalLoss(e Event) {
-	if e.Event != Lost {
-		return
-	}
+func (n *notifier) signalLoss(Event) {
 	if err := n.signal(n.cfg.Signal); err != nil {
 		n.dropped.Add(1)
 		n.log.Warn("cannot signal the application", "signal", n.cfg.Signal, "err", err)

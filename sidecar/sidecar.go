@@ -76,7 +76,7 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 		connected: make(chan struct{}), runChanged: make(chan struct{}),
 	}
 	s.metrics = newMetrics(s)
-	if s.notifier, err = newNotifier(cfg.Notify, cfg.Limits.MaxListeners, s.monitor.signal, s.countEvent, s.log); err != nil {
+	if s.notifier, err = newNotifier(&cfg, s.monitor.signal, s.countEvent); err != nil {
 		return err
 	}
 	for _, c := range cfg.Claims {

@@ -98,7 +98,7 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 	{
 		rule: "a stopping sidecar reports the application's holds as lost",
 		file: "sidecar/apprun.go",
-		old:  "publishAll(events)", new: "publishAll(nil)",
+		old:  "t.event(Lost,", new: "t.event(Held,",
 		failure: "but the cluster has no such entry",
 	},
 	{
