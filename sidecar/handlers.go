@@ -163,7 +163,7 @@ func (s *sidecar) serveState(w http.ResponseWriter, _ *http.Request) {
 func (s *sidecar) serveEvents(w http.ResponseWriter, r *http.Request) {
 	events, unsubscribe, ok := s.notifier.subscribe()
 	if !ok {
-		refuse(w, http.StatusTooManyRequests, "too_many_listeners", "too many event streams are open, or the sidecar is stopping", "close some streams; the limit is --max-listeners")
+		refuse(w, http.StatusTooManyRequests, "too_many_listeners", "too many event streams are open, or the sidecar is stopping", "close some streams of GET /events, but keep one stream for the event lost, and GET /app; the limit is --max-listeners")
 		return
 	}
 	control := http.NewResponseController(w)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 )
 
@@ -23,6 +24,9 @@ type field struct {
 	text string          // the value as in a query: a string has no quotation marks
 	raw  json.RawMessage // the value as in a body
 }
+
+// emptyBody matches the bodies that axios and PHP send instead of none.
+var emptyBody = regexp.MustCompile(`^\s*(\{\s*\}|\[\s*\]|null)\s*$`)
 
 func parseParams(query string, body []byte) params {
 	p := params{query: query, body: body}

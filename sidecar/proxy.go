@@ -29,7 +29,10 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	switch p.route.effect {
-	case onlyAtMembers, closesSession:
+	case closesSession:
+		refuse(w, http.StatusNotFound, "not_here", "sidecars do not close sessions", "release each hold by its token, because all threads share the sidecar's session; close a session of your own at a member")
+		return
+	case onlyAtMembers:
 		refuse(w, http.StatusNotFound, "not_here", "sidecars do not forward "+r.Method+" "+r.URL.Path, "send the request to a member")
 		return
 	case opensSession:
@@ -257,7 +260,7 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 	case errors.Is(err, context.Canceled):
 		refuse(w, http.StatusServiceUnavailable, "uncertain", "the connection was closed before the answer", "keep both of its directions open until the answer arrives")
 	case errors.Is(err, errAppGone), errors.Is(err, errStopping):
-		refuse(w, http.StatusConflict, "app_absent", err.Error(), "acquire the locks again when the application and the sidecar run; the sidecar releases all earlier holds")
+		refuse(w, http.StatusConflict, "app_absent", err.Error(), "stop the work, and acquire the locks again when the application and the sidecar run; the sidecar releases all earlier holds")
 	case errors.Is(err, sdk.ErrNotPermitted):
 		refuse(w, http.StatusForbidden, "not_permitted", err.Error(), "give the account of the sidecar's --secret-file or --cert-file more rights")
 	case !inDoubt && errors.Is(err, errEarlierRequest):
@@ -265,7 +268,7 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 	case !inDoubt && (errors.Is(err, errNoMember) || errors.Is(err, sdk.ErrUnreachable) || errors.Is(err, sdk.ErrUnauthenticated)):
 		refuse(w, http.StatusServiceUnavailable, "unavailable", err.Error(), "check the members of --endpoints with 'lockkeeper health --ready'")
 	default:
-		refuse(w, http.StatusServiceUnavailable, "uncertain", err.Error(), "check whether the request took effect before you repeat it")
+		refuse(w, http.StatusServiceUnavailable, "uncertain", err.Error(), "repeat an acquire, with its request_id if it had one, and work only after it succeeds; before you repeat another request, check whether it took effect")
 	}
 }
 
@@ -275,5 +278,5 @@ func refuseLost(w http.ResponseWriter, code string, err error) {
 	if lost, ok := errors.AsType[*sdk.LostError](err); ok {
 		cause = lost.Cause
 	}
-	writeProblem(w, http.StatusGone, code, map[string]any{"detail": err.Error(), "cause": cause, "fix": "acquire again, without a session or ticket from before"})
+	writeProblem(w, http.StatusGone, code, map[string]any{"detail": err.Error(), "cause": cause, "fix": "stop the work, and acquire again, without a session or ticket from before"})
 }

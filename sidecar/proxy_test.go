@@ -326,7 +326,7 @@ func TestForbiddenRequestsAreRejected(t *testing.T) {
 		{http.MethodPost, "/v1/locks/" + testName(t, "l") + "/acquire", strings.Repeat(" ", 1001), http.StatusRequestEntityTooLarge, "body_too_large"},
 		{http.MethodPost, "/v1/locks/" + testName(t, "l") + "/acquire?ttl=30s", "", http.StatusBadRequest, "bad_request"},
 		{http.MethodPost, "/v1/locks/" + testName(t, "l") + "/acquire", `{"labels":{}}`, http.StatusBadRequest, "bad_request"},
-		{http.MethodPost, "/v1/locks/" + testName(t, "l") + "/acquire", "[]", http.StatusBadRequest, "bad_request"},
+		{http.MethodPost, "/v1/locks/" + testName(t, "l") + "/acquire", "[1]", http.StatusBadRequest, "bad_request"},
 		{http.MethodPost, "/v1/locks/" + testName(t, "l") + "/acquire", `{"wait":`, http.StatusBadRequest, "bad_request"},
 	} {
 		t.Run(x.method+" "+x.path, func(t *testing.T) {

@@ -80,9 +80,14 @@ func (p *proxyRequest) parse(query string, body []byte) {
 		p.body = body
 		return
 	}
+	if emptyBody.Match(body) {
+		body = nil
+	}
 	p.params = parseParams(query, body)
-	if p.route.effect.concernsHold() && p.text("request_id") == "" {
-		p.remove("request_id")
+	for _, id := range []string{"request_id", "id"} {
+		if p.route.effect.concernsHold() && p.text(id) == "" { // members take an empty id for none
+			p.remove(id)
+		}
 	}
 	if p.names == nil {
 		_ = json.Unmarshal(p.field("names").raw, &p.names) // the member reports invalid names

@@ -3,6 +3,7 @@ package sidecar
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -70,10 +71,10 @@ func FuzzAddDefaults(f *testing.F) {
 func TestUndoRequestNeedsAGeneratedRequestID(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct{ path, query, body, undo string }{
-		{"/v1/locks/a/b/acquire", "", `{}`, "/v1/locks/a/b/release"},
+		{"/v1/locks/a/b/acquire", "", `{"wait":"1s"}`, "/v1/locks/a/b/release"},
 		{"/v1/locks/a/acquire", "wait=1s", ``, "/v1/locks/a/release"},
 		{"/v1/semaphores/a/enqueue", "", `{"permits":2}`, "/v1/semaphores/a/release"},
-		{"/v1/elections/a/campaign", "", `{}`, "/v1/elections/a/resign"},
+		{"/v1/elections/a/campaign", "", `{"wait":"1s"}`, "/v1/elections/a/resign"},
 		{"/v1/multilocks/acquire", "", `{"names":["a","b"]}`, "/v1/multilocks/release"},
 		{"/v1/locks/a/acquire", "", `{"session":"mine"}`, "/v1/locks/a/release"},
 		{"/v1/double-barriers/a/enter", "", `{"count":2}`, "/v1/double-barriers/a/leave"},
@@ -81,8 +82,10 @@ func TestUndoRequestNeedsAGeneratedRequestID(t *testing.T) {
 		{"/v1/multilocks/acquire", "", ``, ""},
 		{"/v1/locks/a/acquire", "", `{"request_id":"mine"}`, ""},
 		{"/v1/locks/a/acquire", "request_id=mine", ``, ""},
-		{"/v1/locks/a/acquire", "", `[]`, ""},
-		{"/v1/locks/a/acquire", "wait=1s", `{}`, ""},
+		{"/v1/locks/a/acquire", "", `[1]`, ""},
+		{"/v1/locks/a/acquire", "wait=1s", `{"owner":"me"}`, ""},
+		{"/v1/locks/a/acquire", "wait=1s", `{}`, "/v1/locks/a/release"},
+		{"/v1/double-barriers/a/enter", "", `{"count":2,"id":""}`, "/v1/double-barriers/a/leave"},
 		{"/v1/locks/a/release", "", `{}`, ""},
 		{"/v1/locks/a/acquire", "%zz", ``, ""},
 	} {
@@ -93,7 +96,7 @@ func TestUndoRequestNeedsAGeneratedRequestID(t *testing.T) {
 			undo = p.undo.path
 			var fields, asked map[string]any
 			must(0, json.Unmarshal(p.undo.body, &fields))
-			if x.body != "" {
+			if len(p.body) > 0 {
 				must(0, json.Unmarshal(p.body, &asked))
 				for _, key := range []string{"session", "request_id", "id", "names"} {
 					if !reflect.DeepEqual(fields[key], asked[key]) {
@@ -104,6 +107,43 @@ func TestUndoRequestNeedsAGeneratedRequestID(t *testing.T) {
 		}
 		if undo != x.undo {
 			t.Errorf("%s?%s %s has the undo path %q; want %q", x.path, x.query, x.body, undo, x.undo)
+		}
+	}
+}
+
+func TestEmptyBodiesAreNoBody(t *testing.T) {
+	t.Parallel()
+	r, name := startSidecar(t), testName(t, "l")
+	lock, value := r.appURL+"/v1/locks/"+name, r.appURL+"/v1/data/"+testName(t, "v")
+	for _, body := range []string{"{}", "null", "[]", " [ ]\n"} {
+		for _, query := range []string{"", "?wait=1s"} {
+			token := requestOK(t, http.MethodPost, lock+"/acquire"+query, body).token()
+			if got, want := heldByRequests(t, r), fmt.Sprint("lock ", name, " ", token); got != want {
+				t.Errorf("after acquire%s with %q, the holds are %q; want %q", query, body, got, want)
+			}
+			requestOK(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), body)
+		}
+		requestOK(t, http.MethodPut, value, body)
+		if got := requestOK(t, http.MethodGet, value, "").text; got != body {
+			t.Errorf("the value is %q; want %q", got, body)
+		}
+	}
+}
+
+// With the token of the only hold, a thread could confirm or release the hold of another.
+func TestSidecarNeitherAddsNorReplacesTheCallersToken(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ path, body, want string }{
+		{"/v1/locks/a/keepalive", "", ""},
+		{"/v1/elections/a/keepalive", "", ""},
+		{"/v1/semaphores/a/keepalive", "", ""},
+		{"/v1/locks/a/keepalive", `{"token":7}`, "7"},
+		{"/v1/locks/a/release", `{"token":null}`, "null"},
+	} {
+		p := newPost(tt.path, "", tt.body)
+		p.addDefaults("me", func(string) int64 { return 42 })
+		if sent := parseParams(p.query, p.body); sent.text("token") != tt.want {
+			t.Errorf("%s %s became ?%s %s; want the token %q", tt.path, tt.body, p.query, p.body, tt.want)
 		}
 	}
 }
