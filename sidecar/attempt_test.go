@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -97,4 +98,46 @@ func TestSidecarRepeatsOnlyReleasesThatEndOneAcquire(t *testing.T) {
 	if a := requestOK(t, http.MethodPost, lock+"/keepalive", ""); a.token() != outer.token() {
 		t.Errorf("keepalive = %s; want the outer hold", a.text)
 	}
+}
+
+// The member does each release, but the first answer is lost.
+func TestEachHoldDecidesWhetherItsReleaseByTokenIsRepeated(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		before, acquire string
+		maxHolds, want  int
+	}{
+		"reentrant is false":              {"b/acquire", "reentrant=false", 9, http.StatusOK},
+		"another lock is reentrant":       {"b/acquire?reentrant=true", "", 9, http.StatusOK},
+		"another reader is reentrant":     {"a/acquire?reentrant=true&mode=read", "mode=read", 9, http.StatusOK},
+		"a plain hold is not watched":     {"b/acquire?reentrant=true", "reentrant=false", 1, http.StatusOK},
+		"a reentrant hold is not watched": {"b/acquire", "reentrant=true", 1, http.StatusBadGateway},
+		"the hold is in another session":  {"b/acquire", "reentrant=true&session=", 9, http.StatusBadGateway},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var releases atomic.Int32
+			at := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+				if releases.Add(1) == 1 {
+					w.WriteHeader(http.StatusBadGateway)
+					w = httptest.NewRecorder()
+				}
+				member.ServeHTTP(w, r)
+			}, withMaxHolds(tt.maxHolds)) + "/v1/locks/" + testName(t, "")
+			if strings.HasSuffix(tt.acquire, "session=") {
+				tt.acquire += requestOK(t, http.MethodPost, member+"/v1/sessions?ttl=10m", "").string("session")
+			}
+			requestOK(t, http.MethodPost, at+tt.before, "")
+			hold := requestOK(t, http.MethodPost, at+"a/acquire?"+tt.acquire, "")
+			release := fmt.Sprint(at, "a/release?token=", hold.token(), "&session=", hold.string("session"))
+			if got := request(t, http.MethodPost, release, ""); got.status != tt.want {
+				t.Errorf("the release = %d %s; want %d", got.status, got.text, tt.want)
+			}
+		})
+	}
+}
+
+// withMaxHolds also shortens the stop, which waits for holds beyond that limit.
+func withMaxHolds(n int) func(*Config) {
+	return func(c *Config) { c.Limits.MaxHolds, c.Limits.StopTimeout = n, checkInterval }
 }

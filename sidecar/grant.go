@@ -58,6 +58,13 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byt
 		if session.Err() != nil {
 			err = errSessionLost
 		}
-		return cmp.Or(context.Cause(run.ctx), context.Cause(ctx), err)
+		if err := cmp.Or(context.Cause(run.ctx), context.Cause(ctx), err); err != nil {
+			return err
+		}
+		err = p.visit.deliver(reports)
+		if err != nil && !p.changesNothing() {
+			return &uncertainError{err}
+		}
+		return err
 	})
 }

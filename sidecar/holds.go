@@ -6,10 +6,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -35,8 +37,8 @@ func (t *trackedHold) event(event, why string) Event {
 // learns of them from the members' responses to these requests.
 type requestHolds struct {
 	sidecar   *sidecar
-	reentrant atomic.Bool // the application has asked for a reentrant lock
-	unwatched atomic.Bool // it has got a hold beyond Limits.MaxHolds
+	ledger    atomic.Pointer[ledger] // of the latest session; nil before the first
+	unwatched atomic.Bool            // the application has got a hold beyond Limits.MaxHolds
 
 	mu         sync.Mutex
 	tracked    map[holdKey]*trackedHold
@@ -60,6 +62,10 @@ type holdReport struct {
 	Permits  int          `json:"permits"`
 	Holds    []holdReport `json:"holds"`    // if the request was for several locks: one for each
 	Released []holdReport `json:"released"` // the same for a release of several locks
+}
+
+func (r *holdReport) contender() contenderID {
+	return contenderID{r.Name, attempt.UUIDOf(r.Ticket.znode()), r.Permits > 0}
 }
 
 // parseReports returns a report for each name of a successful response, and at least one.
@@ -134,6 +140,9 @@ func (h *requestHolds) forgetCandidates() {
 // removeLocked removes a hold or a candidate that has ended.
 func (h *requestHolds) removeLocked(key holdKey) {
 	delete(h.tracked, key)
+	if l := h.ledger.Load(); l != nil {
+		l.noteEnd(key)
+	}
 	maps.DeleteFunc(h.candidates, func(_ ticket, candidate holdKey) bool { return candidate == key })
 }
 
@@ -200,6 +209,23 @@ func (h *requestHolds) otherDelivered(r *holdReport) ticket {
 		}
 	}
 	return ""
+}
+
+// tokenNamesOneAcquire reports whether a request has a token whose hold is known not to be reentrant, or ends as a whole.
+func (h *requestHolds) tokenNamesOneAcquire(p *proxyRequest) bool {
+	token, err := strconv.ParseInt(p.text("token"), 10, 64)
+	if err != nil || p.isForced() || p.route.kind == Semaphore {
+		return err == nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	l := h.ledger.Load()
+	return !slices.ContainsFunc(p.names, func(name string) bool {
+		if t := h.tracked[holdKey{name, token}]; t != nil {
+			return t.ticket.part(ticketEntry) != ""
+		}
+		return p.namedSession() != l.session.ID().String() || l.mayBeReentrant(name) // another session may also be used at a member
+	})
 }
 
 // onlyToken returns the token of the hold with that name. It returns 0 if there is none, or more than one.

@@ -93,11 +93,8 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 	p.session = session.ID().String()
 	s.warnOfReleaseByName(p)
 	p.addDefaults(s.client.Load().Owner(), run.holds.onlyToken)
-	if p.has("reentrant") {
-		run.holds.reentrant.Store(true)
-	}
 	if p.route.effect.reducesHold() {
-		p.namesOneAcquire = p.ticket != "" || p.has("request_id") || p.has("token") && !run.holds.reentrant.Load()
+		p.namesOneAcquire = p.ticket != "" || p.has("request_id") || run.holds.tokenNamesOneAcquire(p)
 	}
 	var live *sdk.Session
 	if p.route.effect.givesUp() { // a former session may still have the hold
@@ -105,7 +102,12 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 	} else {
 		live, err = s.findSession(ctx, p.namedSession(), false)
 	}
-	if live != nil && p.undo == nil && !p.namesOneAcquire { // it could get a hold that is being released
+	unresolved := false
+	if l := run.holds.ledger.Load(); l.session == live && !p.route.effect.givesUp() && p.route.kind != "" {
+		p.visit = l.begin(p)
+		defer func() { run.endVisit(p, unresolved) }()
+	}
+	if live != nil && p.undo == nil && (p.visit != nil || !p.namesOneAcquire) { // it could get a hold that is being released
 		err = run.holds.awaitReleases(ctx, p.names)
 	}
 	switch {
@@ -120,7 +122,7 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 		if live != nil { // a wait ends with the session, even if the cluster still has it
 			defer context.AfterFunc(live.Context(), func() { cancel(cmp.Or(context.Cause(lifetime), errSessionLost)) })()
 		}
-		run.forwardGrant(ctx, w, p)
+		unresolved = run.forwardGrant(ctx, w, p)
 	}
 }
 

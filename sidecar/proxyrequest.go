@@ -23,6 +23,9 @@ type proxyRequest struct {
 	ticket  ticket // of a request to /v1/tickets/…
 	session string // the application's, if the request may concern one of its holds
 
+	namesSession bool   // the application has sent the field session
+	visit        *visit // nil unless the answer may return a contender of the sidecar's live session
+
 	// names are the names that the request concerns. For a ticket, these are the name of its queue and the name above it,
 	// because a semaphore's queue is below its name.
 	names []string
@@ -35,7 +38,7 @@ type proxyRequest struct {
 
 	// undo releases the hold that this request acquires. The sidecar sends it if the application disconnects or
 	// the request fails. It is nil if the request acquires nothing or is invalid, or if the application has chosen
-	// the request_id and can therefore repeat the request.
+	// the request_id and can therefore repeat the request; see ledger.
 	undo *proxyRequest
 
 	// attemptFields is nil unless the sidecar numbers the attempts of this request. It has further fields that only
@@ -89,6 +92,7 @@ func (p *proxyRequest) parse(query string, body []byte) {
 			p.remove(id)
 		}
 	}
+	p.namesSession = p.has("session")
 	if p.names == nil {
 		_ = json.Unmarshal(p.field("names").raw, &p.names) // the member reports invalid names
 	}
@@ -138,7 +142,7 @@ func (p *proxyRequest) addDefaults(owner string, tokenOf func(name string) int64
 	if p.invalid || p.method != post || p.isForced() { // a ticket names its session, and a forced release may concern any
 		return
 	}
-	anonymous := !p.has("owner") && !p.has("session")
+	anonymous := !p.has("owner") && !p.namesSession
 	p.add("session", p.session)
 	switch {
 	case p.route.effect.joinsQueue():

@@ -200,6 +200,16 @@ func unknownRoute(method, path string) route {
 	return route{}
 }
 
+// readablePath returns the path that reads a lock or a semaphore. A name that ends like an action needs a slash.
+func readablePath(path string) string {
+	for _, method := range []string{get, post} {
+		if r, _ := findRoute(method, path); strings.Contains(r.pattern, "}/") {
+			return path + "/"
+		}
+	}
+	return path
+}
+
 // collectionOf returns the segment of a path after /v1/, such as "locks".
 func collectionOf(path string) string {
 	collection, _, _ := strings.Cut(strings.TrimPrefix(path, "/v1/"), "/")

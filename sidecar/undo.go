@@ -42,12 +42,13 @@ func (r forwardResult) succeeded() bool {
 // mayHaveAcquired reports whether a request that has failed may have left a hold or a waiter behind. The error of one
 // attempt does not show what other attempts have done.
 func (p *proxyRequest) mayHaveAcquired(result forwardResult) bool {
-	return result.isUnsettled() || p.attempts > 1
+	return result.isUnsettled() || p.attempts > 1 || p.inDoubt
 }
 
 // forwardGrant forwards a request whose response may report a hold. Unless the application gets that response, and if the
-// request has an undo request, forwardGrant withdraws the waiter or releases the hold in the background.
-func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
+// request has an undo request, forwardGrant withdraws the waiter or releases the hold in the background. unresolved
+// reports that an attempt may have acquired something that the application has not received.
+func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *proxyRequest) (unresolved bool) {
 	parent, settle := ctx, func() {}
 	if p.undo != nil {
 		parent = run.releasing // the request outlasts its caller, so that the undo request can come after it
@@ -65,7 +66,7 @@ func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *p
 	case <-ctx.Done():
 		run.undo(p, answered, cancel, settle)
 		run.sidecar.refuseUnanswered(w, context.Cause(ctx))
-		return
+		return true
 	}
 	if result.succeeded() {
 		result.err = run.approveGrant(ctx, p, result.resp.body)
@@ -73,13 +74,14 @@ func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *p
 	if !result.succeeded() && p.mayHaveAcquired(result) {
 		run.undo(p, nil, cancel, settle) // before the error is written, so that the application's next request waits for it
 		_ = run.sidecar.writeResponse(w, result)
-		return
+		return true
 	}
 	if run.sidecar.writeResponse(w, result) != nil && result.succeeded() {
 		run.undo(p, nil, cancel, settle)
-		return
+		return true
 	}
 	settle()
+	return p.inDoubt
 }
 
 // undo releases in the background what p has acquired, if p has an undo request. answered is nil unless p still runs. Then

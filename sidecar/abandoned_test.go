@@ -1,0 +1,173 @@
+package sidecar
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// abandonTTL is the TTL of the tests that wait for it. Their cases share a sidecar, so that they wait once.
+const abandonTTL = 5 * time.Second
+
+// A lossyApp is an application behind a sidecar whose member loses the answers to some requests.
+type lossyApp struct {
+	t        *testing.T
+	url      string
+	releases sync.Map // by path, the body of the last release that had one
+}
+
+func startLossyApp(t *testing.T, maxHolds int) *lossyApp {
+	app := &lossyApp{t: t}
+	app.url = startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if r.Header.Get("Accept") == "nothing" {
+			w.WriteHeader(http.StatusInternalServerError)
+			w = httptest.NewRecorder()
+		}
+		if actionOf(r.URL.Path) == "release" && r.ContentLength > 0 {
+			body, _ := io.ReadAll(r.Body)
+			app.releases.Store(r.URL.Path, string(body))
+			r.Body = io.NopCloser(strings.NewReader(string(body)))
+		}
+		member.ServeHTTP(w, r)
+	}, withMaxHolds(maxHolds), func(c *Config) { c.TTL = abandonTTL })
+	return app
+}
+
+// play sends requests about a name, such as "locks/NAME/acquire BODY". The answer to one that begins with "!" is lost.
+func (a *lossyApp) play(name string, steps ...string) {
+	a.t.Helper()
+	for _, step := range steps {
+		step, loses := strings.CutPrefix(strings.ReplaceAll(step, "NAME", testName(a.t, name)), "!")
+		path, body, _ := strings.Cut(step, " ")
+		accept := "*/*"
+		if loses {
+			accept = "nothing"
+		}
+		if got := request(a.t, http.MethodPost, a.url+"/v1/"+path, body, "Accept", accept); (got.status/100 != 2) != loses {
+			a.t.Fatalf("%s = %d %s", step, got.status, got.text)
+		}
+	}
+}
+
+const (
+	ownAcquire   = "locks/NAME/acquire?request_id=mine"
+	ownMultilock = `multilocks/acquire {"request_id":"mine","names":["NAME","NAME/other"]}`
+)
+
+func TestAbandonedAcquireIsUndoneAfterATTL(t *testing.T) {
+	t.Parallel()
+	app := startLossyApp(t, 100)
+	session := openAppSession(t, app.url)
+	requestOK(t, http.MethodPost, member+"/v1/locks/"+testName(t, "waiter")+"/acquire?ttl=10m", "")
+	requestOK(t, http.MethodPost, member+"/v1/semaphores/"+testName(t, "queued")+"/acquire?ttl=10m&limit=1", "")
+	for name, steps := range map[string][]string{
+		"lock":         {"!" + ownAcquire},
+		"like/release": {"!" + ownAcquire},
+		"reentrant":    {"!" + ownAcquire + "&reentrant=true", "!" + ownAcquire + "2&reentrant=true"},
+		"reused":       {ownAcquire, "locks/NAME/release?request_id=mine", "!" + ownAcquire},
+		"several":      {"!" + ownMultilock},
+		"waiter":       {"!locks/NAME/enqueue?request_id=mine"},
+		"permits":      {"!semaphores/NAME/acquire?request_id=mine&limit=2&permits=2"},
+		"queued":       {"!semaphores/NAME/enqueue?request_id=mine"},
+		"leader":       {"!elections/NAME/campaign?request_id=mine"},
+	} {
+		app.play(name, steps...)
+	}
+	time.Sleep(abandonTTL / 4)
+	lastAttempt := time.Now()
+	app.play("lock", "!"+ownAcquire)
+	eventually(t, "all are undone", func() bool { return countContenders(t, session) == 0 })
+	if took := time.Since(lastAttempt); took < abandonTTL {
+		t.Errorf("the undo came %v after the last attempt; want a TTL, %v", took, abandonTTL)
+	}
+
+	app.play("lock", ownAcquire)
+	path := "/v1/locks/" + testName(t, "lock") + "/release"
+	undo, _ := app.releases.Load(path)
+	request(t, http.MethodPost, member+path, undo.(string))
+	if holderToken(t, testName(t, "lock")) == 0 {
+		t.Errorf("a late copy of %s has ended the next hold with that id", undo)
+	}
+}
+
+// The sidecar watches none of these holds.
+func TestAcquireThatTheApplicationMayKnowIsNeverUndone(t *testing.T) {
+	t.Parallel()
+	app := startLossyApp(t, 1)
+	session := openAppSession(t, app.url)
+	app.play("watched", "locks/NAME/acquire")
+	const enqueue, enqueuePermit = "locks/NAME/enqueue?request_id=mine", "semaphores/NAME/enqueue?request_id=mine"
+	for name, steps := range map[string][]string{
+		"before":    {ownAcquire, "!" + ownAcquire},
+		"after":     {"!" + ownAcquire, ownAcquire},
+		"keepalive": {"!" + ownAcquire, "locks/NAME/keepalive"},
+		"downgrade": {"!" + ownAcquire + "&mode=write", "locks/NAME/downgrade"},
+		"proclaim":  {"!elections/NAME/campaign?request_id=mine", "elections/NAME/proclaim?value=a"},
+		"several":   {"!" + ownMultilock, "locks/NAME/keepalive"},
+		"session":   {"!" + ownAcquire + "&session=" + session, "!" + ownAcquire},
+		"reentrant": {"locks/NAME/acquire?reentrant=true", "!" + ownAcquire + "&reentrant=true"},
+		"ticket":    {"locks/NAME/acquire", enqueue, "!" + enqueue},
+		"new-token": {"semaphores/NAME/acquire?limit=1&request_id=a", enqueuePermit, "semaphores/NAME/release?request_id=a", "!" + enqueuePermit},
+	} {
+		app.play(name, steps...)
+	}
+	want := countContenders(t, session)
+	time.Sleep(2 * abandonTTL / sweepsPerTTL) // so that the next one has a later turn
+	app.play("abandoned", "!"+ownAcquire)
+	waitUntilFree(t, testName(t, "abandoned"))
+	for path := range app.releases.Range {
+		if !strings.HasSuffix(path.(string), "/abandoned/release") {
+			t.Errorf("the sidecar has sent %s", path)
+		}
+	}
+	if got := countContenders(t, session); got != want {
+		t.Errorf("%d holds and waiters are left; want %d", got, want)
+	}
+}
+
+// The answer to a keepalive is on its way while the sidecar searches for an abandoned hold.
+func TestHoldIsEitherDeliveredOrUndone(t *testing.T) {
+	t.Parallel()
+	run, session := startRun(t)
+	l := run.holds.ledger.Load()
+	for _, answerIsFirst := range []bool{true, false} {
+		lock := "/v1/locks/" + testName(t, fmt.Sprint(answerIsFirst))
+		answer := requestOK(t, http.MethodPost, member+lock+"/acquire?request_id=mine&session="+session.ID().String(), "")
+		grant := parseReports([]byte(answer.text))
+		acquire := l.begin(newPost(lock+"/acquire", "request_id=mine", ""))
+		acquire.end("mine")
+		r, later := acquire.records[0], time.Now().Add(time.Hour)
+		keepAlive := l.begin(newPost(lock+"/keepalive", "", ""))
+		if answerIsFirst {
+			must(0, keepAlive.deliver(grant))
+		}
+		undone := l.conclude(r, search{began: later, token: grant[0].Token}) != nil
+		if delivered := keepAlive.deliver(grant) == nil; delivered != answerIsFirst || undone == delivered {
+			t.Errorf("the answer is first: %t; delivered: %t; undone: %t", answerIsFirst, delivered, undone)
+		}
+		keepAlive.end("")
+		l.noteEnd(holdKey{r.name, grant[0].Token})
+		l.conclude(r, search{began: later, complete: true})
+	}
+	if l.size != 0 || len(l.records) != 0 || len(l.visits) != 0 {
+		t.Errorf("the ledger still has %d records, %v, and the visits %v", l.size, l.records, l.visits)
+	}
+}
+
+func TestFullLedgerUndoesNothing(t *testing.T) {
+	t.Parallel()
+	run, _ := startRun(t)
+	l, p := run.holds.ledger.Load(), newPost("/v1/locks/a/acquire", "request_id=mine", "")
+	first := l.begin(p)
+	first.end("mine")
+	l.size = maxLedgerRecords
+	l.begin(p)
+	if l.conclude(first.records[0], search{began: time.Now().Add(time.Hour), token: 7}) != nil || !l.mayBeReentrant("b") {
+		t.Error("the ledger relies on its records, although it has missed a request")
+	}
+}

@@ -1,0 +1,247 @@
+package sidecar
+
+import (
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// maxLedgerRecords limits a ledger. One that has missed an acquire proves nothing for the rest of its session.
+const maxLedgerRecords = 1 << 16
+
+// A ledger records the contenders (holders and waiters) of one session that several requests can share: those with the
+// application's own request_id, and reentrant ones. It knows which of them the application has received, also beyond
+// Limits.MaxHolds, and so which are abandoned.
+//
+// Lock requestHolds.mu before its mutex.
+type ledger struct {
+	session *sdk.Session
+	log     *slog.Logger
+	sweeper sync.Once // starts appRun.undoAbandoned
+
+	mu         sync.Mutex
+	records    map[string][]*record // by name
+	size       int
+	incomplete bool
+	visits     map[*visit]struct{}
+}
+
+// A contenderID identifies a contender of a session, whichever token it has. A later contender may have it again.
+type contenderID struct {
+	name    string
+	uuid    string // in the name of its znode
+	permits bool
+}
+
+// A record has the state of one contenderID. It exists while it has attempts, a delivered token or failed requests.
+type record struct {
+	contenderID
+	reentrant bool
+	names     []string // all names of its request
+
+	attempts   int       // running requests of the application
+	lastEnd    time.Time // of such a request, or of the search for its contender
+	failed     []string  // the ids of requests that may have left the contender behind
+	delivered  int64     // the highest token that an answer has returned, until that token has ended
+	proclaimed int64     // the highest token at this name that an answer has returned without a ticket
+	exempt     bool      // the application may know the contender in another way
+}
+
+// A visit is a running request whose answer may return a contender.
+type visit struct {
+	ledger  *ledger
+	names   []string
+	records []*record     // of which it is an attempt
+	undone  []contenderID // whose undo has begun while it was running
+}
+
+func newLedger(session *sdk.Session, log *slog.Logger) *ledger {
+	return &ledger{session: session, log: log, records: map[string][]*record{}, visits: map[*visit]struct{}{}}
+}
+
+// sharedUUID returns the UUID that members give the request's contenders, or "" if no other request can share them.
+func (p *proxyRequest) sharedUUID() string {
+	switch {
+	case !p.route.effect.joinsQueue():
+	case p.isTrue("reentrant"):
+		return attempt.UUIDFor("reentrant\x00" + p.session + "\x00" + p.text("owner"))
+	case p.undo == nil:
+		return attempt.UUIDFor(p.text("request_id"))
+	}
+	return ""
+}
+
+// begin records a request before it waits for the running releases of its names. Call end after its answer.
+func (l *ledger) begin(p *proxyRequest) *visit {
+	v, uuid := &visit{ledger: l, names: p.names}, p.sharedUUID()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.visits[v] = struct{}{}
+	if uuid == "" || l.incomplete {
+		return v
+	}
+	if l.size >= maxLedgerRecords {
+		l.incomplete = true
+		l.log.Error("too many holds and tickets: in this session, the application must release its failed requests by their request_id")
+		return v
+	}
+	for _, name := range p.names {
+		id := contenderID{name, uuid, p.route.kind == Semaphore}
+		r := l.findLocked(id)
+		if r == nil {
+			r = &record{contenderID: id, reentrant: p.isTrue("reentrant"), names: p.names}
+			l.records[name] = append(l.records[name], r)
+			l.size++
+		}
+		r.attempts++
+		r.exempt = r.exempt || p.namesSession // the application can repeat such a request at a member
+		v.records = append(v.records, r)
+	}
+	return v
+}
+
+// end records the end of a request. failedID is its request_id if it may have left a contender behind, and else empty.
+func (v *visit) end(failedID string) {
+	l := v.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.visits, v)
+	for _, r := range v.records {
+		r.attempts--
+		r.lastEnd = time.Now()
+		if failedID != "" && !slices.Contains(r.failed, failedID) {
+			r.failed = append(r.failed, failedID)
+		}
+		l.pruneLocked(r.name)
+	}
+}
+
+// deliver records that the application gets an answer. It fails if the answer may return a contender that is being undone.
+func (v *visit) deliver(reports []holdReport) error {
+	if v == nil {
+		return nil
+	}
+	l := v.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, report := range reports {
+		if slices.Contains(v.undone, report.contender()) || report.Ticket == "" && len(v.undone) > 0 {
+			return errEarlierRequest
+		}
+	}
+	for _, report := range reports {
+		id := report.contender()
+		for _, r := range l.records[report.Name] {
+			switch {
+			case report.Ticket == "":
+				r.proclaimed = max(r.proclaimed, report.Token)
+			case r.contenderID == id:
+				if r.delivered == 0 && len(reports) < len(r.names) {
+					l.exemptAllLocked(r)
+				}
+				r.delivered = max(r.delivered, report.Token)
+			}
+		}
+	}
+	return nil
+}
+
+// exemptAllLocked exempts all locks of r's request. The application has received one of them, and may infer the others.
+func (l *ledger) exemptAllLocked(r *record) {
+	for _, name := range r.names {
+		if other := l.findLocked(contenderID{name: name, uuid: r.uuid}); other != nil {
+			other.exempt = true
+		}
+	}
+}
+
+// noteEnd records that a hold or a waiter has ended. A later contender with its id is new to the application.
+func (l *ledger) noteEnd(key holdKey) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range l.records[key.name] {
+		if r.delivered != key.token {
+			continue
+		}
+		r.delivered = 0
+		if r.exempt {
+			r.failed = nil
+		}
+	}
+	l.pruneLocked(key.name)
+}
+
+// mayBeReentrant reports whether the session may have a reentrant contender of that name.
+func (l *ledger) mayBeReentrant(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.incomplete || slices.ContainsFunc(l.records[name], func(r *record) bool { return r.reentrant })
+}
+
+// abandoned returns the records whose contenders are due to be undone.
+func (l *ledger) abandoned() (due []*record) {
+	before := time.Now().Add(-l.session.TTL())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, records := range l.records {
+		for _, r := range records {
+			if l.isAbandonedLocked(r, before) {
+				due = append(due, r)
+			}
+		}
+	}
+	return due
+}
+
+func (l *ledger) isAbandonedLocked(r *record, before time.Time) bool {
+	return len(r.failed) > 0 && r.attempts == 0 && r.delivered == 0 && !r.exempt && !l.incomplete && r.lastEnd.Before(before)
+}
+
+// conclude handles the result of a search for r's contender. It returns the request ids to undo. The caller must have begun a
+// release of the name if the search has found a token: later requests wait for that, and running ones cannot deliver it.
+func (l *ledger) conclude(r *record, found search) (requestIDs []string) {
+	before := found.began.Add(-l.session.TTL())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.isAbandonedLocked(r, before) {
+		return nil
+	}
+	r.lastEnd = time.Now() // the search is repeated until it proves that the contender is gone
+	if found.token == 0 && found.complete {
+		r.failed = nil
+		l.pruneLocked(r.name)
+	}
+	if found.token == 0 || found.token == r.proclaimed {
+		return nil
+	}
+	for v := range l.visits {
+		if slices.Contains(v.names, r.name) {
+			v.undone = append(v.undone, r.contenderID)
+		}
+	}
+	return slices.Clone(r.failed)
+}
+
+func (l *ledger) findLocked(id contenderID) *record {
+	for _, r := range l.records[id.name] {
+		if r.contenderID == id {
+			return r
+		}
+	}
+	return nil
+}
+
+// pruneLocked removes the records of a name that are no longer needed.
+func (l *ledger) pruneLocked(name string) {
+	all := l.records[name]
+	kept := slices.DeleteFunc(all, func(r *record) bool { return r.attempts == 0 && r.delivered == 0 && len(r.failed) == 0 })
+	l.size -= len(all) - len(kept)
+	l.records[name] = kept
+	if len(kept) == 0 {
+		delete(l.records, name)
+	}
+}
