@@ -56,7 +56,7 @@ func TestGrantIsWithheldAfterALossDuringTheStartOfItsWatch(t *testing.T) {
 			run, session := startRun(t)
 			body := fmt.Sprintf(`{"session":"%s","names":[%q,%q]}`, session.ID(), testName(t, "a"), testName(t, "b"))
 			grant := []byte(requestOK(t, http.MethodPost, member+"/v1/multilocks/acquire", body).text)
-			first := must(run.holds.track(t.Context(), Lock, &parseReports(grant)[0], session)).hold
+			first := must(run.holds.track(t.Context(), Lock, &parseReports(grant)[0], session, 0)).hold
 			ctx := hookedContext{t.Context(), sync.OnceFunc(func() {
 				tt.lose(t, first)
 				<-first.Context().Done()

@@ -38,8 +38,12 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byt
 			continue
 		}
 		var t *trackedHold
-		if t, err = run.holds.track(ctx, kind, &r, session); err != nil {
+		maxHold := cmp.Or(p.maxHold, p.visit.maxHoldOf(&r))
+		if t, err = run.holds.track(ctx, kind, &r, session, maxHold); err != nil {
 			break
+		}
+		if maxHold > 0 {
+			run.holds.limit(t, maxHold)
 		}
 		if t != nil {
 			watched = append(watched, t)
@@ -52,7 +56,7 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byt
 		}
 		if _, lost := errors.AsType[*sdk.LostError](err); lost || errors.Is(err, sdk.ErrReleased) {
 			err = fmt.Errorf("%w: %w", errHoldLost, err)
-		} else if err != nil {
+		} else if err != nil && !errors.Is(err, errCannotLimit) {
 			err = &uncertainError{fmt.Errorf("watch the hold: %w", err)}
 		}
 		if session.Err() != nil {

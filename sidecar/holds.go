@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -20,13 +21,17 @@ type holdKey struct {
 	token int64
 }
 
-// A trackedHold is a hold that a request has acquired, with the SDK's hold that watches it. requestHolds.mu guards the flags.
+// A trackedHold is a hold that a request has acquired, with the SDK's hold that watches it. requestHolds.mu guards the
+// fields from delivered on.
 type trackedHold struct {
 	kind      Kind
 	hold      *sdk.Hold
 	ticket    ticket
 	delivered bool // a response has returned it to the application
-	revoked   bool // the sidecar is stopping, and has reported it as lost
+	revoked   bool // the sidecar has reported it as lost, because it is stopping or for max_hold
+
+	limit    *time.Timer // ends it at limitEnd; nil: it has no max_hold
+	limitEnd time.Time
 }
 
 func (t *trackedHold) event(event, why string) Event {
@@ -139,6 +144,9 @@ func (h *requestHolds) forgetCandidates() {
 
 // removeLocked removes a hold or a candidate that has ended.
 func (h *requestHolds) removeLocked(key holdKey) {
+	if t := h.tracked[key]; t != nil && t.limit != nil {
+		t.limit.Stop()
+	}
 	delete(h.tracked, key)
 	if l := h.ledger.Load(); l != nil {
 		l.noteEnd(key)
@@ -146,14 +154,18 @@ func (h *requestHolds) removeLocked(key holdKey) {
 	maps.DeleteFunc(h.candidates, func(_ ticket, candidate holdKey) bool { return candidate == key })
 }
 
-// track starts watching a hold, unless it is tracked already. It returns nil if Limits.MaxHolds is reached.
-func (h *requestHolds) track(ctx context.Context, kind Kind, r *holdReport, s *sdk.Session) (*trackedHold, error) {
+// track starts watching a hold, unless it is tracked already. It returns nil if Limits.MaxHolds is reached, and
+// for a hold with a maxHold also an error.
+func (h *requestHolds) track(ctx context.Context, kind Kind, r *holdReport, s *sdk.Session, maxHold time.Duration) (*trackedHold, error) {
 	key := holdKey{r.Name, r.Token}
 	h.mu.Lock()
 	known, full := h.tracked[key], len(h.tracked) >= h.sidecar.cfg.Limits.MaxHolds
 	h.mu.Unlock()
 	if known != nil {
 		return known, nil
+	}
+	if full && maxHold > 0 {
+		return nil, errCannotLimit
 	}
 	if full {
 		h.unwatched.Store(true)
@@ -335,10 +347,10 @@ func (h *requestHolds) revoke() (revoked []*trackedHold) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, t := range h.tracked {
-		t.revoked = true
-		if t.delivered {
+		if t.delivered && !t.revoked {
 			revoked = append(revoked, t)
 		}
+		t.revoked = true
 	}
 	return revoked
 }
@@ -365,7 +377,11 @@ func (h *requestHolds) list() []holdView {
 	h.mu.Lock()
 	views := make([]holdView, 0, len(h.tracked))
 	for _, t := range h.tracked {
-		views = append(views, newHoldView(t.kind, t.hold))
+		view := newHoldView(t.kind, t.hold)
+		if t.limit != nil && t.limitEnd.Before(t.hold.Deadline()) {
+			view.Deadline = t.limitEnd.UTC().Format(timeLayout)
+		}
+		views = append(views, view)
 	}
 	h.mu.Unlock()
 	slices.SortFunc(views, func(a, b holdView) int { return strings.Compare(a.Name, b.Name) })

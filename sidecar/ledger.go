@@ -43,12 +43,13 @@ type record struct {
 	reentrant bool
 	names     []string // all names of its request
 
-	attempts   int       // running requests of the application
-	lastEnd    time.Time // of such a request, or of the search for its contender
-	failed     []string  // the ids of requests that may have left the contender behind
-	delivered  int64     // the highest token that an answer has returned, until that token has ended
-	proclaimed int64     // the highest token at this name that an answer has returned without a ticket
-	exempt     bool      // the application may know the contender in another way
+	attempts   int           // running requests of the application
+	lastEnd    time.Time     // of such a request, or of the search for its contender
+	failed     []string      // the ids of requests that may have left the contender behind
+	delivered  int64         // the highest token that an answer has returned, until that token has ended
+	proclaimed int64         // the highest token at this name that an answer has returned without a ticket
+	maxHold    time.Duration // of the latest request
+	exempt     bool          // the application may know the contender in another way
 }
 
 // A visit is a running request whose answer may return a contender.
@@ -98,6 +99,7 @@ func (l *ledger) begin(p *proxyRequest) *visit {
 			l.size++
 		}
 		r.attempts++
+		r.maxHold = p.maxHold
 		r.exempt = r.exempt || p.namesSession // the application can repeat such a request at a member
 		v.records = append(v.records, r)
 	}
@@ -148,6 +150,19 @@ func (v *visit) deliver(reports []holdReport) error {
 		}
 	}
 	return nil
+}
+
+// maxHoldOf returns the max_hold of the request that has acquired a hold, or 0. Its own answer may have been lost.
+func (v *visit) maxHoldOf(report *holdReport) time.Duration {
+	if v == nil {
+		return 0
+	}
+	v.ledger.mu.Lock()
+	defer v.ledger.mu.Unlock()
+	if r := v.ledger.findLocked(report.contender()); r != nil {
+		return r.maxHold
+	}
+	return 0
 }
 
 // exemptAllLocked exempts all locks of r's request. The application has received one of them, and may infer the others.

@@ -146,3 +146,14 @@ func TestEventStreamReportsReleasesOnShutdown(t *testing.T) {
 		waitUntilFree(t, n)
 	}
 }
+
+func TestMaxHoldSignalsTheApplication(t *testing.T) {
+	t.Parallel()
+	app := exec.CommandContext(t.Context(), "sleep", "120")
+	must(0, app.Start())
+	r := startSidecar(t, func(c *Config) { c.App.Watch, c.App.PID, c.Notify.Signal = WatchPID, app.Process.Pid, syscall.SIGUSR1 })
+	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+testName(t, "l")+"/acquire?max_hold=1s", "")
+	if err := app.Wait(); app.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGUSR1 {
+		t.Errorf("the application has ended with %v; want SIGUSR1", err)
+	}
+}

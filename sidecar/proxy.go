@@ -64,7 +64,7 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if field := p.sessionField(); field != "" {
-		refuseField(w, field, "applies only to a new session, but the request uses the application's session", "remove it, and set --ttl and --labels of the sidecar")
+		refuseField(w, field, "applies only to a new session, but the request uses the application's session", "remove it, and set --ttl and --labels of the sidecar; to end a hold after a fixed time, give max_hold, and stop the work by then")
 		return
 	}
 	run := s.joinAppRun(r.Context())
@@ -91,6 +91,10 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 		return
 	}
 	p.session = session.ID().String()
+	if err := p.takeMaxHold(run.holds.hasRoom); err != nil {
+		s.refuseUnanswered(w, err)
+		return
+	}
 	s.warnOfReleaseByName(p)
 	p.addDefaults(s.client.Load().Owner(), run.holds.onlyToken)
 	if p.route.effect.reducesHold() {
@@ -250,6 +254,10 @@ func (s *sidecar) refuseAppAbsent(w http.ResponseWriter) {
 
 // refuseUnanswered reports why no member has answered a request, or why the sidecar withholds the answer.
 func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
+	if input, ok := errors.AsType[*InputError](err); ok {
+		refuseField(w, input.Field, input.Problem, input.Fix)
+		return
+	}
 	if !errors.Is(err, errSessionLost) && !errors.Is(err, errHoldLost) {
 		w.Header().Set("Retry-After", "1")
 	}

@@ -23,8 +23,9 @@ type proxyRequest struct {
 	ticket  ticket // of a request to /v1/tickets/…
 	session string // the application's, if the request may concern one of its holds
 
-	namesSession bool   // the application has sent the field session
-	visit        *visit // nil unless the answer may return a contender of the sidecar's live session
+	maxHold      time.Duration // see takeMaxHold; 0: no limit
+	namesSession bool          // the application has sent the field session
+	visit        *visit        // nil unless the answer may return a contender of the sidecar's live session
 
 	// names are the names that the request concerns. For a ticket, these are the name of its queue and the name above it,
 	// because a semaphore's queue is below its name.

@@ -1,0 +1,78 @@
+package sidecar
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// maxHoldField limits the length of a hold, whose caller may die while the application lives. Members do not know this field.
+const maxHoldField = "max_hold"
+
+var errCannotLimit = invalid(maxHoldField, "try again when the application has fewer holds, or raise --max-holds", "needs a hold that the sidecar watches, but --max-holds is reached")
+
+// takeMaxHold moves the field max_hold to p.maxHold. It returns an [*InputError] if the sidecar could not enforce it.
+func (p *proxyRequest) takeMaxHold(hasRoom func(names []string) bool) error {
+	if !p.has(maxHoldField) {
+		return nil
+	}
+	text := p.text(maxHoldField)
+	p.remove(maxHoldField)
+	p.maxHold, _ = time.ParseDuration(text) // 0 after an error
+	switch {
+	case p.has(maxHoldField):
+		return invalid(maxHoldField, "give it once", "is given twice")
+	case p.route.effect != acquires:
+		return invalid(maxHoldField, "send it with acquire or campaign, which can also wait", "does not apply to this request")
+	case p.maxHold <= 0:
+		return invalid(maxHoldField, `give it with a unit, for example "30s"`, "%.40q is not a duration above 0", text)
+	case p.isTrue("reentrant"):
+		return invalid(maxHoldField, "use a lock that is not reentrant", "would also end the other acquires of a reentrant hold")
+	case cmp.Or(p.namedSession(), p.session) != p.session:
+		return invalid(maxHoldField, "acquire without a session, or rely on the ttl of your own", "applies only to the sidecar's session")
+	case !hasRoom(p.names):
+		return errCannotLimit
+	}
+	return nil
+}
+
+// hasRoom reports whether the sidecar can probably watch holds of these names. A name that is held needs no room yet: the
+// request may be a repetition, or wait for that hold's end. approveGrant checks again.
+func (h *requestHolds) hasRoom(names []string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	room := h.sidecar.cfg.Limits.MaxHolds - len(h.tracked)
+	for key := range h.tracked {
+		if room >= len(names) {
+			break
+		}
+		if slices.Contains(names, key.name) {
+			room++
+		}
+	}
+	return room >= len(names)
+}
+
+// limit ends a hold after maxHold, unless it has a limit already: a repeated acquire does not extend it.
+func (h *requestHolds) limit(t *trackedHold, maxHold time.Duration) {
+	key := holdKey{t.hold.Name(), int64(t.hold.Token())}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if t.limit != nil || h.tracked[key] != t {
+		return
+	}
+	t.limitEnd = time.Now().Add(maxHold)
+	t.limit = time.AfterFunc(maxHold, func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.tracked[key] != t || t.hold.Err() != nil {
+			return // onState handles its end
+		}
+		if t.delivered && !t.revoked {
+			h.sidecar.notifier.publish(t.event(Lost, fmt.Sprintf("the hold has reached its max_hold of %v", maxHold)))
+		}
+		t.revoked = true
+		_ = t.hold.Release() // by its token, in the background; an error means that it is lost already
+	})
+}

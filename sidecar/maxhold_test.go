@@ -1,0 +1,70 @@
+package sidecar
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMaxHoldReportsALossAndReleases(t *testing.T) {
+	t.Parallel()
+	app := startLossyApp(t, 100)
+	session, streams := openAppSession(t, app.url), map[string]*eventStream{}
+	app.play("next", "locks/NAME/acquire?max_hold=2s&request_id=mine", "locks/NAME/release?request_id=mine", ownAcquire)
+	began := time.Now()
+	for name, steps := range map[string][]string{
+		"lock":      {"locks/NAME/acquire?max_hold=2s"},
+		"defaults":  {`locks/NAME/acquire {"max_hold":"2s","reentrant":false,"session":"` + session + `"}`},
+		"several":   {`multilocks/acquire {"names":["NAME","NAME/other"],"max_hold":"2s"}`},
+		"permits":   {"semaphores/NAME/acquire?max_hold=2s&limit=2&permits=2"},
+		"leader":    {`elections/NAME/campaign {"max_hold":"2s"}`},
+		"downgrade": {"locks/NAME/acquire?max_hold=4s&mode=write", "locks/NAME/downgrade"},
+		"repeated":  {ownAcquire + "&max_hold=4s", ownAcquire + "&max_hold=1h"},
+		"keepalive": {"!" + ownAcquire + "&max_hold=2s", "locks/NAME/keepalive"},
+	} {
+		streams[name] = openStream(t, app.url+"/events")
+		app.play(name, steps...)
+	}
+	for name, events := range streams {
+		if e := events.next(t, Lost, testName(t, name)); !strings.Contains(e.Why, "max_hold") || e.Time.Sub(began) < 2*time.Second {
+			t.Errorf("the event is %+v; want one for max_hold, at least 2 s after %v", e, began)
+		}
+	}
+	eventually(t, "the holds are released", func() bool { return countContenders(t, session) <= 1 })
+	if holderToken(t, testName(t, "next")) == 0 {
+		t.Error("the limit of a released hold has ended the next one")
+	}
+}
+
+func TestMaxHoldIsRefusedIfItCannotBeEnforced(t *testing.T) {
+	t.Parallel()
+	app, name := startSidecar(t, withMaxHolds(1)).appURL, testName(t, "l")
+	lock := app + "/v1/locks/" + name
+	refused := func(action, body, want string) {
+		t.Helper()
+		got := request(t, http.MethodPost, lock+action, body)
+		checkProblem(t, got, http.StatusBadRequest, "bad_request")
+		if !strings.Contains(got.text, "max_hold") || !strings.Contains(got.text, want) {
+			t.Errorf("%s %s = %s; want max_hold and %q in it", action, body, got.text, want)
+		}
+	}
+	own := requestOK(t, http.MethodPost, member+"/v1/sessions?ttl=1m", "").string("session")
+	refused("/acquire?max_hold=1h&session="+own, "", "sidecar's session")
+	refused("/acquire?max_hold=1h&reentrant=true", "", "reentrant")
+	refused("/enqueue?max_hold=1h", "", "does not apply")
+	refused("/keepalive?max_hold=1h", "", "does not apply")
+	refused("/acquire?max_hold=1h&max_hold=2h", "", "twice")
+	refused("/acquire?ttl=1h", "", `"field":"ttl"`)
+	for _, value := range []string{`30`, `"30"`, `"0"`, `"-1s"`, `""`, `null`} {
+		refused("/acquire", fmt.Sprintf(`{"max_hold":%s}`, value), "not a duration")
+	}
+	for range 2 { // the repetition needs no room
+		requestOK(t, http.MethodPost, lock+"/acquire?max_hold=1h&mode=read&request_id=mine", "")
+	}
+	refused("/other/acquire?max_hold=1h", "", "--max-holds")
+	refused("/acquire?max_hold=1h&mode=read", "", "--max-holds") // only after its grant
+	session := openAppSession(t, app)
+	eventually(t, "only the first hold is left", func() bool { return countContenders(t, session) == 1 })
+}
