@@ -147,3 +147,14 @@ func TestSidecarNeitherAddsNorReplacesTheCallersToken(t *testing.T) {
 		}
 	}
 }
+
+func TestKeepAliveWithATokenDoesNotConfirmTheHoldOfAnotherThread(t *testing.T) {
+	t.Parallel()
+	name := testName(t, "l")
+	lock := startSidecar(t).appURL + "/v1/locks/" + name
+	lost := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+	forceRelease(t, name)
+	held := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+	checkProblem(t, request(t, http.MethodPost, fmt.Sprint(lock, "/keepalive?token=", lost), ""), http.StatusGone, "hold_lost")
+	requestOK(t, http.MethodPost, fmt.Sprint(lock, "/keepalive?token=", held), "")
+}
