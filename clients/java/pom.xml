@@ -124,6 +124,66 @@
             </configuration>
           </plugin>
           <plugin>
+            <!-- SilenceTest also runs the library with these older clients. -->
+            <artifactId>maven-dependency-plugin</artifactId>
+            <version>3.6.1</version>
+            <executions>
+              <execution>
+                <!-- The versions that Spring Cloud 2023.0 selects. -->
+                <id>zookeeper-3.6</id>
+                <goals>
+                  <goal>copy</goal>
+                </goals>
+                <configuration>
+                  <outputDirectory>${project.build.directory}/zookeeper-3.6</outputDirectory>
+                  <artifactItems>
+                    <artifactItem>
+                      <groupId>org.apache.zookeeper</groupId>
+                      <artifactId>zookeeper</artifactId>
+                      <version>3.6.0</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.apache.zookeeper</groupId>
+                      <artifactId>zookeeper-jute</artifactId>
+                      <version>3.6.0</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.apache.curator</groupId>
+                      <artifactId>curator-client</artifactId>
+                      <version>5.1.0</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.apache.curator</groupId>
+                      <artifactId>curator-framework</artifactId>
+                      <version>5.1.0</version>
+                    </artifactItem>
+                  </artifactItems>
+                </configuration>
+              </execution>
+              <execution>
+                <id>zookeeper-3.8</id>
+                <goals>
+                  <goal>copy</goal>
+                </goals>
+                <configuration>
+                  <outputDirectory>${project.build.directory}/zookeeper-3.8</outputDirectory>
+                  <artifactItems>
+                    <artifactItem>
+                      <groupId>org.apache.zookeeper</groupId>
+                      <artifactId>zookeeper</artifactId>
+                      <version>3.8.4</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.apache.zookeeper</groupId>
+                      <artifactId>zookeeper-jute</artifactId>
+                      <version>3.8.4</version>
+                    </artifactItem>
+                  </artifactItems>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
             <artifactId>maven-pmd-plugin</artifactId>
             <version>3.28.0</version>
             <configuration>

@@ -6,6 +6,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import java.lang.reflect.Field;
 import java.lang.reflect.InaccessibleObjectException;
+import java.lang.reflect.Method;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -73,9 +74,17 @@ record Session(CuratorFramework curator, ZooKeeper zooKeeper) {
         }
     }
 
+    /** Closes the connection, and keeps the session. It can block. */
+    void closeSocket() throws ReflectiveOperationException {
+        Object sender = field(ClientCnxn.class, "sendThread", field(ZooKeeper.class, "cnxn", zooKeeper));
+        Method close = sender.getClass().getDeclaredMethod("testableCloseSocket");
+        close.setAccessible(true); // NOPMD: before 3.9, no public method calls it
+        close.invoke(sender);
+    }
+
     private static Object field(Class<?> type, String name, Object instance) throws ReflectiveOperationException {
         Field field = type.getDeclaredField(name);
-        field.setAccessible(true); // NOPMD: ZooKeeper's client has no method that returns its thread
+        field.setAccessible(true); // NOPMD: ZooKeeper's client has no method that returns its threads
         return field.get(instance);
     }
 

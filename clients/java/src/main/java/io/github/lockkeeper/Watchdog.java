@@ -3,6 +3,7 @@ package io.github.lockkeeper;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import java.lang.reflect.InaccessibleObjectException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.HashSet;
@@ -12,7 +13,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import javax.security.auth.login.Configuration;
-import org.apache.zookeeper.Testable;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ConnectStringParser;
 import org.apache.zookeeper.client.ZKClientConfig;
@@ -183,10 +183,10 @@ final class Watchdog {
     /** Closes the connection, and keeps the session. It can block. */
     private void disconnect() {
         try {
-            Testable.class.getMethod("closeSocket").invoke(session.zooKeeper().getTestable());
+            session.closeSocket();
             probe(); // the client's thread notices the closed socket only when it has something to send
             LOG.warn("Closed the connection to a member that does not answer, to keep the session's locks");
-        } catch (ReflectiveOperationException e) { // ZooKeeper 3.8 lacks the method
+        } catch (ReflectiveOperationException | InaccessibleObjectException e) {
             LOG.warn("Cannot close the connection to a member that does not answer", e);
         }
     }

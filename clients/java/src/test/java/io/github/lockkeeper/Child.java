@@ -35,7 +35,11 @@ final class Child implements AutoCloseable {
 
     /** Starts a JVM. It has ShedLock only if it needs it. */
     static Child java(Class<?> main, String... arguments) throws IOException {
-        String classPath = Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
+        return java(System.getProperty("java.class.path"), main, arguments);
+    }
+
+    static Child java(String libraries, Class<?> main, String... arguments) throws IOException {
+        String classPath = Stream.of(libraries.split(File.pathSeparator))
                 .filter(entry -> main == JobProgram.class || !entry.contains("shedlock-core"))
                 .collect(Collectors.joining(File.pathSeparator));
         String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.lockkeeper.Relay.Cut;
+import java.io.File;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
@@ -18,6 +19,8 @@ import org.apache.zookeeper.ZooDefs.OpCode;
 import org.apache.zookeeper.client.ZKClientConfig;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** When a session leaves its member, and when it stays. Each relay stands for one member. */
 class SilenceTest extends Fixture {
@@ -41,6 +44,18 @@ class SilenceTest extends Fixture {
         first.close();
         assertTrue(waiter.get().token() < newerThanWaiter, "the waiter has lost its place");
         assertEquals(List.of(1, 1), relays.stream().map(Relay::connections).toList());
+    }
+
+    /** Maven copies the older clients. They come before the library's own, 3.9, on the class path. */
+    @ParameterizedTest
+    @ValueSource(strings = {"3.6", "3.8", "3.9"})
+    void aHoldLeavesASilentMemberWithEachZooKeeperClient(String version) throws Exception {
+        String libraries = "target/check/zookeeper-" + version + "/*" + File.pathSeparator
+                + System.getProperty("java.class.path");
+        Child program = closeLater(Child.java(libraries, SilenceProgram.class, member().zooKeeper(), name));
+        program.awaitLine("client " + version + ".");
+        assertEquals("true", program.awaitLine("held with NIO: "));
+        assertEquals("true", program.awaitLine("held with Netty: "));
     }
 
     @Test
@@ -172,12 +187,12 @@ class SilenceTest extends Fixture {
         assertFalse(waiter.isDone());
     }
 
-    private static String addresses(List<Relay> relays) {
+    static String addresses(List<Relay> relays) {
         return String.join(",", relays.stream().map(Relay::address).toList());
     }
 
     /** Silences the client's member, and returns when the other one has answered. */
-    private static void failOver(CuratorFramework curator, List<Relay> relays) throws Exception {
+    static void failOver(CuratorFramework curator, List<Relay> relays) throws Exception {
         int used = relays.get(0).connections() > 0 ? 0 : 1;
         relays.get(used).cut(Cut.BOTH);
         await(() -> relays.get(1 - used).connections() > 0);
