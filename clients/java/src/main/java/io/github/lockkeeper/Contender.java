@@ -51,7 +51,6 @@ final class Contender {
     private volatile String path; // null until the entry was seen
     private volatile Entry watched; // the entry ahead, until its deletion is reported
     private boolean waited;
-    private boolean warned;
 
     Contender(Session session, String directory, Mode mode, byte[] owner) {
         this.session = session;
@@ -220,11 +219,8 @@ final class Contender {
     }
 
     private void warnOfOwnHold() {
-        if (LOG.isWarnEnabled() && !warned && queue.holders.stream().anyMatch(holder -> holder.thread.equals(thread))) {
-            warned = true;
-            LOG.warn("The thread {} waits for the lock \"{}\", which it holds. Unless another thread closes that hold,"
-                    + " the wait cannot succeed. For nested calls, use reentrantLock of one Lockkeeper",
-                    thread.getName(), directory.substring(1), new Throwable("the waiting call"));
+        if (queue.holders.stream().anyMatch(holder -> holder.thread.equals(thread))) {
+            OwnHoldWarning.log(directory.substring(1));
         }
     }
 

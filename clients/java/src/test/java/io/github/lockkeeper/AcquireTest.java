@@ -296,10 +296,10 @@ class AcquireTest extends Fixture {
     }
 
     @Test
-    void aThreadThatWaitsForItsOwnLockGetsOneWarning() throws Exception {
+    void aThreadThatWaitsForItsOwnLockGetsOneWarningForEachCallingLine() throws Exception {
         Child program = closeLater(Child.java(NestingProgram.class, member().zooKeeper(), name));
         assertEquals("", program.awaitLine("done"));
-        assertEquals(List.of("nested"), program.lines().filter(line -> line.contains("which it holds"))
+        assertEquals(List.of("handing", "nested"), program.lines().filter(line -> line.contains("which it holds"))
                 .map(line -> line.replaceFirst(".*The thread (\\w+) waits.*", "$1")).toList());
     }
 
