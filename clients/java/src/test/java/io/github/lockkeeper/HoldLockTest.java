@@ -189,6 +189,21 @@ class HoldLockTest extends Fixture {
     }
 
     @Test
+    void theUnlockOfALostHoldLeavesTheNextThreadsHold() throws Exception {
+        HoldLock shared = client().reentrantLock(name);
+        shared.lock();
+        member().post("locks/" + name + "/release?force=true").ok();
+        Hold next = inBackground(() -> {
+            shared.lock();
+            return shared.currentHold();
+        }).get();
+        assertThrows(LockLostException.class, shared::unlock);
+        assertThrows(IllegalMonitorStateException.class, shared::unlock);
+        assertFalse(shared.tryLock());
+        next.check();
+    }
+
+    @Test
     void aLostHoldLeavesOnlyAtUnlock() throws Exception {
         int timeout = 3 * SHORT / 2;
         var curator = curator(member().zooKeeper(), timeout);

@@ -190,6 +190,19 @@ class ShedLockTest extends Fixture {
     }
 
     @Test
+    void theUnlockOfALostRunLeavesTheNextHoldOfItsProvider() throws Exception {
+        LockProvider shared = provider();
+        SimpleLock lost = shared.lock(job(name, Duration.ZERO)).orElseThrow();
+        member().post("locks/" + name + "/release?force=true").ok();
+        SimpleLock next = shared.lock(job(name, Duration.ZERO)).orElseThrow();
+        lost.unlock();
+        lost.unlock();
+        assertTrue(shared.lock(job(name, Duration.ZERO)).isEmpty());
+        LockkeeperLockProvider.currentHold().check();
+        next.unlock();
+    }
+
+    @Test
     void aGapIsWrittenAlthoughItsAnswerIsLost() throws Exception {
         Relay relay = relay();
         var provider = new LockkeeperLockProvider(new Lockkeeper(curator(relay.address(), LONG)));
