@@ -32,10 +32,14 @@ func TestSpring(t *testing.T) {
 
 	// The example is built first, so that the other builds run while its test waits for a session to expire.
 	example := filepath.Join(w.checkout, "examples", "spring")
+	bean, err := os.ReadFile("testdata/Reminders.java")
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(example, "src/main/java/example/Reminders.java"), bean, 0o644))
 	w.maven(t, example, "mvn -Pcheck verify")
 	jar := filepath.Join(example, "target", "report.jar")
 	t.Run("one replica runs each tick", func(t *testing.T) { testReplicas(t, jar) })
-	t.Run("a job keeps its lock after SIGTERM", func(t *testing.T) { testShutdown(t, jar) })
+	t.Run("a job keeps its lock after SIGTERM", func(t *testing.T) { testShutdown(t, jar, false) })
+	t.Run("a job keeps its lock after SIGTERM if a bean uses the scheduler", func(t *testing.T) { testShutdown(t, jar, true) })
 	t.Run("the manual's JUnit test passes", func(t *testing.T) { testManualJUnit(t, w) })
 	t.Run("the manual's code does what it says", func(t *testing.T) { testManualCode(t, w) })
 }
@@ -85,14 +89,14 @@ func testReplicas(t *testing.T, jar string) {
 
 // testShutdown stops a replica in a job. With virtual threads, Spring does not wait for the job by default. Before Java 21,
 // it ignores that setting and waits for one phase of its shutdown, which the test makes short.
-func testShutdown(t *testing.T, jar string) {
+func testShutdown(t *testing.T, jar string, usesScheduler bool) {
 	t.Parallel()
 	cluster := clustertest.Start(t, 1, clustertest.Options{})
 	s := &service{orders: filepath.Join(t.TempDir(), "orders")}
 	must(t, syscall.Mkfifo(s.orders, 0o600))
 	s.replicas = append(s.replicas, startJar(t, "the replica", javaWithVirtualThreads(), jar,
 		"--lockkeeper.members="+cluster.Members[0].ZooKeeper, "--lockkeeper.session-timeout=40s",
-		"--report.cron=* * * * * *", "--report.gap=1h", "--report.orders="+s.orders,
+		"--report.cron=* * * * * *", "--report.gap=1h", "--report.orders="+s.orders, fmt.Sprint("--reminders=", usesScheduler),
 		"--spring.threads.virtual.enabled=true", "--spring.main.keep-alive=true", "--spring.lifecycle.timeout-per-shutdown-phase=1ms",
 		"--logging.level.org.springframework.context.annotation.AnnotationConfigApplicationContext=debug"))
 	runner := s.nextRun(t)

@@ -169,7 +169,8 @@ public final class Hold implements AutoCloseable {
         }
     }
 
-    private void lose(Reason reason) {
+    /** Reports a loss, unless the hold has already ended. */
+    void lose(Reason reason) {
         synchronized (monitor) {
             if (end != null) {
                 return;

@@ -10,7 +10,7 @@ public final class LockLostException extends LockkeeperException {
         DELETED("was released by force, or its znode was deleted"),
         /** The cluster has not confirmed the hold in time: the connection was cut, or this process was paused. */
         UNCONFIRMED("was not confirmed in time, so its session may expire"),
-        /** The session has expired or was closed, or the Curator client was closed. */
+        /** The session has expired or was closed, or the Curator client or the ShedLock provider was closed. */
         SESSION_ENDED("has ended with its session"),
         /** The program has closed the hold. Only {@link Hold#check} reports this. */
         RELEASED("is already released");

@@ -30,15 +30,27 @@ import org.slf4j.LoggerFactory;
  *   <li>The lock has the job's name. If that is not a valid name, it is URL-encoded and follows {@code shedlock-}.
  * </ul>
  */
-public final class LockkeeperLockProvider implements ExtensibleLockProvider {
+public final class LockkeeperLockProvider implements ExtensibleLockProvider, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LockkeeperLockProvider.class);
     private static final ThreadLocal<Deque<Hold>> HOLDS = ThreadLocal.withInitial(ConcurrentLinkedDeque::new);
+    private static final Duration DEFAULT_CLOSE_WAIT = Duration.ofMinutes(10);
 
     private final Lockkeeper lockkeeper;
+    private final Duration closeWait;
+    private final RunningJobs jobs = new RunningJobs();
 
-    /** Takes the jobs' locks with this client. */
+    /** Takes the jobs' locks with this client. {@link #close} waits up to ten minutes. */
     public LockkeeperLockProvider(Lockkeeper lockkeeper) {
+        this(lockkeeper, DEFAULT_CLOSE_WAIT);
+    }
+
+    /** Takes the jobs' locks with this client. {@link #close} waits up to closeWait, and not at all if that is zero. */
+    public LockkeeperLockProvider(Lockkeeper lockkeeper, Duration closeWait) {
         this.lockkeeper = Objects.requireNonNull(lockkeeper, "lockkeeper");
+        this.closeWait = Objects.requireNonNull(closeWait, "closeWait");
+        if (closeWait.isNegative()) {
+            throw new IllegalArgumentException("closeWait is negative; use more than the duration of the longest job");
+        }
     }
 
     /**
@@ -55,14 +67,40 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
     }
 
     /**
-     * Returns nothing if the lock is held, if an earlier run's {@code lockAtLeastFor} has not passed, or if the thread
-     * is interrupted.
+     * Returns nothing if the lock is held, if an earlier run's {@code lockAtLeastFor} has not passed, if the thread is
+     * interrupted, or if {@link #close} was called.
      *
      * @throws LockkeeperException if the cluster rejects a request or does not answer in time, or if the value
      *     {@code NAME/not-before} is not a time
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration job) {
+        return jobs.admit(job.getName()).flatMap(running -> {
+            Optional<SimpleLock> run = Optional.empty();
+            try {
+                run = acquire(job, running);
+                return run;
+            } finally {
+                if (run.isEmpty()) {
+                    running.end();
+                }
+            }
+        });
+    }
+
+    /**
+     * Skips all new jobs, and waits for the running ones, also in an interrupted thread. When the wait is over, it
+     * marks their holds as lost. Their locks stay until the jobs end or the Curator client closes. It does not wait for
+     * a job that has itself called this method or {@link System#exit}.
+     *
+     * <p>Call it before you close the Curator client. Spring does so if both are beans.
+     */
+    @Override
+    public void close() {
+        jobs.close(closeWait);
+    }
+
+    private Optional<SimpleLock> acquire(LockConfiguration job, RunningJobs.Job running) {
         String name = job.getName();
         if (!Lockkeeper.isValidName(name)) {
             name = "shedlock-" + URLEncoder.encode(name, UTF_8);
@@ -73,17 +111,19 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
             }
             long requested = System.nanoTime();
             Optional<Hold> hold = lockkeeper.tryLock(name);
-            return hold.isEmpty() ? Optional.empty() : start(job, hold.get(), requested);
+            return hold.isEmpty() ? Optional.empty() : start(job, running, hold.get(), requested);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();
         }
     }
 
-    private static Optional<SimpleLock> start(LockConfiguration job, Hold hold, long requested)
+    private static Optional<SimpleLock> start(LockConfiguration job, RunningJobs.Job running, Hold hold, long requested)
             throws InterruptedException {
         boolean started = false;
         try {
+            running.grant(hold);
+            hold.check(); // a gap without a run would make all replicas skip the job
             var gap = new Gap(hold, requested);
             if (!gap.begin(job.getLockAtLeastFor())) {
                 return Optional.empty();
@@ -92,7 +132,7 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
             lastRun.recordStart();
             hold.keepUntilClosed(); // a loss does not stop the job, and ShedLock always unlocks
             started = true;
-            return Optional.of(new Run(hold, gap, lastRun, job.getLockAtMostFor()));
+            return Optional.of(new Run(running, hold, gap, lastRun, job.getLockAtMostFor()));
         } finally {
             if (!started) {
                 hold.close();
@@ -102,13 +142,15 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
 
     /** It stays valid after an extension, also a failed one, because ShedLock unlocks it when the job has ended. */
     private static final class Run implements SimpleLock {
+        private final RunningJobs.Job running;
         private final Hold hold;
         private final Gap gap;
         private final LastRun lastRun;
         private final Deque<Hold> holds = HOLDS.get(); // of the job's thread; another thread may unlock
         private volatile Future<?> warning;
 
-        Run(Hold hold, Gap gap, LastRun lastRun, Duration lockAtMostFor) {
+        Run(RunningJobs.Job running, Hold hold, Gap gap, LastRun lastRun, Duration lockAtMostFor) {
+            this.running = running;
             this.hold = hold;
             this.gap = gap;
             this.lastRun = lastRun;
@@ -123,6 +165,8 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider {
                 if (holds.remove(hold)) {
                     lastRun.recordEnd();
                 }
+            } finally {
+                running.end();
             }
         }
 

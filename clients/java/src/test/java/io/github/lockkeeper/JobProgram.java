@@ -2,17 +2,18 @@ package io.github.lockkeeper;
 
 import java.time.Duration;
 
-/** Starts a ShedLock job that ends with the standard input. */
+/** Starts a ShedLock job that calls System.exit at the end of the standard input. */
 final class JobProgram {
     private JobProgram() {}
 
     public static void main(String[] arguments) throws Exception {
-        try (var curator = Fixture.connect(Fixture.builder(arguments[0], Fixture.SHORT))) {
-            var provider = new LockkeeperLockProvider(new Lockkeeper(curator));
-            var lock = provider.lock(ShedLockTest.job(arguments[1], Duration.parse(arguments[2]))).orElseThrow();
+        try (var curator = Fixture.connect(Fixture.builder(arguments[0], Fixture.SHORT));
+                var provider = new LockkeeperLockProvider(new Lockkeeper(curator))) {
+            Runtime.getRuntime().addShutdownHook(new Thread(provider::close));
+            provider.lock(ShedLockTest.job(arguments[1], Duration.parse(arguments[2]))).orElseThrow();
             System.out.println("running");
             System.in.readAllBytes();
-            lock.unlock();
+            System.exit(0);
         }
     }
 }
