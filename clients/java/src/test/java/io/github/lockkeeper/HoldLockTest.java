@@ -228,6 +228,7 @@ class HoldLockTest extends Fixture {
         client().lock(name + "/taken");
         List<WeakReference<Object>> references = useOnce(client);
         await(() -> {
+            Thread.sleep(500); // each collection pauses all tests
             System.gc(); // NOPMD: the test is about the collector
             return references.stream().allMatch(reference -> reference.refersTo(null));
         });
