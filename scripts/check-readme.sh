@@ -50,7 +50,7 @@ fail() {
 	exit 1
 }
 
-curl() { command curl --silent --show-error --fail-with-body --max-time 60 "$@"; }
+curl() { command curl --silent --show-error --fail --max-time 60 "$@"; }
 
 # await WHAT COMMAND… repeats the command until it succeeds. "make run" may have to compile everything.
 await() {
