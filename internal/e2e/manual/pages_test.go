@@ -1,0 +1,90 @@
+//go:build linux
+
+package manual
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
+)
+
+// A block is a fenced block of a page.
+type block struct {
+	page, language, text string
+}
+
+var fence = regexp.MustCompile("(?ms)^ *```(\\w*)[^\n]*\n(.*?)^ *```")
+
+func blocksOf(t *testing.T, page string) (blocks []block) {
+	t.Helper()
+	for _, found := range fence.FindAllStringSubmatch(readFile(t, filepath.Join(drivertest.Repository, page)), -1) {
+		blocks = append(blocks, block{page: page, language: found[1], text: found[2]})
+	}
+	return blocks
+}
+
+func (b block) isShell() bool {
+	return slices.Contains([]string{"sh", "bash", "shell", "console", "cron", ""}, b.language)
+}
+
+// isScript reports whether the block is a shell script that acquires and releases in separate commands.
+func (b block) isScript() bool { return b.isShell() && !strings.Contains(b.text, " -- ") }
+
+func (e example) block(t *testing.T) block {
+	t.Helper()
+	blocks := blocksOf(t, e.page)
+	i := slices.IndexFunc(blocks, func(b block) bool { return strings.Contains(b.text, e.marker) })
+	if i < 0 {
+		t.Fatalf("%s has no block with %q", e.page, e.marker)
+	}
+	return blocks[i]
+}
+
+func TestEachShellBlockWithALockHasARow(t *testing.T) {
+	takesLock := regexp.MustCompile(`(?s)lockkeeper (acquire |(lock|once|elect|sidecar) .*\s--\s)|(curl|wget) .*/(acquire|enqueue|campaign)\b`)
+	hasRow := map[block]bool{}
+	for _, e := range examples() {
+		hasRow[e.block(t)] = true
+	}
+	for _, page := range pages(t) {
+		for _, b := range blocksOf(t, page) {
+			if !b.isShell() || !takesLock.MatchString(b.text) || hasRow[b] {
+				continue
+			}
+			lastLine := b.text[strings.LastIndex(strings.TrimSuffix(b.text, "\n"), "\n")+1:]
+			if !slices.ContainsFunc(withoutWork[page], func(part string) bool { return strings.Contains(lastLine, part) }) {
+				t.Errorf("%s: add this block to examples or withoutWork in table_test.go:\n%s", page, b.text)
+			}
+		}
+	}
+}
+
+func pages(t *testing.T) []string {
+	t.Helper()
+	found := []string{"README.md", "deploy/package/README.md"}
+	err := fs.WalkDir(os.DirFS(drivertest.Repository), "docs", func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".md") {
+			found = append(found, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}

@@ -1,0 +1,123 @@
+//go:build linux
+
+package manual
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
+)
+
+// A program runs a block. It reads everything that differs between runs from these variables:
+//
+//	LOCK                                      the lock's name
+//	LOCKKEEPER_ENDPOINTS, ZOOKEEPER, SIDECAR  addresses
+//	WORK                                      the URL that the work requests
+//	WAIT, PATIENCE                            the seconds that it waits for the lock, and for a member
+type program struct {
+	name    string
+	command []string
+	sidecar bool   // it needs one
+	prints  string // a text that it must print in any case
+}
+
+// programs returns the ways to run an example. testdata has the code around the fragments.
+func (e example) programs(t *testing.T) []program {
+	b := e.block(t)
+	text := b.text
+	for _, change := range e.edits {
+		before := text
+		text = apply(text, change)
+		if text == before {
+			t.Fatalf("the block has no %q:\n%s", change.pattern, text)
+		}
+	}
+	name := `"` + e.lock + `"`
+	var command []string
+	switch b.language {
+	case "go":
+		command = goProgram(t, apply(text, edit{name, `os.Getenv("LOCK")`}, edit{`"\S+:7070"`, `os.Getenv("LOCKKEEPER_ENDPOINTS")`}))
+	case "python":
+		text = apply(text, edit{name, `os.environ["LOCK"]`}, edit{`timeout=\d+`, "timeout=wait"},
+			edit{`Client\([^)]*\)`, "Client(request_timeout=patience)"})
+		command = []string{childtest.Python(t), writeSource(t, "main.py", text)}
+	case "ts":
+		command = nodeProgram(t, apply(text, edit{name, "process.env.LOCK"}))
+	case "java":
+		source := writeSource(t, "Main.java", apply(text, edit{name, `System.getenv("LOCK")`}))
+		command = drivertest.Java(t, source, drivertest.QuietJava...)
+	default:
+		return shellPrograms(t, apply(text, edit{e.lock, "$${LOCK}"}), b.isScript())
+	}
+	return []program{{name: b.language, command: command}}
+}
+
+func shellPrograms(t *testing.T, text string, isScript bool) []program {
+	text = apply(text,
+		edit{`bin/lockkeeper`, "lockkeeper"},
+		edit{`[\w.]+:7070`, "$${LOCKKEEPER_ENDPOINTS}"},
+		edit{`[\w.]+:7071`, "$${SIDECAR}"},
+		edit{`(wait=|--wait )\w+`, "${1}$${WAIT}s"},
+		edit{`--timeout \w+`, "--timeout $${PATIENCE}s"},
+	)
+	sidecar, script := strings.Contains(text, "SIDECAR"), writeSource(t, "script.sh", text)
+	programs := []program{{name: "sh", command: []string{"sh", script}, sidecar: sidecar}}
+	if !isScript {
+		return programs
+	}
+	const prompt = "the terminal is still open"
+	pasted := `trap : TERM; . "$0"; status=$?; echo ` + prompt + `; exit $status` // an interactive shell survives SIGTERM
+	return append(programs,
+		program{name: "sh -e", command: []string{"sh", "-e", script}, sidecar: sidecar},
+		program{name: "pasted", command: []string{"bash", "-c", pasted, script}, sidecar: sidecar, prints: prompt},
+	)
+}
+
+func goProgram(t *testing.T, text string) []string {
+	source := writeSource(t, "main.go", text)
+	binary := strings.TrimSuffix(source, ".go")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, source)
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("compile the block: %v\n%s", err, out)
+	}
+	return []string{binary}
+}
+
+func nodeProgram(t *testing.T, text string) []string {
+	drivertest.TypeScript(t, "clients/typescript") // builds the client
+	client, err := filepath.Abs(drivertest.Repository + "/clients/typescript/dist/index.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text = apply(text, edit{"lockkeeper-client", client}, edit{`Lockkeeper\(\)`, "Lockkeeper({ requestTimeoutMs })"})
+	return []string{"node", writeSource(t, "main.mjs", text)}
+}
+
+var defaultPort = regexp.MustCompile(`\S*:(7070|7071|2181)\b`)
+
+// writeSource puts a fragment into its file from testdata, and returns the path of the result.
+func writeSource(t *testing.T, name, fragment string) string {
+	if address := defaultPort.FindString(fragment); address != "" {
+		t.Fatalf("the block would connect to %s; replace that with an edit", address)
+	}
+	path := filepath.Join(t.TempDir(), name)
+	source := strings.Replace(readFile(t, "testdata/"+name+".in"), "FRAGMENT", fragment, 1)
+	if err := os.WriteFile(path, []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func apply(text string, edits ...edit) string {
+	for _, e := range edits {
+		text = regexp.MustCompile(e.pattern).ReplaceAllString(text, e.replacement)
+	}
+	return text
+}

@@ -1,0 +1,198 @@
+//go:build linux
+
+package manual
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+)
+
+// rival is the owner of the test's own holds.
+const rival = "rival"
+
+// A run is one execution of a program, with a lock of its own.
+type run struct {
+	t       *testing.T
+	program program
+	client  *clustertest.Client
+	lock    string
+
+	// A situation may change these before start.
+	endpoint, zooKeeper string
+	wait, patience      time.Duration
+	work                func() (succeeded bool)
+
+	cmd    *exec.Cmd
+	output bytes.Buffer
+	done   chan struct{} // closed when the program and its children have ended
+	worked atomic.Int32
+}
+
+func newRun(t *testing.T, cluster *clustertest.Cluster, p program) *run {
+	client, member := cluster.Client(clustertest.ClientOptions{}), cluster.Members[0]
+	t.Cleanup(client.Close)
+	return &run{
+		t: t, program: p, client: client, lock: rand.Text(), done: make(chan struct{}),
+		endpoint: member.HTTP, zooKeeper: member.ZooKeeper, wait: poll.Timeout, patience: poll.Timeout, work: func() bool { return true },
+	}
+}
+
+func (r *run) start() {
+	work := httptest.NewServer(http.HandlerFunc(r.serveWork))
+	r.t.Cleanup(work.Close)
+	testdata, err := filepath.Abs("testdata")
+	r.must(err)
+	dir := r.t.TempDir()
+	r.must(os.Symlink(clustertest.Binary(r.t), filepath.Join(dir, "lockkeeper")))
+	env := []string{
+		"PATH=" + dir + ":" + testdata + ":" + os.Getenv("PATH"), "LOCK=" + r.lock, "WORK=" + work.URL, "ZOOKEEPER=" + r.zooKeeper,
+		"LOCKKEEPER_ENDPOINTS=" + r.endpoint, fmt.Sprint("WAIT=", r.wait.Seconds()), fmt.Sprint("PATIENCE=", r.patience.Seconds()),
+	}
+	if r.program.sidecar {
+		env = append(env, "SIDECAR="+r.startSidecar(env))
+	}
+
+	r.cmd = exec.Command(r.program.command[0], r.program.command[1:]...)
+	r.cmd.Dir, r.cmd.Env, r.cmd.Stdout, r.cmd.Stderr = dir, env, &r.output, &r.output
+	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	r.must(r.cmd.Start())
+	go func() {
+		defer close(r.done)
+		r.cmd.Wait()
+	}()
+	r.t.Cleanup(func() {
+		r.signal(syscall.SIGKILL)
+		<-r.done
+		r.t.Logf("%v: %s", r.cmd.ProcessState, &r.output)
+	})
+}
+
+// startSidecar starts a sidecar whose application outlives the program, and returns its address.
+func (r *run) startSidecar(env []string) string {
+	address := freeAddress(r.t)
+	cmd := exec.Command(clustertest.Binary(r.t), "sidecar", "--app-always", "--listen", address, "--retry-timeout", r.patience.String())
+	cmd.Env = env
+	childtest.Start(r.t, cmd)
+	clustertest.Eventually(r.t, poll.Timeout, "the sidecar answers", func() bool {
+		answer, err := http.Get("http://" + address + "/healthz")
+		return err == nil && answer.Body.Close() == nil
+	})
+	return address
+}
+
+func (r *run) serveWork(w http.ResponseWriter, _ *http.Request) {
+	r.worked.Add(1)
+	if holder := r.queue().Holder; holder == nil || holder.Owner == rival {
+		r.t.Errorf("the work runs without the lock, whose holder is %+v", holder)
+	}
+	if !r.work() {
+		w.WriteHeader(http.StatusInternalServerError)
+	}
+}
+
+// signal sends a signal to the program's process group.
+func (r *run) signal(signal syscall.Signal) {
+	if !r.ended() {
+		syscall.Kill(-r.cmd.Process.Pid, signal)
+	}
+}
+
+func (r *run) ended() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// An outcome is the result of a run.
+type outcome struct {
+	worked    int32 // how often
+	succeeded bool
+}
+
+// want waits for the program's end, and checks its outcome.
+func (r *run) want(want outcome) {
+	r.t.Helper()
+	clustertest.Eventually(r.t, poll.Timeout, "the example has ended", r.ended)
+	if got := (outcome{r.worked.Load(), r.cmd.ProcessState.Success()}); got != want {
+		r.t.Fatalf("the outcome is %+v; want %+v", got, want)
+	}
+	if !strings.Contains(r.output.String(), r.program.prints) {
+		r.t.Errorf("the output lacks %q", r.program.prints)
+	}
+}
+
+// wantNothingLeft checks that the program has left neither a hold nor a waiter.
+func (r *run) wantNothingLeft() {
+	clustertest.Eventually(r.t, poll.Timeout, "the example has left the lock's queue", func() bool {
+		q := r.queue()
+		return len(q.Waiters) == 0 && (q.Holder == nil || q.Holder.Owner == rival)
+	})
+}
+
+func (r *run) takeLock() {
+	_, err := r.client.Acquire(r.t.Context(), r.lock, clustertest.Acquire{Owner: rival})
+	r.must(err)
+}
+
+// startWaiting starts the program while the lock is taken, and returns its waiter.
+func (r *run) startWaiting() clustertest.QueueEntry {
+	r.takeLock()
+	r.start()
+	clustertest.Eventually(r.t, poll.Timeout, "the example waits", func() bool { return r.ended() || len(r.queue().Waiters) > 0 })
+	waiters := r.queue().Waiters
+	if len(waiters) == 0 {
+		r.t.Fatal("the example does not wait for the lock")
+	}
+	return waiters[0]
+}
+
+// remove ends a hold or a wait by force.
+func (r *run) remove(entry *clustertest.QueueEntry) {
+	if entry == nil {
+		r.t.Error("the lock is free")
+		return
+	}
+	body := map[string]any{"force": true, "token": entry.Token}
+	if _, err := r.client.Request(r.t.Context(), http.MethodPost, "/v1/locks/"+r.lock+"/release", body, 0); err != nil {
+		r.t.Error(err)
+	}
+}
+
+func (r *run) queue() clustertest.Queue {
+	ctx, cancel := context.WithTimeout(r.t.Context(), poll.Timeout)
+	defer cancel()
+	q, err := r.client.Queue(ctx, r.lock)
+	if err != nil {
+		r.t.Error(err)
+	}
+	return q
+}
+
+func (r *run) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func freeAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", freeport.Ports(t, 1)[0]) }

@@ -1,0 +1,131 @@
+//go:build linux
+
+package manual
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+)
+
+func TestExamplesFailSafely(t *testing.T) {
+	skiptest.RequirePrograms(t, "bash", "curl", "jq")
+	// A lock that an example leaves behind must not expire while the test waits for its release.
+	flags := []string{"--min-ttl", "10m", "--zookeeper-max-session-timeout", "10m"}
+	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: flags})
+	for _, e := range examples() {
+		t.Run(strings.ReplaceAll(e.page+" "+e.marker, "/", " "), func(t *testing.T) {
+			t.Parallel()
+			for _, p := range e.programs(t) {
+				for _, s := range situations(e.block(t), e.ifTaken) {
+					if !s.applies {
+						continue
+					}
+					t.Run(p.name+"/"+s.name, func(t *testing.T) {
+						t.Parallel()
+						r := newRun(t, cluster, p)
+						s.play(r)
+						r.wantNothingLeft()
+					})
+				}
+			}
+		})
+	}
+}
+
+// shortTime replaces the time limits that a situation lets pass.
+const shortTime = time.Second
+
+type situation struct {
+	name    string
+	applies bool
+	play    func(*run)
+}
+
+func situations(b block, ifTaken reaction) []situation {
+	return []situation{
+		{"the lock is free", ifTaken != waits, func(r *run) {
+			r.start()
+			r.want(outcome{worked: 1, succeeded: true})
+		}},
+		{"the lock is taken for a time", ifTaken == waits, func(r *run) {
+			r.startWaiting()
+			r.remove(r.queue().Holder)
+			r.want(outcome{worked: 1, succeeded: true})
+		}},
+		{"the lock stays taken", ifTaken != waits, func(r *run) {
+			r.wait = shortTime
+			r.takeLock()
+			r.start()
+			r.want(outcome{succeeded: ifTaken == skips})
+		}},
+		{"no member runs", true, func(r *run) {
+			r.endpoint, r.zooKeeper = freeAddress(r.t), freeAddress(r.t)
+			r.wait, r.patience = shortTime, shortTime
+			r.start()
+			r.want(outcome{})
+		}},
+		{"the work fails", true, func(r *run) {
+			r.work = func() bool { return false }
+			r.start()
+			r.want(outcome{worked: 1})
+		}},
+		{"the lock is lost during the work", b.isScript(), func(r *run) {
+			r.work = func() bool {
+				r.remove(r.queue().Holder)
+				return true
+			}
+			r.start()
+			r.want(outcome{worked: 1})
+		}},
+		{"SIGTERM arrives during the wait", b.isShell() && !b.isScript() && ifTaken == waits, func(r *run) {
+			r.startWaiting()
+			r.signal(syscall.SIGTERM)
+			r.want(outcome{})
+		}},
+		{"SIGTERM arrives during the work", b.isScript() && b.page != "docs/sidecar.md", terminateDuringWork}, // it traps no signal
+		{"the member fails during the wait", b.isScript() && ifTaken == waits, failMemberDuringWait},
+	}
+}
+
+func terminateDuringWork(r *run) {
+	var working atomic.Bool
+	r.work = func() bool {
+		working.Store(true)
+		<-r.done
+		return true
+	}
+	r.start()
+	clustertest.Eventually(r.t, poll.Timeout, "the work runs", working.Load)
+	r.signal(syscall.SIGTERM)
+	r.want(outcome{worked: 1})
+}
+
+// failMemberDuringWait stops a proxy in the member's place, because all runs share the member.
+func failMemberDuringWait(r *run) {
+	member := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: r.endpoint})
+	var hasTicket atomic.Bool
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if strings.HasPrefix(request.URL.Path, "/v1/tickets/") {
+			hasTicket.Store(true)
+		}
+		member.ServeHTTP(w, request)
+	}))
+	r.t.Cleanup(proxy.Close)
+	r.endpoint = proxy.Listener.Addr().String()
+	waiter := r.startWaiting()
+	clustertest.Eventually(r.t, poll.Timeout, "the example waits with its ticket", hasTicket.Load)
+	r.must(proxy.Config.Close())
+	r.want(outcome{})
+	r.remove(&waiter) // it would expire
+}

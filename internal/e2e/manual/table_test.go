@@ -1,0 +1,71 @@
+//go:build linux
+
+package manual
+
+// An example is a block that works under a lock.
+type example struct {
+	page, marker string   // the block is the page's first that contains the marker
+	lock         string   // each run replaces this name with one of its own
+	ifTaken      reaction // to another holder
+	edits        []edit   // make the block call the test's work, and remove parts that need another set-up
+}
+
+type reaction int
+
+const (
+	waits   reaction = iota // without a limit
+	givesUp                 // fails, at once or after a time
+	skips                   // succeeds without its work
+)
+
+// An edit replaces all matches of a regular expression.
+type edit struct{ pattern, replacement string }
+
+func examples() []example {
+	const commands = "docs/run-under-a-lock.md"
+	command, echo := edit{` -- [^&\n]*`, " -- work "}, edit{`echo "orders/42 is ours.*`, "work"}
+	return []example{
+		{"README.md", "first job", "report", waits, []edit{command, {`&\n`, "& wait $$!\n"}}},
+		{"README.md", "second job", "report", waits, []edit{command}},
+		{"README.md", "/acquire", "orders/42", givesUp, []edit{echo}},
+		{"README.md", "/release", "orders/42", givesUp, []edit{echo, {":7070", ":7071"}, {"ttl=1m&", ""}}}, // as described for the sidecar
+		{"README.md", "client.Do", "orders/42", waits, []edit{{`fmt.Println.*\s+return nil`, "return ship()"}}},
+		{"README.md", "client.lock", "orders/42", waits, []edit{{`print\(`, "ship("}}},
+		{"README.md", ".request(", "orders/42", waits, []edit{{`console.log`, "await ship"}}},
+		{"README.md", "lockkeeper.lock", "orders/42", waits, []edit{{`System.out.println`, "ship"}}},
+		{"deploy/package/README.md", "lockkeeper lock", "nightly-report", givesUp, []edit{command}},
+
+		{"docs/sdk.md", ".Do(", "orders/42", waits, nil},
+		{"docs/python.md", "client.lock", "orders/42", givesUp, nil},
+		{"docs/python.md", "on_lost", "export", waits, []edit{{`\A`, "import lockkeeper\nclient = lockkeeper.Client()\n"}}},
+		{"docs/python.md", "uvicorn", "billing", waits, []edit{command}},
+		{"docs/typescript.md", ".request(", "orders/42", waits, nil},
+		{"docs/java.md", "lockkeeper.lock", "orders/42", waits, []edit{{`\A`, "Lockkeeper lockkeeper = new Lockkeeper(curator);\n"}}},
+		{"docs/sidecar.md", "/acquire", "orders/42", givesUp, []edit{{`\./work.sh`, "work"}}},
+
+		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
+		{"docs/guarded-writes.md", "/acquire", "import", givesUp, []edit{{`\$api/data`, "$$WORK"}}},
+		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}}},
+		{commands, "lock nightly-report", "nightly-report", waits, []edit{command}},
+		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
+		{commands, "once nightly", "nightly", skips, []edit{command, {`.* root `, ""}}},
+		{commands, "once mail", "mail/order-42", skips, []edit{command}},
+		{commands, "lock backup", "backup", waits, []edit{command}},
+		{commands, "lock refresh", "refresh", givesUp, []edit{command, {`--keep \w+`, "--keep 100ms"}}},
+		{commands, "acquire staging", "staging", givesUp, []edit{{`\./deploy.sh`, "work"}}},
+		{"docs/run-under-a-lock-reference.md", "sidecar --lock", "billing/worker", waits, []edit{command}},
+		{"docs/security.md", "lockkeeper lock", "orders/42", waits, []edit{command, {`export .*\n`, ""}}},
+		{"docs/tour.md", "once nightly", "nightly", skips, []edit{command}},
+		{"docs/tour.md", "elect scheduler", "scheduler", waits, []edit{command}},
+		{"docs/tour.md", "lock report", "report", waits, []edit{command, {`.* inspect .*\n`, ""}}},
+	}
+}
+
+// withoutWork has, for each page, the last lines of the shell blocks that take a lock only to show the request.
+var withoutWork = map[string][]string{
+	"deploy/package/README.md": {"lockkeeper inspect"},
+	"docs/elections.md":        {"/observe"},
+	"docs/http-api.md":         {"curl -X POST http://127.0.0.1:7070/v1/locks/orders/42/acquire"},
+	"docs/retries.md":          {"&attempt="},
+	"docs/tour.md":             {"&owner=host-7"},
+}
