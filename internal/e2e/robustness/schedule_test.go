@@ -68,7 +68,10 @@ var combinableSickKinds = []kind{powerCut, fullLogPipe, frozenDisk}
 type release struct{ version, commit string }
 
 var releases = []release{
-	{"0.1.0", buildtest.First}, {"0.2.0", buildtest.Second}, {"0.3.0", buildtest.Third}, {"0.4.0", buildtest.Fourth},
+	{"0.1.0", buildtest.First},
+	{"0.2.0", buildtest.Second},
+	{"0.3.0", buildtest.Third},
+	{"0.4.0", buildtest.Fourth},
 	{"0.5.0", buildtest.Fifth},
 }
 
