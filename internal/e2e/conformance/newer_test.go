@@ -3,6 +3,7 @@
 package conformance
 
 import (
+	"context"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -77,7 +78,7 @@ func (p *proxy) writeWithUnknowns(l *link, packets []*packet) {
 			wire.AppendFrame(nil, &wire.Frame{Kind: unknownKind, ID: k.ID, Name: k.Name, Code: "unknown"}),
 			frameWithUnknownFields(&k.Frame),
 		)
-		w, err := l.client.Writer(p.ctx, websocket.MessageBinary)
+		w, err := l.client.Writer(context.Background(), websocket.MessageBinary) // the end of the proxy closes the connection
 		if err != nil {
 			return // the connection has ended
 		}

@@ -3,15 +3,9 @@
 package conformance
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,6 +14,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/frametest"
 )
 
 // A proxy passes the streams of one driver to the members, frame by frame. It has an endpoint for each member.
@@ -27,8 +22,6 @@ type proxy struct {
 	t         *testing.T
 	trace     *trace
 	endpoints []string
-	ctx       context.Context
-	streams   sync.WaitGroup
 
 	mu      sync.Mutex
 	admits  func(member int) bool // nil: all
@@ -41,7 +34,8 @@ type proxy struct {
 // A link is a client's connection to the proxy, with the proxy's connection to a member.
 type link struct {
 	number, member int
-	client, server *websocket.Conn
+	stream         *frametest.Stream
+	client         *websocket.Conn
 	requests       map[uint64]*packet // the latest with each id
 	lingers        bool               // the member does not learn that the client's connection has ended
 	ended          atomic.Bool        // the client's connection has ended
@@ -61,90 +55,48 @@ type filter func(*packet) (withhold bool)
 
 // startProxy uses the listeners for the first members, and new ones for the others.
 func startProxy(t *testing.T, trace *trace, members []string, listeners ...net.Listener) *proxy {
-	ctx, cancel := context.WithCancel(context.Background())
-	p := &proxy{t: t, trace: trace, ctx: ctx}
-	t.Cleanup(p.streams.Wait)
-	for i, member := range members {
-		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serve(w, r, i, member) }))
-		if i < len(listeners) {
-			_ = server.Listener.Close() // it is unused
-			server.Listener = listeners[i]
-		}
-		server.Start()
-		t.Cleanup(server.Close)
-		p.endpoints = append(p.endpoints, server.URL)
-	}
-	t.Cleanup(cancel)
+	p := &proxy{t: t, trace: trace}
+	streams := frametest.Start(t, frametest.Config{Members: members, Listeners: listeners, Admit: p.isAdmitted, Serve: p.serve})
+	t.Cleanup(streams.Close)
+	p.endpoints = streams.Endpoints
 	return p
 }
 
-func (p *proxy) serve(w http.ResponseWriter, r *http.Request, member int, url string) {
-	p.streams.Add(1)
-	defer p.streams.Done()
-	protocols := []string{wire.Subprotocol}
-	server, _, err := websocket.Dial(p.ctx, url+r.URL.Path, &websocket.DialOptions{Subprotocols: protocols})
-	if err != nil {
-		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http then closes the connection without an answer
+func (p *proxy) isAdmitted(member int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.admits == nil || p.admits(member)
+}
+
+func (p *proxy) serve(stream *frametest.Stream, member int) {
+	l := &link{member: member, stream: stream, client: stream.Client, requests: map[uint64]*packet{}}
+	p.mu.Lock()
+	p.links = append(p.links, l)
+	l.number = len(p.links)
+	p.mu.Unlock()
+	if !p.isAdmitted(member) { // a disconnect during the handshake has missed this link
+		return
 	}
-	defer server.CloseNow()
-	l := &link{member: member, server: server, requests: map[uint64]*packet{}}
-	if !p.accept(w, r, l) {
-		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http then closes the connection without an answer
-	}
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		p.pump(l, l.client, true)
+	p.trace.add("link %d   connected to endpoint %d", l.number, l.member)
+	stream.Run(func(d frametest.Direction, message []wire.Frame) { p.handle(l, d, message) }, func() bool {
 		l.ended.Store(true)
 		p.trace.add("link %d   the client's connection has ended", l.number)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if !l.lingers {
-			_ = l.server.CloseNow() // ends the other pump
-		}
+		return l.lingers
 	})
-	p.pump(l, l.server, false)
-	_ = l.client.CloseNow() // ends the other pump
-	wg.Wait()
 }
 
-func (p *proxy) accept(w http.ResponseWriter, r *http.Request, l *link) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.admits != nil && !p.admits(l.member) {
-		return false
-	}
-	var err error
-	if l.client, err = websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{wire.Subprotocol}}); err != nil {
-		return false
-	}
-	p.links = append(p.links, l)
-	l.number = len(p.links)
-	p.trace.add("link %d   connected to endpoint %d", l.number, l.member)
-	return true
-}
-
-func (p *proxy) pump(l *link, from *websocket.Conn, toMember bool) {
-	from.SetReadLimit(-1)
-	for {
-		_, message, err := from.Read(p.ctx)
-		if err != nil {
-			return
+// handle forwards the frames of a message that pass the filters.
+func (p *proxy) handle(l *link, d frametest.Direction, message []wire.Frame) {
+	var passing []*packet
+	for _, f := range message {
+		k := &packet{Frame: f, link: l, toMember: d == frametest.ToMember, arrived: time.Now()}
+		if p.passes(k) {
+			passing = append(passing, k)
 		}
-		var passing []*packet
-		for frames := wire.NewDecoder(message); ; {
-			k := &packet{link: l, toMember: toMember, arrived: time.Now()}
-			if err := frames.Next(&k.Frame); errors.Is(err, io.EOF) {
-				break
-			} else if err != nil {
-				p.t.Errorf("the proxy cannot decode the message %x: %v", message, err)
-				return
-			}
-			if p.passes(k) {
-				passing = append(passing, k)
-			}
-		}
-		p.forward(passing)
 	}
+	p.forward(passing)
 }
 
 // passes records a packet and applies the filters.
@@ -173,19 +125,16 @@ func (p *proxy) forward(packets []*packet) {
 	p.mu.Lock()
 	write := p.write
 	p.mu.Unlock()
-	l := packets[0].link
-	to := l.client
-	if packets[0].toMember {
-		to = l.server
-	} else if write != nil {
+	l, d := packets[0].link, packets[0].direction()
+	if d == frametest.ToClient && write != nil {
 		write(l, packets)
 		return
 	}
-	var message []byte
+	var message []wire.Frame
 	for _, k := range packets {
-		message = wire.AppendFrame(message, &k.Frame)
+		message = append(message, k.Frame)
 	}
-	_ = to.Write(p.ctx, websocket.MessageBinary, message)
+	l.stream.Send(d, message)
 }
 
 // deliver sends withheld or invented packets in one message.
@@ -340,44 +289,13 @@ func grants(k *packet) bool {
 
 var releases = frames(wire.Release, wire.ReleasePermits, wire.ReleaseAll, wire.Leave)
 
-var kindNames = map[wire.Kind]string{
-	wire.Hello: "HELLO", wire.Open: "OPEN", wire.Attach: "ATTACH", wire.Close: "CLOSE", wire.Touch: "TOUCH",
-	wire.Acquire: "ACQUIRE", wire.Enqueue: "ENQUEUE", wire.Await: "AWAIT", wire.Leave: "LEAVE", wire.Release: "RELEASE",
-	wire.Queue: "QUEUE", wire.Cancel: "CANCEL", wire.Campaign: "CAMPAIGN", wire.GetValue: "GET_VALUE", wire.PutValue: "PUT_VALUE",
-	wire.AcquirePermits: "ACQUIRE_PERMITS", wire.EnqueuePermits: "ENQUEUE_PERMITS", wire.ReleasePermits: "RELEASE_PERMITS",
-	wire.Semaphore: "SEMAPHORE", wire.OK: "OK", wire.Error: "ERROR", wire.Waiting: "WAITING", wire.Going: "GOING",
-	wire.SessionLost: "SESSION_LOST", wire.HoldLost: "HOLD_LOST", wire.Detached: "DETACHED",
-	wire.Downgrade: "DOWNGRADE", wire.HandOver: "HANDOVER", wire.DeleteValue: "DELETE_VALUE",
-	wire.AcquireAll: "ACQUIRE_ALL", wire.ReleaseAll: "RELEASE_ALL", wire.Candidates: "CANDIDATES",
-	wire.Observe: "OBSERVE", wire.Leadership: "LEADERSHIP", wire.Unsubscribe: "UNSUBSCRIBE",
+func (k *packet) direction() frametest.Direction {
+	if k.toMember {
+		return frametest.ToMember
+	}
+	return frametest.ToClient
 }
 
 func (k *packet) String() string {
-	arrow := "<-"
-	if k.toMember {
-		arrow = "->"
-	}
-	name, known := kindNames[k.Kind]
-	if !known {
-		name = fmt.Sprint("kind ", int(k.Kind))
-	}
-	text := fmt.Sprintf("link %d   %s %s", k.link.number, arrow, name)
-	for _, field := range [][2]any{
-		{"id", k.ID},
-		{"session", k.Session},
-		{"name", k.Name + strings.Join(k.Names, ",")},
-		{"request_id", k.RequestID},
-		{"wait_ms", k.WaitMS},
-		{"target", k.Target},
-		{"state", int(k.State)},
-		{"token", k.Token},
-		{"holds", len(k.Holds)},
-		{"code", k.Code},
-		{"cause", k.Cause},
-	} {
-		if value := fmt.Sprint(field[1]); value != "" && value != "0" {
-			text += fmt.Sprintf(" %s=%s", field[0], value)
-		}
-	}
-	return text
+	return fmt.Sprintf("link %d   %s %s", k.link.number, k.direction(), frametest.Describe(&k.Frame))
 }

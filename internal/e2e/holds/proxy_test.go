@@ -3,39 +3,31 @@
 package holds
 
 import (
-	"context"
 	"errors"
-	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/coder/websocket"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/frametest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 // A proxy passes the streams of one sequence, and its sidecar's requests, to the members, and injects their faults. It has
 // an endpoint for each member.
 type proxy struct {
-	t         *testing.T
 	trace     *trace
 	mode      mode
 	members   []string
 	endpoints []string
-	servers   []*httptest.Server
-	ctx       context.Context
-	cancel    context.CancelFunc
+	streams   *frametest.Proxy
 	transport http.Transport
-	streams   sync.WaitGroup
 
 	mu       sync.Mutex
 	errors   errorRates
@@ -51,8 +43,9 @@ type proxy struct {
 
 // A link is a client's connection to the proxy, with the proxy's connection to a member.
 type link struct {
-	client, server *websocket.Conn
-	number         int
+	stream *frametest.Stream
+	client *websocket.Conn
+	number int
 
 	// Guarded by proxy.mu.
 	progress
@@ -69,79 +62,41 @@ type progress struct {
 	keptAlive time.Time // the arrival of the last keepalive whose answer the client has handled
 }
 
-type direction int
-
-const (
-	toMember direction = iota
-	toClient
-)
-
-func (d direction) String() string { return [...]string{"->", "<-"}[d] }
+const toMember, toClient = frametest.ToMember, frametest.ToClient
 
 func startProxy(s *sequence) *proxy {
 	p := &proxy{
-		t: s.t, trace: s.trace, mode: s.mode, members: s.cluster.Endpoints(), sent: map[string]bool{}, enqueued: map[string]int64{},
+		trace: s.trace, mode: s.mode, members: s.cluster.Endpoints(), sent: map[string]bool{}, enqueued: map[string]int64{},
 		errors: randomErrorRates(s), random: rand.New(rand.NewPCG(s.random.Uint64(), 0)),
 	}
-	p.ctx, p.cancel = context.WithCancel(context.Background())
-	for i := range p.members {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serve(w, r, i) }))
-		p.servers, p.endpoints = append(p.servers, server), append(p.endpoints, server.URL)
-	}
+	p.streams = frametest.Start(s.t, frametest.Config{Members: p.members, Serve: p.serve, ServeREST: p.forward})
+	p.endpoints = p.streams.Endpoints
 	return p
 }
 
 func (p *proxy) close() {
-	p.cancel()
-	for _, server := range p.servers {
-		server.Close()
-	}
-	p.streams.Wait()
+	p.streams.Close()
 	p.transport.CloseIdleConnections()
 }
 
-func (p *proxy) serve(w http.ResponseWriter, r *http.Request, member int) {
-	if r.URL.Path != wire.Path {
-		p.forward(w, r, member)
-		return
+func (p *proxy) serve(stream *frametest.Stream, member int) {
+	l := &link{
+		stream: stream, client: stream.Client, progress: progress{member: member, opened: time.Now()}, requests: map[uint64]wire.Frame{},
 	}
-	p.streams.Add(1)
-	defer p.streams.Done()
-	protocols := []string{wire.Subprotocol}
-	server, _, err := websocket.Dial(p.ctx, p.members[member]+wire.Path, &websocket.DialOptions{Subprotocols: protocols})
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadGateway)
-		return
-	}
-	defer server.CloseNow()
-	client, err := websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: protocols})
-	if err != nil {
-		return
-	}
-	l := &link{client: client, server: server, progress: progress{member: member, opened: time.Now()}, requests: map[uint64]wire.Frame{}}
 	p.mu.Lock()
 	if p.cut {
 		p.mu.Unlock()
-		_ = client.CloseNow() // the client dials again
-		return
+		return // the client dials again
 	}
 	p.links = append(p.links, l)
 	l.number = len(p.links)
 	p.mu.Unlock()
 
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		p.pump(l, toMember, client, server)
+	stream.Run(func(d frametest.Direction, message []wire.Frame) { p.handle(l, d, message) }, func() bool {
 		p.mu.Lock()
-		lingers := l.lingers
-		p.mu.Unlock()
-		if !lingers {
-			_ = server.CloseNow() // ends the other pump
-		}
+		defer p.mu.Unlock()
+		return l.lingers
 	})
-	p.pump(l, toClient, server, client)
-	_ = client.CloseNow() // ends the other pump
-	wg.Wait()
 	p.trace.add("        link %d to m%d has ended", l.number, member+1)
 }
 
@@ -177,61 +132,44 @@ func (p *proxy) cutStreams(cut bool) {
 	}
 }
 
-// pump passes the frames of one direction, in their order. Frames of a broken connection are lost.
-func (p *proxy) pump(l *link, d direction, from, to *websocket.Conn) {
-	from.SetReadLimit(-1)
-	for {
-		_, message, err := from.Read(p.ctx)
-		if err != nil {
-			return
-		}
-		p.mu.Lock()
-		stall := l.stalls[d]
-		p.mu.Unlock()
-		time.Sleep(time.Until(stall))
-		passed, returned := p.filter(l, d, message)
-		if len(passed) > 0 {
-			_ = to.Write(p.ctx, websocket.MessageBinary, passed)
-		}
-		if len(returned) > 0 {
-			_ = from.Write(p.ctx, websocket.MessageBinary, returned)
-		}
-	}
+// handle forwards or answers the frames of a message, after the stall of their direction.
+func (p *proxy) handle(l *link, d frametest.Direction, message []wire.Frame) {
+	p.mu.Lock()
+	stall := l.stalls[d]
+	p.mu.Unlock()
+	time.Sleep(time.Until(stall))
+	passed, returned := p.filter(l, d, message)
+	l.stream.Send(d, passed)
+	l.stream.Send(toClient, returned)
 }
 
 // filter returns the frames of a message that pass, and the proxy's own answers to the others.
-func (p *proxy) filter(l *link, d direction, message []byte) (passed, returned []byte) {
+func (p *proxy) filter(l *link, d frametest.Direction, message []wire.Frame) (passed, returned []wire.Frame) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for frames := wire.NewDecoder(message); ; {
-		var f wire.Frame
-		if err := frames.Next(&f); err != nil {
-			if !errors.Is(err, io.EOF) {
-				p.t.Errorf("the proxy cannot decode the message %x: %v", message, err)
-			}
-			return passed, returned
-		}
-		text := describeFrame(&f)
+	for _, f := range message {
+		text := frametest.Describe(&f)
 		var fate string
 		switch {
 		case d == toMember:
 			if code := p.handleRequest(l, &f); code != "" {
-				returned, fate = wire.AppendFrame(returned, injectedError(&f, code)), "REFUSED with "+code
+				returned, fate = append(returned, *injectedError(&f, code)), "REFUSED with "+code
 			}
 		case p.mode.dropsPushes && (f.Kind == wire.HoldLost || f.Kind == wire.SessionLost):
 			fate = "DROPPED"
 		case f.Kind == wire.OK:
 			if code := p.handleSuccess(l, &f); code != "" {
-				passed, fate = wire.AppendFrame(passed, injectedError(&f, code)), "REPLACED by "+code
+				passed, fate = append(passed, *injectedError(&f, code)), "REPLACED by "+code
 			}
 		}
 		if fate == "" {
-			passed = wire.AppendFrame(passed, &f)
+			passed = append(passed, f)
 		}
 		if kind := l.requests[f.ID].Kind; kind != wire.Touch && kind != wire.Hello {
 			p.trace.add("        link %d %s %s %s", l.number, d, text, fate)
 		}
 	}
+	return passed, returned
 }
 
 // handleRequest returns the code of the error that the client gets at once, if any.
@@ -292,37 +230,4 @@ func (p *proxy) currentLocked() *link {
 		}
 	}
 	return p.links[len(p.links)-1]
-}
-
-var kindNames = map[wire.Kind]string{
-	wire.Open: "OPEN", wire.Attach: "ATTACH", wire.Close: "CLOSE", wire.Acquire: "ACQUIRE", wire.Enqueue: "ENQUEUE",
-	wire.Await: "AWAIT", wire.Leave: "LEAVE", wire.Release: "RELEASE", wire.Queue: "QUEUE", wire.Cancel: "CANCEL",
-	wire.Downgrade: "DOWNGRADE", wire.AcquireAll: "ACQUIRE_ALL", wire.ReleaseAll: "RELEASE_ALL", wire.Semaphore: "SEMAPHORE",
-	wire.AcquirePermits: "ACQUIRE_PERMITS", wire.EnqueuePermits: "ENQUEUE_PERMITS", wire.ReleasePermits: "RELEASE_PERMITS",
-	wire.Enter: "ENTER", wire.Exit: "EXIT", wire.Campaign: "CAMPAIGN", wire.Proclaim: "PROCLAIM", wire.HandOver: "HANDOVER",
-	wire.OK: "OK", wire.Error: "ERROR", wire.Waiting: "WAITING", wire.SessionLost: "SESSION_LOST", wire.HoldLost: "HOLD_LOST",
-	wire.Detached: "DETACHED", wire.Asked: "ASKED",
-}
-
-func describeFrame(f *wire.Frame) string {
-	text, known := kindNames[f.Kind]
-	if !known {
-		text = fmt.Sprint("kind ", int(f.Kind))
-	}
-	for _, field := range [][2]any{
-		{"id", f.ID},
-		{"target", f.Target},
-		{"session", fmt.Sprintf("%x", f.Session)},
-		{"name", f.Name},
-		{"token", f.Token},
-		{"position", f.Position},
-		{"request_id", f.RequestID},
-		{"code", f.Code},
-		{"cause", f.Cause},
-	} {
-		if value := fmt.Sprint(field[1]); value != "" && value != "0" {
-			text += fmt.Sprintf(" %s=%s", field[0], value)
-		}
-	}
-	return text
 }
