@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
@@ -69,6 +70,24 @@ func Commit(m *Member) { m.server.Backend().ForceCommit() }
 
 // ForgetCommit makes m forget that it has committed an entry in its term, as after an election.
 func ForgetCommit(m *Member) { m.committedTerm.Store(0) }
+
+// Suspect makes m answer the other voters as during a VoteOut of that leader. 0 ends that.
+func Suspect(m *Member, leader uint64) { m.suspect.Store(leader) }
+
+// MajoritySuspects reports whether VoteOut would begin to ignore that leader now.
+func MajoritySuspects(ctx context.Context, m *Member, leader uint64) bool {
+	return m.majoritySuspects(ctx, leader)
+}
+
+// SlowFsync is the time above which an fsync counts as slow.
+const SlowFsync = slowFsync
+
+// ReportSlowFsyncs makes m act as after a run of fsyncs that each took so long, and reports whether it began a hand-over.
+func ReportSlowFsyncs(m *Member, took time.Duration) bool {
+	before := m.handedOver.Load()
+	m.handOverToFasterDisk(took)
+	return m.handedOver.Load() != before
+}
 
 // StopEtcd stops m's etcd without closing m.
 func StopEtcd(m *Member) { m.server.HardStop() }
