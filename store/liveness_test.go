@@ -18,6 +18,7 @@ import (
 // A deposed leader receives no keepalives. If it answered, a live client would look dead, and an operator might take
 // its lock.
 func TestOnlyTheCurrentLeaderReportsKeepalives(t *testing.T) {
+	t.Parallel()
 	members := membertest.Start(t, 3)
 	old := membertest.WaitLeader(t, members...)
 	others := slices.DeleteFunc(slices.Clone(members), func(m *membertest.Member) bool { return m == old })
