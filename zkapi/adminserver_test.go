@@ -12,6 +12,7 @@ import (
 )
 
 func TestAdminServerCommands(t *testing.T) {
+	emptyTree(t)
 	c := connect(t)
 	c.do(create("/commands", jute.FlagEphemeral), znode.OK)
 	c.do(get(jute.OpExists, "/commands", true), znode.OK)

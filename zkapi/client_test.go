@@ -222,6 +222,7 @@ func emptyTree(t *testing.T) {
 	t.Helper()
 	const window = 500
 	c := connect(t)
+	c.auth("super:test") // some tests leave znodes that their ACLs protect
 	var clear func(dir string)
 	clear = func(dir string) {
 		paths := c.call(jute.Request{Operation: get(jute.OpGetChildren, dir, false)}).Children

@@ -94,11 +94,14 @@ func TestStoppedHolder(t *testing.T) {
 	client := dial(t, s.Endpoints()[0])
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
+	// The database outlives the cluster, and a new cluster begins with low tokens again.
+	nameOf := func(method string) string { return d.name + "/" + method }
 	children := map[string]*childtest.Child{}
 	tokens := map[string]sdk.Token{}
 	for _, method := range slices.Sorted(maps.Keys(writeMethods)) {
 		children[method] = childtest.Run(t, "TestStoppedHolderChild",
-			endpointVariable+"="+s.Endpoints()[0], databaseVariable+"="+postgresAddress(t), methodVariable+"="+method)
+			endpointVariable+"="+s.Endpoints()[0], databaseVariable+"="+postgresAddress(t), methodVariable+"="+method,
+			nameVariable+"="+nameOf(method))
 	}
 	for method, c := range children {
 		var token sdk.Token
@@ -120,7 +123,7 @@ func TestStoppedHolder(t *testing.T) {
 		if method == "inside Tx" {
 			write = writeMethods["Tx"]
 		}
-		if err := write(ctx, d.DB, method, next.Token(), "the next", func() {}); err != nil {
+		if err := write(ctx, d.DB, nameOf(method), next.Token(), "the next", func() {}); err != nil {
 			t.Fatalf("%s: the next holder's write: %v", method, err)
 		}
 	}
@@ -138,7 +141,7 @@ func TestStoppedHolder(t *testing.T) {
 			wantOutcome = "ended"
 		}
 		var value string
-		if err := d.QueryRowContext(ctx, selectStatement, method).Scan(&value); err != nil {
+		if err := d.QueryRowContext(ctx, selectStatement, nameOf(method)).Scan(&value); err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("%s: the late write: %s; the value is from %s", method, outcome, value)
@@ -166,7 +169,7 @@ func TestStoppedHolderChild(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = writeMethods[method](ctx, db, method, hold.Token(), "the late one", func() {
+	err = writeMethods[method](ctx, db, os.Getenv(nameVariable), hold.Token(), "the late one", func() {
 		if err := hold.Err(); err != nil {
 			t.Errorf("the holder lost the lock before it was stopped: %v", err)
 		}
@@ -189,6 +192,7 @@ const (
 	endpointVariable = "FENCESQL_CHILD_ENDPOINT"
 	databaseVariable = "FENCESQL_CHILD_DATABASE"
 	methodVariable   = "FENCESQL_CHILD_METHOD"
+	nameVariable     = "FENCESQL_CHILD_NAME"
 )
 
 // dial returns a client that is closed at the end of the test. Its session may have expired by then.
