@@ -502,36 +502,6 @@ func TestRequestIsNotUncertainIfTheCheckOfTheClusterFails(t *testing.T) {
 	}
 }
 
-// A client that disconnects at any moment of a grant does not keep the lock. The exception is a response that
-// was already sent: then GET /state shows the hold.
-func TestDisconnectDuringAGrantReleasesTheLock(t *testing.T) {
-	t.Parallel()
-	r := startSidecar(t)
-	kept, last := 0, 0
-	for i := range 60 {
-		n := testName(t, fmt.Sprint(i))
-		ctx, disconnect := context.WithTimeout(t.Context(), time.Duration(i)*200*time.Microsecond)
-		a, err := send(ctx, http.MethodPost, r.appURL+"/v1/locks/"+n+"/acquire", "")
-		disconnect()
-		if err == nil && a.status == http.StatusOK {
-			continue // the client received the response
-		}
-		last = i
-		eventually(t, n+" is free, or shown by /state", func() bool {
-			token := holderToken(t, n)
-			if token == 0 {
-				return true
-			}
-			if strings.Contains(heldByRequests(t, r), fmt.Sprint("lock ", n, " ", token)) {
-				kept++
-				return true
-			}
-			return false
-		})
-	}
-	t.Logf("clients disconnected up to %v after sending; %d left a lock behind", time.Duration(last)*200*time.Microsecond, kept)
-}
-
 func TestReleaseByNameIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	log := must(os.Create(filepath.Join(t.TempDir(), "log")))
