@@ -1,17 +1,17 @@
 package quorum_test
 
 import (
+	"context"
 	"crypto/x509"
 	"fmt"
-	"io"
 	"net"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
@@ -69,34 +69,8 @@ func withCertificate(t *testing.T, ca *certtest.CA, cfg quorum.Config, addresses
 // translate returns a URL whose connections arrive at the URL target from the address source, as through NAT.
 func translate(t *testing.T, target, source string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var wg sync.WaitGroup
-	t.Cleanup(func() {
-		l.Close()
-		wg.Wait()
-	})
-	pass := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
-		to.Close()
-	}
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(source)}}
-	wg.Go(func() {
-		for {
-			in, err := l.Accept()
-			if err != nil {
-				return
-			}
-			out, err := dialer.Dial("tcp", strings.TrimPrefix(target, "https://"))
-			if err != nil {
-				in.Close()
-				continue
-			}
-			wg.Go(func() { pass(in, out) })
-			wg.Go(func() { pass(out, in) })
-		}
-	})
-	return "https://" + l.Addr().String()
+	return "https://" + relaytest.StartFunc(t, func(ctx context.Context) (net.Conn, error) {
+		return dialer.DialContext(ctx, "tcp", strings.TrimPrefix(target, "https://"))
+	}).Address
 }

@@ -4,19 +4,19 @@ package fencesql
 
 import (
 	"bytes"
+	"context"
 	"database/sql"
 	"errors"
-	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/fence"
@@ -109,33 +109,9 @@ func newOrders(t *testing.T) (db *sql.DB, url string) {
 // relayToPostgres returns a TCP address of the shared server, because JDBC cannot use its Unix socket.
 func relayToPostgres(t *testing.T) string {
 	dir := strings.TrimPrefix(strings.Fields(postgresAddress(t))[0], "host=")
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	var wg sync.WaitGroup
-	t.Cleanup(func() {
-		must(t, listener.Close())
-		wg.Wait()
-	})
-	forward := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
-		_ = to.Close()
-	}
-	wg.Go(func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			server, err := net.Dial("unix", filepath.Join(dir, ".s.PGSQL.5432"))
-			if err != nil {
-				t.Error(errors.Join(err, client.Close()))
-				continue
-			}
-			wg.Go(func() { forward(server, client) })
-			wg.Go(func() { forward(client, server) })
-		}
-	})
-	return listener.Addr().String()
+	return relaytest.StartFunc(t, func(ctx context.Context) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(dir, ".s.PGSQL.5432"))
+	}).Address
 }
 
 func typeScriptCommand(t *testing.T, source string) []string {
