@@ -102,7 +102,14 @@ func buildJava(t *testing.T, tree string) library {
 	class := ""
 	for _, line := range outputLines(t, append([]string{"javap", "-J" + quickStart, "-protected"}, classes...)...) {
 		if strings.HasSuffix(line, "{") {
-			class, line = line, ""
+			var interfaces string
+			class, interfaces, _ = strings.Cut(strings.TrimSuffix(line, " {"), " implements ")
+			line = ""
+			if strings.HasPrefix(class, "public ") && interfaces != "" {
+				for name := range strings.SplitSeq(interfaces, ",") { // a class may gain interfaces
+					names = append(names, class+" implements "+strings.TrimSpace(name))
+				}
+			}
 		}
 		if strings.HasPrefix(class, "public ") && (line == "" || strings.HasSuffix(line, ";")) {
 			names = append(names, class+line)
