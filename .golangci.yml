@@ -1,9 +1,9 @@
-# Settings of golangci-lint. "make lint" applies them to new code, which must have no findings.
+# Settings of golangci-lint. "make lint" runs the linters of this list on new code, which must have no findings.
 version: "2"
 run:
   allow-serial-runners: true # wait for another run on this machine, instead of failing
 linters:
-  default: none # "make check" runs vet and staticcheck on all code
+  default: none # "make check" runs govet, staticcheck and unused on all code
   enable:
     - asciicheck      # identifiers have only ASCII letters
     - bidichk         # no invisible characters that change the direction of text
@@ -49,8 +49,14 @@ linters:
     sloglint:
       attr-only: false
       static-msg: true
+    staticcheck:
+      checks: [all, -QF*, -SA9003, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -ST1023] # the default of its own command
   exclusions:
+    generated: disable
     rules:
+      - path: _test\.go # our deprecated names are public, and need tests
+        text: 'SA1019: .*\.(Unlock|Forget|ReleaseByForce) is deprecated'
+        linters: [staticcheck]
       - path: cmd/lockkeeper/(main|script_test)\.go
         linters: [forbidigo]
       - path: _test\.go
@@ -61,6 +67,9 @@ linters:
       # A message or help text stays on one line, so that a search finds it. It is a string of at least five words.
       - source: '^([^"/]|/[^/"]|"([^"\\]|\\.)*")*["`](([^" \\]|\\.)+ +){4}[^" ]'
         linters: [lll]
+formatters:
+  exclusions:
+    generated: disable
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

@@ -22,12 +22,10 @@ build check lint fuzz stress: export CGO_ENABLED := 0
 build check lint: export GOGC := 400
 
 # The versions of the tools. They run from the caches of Go and npm, and are not in go.mod.
-GOFUMPT     := $(GO) run mvdan.cc/gofumpt@v0.12.0
-STATICCHECK := $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
-GOLANGCI    := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-NFPM        := $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.0
-STRESS      := $(GO) run golang.org/x/tools/cmd/stress@v0.54.0
-TSC         := npx --yes --prefer-offline --package typescript@5.9.3 tsc
+NFPM     := $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.0
+STRESS   := $(GO) run golang.org/x/tools/cmd/stress@v0.54.0
+TSC      := npx --yes --prefer-offline --package typescript@5.9.3 tsc
+GOLANGCI := '$(CURDIR)/scripts/golangci-lint.sh'
 
 # How long each fuzz target runs, as a number of inputs (20000x) or a time (1m). Empty: a second or two.
 FUZZTIME ?=
@@ -37,7 +35,8 @@ FUZZTIME ?=
 CORES    ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 PARALLEL ?= $(shell echo $$(($(CORES) + 1)))
 
-# golangci-lint reports findings only in code that is newer than this commit.
+# These linters check all code. Those of .golangci.yml check the code that is newer than the commit.
+LINT_ALL   := govet,staticcheck,unused
 LINT_SINCE := 6f9e6dbd
 
 # How long "make soak" takes, roughly in hours.
@@ -46,8 +45,27 @@ SOAK ?= 1
 # The main module's packages. Suites run real processes, and need Java, root or the repository's history. The others
 # need only Go, except for their tests named TestSystem….
 ALL    = $(patsubst github.com/lockkeeper/lockkeeper/%,./%,$(shell $(GO) list ./...))
-SUITES = $(filter-out ./internal/e2e/arch,$(filter ./internal/e2e/% ./zkapi/differential,$(ALL)))
-UNITS  = $(filter-out $(SUITES),$(ALL))
+SUITES = $(filter ./internal/e2e/% ./zkapi/differential,$(ALL))
+UNITS  = $(SLOW_UNITS) $(filter-out $(SLOW_UNITS) $(SUITES),$(ALL))
+
+# These start first, so that none of them runs alone at the end.
+SLOW_UNITS := ./quorum ./cmd/lockkeeper ./store ./sidecar ./server ./streamapi ./znode
+
+# The race detector cannot find anything in these packages, which have no goroutines.
+SEQUENTIAL := ./httpapi/wire ./internal/attempt ./internal/zkdata ./quorum/founding ./store/record ./store/replication ./znode
+
+# These suites run the Go SDK in their own process, with the race detector. In the others, it would watch little but the test.
+RACE_SUITES := ./internal/e2e/conformance ./internal/e2e/holds
+
+# The long runs of the simulations.
+SIMULATIONS := ^TestNoRace(Simulation|RulesTakenOut)
+
+ifdef GATE
+include .ci/left-out.mk
+endif
+
+# $(call skip,PATTERNS) returns the flag that leaves out these tests, and in the gate also LEFT_OUT_TESTS.
+skip = -skip '$(subst $() ,|,$(strip $(1) $(LEFT_OUT_TESTS)))'
 
 # $(call having,PREFIX,PACKAGES) returns the packages that have a test with this prefix. Linking the others takes time.
 having = $(patsubst %/,%,$(sort $(dir $(shell grep -l '^func $(1)' $(wildcard $(2:%=%/*_test.go))))))
@@ -84,11 +102,15 @@ dist: ## build tarballs and Debian packages in bin/dist (reproducible)
 .PHONY: test
 test: build ## run the tests that need only Go
 	@rm -f bin/test-results.txt
-	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 4 -skip '^Test(System|Timed)' $(UNITS)
+	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 4 $(call skip,^TestSystem ^TestTimed $(SIMULATIONS)) $(UNITS)
 
-.PHONY: test-all
-test-all: test-deps check lint alone race suites modules python typescript java readme fuzz ## run all other tests and checks; installs missing programs (Debian, root)
-	@scripts/slowest.sh
+STEPS := test test-deps check lint no-race alone race race-suites suites modules python typescript java readme fuzz
+
+.PHONY: gate test-all
+gate: ## run the tests and checks of CI; installs missing programs (Debian, root)
+	@GATE=1 scripts/steps.sh $(STEPS)
+test-all: ## run those, and the tests in .ci/left-out.mk
+	@scripts/steps.sh $(STEPS)
 
 .PHONY: test-deps
 test-deps: ## install missing test programs (Debian only)
@@ -96,34 +118,37 @@ test-deps: ## install missing test programs (Debian only)
 
 .PHONY: check
 check: ## check formatting and the console's types, run vet and staticcheck
-	@scripts/check-format.sh $(GOFUMPT)
+	@scripts/check-format.sh
 	@scripts/check-console.sh $(TSC)
-	$(GO) vet ./...
-	$(STATICCHECK) ./...
-	for module in $(MODULES); do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
+	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --enable-only $(LINT_ALL) ./...) || failed=1; done; exit $$failed
 
 .PHONY: lint
-lint: ## run golangci-lint on the new code of all modules
+lint: ## run further linters on the new code of all modules
 	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --new-from-rev $(LINT_SINCE) ./...) || failed=1; done; exit $$failed
 
+.PHONY: no-race
+no-race: build # the tests that only compute, and that "make test" leaves out; this also compiles the released versions
+	$(GO_TEST) -p $(CORES) -run '$(SIMULATIONS)' $(call having,TestNoRaceSimulation,$(UNITS))
+	$(GO_TEST) -p $(CORES) -run '^TestNoRace' $(call skip) $(call having,TestNoRace,$(SUITES))
+
 .PHONY: alone
-alone: build # the tests that assert durations, one package at a time, and those of the suites that need no race detector
-	$(GO_TEST) -p 1 -parallel 4 -run '^TestTimed' $(call having,TestTimed,$(ALL))
-	$(GO_TEST) -p 1 -run '^TestNoRace' $(call having,TestNoRace,$(SUITES))
+alone: build # the tests that assert durations, one package at a time
+	$(GO_TEST) -p 1 -parallel 4 -run '^TestTimed' $(call skip) $(call having,TestTimed,$(ALL))
 
 .PHONY: race
 race: build # the packages of "make test" with the race detector, and their tests that need other programs
-	$(GO_TEST) -race -p $(PARALLEL) -parallel 4 -skip '^Test(NoRace|Timed)' $(UNITS)
+	$(GO_TEST) -race -p $(PARALLEL) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(filter-out $(SEQUENTIAL),$(UNITS))
 
-.PHONY: suites
-suites: build # the suites, with the race detector
-	$(GO_TEST) -race -p $(CORES) -parallel 4 -skip '^Test(NoRace|Timed)' $(SUITES)
+.PHONY: race-suites suites
+race-suites: build # the suites that need the race detector
+	$(GO_TEST) -race -p $(CORES) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(RACE_SUITES)
+suites: build # the other suites
+	$(GO_TEST) -p $(CORES) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(filter-out $(RACE_SUITES),$(SUITES))
 
 .PHONY: modules
 modules: build # the tests of the separate modules
-	failed=0; for module in $(MODULES); do \
-		race=; [ $$module != internal/e2e/fencesql ] || race=-race; \
-		(cd $$module && $(GO_TEST) $$race -p $(PARALLEL) ./...) || failed=1; \
+	failed=0; for module in $(filter-out $(LEFT_OUT_MODULES),$(MODULES)); do \
+		(cd $$module && $(GO_TEST) -p $(PARALLEL) $(call skip) ./...) || failed=1; \
 	done; exit $$failed
 
 # "make stress" repeats all tests of the test files that differ from HEAD. SINCE, a commit, selects the test functions that

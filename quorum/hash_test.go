@@ -1,6 +1,7 @@
 package quorum_test
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -14,10 +15,12 @@ import (
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
+var hashSeed = flag.Uint64("hash.seed", 1, "seed of the writes in TestViewHasTheHashOfEtcd")
+
 // A wrong hash would stop a sound member for good.
 func TestViewHasTheHashOfEtcd(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
+	seed := *hashSeed
 	random := rand.New(rand.NewPCG(seed, 0))
 	commit := func(m *quorum.Member, ops ...quorum.Op) {
 		t.Helper()

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Fails if a Go file is not formatted, and lists these files. The arguments are the command to run the
-# formatter.
+# Fails if a Go file is not formatted, and shows the changes that gofumpt would make.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -9,8 +8,7 @@ existing=()
 for file in "${files[@]}"; do
 	[ -e "$file" ] && existing+=("$file") # git also lists deleted files
 done
-unformatted=$("$@" -l "${existing[@]}")
-if [ -n "$unformatted" ]; then
-	printf 'not formatted:\n%s\nrun: %s -w FILE\n' "$unformatted" "$*" >&2
+if ! scripts/golangci-lint.sh fmt --enable gofumpt --diff "${existing[@]}"; then
+	echo 'not formatted; run: scripts/golangci-lint.sh fmt --enable gofumpt FILE' >&2
 	exit 1
 fi

@@ -58,6 +58,7 @@ from_conda() {
 	fi
 	echo "the tests need ${absent[*]}; install from conda-forge: $*" >&2
 }
+from_conda golangci-lint golangci-lint "golangci-lint=$(sed -n 's/^version=//p' "$(dirname "$0")/golangci-lint.sh")"
 from_conda minio minio minio-server # examples/objectstore
 from_conda kubernetes "kube-apiserver kube-controller-manager kubectl helm etcd" \
 	kubernetes-server kubernetes-client kubernetes-helm etcd # deploy/test

@@ -7,5 +7,5 @@ cd "$(dirname "$0")/.."
 scripts/install-test-deps.sh
 make --no-print-directory build
 mkdir -p bin/robustness
-export ROBUSTNESS_DURATION=$2 ROBUSTNESS_SEED=${3:-} LK_TEST_PROGRAM=$PWD/bin/lockkeeper
+export ROBUSTNESS_DURATION=$2 ROBUSTNESS_SEED=${3:-$RANDOM$RANDOM} LK_TEST_PROGRAM=$PWD/bin/lockkeeper
 exec "${GO:-go}" test ./internal/e2e/robustness -run "^$1\$" -v -count=1 -timeout 0 -artifacts -outputdir "$PWD/bin/robustness"

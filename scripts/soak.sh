@@ -2,10 +2,13 @@
 # Searches longer for bugs than "make test-all" does: scripts/soak.sh [FACTOR]
 #
 # It runs all fuzz targets with guidance, the property tests and the simulation with many more cases, and the fault
-# tests several times. This takes about FACTOR hours on two cores.
+# tests several times. This takes about FACTOR hours on two cores. Each run has a new seed, unless SEED is set.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 factor=${1:-1}
+seed=${SEED:-$((RANDOM * 32768 + RANDOM + 1))}
+export RAPID_SEED=$seed ROBUSTNESS_SEED=$seed HOLDS_SEED=$seed LK_TEST_FLIP_SEED=$seed
+echo "== seed: $seed"
 
 echo "== fuzzing: $((20 * factor)) s for each target"
 scripts/fuzz.sh --guided "$((20 * factor))s"
@@ -16,17 +19,22 @@ for package in "${packages[@]}"; do
 	tests=$(grep -l '"pgregory.net/rapid"' "$package"/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | sed 's/^func //' | paste -sd '|')
 	go test -timeout 2h -run "^($tests)\$" "$package" -rapid.checks="$((2000 * factor))"
 done
+go test -run '^TestViewHasTheHashOfEtcd$' ./quorum -hash.seed="$seed"
 
 echo "== simulation: $((3000 * factor)) runs"
-go test -timeout 2h -run '^TestNoRaceSimulation$' ./store/replication -sim.runs="$((3000 * factor))"
-go test -timeout 2h -run '^TestNoRaceSimulation$' ./internal/attempt -sim.runs="$((2000 * factor))"
+go test -timeout 2h -run '^TestNoRaceSimulation$' ./store/replication -sim.seed="$seed" -sim.runs="$((3000 * factor))"
+go test -timeout 2h -run '^TestNoRaceSimulation$' ./internal/attempt -sim.seed="$seed" -sim.runs="$((2000 * factor))"
 
 echo "== leader changes and restarts: $((4 * factor)) times"
 go test -race -timeout 2h -count "$((4 * factor))" \
 	-run '^(TestLinearizable|TestRequestsSurviveLeaderChanges|TestSingleMemberRestartsWithALongLog)$' ./election ./lock ./quorum ./store
 
 echo "== comparison with Apache ZooKeeper: $((200 * factor)) random scripts"
-go test -race -timeout 6h ./zkapi/differential -scripts "$((200 * factor))"
+go test -race -timeout 6h ./zkapi/differential -seed "$seed" -scripts "$((200 * factor))"
+
+echo "== the other suites, with the race detector"
+go test -race -p 1 -skip '^Test(Timed|NoRace)' -shuffle=on -timeout 1h ./internal/e2e/{compat,holds,manual,robustness,sidecar,zkclients}
+go -C internal/e2e/fencesql test -race -shuffle=on -timeout 1h ./...
 
 echo "== fault tests against members with the race detector"
 scripts/race-members.sh

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 // allRowsVariable makes the test run all rows. "make failover" sets it.
 const allRowsVariable = "FAILOVER_ALL"
 
-// shortRun has the rows that CI runs.
+// shortRun has the rows that "make test-all" runs.
 var shortRun = []string{
 	"vanished/leader", "frozen/follower", "cut-off/follower", "slow-disk/leader", "large-entries/follower", "restart/leader",
 	"killed-silent-dns/leader",

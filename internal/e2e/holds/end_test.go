@@ -17,7 +17,6 @@ var endActions = []action{
 	{"Hold.Unlock", queues, 6, onHold(anyHold, func(ctx context.Context, h *hold) error { return h.hold.Unlock(ctx) })},
 	{"Hold.Release", queues, 8, about(holds(anyHold), func(s *sequence, h *hold) { s.atOnce(h, h.hold.Release) })},
 	{"Hold.Orphan", queues, 2, about(holds(anyHold), orphan((*sdk.Hold).Orphan))},
-	//lint:ignore SA1019 it is deprecated, but public
 	{"Hold.Forget", queues, 1, about(holds(anyHold), orphan((*sdk.Hold).Forget))},
 	{"Mutex.Unlock", locks, 3, onHold(hasMutex, func(ctx context.Context, h *hold) error { return h.mutex.Unlock(ctx) })},
 	{"Locker.Unlock", locks, 2, unlockLocker},
@@ -33,7 +32,6 @@ var endActions = []action{
 	{"DoubleBarrier.Leave", barriers, 8, about(func(s *sequence) []*participant { return s.participants }, leaveBarrier)},
 	{"Client.ForceRelease", locks | elections, 2, about(seen(locks), forceRelease)},
 	{"Semaphore.ForceRelease", semaphores, 2, about(seen(semaphores), forcePermits((*sdk.Semaphore).ForceRelease))},
-	//lint:ignore SA1019 it is deprecated, but public
 	{"Semaphore.ReleaseByForce", semaphores, 1, about(seen(semaphores), forcePermits((*sdk.Semaphore).ReleaseByForce))},
 	{"Session.Close", allRecipes, 1, closeSession},
 	{"Client.Close", allRecipes, 1, closeClient},

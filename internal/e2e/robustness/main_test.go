@@ -6,7 +6,6 @@ package robustness
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"strconv"
 	"testing"
@@ -26,7 +25,7 @@ func TestMain(m *testing.M) {
 // The environment variables that configure a run.
 const (
 	durationVariable = "ROBUSTNESS_DURATION" // how long clients and faults run, such as "30m"; empty: one short round
-	seedVariable     = "ROBUSTNESS_SEED"     // a number; empty: a random one
+	seedVariable     = "ROBUSTNESS_SEED"     // a number; empty: 1
 	faultsVariable   = "ROBUSTNESS_FAULTS"   // the only kinds of faults, such as "power cut,defrag"; empty: all
 )
 
@@ -39,7 +38,7 @@ func readSettings(t *testing.T) (duration time.Duration, seed uint64) {
 			t.Fatalf("%s: %v", durationVariable, err)
 		}
 	}
-	seed = uint64(rand.Uint32())
+	seed = 1
 	if text := os.Getenv(seedVariable); text != "" {
 		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
 			t.Fatalf("%s: %v", seedVariable, err)

@@ -28,7 +28,7 @@ func SkipMissing(tb testing.TB, name string) {
 func RequirePrograms(tb testing.TB, names ...string) {
 	tb.Helper()
 	if os.Getenv("LK_TEST_ONLY_GO") != "" { // set by "make test"
-		tb.Fatalf("this test needs %v: begin its name with TestSystem, so that only \"make test-all\" runs it", names)
+		tb.Fatalf("this test needs %v: begin its name with TestSystem, so that \"make test\" leaves it out", names)
 	}
 	for _, name := range names {
 		if _, err := exec.LookPath(name); err != nil {

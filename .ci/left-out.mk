@@ -1,0 +1,27 @@
+# The tests that "make test-all" runs, and "make gate" does not. CONTRIBUTING.md says which changes need them.
+# LEFT_OUT_TESTS has patterns for "go test -skip", and LEFT_OUT_MODULES has directories.
+
+# Builds for other platforms.
+LEFT_OUT_TESTS += ^TestNoRaceCommandAndSDKCompile
+
+# Kafka, and go-zookeeper's own suite.
+LEFT_OUT_TESTS += ^TestKafka ^TestGoZooKeeperItself
+
+# The examples that need Redis, RabbitMQ, PostgreSQL or MinIO.
+LEFT_OUT_TESTS += ^TestCache$$ ^TestConsumer$$ ^TestForcedReleaseKeepsTheOrder$$ ^TestMigration$$
+LEFT_OUT_TESTS += ^TestObjectStore$$ ^TestLargeObject$$ ^TestDeniedReadNamesThePermissions$$
+
+# The tests of the benchmarks.
+LEFT_OUT_MODULES += bench
+
+# The mutants of the conformance suite.
+LEFT_OUT_TESTS += ^TestMissingRulesAreFound$$
+
+# The rolling upgrade from 0.1.0.
+LEFT_OUT_TESTS += ^TestTimedRollingUpgrade$$/^14a4f60
+
+# The rows of "make failover", except vanished/leader and frozen/follower.
+LEFT_OUT_TESTS += ^TestTimedFailover$$/^(cut-off|slow-disk|large-entries|restart|killed-silent-dns)$$
+
+# The commands of docs/kubernetes.md.
+LEFT_OUT_TESTS += ^TestImage$$/^kubernetes$$
