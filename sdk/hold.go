@@ -30,6 +30,7 @@ type Hold struct {
 	adopted          bool           // Adopt has created it
 	reentrant        *reentrantLock // nil: not a reentrant lock
 	lockCount        int            // calls of Lock without their Unlock; guarded by reentrant.mu
+	callers          []string       // the goroutines of those calls, from trackCaller on; guarded by reentrant.mu
 	handOverRequests chan Contender // delivers the candidates of Term.Asked; nil: the hold is not a term
 }
 

@@ -99,7 +99,7 @@ func (l *lifetime) workContext(ctx context.Context) (context.Context, context.Ca
 	if l.cause != nil {
 		cancel(l.cause)
 	}
-	return work, func(cause error) {
+	return &lifetimeContext{inner: work, checkClock: l.checkClock}, func(cause error) {
 		cancelParent(cause)
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -115,8 +115,8 @@ type lifetimeContext struct {
 	checkClock func()
 }
 
-// Deadline returns no deadline, because each answered keepalive moves the session's deadline.
-func (c *lifetimeContext) Deadline() (time.Time, bool) { return time.Time{}, false }
+// Deadline never returns the session's deadline, because each answered keepalive moves that.
+func (c *lifetimeContext) Deadline() (time.Time, bool) { return c.inner.Deadline() }
 
 func (c *lifetimeContext) Done() <-chan struct{} {
 	c.checkClock()

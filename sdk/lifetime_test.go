@@ -3,6 +3,7 @@ package sdk
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -78,4 +79,31 @@ func TestCloseWithAnEndedContextGivesUpAfterASecond(t *testing.T) {
 			t.Errorf("Close took %v; want 1s", took)
 		}
 	})
+}
+
+// No timer has fired yet. Libraries such as net/http read values of the context before they send a request.
+func TestWorkEndsAtItsFirstUseOfTheContextAfterASuspend(t *testing.T) {
+	for name, use := range map[string]func(context.Context){
+		"Value": func(ctx context.Context) { ctx.Value("key") },
+		"Err":   func(ctx context.Context) { _ = ctx.Err() },
+		"Done":  func(ctx context.Context) { ctx.Done() },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var slept atomic.Int64
+			c := newFakeCluster(fakeTTL).client(t, func(cfg *config) {
+				clock := cfg.clock
+				cfg.clock = func() time.Duration { return clock() + time.Duration(slept.Load()) }
+			})
+			err := c.Do(t.Context(), "x", func(ctx context.Context, _ Token) error {
+				child, cancel := context.WithCancel(ctx)
+				defer cancel()
+				synctest.Wait()
+				slept.Store(int64(time.Hour))
+				use(ctx)
+				wantError(t, "Cause after "+name, context.Cause(child), ErrLost)
+				return nil
+			})
+			wantError(t, "Do", err, ErrLost)
+		})
+	}
 }

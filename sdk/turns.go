@@ -24,6 +24,7 @@ type turnList struct {
 // A turn is a hold that still needs its Unlock.
 type turn struct {
 	hold       *Hold
+	locks      int      // calls of Lock minus calls of Unlock, of this Mutex only: others can share a reentrant hold
 	goroutines []string // one for each Lock that has returned the hold while the list was ambiguous
 }
 
@@ -37,11 +38,14 @@ func (l *turnList) add(h *Hold) {
 	l.pruneLocked()
 	l.last = h
 	t := l.turnOfLocked(h)
+	t.locks++
 	if l.isAmbiguousLocked() && len(t.goroutines) < maxTurns {
-		t.goroutines = append(t.goroutines, goroutineID())
+		goroutine := goroutineID()
+		t.goroutines = append(t.goroutines, goroutine)
+		h.trackCaller(goroutine)
 	}
 	if len(l.turns) > maxTurns {
-		l.forgotten += l.turns[0].hold.unlocksDue()
+		l.forgotten += min(l.turns[0].locks, l.turns[0].hold.unlocksDue())
 		l.doubt = l.turns[0].loss()
 		l.turns = slices.Delete(l.turns, 0, 1)
 	}
@@ -60,9 +64,9 @@ func (l *turnList) turnOfLocked(h *Hold) *turn {
 	return &l.turns[i]
 }
 
-// pruneLocked removes the holds that the program has ended, by any call.
+// pruneLocked removes the holds that the program has ended by any call, and those that only another Mutex still uses.
 func (l *turnList) pruneLocked() {
-	l.turns = slices.DeleteFunc(l.turns, func(t turn) bool { return t.hold.programDone.Load() })
+	l.turns = slices.DeleteFunc(l.turns, func(t turn) bool { return t.locks == 0 || t.hold.programDone.Load() })
 	if len(l.turns)+l.forgotten == 0 {
 		l.doubt = nil
 	}
@@ -108,13 +112,15 @@ func (l *turnList) chooseLocked() (_ *Hold, doubt error) {
 	case len(l.turns) > 1:
 		l.doubt = l.turns[0].loss()
 	}
+	l.turns[0].locks--
 	return l.turns[0].hold, l.doubt
 }
 
 // takeOwnLocked removes the goroutine's newest record, and returns its hold, or nil if there is none.
 func (l *turnList) takeOwnLocked(goroutine string) *Hold {
 	for i, t := range slices.Backward(l.turns) {
-		if j := slices.Index(t.goroutines, goroutine); j >= 0 {
+		if j := slices.Index(t.goroutines, goroutine); j >= 0 && !t.hold.callerHasLeft(goroutine) {
+			l.turns[i].locks--
 			l.turns[i].goroutines = slices.Delete(t.goroutines, j, j+1)
 			return t.hold
 		}
@@ -126,7 +132,7 @@ func (l *turnList) takeOwnLocked(goroutine string) *Hold {
 func (l *turnList) reported(h *Hold) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.last == h {
+	if h != nil && l.last == h && h.endCause() != nil { // a reentrant lock may still be held
 		l.last = nil
 	}
 }

@@ -29,6 +29,10 @@ func TestUnlockOfASharedMutexEndsTheCallersHold(t *testing.T) {
 		"Hold.Unlock can be repeated":             "a:lock a:hurry b:lock a:repeat b:held b:unlock",
 		"reentrant: each Lock gets the loss":      "a:lock a:lock a:lose b:lock a:lost a:lost b:held b:unlock",
 		"reentrant: the inner hold ends first":    "a:lock a:lose a:lock b:lock a:unlock a:lost b:held b:unlock",
+		"reentrant: a hold ends the inner Lock":   "a:lock a:lose b:other a:lock a:exit a:lost b:held b:exit",
+		"reentrant: Do leaves the outer Lock":     "a:lock a:lose a:lock a:do a:unlock a:quiet",
+		"reentrant: another Mutex has the loser":  "a:other b:lock b:unlock a:lose b:lock c:unlock a:release",
+		"reentrant: one Mutex unlocks for both":   "a:other a:lock a:unlock a:held a:unlock a:none",
 		"more losers than the Mutex remembers": strings.Repeat("a:lock a:lose ", 260) + "b:lock " +
 			strings.Repeat("a:lost ", 260) + "b:held b:unlock a:lock b:unlock",
 	} {
@@ -90,6 +94,12 @@ func (m *sharedMutex) take(ctx context.Context, own *sharer, action string) (err
 	switch action {
 	case "lock":
 		own.hold, err = m.Lock(ctx)
+	case "other":
+		own.hold, err = m.client.Mutex(m.Name(), sdk.WithReentrant()).Lock(ctx)
+	case "do":
+		err = m.Do(ctx, func(context.Context, sdk.Token) error { return nil })
+	case "exit":
+		err = own.hold.Unlock(ctx)
 	case "wait":
 		own.ticket, err = m.Enqueue(ctx)
 		if err == nil {

@@ -1,8 +1,12 @@
 package sdk
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 // The client has no report of the loss, and the calls of Lock return in either order.
@@ -36,6 +40,21 @@ func TestMutexRemembersALimitedNumberOfLostHolds(t *testing.T) {
 		}
 		if n := len(m.turns.turns); n != maxTurns {
 			t.Errorf("the Mutex has %d holds; want %d", n, maxTurns)
+		}
+	})
+}
+
+func TestRepeatedUnlockOfAReentrantMutexWaitsForTheOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		f.delay = func(request *wire.Frame) bool { return request.Kind == wire.Release }
+		m := f.client(t).Mutex("x", WithReentrant())
+		lock(t, m)
+		lock(t, m)
+		for _, want := range []error{nil, ErrUncertain, ErrUncertain} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			wantError(t, "Unlock", m.Unlock(ctx), want)
+			cancel()
 		}
 	})
 }
