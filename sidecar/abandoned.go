@@ -19,25 +19,35 @@ const sweepsPerTTL = 10
 
 // endVisit ends the visit of a request. unresolved says that the request may have left a contender behind.
 func (run *appRun) endVisit(p *proxyRequest, unresolved bool) {
-	if !unresolved || p.undo != nil || len(p.visit.records) == 0 {
-		p.visit.end("")
-		return
+	failedID := ""
+	if unresolved && p.undo == nil {
+		failedID = p.text("request_id")
 	}
-	p.visit.end(p.text("request_id"))
-	l := p.visit.ledger
-	l.sweeper.Do(func() { run.wg.Go(func() { run.undoAbandoned(l) }) })
+	p.visit.end(failedID)
+	if l := p.visit.ledger; len(p.visit.records) > 0 {
+		l.sweeper.Do(func() { run.wg.Go(func() { run.undoAbandoned(l) }) })
+	}
 }
 
-// undoAbandoned undoes the abandoned acquires of a session, until that or the run ends.
+// undoAbandoned sweeps the ledger of a session, until that or the run ends.
 func (run *appRun) undoAbandoned(l *ledger) {
 	for clock.Sleep(run.ctx, l.session.TTL()/sweepsPerTTL) && l.session.Err() == nil {
-		for _, r := range l.abandoned() {
-			if found := run.searchFor(r.contenderID, l.session.ID().String()); found.token == 0 {
-				l.conclude(r, found)
-			} else {
-				run.undoContender(l, r, found)
-			}
+		run.sweep(l)
+	}
+}
+
+// sweep undoes the abandoned acquires, and removes the records of contenders that have ended.
+func (run *appRun) sweep(l *ledger) {
+	session := l.session.ID().String()
+	for _, r := range l.abandoned() {
+		if found := run.searchFor(r.contenderID, session); found.token == 0 {
+			l.conclude(r, found)
+		} else {
+			run.undoContender(l, r, found)
 		}
+	}
+	for _, r := range l.stale() {
+		l.forgetIfGone(r, run.searchFor(r.contenderID, session))
 	}
 }
 
@@ -46,6 +56,7 @@ type search struct {
 	began    time.Time
 	token    int64 // 0: not found
 	complete bool  // a member has listed the whole queue
+	invalid  bool  // a member has rejected the name
 }
 
 func (id contenderID) path() string {
@@ -69,7 +80,7 @@ func (run *appRun) searchFor(id contenderID, session string) search {
 		Contenders, Holding, Waiting int // a lock has the first and the last, a semaphore the last two
 	}
 	if !result.succeeded() || json.Unmarshal(result.resp.body, &queue) != nil {
-		found.complete = result.err == nil && result.resp.status == http.StatusBadRequest // an invalid name has no queue
+		found.invalid = result.err == nil && result.resp.status == http.StatusBadRequest
 		return found
 	}
 	listed := slices.Concat(queue.Holders, queue.Waiters)

@@ -171,3 +171,27 @@ func TestFullLedgerUndoesNothing(t *testing.T) {
 		t.Error("the ledger relies on its records, although it has missed a request")
 	}
 }
+
+func TestLedgerForgetsContendersWhoseEndItHasMissed(t *testing.T) {
+	t.Parallel()
+	run, session := startRun(t)
+	l, in := run.holds.ledger.Load(), "request_id=mine&session="+session.ID().String()
+	for _, name := range []string{"held", "released", "failed"} {
+		lock := "/v1/locks/" + testName(t, name)
+		v := l.begin(newPost(lock+"/acquire", in, ""))
+		if name != "failed" {
+			must(0, v.deliver(parseReports([]byte(requestOK(t, http.MethodPost, member+lock+"/acquire?"+in, "").text))))
+		}
+		v.end("mine")
+		v.records[0].lastEnd = time.Now().Add(-time.Hour)
+	}
+	requestOK(t, http.MethodPost, member+"/v1/locks/"+testName(t, "released")+"/release?"+in, "")
+	if due := l.stale(); due != nil {
+		t.Errorf("a ledger with few records checks %d of them", len(due))
+	}
+	l.maxHolds = 1
+	run.sweep(l)
+	if l.size != 1 || l.records[testName(t, "held")] == nil {
+		t.Errorf("the ledger has %v; want only the hold", l.records)
+	}
+}

@@ -81,7 +81,7 @@ func (run *appRun) openSession(ctx context.Context) (*sdk.Session, error) {
 	ended := run.ended
 	if !ended {
 		run.session = s
-		run.holds.ledger.Store(newLedger(s, run.sidecar.log))
+		run.holds.ledger.Store(newLedger(s, run.sidecar.cfg.Limits.MaxHolds, run.sidecar.log))
 		run.sidecar.sessions.add(s)
 	}
 	run.mu.Unlock()

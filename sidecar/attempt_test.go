@@ -112,6 +112,7 @@ func TestEachHoldDecidesWhetherItsReleaseByTokenIsRepeated(t *testing.T) {
 		"another reader is reentrant":     {"a/acquire?reentrant=true&mode=read", "mode=read", 9, http.StatusOK},
 		"a plain hold is not watched":     {"b/acquire?reentrant=true", "reentrant=false", 1, http.StatusOK},
 		"a reentrant hold is not watched": {"b/acquire", "reentrant=true", 1, http.StatusBadGateway},
+		"a plain hold in another session": {"b/acquire", "session=", 9, http.StatusOK},
 		"the hold is in another session":  {"b/acquire", "reentrant=true&session=", 9, http.StatusBadGateway},
 	} {
 		t.Run(name, func(t *testing.T) {

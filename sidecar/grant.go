@@ -26,9 +26,11 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byt
 	switch {
 	case err != nil:
 		return cmp.Or(context.Cause(run.ctx), err)
-	case session == nil && p.undo == nil:
-		return nil
 	case session == nil:
+		run.holds.noteForeignGrant(p, reports)
+		if p.undo == nil {
+			return nil
+		}
 		return context.Cause(ctx) // the sidecar undoes the request of a caller that has left
 	}
 	var watched []*trackedHold
@@ -50,7 +52,7 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byt
 		}
 	}
 	// To start a watch can take as long as a failover, so these checks come last.
-	return run.holds.deliver(watched, func() error {
+	return run.holds.deliver(p, watched, func() error {
 		for _, t := range watched {
 			err = cmp.Or(err, t.hold.Err())
 		}

@@ -32,6 +32,7 @@ type trackedHold struct {
 
 	limit    *time.Timer // ends it at limitEnd; nil: it has no max_hold
 	limitEnd time.Time
+	maxHold  time.Duration
 }
 
 func (t *trackedHold) event(event, why string) Event {
@@ -49,6 +50,8 @@ type requestHolds struct {
 	tracked    map[holdKey]*trackedHold
 	candidates map[ticket]holdKey         // the session's candidates and leaders, by ticket; see kindOfHold
 	releases   map[chan struct{}][]string // the names of each running release, by a channel that is closed afterwards
+	overdue    recentHolds                // holds that have reached their max_hold
+	plain      recentHolds                // holds and waiters in the application's own sessions that are not reentrant
 }
 
 func newRequestHolds(s *sidecar) *requestHolds {
@@ -148,6 +151,7 @@ func (h *requestHolds) removeLocked(key holdKey) {
 		t.limit.Stop()
 	}
 	delete(h.tracked, key)
+	h.plain.remove(key)
 	if l := h.ledger.Load(); l != nil {
 		l.noteEnd(key)
 	}
@@ -189,13 +193,17 @@ func (h *requestHolds) track(ctx context.Context, kind Kind, r *holdReport, s *s
 
 // deliver records that the application gets the holds, unless check fails. No hold's end is handled meanwhile, so check
 // sees each loss, or the application gets its event.
-func (h *requestHolds) deliver(holds []*trackedHold, check func() error) error {
+func (h *requestHolds) deliver(p *proxyRequest, holds []*trackedHold, check func() error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err := check(); err != nil {
 		return err
 	}
 	for _, t := range holds {
+		if t.limit != nil && (!t.delivered || p.route.effect.joinsQueue()) { // the caller counts from this answer
+			t.limitEnd = time.Now().Add(t.maxHold)
+			t.limit.Reset(t.maxHold)
+		}
 		t.delivered = true
 	}
 	return nil
@@ -223,6 +231,18 @@ func (h *requestHolds) otherDelivered(r *holdReport) ticket {
 	return ""
 }
 
+// noteForeignGrant records the answer to a request in one of the application's own sessions.
+func (h *requestHolds) noteForeignGrant(p *proxyRequest, reports []holdReport) {
+	if !p.route.effect.joinsQueue() || p.isTrue("reentrant") {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, r := range reports {
+		h.plain.add(holdKey{r.Name, r.Token}, h.sidecar.cfg.Limits.MaxHolds)
+	}
+}
+
 // tokenNamesOneAcquire reports whether a request has a token whose hold is known not to be reentrant, or ends as a whole.
 func (h *requestHolds) tokenNamesOneAcquire(p *proxyRequest) bool {
 	token, err := strconv.ParseInt(p.text("token"), 10, 64)
@@ -236,7 +256,10 @@ func (h *requestHolds) tokenNamesOneAcquire(p *proxyRequest) bool {
 		if t := h.tracked[holdKey{name, token}]; t != nil {
 			return t.ticket.part(ticketEntry) != ""
 		}
-		return p.namedSession() != l.session.ID().String() || l.mayBeReentrant(name) // another session may also be used at a member
+		if p.namedSession() != l.session.ID().String() {
+			return !h.plain.has(holdKey{name, token}) // the application may have acquired it at a member
+		}
+		return l.mayBeReentrant(name)
 	})
 }
 

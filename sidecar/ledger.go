@@ -10,8 +10,15 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// maxLedgerRecords limits a ledger. One that has missed an acquire proves nothing for the rest of its session.
-const maxLedgerRecords = 1 << 16
+// A ledger has room for maxLedgerRecords, or for recordsPerHold times Limits.MaxHolds if that is more. One that has missed an
+// acquire proves nothing for the rest of its session.
+const (
+	maxLedgerRecords = 1 << 16
+	recordsPerHold   = 64
+)
+
+// checksPerSweep limits the stale records of one sweep, so that their searches do not delay an undo.
+const checksPerSweep = 256
 
 // A ledger records the contenders (holders and waiters) of one session that several requests can share: those with the
 // application's own request_id, and reentrant ones. It knows which of them the application has received, also beyond
@@ -19,9 +26,10 @@ const maxLedgerRecords = 1 << 16
 //
 // Lock requestHolds.mu before its mutex.
 type ledger struct {
-	session *sdk.Session
-	log     *slog.Logger
-	sweeper sync.Once // starts appRun.undoAbandoned
+	session  *sdk.Session
+	maxHolds int
+	log      *slog.Logger
+	sweeper  sync.Once // starts appRun.undoAbandoned
 
 	mu         sync.Mutex
 	records    map[string][]*record // by name
@@ -44,7 +52,8 @@ type record struct {
 	names     []string // all names of its request
 
 	attempts   int           // running requests of the application
-	lastEnd    time.Time     // of such a request, or of the search for its contender
+	lastEnd    time.Time     // of such a request, of a delivery, or of the search for its contender
+	checks     int           // number of searches for it as a stale record
 	failed     []string      // the ids of requests that may have left the contender behind
 	delivered  int64         // the highest token that an answer has returned, until that token has ended
 	proclaimed int64         // the highest token at this name that an answer has returned without a ticket
@@ -60,8 +69,8 @@ type visit struct {
 	undone  []contenderID // whose undo has begun while it was running
 }
 
-func newLedger(session *sdk.Session, log *slog.Logger) *ledger {
-	return &ledger{session: session, log: log, records: map[string][]*record{}, visits: map[*visit]struct{}{}}
+func newLedger(session *sdk.Session, maxHolds int, log *slog.Logger) *ledger {
+	return &ledger{session: session, maxHolds: maxHolds, log: log, records: map[string][]*record{}, visits: map[*visit]struct{}{}}
 }
 
 // sharedUUID returns the UUID that members give the request's contenders, or "" if no other request can share them.
@@ -85,9 +94,9 @@ func (l *ledger) begin(p *proxyRequest) *visit {
 	if uuid == "" || l.incomplete {
 		return v
 	}
-	if l.size >= maxLedgerRecords {
+	if l.size >= maxLedgerRecords && l.size/recordsPerHold >= l.maxHolds {
 		l.incomplete = true
-		l.log.Error("too many holds and tickets: in this session, the application must release its failed requests by their request_id")
+		l.log.Error("too many holds and tickets: in this session, the application must release its failed requests by their request_id; raise --max-holds")
 		return v
 	}
 	for _, name := range p.names {
@@ -145,7 +154,7 @@ func (v *visit) deliver(reports []holdReport) error {
 				if r.delivered == 0 && len(reports) < len(r.names) {
 					l.exemptAllLocked(r)
 				}
-				r.delivered = max(r.delivered, report.Token)
+				r.delivered, r.lastEnd = max(r.delivered, report.Token), time.Now()
 			}
 		}
 	}
@@ -226,7 +235,7 @@ func (l *ledger) conclude(r *record, found search) (requestIDs []string) {
 		return nil
 	}
 	r.lastEnd = time.Now() // the search is repeated until it proves that the contender is gone
-	if found.token == 0 && found.complete {
+	if found.token == 0 && (found.complete || found.invalid) {
 		r.failed = nil
 		l.pruneLocked(r.name)
 	}
@@ -239,6 +248,36 @@ func (l *ledger) conclude(r *record, found search) (requestIDs []string) {
 		}
 	}
 	return slices.Clone(r.failed)
+}
+
+// stale returns records that are never undone, and whose contenders may have ended unseen: at a member, or with another token.
+// Each check of a record doubles the pause before its next one. A small ledger needs no checks.
+func (l *ledger) stale() (due []*record) {
+	now, ttl := time.Now(), l.session.TTL()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.size <= l.maxHolds {
+		return nil
+	}
+	for _, records := range l.records {
+		for _, r := range records {
+			if len(due) < checksPerSweep && r.attempts == 0 && (r.delivered != 0 || r.exempt) && now.Sub(r.lastEnd)>>r.checks > ttl {
+				r.checks++
+				due = append(due, r)
+			}
+		}
+	}
+	return due
+}
+
+// forgetIfGone removes a stale record if the search proves that its contender has ended.
+func (l *ledger) forgetIfGone(r *record, found search) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if found.complete && found.token == 0 && r.attempts == 0 && r.lastEnd.Before(found.began) {
+		r.delivered, r.failed = 0, nil
+		l.pruneLocked(r.name)
+	}
 }
 
 func (l *ledger) findLocked(id contenderID) *record {

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +10,8 @@ import (
 
 // maxHoldField limits the length of a hold, whose caller may die while the application lives. Members do not know this field.
 const maxHoldField = "max_hold"
+
+var errMaxHold = errors.New("the hold has reached its max_hold")
 
 var errCannotLimit = invalid(maxHoldField, "try again when the application has fewer holds, or raise --max-holds", "needs a hold that the sidecar watches, but --max-holds is reached")
 
@@ -54,7 +57,19 @@ func (h *requestHolds) hasRoom(names []string) bool {
 	return room >= len(names)
 }
 
-// limit ends a hold after maxHold, unless it has a limit already: a repeated acquire does not extend it.
+// checkInTime returns errMaxHold if the answer to a release names a hold that has reached its max_hold. A member takes that
+// release for a repetition of the sidecar's, and reports a success.
+func (h *requestHolds) checkInTime(p *proxyRequest, body []byte) error {
+	reports := parseReports(body)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !p.isForced() && slices.ContainsFunc(reports, func(r holdReport) bool { return h.overdue.has(holdKey{r.Name, r.Token}) }) {
+		return errMaxHold
+	}
+	return nil
+}
+
+// limit ends a hold after maxHold, unless it has a limit already. deliver restarts that time.
 func (h *requestHolds) limit(t *trackedHold, maxHold time.Duration) {
 	key := holdKey{t.hold.Name(), int64(t.hold.Token())}
 	h.mu.Lock()
@@ -62,15 +77,19 @@ func (h *requestHolds) limit(t *trackedHold, maxHold time.Duration) {
 	if t.limit != nil || h.tracked[key] != t {
 		return
 	}
-	t.limitEnd = time.Now().Add(maxHold)
+	t.maxHold, t.limitEnd = maxHold, time.Now().Add(maxHold)
 	t.limit = time.AfterFunc(maxHold, func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if h.tracked[key] != t || t.hold.Err() != nil {
 			return // onState handles its end
 		}
+		if time.Now().Before(t.limitEnd) {
+			return // deliver has restarted the timer
+		}
+		h.overdue.add(key, h.sidecar.cfg.Limits.MaxHolds)
 		if t.delivered && !t.revoked {
-			h.sidecar.notifier.publish(t.event(Lost, fmt.Sprintf("the hold has reached its max_hold of %v", maxHold)))
+			h.sidecar.notifier.publish(t.event(Lost, fmt.Sprintf("%v of %v", errMaxHold, maxHold)))
 		}
 		t.revoked = true
 		_ = t.hold.Release() // by its token, in the background; an error means that it is lost already

@@ -68,3 +68,36 @@ func TestMaxHoldIsRefusedIfItCannotBeEnforced(t *testing.T) {
 	session := openAppSession(t, app)
 	eventually(t, "only the first hold is left", func() bool { return countContenders(t, session) == 1 })
 }
+
+// A worker reads no events, so only its release can show that it has worked without the lock.
+func TestReleaseAfterMaxHoldReportsTheLoss(t *testing.T) {
+	t.Parallel()
+	app, name := startSidecar(t).appURL, testName(t, "l")
+	lock := app + "/v1/locks/" + name
+	hold := requestOK(t, http.MethodPost, lock+"/acquire?max_hold=1s&request_id=mine", "")
+	waitUntilFree(t, name)
+	next := requestOK(t, http.MethodPost, lock+"/acquire", "")
+	checkProblem(t, request(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", hold.token()), ""), http.StatusGone, "hold_lost")
+	for method, url := range map[string]string{post: lock + "/release?request_id=mine", del: app + "/v1/tickets/" + hold.string("ticket")} {
+		if got := request(t, method, url, ""); got.status == http.StatusOK {
+			t.Errorf("%s %s = %s; want an error", method, url, got.text)
+		}
+	}
+	if got := holderToken(t, name); got != next.token() {
+		t.Errorf("the holder has the token %d; want %d", got, next.token())
+	}
+}
+
+// The caller has missed the first answer, so it counts from the second.
+func TestRepeatedAcquireGetsItsWholeMaxHold(t *testing.T) {
+	t.Parallel()
+	app, name := startSidecar(t).appURL, testName(t, "l")
+	events, acquire := openStream(t, app+"/events"), app+"/v1/locks/"+name+"/acquire?max_hold=3s&request_id=mine"
+	requestOK(t, http.MethodPost, acquire, "")
+	time.Sleep(300 * time.Millisecond)
+	repeated := time.Now()
+	token := requestOK(t, http.MethodPost, acquire, "").token()
+	if e := events.next(t, Lost, name); e.Token == token && e.Time.Sub(repeated) < 3*time.Second {
+		t.Errorf("the hold has ended %v after its acquire; want 3s", e.Time.Sub(repeated))
+	}
+}

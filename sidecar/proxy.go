@@ -258,14 +258,15 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 		refuseField(w, input.Field, input.Problem, input.Fix)
 		return
 	}
-	if !errors.Is(err, errSessionLost) && !errors.Is(err, errHoldLost) {
+	holdLost := errors.Is(err, errHoldLost) || errors.Is(err, errMaxHold)
+	if !errors.Is(err, errSessionLost) && !holdLost {
 		w.Header().Set("Retry-After", "1")
 	}
 	_, inDoubt := errors.AsType[*uncertainError](err)
 	switch {
 	case errors.Is(err, errSessionLost):
 		refuseLost(w, "session_lost", err)
-	case errors.Is(err, errHoldLost):
+	case holdLost:
 		refuseLost(w, "hold_lost", err)
 	case errors.Is(err, context.Canceled):
 		refuse(w, http.StatusServiceUnavailable, "uncertain", "the connection was closed before the answer", "keep both of its directions open until the answer arrives")

@@ -129,6 +129,9 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 	} else {
 		done()
 	}
+	if result.succeeded() {
+		result.err = run.holds.checkInTime(p, result.resp.body)
+	}
 	_ = run.sidecar.writeResponse(w, result) // a caller that has left needs no response
 }
 
