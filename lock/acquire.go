@@ -141,7 +141,7 @@ func uuidAndEntry(r *Request) (uuid, entry string) {
 	if id == "" {
 		id = rand.Text()
 	}
-	return UUIDFor("reentrant\x00" + lease.FormatID(r.Session) + "\x00" + r.Owner), attempt.EntryFor(id)
+	return attempt.ReentrantUUID(lease.FormatID(r.Session), r.Owner), attempt.EntryFor(id)
 }
 
 // firstOps checks that the queues have room. If the request names no session, it returns the operation that opens a

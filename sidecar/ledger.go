@@ -78,7 +78,7 @@ func (p *proxyRequest) sharedUUID() string {
 	switch {
 	case !p.route.effect.joinsQueue():
 	case p.isTrue("reentrant"):
-		return attempt.UUIDFor("reentrant\x00" + p.session + "\x00" + p.text("owner"))
+		return attempt.ReentrantUUID(p.session, p.text("owner"))
 	case p.undo == nil:
 		return attempt.UUIDFor(p.text("request_id"))
 	}

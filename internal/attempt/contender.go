@@ -196,6 +196,11 @@ func UUIDFor(requestID string) string {
 	return string(h[:8]) + "-" + string(h[8:12]) + "-" + string(h[12:16]) + "-" + string(h[16:20]) + "-" + string(h[20:])
 }
 
+// ReentrantUUID returns the UUID that all reentrant acquires of a session and an owner share. session is the id in text form.
+func ReentrantUUID(session, owner string) string {
+	return UUIDFor("reentrant\x00" + session + "\x00" + owner)
+}
+
 // UUIDOf returns the UUID in the name of a holder or waiter, or "" if it has none.
 func UUIDOf(path string) string {
 	const length = 36 // of a UUID in text form
