@@ -16,6 +16,7 @@ import org.slf4j.LoggerFactory;
 /** The jobs of one ShedLock provider, each from before its first request until after its release. */
 final class RunningJobs {
     private static final Logger LOG = LoggerFactory.getLogger(RunningJobs.class);
+    private static final Duration EXIT_CHECK_INTERVAL = Duration.ofSeconds(1);
 
     private final Set<Job> jobs = new HashSet<>(); // also guards closed
     private boolean closed;
@@ -53,6 +54,14 @@ final class RunningJobs {
                     frame -> "java.lang.Runtime".equals(frame.getClassName()) && "exit".equals(frame.getMethodName()));
         }
 
+        /** The job can call System.exit during the wait, and only its stack shows that. */
+        private void awaitEnd(long deadline) {
+            while (!ended.isDone() && deadline - System.nanoTime() > 0 && !awaitsClose()) {
+                long nanos = Math.min(deadline - System.nanoTime(), EXIT_CHECK_INTERVAL.toNanos());
+                ended.copy().completeOnTimeout(null, nanos, NANOSECONDS).join();
+            }
+        }
+
         private void abandon() {
             if (!ended.isDone()) {
                 // A new reason would break the programs that switch over all reasons.
@@ -85,8 +94,8 @@ final class RunningJobs {
         }
         List<Job> awaited = running.stream().filter(job -> !job.awaitsClose()).toList();
         awaited.forEach(job -> LOG.info("Waiting up to {} for the job {}", wait, job.name));
-        CompletableFuture.allOf(awaited.stream().map(job -> job.ended).toArray(CompletableFuture<?>[]::new))
-                .completeOnTimeout(null, NANOSECONDS.convert(wait), NANOSECONDS).join();
+        long deadline = System.nanoTime() + NANOSECONDS.convert(wait);
+        awaited.forEach(job -> job.awaitEnd(deadline));
         running.forEach(Job::abandon);
     }
 

@@ -125,6 +125,15 @@ class ProviderCloseTest extends Fixture {
     }
 
     @Test
+    void aShutdownHookStopsWaitingForAJobThatExitsLater() throws Exception {
+        Child program = closeLater(Child.java(JobProgram.class, member().zooKeeper(), name, "PT0S"));
+        program.awaitLine("running");
+        program.signal("TERM");
+        program.awaitLine("closing");
+        assertEquals(143, program.finish());
+    }
+
+    @Test
     void aNegativeWaitIsRejected() {
         assertThrows(IllegalArgumentException.class, () -> new LockkeeperLockProvider(locks, HOUR.negated()));
     }
