@@ -35,7 +35,12 @@ func TestEmptyJSONOfASidecarOpensNoSession(t *testing.T) {
 		{"semaphores/s/acquire?limit=1", "[]"},
 		{"double-barriers/b/enter?count=1", "{}"},
 	} {
-		answer := do(t, a, http.MethodPost, "/v1/"+tt.path, tt.body, "User-Agent", memberhttp.SidecarAgent+"0000000000000007")
-		wantProblem(t, answer, http.StatusBadRequest, "bad_request")
+		for _, agent := range []string{memberhttp.SidecarAgent + "0000000000000007", "Go-http-client/1.1", "Go-http-client/2.0"} {
+			answer := do(t, a, http.MethodPost, "/v1/"+tt.path, tt.body, "User-Agent", agent)
+			wantProblem(t, answer, http.StatusBadRequest, "bad_request")
+		}
 	}
+	// No sidecar sends this acquire, and the release opens no session.
+	hold := wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/acquire", "{}", "User-Agent", "Go-http-client/1.1"), http.StatusOK, nil)
+	wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/release"+holdQuery(hold), "{}", "User-Agent", "Go-http-client/1.1"), http.StatusOK, nil)
 }

@@ -157,19 +157,29 @@ func (c *call) ttlWarning(ttl time.Duration) string {
 	return ""
 }
 
-// hasBody reports whether a request with these fields has a body that counts.
+// checkEmptyBody rejects an acquire with a body such as null if it may come from a sidecar up to 0.5.0. Those add their
+// session only to a query without a body, or to an object without a query, and rely on the rejection of anything else. If
+// the request opened a session instead, nothing would renew the application's lock. Later sidecars forward no such body.
 //
-// Sidecars up to 0.5.0 add no session to a request with a body such as null, and rely on its rejection. If it opened a
-// session instead, nothing would renew the application's lock. Later sidecars forward no such body.
-func (c *call) hasBody(allowed fieldSet) bool {
-	if !isEmptyBody(c.body) {
-		return true
+// Sidecars up to 0.3.0 send Go's default User-Agent, so the rule also applies to other Go programs.
+func (c *call) checkEmptyBody(allowed fieldSet) error {
+	if len(c.body) == 0 || allowed&oneShotFields != oneShotFields || c.r.URL.RawQuery == "" && slices.Contains(c.body, '{') {
+		return nil
 	}
-	return len(c.body) > 0 && allowed&oneShotFields == oneShotFields && strings.HasPrefix(c.r.UserAgent(), memberhttp.SidecarAgent)
+	if agent := c.r.UserAgent(); strings.HasPrefix(agent, memberhttp.SidecarAgent) || strings.HasPrefix(agent, "Go-http-client/") {
+		return badInput("body", "has no fields, and a sidecar up to 0.5.0 would not renew such a request's hold",
+			"send no body, or one JSON object with all fields and no query")
+	}
+	return nil
 }
 
 func (in *input) read(c *call, allowed fieldSet) error {
-	hasBody := c.hasBody(allowed)
+	hasBody := !isEmptyBody(c.body)
+	if !hasBody {
+		if err := c.checkEmptyBody(allowed); err != nil {
+			return err
+		}
+	}
 	if c.r.URL.RawQuery == "" {
 		if !hasBody {
 			return nil
