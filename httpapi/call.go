@@ -98,6 +98,9 @@ func (c *call) run() error {
 	if err := c.checkWebPage(); err != nil {
 		return err
 	}
+	if err := c.checkConditionHeaders(); err != nil {
+		return err
+	}
 	if err := c.admit(); err != nil {
 		return err
 	}

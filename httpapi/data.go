@@ -73,6 +73,9 @@ func (c *call) sendDeleted(revision int64) error {
 // the data.
 func (c *call) readGuard() error {
 	q, err := c.query(paramIfToken, paramLock, paramVersion)
+	if err == nil && !c.route.rawBody {
+		err = c.checkIgnoredBody(q, paramIfToken, paramLock, paramVersion)
+	}
 	if err != nil {
 		return err
 	}

@@ -99,6 +99,9 @@ const (
 // parameters that the route accepts in addition to those of all reads.
 func (c *call) readParams(own ...string) (url.Values, lock.Read, error) {
 	q, err := c.query(append(own, paramConsistency, paramMinRevision)...)
+	if err == nil {
+		err = c.checkIgnoredBody(q, paramConsistency, paramMinRevision)
+	}
 	if err != nil {
 		return nil, lock.Read{}, err
 	}
