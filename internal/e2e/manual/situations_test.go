@@ -93,7 +93,7 @@ func situations(b block, ifTaken reaction) []situation {
 			r.signal(syscall.SIGTERM)
 			r.want(outcome{})
 		}},
-		{"SIGTERM arrives during the work", b.isScript() && b.page != "docs/sidecar.md", terminateDuringWork}, // it traps no signal
+		{"SIGTERM arrives during the work", b.isScript(), terminateDuringWork},
 		{"the member fails during the wait", b.isScript() && ifTaken == waits, failMemberDuringWait},
 	}
 }
