@@ -15,11 +15,11 @@ type Mutex struct {
 	session *Session // nil: the client's default session
 	name    string
 	cfg     *lockConfig
-	turns   turnList // of the holds that Lock, TryLock or a ticket has returned
+	turns   *turnList // of the holds that Lock, TryLock or a ticket has returned; a pointer keeps Mutex comparable
 }
 
 func newMutex(c *Client, s *Session, name string, r *recipe, opts []LockOption) *Mutex {
-	return &Mutex{client: c, session: s, name: name, cfg: newLockConfig(r, c.cfg.lockOptions, opts)}
+	return &Mutex{client: c, session: s, name: name, cfg: newLockConfig(r, c.cfg.lockOptions, opts), turns: new(turnList)}
 }
 
 // Name returns the lock's name.
