@@ -102,9 +102,10 @@ dist: ## build tarballs and Debian packages in bin/dist (reproducible)
 .PHONY: test
 test: build ## run the tests that need only Go
 	@rm -f bin/test-results.txt
-	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 4 $(call skip,^TestSystem ^TestTimed $(SIMULATIONS)) $(UNITS)
+	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 8 $(call skip,^TestSystem ^TestTimed $(SIMULATIONS)) $(UNITS)
 
-STEPS := test test-deps check lint no-race alone race race-suites suites modules python typescript java readme fuzz
+# The linters start after the timed tests. "modules" comes late, because they compile its packages.
+STEPS := test test-deps no-race alone idle:check,lint faults suites python typescript java readme race race-suites modules fuzz
 
 .PHONY: gate test-all
 gate: ## run the tests and checks of CI; installs missing programs (Debian, root)
@@ -139,11 +140,13 @@ alone: build # the tests that assert durations, one package at a time
 race: build # the packages of "make test" with the race detector, and their tests that need other programs
 	$(GO_TEST) -race -p $(PARALLEL) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(filter-out $(SEQUENTIAL),$(UNITS))
 
-.PHONY: race-suites suites
+.PHONY: race-suites faults suites
 race-suites: build # the suites that need the race detector
 	$(GO_TEST) -race -p $(CORES) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(RACE_SUITES)
+faults: build # the suite that loads all cores by itself
+	$(GO_TEST) -parallel 4 $(call skip,^TestNoRace ^TestTimed) ./internal/e2e/faults
 suites: build # the other suites
-	$(GO_TEST) -p $(CORES) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(filter-out $(RACE_SUITES),$(SUITES))
+	$(GO_TEST) -p $(CORES) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(filter-out $(RACE_SUITES) ./internal/e2e/faults,$(SUITES))
 
 .PHONY: modules
 modules: build # the tests of the separate modules

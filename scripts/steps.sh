@@ -1,25 +1,37 @@
 #!/usr/bin/env bash
 # Runs targets of the Makefile in turn, also after one has failed: scripts/steps.sh TARGET…
 #
-# At the end, it prints the slowest packages, and each target's result, wall time and CPU time.
+# An argument such as "idle:check,lint" starts these targets in the background, with the lowest priority. They use the time in
+# which the later targets wait. At the end, the script prints the slowest packages, and each target's wall time, CPU time and result.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-times=$(mktemp)
-trap 'rm -f "$times"' EXIT
+work=$(mktemp -d)
+trap 'for pid in $(jobs -p); do kill -- "-$pid"; done; rm -rf "$work"' EXIT
+: >"$work/idle.log"
 
-failed=0 TIMEFORMAT='%0R %0U %0S'
+run() { # run NICENESS TARGET
+	local result=ok TIMEFORMAT='%0R %0U %0S'
+	echo "== $2"
+	{ time nice -n "$1" "${MAKE:-make}" --no-print-directory "$2" 2>&3 3>&-; } 3>&2 2>"$work/$2.time" || result=FAIL
+	echo "$2 $result $1 $(tail -n 1 "$work/$2.time")" >>"$work/results"
+}
+
 for step; do
-	echo "== $step"
-	result=ok
-	{ time "${MAKE:-make}" --no-print-directory "$step" 2>&3 3>&- || result=FAIL failed=1; } 3>&2 2>>"$times"
-	echo "$step $result" >>"$times"
+	if [[ $step == idle:* ]]; then
+		set -m # a process group of its own, which the trap can stop
+		for target in $(tr , ' ' <<<"${step#idle:}"); do run 19 "$target"; done </dev/null >>"$work/idle.log" 2>&1 &
+		set +m
+	else
+		run 0 "$step"
+	fi
 done
+for pid in $(jobs -p); do wait "$pid"; done
+cat "$work/idle.log"
 
 scripts/slowest.sh
-paste - - <"$times" | awk '
+awk -v wall=$SECONDS '
 	function minutes(seconds) { return sprintf("%d:%02d", seconds / 60, seconds % 60) }
 	function row(step, wall, cpu, result) { printf "%-12s %7s %7s  %s\n", step, wall, cpu, result }
 	BEGIN { row("step", "wall", "CPU", "result") }
-	{ row($4, minutes($1), minutes($2 + $3), $5); wall += $1; cpu += $2 + $3 }
-	END { row("all", minutes(wall), minutes(cpu), "") }'
-exit $failed
+	{ row($1, minutes($4), minutes($5 + $6), $2 ($3 ? ", in the background" : "")); cpu += $5 + $6; failed += $2 != "ok" }
+	END { row("all", minutes(wall), minutes(cpu), failed ? "FAIL" : "ok"); exit failed > 0 }' "$work/results"
