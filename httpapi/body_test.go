@@ -17,6 +17,8 @@ func TestEmptyJSONIsNoBody(t *testing.T) {
 		}
 		hold := send(http.MethodPost, "/v1/locks/a/acquire?ttl=10m", map[string]any{"ttl": "10m0s"})
 		send(http.MethodPost, "/v1/locks/a/keepalive"+holdQuery(hold), map[string]any{"state": "held"})
+		other := send(http.MethodPost, fmt.Sprintf("/v1/locks/b/acquire?session=%s", hold["session"]), map[string]any{"state": "held"})
+		send(http.MethodPost, "/v1/locks/b/release"+holdQuery(other), map[string]any{"state": "released"})
 		send(http.MethodPost, fmt.Sprintf("/v1/sessions/%s/keepalive", hold["session"]), nil)
 		send(http.MethodPost, "/v1/locks/a/release"+holdQuery(hold), map[string]any{"state": "released"})
 		hold = send(http.MethodPost, "/v1/locks/a/acquire?ttl=10m", nil)
@@ -35,7 +37,7 @@ func TestEmptyJSONOfASidecarOpensNoSession(t *testing.T) {
 		{"semaphores/s/acquire?limit=1", "[]"},
 		{"double-barriers/b/enter?count=1", "{}"},
 	} {
-		for _, agent := range []string{memberhttp.SidecarAgent + "0000000000000007", "Go-http-client/1.1", "Go-http-client/2.0"} {
+		for _, agent := range []string{memberhttp.SidecarAgent + "0000000000000007", "Go-http-client/1.1", "a proxy", ""} {
 			answer := do(t, a, http.MethodPost, "/v1/"+tt.path, tt.body, "User-Agent", agent)
 			wantProblem(t, answer, http.StatusBadRequest, "bad_request")
 		}

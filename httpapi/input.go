@@ -10,7 +10,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/election"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -161,16 +160,15 @@ func (c *call) ttlWarning(ttl time.Duration) string {
 // session only to a query without a body, or to an object without a query, and rely on the rejection of anything else. If
 // the request opened a session instead, nothing would renew the application's lock. Later sidecars forward no such body.
 //
-// Sidecars up to 0.3.0 send Go's default User-Agent, so the rule also applies to other Go programs.
+// All sidecars refuse a ttl without a session, so a request with either field is safe. A proxy could change the User-Agent.
 func (c *call) checkEmptyBody(allowed fieldSet) error {
 	if len(c.body) == 0 || allowed&oneShotFields != oneShotFields || c.r.URL.RawQuery == "" && slices.Contains(c.body, '{') {
 		return nil
 	}
-	if agent := c.r.UserAgent(); strings.HasPrefix(agent, memberhttp.SidecarAgent) || strings.HasPrefix(agent, "Go-http-client/") {
-		return badInput("body", "has no fields, and a sidecar up to 0.5.0 would not renew such a request's hold",
-			"send no body, or one JSON object with all fields and no query")
+	if q := c.r.URL.Query(); q.Has("ttl") || q.Has("session") {
+		return nil
 	}
-	return nil
+	return badInput("body", "has no fields, and the query has neither ttl nor session", "send no body, or add a ttl to the query, such as ttl=30s")
 }
 
 func (in *input) read(c *call, allowed fieldSet) error {

@@ -17,7 +17,7 @@ info:
 
     A request with a JSON body can have its scalar fields in the query instead, except those of
     accounts. A request with both is rejected. The bodies `{}`, `[]` and `null` count as no body,
-    except as data, and in an acquire with Go's default User-Agent or from a sidecar up to 0.5.0.
+    except as data, and in an acquire whose query has neither ttl nor session.
 
     HEAD works wherever GET does. /healthz and /readyz also answer OPTIONS like GET.
 

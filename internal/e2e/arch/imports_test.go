@@ -47,7 +47,7 @@ var allowedImports = map[string][]string{
 		"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode",
 		"barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share",
 		"internal/suggest", "internal/stall", "internal/job", "internal/behind", "internal/clock",
-		"internal/usage", "internal/jobindex", "internal/stored", "internal/memberhttp",
+		"internal/usage", "internal/jobindex", "internal/stored",
 	},
 	"httpapi/console": {},
 	"httpapi/wire":    {},
