@@ -54,13 +54,13 @@ SLOW_UNITS := ./quorum ./cmd/lockkeeper ./store ./sidecar ./server ./streamapi .
 # The race detector cannot find anything in these packages, which have no goroutines.
 SEQUENTIAL := ./httpapi/wire ./internal/attempt ./internal/zkdata ./quorum/founding ./store/record ./store/replication ./znode
 
-# These suites run the Go SDK in their own process, with the race detector. In the others, it would watch little but the test.
+# These suites use the Go SDK most, and have the race detector. The others have it in "make soak".
 RACE_SUITES := ./internal/e2e/conformance ./internal/e2e/holds
 
 # The long runs of the simulations.
 SIMULATIONS := ^TestNoRace(Simulation|RulesTakenOut)
 
-ifdef GATE
+ifeq ($(GATE),1)
 include .ci/left-out.mk
 endif
 
@@ -68,7 +68,7 @@ endif
 skip = -skip '$(subst $() ,|,$(strip $(1) $(LEFT_OUT_TESTS)))'
 
 # $(call having,PREFIX,PACKAGES) returns the packages that have a test with this prefix. Linking the others takes time.
-having = $(patsubst %/,%,$(sort $(dir $(shell grep -l '^func $(1)' $(wildcard $(2:%=%/*_test.go))))))
+having = $(patsubst %/,%,$(sort $(dir $(shell grep -lE '^func $(1)' $(wildcard $(2:%=%/*_test.go))))))
 
 # All tests run the binary of "make build".
 GO_TEST := LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' '$(CURDIR)/scripts/go-test.sh'
@@ -111,7 +111,7 @@ STEPS := test test-deps no-race alone idle:check,lint faults suites python types
 gate: ## run the tests and checks of CI; installs missing programs (Debian, root)
 	@GATE=1 scripts/steps.sh $(STEPS)
 test-all: ## run those, and the tests in .ci/left-out.mk
-	@scripts/steps.sh $(STEPS)
+	@GATE= scripts/steps.sh $(STEPS)
 
 .PHONY: test-deps
 test-deps: ## install missing test programs (Debian only)
@@ -129,7 +129,7 @@ lint: ## run further linters on the new code of all modules
 
 .PHONY: no-race
 no-race: build # the tests that only compute, and that "make test" leaves out; this also compiles the released versions
-	$(GO_TEST) -p $(CORES) -run '$(SIMULATIONS)' $(call having,TestNoRaceSimulation,$(UNITS))
+	$(GO_TEST) -p $(CORES) -run '$(SIMULATIONS)' $(call having,$(SIMULATIONS:^%=%),$(UNITS))
 	$(GO_TEST) -p $(CORES) -run '^TestNoRace' $(call skip) $(call having,TestNoRace,$(SUITES))
 
 .PHONY: alone
@@ -138,7 +138,8 @@ alone: build # the tests that assert durations, one package at a time
 
 .PHONY: race
 race: build # the packages of "make test" with the race detector, and their tests that need other programs
-	$(GO_TEST) -race -p $(PARALLEL) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(filter-out $(SEQUENTIAL),$(UNITS))
+	$(GO_TEST) -race -p $(PARALLEL) -parallel 4 $(call skip,^TestNoRace ^TestTimed) \
+		$(filter-out $(SEQUENTIAL),$(UNITS)) $(call having,TestSystem,$(SEQUENTIAL))
 
 .PHONY: race-suites faults suites
 race-suites: build # the suites that need the race detector

@@ -79,8 +79,8 @@ func TestTimedTransferLeadershipSkipsDeadMembers(t *testing.T) {
 
 func TestCloseTransfersLeadership(t *testing.T) {
 	t.Parallel()
-	members := quorumtest.StartThree(t)
-	leader := quorumtest.WaitLeader(t, members[:]...)
+	members, _ := startVoters(t, 3)
+	leader := quorumtest.WaitLeader(t, members...)
 	term := leader.Term()
 	var others []*quorum.Member
 	for _, m := range members {

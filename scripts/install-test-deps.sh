@@ -41,7 +41,7 @@ command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initd
 [ -e /usr/include/stdlib.h ] || missing+=(libc6-dev)
 
 # from_conda NAME "COMMAND…" PACKAGE… installs programs that Debian lacks into /opt/NAME, if a command is missing.
-# Without them, the other tests still run.
+# Commands without a path get a link in PATH. Without them, the other tests still run.
 from_conda() {
 	local prefix=/opt/$1 commands=$2 command absent=()
 	shift 2
@@ -52,13 +52,14 @@ from_conda() {
 	if [ "$(id -u)" -eq 0 ] && command -v micromamba >/dev/null 2>&1; then
 		echo "installing from conda-forge: $*"
 		if micromamba create -y -q -p "$prefix" --override-channels -c conda-forge "$@" >/dev/null; then
-			for command in "${absent[@]}"; do ln -sf "$prefix/bin/$command" /usr/local/bin/; done
+			for command in "${absent[@]}"; do [[ $command == /* ]] || ln -sf "$prefix/bin/$command" /usr/local/bin/; done
 			return 0
 		fi
 	fi
 	echo "the tests need ${absent[*]}; install from conda-forge: $*" >&2
 }
-from_conda golangci-lint golangci-lint "golangci-lint=$(sed -n 's/^version=//p' "$(dirname "$0")/golangci-lint.sh")"
+linter=$(sed -n 's/^version=//p' "$(dirname "$0")/golangci-lint.sh")
+from_conda "golangci-lint-$linter" "/opt/golangci-lint-$linter/bin/golangci-lint" "golangci-lint=$linter"
 from_conda minio minio minio-server # examples/objectstore
 from_conda kubernetes "kube-apiserver kube-controller-manager kubectl helm etcd" \
 	kubernetes-server kubernetes-client kubernetes-helm etcd # deploy/test

@@ -24,6 +24,7 @@ go test -run '^TestViewHasTheHashOfEtcd$' ./quorum -hash.seed="$seed"
 echo "== simulation: $((3000 * factor)) runs"
 go test -timeout 2h -run '^TestNoRaceSimulation$' ./store/replication -sim.seed="$seed" -sim.runs="$((3000 * factor))"
 go test -timeout 2h -run '^TestNoRaceSimulation$' ./internal/attempt -sim.seed="$seed" -sim.runs="$((2000 * factor))"
+go test ./quorum/founding -sim.seed="$seed"
 
 echo "== leader changes and restarts: $((4 * factor)) times"
 go test -race -timeout 2h -count "$((4 * factor))" \
@@ -33,8 +34,8 @@ echo "== comparison with Apache ZooKeeper: $((200 * factor)) random scripts"
 go test -race -timeout 6h ./zkapi/differential -seed "$seed" -scripts "$((200 * factor))"
 
 echo "== the other suites, with the race detector"
-go test -race -p 1 -skip '^Test(Timed|NoRace)' -shuffle=on -timeout 1h ./internal/e2e/{compat,holds,manual,robustness,sidecar,zkclients}
-go -C internal/e2e/fencesql test -race -shuffle=on -timeout 1h ./...
+go test -race -p 1 -skip '^Test(Timed|NoRace)' -shuffle="$seed" -timeout 1h ./internal/e2e/{compat,holds,manual,robustness,sidecar,zkclients}
+go -C internal/e2e/fencesql test -race -shuffle="$seed" -timeout 1h ./...
 
 echo "== fault tests against members with the race detector"
 scripts/race-members.sh
@@ -42,7 +43,7 @@ scripts/race-members.sh
 export LK_TEST_FULL_LOAD=1 # the clients of the following tests do not pause
 
 echo "== fault tests: $((3 * factor)) times"
-go test -race -skip '^TestTimed' -shuffle=on -timeout 6h -count "$((3 * factor))" ./internal/e2e/faults ./internal/e2e/operations
+go test -race -skip '^TestTimed' -shuffle="$seed" -timeout 6h -count "$((3 * factor))" ./internal/e2e/faults ./internal/e2e/operations
 go test -timeout 6h -count "$((3 * factor))" -run '^TestTimedRollingRestart$' ./internal/e2e/operations
 
 echo "== notices: steady load for $((10 * factor)) minutes"

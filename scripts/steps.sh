@@ -16,16 +16,18 @@ run() { # run NICENESS TARGET
 	echo "$2 $result $1 $(tail -n 1 "$work/$2.time")" >>"$work/results"
 }
 
+background=''
 for step; do
 	if [[ $step == idle:* ]]; then
 		set -m # a process group of its own, which the trap can stop
 		for target in $(tr , ' ' <<<"${step#idle:}"); do run 19 "$target"; done </dev/null >>"$work/idle.log" 2>&1 &
+		background+=" $!"
 		set +m
 	else
 		run 0 "$step"
 	fi
 done
-for pid in $(jobs -p); do wait "$pid"; done
+for pid in $background; do wait "$pid"; done
 cat "$work/idle.log"
 
 scripts/slowest.sh

@@ -18,7 +18,6 @@ import (
 
 // Each broken stream is closed with the status for its error. Another stream works all the time.
 func TestProtocolErrorsCloseOnlyTheirStream(t *testing.T) {
-	t.Parallel()
 	m := membertest.StartOne(t)
 	srv, url := serve(t, m, streamapi.Limits{MaxFrameBytes: 64 << 10, MaxStreams: 3, HelloTimeout: time.Second, Silence: 3 * time.Second})
 	other, s := dialWithSession(t, url)
