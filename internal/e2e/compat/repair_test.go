@@ -4,7 +4,9 @@ package compat
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
@@ -19,12 +21,13 @@ func TestRepairedLogOpens(t *testing.T) {
 	for _, commit := range allReleases {
 		t.Run(commit[:7], func(t *testing.T) {
 			t.Parallel()
-			testRepairedLogOpens(t, buildtest.ReleaseAt(t, commit), slices.Contains(newestFormat, commit))
+			removesCopy := !slices.Contains(allReleases[:4], commit) // from 0.5.0
+			testRepairedLogOpens(t, buildtest.ReleaseAt(t, commit), slices.Contains(newestFormat, commit), removesCopy)
 		})
 	}
 }
 
-func testRepairedLogOpens(t *testing.T, r *buildtest.Version, canReturn bool) {
+func testRepairedLogOpens(t *testing.T, r *buildtest.Version, canReturn, removesCopy bool) {
 	c := clustertest.Start(t, 1, clustertest.Options{Binary: r.Binary, Flags: longSessions})
 	m := c.Members[0]
 	zookeeper := dialZooKeeper(t, c)
@@ -40,7 +43,11 @@ func testRepairedLogOpens(t *testing.T, r *buildtest.Version, canReturn bool) {
 	torn := quorumtest.TearLog(t, m.DataDir)
 	start(r.Binary)
 	m.Kill(t)
-	if _, err := os.Stat(torn + ".broken"); err != nil {
+	if removesCopy {
+		if !strings.Contains(m.Log(t), filepath.Base(torn)+".broken") {
+			t.Fatal("the release has not reported a copy of a repaired log")
+		}
+	} else if _, err := os.Stat(torn + ".broken"); err != nil {
 		t.Fatalf("the release has left no copy of a repaired log: %v", err)
 	}
 	start(clustertest.Binary(t))
