@@ -15,13 +15,19 @@ LEFT_OUT_TESTS += ^TestObjectStore$$ ^TestLargeObject$$ ^TestDeniedReadNamesTheP
 LEFT_OUT_MODULES += bench
 
 # The mutants of the conformance suite.
-LEFT_OUT_TESTS += ^TestMissingRulesAreFound$$
+LEFT_OUT_TESTS += ^TestMutantsAreFound$$
 
-# The rolling upgrade from 0.1.0.
+# Rolling upgrades from the releases before 0.4.0, and other clusters with their members. Their stored data stays in the gate.
 LEFT_OUT_TESTS += ^TestTimedRollingUpgrade$$/^14a4f60
+LEFT_OUT_TESTS += ^Test(ReleaseFoundsAClusterWithThisVersion|ReleasesRemoveAddedAliases)$$/^(14a4f60|91e8994|f23b802)
+LEFT_OUT_TESTS += ^TestReleaseCannotJoin$$ ^TestReleaseDoesNotStayLeader$$ ^TestLeaderDiesAtTheChangeOfFormat$$
+LEFT_OUT_TESTS += ^TestWaiterKeepsItsPlaceAtOlderMembers$$
 
 # The rows of "make failover", except vanished/leader and frozen/follower.
 LEFT_OUT_TESTS += ^TestTimedFailover$$/^(cut-off|slow-disk|large-entries|restart|killed-silent-dns)$$
 
 # The commands of docs/kubernetes.md.
 LEFT_OUT_TESTS += ^TestImage$$/^kubernetes$$
+
+# Two tests that each compile the product once more.
+LEFT_OUT_TESTS += ^TestGoInstallFromAGitURL$$ ^TestMemberExitsAtALaterFormat$$

@@ -18,9 +18,9 @@ const mutantVariable = "LK_TEST_MUTANT"
 // A patch replaces text that occurs once in a file of the compiled TypeScript client.
 type patch struct{ file, old, new string }
 
-// TestMissingRulesAreFound takes one rule at a time out of a copy of the TypeScript client, and expects a scenario to
+// TestMutantsAreFound takes one rule at a time out of a copy of the TypeScript client, and expects a scenario to
 // fail for that reason. This client has one thread, so a missing rule shows in every run.
-func TestMissingRulesAreFound(t *testing.T) {
+func TestMutantsAreFound(t *testing.T) {
 	installClient(t, "typescript")
 	const readClock = "const end = this.#session.ended();"
 	for _, tt := range []struct {
