@@ -43,6 +43,6 @@ func TestEmptyJSONOfASidecarOpensNoSession(t *testing.T) {
 		}
 	}
 	// No sidecar sends this acquire, and the release opens no session.
-	hold := wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/acquire", "{}", "User-Agent", "Go-http-client/1.1"), http.StatusOK, nil)
-	wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/release"+holdQuery(hold), "{}", "User-Agent", "Go-http-client/1.1"), http.StatusOK, nil)
+	hold := wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/acquire", "{}"), http.StatusOK, nil)
+	wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/release"+holdQuery(hold), "{}"), http.StatusOK, nil)
 }

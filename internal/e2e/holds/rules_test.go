@@ -77,10 +77,11 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		failure: "which the program does not know",
 	},
 	{
-		rule:    "the sidecar undoes only request ids of its own",
-		file:    "sidecar/proxyrequest.go",
-		old:     `p.generateID("request_id")`,
-		new:     `p.generateID("request_id") } else { p.undo = newUndo(p.withAction(p.route.undo), p.session, "request_id", p.text("request_id"))`,
+		rule: "the sidecar undoes only request ids of its own",
+		file: "sidecar/proxyrequest.go",
+		old:  `p.generateID("request_id")`,
+		new: `p.generateID("request_id") } else { ` +
+			`p.undo = newUndo(p.withAction(p.route.undo), p.session, "request_id", p.text("request_id"))`,
 		failure: "but the cluster has no such entry",
 	},
 	{
