@@ -30,10 +30,10 @@ GOLANGCI := '$(CURDIR)/scripts/golangci-lint.sh'
 # How long each fuzz target runs, as a number of inputs (20000x) or a time (1m). Empty: a second or two.
 FUZZTIME ?=
 
-# How many packages are tested at once. Their tests mostly wait, so one more than there are cores. A suite starts
-# several processes for each test, and needs a core for itself.
+# How many packages are tested at once. Their tests mostly wait, so one more than there are cores, and two more in
+# "make test". A suite starts several processes for each test, and needs a core for itself.
 CORES    ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
-PARALLEL ?= $(shell echo $$(($(CORES) + 1)))
+PARALLEL ?= $(shell echo $$(($(CORES) + $(if $(filter test,$@),2,1))))
 
 # These linters check all code. Those of .golangci.yml check the code that is newer than the commit.
 LINT_ALL   := govet,staticcheck,unused
