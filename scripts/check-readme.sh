@@ -29,7 +29,7 @@ work=$(mktemp -d)
 mkdir -p "$work"/{checkout,tmp,node_modules}
 ln -s "$repo"/clients/typescript "$work"/node_modules/lockkeeper-client
 cd "$work"/checkout
-ln -s "$repo"/* "$repo"/.git .
+ln -s "$repo"/* "$repo"/{.ci,.git} .
 rm -f bin lockkeeper-data # "make run" creates these anew
 export TMPDIR=$work/tmp
 : >"$work"/members.log

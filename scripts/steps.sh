@@ -24,7 +24,7 @@ for step; do
 		background+=" $!"
 		set +m
 	else
-		run 0 "$step"
+		(run 0 "$step") # a subshell, so that its time lacks that of a background job that ends meanwhile
 	fi
 done
 for pid in $background; do wait "$pid"; done
