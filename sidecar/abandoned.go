@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -27,6 +28,22 @@ func (run *appRun) endVisit(p *proxyRequest, unresolved bool) {
 	if l := p.visit.ledger; len(p.visit.records) > 0 {
 		l.sweeper.Do(func() { run.wg.Go(func() { run.undoAbandoned(l) }) })
 	}
+}
+
+// beforeRead prevents the undo of contenders that a read may show, and waits for one that has begun. The application may check
+// whether a failed acquire has taken effect, and then work.
+func (s *sidecar) beforeRead(ctx context.Context, p *proxyRequest) error {
+	s.mu.Lock()
+	run := s.run
+	s.mu.Unlock()
+	if p.method != get || run == nil || run.holds.ledger.Load() == nil {
+		return nil
+	}
+	undoing := run.holds.ledger.Load().exemptRead(cmp.Or(p.names...))
+	if len(undoing) == 0 {
+		return nil
+	}
+	return run.holds.awaitReleases(ctx, undoing)
 }
 
 // undoAbandoned sweeps the ledger of a session, until that or the run ends.

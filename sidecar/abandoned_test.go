@@ -101,6 +101,8 @@ func TestAcquireThatTheApplicationMayKnowIsNeverUndone(t *testing.T) {
 	app := startLossyApp(t, 1)
 	session := openAppSession(t, app.url)
 	app.play("watched", "locks/NAME/acquire")
+	app.play("read-session", "!"+ownAcquire)
+	requestOK(t, http.MethodGet, app.url+"/v1/sessions/"+session, "")
 	const enqueue, enqueuePermit = "locks/NAME/enqueue?request_id=mine", "semaphores/NAME/enqueue?request_id=mine"
 	for name, steps := range map[string][]string{
 		"before":    {ownAcquire, "!" + ownAcquire},
@@ -115,6 +117,13 @@ func TestAcquireThatTheApplicationMayKnowIsNeverUndone(t *testing.T) {
 		"new-token": {"semaphores/NAME/acquire?limit=1&request_id=a", enqueuePermit, "semaphores/NAME/release?request_id=a", "!" + enqueuePermit},
 	} {
 		app.play(name, steps...)
+	}
+	for kind, step := range map[string]string{
+		"locks": ownMultilock, "elections": "elections/NAME/campaign?request_id=mine",
+		"semaphores": "semaphores/NAME/acquire?request_id=mine&limit=1",
+	} {
+		app.play("read-"+kind, "!"+step)
+		requestOK(t, http.MethodGet, app.url+"/v1/"+kind+"/"+testName(t, "read-"+kind), "")
 	}
 	want := countContenders(t, session)
 	time.Sleep(2 * abandonTTL / sweepsPerTTL) // so that the next one has a later turn

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -181,6 +182,28 @@ func (l *ledger) exemptAllLocked(r *record) {
 			other.exempt = true
 		}
 	}
+}
+
+// exemptRead exempts the undelivered contenders that a read of a name, or of the session with that id, may show. It returns
+// the names at which an undo may have begun.
+func (l *ledger) exemptRead(subject string) (undoing []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	shown := l.records[subject]
+	if subject == l.session.ID().String() {
+		shown = slices.Concat(slices.Collect(maps.Values(l.records))...)
+	}
+	for _, r := range shown {
+		if r.delivered != 0 {
+			continue
+		}
+		r.exempt = true
+		l.exemptAllLocked(r)
+		if len(r.failed) > 0 {
+			undoing = append(undoing, r.names...)
+		}
+	}
+	return undoing
 }
 
 // noteEnd records that a hold or a waiter has ended. A later contender with its id is new to the application.

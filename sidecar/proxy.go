@@ -56,6 +56,10 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 	p.header = r.Header
 	p.parse(r.URL.RawQuery, body)
 	if !p.route.effect.concernsHold() {
+		if err := s.beforeRead(r.Context(), p); err != nil {
+			s.refuseUnanswered(w, err)
+			return
+		}
 		s.forward(r.Context(), w, p)
 		return
 	}
