@@ -93,7 +93,7 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 	{
 		rule: "the sidecar passes on grants in the application's own session",
 		file: "sidecar/grant.go",
-		old:  "p.undo == nil:\n\t\treturn nil", new: "p.undo == nil:\n\t\treturn errSessionLost",
+		old:  "p.undo == nil {\n\t\t\treturn nil", new: "p.undo == nil {\n\t\t\treturn errSessionLost",
 		failure: "although nothing was lost",
 	},
 	{
