@@ -20,6 +20,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -72,7 +73,7 @@ func newAcquire(a *app) *cobra.Command {
 	fs.DurationVar(&q.wait, "wait", 0, "maximum time to wait for the lock (default: no limit)")
 	fs.BoolVar(&q.try, "try", false, "do not wait")
 	fs.IntVar(&q.conflictCode, "conflict-exit-code", exit.NotAcquired, "exit `code` if others hold the lock, with --try or after --wait")
-	fs.StringVar(&q.owner, "owner", "", ownerUsage)
+	fs.StringVar(&q.owner, "owner", "", "`text` that shows others who you are (default: user@host)")
 	fs.StringVar(&q.reason, "reason", "", "`text` that shows others why you need the lock")
 	q.members.bind(fs)
 	fs.Lookup("timeout").Usage = "time limit for each step except the wait (variable LOCKKEEPER_TIMEOUT)"
@@ -193,7 +194,7 @@ func (q *acquisition) await(ctx context.Context) (*ticketHold, error) {
 			}
 			return map[string]any{
 				"request_id": id, "attempt": attempt, "wait": wait, "ttl": min(q.ttl, waitingTTL).String(),
-				"owner": cmp.Or(q.owner, defaultOwner(host)), "reason": q.reason, "labels": map[string]string{"host": host},
+				"owner": cmp.Or(q.owner, defaultOwner(host)), "reason": q.reason, "labels": lifetime.Reservation(host),
 			}
 		}
 		hold := &ticketHold{}
@@ -266,11 +267,11 @@ func (q *acquisition) raiseTTL(ctx context.Context, session string) error {
 	return exit.With(exit.Unavailable, errors.New("the leader has not raised the TTL; see 'lockkeeper status'"))
 }
 
-// defaultOwner returns "user@host:pid", like the SDK's default.
+// defaultOwner returns "user@host". Unlike the SDK's default, it has no process id, because the hold outlasts the process.
 func defaultOwner(host string) string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil {
 		name = u.Username
 	}
-	return fmt.Sprintf("%s@%s:%d", name, cmp.Or(host, "unknown"), os.Getpid())
+	return name + "@" + cmp.Or(host, "unknown")
 }

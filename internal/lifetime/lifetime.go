@@ -1,4 +1,5 @@
-// Package lifetime marks holds that last as long as an application runs. Members do not report them as too long.
+// Package lifetime marks holds that last as long as an application runs, and reservations, which last until their TTL
+// ends. Members report neither as too long.
 package lifetime
 
 import "bytes"

@@ -15,7 +15,7 @@ var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkverify", "internal/smallfile",
-		"internal/damage", "lease", cli + "atomicfile", cli + "zoocfg",
+		"internal/damage", "internal/lifetime", "lease", cli + "atomicfile", cli + "zoocfg",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
