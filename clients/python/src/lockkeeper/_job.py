@@ -6,11 +6,12 @@ import json
 import logging
 import re
 import socket
+import sys
 from collections.abc import Generator, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from . import _clock
+from . import _clock, _exit
 from ._calls import Call
 from ._contender import Contender
 from ._core import Core
@@ -61,10 +62,14 @@ class Job(Contender):
     def running(self) -> Iterator[None]:
         """Surround the work. Afterwards the engine records the result, and only then releases the lock."""
         self._began = True
-        result = "failed"
+        result, outer = "failed", sys.exception()
         try:
             yield
             result = "succeeded"
+        except SystemExit as end:
+            if _exit.is_success(end, outer):
+                result = "succeeded"
+            raise
         finally:
             if self.is_lost():
                 result = self._result_of_loss()
