@@ -47,7 +47,7 @@ func readLock(s *api.Service, ctx context.Context, r *api.Request) (*lockWithJob
 }
 
 func (c *call) sendLock(l *lockWithJob) error {
-	o := c.beginObject()
+	o := c.beginLocks(1, func(int) *lock.Queue { return &l.queue })
 	o.contenders("waiters", o.lockFields(&l.queue))
 	if s := l.job; s != nil {
 		o.key("job")

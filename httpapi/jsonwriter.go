@@ -20,9 +20,11 @@ type jsonWriter struct {
 	b          []byte
 	arrived    time.Time // when the request arrived
 	ttlWarning string    // written after each granted TTL; empty: the request's ttl is within the limits, or there is none
+
+	reservedUntil map[lease.ID]time.Time // the known ends of the response's reservations; see beginLocks
 }
 
-func (o *jsonWriter) reset() { o.b = o.b[:0] }
+func (o *jsonWriter) reset() { o.b, o.reservedUntil = o.b[:0], nil }
 
 func (o *jsonWriter) open()  { o.b = append(o.b, '{') }
 func (o *jsonWriter) close() { o.b = append(o.b, '}') }

@@ -160,7 +160,7 @@ func (c *call) listUses(key string, query *lock.Query, consistency lock.Read, fi
 
 // sendUses sends the result of a search in the field key.
 func (c *call) sendUses(key string, page *lock.SearchPage, fields func(*jsonWriter, *lock.Use)) error {
-	o := c.beginObject()
+	o := c.beginLocks(len(page.Uses), func(i int) *lock.Queue { return &page.Uses[i].Queue })
 	o.objects(key, len(page.Uses), func(i int) {
 		fields(o, &page.Uses[i])
 		o.optContender("match", &page.Uses[i].Match)

@@ -3,8 +3,35 @@ package httpapi
 import (
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
+
+// beginLocks is beginObject for a response that describes n locks. If some are reserved, it asks the leader when their
+// reservations end. Without an answer, the response has no ends.
+func (c *call) beginLocks(n int, queue func(i int) *lock.Queue) *jsonWriter {
+	o := c.beginObject()
+	var sessions []lease.ID
+	for i := range n {
+		contenders := queue(i).Contenders
+		for j := range contenders {
+			if contenders[j].Reservation {
+				sessions = append(sessions, contenders[j].Session)
+			}
+		}
+	}
+	if len(sessions) == 0 {
+		return o
+	}
+	asked := time.Now()
+	found, _ := api.Liveness(c.r.Context(), c.api.service, sessions) // it has its own time limit
+	o.reservedUntil = make(map[lease.ID]time.Time, len(found))
+	for id, l := range found {
+		o.reservedUntil[id] = asked.Add(l.ExpiresIn)
+	}
+	return o
+}
 
 // holdFields writes a holder or waiter as its own client sees it, with the ticket and the
 // session's deadline.
@@ -74,6 +101,10 @@ func (o *jsonWriter) contenderFields(c *lock.Contender) {
 	o.optTime("since", c.Since)
 	o.optStr("mode", string(c.Mode))
 	o.optTime("rests_until", c.DelayedUntil)
+	if c.Reservation {
+		o.flag("reservation", true)
+		o.optTime("reserved_until", o.reservedUntil[c.Session])
+	}
 	o.optStr("znode", c.Znode)
 	o.waitFields(c)
 }

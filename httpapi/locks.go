@@ -36,7 +36,7 @@ func (c *call) listLocks() error {
 	if err != nil {
 		return err
 	}
-	o := c.beginObject()
+	o := c.beginLocks(len(page.Locks), func(i int) *lock.Queue { return &page.Locks[i] })
 	o.objects("locks", len(page.Locks), func(i int) {
 		o.lockFields(&page.Locks[i])
 	})
@@ -71,7 +71,7 @@ func (c *call) listLongest(order lock.Order, all bool, query *lock.Query, consis
 	if err != nil {
 		return err
 	}
-	o := c.beginObject()
+	o := c.beginLocks(len(list), func(i int) *lock.Queue { return &list[i].Queue })
 	o.objects("locks", min(len(list), query.Limit), func(i int) {
 		o.lockFields(&list[i].Queue)
 		o.optContender("first_waiter", &list[i].FirstWaiter)

@@ -134,7 +134,7 @@ func (l *Locker) longCandidate(t *znode.Tree, dir string, now, clockSet int64) (
 		}
 	}
 	c.holder = l.snapshot(t, holder, 0)
-	return c, !isOpenEnded(t, holder)
+	return c, !isOpenEnded(t, holder) && !c.holder.reservation // a reservation whose work hangs is not renewed, and expires
 }
 
 // isOpenEnded reports whether a hold may last for weeks: it is the term of an election's leader, or lasts for an

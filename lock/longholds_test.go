@@ -114,6 +114,20 @@ func TestHoldForAnApplicationsLifeIsNeverLong(t *testing.T) {
 	f.expect("after an hour", time.Hour)
 }
 
+func TestReservationCausesNoLongHoldOrWait(t *testing.T) {
+	f := newScanFixture(t)
+	f.zxid++
+	session := znode.Session{ID: 100, Labels: lifetime.Reservation("ci-1")}
+	f.apply(&znode.Change{Kind: znode.SessionOpened, Zxid: f.zxid, Record: session}, nil)
+	f.holdOften("a", slices.Repeat([]time.Duration{time.Second}, 9)...)
+	f.joinNow("a", session.ID, exclusiveInfix, contenderData{Owner: "ann"})
+	f.joinNow("b", session.ID, exclusiveInfix, contenderData{Owner: "ann"})
+	f.joinNow("b", 2, exclusiveInfix, contenderData{Owner: "bob"})
+	f.joinNow("c", 3, exclusiveInfix, contenderData{Owner: "cid"})
+	f.joinNow("c", session.ID, exclusiveInfix, contenderData{Owner: "ann"})
+	f.expect("after half an hour", 30*time.Minute, "ann waits for c, cid has c")
+}
+
 func TestTermOfACandidateWithoutAValueIsNeverLong(t *testing.T) {
 	f := newScanFixture(t)
 	f.holdOften("a", slices.Repeat([]time.Duration{time.Second}, 9)...)

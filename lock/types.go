@@ -46,6 +46,7 @@ type Contender struct {
 	Mode     Mode
 
 	DelayedUntil time.Time // end of the lock-delay; zero unless State is Delayed
+	Reservation  bool      // it holds without a process that sends keepalives: its session has the label lifetime=reservation
 
 	ExpectedWait time.Duration // estimated from the lock's recent hold times; 0: not known, or it does not wait
 	Value        string        // of an election's candidate; of a ZooKeeper client, the znode's whole data

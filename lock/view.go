@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -23,6 +24,7 @@ type contenderSnapshot struct {
 	delayedUntil int64         // end of the lock-delay after its session has expired, in Unix milliseconds; else 0
 	since        int64         // start of the hold, in Unix milliseconds; 0: it waits, or the start is not known
 	isZooKeeper  bool          // the client uses the ZooKeeper protocol
+	reservation  bool          // its session is that of a reservation
 	address      string        // of a ZooKeeper client
 	expectedWait time.Duration // 0: not known
 }
@@ -32,6 +34,8 @@ func snapshotContender(t *znode.Tree, n *znode.Node, position int) contenderSnap
 	p := contenderSnapshot{stat: n.Stat(), path: n.Path(), data: n.Data(), position: position}
 	if s, ok := t.Session(n.Owner()); ok && s.FromZooKeeper() {
 		p.isZooKeeper, p.address = true, s.Labels["address"]
+	} else if ok {
+		p.reservation = lifetime.IsReservation(s.Labels)
 	}
 	return p
 }
@@ -65,7 +69,7 @@ func (p *contenderSnapshot) contender() Contender {
 		}
 	}
 	if p.position == 0 {
-		c.State, c.Since = Held, c.Enqueued
+		c.State, c.Since, c.Reservation = Held, c.Enqueued, p.reservation
 		if p.since != 0 {
 			c.Since = fromMillis(p.since)
 		}

@@ -35,10 +35,33 @@ type queueEntry struct {
 	Expected    string `json:"expected_wait"` // estimate such as "1m2s"; empty: unknown
 	Participant string `json:"id,omitempty"`  // double barriers only
 
+	Reservation   bool      `json:"reservation,omitempty"`   // holders only
+	ReservedUntil time.Time `json:"reserved_until,omitzero"` // zero: not known
+
 	client *sessionView // a holder's session; nil: not read
 }
 
 func (e *queueEntry) who() string { return whoText(e.Owner, e.Session) }
+
+// holderText is who for a holder in a list. It marks a reservation.
+func (e *queueEntry) holderText(now time.Time) string {
+	switch {
+	case !e.Reservation:
+		return e.who()
+	case e.ReservedUntil.IsZero():
+		return e.who() + " (reservation)"
+	}
+	return e.who() + " (reservation, ends in " + millisText(max(0, e.ReservedUntil.Sub(now).Milliseconds())) + ")"
+}
+
+// reservationText returns the end of the holder's reservation.
+func (e *queueEntry) reservationText() string {
+	end := "its TTL ends"
+	if !e.ReservedUntil.IsZero() {
+		end = e.ReservedUntil.Format(time.RFC3339)
+	}
+	return "until " + end + ", unless it is renewed or released"
+}
 
 // whoText returns the owner or, without one, the session. The holder has no session during a lock-delay.
 func whoText(owner, session string) string {
@@ -81,7 +104,7 @@ func (l *lockView) numWaiting() int {
 func (l *lockView) row(now time.Time) string {
 	cells := []string{terminal.Printable(l.Name), "-", "-", "-", fmt.Sprint(l.numWaiting()), "-"}
 	if h := l.Holder; h != nil {
-		cells[1], cells[2], cells[3], cells[5] = h.who(), terminal.Ago(now, h.Since), fmt.Sprint(h.Token), terminal.Printable(h.Reason)
+		cells[1], cells[2], cells[3], cells[5] = h.holderText(now), terminal.Ago(now, h.Since), fmt.Sprint(h.Token), terminal.Printable(h.Reason)
 	}
 	return strings.Join(cells, "\t")
 }
@@ -183,6 +206,9 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 		}
 		fmt.Fprintf(table, "state:\t%s\n", state)
 		fmt.Fprintf(table, "holder:\t%s\n", h.who())
+		if h.Reservation {
+			fmt.Fprintf(table, "reservation:\t%s\n", h.reservationText())
+		}
 		fmt.Fprintf(table, "since:\t%s (%s)\n", h.Since.Format(time.RFC3339), terminal.Ago(now, h.Since))
 		fmt.Fprintf(table, "session:\t%s\n", terminal.Printable(h.Session))
 		fmt.Fprintf(table, "token:\t%d\n", h.Token)

@@ -15,6 +15,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 )
 
 // A sessionView is the response of GET /v1/sessions/{id}.
@@ -120,7 +121,7 @@ func (e *queueEntry) clientCells() (address, keepAlive string) {
 	if e.client == nil {
 		return "-", "-"
 	}
-	return terminal.Printable(e.client.Address), e.client.keepAliveText()
+	return terminal.Printable(e.client.Address), e.client.keepAliveCell()
 }
 
 // printWhyUnknown prints the first reason why the age of a holder's last keepalive is not known, if there is one.
@@ -159,6 +160,14 @@ func (s *sessionView) keepAliveText() string {
 	return "unknown"
 }
 
+// keepAliveCell is keepAliveText for a list, where the age of a reservation's last renewal would suggest a dead client.
+func (s *sessionView) keepAliveCell() string {
+	if lifetime.IsReservation(s.Labels) {
+		return "reservation"
+	}
+	return s.keepAliveText()
+}
+
 // whyUnknown returns why the age of the last keepalive is not known, or "" if it is known.
 func (s *sessionView) whyUnknown() string {
 	if s.AgeMS != nil {
@@ -185,9 +194,14 @@ func (s *sessionView) printLiveness(table io.Writer) {
 	if why := s.whyUnknown(); why != "" {
 		keepAlive += " (" + why + ")"
 	}
-	fmt.Fprintf(table, "last keepalive:\t%s\n", keepAlive)
+	noun := "keepalive"
+	if lifetime.IsReservation(s.Labels) {
+		noun = "renewal"
+		keepAlive += "; a reservation sends no keepalives while its work runs"
+	}
+	fmt.Fprintf(table, "last %s:\t%s\n", noun, keepAlive)
 	if s.ExpiresInMS != nil {
-		fmt.Fprintf(table, "expires:\t%s without a keepalive (TTL %s)\n", s.expiresText(), terminal.Printable(s.TTL))
+		fmt.Fprintf(table, "expires:\t%s without a %s (TTL %s)\n", s.expiresText(), noun, terminal.Printable(s.TTL))
 	}
 }
 

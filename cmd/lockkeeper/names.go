@@ -41,7 +41,7 @@ func (u *nameUse) summary(now time.Time) string {
 	case u.Holder != nil && u.State == "resting":
 		return fmt.Sprintf("lock-delay after %s, %d waiting", u.Holder.who(), u.Waiting)
 	case u.Holder != nil:
-		return fmt.Sprintf("held by %s for %s, %d waiting", u.Holder.who(), terminal.DurationText(now, u.Holder.Since), u.Waiting)
+		return fmt.Sprintf("held by %s for %s, %d waiting", u.Holder.holderText(now), terminal.DurationText(now, u.Holder.Since), u.Waiting)
 	case u.Leader != nil:
 		text := fmt.Sprintf("led by %s for %s, %d waiting", u.Leader.who(), terminal.DurationText(now, u.Leader.Since), u.Total-1)
 		if u.Leader.Owner != "" && u.Leader.Value != "" {

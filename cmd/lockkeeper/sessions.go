@@ -90,7 +90,8 @@ func printSessions(a *app, all *sessionPage) error {
 			unknown = s.whyUnknown()
 		}
 		text := terminal.Printable
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", text(s.Session), text(s.Address), text(s.Account), text(s.Protocol), s.keepAliveText(), s.expiresText(), text(s.TTL), text(s.Client))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
+			text(s.Session), text(s.Address), text(s.Account), text(s.Protocol), s.keepAliveCell(), s.expiresText(), text(s.TTL), text(s.Client))
 	}
 	if err := table.Flush(); err != nil {
 		return err

@@ -119,7 +119,7 @@ func (o *overview) waitTable() terminal.TitledTable {
 		}
 		cells := []string{terminal.Ago(o.time, l.FirstWaiter.Enqueued), terminal.Printable(l.Name), l.FirstWaiter.who(), fmt.Sprint(l.numWaiting()), "-", "-", "-"}
 		if h := l.Holder; h != nil {
-			cells[4], cells[5], cells[6] = h.who(), terminal.Ago(o.time, h.Since), terminal.Printable(h.Reason)
+			cells[4], cells[5], cells[6] = h.holderText(o.time), terminal.Ago(o.time, h.Since), terminal.Printable(h.Reason)
 		}
 		waits = append(waits, wait{l.FirstWaiter.Enqueued, cells})
 	}
@@ -135,7 +135,10 @@ func (o *overview) holdTable() terminal.TitledTable {
 	for i := range o.holds.Locks {
 		l := &o.holds.Locks[i]
 		if h := l.Holder; h != nil {
-			s.Rows = append(s.Rows, terminal.Row{Cells: []string{terminal.Ago(o.time, h.Since), terminal.Printable(l.Name), h.who(), fmt.Sprint(l.numWaiting()), terminal.Printable(h.Reason)}})
+			s.Rows = append(s.Rows, terminal.Row{Cells: []string{
+				terminal.Ago(o.time, h.Since), terminal.Printable(l.Name), h.holderText(o.time),
+				fmt.Sprint(l.numWaiting()), terminal.Printable(h.Reason),
+			}})
 		}
 	}
 	return s

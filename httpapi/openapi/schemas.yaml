@@ -167,6 +167,8 @@ components:
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
+        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label lifetime=reservation."}
+        reserved_until: {type: string, format: date-time, description: "End of the reservation, unless it is renewed. Absent if it is not known."}
     SessionHold:
       description: "A lock, an election or permits that a session holds or waits for."
       type: object
@@ -190,6 +192,7 @@ components:
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
+        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label lifetime=reservation."}
     SessionHolds:
       type: object
       required: [session, holds, total, revision]
@@ -359,6 +362,8 @@ components:
         state: {enum: [held, waiting, resting]}
         position: {type: integer, minimum: 0}
         mode: {enum: [read, write]}
+        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label lifetime=reservation."}
+        reserved_until: {type: string, format: date-time, description: "End of the reservation, unless it is renewed. Absent if it is not known."}
         rests_until: {$ref: "#/components/schemas/Time"}
         ahead: {type: integer, minimum: 1, description: "Number of holders and waiters ahead. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}

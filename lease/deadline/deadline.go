@@ -48,6 +48,7 @@ type entry struct {
 	inherited     bool          // no keepalive has arrived since the takeover
 
 	// These fields belong to lateSessions.
+	reserved  bool   // the session is that of a reservation, so it is never late
 	unproven  bool   // the leader has had a long pause since Due last examined this session
 	member    uint16 // index in lateSessions.members
 	lateIndex int32  // index in lateSessions.late, from 1; 0: it is not late
@@ -77,7 +78,7 @@ func (d *Set) Takeover(now time.Duration, sessions iter.Seq[*znode.Session]) {
 	d.late.reset(now)
 	for s := range sessions {
 		e := &entry{id: s.ID, lastKeepAlive: now, heard: now, inherited: true, ttl: s.TTL}
-		d.late.add(e, s.Owner.Member)
+		d.late.opened(e, s)
 		if o := old[s.ID]; o != nil && d.rules.Off(rule.ResetKeepAlives) {
 			e.lastKeepAlive = o.lastKeepAlive
 		}
@@ -115,7 +116,7 @@ func (d *Set) Opened(s *znode.Session, now time.Duration) {
 		return // Takeover has found it in the tree already
 	}
 	e := &entry{id: s.ID, lastKeepAlive: now, heard: now, ttl: s.TTL}
-	d.late.add(e, s.Owner.Member)
+	d.late.opened(e, s)
 	d.sessions[s.ID] = e
 	d.push(e)
 }

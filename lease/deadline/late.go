@@ -3,6 +3,7 @@ package deadline
 import (
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -69,7 +70,13 @@ func (l *lateSessions) leaderPaused(e *entry, gap time.Duration) {
 	}
 }
 
-// add counts a new session.
+// opened records a new session.
+func (l *lateSessions) opened(e *entry, s *znode.Session) {
+	e.reserved = lifetime.IsReservation(s.Labels)
+	l.add(e, s.Owner.Member)
+}
+
+// add counts a session at a member.
 func (l *lateSessions) add(e *entry, member uint64) {
 	e.member = l.indexOf(member)
 	l.members[e.member].Open++
@@ -123,7 +130,7 @@ func (l *lateSessions) removeLate(e *entry) {
 func (l *lateSessions) extended(e *entry) {
 	before := e.due - e.ttl - Grace(e.ttl) // the last keepalive when e.due was set
 	switch {
-	case e.slot != 0, e.lateIndex != 0:
+	case e.reserved, e.slot != 0, e.lateIndex != 0:
 	case e.unproven:
 		e.unproven = false // the next call will show whether the client sends keepalives
 	case e.lastKeepAlive-before >= e.ttl/renewalDivisor:

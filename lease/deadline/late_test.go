@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -187,4 +188,20 @@ func BenchmarkMillionSessions(b *testing.B) {
 		second()
 	}
 	b.ReportMetric(float64(d.Late(now, 1).Members[0].Late), "late")
+}
+
+func TestReservationIsNeverLateButExpires(t *testing.T) {
+	const ttl = 15 * time.Second
+	labels := lifetime.Reservation("ci-1")
+	c := newLeaderClock(znode.Session{ID: 1, TTL: ttl, OneShot: true}, znode.Session{ID: 2, TTL: ttl, OneShot: true, Labels: labels})
+	c.ttls[3] = ttl
+	c.d.Opened(&znode.Session{ID: 3, TTL: ttl, OneShot: true, Labels: labels}, c.now)
+	c.run(2*ttl+lateSlot, 1, 2, 3)
+	c.run(ttl - time.Second)
+	if got := c.late(t); !slices.Equal(got, []znode.SessionID{1}) {
+		t.Errorf("late are %v; want only session 1, which is no reservation", got)
+	}
+	if closed := c.run(ttl); len(closed) != 3 {
+		t.Errorf("%v are overdue; want all sessions", closed)
+	}
 }

@@ -91,7 +91,7 @@ var allowedImports = map[string][]string{
 	"access":        {"internal/redact", "znode"},
 	"access/issuer": {"access"},
 
-	"lease/deadline":  {"znode", "internal/rule"},
+	"lease/deadline":  {"znode", "internal/lifetime", "internal/rule"},
 	"quorum/founding": {},
 
 	"internal/barrierdata": {},
