@@ -29,7 +29,8 @@ func PreferNear(ctx context.Context) context.Context {
 
 // A Dialer connects to hosts that may stand for several members. Each connection begins at the address that was tried
 // longest ago, so a member that accepts connections and then fails does not get the next one too. The last addresses of
-// a name serve while its lookups fail or hang. The methods are safe for concurrent use.
+// a name serve while its lookups fail or hang, and the addresses of a late answer join the running attempts. The methods are
+// safe for concurrent use.
 type Dialer struct {
 	lookUp  func(ctx context.Context, host string) ([]string, error)             // replaced in tests
 	connect func(ctx context.Context, network, address string) (net.Conn, error) // replaced in tests
@@ -37,7 +38,7 @@ type Dialer struct {
 	cancel  context.CancelFunc
 
 	mu    sync.Mutex
-	names map[string]*name // by host and port
+	names map[string]*name // by host
 	turn  uint64           // number of addresses tried so far
 }
 
@@ -53,16 +54,19 @@ func NewDialer() *Dialer {
 // Close cancels the running lookups. Connections stay open.
 func (d *Dialer) Close() { d.cancel() }
 
-// DialContext is for [net/http.Transport]. If no address accepts the connection, it returns the first error.
+// DialContext is for [net/http.Transport]. If no address accepts the connection, it returns the first error. It
+// then waits for no late answer, because callers act on a refusal at once, also while the name server is down.
 func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if _, notIP := netip.ParseAddr(host); network != "tcp" || err != nil || notIP == nil {
 		return d.connect(ctx, network, address)
 	}
-	n, untried, err := d.resolve(ctx, host, address)
+	n, err := d.resolve(ctx, host)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
+	known, answered := d.newAddresses(n, nil)
+	untried := slices.Clone(known)
 	delay := nextAddressDelay
 	if ctx.Value(prefersNear{}) != nil {
 		delay = NearDelay
@@ -77,11 +81,11 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	defer cancel()
 	results := make(chan result)
 	var won net.Conn
+	var next <-chan time.Time // nil: the next address is due
 	for open := 0; ; {
-		var next <-chan time.Time
-		if len(untried) > 0 && ctx.Err() == nil {
+		if next == nil && len(untried) > 0 && ctx.Err() == nil {
 			var ip string
-			ip, untried = d.takeAddress(n, untried)
+			ip, untried = d.takeAddress(n, port, untried)
 			open++
 			go func() {
 				conn, err := d.connect(ctx, network, net.JoinHostPort(ip, port))
@@ -96,14 +100,22 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 		}
 		select {
 		case <-next:
+			next = nil
+		case <-answered:
+			var late []string
+			late, answered = d.newAddresses(n, known)
+			if len(late) > 0 {
+				known, untried, next = append(known, late...), append(late, untried...), nil
+			}
 		case r := <-results:
 			open--
+			next = nil
 			switch {
 			case r.err != nil:
 				err = cmp.Or(err, r.err)
 			case won == nil:
 				won = r.conn
-				d.takeAddress(n, []string{r.ip}) // the next connection tries it last, even after addresses that have lost
+				d.takeAddress(n, port, []string{r.ip}) // the next connection tries it last, even after addresses that have lost
 				cancel()
 			default:
 				_ = r.conn.Close()
@@ -112,13 +124,20 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	}
 }
 
-// takeAddress removes the address from untried that was tried longest ago. A position in the list would not do: name
-// servers may change the order with each answer.
-func (d *Dialer) takeAddress(n *name, untried []string) (ip string, rest []string) {
+// newAddresses returns the addresses of n that are not in known, and a channel that is closed when there may be more.
+func (d *Dialer) newAddresses(n *name, known []string) (addresses []string, answered <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	ip = slices.MinFunc(untried, func(a, b string) int { return cmp.Compare(n.tried[a], n.tried[b]) })
+	return slices.DeleteFunc(slices.Clone(n.addresses), func(ip string) bool { return slices.Contains(known, ip) }), n.answered
+}
+
+// takeAddress removes the address from untried that was tried longest ago. A position in the list would not do: name
+// servers may change the order with each answer.
+func (d *Dialer) takeAddress(n *name, port string, untried []string) (ip string, rest []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	ip = slices.MinFunc(untried, func(a, b string) int { return cmp.Compare(n.tried[target{a, port}], n.tried[target{b, port}]) })
 	d.turn++
-	n.tried[ip] = d.turn
+	n.tried[target{ip, port}] = d.turn
 	return ip, slices.DeleteFunc(untried, func(other string) bool { return other == ip })
 }

@@ -161,3 +161,66 @@ func TestPreferNearPicksAmongTheNearestAddressesOfAName(t *testing.T) {
 		t.Errorf("the first connections reach %v; want both near addresses, and no other", wins)
 	}
 }
+
+func TestLateAnswerJoinsTheRunningDial(t *testing.T) {
+	const lookupTime = 150 * time.Millisecond
+	for _, tt := range []struct {
+		name, before, after, want string
+		took                      time.Duration
+	}{
+		{"the new address is tried at once", "dead", "new", "new", lookupTime},
+		{"it goes before the other old ones", "dead old", "new", "new", lookupTime},
+		{"an unchanged answer hurries no attempt", "dead old", "dead old", "old", lookupPatience + nextAddressDelay},
+		{"no such host keeps the addresses", "dead old", "", "old", lookupPatience + nextAddressDelay},
+		{"a refusal waits for no answer", "closed", "closed", syscall.ECONNREFUSED.Error(), lookupPatience},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var lookups atomic.Int64
+				d := newFakeDialer(t, func(context.Context) ([]string, error) {
+					if lookups.Add(1) == 1 {
+						return strings.Fields(tt.before), nil
+					}
+					time.Sleep(lookupTime)
+					if tt.after == "" {
+						return nil, &net.DNSError{Err: "no such host", IsNotFound: true}
+					}
+					return strings.Fields(tt.after), nil
+				})
+				d.Prepare([]string{"http://locks.example.com:7070"})
+				synctest.Wait()
+				began := time.Now()
+				if got := reach(t, d); got != tt.want || time.Since(began) != tt.took {
+					t.Errorf("the connection reaches %q after %v; want %q after %v", got, time.Since(began), tt.want, tt.took)
+				}
+				if got := reach(t, d); got != tt.want {
+					t.Errorf("the next connection reaches %q; want %q", got, tt.want)
+				}
+				time.Sleep(lookupTime) // the last lookup ends
+			})
+		})
+	}
+}
+
+func TestPortsShareTheAddressesOfAHostButNotTheirTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lookups atomic.Int64
+		d := newFakeDialer(t, func(context.Context) ([]string, error) {
+			if lookups.Add(1) > 1 {
+				return nil, errors.New("server failure")
+			}
+			return []string{"a", "b"}, nil
+		})
+		var got []string
+		for _, port := range []string{"2380", "2379", "2380", "2379"} {
+			conn, err := d.DialContext(t.Context(), "tcp", "locks.example.com:"+port)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, conn.(fakeConn).address)
+		}
+		if want := []string{"a", "a", "b", "b"}; !slices.Equal(got, want) {
+			t.Errorf("the connections reach %q; want %q", got, want)
+		}
+	})
+}

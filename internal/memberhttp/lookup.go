@@ -1,7 +1,6 @@
 package memberhttp
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -22,9 +21,13 @@ const (
 // A name is what a [Dialer] knows of one host. Dialer.mu guards it.
 type name struct {
 	addresses []string          // from the last successful lookup
-	tried     map[string]uint64 // by address, the Dialer.turn of its last use
+	answered  chan struct{}     // closed and replaced after each successful lookup
+	tried     map[target]uint64 // the Dialer.turn of the last use
 	running   *lookup           // nil: none
 }
+
+// A target is a port at one address of a name. Each port takes its own turns through the addresses.
+type target struct{ ip, port string }
 
 // A lookup is shared by all connections to a host, and outlasts them: a later attempt gets the result of a slow one.
 type lookup struct {
@@ -42,19 +45,18 @@ func (d *Dialer) Prepare(endpoints []string) {
 	cancel()
 	for _, endpoint := range endpoints {
 		if u, err := url.Parse(endpoint); err == nil && strings.HasPrefix(u.Scheme, "http") && net.ParseIP(u.Hostname()) == nil {
-			port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
-			_, _, _ = d.resolve(noWait, u.Hostname(), net.JoinHostPort(u.Hostname(), port)) // a connection reports a failure
+			_, _ = d.resolve(noWait, u.Hostname()) // a connection reports a failure
 		}
 	}
 }
 
-// resolve returns the addresses of host, in a slice that the caller may change.
-func (d *Dialer) resolve(ctx context.Context, host, key string) (*name, []string, error) {
+// resolve looks up host, and returns its name once that has addresses. The lookup may still run then.
+func (d *Dialer) resolve(ctx context.Context, host string) (*name, error) {
 	d.mu.Lock()
-	n := d.names[key]
+	n := d.names[host]
 	if n == nil {
-		n = &name{tried: map[string]uint64{}}
-		d.names[key] = n
+		n = &name{answered: make(chan struct{}), tried: map[target]uint64{}}
+		d.names[host] = n
 	}
 	if n.running == nil {
 		n.running = &lookup{began: time.Now(), done: make(chan struct{})}
@@ -76,26 +78,29 @@ func (d *Dialer) resolve(ctx context.Context, host, key string) (*name, []string
 	case <-l.done:
 	case <-impatient:
 	case <-ctx.Done():
-		return nil, nil, ctx.Err()
+		return nil, ctx.Err()
 	}
 	waiting.Store(false)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(n.addresses) == 0 {
-		return nil, nil, l.err
+		return nil, l.err
 	}
-	return n, slices.Clone(n.addresses), nil
+	return n, nil
 }
 
-// refresh runs the lookup n.running.
+// refresh runs the lookup n.running. Even "no such host" keeps the last addresses: a name server that has just restarted,
+// or that lists only ready pods, says that of members that run.
 func (d *Dialer) refresh(n *name, host string) {
 	addresses, err := d.lookUp(d.ctx, host)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
 		n.addresses = addresses
-		maps.DeleteFunc(n.tried, func(ip string, _ uint64) bool { return !slices.Contains(addresses, ip) })
+		maps.DeleteFunc(n.tried, func(t target, _ uint64) bool { return !slices.Contains(addresses, t.ip) })
+		close(n.answered)
+		n.answered = make(chan struct{})
 	}
 	n.running.err = err
 	close(n.running.done)
