@@ -20,6 +20,7 @@ type resolvedConfig struct {
 	join                          []*url.URL
 	etcdLog                       *slog.Logger       // Logger, with another component
 	dialer                        *memberhttp.Dialer // for all connections to other members; see links.go
+	start                         *startGate         // takeOverLinks opens it
 
 	// memberList is InitialCluster, or this member alone if that is empty, in etcd's notation:
 	// "m1=http://192.0.2.1:2380,m2=http://192.0.2.2:2380". It is equal at all founders.
@@ -44,7 +45,7 @@ func (c *Config) resolve() (*resolvedConfig, error) {
 	if err := c.checkSettings(); err != nil {
 		return nil, err
 	}
-	r := &resolvedConfig{Config: *c, dialer: memberhttp.NewDialer()}
+	r := &resolvedConfig{Config: *c, dialer: memberhttp.NewDialer(), start: newStartGate()}
 	log := cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	r.Logger, r.etcdLog = log.With("component", "quorum", "member", c.Name), log.With("component", "etcd", "member", c.Name)
 	r.Formats = cmp.Or[Formats](c.Formats, anyFormat{})

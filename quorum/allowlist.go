@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -23,23 +24,21 @@ func newServiceAllowlist(names []string) *serviceAllowlist {
 }
 
 // serverOptions returns interceptors that run before etcd's own: etcd chains its interceptors, and
-// gRPC runs a single interceptor before the chained ones.
-func (a *serviceAllowlist) serverOptions() []grpc.ServerOption {
-	return []grpc.ServerOption{grpc.UnaryInterceptor(a.unary), grpc.StreamInterceptor(a.stream)}
-}
-
-func (a *serviceAllowlist) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	if err := a.check(info.FullMethod); err != nil {
-		return nil, err
+// gRPC runs a single interceptor before the chained ones. A call must also pass admit.
+func (a *serviceAllowlist) serverOptions(admit func(context.Context) error) []grpc.ServerOption {
+	unary := func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+		if err := cmp.Or(a.check(info.FullMethod), admit(ctx)); err != nil {
+			return nil, err
+		}
+		return next(ctx, req)
 	}
-	return next(ctx, req)
-}
-
-func (a *serviceAllowlist) stream(srv any, s grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	if err := a.check(info.FullMethod); err != nil {
-		return err
+	stream := func(srv any, s grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+		if err := cmp.Or(a.check(info.FullMethod), admit(s.Context())); err != nil {
+			return err
+		}
+		return next(srv, s)
 	}
-	return next(srv, s)
+	return []grpc.ServerOption{grpc.UnaryInterceptor(unary), grpc.StreamInterceptor(stream)}
 }
 
 // check returns PermissionDenied unless the method's service is allowed. method has the form

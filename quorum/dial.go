@@ -32,7 +32,7 @@ func (r *resolvedConfig) callMember(ctx context.Context, addr *url.URL, method s
 
 // call is callMember for any messages.
 func (r *resolvedConfig) call(ctx context.Context, addr *url.URL, method string, req, reply any) error {
-	conn, err := r.dial(addr)
+	conn, err := r.dial(addr, r.addresseeAt(addr))
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (r *resolvedConfig) call(ctx context.Context, addr *url.URL, method string,
 }
 
 // dial returns a connection to addr, another member's --client-listen. It uses no proxy.
-func (r *resolvedConfig) dial(addr *url.URL, options ...grpc.DialOption) (*grpc.ClientConn, error) {
+func (r *resolvedConfig) dial(addr *url.URL, to addressee, options ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
 	if addr.Scheme == "https" {
 		conf, err := r.ClientTLS.renewingConfig()
@@ -66,7 +66,7 @@ func (r *resolvedConfig) dial(addr *url.URL, options ...grpc.DialOption) (*grpc.
 	connect := func(ctx context.Context, address string) (net.Conn, error) {
 		return r.dialer.DialContext(ctx, "tcp", address)
 	}
-	options = append(options, grpc.WithContextDialer(connect), grpc.WithTransportCredentials(creds))
+	options = append(options, grpc.WithContextDialer(connect), grpc.WithTransportCredentials(creds), grpc.WithPerRPCCredentials(to))
 	// gRPC's own resolver would also wait for a TXT record, even if the name is in /etc/hosts.
 	return grpc.NewClient("passthrough:///"+addr.Host, options...)
 }
@@ -117,7 +117,7 @@ func (t TLS) readPair(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 // Dial returns a connection to the --client-listen of another member. It connects on first use. The
 // caller must close it. The error wraps ErrNoMember if the member is unknown here or has not
 // published its address yet. The handshakes may take up to [SilentAfter], because a new attempt would only add to the
-// load of a busy member.
+// load of a busy member. If a different member has that address now, calls fail with the code Unavailable.
 func (m *Member) Dial(member uint64) (*grpc.ClientConn, error) {
 	for _, info := range m.Members() {
 		if info.ID != member || len(info.ClientURLs) == 0 {
@@ -127,7 +127,7 @@ func (m *Member) Dial(member uint64) (*grpc.ClientConn, error) {
 		if err != nil {
 			return nil, fmt.Errorf("address of member %s: %w", hexID(member), err)
 		}
-		return m.cfg.dial(addr,
+		return m.cfg.dial(addr, addressee(hexID(member)),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxTxnBytes), grpc.MaxCallSendMsgSize(MaxTxnBytes)),
 			grpc.WithConnectParams(grpc.ConnectParams{Backoff: dialBackoff, MinConnectTimeout: SilentAfter}))
 	}

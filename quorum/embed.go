@@ -47,7 +47,7 @@ func (r *resolvedConfig) embedConfig(mode startMode, socket string, exit *exitSt
 	c.StrictReconfigCheck = false
 
 	c.ServiceRegister = register
-	c.GRPCAdditionalServerOptions = newServiceAllowlist(r.ServicePrefix).serverOptions()
+	c.GRPCAdditionalServerOptions = newServiceAllowlist(r.ServicePrefix).serverOptions(r.checkAddressee)
 	c.EnableGRPCGateway = false
 	c.MaxRequestBytes = MaxTxnBytes
 
@@ -62,7 +62,7 @@ func (r *resolvedConfig) embedConfig(mode startMode, socket string, exit *exitSt
 	c.WarningApplyDuration, c.WarningUnaryRequestDuration = slowApplyWarning, slowApplyWarning
 	c.UnsafeNoFsync = r.NoFsync
 
-	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZap(r.etcdLog, exit).WithOptions(
+	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZap(r.etcdLog, exit).WithOptions(zap.WrapCore(r.start.delayStreams),
 		zap.WithFatalHook(haltHook{exit, fatalHook{exit}}), zap.WithPanicHook(haltHook{exit, raftPanicHook{r, exit}})))
 	return c
 }

@@ -32,6 +32,7 @@ const maxFoundingBytes = 64 << 10
 type foundingQuestion struct {
 	founding.Question
 	From           string `json:"from"`            // the sender's name
+	To             string `json:"to"`              // the addressee's name; empty up to version 0.5.0
 	InitialCluster string `json:"initial_cluster"` // in etcd's notation
 }
 
@@ -83,6 +84,11 @@ func (f *founder) handleQuestion(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, fmt.Sprintf("it has another --initial-cluster: %s", f.memberList), http.StatusConflict)
 		return
 	}
+	if q.To != "" && q.To != f.Name {
+		w.Header().Set("Connection", "close") // so that the next question looks up the name again
+		http.Error(w, fmt.Sprintf("the member %s answers at its address", f.Name), http.StatusMisdirectedRequest)
+		return
+	}
 	if q.Directories[q.From] == f.record.DirectoryID {
 		http.Error(w, "both members have a copy of the same data directory: start each with an empty one", http.StatusConflict)
 		return
@@ -122,13 +128,12 @@ func (r *resolvedConfig) peerTransport() (*http.Transport, error) {
 
 // askAll asks all other founders concurrently and returns their replies by name.
 func (f *founder) askAll(ctx context.Context, transport *http.Transport, q founding.Question) map[string]founderReply {
-	question := foundingQuestion{Question: q, From: f.Name, InitialCluster: f.memberList}
 	replies := map[string]founderReply{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for name, m := range f.others {
 		wg.Go(func() {
-			reply := f.askFounder(ctx, transport, m, question)
+			reply := f.askFounder(ctx, transport, m, foundingQuestion{Question: q, From: f.Name, To: name, InitialCluster: f.memberList})
 			mu.Lock()
 			defer mu.Unlock()
 			replies[name] = reply

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
+
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
@@ -13,9 +15,10 @@ import (
 // connections, also etcd's, use one dialer. It keeps the last addresses of each name, and finishes a slow lookup for a
 // later attempt.
 
-// takeOverLinks makes etcd send its requests to other members with the member's dialer, and its database through a
-// databaseSender.
+// takeOverLinks makes etcd send its requests to other members with the member's dialer and with timeouts, and its database
+// through a databaseSender.
 func (m *Member) takeOverLinks() {
+	defer m.cfg.start.open(m)
 	streams, pipeline := etcdTransport(m.server, "r", "transport", "streamRt"), etcdTransport(m.server, "r", "transport", "pipelineRt")
 	requests := etcdTransport(m.server, "peerRt") // renews leases, for example
 	if streams == nil || pipeline == nil || requests == nil {
@@ -23,9 +26,9 @@ func (m *Member) takeOverLinks() {
 		return
 	}
 	for original, own := range map[*http.Transport]http.RoundTripper{
-		streams:  m.withDialer(streams),
-		requests: stoppableTransport{m.withDialer(requests), m.server.StoppingNotify()},
-		pipeline: newDatabaseSender(m, m.withDialer(pipeline)),
+		streams:  m.withTimeout(streams),
+		requests: stoppableTransport{redialingTransport{m.withTimeout(requests)}, m.server.StoppingNotify()},
+		pipeline: newDatabaseSender(m, m.withDialer(pipeline), m.withTimeout(pipeline)),
 	} {
 		original.RegisterProtocol("http", own)
 		original.RegisterProtocol("https", own)
@@ -42,6 +45,51 @@ func (m *Member) withDialer(original *http.Transport) *http.Transport {
 	}
 	m.transports = append(m.transports, transport)
 	return transport
+}
+
+// withTimeout is like withDialer, and the copy closes silent connections. TCP doubles the pause between its retransmissions,
+// so after an outage an old connection can stay silent for as long again. Etcd has such a timeout for its streams, but sets
+// it in Transport.Dial, which net/http ignores beside DialContext. An idle stream carries three heartbeats in that time.
+func (m *Member) withTimeout(original *http.Transport) *http.Transport {
+	transport := m.withDialer(original)
+	dial, timeout := transport.DialContext, max(rafthttp.ConnReadTimeout, m.cfg.Election)
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return timeoutConn{conn, timeout}, nil
+	}
+	return transport
+}
+
+// A timeoutConn fails if neither direction makes progress for the timeout. A write also extends the time of a waiting read,
+// because net/http reads while it sends a request. It sends a large one in many writes.
+type timeoutConn struct {
+	net.Conn
+	timeout time.Duration
+}
+
+func (c timeoutConn) Read(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.timeout)) // Read reports a closed connection
+	return c.Conn.Read(p)
+}
+
+func (c timeoutConn) Write(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.timeout)) // Write reports a closed connection
+	return c.Conn.Write(p)
+}
+
+// A redialingTransport does not reuse its connections after a rejection. A connection to an outdated address may have reached
+// the wrong member, and etcd's retries would keep it open for ever.
+type redialingTransport struct{ next *http.Transport }
+
+func (t redialingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := t.next.RoundTrip(r)
+	if err == nil && resp.StatusCode >= http.StatusBadRequest {
+		t.next.CloseIdleConnections() // also this one, when its response has been read
+	}
+	return resp, err
 }
 
 // A stoppableTransport stops waiting for an answer when etcd begins to stop. A leader's etcd asks each member for its version,

@@ -36,8 +36,9 @@ func (m *Member) collectHashes(
 			continue
 		}
 		wg.Go(func() {
+			client := &http.Client{Transport: peerLink{m, &info, via}}
 			for {
-				r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), &http.Client{Transport: via}, info.PeerURLs[0], like.Revision)
+				r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), client, info.PeerURLs[0], like.Revision)
 				if err == nil && r.CompactRevision == like.CompactRevision && r.HashRevision == like.Revision {
 					answers[i] = peerHash{info.ID, r.Hash, r.GetHeader().GetRevision()}
 				}

@@ -133,10 +133,14 @@ func (m *Member) CheckPeerLink(ctx context.Context, id uint64) error {
 		return err
 	}
 	defer transport.CloseIdleConnections()
-	if pingPeer(ctx, transport, info.PeerURLs[0], 0) != nil {
+	link := peerLink{m, &info, transport}
+	switch err := link.ping(ctx, 0); {
+	case errors.Is(err, errOtherMember):
+		return err
+	case err != nil:
 		return errPeerSilent
 	}
-	if pingPeer(ctx, transport, info.PeerURLs[0], largeMessageBytes) != nil {
+	if link.ping(ctx, largeMessageBytes) != nil {
 		return errLargePackets
 	}
 	return nil

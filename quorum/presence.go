@@ -75,7 +75,7 @@ func (m *Member) presenceLoop() {
 
 // probe sends a request to another member, and logs if that member has gone or returned.
 func (m *Member) probe(transport *http.Transport, other *MemberInfo) {
-	err := pingPeer(m.ctx, transport, other.PeerURLs[0], 0)
+	err := peerLink{m, other, transport}.ping(m.ctx, 0)
 	if m.ctx.Err() != nil {
 		return
 	}

@@ -40,11 +40,11 @@ type databaseSender struct {
 	failed map[string]time.Time // the end of the last failed transfer, by the receiver's address
 }
 
-// newDatabaseSender returns a sender that makes its requests like transport.
-func newDatabaseSender(m *Member, transport *http.Transport) *databaseSender {
-	direct := transport.Clone()
-	direct.DisableKeepAlives = true
-	return &databaseSender{member: m, transport: direct, messages: transport, failed: map[string]time.Time{}}
+// newDatabaseSender returns a sender that owns the transport database. That must have no timeout: the receiver is silent
+// while it syncs the database.
+func newDatabaseSender(m *Member, database, messages *http.Transport) *databaseSender {
+	database.DisableKeepAlives = true
+	return &databaseSender{member: m, transport: database, messages: messages, failed: map[string]time.Time{}}
 }
 
 // RoundTrip implements http.RoundTripper. It passes all other requests on.

@@ -49,6 +49,12 @@ var quorumMessages = []string{
 	"failed to process Raft message", // such as a proposal while there is no leader
 }
 
+// misdirectedMessages are etcd's warnings about each request that is meant for the former owner of this member's address.
+var misdirectedMessages = []string{
+	"rejected Raft message to mismatch member",
+	"ignored streaming request; ID mismatch",
+}
+
 // repeatInterval is the minimum time between two equal warnings that etcd repeats while their cause lasts.
 const repeatInterval = time.Minute
 
@@ -67,6 +73,8 @@ func (f *noiseFilter) isNoise(e *zapcore.Entry, fields []zapcore.Field) bool {
 		return true
 	case strings.Contains(e.Message, "Raft message since sending buffer is full"):
 		return receiverIsDown(fields) || f.repeats(e)
+	case slices.Contains(misdirectedMessages, e.Message):
+		return f.repeats(e)
 	case slices.ContainsFunc(quorumMessages, func(part string) bool { return strings.Contains(e.Message, part) }):
 		return f.exit.settling() || f.repeats(e)
 	}

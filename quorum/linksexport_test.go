@@ -1,0 +1,56 @@
+package quorum
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/embed"
+)
+
+// ErrOtherMember means that a ping has reached the wrong member.
+var ErrOtherMember = errOtherMember
+
+// AskForFitness sends a fitness test to a client listener.
+func AskForFitness(ctx context.Context, m *Member, clientURL string) error {
+	address, err := url.Parse(clientURL)
+	if err != nil {
+		return err
+	}
+	return m.cfg.call(ctx, address, fitnessMethod, fitnessTest{}, new(fitness))
+}
+
+// RaftPing returns a request with a raft message from m to another member.
+func RaftPing(ctx context.Context, m *Member, to uint64, peerURL string) (*http.Request, error) {
+	return peerLink{from: m, to: &MemberInfo{ID: to, PeerURLs: []string{peerURL}}}.newPing(ctx, 0)
+}
+
+// EtcdTransports returns the transports that m's etcd uses.
+func EtcdTransports(m *Member) map[string]*http.Transport {
+	return map[string]*http.Transport{
+		"streams":  etcdTransport(m.server, "r", "transport", "streamRt"),
+		"pipeline": etcdTransport(m.server, "r", "transport", "pipelineRt"),
+		"requests": etcdTransport(m.server, "peerRt"),
+	}
+}
+
+// WithTimeout returns conn with the timeout of a link.
+func WithTimeout(conn net.Conn, timeout time.Duration) net.Conn { return timeoutConn{conn, timeout} }
+
+// StartWithLateTakeOver starts only the etcd of a founder, and calls meanwhile before it takes over etcd's links.
+func StartWithLateTakeOver(ctx context.Context, cfg Config, meanwhile func()) (*Member, error) {
+	r, err := cfg.resolve()
+	if err != nil {
+		return nil, err
+	}
+	m := &Member{cfg: r, log: r.Logger, exit: newExitState()}
+	m.ctx, m.cancel = context.WithCancelCause(ctx)
+	if err := m.startEtcd(ctx, startMode{members: r.memberList, state: embed.ClusterStateFlagNew}); err != nil {
+		return nil, err
+	}
+	meanwhile()
+	m.takeOverLinks()
+	return m, nil
+}
