@@ -4,11 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 )
 
 // ErrNoOtherVoter is returned by [Member.TransferLeadership] if no other voter can read the data.
 var ErrNoOtherVoter = errors.New("no other voter in the cluster")
+
+// errNoSuccessor is returned by passLeadership if no candidate may lead.
+var errNoSuccessor = fmt.Errorf("%w: no other voter answered", ErrDropped)
+
+// faultyLeaderElections is the number of election timeouts that a vote-out may take, or a hand-over from a slow disk, each step
+// of which waits for an fsync.
+const faultyLeaderElections = 3
 
 // Leader returns the id of the raft leader that this member knows, which may be outdated; 0: none.
 func (m *Member) Leader() uint64 { return m.server.Lead() }
@@ -44,25 +52,20 @@ func (m *Member) TransferLeadership(ctx context.Context) error {
 	if !m.IsLeader() {
 		return nil
 	}
-	var others []MemberInfo
-	for _, info := range m.Members() {
-		if !info.Self && !info.Learner && info.Started && m.cfg.Formats.CheckMember(info.ID) == nil {
-			others = append(others, info)
-		}
-	}
+	others := slices.DeleteFunc(m.Members(), func(info MemberInfo) bool { return !m.maySucceed(m.ID(), info) })
 	if len(others) == 0 {
 		return ErrNoOtherVoter
 	}
 	alive, _ := m.pingAll(ctx, others, 1)
-	errs := []error{fmt.Errorf("%w: %d of %d other voters answered", ErrCannotLead, len(alive), len(others))}
-	for _, other := range alive {
-		err := m.tryMoveLeader(ctx, other.ID)
-		if err == nil || !m.IsLeader() && m.Leader() != 0 {
-			return nil
-		}
-		errs = append(errs, err)
+	err := m.passLeadership(m.ID(), slices.Values(alive), func(to MemberInfo) error { return m.tryMoveLeader(ctx, to.ID) })
+	if err == nil {
+		return nil
 	}
-	return errors.Join(errs...)
+	cannot := fmt.Errorf("%w: %d of %d other voters answered", ErrCannotLead, len(alive), len(others))
+	if len(alive) == 0 {
+		return cannot
+	}
+	return errors.Join(cannot, err)
 }
 
 // TransferLeadershipTo makes the voter with that id the leader. It does nothing if that voter already
@@ -93,16 +96,31 @@ func (m *Member) moveLeaderToAny(ctx context.Context, candidates []MemberInfo) e
 	if i := slices.IndexFunc(candidates, func(c MemberInfo) bool { return c.Self }); i > 0 {
 		candidates[0], candidates[i] = candidates[i], candidates[0]
 	}
-	err := fmt.Errorf("%w: no other voter answered", ErrDropped)
-	for _, c := range candidates {
-		if m.cfg.Formats.CheckMember(c.ID) != nil {
+	return m.passLeadership(m.Leader(), slices.Values(candidates), func(to MemberInfo) error { return m.tryMoveLeader(ctx, to.ID) })
+}
+
+// passLeadership picks the successor of leader, for every transfer that names none. The candidates are members that have just
+// answered, the best first. It calls transfer for each that may lead, until another member leads, and returns the last error.
+func (m *Member) passLeadership(leader uint64, candidates iter.Seq[MemberInfo], transfer func(to MemberInfo) error) error {
+	replaced := func() bool { return !slices.Contains([]uint64{leader, 0}, m.Leader()) }
+	err := errNoSuccessor
+	for to := range candidates {
+		if replaced() { // a transfer would depose the new leader
+			return nil
+		}
+		if !m.maySucceed(leader, to) {
 			continue
 		}
-		if err = m.tryMoveLeader(ctx, c.ID); err == nil {
+		if err = transfer(to); err == nil || replaced() {
 			return nil
 		}
 	}
 	return err
+}
+
+// maySucceed reports whether a member is a voter other than leader, and can read the data.
+func (m *Member) maySucceed(leader uint64, info MemberInfo) bool {
+	return info.ID != leader && !info.Learner && info.Started && m.cfg.Formats.CheckMember(info.ID) == nil
 }
 
 // tryMoveLeader calls MoveLeader, but waits no longer than raft tries the transfer: an election timeout.
