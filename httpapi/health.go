@@ -1,6 +1,10 @@
 package httpapi
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/lockkeeper/lockkeeper/internal/health"
+)
 
 // Health is the state of this member. The zero Health is that of a member that has just started.
 type Health struct {
@@ -18,19 +22,10 @@ type Health struct {
 
 // reason returns the member's worst problem, or "", and whether clients can use the member in spite of it.
 func (h *Health) reason() (reason string, ready bool) {
-	switch {
-	case h.Stalled:
-		return "stalled", false
-	case !h.Quorum:
-		return "no_quorum", false
-	case h.LeaderUnreachable:
-		return "leader_unreachable", false
-	case !h.CaughtUp:
-		return "not_caught_up", false
-	case h.StorageFull:
-		return "storage_full", true
-	}
-	return "", true
+	return health.Status{
+		Stalled: h.Stalled, Quorum: h.Quorum, LeaderUnreachable: h.LeaderUnreachable, CaughtUp: h.CaughtUp,
+		StorageFull: h.StorageFull, SlowDisk: h.SlowDisk,
+	}.Reason()
 }
 
 // healthz succeeds as long as the process can respond. It ignores problems that a restart would not solve,

@@ -79,14 +79,11 @@ func MajoritySuspects(ctx context.Context, m *Member, leader uint64) bool {
 	return m.majoritySuspects(ctx, leader)
 }
 
-// SlowFsync is the time above which an fsync counts as slow.
-const SlowFsync = slowFsync
-
 // ReportSlowFsyncs makes m act as after a run of fsyncs that each took so long, and reports whether it began a hand-over.
 func ReportSlowFsyncs(m *Member, took time.Duration) bool {
-	before := m.handedOver.Load()
-	m.handOverToFasterDisk(took)
-	return m.handedOver.Load() != before
+	before := m.handOvers.Load()
+	m.HandOver(m.ctx, took)
+	return m.handOvers.Load() != before
 }
 
 // StopEtcd stops m's etcd without closing m.

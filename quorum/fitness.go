@@ -18,13 +18,8 @@ import (
 // A change of leader helps only if other members are better off. A fitness test shows that: the member gets large
 // packets and sends some, has the entries up to a given index, and times a write to its disk.
 
-const (
-	// largeMessageBytes fills the packets of any network, also jumbo frames. A link with a wrong MTU passes only small ones.
-	largeMessageBytes = 20 << 10
-
-	// slowFsync is the time above which an fsync counts as slow. The answer to a keepalive waits for several.
-	slowFsync = 300 * time.Millisecond
-)
+// largeMessageBytes fills the packets of any network, also jumbo frames. A link with a wrong MTU passes only small ones.
+const largeMessageBytes = 20 << 10
 
 // A fitnessTest is the request of fitnessMethod, and a fitness its answer.
 type (
@@ -84,7 +79,7 @@ func (m *Member) handleFitnessTest(ctx context.Context, body []byte) (*fitness, 
 	if test.Suspect != 0 && m.suspect.Load() != test.Suspect {
 		return nil, status.Error(codes.FailedPrecondition, "member finds no fault with the leader")
 	}
-	took, err := m.testWrite(ctx)
+	took, err := m.TestWrite()
 	if err != nil {
 		return nil, err
 	}
@@ -96,9 +91,9 @@ func (m *Member) handleFitnessTest(ctx context.Context, body []byte) (*fitness, 
 	return &fitness{Write: took, Padding: test.Padding}, nil
 }
 
-// testWrite returns the time of one small write to the disk. The end of ctx does not end it.
-func (m *Member) testWrite(ctx context.Context) (time.Duration, error) {
-	once, cancel := context.WithCancel(ctx)
+// TestWrite waits for one small write to the disk, and returns its time.
+func (m *Member) TestWrite() (time.Duration, error) {
+	once, cancel := context.WithCancel(context.Background())
 	cancel()
 	took, _, err := m.MeasureDisk(once)
 	return took, err

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/health"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
@@ -59,6 +60,6 @@ func TestLeaderWithAFastDiskDoesNotHandOver(t *testing.T) {
 			t.Fatalf("a leader with a fast disk has handed over %d times", handOvers)
 		}
 		// Without a fit follower, the call returns at once or after an election timeout, and shows nothing.
-		return !handedOver && took >= quorum.SlowFsync && took < election
+		return !handedOver && took >= health.SlowFsync && took < election
 	})
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
 
 // A FsyncCount is the number of fsyncs that took at most a certain time.
@@ -40,20 +42,14 @@ func FsyncCounts() ([]FsyncCount, error) {
 	return nil, errors.Join(fmt.Errorf("the metric %s is missing", fsyncMetric), err)
 }
 
-// fsyncTotals are the number of the log's fsyncs since this process started, and the sum of their times.
-type fsyncTotals struct {
-	count uint64
-	sum   time.Duration
-}
-
 // readFsyncTotals returns zero if etcd's metric has changed.
-func readFsyncTotals() fsyncTotals {
+func readFsyncTotals() health.Fsyncs {
 	families, _ := fsyncRegistry().Gather() // an error leaves none
 	if len(families) == 0 {
-		return fsyncTotals{}
+		return health.Fsyncs{}
 	}
 	h := families[0].GetMetric()[0].GetHistogram()
-	return fsyncTotals{h.GetSampleCount(), time.Duration(h.GetSampleSum() * float64(time.Second))}
+	return health.Fsyncs{Count: h.GetSampleCount(), Sum: time.Duration(h.GetSampleSum() * float64(time.Second))}
 }
 
 // fsyncRegistry returns a registry with only fsyncMetric, which is cheap enough for polling. Etcd does not export that

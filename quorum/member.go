@@ -87,6 +87,7 @@ type Member struct {
 	committedTerm atomic.Uint64 // term in which this member has committed an entry as the only voter; 0: none; see commitInTerm
 
 	handedOver atomic.Pointer[time.Time] // see HandedOver
+	handOvers  atomic.Uint64             // see health.Disk
 
 	closeOnce sync.Once
 	closeErr  error
@@ -149,7 +150,6 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	m.tasks.Go(m.giveWayLoop)
 	m.tasks.Go(m.presenceLoop)
 	m.tasks.Go(m.lookUpLoop)
-	m.tasks.Go(m.slowDiskLoop)
 	m.tasks.Go(m.compactLoop)
 	m.tasks.Go(m.padLoop)
 	m.tasks.Go(m.purgeLoop)

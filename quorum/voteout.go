@@ -5,10 +5,8 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
-
-// voteOutElections is the number of election timeouts for which a member ignores a leader.
-const voteOutElections = 3
 
 // VoteOut makes the followers elect another leader, if a majority of the voters calls it at the same time. They ignore
 // the leader's raft messages until they know another leader, or for a few election timeouts. They must pass the fitness
@@ -42,12 +40,12 @@ func (m *Member) majoritySuspects(ctx context.Context, leader uint64) bool {
 	defer cancel()
 	agreeing := 1
 	for result := range m.testVoters(ctx, fitnessTest{Suspect: leader}) {
-		if result.Write <= slowFsync {
+		if result.Write <= health.SlowFsync {
 			agreeing++
 		}
 		if agreeing > voters/2 {
-			took, err := m.testWrite(ctx)
-			return err == nil && took <= slowFsync && !m.isLearner()
+			took, err := m.TestWrite()
+			return err == nil && took <= health.SlowFsync && !m.isLearner()
 		}
 	}
 	return false
@@ -58,7 +56,7 @@ func (m *Member) ignore(ctx context.Context, leader uint64) {
 		"leader", hexID(leader))
 	m.PausePeer(leader)
 	defer m.ResumePeer(leader)
-	end := time.Now().Add(voteOutElections * m.cfg.Election)
+	end := time.Now().Add(faultyLeaderElections * m.cfg.Election)
 	for time.Now().Before(end) && (m.Leader() == leader || m.Leader() == 0) && clock.Sleep(ctx, m.cfg.Heartbeat) {
 	}
 }

@@ -1,54 +1,37 @@
 package server
 
 import (
-	"context"
 	"fmt"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi"
+	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-const (
-	healthInterval = 500 * time.Millisecond
-	healthTimeout  = 2 * time.Second // a quorum that does not answer within this time counts as unreachable
-	maxHealthyLag  = 5000            // a member that has this many revisions to apply no longer counts as caught up
-)
+// stallElections is the number of election timeouts after which a member without progress counts as stalled.
+const stallElections = 3
 
-// watchQuorum checks every healthInterval whether the quorum answers, until ctx ends.
-func (m *member) watchQuorum(ctx context.Context) {
-	tick := time.NewTicker(healthInterval)
-	defer tick.Stop()
-	for {
-		check, cancel := context.WithTimeout(ctx, healthTimeout)
-		m.quorumAnswers.Store(m.store.CheckQuorum(check) == nil)
-		cancel()
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+// stallLimit returns the time after which a member without progress counts as stalled.
+func (c *Config) stallLimit() time.Duration {
+	return max(stallElections*c.Election, store.DefaultStallLimit)
 }
 
 // currentHealth returns the state that probes report.
 func (m *member) currentHealth() httpapi.Health {
-	if m.progress.Stalled() { // the calls below could block
-		return httpapi.Health{Stalled: true, Member: m.cfg.Name, Revision: m.lastRevision.Load()}
-	}
+	s := m.store.Health()
 	h := httpapi.Health{
-		Quorum: m.quorumAnswers.Load(), LeaderUnreachable: m.store.LeaderSilent(), StorageFull: m.store.DiskFull(),
-		Member: m.cfg.Name, Revision: m.store.Revision(), Lag: m.store.Lag(), SlowDisk: m.quorum.HandedOver(),
+		Stalled: s.Stalled, Quorum: s.Quorum, LeaderUnreachable: s.LeaderUnreachable, CaughtUp: s.CaughtUp,
+		StorageFull: s.StorageFull, SlowDisk: s.SlowDisk, Member: m.cfg.Name, Revision: s.Revision, Lag: s.Lag,
 	}
-	h.CaughtUp = m.store.CaughtUp() && h.Lag < maxHealthyLag && !m.behind.Load()
+	if h.Stalled { // the calls below could block
+		return h
+	}
 	leader := m.quorum.Leader()
 	for _, info := range m.quorum.Members() {
 		if info.ID == leader {
 			h.Leader = info.Name
 		}
-	}
-	if leader == 0 {
-		h.Quorum = false
 	}
 	return h
 }

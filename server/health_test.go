@@ -12,7 +12,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// A member joins a cluster and fills its tree slowly. Its lag is far below maxHealthyLag all the time. It must not report
+// A member joins a cluster and fills its tree slowly. Its lag is far below the limit all the time. It must not report
 // that it has caught up, and so that it is ready, before the tree has all znodes.
 func TestJoiningMemberIsNotReadyWithAHalfFilledTree(t *testing.T) {
 	t.Parallel()

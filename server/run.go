@@ -25,7 +25,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/mismatch"
-	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -138,10 +137,7 @@ type member struct {
 	cfg           Config
 	log           *slog.Logger
 	addresses     Addresses
-	quorumAnswers atomic.Bool // result of the last check of watchQuorum
-	behind        atomic.Bool // see watchSyncs
-	progress      stall.Watch
-	lastRevision  atomic.Int64           // of the tree at the last check of its progress
+	serving       atomic.Bool            // api is set, and clients may connect
 	stalledLeader atomic.Pointer[string] // name of a leader that this member has found stalled, until noticeWatch takes it
 
 	store       *store.Store
@@ -166,7 +162,7 @@ type member struct {
 	httpListeners []httpapi.Listener // those that are open
 	zkListeners   []net.Listener     // those that are open
 
-	cancel context.CancelFunc // ends the health check and other background work, after the clients are drained
+	cancel context.CancelFunc // ends the background work, after the clients are drained
 	wg     sync.WaitGroup     // counts the member's goroutines
 	failed chan error         // receives the error of a listener that has failed; one slot for each listener
 	stuck  chan error         // receives the error of the embedded etcd if the member cannot be closed after that error
@@ -177,12 +173,11 @@ type member struct {
 func newMember(cfg Config) *member {
 	m := &member{cfg: cfg, log: cfg.Logger, stuck: make(chan error, 1), closed: make(chan struct{})}
 	m.failed = make(chan error, 3+len(cfg.zooKeeperAddresses()))
-	m.progress = stall.Watch{Log: m.log, Limit: cfg.stallLimit(), WhileStalled: m.disconnectClients}
 	limits := &m.cfg.Limits
 	m.store = store.New(store.Config{
 		Logger:      m.log.With("component", "store"),
 		MinFreeDisk: uint64(limits.MinFreeDisk), MaxDatabase: limits.MaxDatabaseBytes,
-		TokensAbove: cfg.FirstTokenAbove, Window: limits.CommitWindow, StallLimit: cfg.stallLimit(),
+		TokensAbove: cfg.FirstTokenAbove, Window: limits.CommitWindow, StallLimit: cfg.stallLimit(), Election: cfg.Election,
 		ContainerCheck: cfg.ZooKeeper.ContainerCheck, EnforceQuota: cfg.ZooKeeper.EnforceQuota, AccountShare: limits.AccountShare,
 	})
 	m.sessions = lease.New(lease.Config{Store: m.store, MinTTL: limits.MinTTL, MaxTTL: limits.MaxTTL, MaxSessions: limits.MaxSessions})
@@ -246,9 +241,7 @@ func (m *member) open(ctx context.Context) error {
 	if err := m.openCore(ctx); err != nil {
 		return errors.Join(err, m.closeHTTPListeners(), m.closeZooKeeperListeners())
 	}
-	m.wg.Go(func() { m.watchQuorum(backgroundCtx) })
-	m.wg.Go(func() { m.watchProgress(backgroundCtx) })
-	m.wg.Go(func() { m.watchSyncs(backgroundCtx) })
+	m.serving.Store(true)
 	m.wg.Go(func() { m.reloadFiles(backgroundCtx) })
 	m.wg.Go(func() { m.noticeWatch.run(backgroundCtx) })
 	m.wg.Go(func() { m.noticeWatch.measurer.watchClocks(backgroundCtx) })
@@ -398,6 +391,7 @@ func (m *member) storeParts() store.OpenConfig {
 		Tracker: m.sessions.Deadlines, OnConfirmed: m.sessions.Confirmed,
 		Observers:     []store.Observer{store.ChangeFunc(m.sessions.Changed), m.usage, m.locks, m.barriers, m.elections, m.jobs},
 		OnLeaderStall: func(leader string) { m.stalledLeader.Store(&leader) },
+		Disconnect:    m.disconnect,
 	}
 	if m.zk != nil {
 		c.Observers = append(c.Observers, m.zk, m.mismatches)

@@ -36,7 +36,7 @@ func TestBlockedLeaderIsReplacedAndNamed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			sick, others := startThree(t)
-			quorumtest.Eventually(t, "the leader has checked its tree", func() bool { return sick.lastRevision.Load() > 0 })
+			quorumtest.Eventually(t, "the leader has checked its tree", func() bool { return sick.store.Verdict().Revision > 0 })
 			blocked, release := make(chan struct{}), make(chan struct{})
 			resume := sync.OnceFunc(func() { close(release) })
 			defer resume()

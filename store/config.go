@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/health"
 	"github.com/lockkeeper/lockkeeper/lease/deadline"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/record"
@@ -55,6 +56,7 @@ type Config struct {
 	ContainerCheck    time.Duration // interval between removals of empty containers and expired TTL znodes
 	CheckpointEvery   time.Duration // longest time between two checkpoints while the tree changes; a checkpoint saves the tree to etcd's keys
 	StallLimit        time.Duration // as follower, replace a leader that is stalled for this long; no older tree confirms a keepalive
+	Election          time.Duration // raft's election timeout; 0: a third of StallLimit
 	MinFreeDisk       uint64        // free disk space in bytes; a leader with less rejects new znodes, new sessions and writes that add data
 	MaxDatabase       int64         // limit of [Store.StoredBytes]; a leader with more rejects requests as for MinFreeDisk; 0: no limit
 	AccountShare      int           // as leader, limit each account to this percentage of the sessions and of MaxDatabase; 0: 100
@@ -85,6 +87,8 @@ type OpenConfig struct {
 	OnReload func()
 	// OnLeaderStall, if not nil, gets the name of a leader from which this member takes leadership; see Config.StallLimit.
 	OnLeaderStall func(leader string)
+	// Disconnect, if not nil, gets each verdict on this member's health that disconnects clients. Calls may overlap.
+	Disconnect func(health.Disconnect)
 }
 
 func (c *Config) fill() {
@@ -95,6 +99,7 @@ func (c *Config) fill() {
 	c.CheckpointEvery = cmp.Or(c.CheckpointEvery, DefaultCheckpointEvery)
 	c.ContainerCheck = cmp.Or(c.ContainerCheck, DefaultContainerCheck)
 	c.StallLimit = cmp.Or(c.StallLimit, DefaultStallLimit)
+	c.Election = cmp.Or(c.Election, c.StallLimit/3)
 	c.MinFreeDisk = cmp.Or(c.MinFreeDisk, DefaultMinFreeDisk)
 }
 

@@ -4,13 +4,11 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
 
 // A follower can get heartbeats and confirmations of keepalives, which are small, but no entries of the log. Its tree then
 // shows no loss of a hold. So a confirmation counts only if the tree is known to be recent.
-
-// syncInterval is the time between the beginnings of two Syncs of syncLoop.
-const syncInterval = 500 * time.Millisecond
 
 // SyncedAt returns a reading of [clock.Boot]: the tree shows every write that was answered before it. It grows twice a
 // second while this member has a quorum and keeps up with the log. It never blocks.
@@ -23,7 +21,7 @@ func (s *Store) syncLoop() {
 		pause = pollInterval
 		if s.Sync(s.ctx) == nil {
 			s.syncedAt.Store(int64(began))
-			pause = began + syncInterval - clock.Boot()
+			pause = began + health.Interval - clock.Boot()
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/health"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 )
@@ -23,12 +24,12 @@ type runningTxn struct {
 	cancel   context.CancelFunc // stops waiting for the outcome
 }
 
-// commitOverdue reports whether a transaction has been running for longer than leaderCheckInterval.
+// commitOverdue reports whether a transaction has been running for longer than health.Interval.
 func (s *Store) commitOverdue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, txn := range s.runningTxns {
-		if time.Since(txn.proposed) > leaderCheckInterval {
+		if time.Since(txn.proposed) > health.Interval {
 			return true
 		}
 	}

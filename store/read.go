@@ -135,6 +135,13 @@ func (q *revisionWaiters) wait(ctx context.Context, revision int64) error {
 	}
 }
 
+// last returns the tree's revision, also while the tree is locked.
+func (q *revisionWaiters) last() int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.reached
+}
+
 func (q *revisionWaiters) reach(revision int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

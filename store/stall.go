@@ -7,20 +7,16 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
 
 // Raft replaces a leader that sends no heartbeats. A leader whose database, apply loop or mutex is blocked still sends
 // them, and so does one whose entries are lost on the way. So its followers must replace it. Any change of leader is safe:
-// this file decides only when one helps.
+// package health decides only when one helps.
 
-const (
-	leaderCheckInterval = 500 * time.Millisecond
-	calmChecks          = 20 // after this many checks without a stall, followers wait only for Config.StallLimit again
-
-	// suspectLimits is how many stall limits a follower waits for the others to find the leader stalled too. That is longer
-	// than they need for their next check.
-	suspectLimits = 3
-)
+// suspectLimits is how many stall limits a follower waits for the others to find the leader stalled too. That is longer
+// than they need for their next check.
+const suspectLimits = 3
 
 // WaitProgress returns when the store's mutexes are free, and the tree has applied a revision or has none to apply. It
 // does not wait for a tree that is being loaded. The end of ctx does not end the wait for a mutex.
@@ -37,32 +33,18 @@ func (s *Store) WaitProgress(ctx context.Context) {
 	}
 }
 
-// replaceStalledLeaders replaces a leader that commits nothing, until the store closes.
-//
-// After each stall it waits twice as long. Otherwise a request that keeps every leader busy for longer than the limit
-// would pass from one leader to the next for ever.
-func (s *Store) replaceStalledLeaders() {
-	limit, calm := s.cfg.StallLimit, 0
-	for {
+// probeLeader publishes checks of the leader, until the store closes.
+func (s *Store) probeLeader() {
+	for number := uint64(1); ; number++ {
 		before := s.replica.Position().GuardRev
-		if !clock.Sleep(s.ctx, leaderCheckInterval) {
+		if !clock.Sleep(s.ctx, health.Interval) {
 			return
 		}
-		leader := s.q.Leader()
-		stalls, fit := s.leaderStalls(leader, limit)
-		if !stalls {
-			if leader != s.self || s.committedSince(before) { // a leader does not see its own stall
-				calm++
-			}
-			if calm == calmChecks {
-				limit = s.cfg.StallLimit
-			}
-			continue
+		check := health.LeaderCheck{Number: number, Leader: s.q.Leader(), Committed: s.committedSince(before)}
+		if wait := s.Verdict().LeaderWait; wait > 0 && check.Leader != 0 && check.Leader != s.self && s.CaughtUp() {
+			check.Halves = s.askLeader(check.Leader, wait)
 		}
-		s.replaceLeader(leader, limit, fit)
-		if now := s.q.Leader(); now != leader && now != 0 {
-			limit, calm = 2*limit, 0
-		}
+		s.probes.leader.Store(&check)
 	}
 }
 
@@ -78,7 +60,7 @@ func (s *Store) replaceLeader(leader uint64, waited time.Duration, fit bool) {
 	}
 	began := clock.Boot()
 	s.q.VoteOut(s.ctx, leader, func() bool {
-		return !s.leaderServes(leader, leaderCheckInterval) && !s.leaderIsOnlySlow(before, began) && clock.Boot()-began < suspectLimits*waited
+		return !s.leaderServes(leader, health.Interval) && s.silenceSince(before, began).Stalls() && clock.Boot()-began < suspectLimits*waited
 	})
 	now := s.q.Leader()
 	if s.parts.OnLeaderStall != nil && (now == s.self || fit && (now == leader || now == 0)) { // 0: the election still runs
@@ -93,37 +75,30 @@ func (s *Store) requestLeadership(ctx context.Context) {
 	}
 }
 
-// leaderStalls reports whether another member has led for limit without serving this one, while it was not merely slow,
-// and this member was not busy. fit adds that this member has reached the leader, and has a current tree. leaderStalls watches
-// in two halves, because a pause of this process can spoil one.
-func (s *Store) leaderStalls(leader uint64, limit time.Duration) (stalls, fit bool) {
-	if leader == 0 || leader == s.self || !s.CaughtUp() {
-		return false, false
-	}
+// askLeader waits for an answer of another member that leads. It omits the second half of the wait if the first shows no stall.
+func (s *Store) askLeader(leader uint64, wait time.Duration) (halves [2]health.Silence) {
 	before := s.replica.Position().GuardRev
-	fit = true
-	for range 2 {
+	for i := range halves {
 		began := clock.Boot()
-		if s.leaderServes(leader, limit/2) {
-			return false, false
+		if s.leaderServes(leader, wait/2) {
+			break
 		}
-		if s.busy() || s.leaderIsOnlySlow(before, began) {
-			return false, false
+		busy := s.busy()
+		halves[i] = s.silenceSince(before, began)
+		halves[i].Busy = busy
+		if !halves[i].Stalls() {
+			break
 		}
-		// Without answers to pings, the fault may be in this member's network.
-		fit = fit && s.leaderReachedSince(began) && s.SyncedAt() > began
 	}
-	return s.q.Leader() == leader, fit
+	return halves
 }
 
-// leaderIsOnlySlow reports whether the leader has committed a batch after the guard's revision guardRev, and answered a ping
-// after began. One that answers no ping commits only the requests of other members.
-func (s *Store) leaderIsOnlySlow(guardRev int64, began time.Duration) bool {
-	return s.committedSince(guardRev) && s.leaderReachedSince(began)
-}
-
-func (s *Store) leaderReachedSince(t time.Duration) bool {
-	return time.Duration(s.leaderAnswered.Load()) > t
+// silenceSince describes a wait without an answer that began at that time, and at the guard's revision guardRev.
+func (s *Store) silenceSince(guardRev int64, began time.Duration) health.Silence {
+	return health.Silence{
+		Unanswered: true, Committed: s.committedSince(guardRev),
+		Pinged: time.Duration(s.leaderAnswered.Load()) > began, Synced: s.SyncedAt() > began,
+	}
 }
 
 // leaderServes asks the leader a question that it can answer only with a current tree and a writer that serves, and

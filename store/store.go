@@ -90,6 +90,8 @@ type Store struct {
 	inbox          inbox
 	revisions      revisionWaiters
 	catchUp        catchUp
+	probes         probes
+	decision       atomic.Pointer[decision]        // the last one of healthLoop
 	syncedAt       atomic.Int64                    // see SyncedAt
 	proposingSince atomic.Pointer[time.Time]       // see CommitWait
 	leaderAnswered atomic.Int64                    // when the leader last answered, by clock.Boot; 0: never
@@ -135,6 +137,7 @@ func New(cfg Config) *Store {
 	s.inbox.limit = cfg.MaxInFlight
 	s.inbox.window = min(cfg.Window, cfg.MaxInFlight)
 	s.Stats.init()
+	s.decision.Store(new(decision))
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s
 }
@@ -164,12 +167,11 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	s.wg.Go(func() { s.applyLoop(watch, unconfirmed) })
 	s.wg.Go(func() { s.awaitQuorumRevision(setCaughtUp) })
 	s.wg.Go(s.tickLoop)
-	s.wg.Go(s.syncLoop)
 	s.wg.Go(s.connectLoop)
 	s.wg.Go(s.reapLoop)
 	s.wg.Go(s.registerLoop)
 	s.wg.Go(s.replaceOldLeaders)
-	s.wg.Go(s.replaceStalledLeaders)
+	s.watchHealth()
 	return nil
 }
 
