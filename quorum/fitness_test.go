@@ -1,7 +1,9 @@
 package quorum_test
 
 import (
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,6 +40,26 @@ func TestOnlyAMajorityVotesOutTheLeader(t *testing.T) {
 		quorum.Suspect(followers[2], 0)
 		if votesOut() {
 			t.Fatal("two of four voters vote out the leader")
+		}
+	}
+}
+
+func TestVoteOutAsksTheLeaderOnceMore(t *testing.T) {
+	t.Parallel()
+	var log quorumtest.LogBuffer
+	configs := quorumtest.Configs(t, 3)
+	for i := range configs {
+		configs[i].Election, configs[i].Logger = 2*time.Second, slog.New(slog.NewTextHandler(&log, nil))
+	}
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	leader := quorumtest.WaitLeader(t, members...).ID()
+	followers := slices.DeleteFunc(members, func(m *quorum.Member) bool { return m.ID() == leader })
+	quorum.Suspect(followers[1], leader)
+	for range 5 { // a slow write also prevents a vote
+		followers[0].VoteOut(t.Context(), leader, func() bool { return false })
+		if strings.Contains(log.String(), "ignoring a leader") {
+			t.Fatal("the follower has ignored a leader that answers again")
 		}
 	}
 }

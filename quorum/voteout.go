@@ -12,17 +12,18 @@ import (
 // the leader's raft messages until they know another leader, or for a few election timeouts. They must pass the fitness
 // test, or they could do no better.
 //
-// Until that majority is found, VoteOut calls stalls again and again, which should take a moment. It returns if stalls
-// reports false, or that member no longer leads. Calls must not overlap.
+// After each search for that majority, VoteOut calls stalls, which should take a moment. It returns if stalls reports
+// false, or that member no longer leads. Calls must not overlap.
 func (m *Member) VoteOut(ctx context.Context, leader uint64, stalls func() bool) {
 	m.suspect.Store(leader)
 	defer m.suspect.Store(0)
 	for m.Leader() == leader && ctx.Err() == nil {
-		if m.majoritySuspects(ctx, leader) && m.Leader() == leader {
-			m.ignore(ctx, leader)
+		majority := m.majoritySuspects(ctx, leader)
+		if !stalls() { // also with a majority: the fault may have ended since its members last asked
 			return
 		}
-		if !stalls() {
+		if majority && m.Leader() == leader {
+			m.ignore(ctx, leader)
 			return
 		}
 	}
