@@ -11,7 +11,7 @@ type Health struct {
 	Quorum            bool   // the quorum has responded recently
 	CaughtUp          bool   // this member's copy of the data is recent enough to serve reads
 	StorageFull       bool   // the disk is nearly full, or the database too large: while this member leads, creates are rejected
-	SlowDisk          bool   // this member has recently given leadership to one with a faster disk
+	SlowDisk          bool   // this member has given leadership to one with a faster disk, and its own is still slow
 	LeaderUnreachable bool   // the quorum's leader does not respond, so this member can only serve reads
 	Stalled           bool   // this member makes no progress; of the other fields, only Member and Revision are set
 	Member            string // name of this member

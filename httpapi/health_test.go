@@ -39,6 +39,7 @@ func TestReadiness(t *testing.T) {
 		{"silent leader", Health{Quorum: true, CaughtUp: true, LeaderUnreachable: true}, 503, `"status":"unavailable","reason":"leader_unreachable"`},
 		{"not caught up", Health{Quorum: true, Lag: 900, Revision: 5}, 503, `"reason":"not_caught_up"`},
 		{"disk full", Health{Quorum: true, CaughtUp: true, StorageFull: true}, 200, `"status":"degraded","reason":"storage_full"`},
+		{"slow disk", Health{Quorum: true, CaughtUp: true, SlowDisk: true}, 200, `"status":"degraded","reason":"slow_disk"`},
 		{"healthy", Health{Quorum: true, CaughtUp: true}, 200, `"status":"ready","quorum":true`},
 	}
 	for _, tt := range tests {

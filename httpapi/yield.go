@@ -39,7 +39,7 @@ func (a *API) yieldToBetterMembers(ctx context.Context) error {
 		}
 		clock.Sleep(ctx, healthPoll)
 	}
-	if sent := a.streamsSentAway.Load(); sent != nil && time.Since(*sent) < movingTime {
+	if sent := a.streamsSentAway.Load(); sent != nil && time.Since(*sent) < movingTime && a.cfg.Health().SlowDisk {
 		return errClientsAreMoving
 	}
 	return nil

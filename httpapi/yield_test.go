@@ -26,6 +26,7 @@ func TestMemberYieldsNewStreamsToBetterOnes(t *testing.T) {
 		"slow disk, with its streams":       {slow, never, streamDelay, nil},
 		"slow disk, its clients move":       {slow, time.Second, streamDelay, errClientsAreMoving},
 		"slow disk, its clients have moved": {slow, movingTime - streamDelay, streamDelay, nil},
+		"a recovered disk, and no quorum":   {Health{}, time.Second, streamDelay, nil},
 		"slow disk, and later no quorum":    {Health{SlowDisk: true}, movingTime, streamDelay, nil},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
 
 // A change of leader helps only if other members are better off. A fitness test shows that: the member gets large
@@ -79,6 +80,9 @@ func (m *Member) handleFitnessTest(ctx context.Context, body []byte) (*fitness, 
 	if test.Suspect != 0 && m.suspect.Load() != test.Suspect {
 		return nil, status.Error(codes.FailedPrecondition, "member finds no fault with the leader")
 	}
+	if test.Suspect == 0 {
+		m.searches.Add(1)
+	}
 	took, err := m.TestWrite()
 	if err != nil {
 		return nil, err
@@ -96,5 +100,8 @@ func (m *Member) TestWrite() (time.Duration, error) {
 	once, cancel := context.WithCancel(context.Background())
 	cancel()
 	took, _, err := m.MeasureDisk(once)
+	if took <= health.SlowFsync {
+		m.handedOver.Store(false)
+	}
 	return took, err
 }

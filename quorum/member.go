@@ -86,8 +86,9 @@ type Member struct {
 	mayCompact    atomic.Int64  // see AllowCompaction
 	committedTerm atomic.Uint64 // term in which this member has committed an entry as the only voter; 0: none; see commitInTerm
 
-	handedOver atomic.Pointer[time.Time] // see HandedOver
-	handOvers  atomic.Uint64             // see health.Disk
+	// See health.Disk.
+	searches, handOvers atomic.Uint64
+	handedOver          atomic.Bool
 
 	closeOnce sync.Once
 	closeErr  error

@@ -17,18 +17,16 @@ const fasterBy = 4
 
 // ReadDisk returns the readings of this member's disk. It never blocks.
 func (m *Member) ReadDisk() health.Disk {
-	d := health.Disk{HandOvers: m.handOvers.Load()}
+	d := health.Disk{Searches: m.searches.Load(), HandOvers: m.handOvers.Load(), HandedOver: m.HandedOver()}
 	if m.IsLeader() {
 		d.Fsyncs = readFsyncTotals()
 	}
 	return d
 }
 
-// HandedOver reports whether this member has begun to give leadership to one with a faster disk in the last minute.
-func (m *Member) HandedOver() bool {
-	began := m.handedOver.Load()
-	return began != nil && time.Since(*began) < time.Minute
-}
+// HandedOver reports whether this member has begun to give leadership to one with a faster disk, and no
+// [Member.TestWrite] has been fast since.
+func (m *Member) HandedOver() bool { return m.handedOver.Load() }
 
 // HandOver transfers leadership to a current voter whose disk is much faster than this leader's, if there is one. fsync is the
 // time of the last slow fsync. HandOver returns after a few election timeouts at the latest, or when ctx ends.
@@ -41,6 +39,7 @@ func (m *Member) HandOver(ctx context.Context, fsync time.Duration) {
 	defer stop()
 	search, cancel := context.WithTimeout(ctx, m.cfg.Election)
 	defer cancel()
+	m.searches.Add(1)
 	slowerThan := m.beginTestWrite(ctx)
 	var result fitness
 	faster := func(yield func(MemberInfo) bool) {
@@ -56,8 +55,8 @@ func (m *Member) HandOver(ctx context.Context, fsync time.Duration) {
 	err := m.passLeadership(m.ID(), faster, func(to MemberInfo) error {
 		m.log.Warn("handing over leadership, because this member's disk is slow",
 			"fsync", fsync, "successor", to.Name, "successor_fsync", result.Write)
-		m.handOvers.Add(1) // already now: with such a disk, it learns of its successor only seconds later
-		m.handedOver.Store(new(time.Now()))
+		m.handedOver.Store(true) // already now: with such a disk, it learns of its successor only seconds later
+		m.handOvers.Add(1)
 		ctx, cancel := context.WithTimeout(ctx, faultyLeaderElections*m.cfg.Election)
 		defer cancel()
 		return m.MoveLeader(ctx, to.ID)

@@ -39,16 +39,21 @@ func (s *Store) watchHealth() {
 func (s *Store) healthLoop() {
 	cfg := health.Config{Self: s.self, StallLimit: s.cfg.StallLimit, Election: s.cfg.Election}
 	var muting, handingOver, replacing atomic.Bool
+	test := new(atomic.Int64)
 	for tick := time.Tick(health.Tick); s.await(tick); {
 		last, stillHandingOver, stillReplacing := s.decision.Load(), handingOver.Load(), replacing.Load()
 		r := s.readings() // afterwards, so that they show the result of an action that has ended
 		r.HandingOver, r.Replacing, r.Disk = stillHandingOver, stillReplacing, s.q.ReadDisk()
+		r.Disk.Test = time.Duration(test.Load())
 		state, v := health.Decide(cfg, last.state, r)
 		s.decision.Store(&decision{state, v})
 		s.logVerdict(last.verdict, v)
 
 		if v.Disconnect.Cause != nil && s.parts.Disconnect != nil {
 			s.wg.Go(func() { s.parts.Disconnect(v.Disconnect) })
+		}
+		if v.TestDisk {
+			test = s.probeDisk()
 		}
 		if v.MuteIfBlocked {
 			s.startUnless(&muting, func() { s.q.MuteWhileBlocked(s.ctx, s.waitForDisk) })
@@ -74,6 +79,10 @@ func (s *Store) startUnless(running *atomic.Bool, action func()) {
 
 // logVerdict logs the differences between two consecutive verdicts.
 func (s *Store) logVerdict(last, v health.Verdict) {
+	before, _ := last.Reason()
+	if reason, ready := v.Reason(); reason != before {
+		s.log.Info("this member's health has changed", "ready", ready, "reason", reason, "before", before)
+	}
 	switch {
 	case v.Stalled && !last.Stalled:
 		s.log.Warn("this member makes no progress; check its disk, and restart it if this lasts", "part", v.Part, "waited", v.Waited)

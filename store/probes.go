@@ -68,6 +68,16 @@ func (s *Store) probeProgress() {
 	}
 }
 
+// probeDisk begins one test write. took is 0 until it has the write's time.
+func (s *Store) probeDisk() (took *atomic.Int64) {
+	took = new(atomic.Int64)
+	s.wg.Go(func() {
+		d, _ := s.q.TestWrite() // a disk that returns an error is not slow
+		took.Store(max(1, int64(d)))
+	})
+	return took
+}
+
 // waitForDisk returns when the disk has answered one small write.
 func (s *Store) waitForDisk() {
 	_, _ = s.q.TestWrite() // a disk that returns an error is not blocked

@@ -71,6 +71,7 @@ type Verdict struct {
 	Reject     error // the answer to new requests; nil: serve them
 	Disconnect Disconnect
 
+	TestDisk      bool          // begin the write of Disk.Test
 	MuteIfBlocked bool          // drop raft's messages if the disk blocks
 	HandOver      time.Duration // hand over to a member whose disk is much faster than an fsync of this time; 0: do not
 	Replace       Replacement

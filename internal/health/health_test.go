@@ -77,6 +77,9 @@ func checkCases(t *testing.T, cases map[string][]phase) {
 					}
 					disk = r.Disk
 					s, v = Decide(defaults(self), s, r)
+					if v.TestDisk {
+						disk.Test = 0
+					}
 					got, replaces = append(got, describe(v)...), replaces || v.Replace.Leader != 0
 				}
 				slices.Sort(got)

@@ -21,7 +21,7 @@ func (s *State) Status(r Readings) Status {
 	}
 	return Status{
 		Quorum: r.QuorumAnswers && r.Leader != 0, LeaderUnreachable: r.LeaderSilent, CaughtUp: r.Loaded && r.Lag < maxLag && s.log != behind,
-		StorageFull: r.StorageFull, SlowDisk: s.disk.yields(), Revision: r.Revision, Lag: r.Lag,
+		StorageFull: r.StorageFull, SlowDisk: s.disk.sentAway, Revision: r.Revision, Lag: r.Lag,
 	}
 }
 
@@ -38,6 +38,8 @@ func (s Status) Reason() (reason string, ready bool) {
 		return "not_caught_up", false
 	case s.StorageFull:
 		return "storage_full", true
+	case s.SlowDisk:
+		return "slow_disk", true
 	}
 	return "", true
 }

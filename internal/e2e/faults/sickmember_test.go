@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -219,7 +220,7 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 		}
 	})
 	must(zooKeeper.Sync("/"))(t)
-	leader.DelayFsync(t, fsync)
+	repair := leader.DelayFsync(t, fsync)
 	followers[0].DelayFsync(t, fsync)
 	speedUp := followers[1].DelayFsync(t, fsync)
 	for range 5 {
@@ -250,10 +251,14 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 	c.WaitLeaderIs(t, followers[1])
 	checkStreamsAreSentAway(t, leader, stream)
 	clustertest.Eventually(t, poll.Timeout, "the former leader disconnects its ZooKeeper client", disconnected.Load)
-	if len(flags) > 0 { // with such disks, the rest would take most of the minute
+	if len(flags) > 0 { // a leader with such a disk gets no longer wait after a hand-over
+		repair()
+		awaitReadyz(t, c, leader, "")
 		return
 	}
 
+	awaitReadyz(t, c, leader, "slow_disk")
+	awaitLog(t, leader, "reason=slow_disk")
 	handOvers := strings.Count(leader.Log(t), handOver)
 	if result := c.Run(t, "member", "move-leader", leader.Name); result.Code != 0 {
 		t.Fatalf("move-leader exits with %d: %s", result.Code, result.Err)
@@ -262,8 +267,50 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 		write()
 	}
 	if log := leader.Log(t); strings.Count(log, handOver) != handOvers {
-		t.Errorf("the member has handed over twice in a minute:\n%s", log)
+		t.Errorf("the member has handed over again without a longer wait:\n%s", log)
 	}
+}
+
+// awaitReadyz waits until a member is ready, and gives this reason.
+func awaitReadyz(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, reason string) {
+	t.Helper()
+	clustertest.Eventually(t, poll.Timeout, m.Name+" is ready with the reason "+reason, func() bool {
+		r, err := c.Readiness(t.Context(), m)
+		return err == nil && r.StatusCode == http.StatusOK && r.Reason == reason
+	})
+}
+
+// A change of leader restarts all TTLs, and a broken stream can end a command.
+func TestHiccupOfTheLeadersDiskChangesNothing(t *testing.T) {
+	runParallel(t, lightLoad)
+	c := clustertest.Start(t, 3, clustertest.Options{Flags: []string{"--election", "2s", "--heartbeat", "200ms"}})
+	ctx := limited(t)
+	clustertest.Eventually(t, poll.Timeout, "a hiccup is shorter than 3 s", func() bool { // a busy machine can prolong it
+		leader := c.WaitLeader(t)
+		client, logged := clientOf(t, c, leader), len(leader.Log(t))
+		hiccup, end := context.WithCancel(ctx)
+		defer end()
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for hiccup.Err() == nil {
+				_, _ = client.Acquire(ctx, clustertest.RequestID(), clustertest.Acquire{})
+			}
+		})
+		began := time.Now()
+		repair := leader.DelayFsync(t, 400*time.Millisecond)
+		clustertest.Sleep(t, 1800*time.Millisecond)
+		repair()
+		end()
+		writer.Wait()
+		if time.Since(began) > 2700*time.Millisecond {
+			return false
+		}
+		clustertest.Sleep(t, 2*time.Second) // the idle leader must not count this time
+		if log := leader.Log(t)[logged:]; strings.Contains(log, "handing over leadership") || strings.Contains(log, "slow_disk") {
+			t.Errorf("the leader has handed over, or sent its clients away:\n%s", log)
+		}
+		return true
+	})
 }
 
 // checkStreamsAreSentAway checks that a member breaks an open stream, and gives other members a second to win a new one.
