@@ -550,7 +550,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}
     Ready:
-      description: "This member can serve clients. If it is degraded, it rejects requests that need more storage."
+      description: "This member can serve clients. If it is degraded, it rejects requests that need more storage, or its disk is slow."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}

@@ -471,7 +471,7 @@ components:
       additionalProperties: false
       properties:
         status: {enum: [ready, degraded, unavailable]}
-        reason: {enum: [stalled, no_quorum, leader_unreachable, not_caught_up, storage_full, shutting_down]}
+        reason: {enum: [stalled, no_quorum, leader_unreachable, not_caught_up, storage_full, slow_disk, shutting_down]}
         quorum: {type: boolean}
         caught_up: {type: boolean}
         storage_full: {type: boolean}

@@ -35,7 +35,7 @@ var allowedImports = map[string][]string{
 	"server": {
 		"api", "httpapi", "zkapi", "internal/mismatch", "election", "lock", "lease", "store", "store/record", "znode", "quorum",
 		"internal/clock", "internal/damage", "internal/logqueue", "internal/pemcopy", "internal/pemfile", "internal/smallfile", "barrier", "data",
-		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share", "internal/stall",
+		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share", "internal/health",
 		"internal/usage", "internal/jobindex", "internal/stored", "internal/acquire",
 	},
 	"api": {
@@ -47,7 +47,7 @@ var allowedImports = map[string][]string{
 		"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode",
 		"barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share",
 		"internal/suggest", "internal/stall", "internal/job", "internal/behind", "internal/clock",
-		"internal/usage", "internal/jobindex", "internal/stored",
+		"internal/usage", "internal/jobindex", "internal/stored", "internal/health",
 	},
 	"httpapi/console": {},
 	"httpapi/wire":    {},
@@ -78,14 +78,14 @@ var allowedImports = map[string][]string{
 	"lease":            {"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule"},
 	"store": {
 		"access", "lease/deadline", "notice", "store/record", "store/replication", "znode", "quorum", "internal/clock", "internal/rule",
-		"internal/behind",
+		"internal/behind", "internal/health",
 	},
 	"store/replication": {"lease/deadline", "store/record", "znode", "quorum", "internal/rule"},
 	"store/record":      {"notice", "znode"},
 	"notice":            {},
 	"internal/redact":   {},
 	"quorum": {
-		"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/memberhttp", "internal/pemfile",
+		"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/memberhttp", "internal/pemfile", "internal/health",
 	},
 	"znode":         {"internal/barrierdata", "internal/sorted", "internal/rule"}, // the rules that the simulation can disable
 	"access":        {"internal/redact", "znode"},
@@ -101,6 +101,7 @@ var allowedImports = map[string][]string{
 	"internal/zkverify": {"internal/zkdata", "internal/zkimport", "quorum", "store", "store/replication", "zkapi/jute", "znode"},
 
 	"internal/clock":      {},
+	"internal/health":     {"internal/stall"},
 	"internal/stall":      {},
 	"internal/behind":     {},
 	"internal/damage":     {},
@@ -158,6 +159,7 @@ var restrictedImports = []struct {
 // purePackages do no I/O. They import only the standard library and the packages listed here.
 var purePackages = map[string][]string{
 	"internal/attempt": {},
+	"internal/health":  {},
 	"internal/zkdata":  {"github.com/golang/snappy"},
 	"internal/sorted":  {"github.com/tidwall/btree"},
 	"znode":            {},

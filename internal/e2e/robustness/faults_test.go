@@ -14,17 +14,11 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// handOverInterval is the time in which a leader hands over at most once because of its disk. Until then, it stays.
-const handOverInterval = time.Minute
-
 // inject begins a fault of a member or a client. The returned function ends it.
 func (s *suite) inject(t *testing.T, f fault, m *clustertest.Member) (end func()) {
 	t.Helper()
 	namespace := s.network.Members[slices.Index(s.cluster.Members, m)]
 	nothing := func() {}
-	if f.Kind == slowFsync && f.Target == 0 {
-		clustertest.Sleep(t, time.Until(s.slowedAt[m].Add(handOverInterval)))
-	}
 	switch f.Kind {
 	case killMember:
 		m.Kill(t)

@@ -40,7 +40,6 @@ type suite struct {
 	clients    *clients                                  // of the current round
 	witnesses  *witnesses                                // of the current step, if its fault is one of sickKinds
 	crashed    []*clustertest.Member                     // in the current step
-	slowedAt   map[*clustertest.Member]time.Time         // the end of the last fault that made a disk slow
 	logChecked map[*clustertest.Member]int               // bytes of each log that checkEqualData skips
 
 	command      string   // path of this version's binary
@@ -92,7 +91,6 @@ func (s *suite) start(t *testing.T) {
 	}
 	s.cluster = clustertest.Start(t, s.members, o)
 	s.disks, s.logChecked = map[*clustertest.Member]*clustertest.Disk{}, map[*clustertest.Member]int{}
-	s.slowedAt = map[*clustertest.Member]time.Time{}
 	for i, d := range disks {
 		s.disks[s.cluster.Members[i]] = d
 	}
@@ -262,11 +260,6 @@ func (s *suite) runStep(t *testing.T, x step) {
 	clustertest.Sleep(t, x.For)
 	for _, end := range slices.Backward(heal) {
 		end()
-	}
-	for _, f := range x.Faults {
-		if f.Kind == slowDisk || f.Kind == slowFsync || f.Kind == frozenDisk {
-			s.slowedAt[targets[f.Target]] = time.Now()
-		}
 	}
 	s.cluster.WaitReady(t, s.cluster.Members...)
 	s.restartAgain(t)

@@ -37,6 +37,7 @@ type diagnosis struct {
 
 	cluster     string        // id of the member's cluster; empty: unknown
 	unready     string        // the reason why /readyz fails; empty: it succeeds
+	slowDisk    bool          // /readyz succeeds with the reason slow_disk
 	learner     bool          // the member has no vote
 	clockOffset time.Duration // the member's clock minus this machine's
 	roundTrip   time.Duration // clockOffset is accurate to half of it
@@ -132,6 +133,7 @@ func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
 		return nil, err
 	}
 	got := time.Now()
+	d.slowDisk = p.Reason == "slow_disk"
 	if p.Status == "unavailable" {
 		d.unready = p.Reason
 	}

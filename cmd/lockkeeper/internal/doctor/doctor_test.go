@@ -57,6 +57,7 @@ func TestDoctorFindsEachProblem(t *testing.T) {
 			return all[:1]
 		}, []string{"leader a problem", "quorum a problem"}},
 		{"a member is not ready", func(all []*diagnosis) []*diagnosis { all[0].unready = "no_quorum"; return all }, []string{"ready a problem"}},
+		{"a former leader is slow", func(all []*diagnosis) []*diagnosis { all[0].slowDisk = true; return all }, []string{"ready a note"}},
 		{"raft's link fails", func(all []*diagnosis) []*diagnosis { all[0].Peers[0].LinkProblem = "x"; return all }, []string{"link a problem"}},
 		{"members report two leaders", func(all []*diagnosis) []*diagnosis { all[0].Leader = "a"; return all }, []string{"leader  problem"}},
 		{"a learner", func(all []*diagnosis) []*diagnosis { all[0].Peers[1].Learner = true; return all }, []string{"quorum c note"}},

@@ -16,6 +16,9 @@ func checkReadiness(all []*diagnosis) (found []Finding) {
 				})
 			}
 		}
+		if d.slowDisk {
+			found = append(found, Finding{"ready", d.Member, LevelNote, "has handed over, and delays new streams: slow_disk", "see the check disk"})
+		}
 		if d.unready != "" {
 			found = append(found, Finding{"ready", d.Member, LevelProblem, "is not ready: " + d.unready, d.unreadyRemedy()})
 		}
