@@ -18,6 +18,7 @@ func (r *Request) encodeData(c *contenderData) ([]byte, error) {
 		return c.encode()
 	}
 	c.Value, c.Priority = r.Candidacy.Value, r.Candidacy.Priority
+	c.Standby = r.campaignsAsStandby(c)
 	return c.encodeCandidate()
 }
 

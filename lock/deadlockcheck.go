@@ -60,7 +60,7 @@ func (l *Locker) checkDeadlock(c *attempt.Contender, delayed bool) *DeadlockErro
 		if !ok || n.Czxid() != c.Token || !n.IsWaiting() || !l.needsCycleSearch(n) {
 			return
 		}
-		cycle, ok := l.findCycle(n, n.Czxid())
+		cycle, ok := l.findCycle(t, n, n.Czxid())
 		if !ok || len(cycle) < 2 && !delayed {
 			return
 		}
@@ -83,10 +83,14 @@ func (l *Locker) needsCycleSearch(n *znode.Node) bool {
 
 // findCycle searches for a cycle through n's wait. It ignores waits with a czxid above newest. A search that
 // reaches Config.DeadlockSearch finds no cycle and is counted as "unknown".
-func (l *Locker) findCycle(n *znode.Node, newest int64) ([]deadlock.Link, bool) {
+func (l *Locker) findCycle(t *znode.Tree, n *znode.Node, newest int64) ([]deadlock.Link, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	cycle, complete := l.search(l.cfg.DeadlockSearch).Cycle(n, newest)
+	search := l.search(t, l.cfg.DeadlockSearch)
+	if !attempt.IsObject(n.Data()) { // a bare value does not show that its request refuses deadlocks
+		search.Standby = func(other *znode.Node) bool { return other != n && isStandby(t, other) }
+	}
+	cycle, complete := search.Cycle(n, newest)
 	if !complete {
 		l.Stats.countDeadlock("unknown")
 	}
@@ -94,8 +98,9 @@ func (l *Locker) findCycle(n *znode.Node, newest int64) ([]deadlock.Link, bool) 
 }
 
 // search returns a search for deadlocks that examines up to limit contenders. The caller holds l.mu.
-func (l *Locker) search(limit int) deadlock.Search {
-	return deadlock.Search{Index: l.waitStates, Owner: ownerOf, Limit: limit}
+func (l *Locker) search(t *znode.Tree, limit int) deadlock.Search {
+	standby := func(n *znode.Node) bool { return isStandby(t, n) }
+	return deadlock.Search{Index: l.waitStates, Owner: ownerOf, Standby: standby, Limit: limit}
 }
 
 // publishDeadlock counts a cycle and adds an event for it, only at this member. cause is "refused" if the

@@ -53,7 +53,7 @@ func (l *Locker) sweep() {
 	var took time.Duration
 	l.store.View(func(t *znode.Tree, revision int64) {
 		began := time.Now()
-		for _, c := range l.cyclesToReport() {
+		for _, c := range l.cyclesToReport(t) {
 			snapshots := l.snapshotLinks(t, c.links)
 			l.publishDeadlock(c.waiter, revision, "reported", snapshots)
 			reported = append(reported, snapshots)
@@ -72,10 +72,10 @@ func (l *Locker) sweep() {
 
 // cyclesToReport returns each cycle with a waiter of this member once, if the last sweep has found it too. A cycle within one
 // lock is not reported: threads that share an actor cause such cycles all the time.
-func (l *Locker) cyclesToReport() (found []foundCycle) {
+func (l *Locker) cyclesToReport(t *znode.Tree) (found []foundCycle) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	components, complete := l.search(listLimitFactor * l.cfg.DeadlockSearch).List()
+	components, complete := l.search(t, listLimitFactor*l.cfg.DeadlockSearch).List()
 	if !complete {
 		l.Stats.countDeadlock("unknown")
 	}

@@ -48,7 +48,7 @@ func (l *Locker) Blockers(ctx context.Context, name string, session lease.ID, ti
 		if !ok {
 			return
 		}
-		links, cycle, complete := l.blockerChain(n, session, start)
+		links, cycle, complete := l.blockerChain(t, n, session, start)
 		snapshots, c.Cycle = l.snapshotLinks(t, links), cycle
 		if !complete {
 			c.Limit = l.cfg.DeadlockSearch
@@ -62,10 +62,10 @@ func (l *Locker) Blockers(ctx context.Context, name string, session lease.ID, ti
 }
 
 // blockerChain locks l.mu and calls [deadlock.Chain].
-func (l *Locker) blockerChain(dir *znode.Node, session lease.ID, n *znode.Node) (links []deadlock.Link, cycle, complete bool) {
+func (l *Locker) blockerChain(t *znode.Tree, dir *znode.Node, session lease.ID, n *znode.Node) (_ []deadlock.Link, cycle, complete bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.search(l.cfg.DeadlockSearch).Chain(dir, session, n)
+	return l.search(t, l.cfg.DeadlockSearch).Chain(dir, session, n)
 }
 
 // listLimitFactor limits how many contenders are examined to list all cycles, in multiples of
@@ -83,7 +83,7 @@ func (l *Locker) Deadlocks(ctx context.Context, limit int, fresh store.Read) (De
 	var d Deadlocks
 	var snapshots [][]linkSnapshot
 	l.store.View(func(t *znode.Tree, revision int64) {
-		components, complete := l.deadlockComponents()
+		components, complete := l.deadlockComponents(t)
 		d.Revision, d.Total = revision, len(components)
 		if !complete {
 			d.Limit = listLimitFactor * l.cfg.DeadlockSearch
@@ -108,10 +108,10 @@ func (l *Locker) Deadlocks(ctx context.Context, limit int, fresh store.Read) (De
 }
 
 // deadlockComponents locks l.mu and calls [deadlock.List].
-func (l *Locker) deadlockComponents() (list []deadlock.Component, complete bool) {
+func (l *Locker) deadlockComponents(t *znode.Tree) (list []deadlock.Component, complete bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.search(listLimitFactor * l.cfg.DeadlockSearch).List()
+	return l.search(t, listLimitFactor*l.cfg.DeadlockSearch).List()
 }
 
 // A linkSnapshot has the parts of a [deadlock.Link] that must be read while the tree is locked.

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/notice"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -140,13 +138,7 @@ func (l *Locker) longCandidate(t *znode.Tree, dir string, now, clockSet int64) (
 // isOpenEnded reports whether a hold may last for weeks: it is the term of an election's leader, or lasts for an
 // application's whole life.
 func isOpenEnded(t *znode.Tree, holder *znode.Node) bool {
-	if isCandidate(t, holder) {
-		return true
-	}
-	if !lifetime.MayBeIn(holder.Data()) {
-		return false // most locks need no JSON parser
-	}
-	return lifetime.IsApplication(decodeContenderData(attempt.OwnData(t, holder)).Metadata)
+	return isCandidate(t, holder) || lastsForApplication(t, holder)
 }
 
 // isFromZooKeeper reports whether a contender is that of a ZooKeeper client.
@@ -170,7 +162,7 @@ func (l *Locker) findLongWait(t *znode.Tree, n *znode.Node, since, now int64, c 
 	if c.waited <= limit {
 		return false
 	}
-	links, cycle, _ := l.blockerChain(n, 0, waiter)
+	links, cycle, _ := l.blockerChain(t, n, 0, waiter)
 	c.waiter, c.chain, c.cycle = l.snapshot(t, waiter, 1), l.snapshotLinks(t, links), cycle
 	return true
 }

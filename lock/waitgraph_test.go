@@ -198,7 +198,7 @@ func TestCyclesMatchReferenceGraph(t *testing.T) {
 				if !n.IsWaiting() {
 					return
 				}
-				links, ok := f.l.findCycle(n, n.Czxid())
+				links, ok := f.l.findCycle(f.tree, n, n.Czxid())
 				if want := f.reference(n.Czxid()).inCycle(n); ok != want {
 					rt.Fatalf("%s closes a cycle: %v; want %v", n.Path(), ok, want)
 				}
@@ -223,7 +223,7 @@ func TestCyclesMatchReferenceGraph(t *testing.T) {
 			"": func(rt *rapid.T) { // rapid calls this between the other functions
 				g := f.reference(math.MaxInt64)
 				for _, n := range contenders {
-					links, ok := f.l.findCycle(n, math.MaxInt64)
+					links, ok := f.l.findCycle(f.tree, n, math.MaxInt64)
 					if want := n.IsWaiting() && g.inCycle(n); n.IsWaiting() && ok != want {
 						rt.Fatalf("%s is in a cycle: %v; want %v", n.Path(), ok, want)
 					}
@@ -282,7 +282,7 @@ func TestQueueBecomesSemaphoreAndLockAgain(t *testing.T) {
 
 // compareComponents compares the list of all cycles with the reference graph.
 func (f *treeFixture) compareComponents(rt *rapid.T, g *referenceGraph) {
-	components, complete := f.l.deadlockComponents()
+	components, complete := f.l.deadlockComponents(f.tree)
 	if !complete {
 		rt.Fatal("the list is not complete")
 	}
@@ -356,7 +356,7 @@ func BenchmarkSearch(b *testing.B) {
 			n := f.join("a", 1, "o", nameForms[0])
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, ok := f.l.findCycle(n, n.Czxid()); ok {
+				if _, ok := f.l.findCycle(f.tree, n, n.Czxid()); ok {
 					b.Fatal("a cycle")
 				}
 			}

@@ -26,6 +26,7 @@ type contenderData struct {
 	Permits  int               `json:"permits,omitempty"`  // of a request for permits
 	Election bool              `json:"election,omitempty"` // marks a candidate that has neither a value nor a priority
 	Sidecar  bool              `json:"sidecar,omitempty"`  // the session's sidecar has forwarded the request
+	Standby  bool              `json:"standby,omitempty"`  // marks a candidate whose program works while it waits
 }
 
 // dataOf returns the data that all kinds of contenders take from their request.

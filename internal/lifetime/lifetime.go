@@ -1,5 +1,5 @@
 // Package lifetime marks holds that last as long as an application runs, and reservations, which last until their TTL
-// ends. Members report neither as too long.
+// ends. Members report neither as too long. A program that waits for a hold of the first kind does not count as blocked.
 package lifetime
 
 import "bytes"

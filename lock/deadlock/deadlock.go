@@ -4,6 +4,7 @@
 //
 // A contender is a znode in a lock's queue: a holder or a waiter. An actor is a session together with the owner that
 // its requests name. An actor waits for another one if a contender of the other one blocks one of its waiters.
+// A standby is a waiter whose program is not blocked. It is an actor of its own until it holds the lock.
 //
 // The caller keeps the tree and the [Index] unchanged during a search. This delays the apply loop, so each search
 // has a limit: the number of contenders that it may examine. Its result complete is false if it needed more.
@@ -16,6 +17,8 @@ type Search struct {
 	Index Index
 	Owner func(data []byte) []byte // returns the owner in a contender's data; it should not allocate
 	Limit int                      // of the contenders that one search examines
+
+	Standby func(waiter *znode.Node) bool // reports whether a waiter is a standby; nil: none is
 }
 
 // A Link is one actor in a chain or cycle of waits.
@@ -28,6 +31,7 @@ type Link struct {
 type actor struct {
 	session znode.SessionID
 	owner   string
+	standby *znode.Node // if not nil: the actor's only contender, and the other fields are zero
 }
 
 // A walk is one run of a Search.
@@ -44,14 +48,30 @@ func (w *walk) examine() bool {
 
 func (w *walk) complete() bool { return w.examined <= w.Limit }
 
-func (w *walk) actorOf(n *znode.Node) actor { return actor{n.Owner(), string(w.Owner(n.Data()))} }
+func (w *walk) isStandby(n *znode.Node) bool {
+	return w.Standby != nil && n.IsWaiting() && w.Standby(n)
+}
+
+func (w *walk) actorOf(n *znode.Node) actor {
+	if w.isStandby(n) {
+		return actor{standby: n}
+	}
+	return actor{session: n.Owner(), owner: string(w.Owner(n.Data()))}
+}
 
 func (w *walk) owns(a actor, n *znode.Node) bool {
-	return n.Owner() == a.session && string(w.Owner(n.Data())) == a.owner
+	if a.standby != nil {
+		return n == a.standby
+	}
+	return n.Owner() == a.session && string(w.Owner(n.Data())) == a.owner && !w.isStandby(n)
 }
 
 // eachWaiter calls do for the actor's waiters, in no particular order, until the limit is exceeded.
 func (w *walk) eachWaiter(a actor, do func(*znode.Node)) {
+	if a.standby != nil {
+		do(a.standby)
+		return
+	}
 	state := w.Index[a.session]
 	for n := range state.Each {
 		if !w.examine() {
