@@ -121,8 +121,35 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day. Free space, or enlarge the disk."
           runbook: docs/runbook.md#lockkeeperdiskfills
+      # A member without a leader has old data, in which jobs become overdue.
+      - alert: LockkeeperJobTroubled
+        expr: max by (job, trouble, id, name) (lockkeeper_jobs_troubled_by_job{job="lockkeeper",id!="(other)"} unless on (instance) etcd_server_has_leader{job="lockkeeper"} == 0) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.name }}The job {{ . }}{{ else }}A job{{ end }} {{ if eq $labels.trouble "failed" }}has failed{{ else }}is overdue{{ end }}. Run lockkeeper jobs to see its last run and host.'
+          runbook: docs/runbook.md#lockkeeperjobtroubled
+      # The total, unless each troubled job has an alert of its own.
+      - alert: LockkeeperJobsTroubled
+        expr: max by (job, trouble) (lockkeeper_jobs_troubled{job="lockkeeper"} unless on (instance) etcd_server_has_leader{job="lockkeeper"} == 0) > 0 unless max by (job, trouble) (lockkeeper_jobs_troubled_by_job{job="lockkeeper",id="(other)"}) == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The number of {{ $labels.trouble }} jobs is {{ $value }}, and not each has an alert of its own. Run lockkeeper jobs to list them."
+          runbook: docs/runbook.md#lockkeeperjobstroubled
+      # Common settings of Alertmanager suppress the severity info, and these notices need action.
       - alert: LockkeeperNotice
-        expr: sum by (job, kind) (lockkeeper_notice_active{job="lockkeeper"}) > 0
+        expr: sum by (job, kind) (lockkeeper_notice_active{job="lockkeeper",kind=~"job_failed|job_overdue|recipe_mismatch"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Lockkeeper reports {{ $labels.kind }}. Run lockkeeper doctor to see the notice and its fix."
+          runbook: docs/runbook.md#lockkeepernotice
+      - alert: LockkeeperNotice
+        expr: sum by (job, kind) (lockkeeper_notice_active{job="lockkeeper",kind!~"job_failed|job_overdue|recipe_mismatch"}) > 0
         for: 1m
         labels:
           severity: info

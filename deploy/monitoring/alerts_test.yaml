@@ -323,3 +323,103 @@ tests:
             exp_annotations:
               summary: "Lockkeeper reports disk_slow. Run lockkeeper doctor to see the notice and its fix."
               runbook: docs/runbook.md#lockkeepernotice
+  # Notices that need action are warnings.
+  - interval: 1m
+    input_series:
+      - series: 'lockkeeper_notice_active{job="lockkeeper",instance="a",kind="job_failed"}'
+        values: '1x5'
+      - series: 'lockkeeper_notice_active{job="lockkeeper",instance="a",kind="job_overdue"}'
+        values: '1x5'
+      - series: 'lockkeeper_notice_active{job="lockkeeper",instance="a",kind="recipe_mismatch"}'
+        values: '1x5'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: LockkeeperNotice
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning, kind: job_failed}
+            exp_annotations:
+              summary: "Lockkeeper reports job_failed. Run lockkeeper doctor to see the notice and its fix."
+              runbook: docs/runbook.md#lockkeepernotice
+          - exp_labels: {job: lockkeeper, severity: warning, kind: job_overdue}
+            exp_annotations:
+              summary: "Lockkeeper reports job_overdue. Run lockkeeper doctor to see the notice and its fix."
+              runbook: docs/runbook.md#lockkeepernotice
+          - exp_labels: {job: lockkeeper, severity: warning, kind: recipe_mismatch}
+            exp_annotations:
+              summary: "Lockkeeper reports recipe_mismatch. Run lockkeeper doctor to see the notice and its fix."
+              runbook: docs/runbook.md#lockkeepernotice
+  # One job fails, then a second one whose name is hidden, then three beyond the limit of series.
+  - interval: 1m
+    input_series:
+      - series: 'lockkeeper_jobs_troubled_by_job{job="lockkeeper",instance="a",trouble="failed",id="7",name="backup"}'
+        values: '_x5 1x20'
+      - series: 'lockkeeper_jobs_troubled_by_job{job="lockkeeper",instance="b",trouble="failed",id="7",name="backup"}'
+        values: '_x5 1x20'
+      - series: 'lockkeeper_jobs_troubled_by_job{job="lockkeeper",instance="a",trouble="failed",id="9"}'
+        values: '_x10 1x15'
+      - series: 'lockkeeper_jobs_troubled_by_job{job="lockkeeper",instance="a",trouble="failed",id="(other)"}'
+        values: '0x14 3x10'
+      - series: 'lockkeeper_jobs_troubled{job="lockkeeper",instance="a",trouble="failed"}'
+        values: '0x4 1x4 2x4 5x10'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: LockkeeperJobTroubled
+      - eval_time: 8m
+        alertname: LockkeeperJobTroubled
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "7", name: backup}
+            exp_annotations:
+              summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
+              runbook: docs/runbook.md#lockkeeperjobtroubled
+      - eval_time: 13m
+        alertname: LockkeeperJobTroubled
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "7", name: backup}
+            exp_annotations:
+              summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
+              runbook: docs/runbook.md#lockkeeperjobtroubled
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "9"}
+            exp_annotations:
+              summary: "A job has failed. Run lockkeeper jobs to see its last run and host."
+              runbook: docs/runbook.md#lockkeeperjobtroubled
+      - eval_time: 13m
+        alertname: LockkeeperJobsTroubled
+      - eval_time: 18m
+        alertname: LockkeeperJobTroubled
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "7", name: backup}
+            exp_annotations:
+              summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
+              runbook: docs/runbook.md#lockkeeperjobtroubled
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "9"}
+            exp_annotations:
+              summary: "A job has failed. Run lockkeeper jobs to see its last run and host."
+              runbook: docs/runbook.md#lockkeeperjobtroubled
+      - eval_time: 18m
+        alertname: LockkeeperJobsTroubled
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: failed}
+            exp_annotations:
+              summary: "The number of failed jobs is 5, and not each has an alert of its own. Run lockkeeper jobs to list them."
+              runbook: docs/runbook.md#lockkeeperjobstroubled
+  # A job is overdue only at a member that has a leader.
+  - interval: 1m
+    input_series:
+      - series: 'etcd_server_has_leader{job="lockkeeper",instance="a"}'
+        values: '0x5 1x10'
+      - series: 'lockkeeper_jobs_troubled_by_job{job="lockkeeper",instance="a",trouble="overdue",id="7",name="backup"}'
+        values: '1x15'
+      - series: 'lockkeeper_jobs_troubled{job="lockkeeper",instance="a",trouble="overdue"}'
+        values: '1x15'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: LockkeeperJobTroubled
+      - eval_time: 4m
+        alertname: LockkeeperJobsTroubled
+      - eval_time: 9m
+        alertname: LockkeeperJobTroubled
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: overdue, id: "7", name: backup}
+            exp_annotations:
+              summary: "The job backup is overdue. Run lockkeeper jobs to see its last run and host."
+              runbook: docs/runbook.md#lockkeeperjobtroubled
