@@ -64,6 +64,9 @@ type Config struct {
 	Limits  Limits       // zero fields have defaults
 	Version string       // the program's version
 
+	MaxJobSeries    int  // failed jobs, and overdue jobs, with a series of their own in /metrics; 0: the default
+	MetricsJobNames bool // these series have the jobs' names also for clients without an account
+
 	BrowserHosts []string // DNS names under which browsers may use the API, besides IP addresses and names without a dot
 
 	Member    uint64          // this member's id; recorded in the sessions that its streams use

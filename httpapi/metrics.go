@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/defaults"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -26,7 +28,8 @@ type apiMetrics struct {
 	evictedConns  prometheus.Counter
 	noRoute       *routeMetrics // for requests without a route; see unmatched
 	handler       http.Handler  // serves /metrics
-	tenantHandler http.Handler  // serves it without the metrics that name accounts
+	publicHandler http.Handler  // serves it to clients without an account
+	tenantHandler http.Handler  // serves it without the series of single accounts and jobs
 }
 
 func newMetrics(a *API) (*apiMetrics, error) {
@@ -74,7 +77,14 @@ func newMetrics(a *API) (*apiMetrics, error) {
 		MaxRequestsInFlight: 4,                        // further scrapes get status 503
 		Timeout:             a.limits.RequestTimeout,
 	}
-	m.handler = promhttp.HandlerFor(all, options)
+	withJobs := func(withNames bool) http.Handler {
+		jobs := prometheus.NewRegistry()
+		if a.cfg.Jobs != nil {
+			jobs.MustRegister(a.cfg.Jobs.Collector(cmp.Or(a.cfg.MaxJobSeries, defaults.MaxJobSeries), withNames))
+		}
+		return promhttp.HandlerFor(append(prometheus.Gatherers{jobs}, all...), options)
+	}
+	m.handler, m.publicHandler = withJobs(true), withJobs(a.cfg.MetricsJobNames)
 	m.tenantHandler = promhttp.HandlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := all.Gather()
 		return slices.DeleteFunc(families, func(f *dto.MetricFamily) bool { return strings.HasPrefix(f.GetName(), usage.MetricPrefix) }), err
@@ -142,6 +152,9 @@ func (c *call) metrics() error {
 	}
 	if !c.mayRead(access.AllNames) {
 		return c.serveWith(c.api.metrics.tenantHandler)
+	}
+	if access.AccountOf(c.r.Context()) == "" {
+		return c.serveWith(c.api.metrics.publicHandler)
 	}
 	return c.serveWith(c.api.metrics.handler)
 }

@@ -32,7 +32,7 @@ func (c *call) mayReadNotice(n *notice.Notice) bool {
 		return access.ClientOf(c.r.Context()).MayUse(n.Account)
 	}
 	if len(n.Names) == 0 {
-		return n.Session == ""
+		return n.Session == "" && n.Kind != notice.JobFailed && n.Kind != notice.JobOverdue
 	}
 	return !slices.ContainsFunc(n.Names, func(name string) bool { return !c.mayRead(name) })
 }

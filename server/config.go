@@ -74,6 +74,8 @@ type Config struct {
 	OIDC           OIDC            // --oidc-issuer, --oidc-audience, --oidc-ca-file, --oidc-token-file
 	ReloadFiles    <-chan struct{} // each value makes the member read its certificate files and open AuditFile again at once; may be nil
 
+	MetricsJobNames bool // --metrics-job-names: /metrics names troubled jobs also for clients without an account
+
 	Audit     string // --audit: which requests get an entry in the audit log: changes, all or off
 	AuditFile string // --audit-file: the entries are appended to it; empty: they go to Logger
 
@@ -119,6 +121,7 @@ type Limits struct {
 	MaxEventStreams   int // open event streams; the same limit applies to observers of elections
 	CommitWindow      int // changes that this member passes to the leader at a time; 0: store.DefaultWindow
 	PageLimit         int // locks or sessions on one page of a list
+	MaxJobSeries      int // failed jobs, and overdue jobs, with a series of their own in /metrics; 0: the default
 
 	MaxStreams             int           // open streams: WebSocket connections that carry many requests each
 	MaxStreamInFlight      int           // concurrent requests of one stream that do not wait for a lock
@@ -199,6 +202,7 @@ func DefaultLimits() Limits {
 		MaxWaiting:        defaults.MaxWaiting,
 		MaxEventStreams:   defaults.MaxEventStreams,
 		PageLimit:         defaults.PageLimit,
+		MaxJobSeries:      defaults.MaxJobSeries,
 
 		MaxStreams:             defaults.MaxStreams,
 		MaxStreamInFlight:      defaults.MaxStreamInFlight,

@@ -332,8 +332,8 @@ func (m *member) openCore(ctx context.Context) (err error) {
 		Stored:  &stored.Names{Store: m.store, Locks: m.locks, Jobs: m.jobs},
 		Members: members{m}, Snapshot: m.writeSnapshot, Maintenance: maintenance{m}, Notices: m.noticeWatch.notices, OnPause: m.noticeWatch.pauses.add,
 		Health: m.currentHealth, Status: m.status, Revision: m.store.Revision, WaitCaughtUp: m.waitCaughtUp,
-		BrowserHosts: m.cfg.browserHosts(),
-		Metrics:      metrics, Logger: m.log.With("component", "http"), Limits: m.httpLimits(), Version: m.cfg.Version,
+		BrowserHosts: m.cfg.browserHosts(), MaxJobSeries: m.cfg.Limits.MaxJobSeries, MetricsJobNames: m.cfg.MetricsJobNames,
+		Metrics: metrics, Logger: m.log.With("component", "http"), Limits: m.httpLimits(), Version: m.cfg.Version,
 		Member: m.quorum.ID(), Cluster: m.clusterID, Endpoints: m.endpoints, Commands: m.adminCommands(), Console: m.console,
 	})
 	return err

@@ -215,6 +215,9 @@ func (l *Limits) validate(bad addProblem) {
 	requirePositive(bad, "max-stream-unsent-bytes", l.MaxStreamUnsentBytes)
 	requirePositive(bad, "stream-silence", l.StreamSilence)
 	requirePositive(bad, "page-limit", l.PageLimit)
+	if l.MaxJobSeries != 0 {
+		requirePositive(bad, "max-job-series", l.MaxJobSeries)
+	}
 	if l.AccountShare < 0 || l.AccountShare > 100 {
 		bad("account-share", "%d%% is not from 1%% to 100%%", l.AccountShare)
 	}

@@ -98,6 +98,7 @@ func TestValidateNamesTheFlagToChange(t *testing.T) {
 		{"issuer without a scheme", func(c *Config) { c.RequireAccount, c.OIDC.Issuer = true, "issuer.example.com:443" }, "oidc-issuer"},
 		{"JWTs without an audience", func(c *Config) { c.RequireAccount, c.OIDC = true, OIDC{Issuer: "https://issuer.example.com"} }, "oidc-audience"},
 		{"CA without an issuer", func(c *Config) { c.OIDC.CAFile = "a" }, "oidc-ca-file"},
+		{"a negative number of series", func(c *Config) { c.Limits.MaxJobSeries = -1 }, "max-job-series"},
 		{"no status port", func(c *Config) { c.StatusListen = "127.0.0.1" }, "status-listen"},
 		{"status listener on a used address", func(c *Config) { c.StatusListen = c.HTTPListen }, "status-listen"},
 		{"first token above the maximum", func(c *Config) { c.FirstTokenAbove = store.MaxTokensAbove + 1 }, "first-token-above"},

@@ -22,7 +22,7 @@ var serveGroups = []flagGroup{
 	{"Member", []string{"config", "print-config", "name", "data-dir", "temporary", "console", "log-*", "help"}},
 	{"Addresses", []string{"*-listen", "advertise-*", "browser-hosts"}},
 	{"Cluster", []string{"initial-cluster", "join", "heartbeat", "election", "drain-*"}},
-	{"Security", []string{"tls-*", "http-*", "anonymous", "require-account", "oidc-*", "audit*"}},
+	{"Security", []string{"tls-*", "http-*", "anonymous", "require-account", "oidc-*", "audit*", "metrics-job-names"}},
 	{"Deadlocks", []string{"deadlock*"}},
 	{"ZooKeeper clients", []string{"zookeeper-*"}},
 	{"Limits", []string{"*"}},

@@ -13,6 +13,7 @@ const (
 	MaxEventStreams = 256
 	MaxStreams      = 4096
 	PageLimit       = 1000
+	MaxJobSeries    = 100
 
 	MaxWait        = time.Hour
 	RequestTimeout = 10 * time.Second

@@ -5,6 +5,7 @@
 package jobindex
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -224,12 +225,13 @@ func (x *Index) snapshot() *jobSet {
 // maxExamples is the number of jobs from which a notice chooses those that it names.
 const maxExamples = 16
 
-// Troubles returns the failed and the overdue jobs, as of the last step of [Index.Run].
+// Troubles returns the failed and the overdue jobs, as of the last step of [Index.Run]. All readers of a notice get the
+// same text, so jobs that an ACL hides are only counted.
 func (x *Index) Troubles() (failed, overdue notice.Jobs) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	describe := func(set *jobSet) notice.Jobs {
-		return notice.Jobs{Count: set.Len(), First: names(first(set, maxExamples))}
+		return notice.Jobs{Count: set.Len(), First: names(slices.DeleteFunc(first(set, maxExamples), (*Job).hidden))}
 	}
 	return describe(&x.failed), describe(&x.overdue)
 }

@@ -44,6 +44,7 @@ type Job struct {
 	Expect time.Duration // the longest time from one success to the next; 0: no expectation
 	Forget bool          // the leader will delete the job
 
+	id       int64         // the czxid of the job's directory: the same at all members, and no clue to the name
 	values   []value       // without foreign content
 	acls     [][]znode.ACL // those that do not let every client read
 	host     string        // of the last recorded run
@@ -79,6 +80,7 @@ func read(t *znode.Tree, path string, before *Job, now int64) *Job {
 
 // readValues collects the children of dir that have the names and formats of a job's values. It returns the record.
 func (j *Job) readValues(t *znode.Tree, dir *znode.Node) (record job.Record) {
+	j.id = dir.Czxid()
 	j.addACL(dir)
 	for _, suffix := range suffixes() {
 		n, ok := t.Get(dir.Path() + suffix)
@@ -111,6 +113,9 @@ func (j *Job) addACL(n *znode.Node) {
 		j.acls = append(j.acls, n.ACL())
 	}
 }
+
+// hidden reports whether an ACL keeps some clients from listing the job.
+func (j *Job) hidden() bool { return len(j.acls) > 0 }
 
 // value returns the zero value if the job lacks it.
 func (j *Job) value(suffix string) value {
