@@ -104,7 +104,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.IntVar(&l.MaxStreamUnsentBytes, "max-stream-unsent-bytes", l.MaxStreamUnsentBytes, "maximum `bytes` that a stream's client may leave unread; at least two messages")
 	fs.DurationVar(&l.StreamSilence, "stream-silence", l.StreamSilence, "close a stream after this time without a message or ping from its client")
 	fs.IntVar(&l.PageLimit, "page-limit", l.PageLimit, "maximum `number` of locks or sessions on one page of a list")
-	fs.IntVar(&l.MaxJobSeries, "max-job-series", l.MaxJobSeries, "maximum `number` of failed jobs, and of overdue jobs, with their own series in /metrics; 0 means the default")
+	fs.IntVar(&l.MaxJobSeries, "max-job-series", l.MaxJobSeries, "maximum `number` of failed jobs with their own series in /metrics, and as many overdue ones; 0 means the default")
 	fs.IntVar(&l.MaxSessions, "max-sessions", l.MaxSessions, "maximum `number` of sessions in the cluster")
 	fs.Var((*share.Percent)(&l.AccountShare), "account-share", "`percentage` that one account may use of the requests in progress, waits, event streams, streams, sessions, storage and ZooKeeper watches, as 50%; set it on all members alike")
 	fs.IntVar(&l.MaxWaiters, "max-waiters", l.MaxWaiters, "maximum `number` of holders and waiters of one lock")
