@@ -43,7 +43,7 @@ type call struct {
 	accepted  bool          // a member has let it wait, or it continues a subscription; see outlastsLimit
 	delayed   bool          // waits until retryAt
 	finished  bool          // has its result
-	departure *departure    // nil unless the call is an abandoned acquire, or undoes one
+	departure *departure    // nil unless the call is an abandoned acquire, undoes one, or has waited for a job's record
 	abandoned bool          // no caller waits for the result; whatever the call acquires is released
 	answered  bool          // has had an answer since it was last sent
 	step      step          // of a call that keeps its place in the queue
@@ -171,6 +171,10 @@ func (c *Client) registerLocked(k *call) {
 func (c *Client) routeLocked(k *call) {
 	switch {
 	case k.finished:
+	case k.released != nil && k.released.recording: // endRecording sends it
+		if k.departure == nil {
+			k.beginDeparture(k.frame.ID) // the job's next run must not be skipped because of this hold
+		}
 	case k.session != nil && k.session.phase != sessionAttached:
 		k.session.awaitingAttach = append(k.session.awaitingAttach, k)
 		c.attachLocked(k.session)

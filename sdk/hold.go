@@ -28,6 +28,7 @@ type Hold struct {
 	stateChanged     chan struct{}  // wakes watch when the state may have changed; nil: watch does not run
 	permits          int            // of a semaphore; 0: the hold is a lock
 	adopted          bool           // Adopt has created it
+	recording        bool           // its release waits for the record of a job's run; guarded by Client.mu
 	reentrant        *reentrantLock // nil: not a reentrant lock
 	lockCount        int            // calls of Lock without their Unlock; guarded by reentrant.mu
 	callers          []string       // the goroutines of those calls, from trackCaller on; guarded by reentrant.mu

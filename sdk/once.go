@@ -42,9 +42,11 @@ func WithForget() LockOption { return func(c *lockConfig) { c.forget = true } }
 
 // Once runs a job that several machines have in their schedules on only one of them. It calls f while it holds the lock
 // called name, like [Client.Do]. It skips the job, and returns false and nil, if the lock is held, or if the gap after
-// the start of the last run is not over. As gap, choose half of the job's interval for a schedule by the clock, and nine
-// tenths if each machine counts the interval from its own start. A run counts even if the process dies and, without
-// [WithRetryFailed], if f fails. Once records the run for [Client.LastRun], but not the text of f's error.
+// the start of the last run is not over. A run counts even if the process dies and, without [WithRetryFailed], if f
+// fails. Once records the run for [Client.LastRun], as [Run.Finish] does, but not the text of f's error.
+//
+// For a schedule by the clock, choose half of its shortest interval as gap, and at most two hours, unless the machines'
+// time zones or delays differ by more. Choose nine tenths if each machine counts the interval from its own start.
 //
 // ran reports whether Once has called f. If so, err is as for Do. Otherwise err is nil or an error of
 // [Mutex.StartRun].
@@ -108,21 +110,29 @@ func (c *lockConfig) checkJob(gap time.Duration) error {
 	case c.expect != 0 && c.forget:
 		return &InputError{Field: "Forget", Problem: "excludes WithExpect, because a forgotten job cannot be overdue", Fix: "leave one of them out"}
 	case c.expect != 0 && c.expect.Truncate(time.Millisecond) <= gap:
-		return &InputError{Field: "Expect", Problem: fmt.Sprintf("%v is not above the gap of %v", c.expect, gap), Fix: "pass more than the job's interval plus its run time"}
+		return &InputError{Field: "Expect", Problem: fmt.Sprintf("%v is not above the gap of %v", c.expect, gap), Fix: "pass more than the job's longest interval plus its run time"}
 	}
 	return nil
 }
 
-// startJob takes the job's lock. If the last gap is over, it calls begin, which must store the next one.
-func (m *Mutex) startJob(ctx context.Context, gap time.Duration, begin func(*Hold) error) (*Hold, error) {
+// announceJob checks the job's options, and stores its expectation.
+func (m *Mutex) announceJob(ctx context.Context, gap time.Duration) error {
 	if err := m.cfg.checkJob(gap); err != nil {
-		return nil, err
+		return err
 	}
 	if err := m.cfg.validate(); err != nil { // a skip must not hide it
-		return nil, annotate("start job", m.name, err)
+		return annotate("start job", m.name, err)
 	}
 	if err := m.storeExpectation(ctx); err != nil && ctx.Err() == nil {
 		m.client.cfg.waitLog.Warn("the job's expectation is not stored", "job", m.name, "err", err)
+	}
+	return nil
+}
+
+// startJob takes the job's lock. If the last gap is over, it calls begin, which stores the next one.
+func (m *Mutex) startJob(ctx context.Context, gap time.Duration, begin func(*Hold) error) (*Hold, error) {
+	if err := m.announceJob(ctx, gap); err != nil {
+		return nil, err
 	}
 	if err := m.skipWithoutLock(ctx); err != nil {
 		return nil, annotate("start job", m.name, err)
@@ -173,19 +183,25 @@ func (m *Mutex) skipWithoutLock(ctx context.Context) (skip error) {
 	if err != nil || !ok {
 		return nil //nolint:nilerr // checkGap reports it
 	}
-	lastCheck := m.client.Data(m.name + job.LastCheck)
-	if stored, err := lastCheck.Get(ctx); err != nil && !errors.Is(err, ErrNoValue) || !job.Blank(stored.Data) {
-		return nil //nolint:nilerr // the data of another program stays
-	}
-	check, err := lastCheck.Put(ctx, nil) // only a write returns the leader's time
-	if err != nil || !job.Blocks(time.UnixMilli(notBefore), last.Modified, check.Modified) {
-		return nil //nolint:nilerr // the time of the grant decides instead
+	now, ok := m.leaderTime(ctx)
+	if !ok || !job.Blocks(time.UnixMilli(notBefore), last.Modified, now) {
+		return nil // the time of the grant decides instead
 	}
 	queue, _ := m.client.Queue(ctx, m.name) // it only chooses the reason
 	if holder, held := queue.Holder(); held {
 		return &HeldError{Name: m.name, Holder: holder, Position: queue.Total}
 	}
 	return &TooSoonError{Name: m.name, NotBefore: time.UnixMilli(notBefore)}
+}
+
+// leaderTime writes the job's value LastCheck, because only a write returns the leader's time.
+func (m *Mutex) leaderTime(ctx context.Context) (now time.Time, ok bool) {
+	lastCheck := m.client.Data(m.name + job.LastCheck)
+	if stored, err := lastCheck.Get(ctx); err != nil && !errors.Is(err, ErrNoValue) || !job.Blank(stored.Data) {
+		return time.Time{}, false // the data of another program stays
+	}
+	check, err := lastCheck.Put(ctx, nil)
+	return check.Modified, err == nil
 }
 
 // checkGap returns an error unless the last run's gap was over at the grant of this hold.

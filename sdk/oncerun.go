@@ -32,6 +32,7 @@ type Run struct {
 	hold    *Hold
 	record  job.Record
 	granted time.Duration // when the hold was granted, by the client's clock
+	hasGap  bool          // the run has stored its gap
 }
 
 // StartRun is [Mutex.TryLockOnce], and also records the run for [Client.LastRun]. After the work, call [Run.Finish] and
@@ -52,24 +53,53 @@ func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
 	return r, nil
 }
 
-// begin stores the gap and the record of a run with this hold.
+// begin stores the record and then the gap of a run with this hold. So a run that is cut off with its gap stored counts as
+// dead. After a cancellation or a loss, it may return nil without a gap.
 func (r *Run) begin(ctx context.Context, h *Hold, gap time.Duration) error {
 	host, _ := os.Hostname()
 	r.hold, r.granted = h, h.session.client.cfg.clock()
 	r.record = job.Record{Token: int64(h.token), Host: host, StartMS: h.since.UnixMilli(), NotBeforeMS: h.endOfGap(gap)}
 	r.record.Forget = h.cfg.forget
-	if r.record.Forget { // a gap without the mark would stay for ever
-		if err := r.recordStart(ctx); err != nil {
-			return err
-		}
-		return h.storeGap(ctx, gap)
+	writeCtx, cancel := delayCancellation(ctx, unlockTimeout) // only a write that has its answer can be undone
+	defer cancel()
+	// The job also runs without a record. But the gap of a job to forget would stay for ever without the mark.
+	if err := r.recordStart(writeCtx); err != nil && r.record.Forget {
+		return err
 	}
-	err := h.storeGap(ctx, gap)
-	if err == nil {
-		_ = r.recordStart(ctx) // the job also runs without a record
+	if errors.Is(ctx.Err(), context.Canceled) || h.Err() != nil {
+		return nil
 	}
+	err := h.storeGap(writeCtx, gap)
+	r.hasGap = err == nil
 	return err
 }
+
+// delayCancellation returns a context that ends at the deadline of ctx, or this long after ctx was cancelled.
+func delayCancellation(ctx context.Context, delay time.Duration) (context.Context, context.CancelFunc) {
+	delayed, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.Canceled) {
+			select {
+			case <-time.After(delay):
+			case <-delayed.Done():
+			}
+		}
+		cancel(context.Cause(ctx))
+	})
+	return withDeadlineOf{delayed, ctx.Deadline}, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// withDeadlineOf reports the deadline of another context, so that the client's request timeout does not replace it.
+type withDeadlineOf struct {
+	context.Context
+
+	deadline func() (time.Time, bool)
+}
+
+func (c withDeadlineOf) Deadline() (time.Time, bool) { return c.deadline() }
 
 // recordStart replaces the record of the last run, and takes over its last success. The data of another program stays.
 func (r *Run) recordStart(ctx context.Context) error {
@@ -89,65 +119,6 @@ func (r *Run) recordStart(ctx context.Context) error {
 
 // Hold returns the run's hold of the job's lock.
 func (r *Run) Hold() *Hold { return r.hold }
-
-// Finish records the end of the run. Call it once, after all work has ended and before Unlock, also if the hold is
-// lost. exitCode is that of the job's program, or 0.
-//
-// Finish also ends the gap if result is [RunNotStarted], or if it is [RunFailed] or [RunHung] with [WithRetryFailed]. That
-// needs the hold. After an error, the gap may remain, and the run may count as [RunDied].
-func (r *Run) Finish(ctx context.Context, result RunResult, exitCode int) error {
-	var gapErr error
-	switch result {
-	case RunSucceeded, RunLost:
-	case RunNotStarted:
-		gapErr = r.endGap(ctx)
-	case RunFailed, RunHung:
-		if r.hold.cfg.retryFailed {
-			gapErr = r.endGap(ctx)
-		}
-	default:
-		return &InputError{Field: "result", Problem: fmt.Sprintf("%q is not the end of a run", result), Fix: "pass a result such as RunSucceeded or RunFailed"}
-	}
-	return errors.Join(gapErr, r.recordEnd(ctx, result, exitCode))
-}
-
-// finishWithTimeout is Finish for at most unlockTimeout, even if ctx has ended.
-func (r *Run) finishWithTimeout(ctx context.Context, result RunResult) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
-	defer cancel()
-	return r.Finish(ctx, result, 0)
-}
-
-// endGap lets the job start again. The guard keeps a late request from ending the gap of a later run. It does not delete
-// the value: a new one would start at version 0 again, which a late 'lockkeeper once --reset' may expect.
-func (r *Run) endGap(ctx context.Context) error {
-	_, err := r.data(job.NotBefore).Put(ctx, []byte("0"), IfHeld(r.hold))
-	return err
-}
-
-// recordEnd completes the run's record, unless a later run has replaced it. The write depends on the record's version
-// and not on the hold, so that it can report a loss.
-func (r *Run) recordEnd(ctx context.Context, result RunResult, exitCode int) error {
-	record, data := r.record, r.data(job.LastRun)
-	record.Result, record.ExitCode = string(result), exitCode
-	record.EndMS = record.StartMS + (r.hold.session.client.cfg.clock() - r.granted).Milliseconds()
-	if result == RunSucceeded {
-		record.LastSuccessMS = record.EndMS
-	}
-	stored, err := data.Get(ctx)
-	if err == nil && job.ParseRecord(stored.Data).Token == record.Token {
-		conditions := []WriteOption{IfVersion(stored.Version)}
-		if record.Forget && record.EndMS > record.NotBeforeMS+job.ForgetMargin.Milliseconds() {
-			conditions = append(conditions, IfHeld(r.hold)) // the record of a later run could have the same version
-		}
-		_, err = data.Put(ctx, record.Encode(), conditions...)
-	}
-	// The record is deleted, replaced, another program's, or written by an attempt whose answer was lost.
-	if matchesAny(err, ErrNoValue, ErrVersion, ErrTooLarge) {
-		return nil
-	}
-	return err
-}
 
 func (r *Run) data(suffix string) *Data { return r.hold.session.client.Data(r.hold.name + suffix) }
 

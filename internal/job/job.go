@@ -61,6 +61,10 @@ func Blocks(notBefore, written, now time.Time) bool {
 	return notBefore.After(now) && written.Sub(now) <= max(notBefore.Sub(written), clockTolerance)
 }
 
+// NoHold is the token in the Record of a machine that could not start the job, and so has not taken the lock. All released
+// versions require a positive token.
+const NoHold = 1
+
 // A Record describes a run. Its client writes it at the start, and again at the end. Times are Unix milliseconds by the
 // leader's clock.
 type Record struct {
@@ -85,7 +89,7 @@ func ParseRecord(data []byte) Record {
 }
 
 // Superseded reports whether notBefore, the value NotBefore, comes from a later run that has written no record. A time
-// before the record's start does not: a run with the mark Forget writes its record first, and may die before its gap.
+// before the record's start does not: a run writes its record first, and may die before its gap.
 func (r *Record) Superseded(notBefore int64) bool {
 	return notBefore != r.NotBeforeMS && notBefore > r.StartMS
 }
