@@ -214,7 +214,7 @@ def test_once_writes_nothing_without_its_lock_when_the_job_may_be_forgotten(
     assert member.rest("GET", f"data/{name}/last-run").get("result") == result
 
 
-def test_once_gives_up_its_record_after_five_seconds(relay, monkeypatch, suspend, name):
+def test_once_stops_waiting_for_its_record_after_five_seconds(relay, monkeypatch, suspend, name):
     def work(hold):
         monkeypatch.setattr(_clock, "now", itertools.repeat(_clock.now()).__next__)
         relay.open.clear()

@@ -95,7 +95,7 @@ export function checkOptions(call: keyof typeof rules, options: unknown): void {
   if (given.expectMs !== undefined && given.forget)
     throw new TypeError("forget excludes expectMs, because a forgotten job cannot be overdue; leave one of them out");
   if (typeof given.expectMs === "number" && given.expectMs <= (given.gapMs as number))
-    throw new RangeError("expectMs must be above gapMs; pass more than the job's interval plus its run time");
+    throw new RangeError("expectMs must be above gapMs; pass more than the job's longest interval plus its run time");
 }
 
 /** Throws if name is no text. The members check the rest. */

@@ -56,6 +56,10 @@ export class Holder implements Entry, Participant {
     session.holds.add(this);
   }
 
+  get ttlMs(): number {
+    return this.#session.ttlMs;
+  }
+
   get active(): boolean {
     return !this.loss && !this.#releasing;
   }
@@ -176,8 +180,12 @@ export class Holder implements Entry, Participant {
     );
     this.#released = released;
     this.#releasing = true;
-    if (after && !this.loss) void after.then(() => this.#free());
-    else this.#free();
+    if (after && !this.loss) {
+      this.#session.departures.begin(this, this.#acquire); // this hold must not cause a skip of the job's next run
+      void after.then(() => this.#free());
+    } else {
+      this.#free();
+    }
     this.#controller?.abort(this.#reason()); // the request is written only after this turn of the event loop
     return released;
   }

@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import type { Client } from "./acquire.js";
-import { now } from "./clock.js";
+import { clearTimeout, now, setTimeout } from "./clock.js";
 import { LockkeeperError, LostError, memberError } from "./errors.js";
 import type { Holder } from "./hold.js";
 import { ask } from "./query.js";
@@ -12,7 +12,7 @@ const ANY_VERSION = -1;
 // A new leader's clock may be behind by this much.
 const CLOCK_SKEW_MS = 300_000;
 
-// The time for the steps after the work.
+// A caller waits this long for the steps after the work.
 const END_TIMEOUT_MS = 5000;
 
 // For this long after the end of its gap, the leader certainly keeps a job to forget.
@@ -68,6 +68,7 @@ export class Run {
   readonly #grantedAt = now();
   readonly #retryFailed: boolean;
   readonly #record: RunRecord;
+  #unusedGap = false; // the gap may be stored, but the work has not begun
 
   constructor(client: Client, holder: Holder, { gapMs, retryFailed = false, forget }: OnceOptions) {
     const { name, token, sinceMs } = holder;
@@ -81,13 +82,21 @@ export class Run {
 
   /** Calls work if the last gap is over, and reports whether it has. The release of the hold then follows the record. */
   async perform(work: Work<unknown>, hold: Hold): Promise<boolean> {
-    if (!(await this.#startGap())) return false;
+    if (!(await this.#isDue())) return false;
     const holder = this.#holder;
     let result: Result = "not_started";
     try {
-      if (!this.#record.forget) await this.#recordStart(); // the job also runs without a record
+      // The record comes first, so a run that is cut off with its gap stored raises a notice.
+      const recorded = await this.#recordStart();
+      // The job also runs without a record. But the gap of a job to forget would then stay for ever.
+      if (this.#record.forget) this.#checkWrite("last-run", recorded);
       holder.check();
-      result = "failed";
+      result = "failed"; // the gap may exist from now on, and make all machines skip the job
+      this.#unusedGap = true;
+      const gap = put(this.#name, "not-before", String(this.#record.not_before_ms));
+      this.#checkWrite("not-before", await holder.ask(this.#ifHeld(gap)));
+      holder.check();
+      this.#unusedGap = false;
       await work(hold);
       result = "succeeded";
       return true;
@@ -96,11 +105,13 @@ export class Run {
         result = holder.loss.cause === "max_hold" ? "hung" : "lost";
       const recorded = this.#recordEnd(result).catch(() => undefined); // the outcome of the work comes first
       void holder.release(recorded);
-      await recorded;
+      let timer: NodeJS.Timeout | undefined;
+      await Promise.race([recorded, new Promise((resolve) => (timer = setTimeout(resolve, END_TIMEOUT_MS)))]);
+      clearTimeout(timer);
     }
   }
 
-  async #startGap(): Promise<boolean> {
+  async #isDue(): Promise<boolean> {
     const holder = this.#holder;
     const path = JSON.stringify(`${this.#name}/not-before`);
     const gap = await holder.ask(get(this.#name, "not-before"));
@@ -111,12 +122,7 @@ export class Run {
         `${path} is not a time in milliseconds; delete that value, or use another name for the job`,
       );
     }
-    if (blocks(gap, holder.sinceMs)) return false;
-    // A gap without the mark would stay for ever.
-    if (this.#record.forget) this.#checkWrite("last-run", await this.#recordStart());
-    const write = put(this.#name, "not-before", String(this.#record.not_before_ms));
-    this.#checkWrite("not-before", await holder.ask(this.#ifHeld(write)));
-    return true;
+    return !blocks(gap, holder.sinceMs);
   }
 
   #checkWrite(key: string, answer: Frame | undefined): void {
@@ -138,9 +144,10 @@ export class Run {
   async #recordEnd(result: Result): Promise<void> {
     const record = { ...this.#record, result, end_ms: this.#record.start_ms + Math.round(now() - this.#grantedAt) };
     if (result === "succeeded") record.last_success_ms = record.end_ms;
-    const deadline = now() + END_TIMEOUT_MS;
+    // A hold can survive an outage of nearly a TTL. Released without a result, its run would seem dead.
+    const deadline = now() + Math.max(this.#holder.loss ? 0 : this.#holder.ttlMs, END_TIMEOUT_MS);
     const send = (request: Frame) => ask(this.#client, this.#name, request, deadline);
-    if (result === "not_started" || (result === "failed" && this.#retryFailed)) {
+    if (this.#unusedGap || (result === "failed" && this.#retryFailed)) {
       // A deleted value would start at the same version again, so that a late reset could end a later gap.
       await send(this.#ifHeld(put(this.#name, "not-before", "0")));
     }

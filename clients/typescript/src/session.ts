@@ -102,6 +102,10 @@ export class Session {
     return this.#end;
   }
 
+  get ttlMs(): number {
+    return this.#ttlMs;
+  }
+
   get connected(): boolean {
     return this.#attached && this.#connection?.open === true;
   }

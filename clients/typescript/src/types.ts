@@ -135,8 +135,9 @@ export interface LeadOptions extends HoldOptions {
 
 export interface OnceOptions extends HoldOptions {
   /**
-   * The shortest time between the starts of two runs. Choose half of the job's interval for a schedule by the clock, and
-   * nine tenths if each machine counts the interval from its own start.
+   * The shortest time between the starts of two runs. For a schedule by the clock, choose half of its shortest interval,
+   * and at most two hours, unless the machines' time zones or delays differ by more. Choose nine tenths if each machine
+   * counts the interval from its own start.
    */
   gapMs: number;
 

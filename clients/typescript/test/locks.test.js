@@ -450,13 +450,13 @@ test("once runs a job one time in each gap, even if it fails", async (t) => {
   assert.equal(await clients[1].once("often", { gapMs: 50 }, () => undefined), true);
 });
 
-test("once gives up the record of a run, and releases the lock", { timeout: 60_000 }, async (t) => {
+test("once gives up the record of a run after a TTL, and releases the lock", { timeout: 60_000 }, async (t) => {
   let ran = false;
   const relay = await startFrameRelay(
     member,
     ({ kind, id }) => ran && kind === Kind.GET_VALUE && { kind: Kind.WAITING, id },
   );
-  const locks = newClient(t, relay, { ttlMs: 600_000, requestTimeoutMs: Infinity });
+  const locks = newClient(t, relay, { ttlMs: 9000, requestTimeoutMs: Infinity });
   assert.equal(await locks.once("unrecorded", { gapMs: 1 }, () => (ran = true)), true);
   assert.deepEqual(await locks.holders("unrecorded"), []);
 });

@@ -269,7 +269,7 @@ func lateStartOfJob(s *scene, c client) {
 
 // lateEndOfJob delays each write after a failed run until the next run has begun.
 func lateEndOfJob(s *scene, c client) {
-	d, next := s.start(c, longTTL), s.start(c, longTTL)
+	d, next := s.start(c, confirmTTL), s.start(c, longTTL) // d gives up a write after its TTL
 	for _, key := range []string{"not-before", "last-run"} {
 		j := job(time.Hour)
 		j.RetryFailed = true

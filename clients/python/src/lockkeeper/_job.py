@@ -23,7 +23,7 @@ from ._wire import Frame, Kind
 
 ANY_VERSION = -1
 CLOCK_SKEW_MS = 300_000  # by which a new leader's clock may be behind
-END_TIMEOUT = 5.0  # seconds for the steps after the work
+END_TIMEOUT = 5.0  # seconds that a caller waits for the steps after the work
 FORGET_MARGIN_MS = 300_000  # after the end of a gap, in which the leader certainly keeps a job to forget
 FOREIGN = ("body_too_large", "not_permitted")  # errors of a read that show the value of another program
 MAX_EXPECT_MS = (2**63 - 1) // 10**6  # the members take a longer time for the value of another program
@@ -49,7 +49,9 @@ class Job(Contender):
     ) -> None:
         super().__init__(core, origin, request, timeout=0, max_hold=max_hold)
         self.due = False  # this hold has started a gap
-        self.ended = Latch()  # the result is recorded, or the client has given that up
+        self.ended = Latch()  # the result is recorded, or END_TIMEOUT has passed
+        self._recorded = Latch()  # the result is recorded, or the client has given that up
+        self._gap_sent = False
         self._options = options
         self._record: dict[str, Any] = {}
         self._granted_at = 0.0
@@ -82,11 +84,9 @@ class Job(Contender):
 
     def _on_max_hold(self) -> None:
         """Record the result now: the work may never end."""
-        # Once the wait is decided, the work can begin at any moment, so the gap must stay.
-        may_run = self.due and self.decided.is_set
         if not self._released:
             self.lose("max_hold")
-            if may_run:
+            if self.due:  # the work can begin at any moment, so the gap must stay
                 self._end(self._result_of_loss())
         self._leave()
 
@@ -98,17 +98,20 @@ class Job(Contender):
         self._granted_at = _clock.now()
         self._follow(self._start(grant.since_ms))
 
-    def _time_out(self) -> None:
-        if self.due:  # only the record is missing
-            self.decided.set()
-        else:
-            super()._time_out()
+    def session_ended(self) -> None:
+        super().session_ended()
+        if self._engine.closing and self.ended.is_set:
+            self._stop_ending()
 
     def _leave(self) -> None:
-        if self.due and not self._began:  # the caller was interrupted
-            self._end("not_started")
+        # After an error, such as a timeout, the record stays without an end, and so raises a notice.
+        if self._record and not self._began and not self._error:
+            gap_in_doubt = self._gap_sent and not self.due
+            self._end("lost" if self._loss and gap_in_doubt else "not_started")
         if self._last_steps:
-            self.ended.subscribe(super()._leave)
+            if self._session and not self._recorded.is_set:  # this hold must not cause a skip of the next run
+                self._session.add_departure(self._names, self.finished)
+            self._recorded.subscribe(super()._leave)
         elif self._checking and self._call:  # there is nothing to release
             self._engine.calls.drop(self._call)
             self._finish()
@@ -167,14 +170,16 @@ class Job(Contender):
     def _start_run(self, now_ms: int, not_before: int) -> Steps:
         host = socket.gethostname()
         self._record = {"token": self.token, "host": host, "start_ms": now_ms, "not_before_ms": not_before}
-        if self._options.forget:  # a gap without the mark would stay for ever
+        if self._options.forget:
             self._record["forget"] = True
-            if not self._accept("last-run", (yield from self._record_start())):
-                return
+        # The record comes first, so a run that is cut off with its gap stored counts as dead.
+        recorded = yield from self._record_start()
+        # The job also runs without a record. But the gap of a job to forget would then stay for ever.
+        if self.is_lost() or (self._options.forget and not self._accept("last-run", recorded)):
+            return
+        self._gap_sent = True
         if self._accept("not-before", (yield self._if_held(self._put("not-before", b"%d" % not_before)))):
             self.due = True
-            if not self._options.forget:
-                yield from self._record_start()  # the job also runs without a record
             self.decided.set()
 
     def _accept(self, key: str, answer: Frame) -> bool:
@@ -200,11 +205,15 @@ class Job(Contender):
         """Begin the last steps. Unlike the others, they outlive the session."""
         if self._last_steps:
             return
-        if self._call and not self._leaving:  # the start of the run is not recorded yet
-            self._engine.calls.drop(self._call)
         self._last_steps = self._record_end(result)
-        self._engine.timers.set(self._stop_ending, _clock.now() + END_TIMEOUT)
-        self._follow_last_steps()
+        # A hold can survive an outage of nearly a TTL. Released without a result, its run would seem dead.
+        ttl = self._session.ttl if self._session and not self._loss else 0
+        self._engine.timers.set(self.ended.set, _clock.now() + END_TIMEOUT)
+        self._engine.timers.set(self._stop_ending, _clock.now() + max(ttl, END_TIMEOUT))
+        if self._call and not self._leaving:  # only a write that has its answer can be undone
+            self._call.on_answer = lambda _: self._follow_last_steps()
+        else:
+            self._follow_last_steps()
 
     def _follow_last_steps(self, answer: Frame | None = None) -> None:
         assert self._last_steps
@@ -218,8 +227,10 @@ class Job(Contender):
 
     def _stop_ending(self) -> None:
         self._engine.timers.cancel(self._stop_ending)
+        self._engine.timers.cancel(self.ended.set)
         if self._last_call:
             self._engine.calls.drop(self._last_call)
+        self._recorded.set()
         self.ended.set()
 
     def _record_end(self, result: str) -> Steps:
@@ -229,7 +240,9 @@ class Job(Contender):
             record["last_success_ms"] = end_ms
         if result == "not_started" or (result == "failed" and self._options.retry_failed):
             # A deleted value would start at the same version again, and a late reset could end a later gap.
-            yield self._if_held(self._put("not-before", b"0"))
+            answer = yield self._if_held(self._put("not-before", b"0"))
+            if answer.kind == Kind.ERROR and self._gap_sent and result == "not_started":
+                record["result"] = "lost"  # all machines skip the job now, which must raise a notice
         # The hold may be lost, so the version protects the record of a later run.
         last = yield self._get("last-run")
         if _number_in(last, "token") == self.token:

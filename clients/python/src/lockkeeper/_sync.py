@@ -280,10 +280,13 @@ class Client(BaseClient):
     ) -> bool:
         """Call `work(hold)`, unless the job runs elsewhere or has started there less than `gap` ago.
 
-        Returns whether `work` ran. As `gap`, choose half of the job's interval for a schedule by the clock,
-        and nine tenths if each machine counts the interval from its own start. If `work` raises and
-        `retry_failed` is set, the next call may run it at once. A run that crashes or loses its lock always
-        counts. The cluster keeps a record of the last run.
+        Returns whether `work` ran. If `work` raises and `retry_failed` is set, the next call may run it at
+        once. `sys.exit(0)` is a success, except in a signal handler. A run that crashes or loses its lock
+        always counts. The cluster keeps a record of the last run.
+
+        For a schedule by the clock, choose half of its shortest interval as `gap`, and at most two hours,
+        unless the machines' time zones or delays differ by more. Choose nine tenths if each machine counts
+        the interval from its own start.
 
         With `expect`, the cluster raises a notice if no run has succeeded for that long. With `forget`, it
         deletes the job's values ten minutes after the gap. The two exclude each other.

@@ -255,6 +255,19 @@ final class Contender {
         }
     }
 
+    /** Runs the action in a new thread, and then deletes the entry. The entry counts as leaving from now on. */
+    void leaveAfter(Runnable action) {
+        STAYING.remove(id);
+        queue.holders.remove(this);
+        Clock.daemon("lockkeeper-job", () -> {
+            try {
+                action.run();
+            } finally {
+                leave(0);
+            }
+        }).start();
+    }
+
     private void delete(CompletableFuture<Void> attempted) {
         if (path != null) {
             session.zooKeeper().delete(path, -1, (code, p, c) -> retryIfLost(code, attempted), null);

@@ -38,7 +38,7 @@ final class Gap {
 
     /**
      * Reports whether an earlier run's gap still lasts. It does not take the lock, so the skip is no hold in the lock's
-     * statistics and history. In any doubt it returns false, and {@link #begin} decides under the lock.
+     * statistics and history. In any doubt it returns false, and {@link #isOver} decides under the lock.
      *
      * @throws LockkeeperException if no member answers in time
      */
@@ -77,8 +77,8 @@ final class Gap {
         return after != null && blocks(notBefore, value.stat().getMtime(), after.stat().getMtime());
     }
 
-    /** Starts a gap at the grant of the hold. It returns false, and changes nothing, within an earlier run's gap. */
-    boolean begin(Duration length) throws InterruptedException {
+    /** Reports whether the gap of the last run was over at the grant of the hold. */
+    boolean isOver() throws InterruptedException {
         long deadline = deadline();
         Session.Znode value = run(deadline, () -> session.read(deadline, path, null));
         Long notBefore = timeIn(value);
@@ -86,12 +86,18 @@ final class Gap {
             throw new LockkeeperException(
                     path + " is not a time in milliseconds; delete that value, or give the job another name", null);
         }
-        if (value != null && blocks(notBefore, value.stat().getMtime(), granted)) {
-            return false;
-        }
         stored = notBefore;
-        store(granted, length, deadline);
-        return true;
+        return value == null || !blocks(notBefore, value.stat().getMtime(), granted);
+    }
+
+    /** Returns the result that {@link #notBefore} will have after {@link #begin}. */
+    long plannedEnd(Duration length) {
+        return millis(length) > 0 ? granted + millis(length) : stored;
+    }
+
+    /** Starts a gap at the grant of the hold. */
+    void begin(Duration length) throws InterruptedException {
+        store(granted, length, deadline());
     }
 
     /** Makes the gap last at least this long from now. */
@@ -122,7 +128,7 @@ final class Gap {
     }
 
     private void store(long from, Duration length, long deadline) throws InterruptedException {
-        long millis = NANOSECONDS.toMillis(NANOSECONDS.convert(length)); // at most 292 years, so no overflow
+        long millis = millis(length);
         if (millis <= 0 || from + millis <= end) {
             return;
         }
@@ -133,6 +139,10 @@ final class Gap {
         });
         end = from + millis;
         stored = end;
+    }
+
+    private static long millis(Duration length) {
+        return NANOSECONDS.toMillis(NANOSECONDS.convert(length)); // at most 292 years, so no overflow
     }
 
     private long deadline() {

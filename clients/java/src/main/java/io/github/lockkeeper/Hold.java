@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.WatchedEvent;
 import org.apache.zookeeper.Watcher;
@@ -125,6 +126,15 @@ public final class Hold implements AutoCloseable {
      */
     @Override
     public void close() {
+        closeWith(contender::leave);
+    }
+
+    /** Closes the hold without waiting. A new thread runs the action, and then releases the lock. */
+    void closeAfter(Runnable action) {
+        closeWith(waitNanos -> contender.leaveAfter(action));
+    }
+
+    private void closeWith(LongConsumer leave) {
         boolean wasHeld;
         synchronized (monitor) {
             if (closed) {
@@ -138,7 +148,7 @@ public final class Hold implements AutoCloseable {
             }
             timer.cancel(false);
         }
-        contender.leave(wasHeld ? Session.requestNanos(session.curator()) : 0);
+        leave.accept(wasHeld ? Session.requestNanos(session.curator()) : 0);
     }
 
     @Override

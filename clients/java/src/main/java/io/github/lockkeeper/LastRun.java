@@ -40,16 +40,37 @@ final class LastRun {
         this.path = hold.contender.directory + "/last-run";
     }
 
-    /** Records that the run has started, with the current end of its gap. */
-    void recordStart() throws InterruptedException {
-        write(false);
+    /** Records that the run has started, with this end of its gap. */
+    void recordStart(long notBefore) throws InterruptedException {
+        try {
+            write(notBefore, "", System.nanoTime() + TIMEOUT_NANOS);
+        } catch (TimeoutException e) {
+            warn(e);
+        }
     }
 
-    /** Records the end, also in an interrupted thread and after a loss, unless a later run has replaced the record. */
-    void recordEnd() {
+    /**
+     * Records the end, also in an interrupted thread and after a loss, unless a later run has replaced the record. If
+     * no member answers while the hold lasts, it closes the hold. The record then continues in the background, for one
+     * session timeout at most, and the release follows it: without a lock and a result, the run would seem dead.
+     */
+    void recordEnd(String result) {
+        String end = ",\"result\":\"" + result + "\",\"end_ms\":" + gap.now();
+        long began = System.nanoTime();
+        boolean held = hold.isHeld();
+        if (!writeEnd(end, began + TIMEOUT_NANOS) && held) {
+            hold.closeAfter(() -> writeEnd(end, began + hold.contender.session.timeoutNanos()));
+        }
+    }
+
+    /** Returns false if the write has no answer. */
+    private boolean writeEnd(String end, long deadline) {
         boolean interrupted = Thread.interrupted();
         try {
-            write(true);
+            write(gap.notBefore(), end, deadline);
+            return true;
+        } catch (TimeoutException e) {
+            LOG.warn("No member has confirmed the end of the run in {} yet", path);
         } catch (InterruptedException e) {
             interrupted = true;
         } finally {
@@ -57,17 +78,19 @@ final class LastRun {
                 Thread.currentThread().interrupt();
             }
         }
+        return false;
     }
 
-    private void write(boolean ended) throws InterruptedException {
-        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+    /** Writes the record. The text end has the fields of the run's end, and is empty at its start. */
+    private void write(long notBefore, String end, long deadline) throws InterruptedException, TimeoutException {
+        boolean ended = !end.isEmpty();
         try {
             Session.repeat(deadline, () -> {
                 Session session = Session.of(hold.contender.session.curator()); // the hold's session may have expired
                 Session.Znode old = session.read(deadline, path, null);
                 String text = old == null ? "" : old.text();
                 Map<String, Long> last = numbersIn(text);
-                String record = encode(last.get("last_success_ms"), ended);
+                String record = encode(notBefore, last.get("last_success_ms"), end);
                 boolean replaceable = text.matches("\\s*") || last.containsKey("token") && last.containsKey("start_ms");
                 if (ended && last.getOrDefault("token", 0L) == hold.token()) {
                     session.commit(deadline, Op.setData(path, record.getBytes(UTF_8), old.stat().getVersion()));
@@ -76,17 +99,19 @@ final class LastRun {
                 }
                 return null;
             });
-        } catch (KeeperException | TimeoutException | LockkeeperException | IllegalStateException e) {
-            LOG.warn("The run is not completely recorded in {}", path, e);
+        } catch (KeeperException | LockkeeperException | IllegalStateException e) {
+            warn(e);
         }
     }
 
-    private String encode(Long lastSuccess, boolean ended) {
-        // ShedLock reports no result. A record without the field would count as a run that has died.
+    private void warn(Exception cause) {
+        LOG.warn("The run is not completely recorded in {}", path, cause);
+    }
+
+    private String encode(long notBefore, Long lastSuccess, String end) {
         return "{\"token\":" + hold.token() + ",\"host\":\"" + HOST + "\",\"start_ms\":" + hold.stat.getCtime()
-                + ",\"not_before_ms\":" + gap.notBefore()
-                + (lastSuccess == null ? "" : ",\"last_success_ms\":" + lastSuccess)
-                + (ended ? ",\"result\":\"unknown\",\"end_ms\":" + gap.now() : "") + "}";
+                + ",\"not_before_ms\":" + notBefore
+                + (lastSuccess == null ? "" : ",\"last_success_ms\":" + lastSuccess) + end + "}";
     }
 
     /** Returns the fields that are positive integers, or none if the text is not a JSON object like a record. */

@@ -125,11 +125,18 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider, Aut
             running.grant(hold);
             hold.check(); // a gap without a run would make all replicas skip the job
             var gap = new Gap(hold, requested);
-            if (!gap.begin(job.getLockAtLeastFor())) {
+            if (!gap.isOver()) {
                 return Optional.empty();
             }
             var lastRun = new LastRun(hold, gap);
-            lastRun.recordStart();
+            try { // the record comes first, so a run that is cut off with its gap stored counts as dead
+                lastRun.recordStart(gap.plannedEnd(job.getLockAtLeastFor()));
+                hold.check();
+            } catch (InterruptedException | LockLostException e) {
+                lastRun.recordEnd("not_started");
+                throw e;
+            }
+            gap.begin(job.getLockAtLeastFor());
             hold.keepUntilClosed(); // a loss does not stop the job, and ShedLock always unlocks
             started = true;
             return Optional.of(new Run(running, hold, gap, lastRun, job.getLockAtMostFor()));
@@ -163,7 +170,7 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider, Aut
             warning.cancel(false);
             try (hold) {
                 if (holds.remove(hold)) {
-                    lastRun.recordEnd();
+                    lastRun.recordEnd("unknown"); // ShedLock reports no result, and a run without one counts as dead
                 }
             } finally {
                 running.end();
@@ -177,7 +184,7 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider, Aut
                 long notBefore = gap.notBefore();
                 gap.extend(lockAtLeastFor);
                 if (gap.notBefore() != notBefore) {
-                    lastRun.recordStart();
+                    lastRun.recordStart(gap.notBefore());
                 }
             } catch (LockLostException e) {
                 return Optional.empty();

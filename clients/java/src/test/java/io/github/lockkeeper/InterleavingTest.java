@@ -126,6 +126,28 @@ class InterleavingTest extends Fixture {
     }
 
     @Test
+    void aRunThatIsCutOffAtItsGapCountsAsDead() throws Exception {
+        interceptor.before("write " + directory + "/not-before", this::forceRelease);
+        assertThrows(LockLostException.class, () -> startJob(locks, HOUR));
+        assertEquals("died", member().get("locks/" + name).field("result"));
+    }
+
+    @Test
+    void anInterruptBeforeTheGapIsNoFailureAndUsesUpNoRun() throws Exception {
+        Thread starter = Thread.currentThread();
+        interceptor.before("write " + directory + "/last-run", () -> {
+            interceptor.delayAnswers(DELAY); // an answer that has arrived would hide the interrupt
+            intercepted.getZookeeperClient().getZooKeeper().getData("/", null, (code, p, c, data, stat) -> {}, null);
+            starter.interrupt();
+        });
+        assertTrue(startJob(locks, HOUR).isEmpty());
+        assertTrue(Thread.interrupted());
+        awaitContenders(0);
+        assertEquals("not_started", member().get("locks/" + name).field("result"));
+        startJob(client(), HOUR).orElseThrow().unlock();
+    }
+
+    @Test
     void aLateEndOfARunLeavesTheNextRecord() throws Exception {
         SimpleLock first = startJob(locks, Duration.ZERO).orElseThrow();
         interceptor.before("write " + directory + "/last-run", () -> {

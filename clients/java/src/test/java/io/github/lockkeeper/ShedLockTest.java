@@ -216,6 +216,20 @@ class ShedLockTest extends Fixture {
     }
 
     @Test
+    void theEndOfARunIsRecordedAfterAnOutage() throws Exception {
+        Relay relay = relay();
+        var provider = new LockkeeperLockProvider(new Lockkeeper(curator(relay.address(), LONG)));
+        SimpleLock lock = provider.lock(job(name, HOUR)).orElseThrow();
+        Hold hold = LockkeeperLockProvider.currentHold();
+        relay.cut(Cut.BOTH);
+        lock.unlock();
+        assertFalse(hold.isHeld());
+        relay.heal();
+        awaitContenders(0);
+        assertEquals("unknown", status().field("result"));
+    }
+
+    @Test
     void extendNeverShortensTheGap() throws Exception {
         SimpleLock lock = provider().lock(job(name, HOUR)).orElseThrow();
         long end = gapEnd();

@@ -1,0 +1,114 @@
+//go:build linux
+
+package conformance
+
+import (
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// recordWait is longer than a caller waits for the record of a run's end.
+const recordWait = 6 * time.Second
+
+func TestInterruptedJobs(t *testing.T) {
+	runScenarios(t, []scenario{
+		{"a gap without a run is a failure", eachClient(cutOffAtTheGap)},
+		{"a cancelled start leaves neither a gap nor a failure", eachClient(cancelledStart)},
+		{"the end of a run is recorded after an outage", eachClient(endDuringOutage)},
+		{"a refusal or a close ends the record", eachClient(abandonedRecord)},
+	})
+}
+
+func (v jobValues) result() sdk.RunResult {
+	v.t.Helper()
+	last, err := v.client.LastRun(v.t.Context(), v.job.Name)
+	v.require(err)
+	return last.Result
+}
+
+// cutOffAtTheGap withholds the answer to the write of the gap until the lock is lost.
+func cutOffAtTheGap(s *scene, c client) {
+	j, d := job(time.Hour), s.start(c, longTTL)
+	values := s.valuesOf(j)
+	stored := d.proxy.trap(answerTo(writes(j, "not-before")))
+	k := d.send(j)
+	answer := stored()
+	k.token = s.queue(j).holders[0].Token
+	values.wantRecord(k, "") // so the run counts as dead if the client never returns
+	s.force(j, k.token)
+	d.proxy.await(s, "the client is notified of the loss", frames(wire.HoldLost))
+	d.roundTrip()
+	d.proxy.deliver(answer)
+	k.fails("lost")
+	s.eventually("the record has the result", func() bool { return values.result() != sdk.RunDied })
+	values.wantRecord(k, "lost")
+}
+
+// cancelledStart cancels the call while each of its writes is on its way.
+func cancelledStart(s *scene, c client) {
+	if c.noCancel || c.name == "typescript" { // its once has no signal
+		return
+	}
+	d := s.start(c, longTTL)
+	for _, key := range []string{"last-run", "not-before"} {
+		j := job(time.Hour)
+		write := d.proxy.trap(writes(j, key))
+		k := d.send(j)
+		late := write()
+		k.token = late.Token
+		k.do("cancel").done()
+		clustertest.Sleep(s.t, settle)
+		d.proxy.deliver(late)
+		k.fails("cancelled")
+		s.awaitFree(j)
+		s.valuesOf(j).wantRecord(k, "not_started")
+		finish(d.hold(j))
+	}
+}
+
+func endDuringOutage(s *scene, c client) {
+	good, bad, frequent, d := job(time.Hour), job(time.Hour), job(time.Millisecond), s.start(c, longTTL)
+	bad.RetryFailed, frequent.Forget = true, true // the first request of a job to forget is its acquire
+	succeeds, fails, first := d.hold(good), d.hold(bad), d.hold(frequent)
+	reconnect := d.proxy.disconnect()
+	succeeds.release()
+	first.release()
+	d.send(command{Do: "release", Target: fails.ID, Fail: true}).done()
+	clustertest.Sleep(s.t, recordWait)
+	second := d.send(frequent)
+	reconnect()
+
+	second.held() // the hold that has waited for its record causes no skip
+	s.awaitFree(good)
+	s.valuesOf(good).wantRecord(succeeds, "succeeded")
+	d.skips(good)
+	s.awaitFree(bad)
+	s.valuesOf(bad).wantRecord(fails, "failed")
+	finish(d.hold(bad))
+}
+
+func abandonedRecord(s *scene, c client) {
+	refused, unanswered, d := job(time.Hour), job(time.Hour), s.start(c, longTTL)
+	k := d.hold(refused)
+	d.proxy.filter(func(k *packet) bool {
+		if answerTo(writes(refused, "last-run"))(k) {
+			k.Frame = wire.Frame{Kind: wire.Error, ID: k.ID, Code: wire.CodeNotPermitted, Message: "injected"}
+		}
+		return false
+	})
+	finish(k)
+
+	k = d.hold(unanswered)
+	d.proxy.filter(writes(unanswered, "last-run"))
+	k.release()
+	clustertest.Sleep(s.t, recordWait)
+	if result := s.valuesOf(unanswered).result(); result != sdk.RunRunning {
+		s.t.Errorf("%s: the result is %s while the record is unanswered, want running", c.name, result)
+	}
+	d.send(command{Do: "close"}).done()
+	s.awaitFree(unanswered)
+}
