@@ -4,10 +4,12 @@ package runner
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -20,16 +22,40 @@ type jobGrant struct {
 	run *sdk.Run
 }
 
-// startJob takes the lock of a scheduled job and records the start of its run, unless the run is to be skipped.
-func (r *runner) startJob(ctx context.Context, options []sdk.LockOption) (grant, error) {
-	if r.cfg.Once.RetryFailed {
+// options returns the SDK's options for the job's flags.
+func (o *Once) options() []sdk.LockOption {
+	options := []sdk.LockOption{sdk.WithExpect(o.Expect)}
+	if o.RetryFailed {
 		options = append(options, sdk.WithRetryFailed())
 	}
-	if r.cfg.Once.Forget {
+	if o.Forget {
 		options = append(options, sdk.WithForget())
 	}
-	options = append(options, sdk.WithExpect(r.cfg.Once.Expect))
-	run, err := r.client.Mutex(r.cfg.Name, options...).StartRun(ctx, r.cfg.Once.Gap)
+	return options
+}
+
+// recordFailedStart returns startErr, the reason why this machine cannot run the command. For a scheduled job, it first
+// records that failure. It does not take the lock, because healthy machines would then skip the job.
+func (c *Config) recordFailedStart(ctx context.Context, startErr error) error {
+	if c.Once == nil {
+		return startErr
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, noAnswerError(c.Timeout, "--timeout"))
+	defer cancel()
+	client, err := sdk.Dial(ctx, c.Endpoints, c.DialOptions...)
+	if err == nil {
+		err = client.Mutex(c.Name, c.Once.options()...).RecordFailedStart(ctx, c.Once.Gap, exit.Code(startErr))
+		_ = client.Close(ctx) // it has no session
+	}
+	if err != nil {
+		fmt.Fprintf(redact.Writer{W: c.Messages}, "lockkeeper: the job's failure may not be recorded: %v\n", err)
+	}
+	return startErr
+}
+
+// startJob takes the lock of a scheduled job and records the start of its run, unless the run is to be skipped.
+func (r *runner) startJob(ctx context.Context, options []sdk.LockOption) (grant, error) {
+	run, err := r.client.Mutex(r.cfg.Name, append(options, r.cfg.Once.options()...)...).StartRun(ctx, r.cfg.Once.Gap)
 	if err != nil {
 		return nil, err
 	}
@@ -60,8 +86,11 @@ func (w *watcher) finishJob(ctx context.Context, runErr error) {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, releaseTimeout, sdk.ErrUnavailable)
 	defer cancel()
-	result := w.jobResult(runErr)
-	if err := job.run.Finish(ctx, result, w.code); err != nil && result != sdk.RunLost { // a loss has its own message
+	result, code := w.jobResult(runErr), w.code
+	if result == sdk.RunNotStarted && !w.lost {
+		code = exit.Code(runErr) // makes it a failure
+	}
+	if err := job.run.Finish(ctx, result, code); err != nil && result != sdk.RunLost { // a loss has its own message
 		w.printf("the end of the run may not be recorded, and its gap may remain: %v", err)
 	}
 }

@@ -74,7 +74,7 @@ func (e *signalError) exitCode() int { return 128 + int(e.sig.(syscall.Signal)) 
 // it behaves as after SIGTERM.
 func Run(ctx context.Context, cfg *Config) (err error) {
 	if err := cfg.lookUpProgram(); err != nil {
-		return err
+		return cfg.recordFailedStart(ctx, err)
 	}
 	r := &runner{cfg: cfg, signals: make(chan os.Signal, signalBuffer)}
 	supervise.Notify(r.signals)
@@ -87,7 +87,7 @@ func Run(ctx context.Context, cfg *Config) (err error) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // do not end if standard error is a closed pipe
 
 	if r.events, err = openEventLog(cfg.Events, cfg.Name, cfg.Messages); err != nil {
-		return exit.With(exit.RunFailure, err)
+		return cfg.recordFailedStart(ctx, exit.With(exit.RunFailure, err))
 	}
 	defer r.events.close()
 	stopStatus, err := r.status.listen(ctx, cfg)
@@ -126,7 +126,7 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 	signal.Reset(syscall.SIGTSTP, syscall.SIGCONT) // they are forwarded only while the command runs
 	// Start the guard before the wait, so that the command starts at once when the lock is granted.
 	if r.guard, err = supervise.Start(GuardCommand); err != nil {
-		return exit.With(exit.RunFailure, fmt.Errorf("%w; the command was not run", err))
+		return r.cfg.recordFailedStart(ctx, exit.With(exit.RunFailure, fmt.Errorf("%w; the command was not run", err)))
 	}
 	defer func() { _ = r.closeGuard() }() // needed if acquire fails; runCommand closes the guard itself
 	hold, err := r.acquire(ctx)
