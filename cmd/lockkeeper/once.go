@@ -22,9 +22,12 @@ func newOnce(a *app) *cobra.Command {
 			"'lockkeeper lock --try'. It skips COMMAND, says why and exits with 0 if the lock is held, or if a run of NAME\n" +
 			"began less than its --gap ago. A run counts even if this process is killed and, without --retry-failed, if\n" +
 			"COMMAND fails. 'lockkeeper inspect NAME' shows the host and the result of the last run.\n\n" +
-			"As --gap, choose half of the job's interval for a schedule by the clock, such as cron's. Choose nine tenths\n" +
-			"if each machine counts the interval from its own start.\n\n" + onceExitHelp,
-		Example: "  lockkeeper once nightly-report --gap 12h --expect 25h --timeout 30s --max-hold 2h -- ./report.sh --all\n" +
+			"For a schedule by the clock, such as cron's, choose half of its shortest interval as --gap, and at most 2h,\n" +
+			"unless the machines' time zones or delays differ by more. Choose nine tenths if each machine counts the\n" +
+			"interval from its own start. --expect must exceed the longest interval plus the longest run.\n\n" +
+			"Put pipes and redirections inside sh -c '...'. Outside, a skipped run empties the file.\n\n" + onceExitHelp,
+		Example: "  lockkeeper once nightly-report --gap 2h --expect 28h --timeout 30s --max-hold 2h -- ./report.sh --all\n" +
+			"  lockkeeper once nightly-dump --gap 2h -- sh -c 'pg_dump shop >shop.sql'\n" +
 			"  lockkeeper once every-minute --gap 30s --quiet -- ./poll.sh\n" +
 			"  lockkeeper once mail/order-42 --gap 24h --forget -- ./confirm.sh 42\n" +
 			"  lockkeeper once nightly-report --reset",
@@ -72,7 +75,7 @@ func validateOnce(fs *pflag.FlagSet, c *runner.Once) error {
 	case fs.Changed("expect") && c.Forget:
 		return errors.New("--forget: excludes --expect, because a forgotten job cannot be overdue; give only one of them")
 	case fs.Changed("expect") && c.Expect.Truncate(time.Millisecond) <= c.Gap:
-		return errors.New("--expect: must be greater than --gap; give more than the job's interval plus its run time, such as --expect 25h for a daily job")
+		return errors.New("--expect: must be greater than --gap; give more than the job's longest interval plus its run time, such as --expect 28h for a daily job")
 	case c.SkipCode < 0 || c.SkipCode > 255:
 		return errors.New("--skip-exit-code: must be from 0 to 255")
 	}

@@ -17,7 +17,7 @@ def write_report(hold: lockkeeper.Hold) -> None:
 @scheduler.scheduled_job("cron", second="*/5")
 def tick() -> None:
     started = time.strftime("%H:%M:%S", time.localtime(time.time() // 5 * 5))
-    # The gap is half of the interval. With the trigger "interval", choose nine tenths.
+    # The gap is half of the interval, at most two hours. With the trigger "interval", choose nine tenths.
     ran = client.once("report", write_report, gap=2.5)
     print(started, "ran" if ran else "skipped", flush=True)
 

@@ -184,7 +184,7 @@ func TestNotices(t *testing.T) {
 	text = append(text, "* * * * * root lockkeeper once backup --gap 12h --timeout 30s -- false\n"...)
 	start := installCrontab(t, strings.NewReplacer(
 		"127.0.0.1:7070", cluster.Members[0].HTTP, " lockkeeper once", " "+clustertest.Binary(t)+" once", "/var/log/report.log", os.DevNull,
-		"0 3 * * *", "* * * * *", "--gap 12h --expect 27h", "--gap 1s --expect 5s", // the member's clock does not jump to the next day
+		"0 3 * * *", "* * * * *", "--gap 2h --expect 28h", "--gap 1s --expect 5s", // the member's clock does not jump to the next day
 	).Replace(string(text)))
 	machines := []*exampletest.Process{start("alpha", "2026-03-04 02:59:57"), start("beta", "2026-03-04 02:59:57")}
 	const timeout = 2 * time.Minute // a cron that starts late misses its first minute
