@@ -57,10 +57,14 @@ func (b *Batch) directoryToPersistent(n *batchNode, data []byte) Code {
 }
 
 // persistentToDirectory handles the deletion of a znode that has children and is no directory, such as a persistent
-// znode or a container with data. The znode loses its data and stays as their directory.
+// znode or a container with data. The znode loses its data and stays as their directory. That needs the right to write it:
+// in ZooKeeper, the right to delete cannot change a znode that has children.
 func (b *Batch) persistentToDirectory(n *batchNode) Code {
 	if n.isDirectory() || n.keepsKind() {
 		return ErrNotEmpty
+	}
+	if !Permits(n.ACL, b.auth, PermWrite) {
+		return ErrNoAuth
 	}
 	b.writeData(n, []byte{})
 	b.setKind(n, Container)

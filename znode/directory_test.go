@@ -117,3 +117,12 @@ func TestDirectoryUsedByKazooBecomesPersistent(t *testing.T) {
 		})
 	}
 }
+
+func TestDeletionOfAParentsDataNeedsTheRightToWrite(t *testing.T) {
+	w := newTestTree(t)
+	config := create("/config")
+	config.Data, config.ACL = []byte("settings"), []ACL{{PermAll &^ PermWrite, "world", "anyone"}}
+	w.must(config, create("/config/child"))
+	w.mustReject(ErrNoAuth, Request{Ops: []Op{deleteInPlace("/config")}})
+	w.must(remove("/config/child"), deleteInPlace("/config")) // as in ZooKeeper, only the ACL above counts now
+}
