@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -315,7 +314,7 @@ func (f *hookEntry) hook() (h sidecar.Hook, err error) {
 	}
 	h.Command, h.URL = f.Command, f.URL
 	if f.Timeout != "" {
-		if h.Timeout, err = time.ParseDuration(f.Timeout); err != nil {
+		if h.Timeout, err = settings.ParseDuration(f.Timeout); err != nil {
 			return h, fmt.Errorf("timeout: %q is not a duration; write 10s, for example", f.Timeout)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -91,7 +90,7 @@ func switchWithValue(cmd *cobra.Command, args []string) error {
 	}
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
 		name, isFlag := strings.CutPrefix(args[i], "--")
-		_, notDuration := time.ParseDuration(args[i+1])
+		_, notDuration := settings.ParseDuration(args[i+1])
 		if f := cmd.Flag(name); isFlag && f != nil && f.NoOptDefVal != "" && (notDuration == nil || args[i+1] == "true" || args[i+1] == "false") {
 			return fmt.Errorf("--%s: takes no value in '%s'; remove %q", name, cmd.CommandPath(), args[i+1])
 		}

@@ -102,7 +102,7 @@ func PrintConfig(w io.Writer, command string, fs *pflag.FlagSet, origins map[str
 		}
 		_, usage := pflag.UnquoteUsage(f)
 		fmt.Fprintf(&out, "\n# %s\n", usage)
-		if from := origins[f.Name]; from != "" && f.Value.String() != f.DefValue {
+		if from := origins[f.Name]; from != "" && plainZero(f.Value.String()) != plainZero(f.DefValue) {
 			fmt.Fprintf(&out, "# (set by %s)\n", strings.ReplaceAll(from, "\n", " "))
 		}
 		fmt.Fprintf(&out, "%s:%s\n", f.Name, value)

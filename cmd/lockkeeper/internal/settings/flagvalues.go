@@ -122,7 +122,7 @@ func ValueError(err error) error {
 	return fmt.Errorf("%q is not valid: %w", value, errors.Unwrap(invalid))
 }
 
-// dayOrWeek matches durations in units that Go does not support.
+// dayOrWeek matches durations in days or weeks that [ParseDuration] rejects, such as "1 day".
 var dayOrWeek = regexp.MustCompile(`^([0-9]{1,4}) ?(d|day|days|w|week|weeks)$`)
 
 // durationError explains how to write the duration that text seems to mean.

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -19,11 +20,12 @@ func Parse(fs *pflag.FlagSet, args []string) error {
 }
 
 // AcceptSpellings lets the flags of fs accept on the command line what they accept in variables and files: yes, no, on
-// and off for a switch, 1e6 for a number, and ~/ in a path.
+// and off for a switch, 1e6 for a number, 1d for 24h, and ~/ in a path.
 func AcceptSpellings(fs *pflag.FlagSet) {
 	fs.VisitAll(func(f *pflag.Flag) {
 		if _, done := f.Value.(spelledValue); !done && respelling(f) != nil {
 			f.Value = spelledValue{f.Value, respelling(f)}
+			f.DefValue = plainZero(f.DefValue)
 		}
 		if _, done := f.Value.(pathValue); !done && namesPath(f) {
 			f.Value = pathValue{f.Value}
@@ -57,6 +59,8 @@ func respelling(f *pflag.Flag) func(string) string {
 		return plainBool
 	case kind == "int" || kind == "int64" || kind == "uint64" || kind == "size":
 		return PlainNumber
+	case kind == "duration":
+		return plainDuration
 	case kind == "string" && (f.Name == "listen" || strings.HasSuffix(f.Name, "-listen")):
 		return func(address string) string {
 			if plainBool(address) == "false" { // programs that rewrite YAML turn off into false
@@ -66,6 +70,14 @@ func respelling(f *pflag.Flag) func(string) string {
 		}
 	}
 	return nil
+}
+
+// plainZero returns "0" for "0s". The help omits a default of zero, but pflag recognizes "0s" only in its own type.
+func plainZero(text string) string {
+	if text == "0s" {
+		return "0"
+	}
+	return text
 }
 
 func plainBool(text string) string {
@@ -97,6 +109,25 @@ func PlainNumber(text string) string {
 		return strconv.FormatInt(int64(f), 10)
 	}
 	return text
+}
+
+// ParseDuration is [time.ParseDuration] with the further unit "d", which is 24 hours: "1d12h".
+func ParseDuration(text string) (time.Duration, error) {
+	return time.ParseDuration(plainDuration(text))
+}
+
+var days = regexp.MustCompile(`[0-9.]+d`)
+
+// plainDuration converts the days in a duration to hours. It leaves an invalid number for the parser to reject.
+func plainDuration(text string) string {
+	const hoursPerDay = 24
+	return days.ReplaceAllStringFunc(text, func(part string) string {
+		d, err := time.ParseDuration(strings.TrimSuffix(part, "d") + "h")
+		if err != nil || d > math.MaxInt64/hoursPerDay {
+			return part
+		}
+		return (d * hoursPerDay).String()
+	})
 }
 
 // NearestFlag returns the name of the flag that typed was probably meant to be, or "".
