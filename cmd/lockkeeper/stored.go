@@ -69,12 +69,14 @@ func storedRow(entry json.RawMessage, _ time.Time) (string, error) {
 func newStoredDelete(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
-		Short: "Delete a stored name that is not in use",
+		Short: "Delete a job, a semaphore or a stored name that is not in use",
 		Long: "Delete deletes a name of 'lockkeeper stored list'. The names below it stay. It exits with 4 if the name is in\n" +
 			"use, or if it is the end of a job's gap that is not over.\n\n" +
+			"With the name of a job, it deletes the job with its --expect, unless it runs or its gap is not over. With the\n" +
+			"name of an idle semaphore, it deletes the limit. If the list has NAME itself, it deletes only that entry.\n\n" +
 			"Deleting a closed barrier opens it. A running kazoo client fails if its lock's directory is deleted.",
-		Example: "  lockkeeper stored delete encoders/limit",
-		Args:    oneArg("give a name of 'lockkeeper stored list'", "encoders/limit"),
+		Example: "  lockkeeper stored delete billing/nightly\n  lockkeeper stored delete encoders/limit",
+		Args:    oneArg("give a job, a semaphore or a name of 'lockkeeper stored list'", "encoders/limit"),
 	}
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		name := lockName(args[0])
@@ -106,10 +108,11 @@ func newStoredPrune(a *app) *cobra.Command {
 		Short: "Delete old jobs and idle semaphores",
 		Long: "Prune shows the jobs and idle semaphores whose names begin with PREFIX, and that have been unchanged for the\n" +
 			"given time. With --force, it deletes them. The PREFIX / selects all names.\n\n" +
-			"It spares a name that is in use or changes meanwhile, and a job whose gap is not over. It deletes no other\n" +
-			"values and no barriers. After an error, run it again.",
-		Example: "  lockkeeper stored prune invoices/ --unchanged-for 720h\n  lockkeeper stored prune invoices/ --unchanged-for 720h --force",
-		Args:    oneArg("give a prefix, or / for all names", "invoices/ --unchanged-for 720h"),
+			"It spares a name that is in use or changes meanwhile, and a job whose gap is not over. A job with --expect\n" +
+			"stays until it has been overdue for the given time. Prune deletes no other values, no barriers, and no limit in\n" +
+			"a directory of a ZooKeeper client. After an error, run it again.",
+		Example: "  lockkeeper stored prune invoices/ --unchanged-for 30d\n  lockkeeper stored prune invoices/ --unchanged-for 30d --force",
+		Args:    oneArg("give a prefix, or / for all names", "invoices/ --unchanged-for 30d"),
 	}
 	cmd.Flags().DurationVar(&p.age, "unchanged-for", 0, "minimum time since the last change, by the cluster's clock (required)")
 	cmd.Flags().BoolVar(&p.force, "force", false, "delete the names, instead of only showing them")
@@ -118,7 +121,7 @@ func newStoredPrune(a *app) *cobra.Command {
 		case args[0] == "": // a script with an unset variable must not prune everything
 			return &exit.UsageError{Err: errors.New("PREFIX is empty; give a prefix, or / for all names")}
 		case p.age <= 0:
-			return &exit.UsageError{Err: errors.New("--unchanged-for: give a time greater than 0, such as 720h")}
+			return &exit.UsageError{Err: errors.New("--unchanged-for: give a time greater than 0, such as 30d")}
 		}
 		return p.run(ctx, a, cfg, c, lockName(args[0]))
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -17,8 +18,15 @@ import (
 // ErrInUse is returned for a name that is in use, or that has changed during its deletion.
 var ErrInUse = errors.New("the name is in use")
 
+var (
+	errDirectory = fmt.Errorf("%w; it is only the directory of the names below it", data.ErrNotFound)
+	errGap       = fmt.Errorf("%w: the job's gap is not over; 'lockkeeper once --reset' ends it", ErrInUse)
+	errChanged   = fmt.Errorf("%w, or has just changed", ErrInUse)
+)
+
 // Delete deletes the znode called name, and returns the revision. If there are names below it, they stay, and it becomes
-// their directory. The errors match [ErrInUse], [data.ErrNotFound], [znode.ErrNoAuth], or those of [store.Store.Do].
+// their directory. If it is only a directory, Delete deletes the job and the semaphore of that name.
+// The errors match [ErrInUse], [data.ErrNotFound], [znode.ErrNoAuth], or those of [store.Store.Do].
 func (s *Names) Delete(ctx context.Context, name string) (revision int64, err error) {
 	path, err := lock.Path(name)
 	if err != nil {
@@ -30,13 +38,55 @@ func (s *Names) Delete(ctx context.Context, name string) (revision int64, err er
 	}
 	var ops []znode.Op
 	s.Store.View(func(t *znode.Tree, _ int64) { ops, err = planDelete(t, path, access.Credentials(ctx), now) })
-	if err == nil {
+	switch {
+	case err == nil:
 		revision, err = s.commit(ctx, ops)
+	case errors.Is(err, errDirectory):
+		revision, err = s.deleteUses(ctx, path, now)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%.200q: %w", name, err)
 	}
 	return revision, nil
+}
+
+// deleteUses deletes the job and the semaphore whose directory is at path, each in one request.
+func (s *Names) deleteUses(ctx context.Context, path string, now time.Time) (revision int64, err error) {
+	var j *jobindex.Job
+	var semaphore []znode.Op
+	s.Store.View(func(t *znode.Tree, _ int64) { j, semaphore, err = s.planUses(t, path, access.Credentials(ctx), now) })
+	if j != nil && err == nil {
+		err = s.Jobs.Delete(ctx, j)
+	}
+	switch {
+	case errors.Is(err, jobindex.ErrGap):
+		return 0, errGap
+	case errors.Is(err, jobindex.ErrInUse), errors.Is(err, jobindex.ErrChanged):
+		return 0, errChanged
+	case err != nil:
+		return 0, err
+	case semaphore != nil:
+		return s.commit(ctx, semaphore)
+	case j == nil:
+		return 0, errDirectory
+	}
+	return s.Store.Revision(), nil
+}
+
+// planUses returns the job at path, and the operations that delete the semaphore at path. Each is nil if there is none.
+func (s *Names) planUses(t *znode.Tree, path string, auth []znode.Credential, now time.Time) (*jobindex.Job, []znode.Op, error) {
+	for _, n := range jobValues(t, path) {
+		if !mayRead(t, n, auth) {
+			return nil, nil, znode.ErrNoAuth
+		}
+	}
+	j := s.Jobs.Get(path[1:])
+	limit, ok := t.Get(znode.SemaphoreLimit(path))
+	if !ok || kindOf(limit) != kindSemaphore {
+		return j, nil, nil
+	}
+	ops, err := planDelete(t, limit.Path(), auth, now)
+	return j, ops, err
 }
 
 // leaderTime returns the leader's time. After it, this member's tree has all earlier changes.
@@ -62,9 +112,9 @@ func planDelete(t *znode.Tree, path string, auth []znode.Credential, now time.Ti
 	case isInUse(t, n, kind):
 		return nil, ErrInUse
 	case n.IsDirectory() && n.NumChildren() > 0:
-		return nil, fmt.Errorf("%w; it is only the directory of the names below it", data.ErrNotFound)
+		return nil, errDirectory
 	case kind == kindJob && hasRunningGap(n, now):
-		return nil, fmt.Errorf("%w: the job's gap is not over; 'lockkeeper once --reset' ends it", ErrInUse)
+		return nil, errGap
 	}
 	ops := []znode.Op{checkFree(path)}
 	switch {
@@ -116,5 +166,5 @@ func (s *Names) commit(ctx context.Context, ops []znode.Op) (revision int64, err
 	case out.Code == znode.ErrNoAuth, out.Failed < 0:
 		return 0, out.Code
 	}
-	return 0, fmt.Errorf("%w, or has just changed", ErrInUse)
+	return 0, errChanged
 }

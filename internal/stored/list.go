@@ -104,6 +104,17 @@ func kindOf(n *znode.Node) string {
 // isLimit distinguishes a semaphore's limit from a value of four characters, such as "1000": no text begins with a zero byte.
 func isLimit(data []byte) bool { return znode.ParseLimit(data) > 0 && data[0] == 0 }
 
+// jobValues returns the children of dir that are values of a job, by their suffixes, such as [job.LastRun].
+func jobValues(t *znode.Tree, dir string) map[string]*znode.Node {
+	values := map[string]*znode.Node{}
+	for _, suffix := range []string{job.NotBefore, job.LastCheck, job.LastRun, job.Expect} {
+		if n, ok := t.Get(dir + suffix); ok && isJobValue(n) {
+			values[suffix] = n
+		}
+	}
+	return values
+}
+
 func isJobValue(n *znode.Node) bool {
 	switch "/" + n.Name() {
 	case job.NotBefore:

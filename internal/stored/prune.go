@@ -110,20 +110,17 @@ func (p *pruning) describe(t *znode.Tree, dir *znode.Node, readable bool) (found
 // or if it must stay.
 func (p *pruning) planJob(t *znode.Tree, dir *znode.Node) (deletion, time.Time) {
 	j := p.Jobs.Get(dir.Path()[1:])
-	if j == nil || dir.QueueLen() > 0 {
+	if j == nil || dir.QueueLen() > 0 || p.isExpected(j) {
 		return nil, time.Time{}
 	}
 	certain := false
-	for _, suffix := range []string{job.NotBefore, job.LastCheck, job.LastRun, job.Expect} {
-		n, ok := t.Get(dir.Path() + suffix)
-		if !ok || !isJobValue(n) {
-			continue
-		}
+	for suffix, n := range jobValues(t, dir.Path()) {
 		if !mayRead(t, n, p.auth) || n.NumChildren() > 0 || hasRunningGap(n, p.now) {
 			return nil, time.Time{}
 		}
 		end, _ := job.ParseNotBefore(n.Data())
-		certain = certain || suffix == job.LastRun || suffix == job.Expect || end > n.Stat().Mtime-maxGapDelay.Milliseconds()
+		recent := end > n.Stat().Mtime-maxGapDelay.Milliseconds()
+		certain = certain || suffix == job.LastRun || suffix == job.Expect || recent && isImplicit(dir)
 	}
 	if !certain {
 		return nil, time.Time{}
@@ -132,10 +129,22 @@ func (p *pruning) planJob(t *znode.Tree, dir *znode.Node) (deletion, time.Time) 
 	return func(ctx context.Context) error { return p.Jobs.Delete(ctx, j) }, changed
 }
 
+// isExpected reports whether j's expectation protects it. A punctual job is in service, however seldom it runs. An overdue
+// job's age counts from the start of its notice, so that a regular clean-up does not hide a missed run.
+func (p *pruning) isExpected(j *jobindex.Job) bool {
+	return j.Expect != 0 && (!j.Overdue(p.now) || !j.Overdue(p.since))
+}
+
+// isImplicit reports whether the leader has created dir as a missing parent. ZooKeeper clients create their parents
+// themselves, also as containers, and a znode such as "limit" below those may be an application's configuration.
+func isImplicit(dir *znode.Node) bool {
+	return dir.IsDirectory() && dir.TTL() != znode.ClientContainerTTL
+}
+
 // planSemaphore is planJob for a semaphore.
 func (p *pruning) planSemaphore(t *znode.Tree, dir *znode.Node) (deletion, time.Time) {
 	limit, ok := t.Get(znode.SemaphoreLimit(dir.Path()))
-	if !ok || kindOf(limit) != kindSemaphore {
+	if !ok || !isImplicit(dir) || kindOf(limit) != kindSemaphore {
 		return nil, time.Time{}
 	}
 	ops, err := planDelete(t, limit.Path(), p.auth, p.now)

@@ -12,6 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/lockkeeper/lockkeeper/barrier"
+	"github.com/lockkeeper/lockkeeper/data"
+	"github.com/lockkeeper/lockkeeper/internal/job"
 	"github.com/lockkeeper/lockkeeper/internal/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -225,6 +227,74 @@ func TestPruneDeletesOnlyOldJobsAndIdleSemaphores(t *testing.T) {
 	want := []string{
 		"certificate/last-check:job", "certificate/not-before:job", "done/own:value", "gap/not-before:job", "held/not-before:job",
 		"kazoo:empty", "rate/limit:value", "start/ready:double_barrier",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("remaining names (-want +got):\n%s", diff)
+	}
+}
+
+// prunableAt returns the names that would be pruned after the time later, with the minimum age.
+func (f fixture) prunableAt(later, age time.Duration) []string {
+	now := time.Now().Add(later)
+	p := &pruning{Names: f.Names, now: now, since: now.Add(-age), deletions: map[Entry]deletion{}}
+	names, _ := f.names(Query{Limit: 9}, func(q Query) (Page, error) { return f.walk(f.t.Context(), q, znode.Operator, p.describe) })
+	return names
+}
+
+func TestPruneSparesAnExpectedJobUntilItIsLongOverdue(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	f := newFixture(t)
+	f.create(string(job.EncodeExpect(90*day)), "quarterly/expect")
+	for later, want := range map[time.Duration]int{89 * day: 0, 119 * day: 0, 121 * day: 1} {
+		if got := f.prunableAt(later, 30*day); len(got) != want {
+			t.Errorf("prunable after %d days: %q; want %d names", later/day, got, want)
+		}
+	}
+}
+
+func TestPruneSparesTheConfigurationOfZooKeeperApplications(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	for dir, kind := range map[string]znode.Kind{"kazoo": znode.Persistent, "curator": znode.Container, "java": znode.Container} {
+		f.must(f.commit(t.Context(), []znode.Op{{Kind: znode.OpCreate, Path: "/" + dir, Node: kind, ACL: znode.OpenACL}}))
+		f.create("\x00\x00\x01\xf4", dir+"/limit")
+		f.create(fmt.Sprint(time.Now().UnixMilli()), dir+"/not-before")
+	}
+	f.create(`{"token":7,"start_ms":1000,"result":"succeeded"}`, "java/last-run")
+	if got := f.prunableAt(time.Hour, 0); !slices.Equal(got, []string{"java:job"}) {
+		t.Errorf("prunable: %q; want only the job with a recorded run", got)
+	}
+}
+
+func TestDeleteTakesTheNameOfAJobOrSemaphore(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ctx := t.Context()
+	f.create("1", "done/not-before", "held/not-before", "both/not-before", "busy/not-before")
+	f.create(string(job.EncodeExpect(time.Hour)), "done/expect")
+	f.create(fmt.Sprint(time.Now().Add(time.Hour).UnixMilli()), "gap/not-before")
+	f.create("\x00\x00\x00\x02", "idle/limit", "both/limit", "busy/limit", "gap/limit")
+	f.create("1000", "rate/limit", "done/own")
+	hidden := []znode.ACL{{Perms: znode.PermAll, Scheme: "digest", ID: "ann:x"}}
+	f.must(f.commit(ctx, []znode.Op{
+		{Kind: znode.OpCreate, Path: "/secret-job/not-before", Data: []byte("1"), ACL: hidden, Parents: true},
+		{Kind: znode.OpCreate, Path: "/secret-pool/limit", Data: []byte{0, 0, 0, 2}, ACL: hidden, Parents: true},
+	}))
+	f.must(f.Locks.Enqueue(ctx, lock.Request{Name: "held", TTL: time.Hour}))
+	f.must(f.Locks.EnqueuePermits(ctx, lock.PermitRequest{Request: lock.Request{Name: "busy", TTL: time.Hour}}))
+	for name, want := range map[string]error{
+		"done": nil, "idle": nil, "both": nil, "held": ErrInUse, "gap": ErrInUse, "busy": ErrInUse,
+		"rate": data.ErrNotFound, "secret-job": znode.ErrNoAuth, "secret-pool": znode.ErrNoAuth,
+	} {
+		if _, err := f.Delete(ctx, name); !errors.Is(err, want) {
+			t.Errorf("Delete(%q) = %v; want %v", name, err, want)
+		}
+	}
+	got, _ := f.names(Query{Limit: 9}, f.list)
+	want := []string{
+		"busy/limit:semaphore", "busy/not-before:job", "done/own:value", "gap/limit:semaphore", "gap/not-before:job",
+		"held/not-before:job", "rate/limit:value", "secret-job/not-before:protected", "secret-pool/limit:protected",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("remaining names (-want +got):\n%s", diff)
