@@ -73,6 +73,9 @@ func newFenceList(a *app) *cobra.Command {
 		if err := table.Flush(); err != nil {
 			return fmt.Errorf("print the list: %w", err)
 		}
+		if len(all.Fences) == 0 {
+			explainEmptyList(a, prefix)
+		}
 		if all.Next != "" {
 			fmt.Fprintln(a.stderr, "lockkeeper: there are more fences; raise --limit or give a longer PREFIX")
 		}

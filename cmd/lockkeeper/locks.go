@@ -171,6 +171,7 @@ func (l *nameList) printTable(ctx context.Context, a *app, limit int) error {
 		l.header += "\tMATCH"
 	}
 	fmt.Fprintln(table, l.header)
+	empty := true
 	for after := ""; limit > 0; {
 		page, err := l.fetchPage(ctx, after, limit)
 		if err != nil {
@@ -190,13 +191,24 @@ func (l *nameList) printTable(ctx context.Context, a *app, limit int) error {
 			return fmt.Errorf("print the list: %w", err)
 		}
 		limit -= len(page.entries)
+		empty = empty && len(page.entries) == 0
 		if after = page.Next; after == "" {
+			if empty {
+				explainEmptyList(a, l.prefix)
+			}
 			return nil
 		}
 	}
 	fmt.Fprintf(a.stderr, "lockkeeper: there are more %s; raise --limit or give a longer PREFIX\n",
 		strings.NewReplacer("-", " ", "stored", "names").Replace(l.route))
 	return nil
+}
+
+// explainEmptyList names the prefix, if any, of a list without entries. The user may have meant a subcommand: "jobs list".
+func explainEmptyList(a *app, prefix string) {
+	if prefix != "" {
+		fmt.Fprintf(a.stderr, "lockkeeper: no name in this list has the prefix %q; leave it out to list the other names\n", prefix)
+	}
 }
 
 // matchText describes the holder or waiter of an entry that matches --owner.
