@@ -134,11 +134,11 @@ func (a *API) serveCollection(g *gin.Context, l collection) {
 // If the last segment is an action of the collection, it is never part of the name, whatever the method. So
 // "GET /v1/locks/a/acquire" fails instead of returning the lock "a/acquire": a script that forgot "-X POST"
 // must not continue without a lock. If a name ends like an action, clients add a slash: "GET
-// /v1/locks/a/acquire/" returns the lock "a/acquire".
+// /v1/locks/a/acquire/" returns the lock "a/acquire". For a name of one segment, the slash is optional.
 func (l collection) find(method, rest string, response http.Header) (r *route, name string, err error) {
 	nameRoute := l[""][method]
 	if name, ok := strings.CutSuffix(rest, "/"); ok && nameRoute != nil {
-		if i := strings.LastIndexByte(name, '/'); i >= 0 && l[name[i:]] != nil {
+		if last := name[strings.LastIndexByte(name, '/')+1:]; l["/"+last] != nil {
 			return nameRoute, name, nil
 		}
 	}

@@ -30,6 +30,9 @@ func (c *Client) attempt(ctx context.Context, method, endpoint, path string, bod
 }
 
 func (c *Client) read(ctx context.Context, endpoint, path string) ([]byte, error) {
+	if c.waits {
+		return c.requestOnce(ctx, http.MethodGet, endpoint, path, nil)
+	}
 	for {
 		response, err := c.Request(ctx, http.MethodGet, endpoint, path, nil)
 		problem, ok := errors.AsType[*ProblemError](err)

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -39,6 +40,8 @@ type Client struct {
 	header    http.Header                           // see WithHeader
 	local     bool                                  // see Local
 	oneMember bool                                  // see Only
+	waits     bool                                  // see Waiting
+	answered  *atomic.Int64                         // index of the endpoint that has last answered Persist
 }
 
 // New returns a client that uses the CAs and credentials in files. proxy is like [http.Transport].Proxy.
@@ -61,12 +64,12 @@ func New(endpoints []string, files memberhttp.Files, proxy func(*http.Request) (
 			endpoints[i] = u.String()
 		}
 	}
-	return &Client{Endpoints: endpoints, users: users, http: c, proxy: transport.Proxy}, nil
+	return &Client{Endpoints: endpoints, users: users, http: c, proxy: transport.Proxy, answered: new(atomic.Int64)}, nil
 }
 
 // Only returns a client for a single endpoint that is meant to be one member. It sends each request once.
 func (c *Client) Only(endpoint string) *Client {
-	return &Client{Endpoints: []string{endpoint}, users: c.users, http: c.http, proxy: c.proxy, oneMember: true}
+	return &Client{Endpoints: []string{endpoint}, users: c.users, http: c.http, proxy: c.proxy, oneMember: true, answered: new(atomic.Int64)}
 }
 
 // WithHeader returns a client that adds a header to each request.
@@ -81,6 +84,13 @@ func (c *Client) Local() *Client {
 	local := *c
 	local.local = true
 	return &local
+}
+
+// Waiting returns a client for reads that wait at the member. It sends no copies of a slow read.
+func (c *Client) Waiting() *Client {
+	waiting := *c
+	waiting.waits = true
+	return &waiting
 }
 
 // Do sends a request to the first member that can answer it, and decodes the response into result, which
@@ -357,8 +367,8 @@ func RoutePath(collection, name, action string) string {
 	switch {
 	case action != "":
 		path += "/" + action
-	case slices.Contains(routeActions[collection], parts[len(parts)-1]):
-		path += "/" // marks the last segment as part of the name
+	case len(parts) > 1 && slices.Contains(routeActions[collection], parts[len(parts)-1]):
+		path += "/" // marks the last segment as part of the name; members up to 0.5.0 reject it after a single segment
 	}
 	return path
 }

@@ -223,6 +223,9 @@ func TestRoutePathOfNamesThatEndLikeActions(t *testing.T) {
 				continue
 			}
 			found++
+			if got := RoutePath(m[1], m[2], ""); strings.HasSuffix(got, "/") {
+				t.Errorf("the path of %q in %s is %s; earlier members reject the slash", m[2], m[1], got)
+			}
 			if got := RoutePath(m[1], "a/"+m[2], ""); !strings.HasSuffix(got, "/") {
 				t.Errorf("the path of %q in %s is %s; want a slash at its end", "a/"+m[2], m[1], got)
 			}

@@ -21,13 +21,15 @@ const (
 
 // Persist is [Client.Do] for a request that must outlast the failure of a member or a change of the leader. It tries the
 // members in turn, until one executes or rejects the request, or ctx ends. An attempt may take any time while its member
-// is ready. body returns the body of the next attempt, and may be nil.
+// is ready. body returns the body of the next attempt, and may be nil. Persist begins with the member that has answered
+// its last call, so that a silent member does not delay each keepalive.
 func (c *Client) Persist(ctx context.Context, method, path string, body func() any, result any) error {
 	errs := make([]error, len(c.Endpoints)) // the last one of each member
 	uncertain, limit := false, readyLimit
+	first := int(c.answered.Load())
 	for turn := 0; ctx.Err() == nil; turn++ {
-		i := turn % len(c.Endpoints)
-		if turn == 1 && i == 1 {
+		i := (first + turn) % len(c.Endpoints)
+		if turn == 1 && i != first {
 			checkCtx, cancel := context.WithTimeout(ctx, readyLimit)
 			err := c.compareClusters(checkCtx)
 			cancel()
@@ -40,7 +42,12 @@ func (c *Client) Persist(ctx context.Context, method, path string, body func() a
 		if err == nil {
 			var maybeDone bool
 			maybeDone, err = c.whileReady(ctx, method, c.Endpoints[i], path, body, result)
-			if err == nil || IsFinal(err) && !isBusy(err) {
+			if err == nil || IsFinal(err) && !isTemporary(err) {
+				if uncertain && isDenial(err) { // the earlier attempt may still have been executed
+					errs = append(errs, WithEndpoint(c.Endpoints[i], err))
+					break
+				}
+				c.answered.Store(int64(i))
 				return err
 			}
 			uncertain = uncertain || maybeDone
@@ -48,7 +55,7 @@ func (c *Client) Persist(ctx context.Context, method, path string, body func() a
 		if errs[i] == nil || ctx.Err() == nil {
 			errs[i] = WithEndpoint(c.Endpoints[i], err)
 		}
-		if i == len(c.Endpoints)-1 {
+		if (turn+1)%len(c.Endpoints) == 0 {
 			limit = min(2*limit, maxUnready)
 			clock.Sleep(ctx, retryPause)
 		}
@@ -60,8 +67,22 @@ func (c *Client) Persist(ctx context.Context, method, path string, body func() a
 	return UnavailableError(errs)
 }
 
-// isBusy reports whether a member has refused a request because of its own load.
-func isBusy(err error) bool { return HasCode(err, "too_many_requests", "too_many_waits") }
+// isTemporary reports whether a member or a proxy has refused a request because of its own load, or a proxy has no route,
+// as while it or the member restarts.
+func isTemporary(err error) bool {
+	if other, ok := errors.AsType[*notMemberError](err); ok {
+		return other.status == http.StatusNotFound || other.status == http.StatusTooManyRequests
+	}
+	return HasCode(err, "too_many_requests", "too_many_waits")
+}
+
+// isDenial reports whether a request was rejected before a member evaluated it: by a proxy, or for its credentials.
+func isDenial(err error) bool {
+	if problem, ok := errors.AsType[*ProblemError](err); ok {
+		return problem.Status == http.StatusUnauthorized || problem.Status == http.StatusForbidden
+	}
+	return err != nil
+}
 
 // HasCode reports whether err is a [*ProblemError] with one of the codes.
 func HasCode(err error, codes ...string) bool {
