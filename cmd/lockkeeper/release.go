@@ -43,11 +43,14 @@ type releaseOptions struct {
 func newRelease(a *app) *cobra.Command {
 	r := &releaseOptions{}
 	cmd := &cobra.Command{
-		Use:   "release {NAME --force | --ticket TICKET}",
-		Short: "Take a lock or permits from their holder, or release a lock of 'lockkeeper acquire'",
-		Long: "Release takes a lock from its holder and gives it to the next waiter. The holder is notified, but its\n" +
+		Use:   "release {--ticket TICKET | NAME --force}",
+		Short: "Release a lock of 'lockkeeper acquire', or take a lock or permits from their holder",
+		Long: "With --ticket, release frees your own lock from 'lockkeeper acquire'. It exits with 3 if that lock has expired\n" +
+			"or was taken from you.\n\n" +
+			"With --force, it takes a lock from its holder and gives it to the next waiter. The holder is notified, but its\n" +
 			"process may continue to work: make sure that it is dead, or that its writes are fenced. 'lockkeeper inspect NAME'\n" +
-			"shows its last keepalive. If that is recent, release prints a warning, and still takes the lock.\n\n" +
+			"shows its last keepalive. If that is recent, or if the hold is a reservation of 'lockkeeper acquire', release\n" +
+			"prints a warning, and still takes the lock.\n\n" +
 			"A ZooKeeper client does not notice the release, and continues as the holder. It does notice the end of its\n" +
 			"session: --close-session also closes the holder's session, with all its other locks and ephemeral znodes.\n\n" +
 			"Release affects only the hold that it has read. If the lock changes hands meanwhile, the new holder\n" +
@@ -55,12 +58,10 @@ func newRelease(a *app) *cobra.Command {
 			"If several readers hold the lock, release takes only the first one's hold, and the others keep theirs.\n" +
 			"--token selects another reader; 'lockkeeper inspect NAME' shows the tokens.\n\n" +
 			"With --semaphore, it takes all permits of one hold of the semaphore NAME. If there are several holds,\n" +
-			"--token selects one; 'lockkeeper inspect NAME --semaphore' shows the tokens.\n\n" +
-			"With --ticket, it releases your own lock from 'lockkeeper acquire'. It exits with 3 if that lock has expired\n" +
-			"or was taken from you.",
-		Example: "  lockkeeper release orders/42 --force --reason 'host-7 is gone'\n" +
-			"  lockkeeper release encoders --semaphore --token 4294967311 --force\n" +
-			"  lockkeeper release --ticket \"$ticket\"",
+			"--token selects one; 'lockkeeper inspect NAME --semaphore' shows the tokens.",
+		Example: "  lockkeeper release --ticket \"$ticket\"\n" +
+			"  lockkeeper release orders/42 --force --reason 'host-7 is gone'\n" +
+			"  lockkeeper release encoders --semaphore --token 4294967311 --force",
 		Args:              releaseArgs,
 		ValidArgsFunction: completeLocks(a),
 	}
@@ -75,7 +76,8 @@ func newRelease(a *app) *cobra.Command {
 		case cmd.Flags().Changed("ticket"):
 			return runReleaseTicket(ctx, a, cfg, c, *ticket)
 		case !r.force:
-			return &exit.UsageError{Err: errors.New("release takes a lock from a holder that may still be working; confirm with --force")}
+			return &exit.UsageError{Err: errors.New("to release your own lock, run 'lockkeeper release --ticket TICKET' with the ticket from 'lockkeeper acquire'; " +
+				"to take a lock from a holder that may still be working, confirm with --force")}
 		case cmd.Flags().Changed("token") && r.token <= 0:
 			return &exit.UsageError{Err: errors.New("--token: must be greater than 0; 'lockkeeper inspect NAME' shows tokens")}
 		}

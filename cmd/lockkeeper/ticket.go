@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -50,7 +51,7 @@ func newRenew(a *app) *cobra.Command {
 	}
 	ticket := cmd.Flags().String("ticket", "", "the `ticket` that 'lockkeeper acquire' has printed (required)")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
-		if *ticket == "" {
+		if strings.TrimSpace(*ticket) == "" {
 			return noTicketError()
 		}
 		hold, err := renewTicket(ctx, c, *ticket)
@@ -91,7 +92,10 @@ func releaseTicket(ctx context.Context, c *restclient.Client, ticket string) (do
 	return done, explainLoss(err)
 }
 
-func ticketPath(ticket string) string { return "/v1/tickets/" + url.PathEscape(ticket) }
+// ticketPath ignores white space around the ticket, such as the line end of a file.
+func ticketPath(ticket string) string {
+	return "/v1/tickets/" + url.PathEscape(strings.TrimSpace(ticket))
+}
 
 func explainLoss(err error) error {
 	if !restclient.HasCode(err, "no_ticket", "hold_lost", "session_lost", "not_held") {
@@ -105,7 +109,7 @@ func explainLoss(err error) error {
 
 // runReleaseTicket is 'lockkeeper release --ticket'.
 func runReleaseTicket(ctx context.Context, a *app, cfg *clientConfig, c *restclient.Client, ticket string) error {
-	if ticket == "" {
+	if strings.TrimSpace(ticket) == "" {
 		return noTicketError()
 	}
 	done, err := releaseTicket(ctx, c, ticket)
@@ -123,7 +127,7 @@ func runReleaseTicket(ctx context.Context, a *app, cfg *clientConfig, c *restcli
 func releaseArgs(cmd *cobra.Command, args []string) error {
 	fs := cmd.Flags()
 	if !fs.Changed("ticket") {
-		return oneArg("name the lock", "orders/42 --force")(cmd, args)
+		return oneArg("give the --ticket of your own lock; or, to take a lock from its holder, name the lock", "orders/42 --force")(cmd, args)
 	}
 	if len(args) > 0 || slices.ContainsFunc([]string{"force", "close-session", "reason", "semaphore", "token"}, fs.Changed) {
 		return errors.New("--ticket: selects your own hold; leave out NAME and the flags of a forced release")
