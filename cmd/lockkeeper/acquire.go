@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,8 +18,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
-	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -61,6 +58,8 @@ func newAcquire(a *app) *cobra.Command {
 		Long: "Acquire waits for the lock NAME, prints a ticket, and exits. The lock stays held until 'lockkeeper release\n" +
 			"--ticket' releases it, or until --ttl has passed. 'lockkeeper renew' starts that time again, and prints the\n" +
 			"fencing token.\n\n" +
+			"It waits in short requests, so it keeps its place in the queue behind a proxy. It leaves the queue after --wait,\n" +
+			"SIGINT or SIGTERM.\n\n" +
 			"Nothing stops your work when the TTL ends: the next client gets the lock. For a single command, use\n" +
 			"'lockkeeper lock', which ends the command in time.\n\n" + acquireExitHelp,
 		Example: "  ticket=$(lockkeeper acquire staging --ttl 1h --wait 30m --reason 'release 42') || exit\n" +
@@ -150,87 +149,28 @@ var errNotAcquired = errors.New("not acquired")
 func (q *acquisition) run(ctx context.Context) error {
 	hold, err := q.await(ctx)
 	switch {
-	case err == nil:
-	case ctx.Err() != nil:
-		return fmt.Errorf("interrupted while waiting for lock %q", q.name)
 	case exit.Code(err) == exit.Uncertain:
 		return fmt.Errorf("lock %q may stay held for %v: %w", q.name, min(q.ttl, waitingTTL), err)
-	default:
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("interrupted while waiting for lock %q", q.name)
+	case err != nil:
 		return err
 	}
 	if err = q.keep(ctx, hold); err == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.members.timeout)
-	defer cancel()
-	if _, failed := releaseTicket(ctx, q.client, hold.Ticket); failed != nil && exit.Code(failed) != exit.NotFound {
+	if q.leave(ctx, hold) != nil {
 		return exit.With(exit.Uncertain, fmt.Errorf("%w\nLock %q may stay held for %v; run 'lockkeeper release --ticket %s'",
 			err, q.name, q.ttl, hold.Ticket))
 	}
 	return fmt.Errorf("lock %q was granted, but is not held any more: %w", q.name, err)
 }
 
-// await returns the hold, which has waitingTTL at most. The member keeps the session alive during the wait, and removes
-// the waiter when the connection closes.
-func (q *acquisition) await(ctx context.Context) (*ticketHold, error) {
-	end := time.Now().Add(q.wait)
-	limited := q.try || q.wait > 0
-	if err := q.announce(ctx); err != nil {
-		return nil, err
-	}
-	if limited {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, max(0, time.Until(end))+q.members.timeout)
-		defer cancel()
-	}
-	host, _ := os.Hostname() // only shown to people
-	for longest := !limited; ; {
-		id, attempt := rand.Text(), 0
-		request := func() any {
-			attempt++
-			wait := max(0, time.Until(end)).String()
-			if longest {
-				wait = "forever"
-			}
-			return map[string]any{
-				"request_id": id, "attempt": attempt, "wait": wait, "ttl": min(q.ttl, waitingTTL).String(),
-				"owner": cmp.Or(q.owner, defaultOwner(host)), "reason": q.reason, "labels": lifetime.Reservation(host),
-			}
-		}
-		hold := &ticketHold{}
-		err := q.client.Persist(ctx, http.MethodPost, restclient.LockPath(q.name, "acquire"), request, hold)
-		problem, _ := errors.AsType[*restclient.ProblemError](err)
-		switch held := restclient.HasCode(err, "lock_held"); {
-		case held && q.try:
-			return nil, fmt.Errorf("%w: %s; to wait, leave out --try", errNotAcquired, terminal.Printable(problem.Detail))
-		case held && limited && !time.Now().Before(end):
-			return nil, fmt.Errorf("%w within %v (--wait): %s", errNotAcquired, q.wait, terminal.Printable(problem.Detail))
-		case held, restclient.HasCode(err, "session_lost", "request_ended"): // the place in the queue is gone
-			longest = !limited
-		case problem != nil && problem.Field == "wait" && !longest: // --wait is above the member's --max-wait
-			longest = true
-		default:
-			return hold, err
-		}
-	}
-}
-
-// announce checks that the cluster answers, and says who holds the lock. Later failures of members only prolong the wait.
-func (q *acquisition) announce(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, q.members.timeout)
-	defer cancel()
-	var l lockView
-	if err := q.client.Persist(ctx, http.MethodGet, restclient.LockPath(q.name, "")+"?limit=1", nil, &l); err != nil {
-		return err
-	}
-	if l.Holder != nil && !q.try {
-		fmt.Fprintf(q.app.stderr, "lockkeeper: waiting for lock %q, held by %s\n", q.name, l.Holder.who())
-	}
-	return nil
-}
-
 // keep raises the TTL of a hold, confirms the hold, and prints it.
 func (q *acquisition) keep(ctx context.Context, hold *ticketHold) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	ctx, cancel := context.WithTimeout(ctx, q.members.timeout)
 	defer cancel()
 	if err := q.raiseTTL(ctx, hold.Session); err != nil {

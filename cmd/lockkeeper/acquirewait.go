@@ -1,0 +1,162 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
+)
+
+// longestRound is the longest time between two keepalives of a waiter. It is below the usual time limits of proxies.
+const longestRound = waitingTTL / 3
+
+// await returns the hold, which has waitingTTL at most. After an error, the waiter has left the queue, unless the
+// error has the code [exit.Uncertain].
+func (q *acquisition) await(ctx context.Context) (*ticketHold, error) {
+	end := time.Now().Add(q.wait)
+	holder, err := q.readHolder(ctx) // checks that the cluster answers; later failures of members only prolong the wait
+	if err != nil {
+		return nil, err
+	}
+	if holder != nil && !q.try {
+		fmt.Fprintf(q.app.stderr, "lockkeeper: waiting for lock %q, held by %s\n", q.name, holder.who())
+	}
+	waitCtx := ctx
+	if q.try || q.wait > 0 {
+		var cancel context.CancelFunc
+		waitCtx, cancel = context.WithDeadline(ctx, end)
+		defer cancel()
+	}
+	for ctx.Err() == nil {
+		hold, err := q.enqueue(waitCtx)
+		if err == nil {
+			err = q.waitOrLeave(waitCtx, hold)
+		}
+		switch {
+		case exit.Code(err) == exit.Uncertain:
+			return nil, err
+		case errors.Is(err, context.DeadlineExceeded):
+			return nil, q.timeUpError(ctx)
+		case !restclient.HasCode(err, "session_lost", "request_ended"): // after these, the place in the queue is gone
+			return hold, err
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// readHolder returns the lock's holder, or nil.
+func (q *acquisition) readHolder(ctx context.Context) (*queueEntry, error) {
+	ctx, cancel := context.WithTimeout(ctx, q.members.timeout)
+	defer cancel()
+	var l lockView
+	err := q.client.Persist(ctx, http.MethodGet, restclient.LockPath(q.name, "")+"?limit=1", nil, &l)
+	return l.Holder, err
+}
+
+func (q *acquisition) timeUpError(ctx context.Context) error {
+	state := "was held"
+	if holder, err := q.readHolder(ctx); err == nil && holder != nil {
+		state = fmt.Sprintf("is held by %s since %s", holder.who(), holder.Since.Format(time.RFC3339))
+		if holder.State == "resting" {
+			state = "is in its lock-delay, because its holder's session has expired"
+		}
+	}
+	return fmt.Errorf("%w within %v (--wait): lock %q %s", errNotAcquired, q.wait, q.name, state)
+}
+
+// enqueue joins the queue in a new session; with --try, only if the lock is free. It continues for --timeout after the end
+// of ctx, because the caller needs the ticket to leave the queue.
+func (q *acquisition) enqueue(ctx context.Context) (*ticketHold, error) {
+	longer, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	giveUp := func() { cancel(context.DeadlineExceeded) }
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(q.members.timeout, giveUp) })
+	defer stop()
+	action := "enqueue"
+	if q.try {
+		action = "acquire"
+	}
+	host, _ := os.Hostname() // only shown to people
+	id, attempt := rand.Text(), 0
+	request := func() any {
+		attempt++
+		return map[string]any{
+			"request_id": id, "attempt": attempt, "ttl": min(q.ttl, waitingTTL).String(),
+			"owner": cmp.Or(q.owner, defaultOwner(host)), "reason": q.reason, "labels": lifetime.Reservation(host),
+		}
+	}
+	hold := &ticketHold{}
+	err := q.client.Persist(longer, http.MethodPost, restclient.LockPath(q.name, action), request, hold)
+	if problem, ok := errors.AsType[*restclient.ProblemError](err); ok && problem.Code == "lock_held" {
+		return nil, fmt.Errorf("%w: %s; to wait, leave out --try", errNotAcquired, terminal.Printable(problem.Detail))
+	}
+	return hold, err
+}
+
+// waitOrLeave updates hold until it is granted. If ctx ends or a keepalive is rejected, it leaves the queue.
+func (q *acquisition) waitOrLeave(ctx context.Context, hold *ticketHold) error {
+	for hold.State != "held" {
+		err := q.waitOneRound(ctx, hold)
+		if err == nil {
+			continue
+		}
+		gone := exit.Code(err) == exit.NotFound
+		err = cmp.Or(ctx.Err(), err)
+		if gone {
+			return err
+		}
+		if failed := q.leave(ctx, hold); failed != nil {
+			return exit.With(exit.Uncertain, fmt.Errorf("leave the queue: %w", failed))
+		}
+		return err
+	}
+	return nil
+}
+
+// waitOneRound waits with the ticket for up to a third of the TTL, and then sends a keepalive. The keepalive also reports
+// the grant or the loss of the place, so a failed wait costs only time.
+func (q *acquisition) waitOneRound(ctx context.Context, hold *ticketHold) error {
+	ttl, err := time.ParseDuration(hold.TTL)
+	if err != nil {
+		return fmt.Errorf("read the session's TTL: %w", err)
+	}
+	length := min(ttl/3, longestRound)
+	round, cancel := context.WithTimeout(ctx, length)
+	defer cancel()
+	wait := func(limit string) error {
+		return q.client.Waiting().Persist(round, http.MethodGet, ticketPath(hold.Ticket)+"?wait="+url.QueryEscape(limit), nil, hold)
+	}
+	waitErr := wait((length * 3 / 4).String()) // leaves time for the answer
+	if problem, ok := errors.AsType[*restclient.ProblemError](waitErr); ok && problem.Field == "wait" {
+		waitErr = wait("forever") // the member's --max-wait is shorter
+	}
+	if hold.State == "held" {
+		return nil
+	}
+	request := func() any { return map[string]string{"session": hold.Session} } // earlier members reject a token
+	err = q.client.Persist(ctx, http.MethodPost, restclient.LockPath(q.name, "keepalive"), request, hold)
+	if err == nil && waitErr != nil && hold.State != "held" {
+		<-round.Done() // the next wait may fail at once, too
+	}
+	return err
+}
+
+// leave gives up the place in the queue, or the lock, also after the end of ctx.
+func (q *acquisition) leave(ctx context.Context, hold *ticketHold) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.members.timeout)
+	defer cancel()
+	if _, err := releaseTicket(ctx, q.client, hold.Ticket); exit.Code(err) != exit.NotFound {
+		return err
+	}
+	return nil
+}
