@@ -29,6 +29,7 @@ type sessionView struct {
 	Protocol string            `json:"protocol"`
 	Address  string            `json:"address"`
 	Client   string            `json:"client"`
+	OneShot  bool              `json:"one_shot"`
 
 	AgeMS       *int64 `json:"keepalive_age_ms"`  // nil: not known
 	SilentMS    *int64 `json:"silent_ms"`         // time since a takeover without a keepalive; nil: does not apply
@@ -206,7 +207,8 @@ func (s *sessionView) printLiveness(table io.Writer) {
 }
 
 // warnIfAlive warns if a session's client is probably still working, or if that is not known. Clients send a
-// keepalive after each third of their TTL, so the last one of a live client is younger than half of the TTL.
+// keepalive after each third of their TTL, so the last one of a live client is younger than half of the TTL. A
+// reservation sends none while its work runs.
 func warnIfAlive(ctx context.Context, a *app, c *restclient.Client, session string) {
 	ctx, cancel := restclient.WithShare(ctx, 3)
 	defer cancel()
@@ -216,11 +218,15 @@ func warnIfAlive(ctx context.Context, a *app, c *restclient.Client, session stri
 		who += " at " + terminal.Printable(s.Address)
 	}
 	switch {
+	case lifetime.IsReservation(s.Labels):
+		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s has a reservation from 'lockkeeper acquire' and may still be working; stop its work, unless its writes are fenced\n", who)
 	case s.AgeMS != nil && *s.AgeMS <= s.TTLMS/2:
 		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s sent a keepalive %s and may still be working; stop it, unless its writes are fenced\n", who, s.keepAliveText())
 	case s.SilentMS != nil && *s.SilentMS <= s.TTLMS/2:
 		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s may still be working: the leader took over only %s ago\n", who, millisText(*s.SilentMS))
 	case s.AgeMS == nil && s.SilentMS == nil && exit.Code(s.err) != exit.NotFound:
 		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s may still be working; its last keepalive is not known: %s\n", who, s.whyUnknown())
+	case s.OneShot: // 'lockkeeper acquire' of 0.5.0 does not mark its session
+		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s may still be working: its hold may be a reservation, which sends no keepalives\n", who)
 	}
 }

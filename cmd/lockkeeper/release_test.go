@@ -2,10 +2,12 @@ package main
 
 import (
 	"bytes"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -87,4 +89,26 @@ func TestReleaseChecksTheSessionIfTheAnswerToItsCloseIsLost(t *testing.T) {
 		}
 		proxy.Close()
 	}
+}
+
+func TestReleaseWarnsOfASilentReservation(t *testing.T) {
+	t.Parallel()
+	s := newPipelineScene(t)
+	s.forward.ModifyResponse = func(r *http.Response) error { // 50 minutes have passed
+		body, err := io.ReadAll(r.Body)
+		r.Body.Close()
+		body = regexp.MustCompile(`"keepalive_age_ms":\d+|"keepalive_unknown":"[^"]*"`).ReplaceAll(body, []byte(`"keepalive_age_ms":3000000`))
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		r.Header.Del("Content-Length")
+		return err
+	}
+	proxy := httptest.NewServer(s.forward)
+	defer proxy.Close()
+	args := []string{"acquire", "marked", "--ttl", "1h", "--timeout", "1m", "--endpoints", s.member}
+	if err := run(t.Context(), args, nil, io.Discard, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	wantReleaseWarning(t, proxy.URL, "has a reservation", "marked", "--timeout", "1m")
+	s.call(http.MethodPost, "/v1/locks/unmarked/acquire?ttl=1h") // as the command of 0.5.0 does
+	wantReleaseWarning(t, proxy.URL, "may be a reservation", "unmarked", "--timeout", "1m")
 }
