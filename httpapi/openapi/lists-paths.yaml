@@ -169,12 +169,14 @@
         default: {$ref: "#/components/responses/Problem"}
   /v1/stored/{name}:
     parameters:
-      - {name: name, in: path, required: true, description: A name from the list of stored names., schema: {type: string}}
+      - {name: name, in: path, required: true, description: A stored name or the name of a job or semaphore., schema: {type: string}}
     delete:
       operationId: deleteStored
       tags: [data]
       summary: Delete a stored name that is not in use
-      description: The names below it stay. Needs the role operator.
+      description: |
+        The names below it stay. If the name is only their directory, the request deletes the job and the idle
+        semaphore of that name. Needs the role operator.
       responses:
         "200": {$ref: "#/components/responses/Deleted"}
         "404": {$ref: "#/components/responses/NoValue"}
@@ -210,7 +212,8 @@
       summary: Delete old jobs and idle semaphores
       description: |
         Deletes one page of them, and lists those that it has deleted. It spares names that are in use or
-        change meanwhile, and jobs whose gap is not over. Needs the role operator.
+        change meanwhile, and jobs whose gap is not over. A job with an expectation stays until it has been
+        overdue for unchanged_for. Needs the role operator.
       responses:
         "200": {$ref: "#/components/responses/PrunePage"}
         "400": {$ref: "#/components/responses/BadRequest"}
