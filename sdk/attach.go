@@ -90,14 +90,17 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 		}
 		return
 	}
-	sent := k.lastSent
+	sent, ttl := k.lastSent, time.Duration(answer.TTLMS)*time.Millisecond
 	if k.frame.Kind == wire.Open {
 		sent = k.firstSent // the first attempt may have opened the session, and the TTL would count from then
+		if st.lastOverdue > sent && c.cfg.clock()-sent > ttl/2 {
+			st.fail(errMemberSilent) // this session would begin in jeopardy; the next stream opens another
+			return
+		}
 		s.id.Store(answer.Session)
 		c.byID[s.ID()] = s
 		close(s.opened)
 	}
-	ttl := time.Duration(answer.TTLMS) * time.Millisecond
 	if ttl < s.TTL() { // for example after a restore: the snapshot can have an earlier, shorter TTL
 		s.lastRenewal.Store(int64(sent))
 		s.deadline.Store(min(s.deadline.Load(), int64(sent+ttl-ttl/1000)))
@@ -107,7 +110,7 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 		c.cfg.log.Warn("the service changed the TTL", "session", s.ID(), "asked", asked, "granted", granted)
 	}
 	s.phase, s.attached = sessionAttached, c.cfg.clock()
-	c.attachTimedOut = false
+	st.hasAttached = true
 	c.renewLocked(s, sent)
 	if err := s.endCause(); err != nil && isLoss(err) { // the answer came after the deadline
 		c.abandonSessionLocked(s, err)

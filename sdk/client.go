@@ -42,9 +42,8 @@ type Client struct {
 	limitWarnAt    map[string]time.Duration     // by error code, when the client may warn of that limit again, by its clock
 	raisedTTL      time.Duration                // the longest TTL that a session has reached with WithTTLMax; new sessions start with it
 	nextCheck      time.Duration                // when keepAliveLoop must run again, by the client's clock; 0: no session is open
-	slowAnswer     time.Duration                // how long members have recently needed for a renewal; see noteAnswerTime
-	attachTimedOut bool                         // the client has left a member during an attach, and no session was attached since
-	paused         time.Duration                // how long the process was paused, not yet reported to the service
+	patience       patience
+	paused         time.Duration // how long the process was paused, not yet reported to the service
 
 	clusterID, clusterIDFrom string // the cluster of the first member that reported one, and the endpoint of that member
 }
@@ -113,11 +112,12 @@ func (c *Client) Mutex(name string, opts ...LockOption) *Mutex {
 // Owner returns the name that other clients see as the owner of this client's locks.
 func (c *Client) Owner() string { return c.cfg.owner }
 
-// Endpoint returns the URL of the member that the client is connected to, or "" while it is not connected.
+// Endpoint returns the URL of the member that the client is connected to, or "" while it is not connected or that
+// member's answer is overdue.
 func (c *Client) Endpoint() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stream == nil {
+	if c.stream == nil || c.stream.overdue {
 		return ""
 	}
 	return c.stream.endpoint

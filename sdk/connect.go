@@ -38,13 +38,9 @@ var (
 
 // connectLoop keeps the client connected until the client ends.
 func (c *Client) connectLoop() {
-	at := rand.IntN(len(c.endpoints))
+	st, at := c.connect(c.ctx, rand.IntN(len(c.endpoints)), true)
 	brief := 0 // number of streams in a row that have failed within briefStream
-	for first := true; ; first = false {
-		st, i := c.connect(at, first)
-		if st == nil {
-			return
-		}
+	for st != nil {
 		c.cfg.log.Info("connected", "endpoint", st.endpoint)
 		c.onConnect(st)
 		if c.cfg.onConnect != nil {
@@ -56,9 +52,12 @@ func (c *Client) connectLoop() {
 			close(c.connected)
 		}
 		began := c.cfg.clock()
-		c.serveStream(st)
+		next, nextAt := c.serveStream(st, at+1)
 		c.onDisconnect(st)
 		if c.ctx.Err() != nil {
+			if next != nil {
+				_ = next.transport.Close()
+			}
 			return
 		}
 		if errors.Is(st.err, errMemberGoing) {
@@ -70,11 +69,15 @@ func (c *Client) connectLoop() {
 		if c.cfg.clock()-began >= briefStream {
 			brief = 0
 		}
+		if next != nil {
+			st, at = next, nextAt
+			continue
+		}
 		// Each stream costs a commit for each session. So after one brief stream for each endpoint, the client pauses.
 		if extra := brief - len(c.endpoints); extra > 0 && !c.backOff(c.ctx, extra-1) {
 			return
 		}
-		at = i + 1
+		st, at = c.connect(c.ctx, at+1, false)
 	}
 }
 
@@ -90,9 +93,12 @@ func (c *Client) backOff(ctx context.Context, failures int) bool {
 	return clock.Sleep(ctx, pause/2+rand.N(pause/2+1))
 }
 
-// serveStream runs the stream's reader and writer until the stream fails.
-func (c *Client) serveStream(st *stream) {
+// serveStream runs the stream's reader and writer until the stream fails. It returns the result of replaceIfSlow.
+// The old stream is closed by then, because attaches over two streams could commit in either order.
+func (c *Client) serveStream(st *stream, at int) (next *stream, nextAt int) {
+	ctx, cancel := context.WithCancel(c.ctx)
 	var wg sync.WaitGroup
+	wg.Go(func() { next, nextAt = c.replaceIfSlow(ctx, st, at) })
 	wg.Go(func() { c.writeLoop(st) })
 	wg.Go(func() { c.readLoop(st) })
 	select {
@@ -101,18 +107,20 @@ func (c *Client) serveStream(st *stream) {
 		st.fail(context.Cause(c.ctx))
 	}
 	_ = st.transport.Close() // the stream has failed already
+	cancel()
 	wg.Wait()
+	return next, nextAt
 }
 
 // connect dials until a member answers, beginning with the endpoint whose index is at. It returns the stream
-// and the index of its endpoint, or nil if the client ends first.
+// and the index of its endpoint, or nil if ctx ends first.
 //
 // Only the first round for the client's first stream prefers a near member. Later, that may be the one that has failed.
-func (c *Client) connect(at int, firstStream bool) (*stream, int) {
+func (c *Client) connect(ctx context.Context, at int, firstStream bool) (*stream, int) {
 	began := c.cfg.clock()
 	rejections, warned := 0, false
 	for failures := 0; ; failures++ {
-		if st, i := c.dialRound(at, firstStream && failures == 0); st != nil {
+		if st, i := c.dialRound(ctx, at, firstStream && failures == 0); st != nil {
 			return st, i
 		}
 		if err := c.rejection(); err == nil {
@@ -124,7 +132,7 @@ func (c *Client) connect(at int, firstStream bool) (*stream, int) {
 			warned = true
 			c.cfg.waitLog.Warn("calls wait for a connection", "err", c.unreachableError(nil))
 		}
-		if !c.backOff(c.ctx, failures) {
+		if !c.backOff(ctx, failures) {
 			return nil, 0
 		}
 	}

@@ -87,6 +87,9 @@ func (c *Client) reportRejection(err error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.stream != nil { // its slow member may still answer the calls
+		return
+	}
 	for _, s := range c.sessions {
 		if s.id.Load() == 0 {
 			c.endSessionLocked(s, err)

@@ -100,14 +100,17 @@ func TestKeepAliveDoesNotRenewASessionThatIsStillBeingAttached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newSlowMember(wire.Attach, wire.Touch)
 		m.ttl = 3 * time.Second
-		c := m.client(t)
+		c := m.client(t, WithEagerRenewal())
 		s, opened := open(t, c), time.Now()
 		c.mu.Lock()
-		c.noteAnswerTime(time.Second) // the client now sends a keepalive before the attach times out
+		c.patience.timedOut() // the keepalive is now answered before the attach times out
 		c.mu.Unlock()
 		time.Sleep(time.Second / 10)
 		m.cut()
 		<-m.received
+		if _, err := c.OpenSession(t.Context()); err != nil { // keepalives begin when the stream has a session
+			t.Fatal(err)
+		}
 		<-m.received
 		m.answer(wire.Touch)
 		wantDeadline(t, s, opened, m.ttl)

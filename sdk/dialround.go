@@ -40,10 +40,10 @@ type dialRound struct {
 
 // dialRound runs a round that begins with the endpoint whose index is at. It returns the stream and the index of its
 // endpoint. If no member answers, the stream is nil.
-func (c *Client) dialRound(at int, near bool) (*stream, int) {
+func (c *Client) dialRound(ctx context.Context, at int, near bool) (*stream, int) {
 	n := len(c.endpoints)
 	r := &dialRound{client: c, first: at, near: near, results: make(chan dialResult), errs: make([]error, n), cancelExtra: func() {}}
-	ctx, cancel := context.WithCancel(c.ctx)
+	ctx, cancel := context.WithCancel(ctx)
 	won := r.run(ctx)
 	cancel()
 	for range r.open + r.extras {

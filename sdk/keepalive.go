@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -9,15 +10,8 @@ import (
 )
 
 const (
-	clockInterval        = 250 * time.Millisecond // between checks of the deadlines; timers do not count suspended time
-	minPause             = time.Second            // if a check is late by more than this, the process was paused
-	maxKeepAliveInterval = 10 * time.Second       // applies even with long TTLs, because members close silent streams
-	minAnswerTimeout     = 500 * time.Millisecond // lower bound of the timeout for the answer to a keepalive
-	slowAnswerTimeout    = time.Second            // that lower bound if members have been slow
-	slowFactor           = 16                     // between a recent answer's time and the longest that a slow member may need
-	maxAnswerTimeout     = 5 * time.Second        // upper bound of that timeout
-	firstAnswerTimeout   = DefaultTTL / 6         // that timeout without an open session, unless members have been slow
-	eagerKeepAlives      = 10                     // in one TTL; see WithEagerRenewal
+	clockInterval = 250 * time.Millisecond // between checks of the deadlines; timers do not count suspended time
+	minPause      = time.Second            // if a check is late by more than this, the process was paused
 )
 
 // Each new session wakes keepAliveLoop, which visits all sessions. So with many of them, it rests after each run.
@@ -27,8 +21,8 @@ const (
 	maxRest        = 20 * time.Millisecond
 )
 
-// keepAliveLoop runs until the client ends. It sends keepalives, gives up the stream if its member does not
-// answer, ends sessions whose deadline has passed, and retries delayed calls.
+// keepAliveLoop runs until the client ends. It sends keepalives, notices overdue
+// answers, ends sessions whose deadline has passed, and retries delayed calls.
 func (c *Client) keepAliveLoop() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -55,6 +49,7 @@ func (c *Client) runDueLocked(now time.Duration) time.Duration {
 	c.detectPauseLocked(now)
 	next := maxKeepAliveInterval
 	shortest := c.expireLocked(now, &next)
+	c.patience.ttl = cmp.Or(shortest, DefaultTTL)
 	c.retryDelayedLocked(now, &next)
 	switch st := c.stream; {
 	case st == nil: // onConnect wakes keepAliveLoop
@@ -63,9 +58,10 @@ func (c *Client) runDueLocked(now time.Duration) time.Duration {
 	case st.draining:
 		next = min(next, st.drainDeadline-now)
 	default:
-		c.sendKeepAliveLocked(now, shortest, &next)
+		c.sendKeepAliveLocked(now, shortest > 0, &next)
 		c.resumeLocked(now, &next)
-		c.checkOverdueLocked(now, shortest > 0, &next)
+		c.checkCallsLocked(now, shortest > 0, &next)
+		c.checkOverdueLocked(now, &next)
 	}
 	c.nextCheck = 0
 	if shortest > 0 {
@@ -85,27 +81,29 @@ func (c *Client) detectPauseLocked(now time.Duration) {
 	c.cfg.log.Warn("this process was paused", "duration", late.Round(time.Millisecond))
 }
 
-// checkOverdueLocked gives up the stream if a request has had no answer for the request timeout, even if the
+// checkCallsLocked gives up the stream if a request has had no answer for the request timeout, even if the
 // member answers keepalives. The client repeats the request over the next stream. Calls that wait in a queue
-// are not overdue. Without a session, keepalives are rare and need no quorum. So a read is then overdue much sooner, once.
-func (c *Client) checkOverdueLocked(now time.Duration, hasSession bool, next *time.Duration) {
+// do not count. Without a session, keepalives are rare and need no quorum. So the first attempt of a read then tests the member.
+func (c *Client) checkCallsLocked(now time.Duration, hasSession bool, next *time.Duration) {
 	interval := min(c.cfg.requestTimeout, maxKeepAliveInterval) / 2 // between scans of the calls, of which there may be many
 	if !hasSession {
 		interval = min(interval, clockInterval)
 	}
 	*next = min(*next, interval)
-	if now < c.stream.overdueChecked+interval {
+	st := c.stream
+	if now < st.callsChecked+interval {
 		return
 	}
-	c.stream.overdueChecked = now
+	st.callsChecked, st.oldestRead = now, nil
 	for _, k := range c.calls {
-		timeout := c.cfg.requestTimeout
-		if !hasSession && k.sends == 1 && hasAny(k.frame.Kind, reads) {
-			timeout = min(timeout, max(firstAnswerTimeout, 2*c.slowAnswer))
-		}
-		if k.inFlight && !k.queued && now >= k.lastSent+timeout {
-			c.stream.fail(errMemberSilent)
+		switch {
+		case !k.inFlight || k.queued:
+		case now >= k.lastSent+c.cfg.requestTimeout:
+			st.fail(errMemberSilent)
 			return
+		case hasSession || k.sends > 1 || !hasAny(k.frame.Kind, reads):
+		case st.oldestRead == nil || k.lastSent < st.oldestRead.lastSent:
+			st.oldestRead = k
 		}
 	}
 }
@@ -155,51 +153,14 @@ func (c *Client) retryDelayedLocked(now time.Duration, next *time.Duration) {
 	})
 }
 
-// renewalTimesLocked returns the interval of keepalives, the timeout for the next answer to any renewal, and the timeout
-// for the next answer to an attach. shortest is the shortest TTL of the sessions; 0: there are none. Usually the interval
-// is a third of it and both timeouts are a sixth, which leaves time to continue at another member.
-func (c *Client) renewalTimesLocked(shortest time.Duration) (interval, timeout, attachTimeout time.Duration) {
-	if shortest == 0 {
-		timeout = min(max(firstAnswerTimeout, 2*c.slowAnswer), maxAnswerTimeout)
-		return maxKeepAliveInterval, timeout, timeout
+// sendKeepAliveLocked sends one keepalive for all sessions of the stream when it is due.
+func (c *Client) sendKeepAliveLocked(now time.Duration, hasSession bool, next *time.Duration) {
+	st, interval := c.stream, maxKeepAliveInterval
+	if hasSession {
+		interval = c.patience.interval(c.cfg.eager)
 	}
-	interval = min(shortest/3, maxKeepAliveInterval)
-	timeout = min(max(shortest/6, minAnswerTimeout), maxAnswerTimeout)
-	attachTimeout = timeout
-	if patient := min(slowFactor*c.slowAnswer, slowAnswerTimeout, shortest/2); patient > timeout {
-		// An earlier keepalive leaves as much time for another member. An attach needs a commit, and gets more time.
-		interval, timeout, attachTimeout = interval/4, patient, max(patient, shortest/3)
-		if c.attachTimedOut { // probably all members are slow
-			attachTimeout *= 2
-		}
-	}
-	// During an attach, noteAnswerTime would count the pause before an eager keepalive as a slow answer.
-	if c.cfg.eager && c.stream.pendingAttaches == 0 {
-		interval = min(interval, shortest/eagerKeepAlives)
-	}
-	return interval, timeout, attachTimeout
-}
-
-// sendKeepAliveLocked sends one keepalive for all sessions of the stream when it is due. It gives up the stream if
-// an answer is overdue. Attaches have their own timeout, because a member that lags still answers keepalives.
-func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Duration) {
-	st := c.stream
-	interval, timeout, attachTimeout := c.renewalTimesLocked(shortest)
-	left := maxKeepAliveInterval // until an answer is overdue
-	if st.pendingRenewals > 0 {
-		left = st.lastProgress + timeout - now
-	}
-	if st.pendingAttaches > 0 {
-		left = min(left, st.attachProgress+attachTimeout-now)
-	}
-	if left <= 0 {
-		c.noteAnswerTime(timeout)
-		c.attachTimedOut = st.pendingAttaches > 0
-		st.fail(errMemberSilent)
-		return
-	}
-	*next = min(*next, left)
-	if st.keepAlivePending {
+	noneAttached := st.pendingAttaches > 0 && !st.hasAttached // a keepalive would renew nothing, and delay the next one
+	if st.keepAlivePending || noneAttached {
 		return
 	}
 	if now < st.keepAliveSent+interval {
@@ -212,13 +173,7 @@ func (c *Client) sendKeepAliveLocked(now, shortest time.Duration, next *time.Dur
 	k.onFinish = func(answer *wire.Frame, err error) { c.handleKeepAliveLocked(st, k, answer, err) }
 	c.startRenewalLocked(k)
 	st.keepAliveSent = k.lastSent
-	*next = min(*next, timeout)
 }
-
-// noteAnswerTime records how long a renewal has taken. After slow answers, the client renews earlier and waits
-// longer. In an overloaded cluster all members are slow, and moving from one to the next would use up a short TTL.
-// Client.mu is held.
-func (c *Client) noteAnswerTime(took time.Duration) { c.slowAnswer = max(took, c.slowAnswer*3/4) }
 
 // handleKeepAliveLocked handles the answer to a keepalive. It renews the sessions that were attached when
 // the keepalive was sent.
@@ -227,6 +182,7 @@ func (c *Client) handleKeepAliveLocked(st *stream, k *call, answer *wire.Frame, 
 		return
 	}
 	st.keepAlivePending = false
+	c.wakeKeepAliveLoop() // after a late answer, the next keepalive is due
 	if err != nil {
 		st.fail(err)
 		return

@@ -199,9 +199,10 @@ func TestClientLeavesAMemberThatAnswersKeepAlivesButNoAttach(t *testing.T) {
 					})
 					f.cut()
 					time.Sleep(fakeTTL / 2)
+					synctest.Wait()
 					f.locked(func() {
 						if attaches != 3 {
-							t.Errorf("the client has sent %d attaches in half a TTL; want 3, one after each sixth", attaches)
+							t.Errorf("the client has sent %d attaches in half a TTL; want 3: it waits for a sixth, and then for a third", attaches)
 						}
 					})
 					time.Sleep(fakeTTL)
@@ -212,7 +213,7 @@ func TestClientLeavesAMemberThatAnswersKeepAlivesButNoAttach(t *testing.T) {
 	}
 }
 
-// After a timeout, a client with a short TTL sends keepalives more often than an attach may take.
+// The doubled timeout leaves time for a third member.
 func TestClientWithAShortTTLLeavesAMemberThatAnswersKeepAlivesButNoAttach(t *testing.T) {
 	for _, ttl := range []time.Duration{3 * time.Second, 4 * time.Second, 5 * time.Second, 5900 * time.Millisecond} {
 		for _, eager := range []bool{false, true} {
@@ -319,9 +320,9 @@ func TestEagerClientKeepsItsStreamWhileANewSessionIsSlowToOpen(t *testing.T) {
 	})
 }
 
-// If all members are slow, the limit for a short TTL must not make the client leave each of them just before its answer.
-func TestClientWithAShortTTLAttachesAtSlowMembers(t *testing.T) {
-	for _, ttl := range []time.Duration{3 * time.Second, 5 * time.Second} {
+// If all members are slow, the timeout must not make the client leave each of them just before its answer.
+func TestClientAttachesAtSlowMembers(t *testing.T) {
+	for _, ttl := range []time.Duration{2 * time.Second, 3 * time.Second, 5 * time.Second, DefaultTTL, 30 * time.Second} {
 		for _, eager := range []bool{false, true} {
 			t.Run(fmt.Sprintf("TTL %v, eager %v", ttl, eager), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
@@ -329,7 +330,7 @@ func TestClientWithAShortTTLAttachesAtSlowMembers(t *testing.T) {
 					h := lock(t, f.client(t, func(cfg *config) { cfg.eager = eager }).Mutex("a"))
 					answer := wire.Frame{TTLMS: ttl.Milliseconds(), Total: 1, Names: []string{"a"}}
 					answer.Contenders = []wire.Contender{{Token: int64(h.Token())}}
-					defer delayAttaches(f, answer, func() time.Duration { return ttl * 6 / 10 })()
+					defer delayAttaches(f, answer, func() time.Duration { return ttl * 3 / 10 })()
 					f.cut()
 					time.Sleep(2 * ttl)
 					wantState(t, h, Held)

@@ -100,9 +100,10 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 		st.speedUp()
 		// A member without a quorum may answer every repetition at once, and another member may have a quorum.
 		if k.renewal && (f.Kind == wire.OK || !isTemporary(errorFromFrame(f))) {
-			now := c.cfg.clock()
-			c.noteAnswerTime(now - st.lastProgress)
-			st.lastProgress = now
+			st.lastProgress = c.cfg.clock()
+			if k.frame.Kind == wire.Touch && st.pendingAttaches == 0 { // attaches in progress keep their timeout
+				c.patience.answered(st.lastProgress - k.firstSent)
+			}
 		}
 	}
 	if f.Kind == wire.OK {

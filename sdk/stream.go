@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"sync"
@@ -16,10 +17,11 @@ type stream struct {
 	endpoint        string
 	maxMessageBytes int // size of the largest message that the member accepts; 0: no limit
 
-	wakeWriter chan struct{} // makes writeLoop look for new messages
-	broken     chan struct{} // closed by fail
-	once       sync.Once
-	err        error // why the stream failed; valid after broken is closed
+	wakeWriter  chan struct{} // makes writeLoop look for new messages
+	startSearch chan struct{} // makes replaceIfSlow look for another member
+	broken      chan struct{} // closed by fail
+	once        sync.Once
+	err         error // why the stream failed; valid after broken is closed
 
 	// Guarded by Client.mu.
 	flow
@@ -32,18 +34,25 @@ type stream struct {
 	lastProgress     time.Duration // when pendingRenewals last rose from 0, or a renewal last got an answer that was no temporary error
 	pendingAttaches  int           // unfinished ATTACHes
 	attachProgress   time.Duration // when pendingAttaches last rose from 0, or one of them finished
+	hasAttached      bool          // an OPEN or ATTACH has succeeded
 	keepAliveSent    time.Duration // when the last keepalive was sent; before the first one, when the client connected
 	keepAlivePending bool          // the last keepalive has no answer yet
-	overdueChecked   time.Duration // when checkOverdueLocked last ran
+	callsChecked     time.Duration // when checkCallsLocked last ran
 	removed          bool          // the client no longer uses the stream
 	draining         bool          // the member has sent GOING, because it is stopping or no longer accepts the credentials; no new requests are sent
 	drainDeadline    time.Duration // when the client stops waiting for the answers of a stopping member
+
+	// Also guarded by Client.mu; see checkOverdueLocked.
+	overdue     bool               // an answer is overdue
+	lastOverdue time.Duration      // when that was last true
+	oldestRead  *call              // of a client without a session, as checkCallsLocked has found it; may be nil
+	endSearch   context.CancelFunc // ends the search for another member, if there is one
 }
 
 func newStream(t transport, endpoint string, hello *wire.Frame) *stream {
 	return &stream{
 		transport: t, endpoint: endpoint, flow: newFlow(int(hello.MaxInFlight)), maxMessageBytes: int(hello.MaxFrame),
-		wakeWriter: make(chan struct{}, 1), broken: make(chan struct{}),
+		wakeWriter: make(chan struct{}, 1), startSearch: make(chan struct{}, 1), broken: make(chan struct{}), endSearch: func() {},
 	}
 }
 

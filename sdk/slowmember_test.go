@@ -1,0 +1,141 @@
+package sdk
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+func TestTimeoutDoublesOnceUntilAnAnswerIsTimely(t *testing.T) {
+	const ms = time.Millisecond
+	for _, tt := range []struct{ ttl, interval, timeout time.Duration }{
+		{2000 * ms, 200 * ms, 500 * ms},
+		{2500 * ms, 500 * ms, 500 * ms},
+		{3000 * ms, 1000 * ms, 500 * ms},
+		{DefaultTTL, 5000 * ms, 2500 * ms},
+		{time.Hour, 10_000 * ms, 5000 * ms},
+	} {
+		p := patience{ttl: tt.ttl}
+		want := func(timeout time.Duration) {
+			t.Helper()
+			if p.interval(false) != tt.interval || p.timeout() != timeout {
+				t.Errorf("TTL %v: interval %v, timeout %v; want %v, %v", tt.ttl, p.interval(false), p.timeout(), tt.interval, timeout)
+			}
+		}
+		want(tt.timeout)
+		for range 2 {
+			p.timedOut()
+			p.answered(tt.timeout + ms)
+			want(2 * tt.timeout)
+		}
+		p.answered(tt.timeout - ms)
+		want(tt.timeout)
+	}
+}
+
+// A lateTransport delays each message from the member, except the answer to HELLO.
+type lateTransport struct {
+	transport
+	delay   *atomic.Int64
+	greeted bool
+}
+
+func (l *lateTransport) Read() ([]byte, error) {
+	message, err := l.transport.Read()
+	if l.greeted {
+		select {
+		case <-time.After(time.Duration(l.delay.Load())):
+		case <-l.transport.(*fakeStream).closed:
+			return nil, ErrClosed
+		}
+	}
+	l.greeted = true
+	return message, err
+}
+
+// Commands and the sidecar are eager. With the default TTL, they end their work when 5.65 s are left.
+func TestLateAnswersLeaveACommandItsGrace(t *testing.T) {
+	for _, delay := range []time.Duration{3 * time.Second, 4 * time.Second} {
+		for _, roundTripsPerDial := range []int64{0, 2} { // slow members, or a slow network
+			t.Run(fmt.Sprintf("%v late, %d times for a dial", delay, roundTripsPerDial), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					f := newFakeCluster(DefaultTTL)
+					var late, dials, readings atomic.Int64
+					c := f.client(t, WithEagerRenewal(), func(cfg *config) {
+						clock := cfg.clock // as with a real one, a keepalive is sent later than the answer that has caused it
+						cfg.clock = func() time.Duration { return clock() + time.Duration(readings.Add(1)) }
+						cfg.dial = func(ctx context.Context, endpoint string) (transport, error) {
+							dials.Add(1)
+							if err := hang(ctx, time.Duration(roundTripsPerDial*late.Load())); err != nil {
+								return nil, err
+							}
+							s, err := f.dial(ctx, endpoint)
+							return &lateTransport{transport: s, delay: &late}, err
+						}
+					})
+					h := lock(t, c.Mutex("a"))
+					late.Store(int64(delay))
+					for i := range 600 {
+						time.Sleep(100 * time.Millisecond)
+						if left := time.Until(h.Deadline()); left < 5650*time.Millisecond {
+							t.Fatalf("only %v are left", left)
+						}
+						if i == 100 {
+							dials.Store(0)
+						}
+					}
+					if n := dials.Load(); n > 0 {
+						t.Errorf("the client has dialled %d times after the first ten seconds", n)
+					}
+				})
+			})
+		}
+	}
+}
+
+// The readiness of commands and the sidecar depends on Endpoint.
+func TestEndpointIsEmptyWhileAnAnswerIsOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newSlowMember(wire.Touch)
+		c := f.client(t)
+		lock(t, c.Mutex("a"))
+		at := c.Endpoint()
+		f.locked(func() { f.down[memberA], f.down[memberB] = true, true })
+		time.Sleep(fakeTTL * 6 / 10)
+		if got := c.Endpoint(); got != "" {
+			t.Errorf("Endpoint() = %q before the answer; want none", got)
+		}
+		f.answer(wire.Touch)
+		if got := c.Endpoint(); got != at {
+			t.Errorf("Endpoint() = %q after the answer; want %q", got, at)
+		}
+	})
+}
+
+func TestOpenSessionOutlastsAMemberThatIsFrozenForItsTTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newSlowMember(wire.Open)
+		c := f.client(t)
+		f.locked(func() { f.down[memberA], f.down[memberB] = true, true })
+		var thaw sync.WaitGroup
+		defer thaw.Wait()
+		thaw.Go(func() {
+			time.Sleep(fakeTTL)
+			f.answer(wire.Open)
+			f.locked(func() { clear(f.down) })
+		})
+		s, err := c.OpenSession(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if left := time.Until(s.Deadline()); left < fakeTTL/2 {
+			t.Errorf("the new session has %v left", left)
+		}
+	})
+}
