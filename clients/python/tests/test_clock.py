@@ -6,7 +6,7 @@ from support import PATIENCE, eventually, run_python
 
 import lockkeeper
 from lockkeeper import Lost, _clock
-from lockkeeper._session import Patience
+from lockkeeper._patience import Patience
 
 
 def test_the_first_check_after_a_suspend_fails_for_good(client, suspend, monkeypatch, name):
@@ -110,11 +110,15 @@ def test_the_portable_clock_takes_the_larger_step(monkeypatch):
     assert advance(0.25, 0) + advance(0, 0.25) == 0.25  # two clocks that tick in turn count once
 
 
-def test_slow_answers_make_the_client_more_patient():
-    patience = Patience()
-    assert [patience.seconds(ttl) for ttl in (2, 15, 3600)] == [0.5, 2.5, 5]
-    patience.record(0.5)
-    assert [patience.seconds(ttl) for ttl in (0.5, 1.5, 2, 15)] == [0.5, 0.75, 1, 2.5]
-    for _ in range(5):
-        patience.record(0.001)
-    assert patience.seconds(2) == 0.5
+@pytest.mark.parametrize(
+    ("ttl", "interval", "timeout"), [(2, 0.2, 0.5), (2.5, 0.5, 0.5), (3, 1, 0.5), (15, 5, 2.5), (3600, 10, 5)]
+)
+def test_the_timeout_doubles_once_until_an_answer_is_timely(ttl, interval, timeout):
+    patience = Patience(ttl)
+    assert (patience.interval, patience.timeout) == (interval, timeout)
+    for _ in range(2):
+        patience.timed_out()
+        patience.answered(1.1 * timeout)
+        assert patience.timeout == 2 * timeout
+    patience.answered(0.9 * timeout)
+    assert patience.timeout == timeout

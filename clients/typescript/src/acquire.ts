@@ -117,7 +117,7 @@ class Waiter implements Participant {
 
   /** Returns the error for a time-out, or undefined unless the session has a connection and a member has made the request wait. */
   heldError(timeoutMs: number): HeldError | undefined {
-    if (!this.#session.connected || !this.#queued) return undefined;
+    if (!this.#session.responsive || !this.#queued) return undefined;
     const message = `${JSON.stringify(nameOf(this.#request))} was not granted within ${timeoutMs} ms${this.#blocker ? `; ${this.#blocker} holds it` : ""}`;
     return new HeldError(this.#request.permits ? "no_permits" : "lock_held", message, this.#blocker);
   }

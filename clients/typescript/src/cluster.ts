@@ -78,7 +78,10 @@ export class Cluster {
     );
   }
 
-  /** Yields a connection, and after it has closed one to the next member. It closes the connection that the caller leaves. */
+  /**
+   * Yields a connection, and one to the next member when it has closed or an answer is overdue. In the second case, it stays
+   * open until the next member has answered: all members may be as slow. Leaving the loop closes the connection.
+   */
   async *connections(dialer: Dialer): AsyncGenerator<Connection, void> {
     const wanted = () => !this.closed && dialer.wanted();
     // Each session begins here. If sessions end right after their start, the next ones must pause, too.
@@ -90,11 +93,12 @@ export class Cluster {
     let first = this.#preferred;
     let pauseMs = MIN_PAUSE_MS;
     let rejections = 0;
+    let current: Connection | undefined;
     while (wanted()) {
       const round: Round = { untried: new Set([...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)]) };
       let stable = false;
       while (!stable && round.untried.size > 0 && wanted()) {
-        const connection = await this.#dialFirst(round, dialer.timeoutMs(), wanted);
+        const connection = await this.#replace(current, round, dialer.timeoutMs(), wanted);
         if (!connection) break;
         const { endpoint } = connection;
         const index = this.#endpoints.indexOf(endpoint);
@@ -105,12 +109,15 @@ export class Cluster {
         // A lookup keeps the process alive, so a short script makes none that it does not need.
         const lookups = setTimeout(() => this.#lookUpOthers(), STABLE_MS).unref();
         try {
-          if (!wanted()) return;
-          yield connection;
-          this.#failures.set(endpoint, (await connection.closed).message);
+          if (connection !== current) {
+            if (!wanted()) return;
+            yield connection;
+            current = connection;
+          }
+          this.#failures.set(endpoint, (await connection.unresponsive()).message);
         } finally {
           clearTimeout(lookups);
-          connection.close();
+          if (connection !== current) connection.close();
         }
         round.rejection = undefined;
         rejections = 0;
@@ -120,7 +127,7 @@ export class Cluster {
         if (stable) first = next;
       }
       rejections = round.rejection ? rejections + 1 : 0;
-      if (round.rejection && rejections >= MAX_REJECTIONS) dialer.rejected?.(round.rejection);
+      if (round.rejection && rejections >= MAX_REJECTIONS && !current?.open) dialer.rejected?.(round.rejection);
       if (!stable) await sleep(jitter(pauseMs));
       pauseMs = stable ? MIN_PAUSE_MS : Math.min(2 * pauseMs, MAX_PAUSE_MS, dialer.timeoutMs());
     }
@@ -156,6 +163,23 @@ export class Cluster {
       (endpoint) => `${endpoint.name} (${this.#failures.get(endpoint) ?? "no answer"})`,
     );
     return new UnavailableError(`${subject}: no member has answered in time: ${failures.join(", ")}`);
+  }
+
+  // replace is like dialFirst, and closes the old connection if it finds a new one. It returns the old one if that answers first.
+  async #replace(
+    old: Connection | undefined,
+    round: Round,
+    timeoutMs: number,
+    wanted: () => boolean,
+  ): Promise<Connection | undefined> {
+    const needed = () => wanted() && !old?.responsive;
+    const found = needed() ? await this.#dialFirst(round, timeoutMs, needed) : undefined;
+    if (old?.responsive) {
+      found?.close();
+      return old;
+    }
+    if (found) old?.close(); // attaches over two connections could commit in either order
+    return found;
   }
 
   // dialFirst returns a connection to the member that answers first, or undefined if all untried endpoints fail.

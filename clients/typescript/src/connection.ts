@@ -29,6 +29,8 @@ export class Connection {
   #outbox = ""; // encoded frames
   #maxFrame = MIN_FRAME_BYTES;
   #maxInFlight = 1;
+  #overdue = false;
+  #onUnresponsive?: () => void;
   #resolveClosed!: (reason: Error) => void;
 
   readonly endpoint: Endpoint;
@@ -84,6 +86,17 @@ export class Connection {
     return answer.cluster;
   }
 
+  /** The connection is open, and no answer to sendUrgent is overdue. */
+  get responsive(): boolean {
+    return this.open && !this.#overdue;
+  }
+
+  /** Resolves with the reason when responsive is false. Only one caller may wait at a time. */
+  async unresponsive(): Promise<Error> {
+    if (this.responsive) await new Promise<void>((resolve) => (this.#onUnresponsive = resolve));
+    return this.open ? new Error("no answer") : this.closed;
+  }
+
   /** Reports whether the member accepts another request, and still a keepalive. */
   get hasRoom(): boolean {
     return this.#inFlight.size < Math.max(this.#maxInFlight - 1, 1);
@@ -116,24 +129,28 @@ export class Connection {
     return id;
   }
 
-  /** Like send, but writes at once, and closes the connection if the answer takes longer than timeoutMs. */
-  sendUrgent(request: Frame, timeoutMs: number, listener: Listener): void {
+  /** Like send, but writes at once, and calls onOverdue if the answer takes longer than timeoutMs. */
+  sendUrgent(request: Frame, timeoutMs: number, listener: Listener, onOverdue: () => void): void {
     const id = this.send(request, (answer) => {
       clearTimeout(timer);
+      this.#overdue = false;
       listener(answer);
     });
     this.#flush();
     const expire = () => {
-      if (this.#listeners.has(id)) this.close(new Error("no answer"));
+      if (!this.#listeners.has(id)) return;
+      this.#overdue = true;
+      onOverdue();
+      this.#onUnresponsive?.();
     };
     // After a blocked event loop, timers run before sockets are read. The answer may be there already.
     const timer = setTimeout(() => setImmediate(expire), timeoutMs).unref();
   }
 
-  /** Like sendUrgent, but returns the answer, or undefined if the connection closes first. */
+  /** Like sendUrgent, but returns the answer, or undefined if the connection closes first. The timeout closes it. */
   ask(request: Frame, timeoutMs: number): Promise<Frame | undefined> {
     return new Promise((resolve) => {
-      this.sendUrgent(request, timeoutMs, resolve);
+      this.sendUrgent(request, timeoutMs, resolve, () => this.close(new Error("no answer")));
       void this.closed.then(() => resolve(undefined));
     });
   }
@@ -158,6 +175,7 @@ export class Connection {
     this.#listeners.clear();
     this.#socket.terminate();
     this.#resolveClosed(reason);
+    this.#onUnresponsive?.();
   }
 
   #write(bytes: string): void {

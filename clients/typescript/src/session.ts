@@ -6,16 +6,14 @@ import type { Connection, Listener } from "./connection.js";
 import { Departures } from "./departures.js";
 import { type LockkeeperError, memberError } from "./errors.js";
 import { holdKey, Holds, listedLocks } from "./holds.js";
+import { Patience } from "./patience.js";
 import { type Frame, Kind } from "./wire.js";
-
-// Members close silent streams, however long the TTL is.
-const MAX_KEEPALIVE_INTERVAL_MS = 10_000;
 
 // The clocks of the client and the leader may differ in speed by 0.1 %.
 const SAFE_SHARE_OF_TTL = 0.999;
 
 // By default, a member answers each request that does not wait within 11 s.
-const OVERDUE_MS = 15_000;
+const REQUEST_TIMEOUT_MS = 15_000;
 
 // The pause before a failed release is repeated.
 const RELEASE_RETRY_MS = 1000;
@@ -66,6 +64,7 @@ export interface Call {
 /** A Session opens a session at the service, keeps it alive, and carries its requests from one connection to the next. */
 export class Session {
   readonly #cluster: Cluster;
+  readonly #patience: Patience;
   readonly #participants = new Set<Participant>();
   readonly #calls = new Set<Call>();
   #unsent = new Set<Call>();
@@ -89,6 +88,7 @@ export class Session {
   constructor(cluster: Cluster, ttlMs: number) {
     this.#cluster = cluster;
     this.#ttlMs = ttlMs;
+    this.#patience = new Patience(ttlMs);
     this.#timer = setTimeout(() => this.#tick(), CLOCK_INTERVAL_MS).unref();
     void this.#stayConnected();
   }
@@ -108,6 +108,11 @@ export class Session {
 
   get connected(): boolean {
     return this.#attached && this.#connection?.open === true;
+  }
+
+  /** The session is connected, and no renewal is overdue. */
+  get responsive(): boolean {
+    return this.#attached && this.#connection?.responsive === true;
   }
 
   join(participant: Participant): void {
@@ -155,7 +160,7 @@ export class Session {
 
   /** Returns the pause before a request is repeated after this error. */
   retryDelayMs({ retryMs = 0 }: Frame): number {
-    return jitter(Math.min(Math.max(retryMs, 20), this.#answerTimeoutMs()));
+    return jitter(Math.min(Math.max(retryMs, 20), this.#patience.timelyMs));
   }
 
   /**
@@ -183,7 +188,7 @@ export class Session {
     if (!connection) this.#connection?.close();
     this.#finish({ cause: "closed", reported: false });
     if (!this.#id || (!inUse && !connection)) return;
-    const limitMs = Math.min(inUse ? timeoutMs : this.#answerTimeoutMs(), this.#ttlMs);
+    const limitMs = Math.min(inUse ? timeoutMs : this.#patience.timelyMs, this.#ttlMs);
     let timer: NodeJS.Timeout | undefined;
     const timedOut = new Promise<boolean>((resolve) => (timer = setTimeout(resolve, limitMs, false)));
     const closed = await Promise.race([this.#closeAtService(connection), timedOut]);
@@ -192,28 +197,32 @@ export class Session {
     if (inUse && !closed) throw this.#cluster.unavailable("the locks may stay held until their TTL has passed");
   }
 
-  #answerTimeoutMs(): number {
-    return Math.min(Math.max(this.#ttlMs / 6, 500), 5000);
-  }
-
   async #stayConnected(): Promise<void> {
     const connections = this.#cluster.connections({
       wanted: () => !this.ended(),
-      timeoutMs: () => this.#answerTimeoutMs(),
+      timeoutMs: () => this.#patience.timelyMs,
       rejected: (error) => this.#reject(error),
     });
+    let detached: Promise<void> | undefined;
     for await (const connection of connections) {
-      this.#connection = connection;
-      connection.onPush = (push) => this.#handlePush(push);
-      this.#renew(connection);
-      await connection.closed;
-      this.#attached = false;
-      for (const call of this.#calls) {
-        call.id = 0;
-        if (call.onSettled) this.#settle(call);
-      }
-      for (const participant of [...this.#participants]) participant.detached?.();
+      await detached;
+      detached = this.#use(connection);
     }
+  }
+
+  // use carries the session over a connection until that closes.
+  async #use(connection: Connection): Promise<void> {
+    if (this.ended()) return connection.close();
+    this.#connection = connection;
+    connection.onPush = (push) => this.#handlePush(push);
+    this.#renew(connection);
+    await connection.closed;
+    this.#attached = false;
+    for (const call of this.#calls) {
+      call.id = 0;
+      if (call.onSettled) this.#settle(call);
+    }
+    for (const participant of [...this.#participants]) participant.detached?.();
   }
 
   #tick(): void {
@@ -225,11 +234,12 @@ export class Session {
       return;
     }
     const connection = this.#connection;
-    if (connection?.open && now() >= connection.oldestSentAt + OVERDUE_MS) connection.close(new Error("no answer"));
+    if (connection?.open && now() >= connection.oldestSentAt + REQUEST_TIMEOUT_MS)
+      connection.close(new Error("no answer"));
     if (connection?.open && now() >= this.#renewAt) this.#renew(connection);
     this.#sendCalls(); // answers to requests that are no calls make room, too
     this.#schedule();
-    this.#cluster.noteOutage(!idle && !this.connected);
+    this.#cluster.noteOutage(!idle && !this.responsive);
   }
 
   // closeIdle ends a session that no call needs, so that a client which the program has dropped leaves nothing behind.
@@ -275,14 +285,15 @@ export class Session {
     }
     if (!this.#attached) this.#openAttempts++;
     this.#renewAt = Infinity;
-    connection.sendUrgent(request, this.#answerTimeoutMs(), (answer) => {
+    const listener: Listener = (answer) => {
       if (this.ended()) return; // a late answer does not revive the holds
       const lost = answer.code === "session_lost" ? answer : answer.lost?.find(({ session }) => session === this.#id);
       if (lost) this.#handleLoss(lost.cause);
       else if (answer.kind === Kind.OK) this.#handleRenewal(answer, sentAt);
       else this.#handleFailedRenewal(connection, answer);
       if (!this.#end) this.#schedule();
-    });
+    };
+    connection.sendUrgent(request, this.#patience.timeoutMs, listener, () => this.#patience.timedOut());
   }
 
   #handleRenewal(answer: Frame, sentAt: number): void {
@@ -292,9 +303,12 @@ export class Session {
       this.#id ??= answer.session;
       this.#attachment = answer.attachment;
       this.#ttlMs = answer.ttlMs ?? 0;
+      this.#patience.ttlMs = this.#ttlMs;
+    } else {
+      this.#patience.answered(now() - sentAt);
     }
     this.#safeUntil = sentAt + SAFE_SHARE_OF_TTL * this.#ttlMs;
-    this.#renewAt = sentAt + Math.min(this.#ttlMs / 3, MAX_KEEPALIVE_INTERVAL_MS);
+    this.#renewAt = sentAt + this.#patience.intervalMs;
     const warning = answer.holds && this.holds.loseUnreported(answer.holds);
     if (warning) this.#cluster.warn(warning);
     if (!attaches || this.ended()) return;
@@ -401,7 +415,7 @@ export class Session {
     attached?.close();
     for await (const connection of this.#cluster.connections({
       wanted: () => true,
-      timeoutMs: () => this.#answerTimeoutMs(),
+      timeoutMs: () => this.#patience.timelyMs,
     })) {
       if (await this.#sendClose(connection)) return true;
       connection.close();
@@ -411,7 +425,7 @@ export class Session {
 
   async #sendClose(connection: Connection): Promise<boolean> {
     const ask = (kind: number, attachment?: string) =>
-      connection.ask({ kind, session: this.#id, attachment }, this.#answerTimeoutMs());
+      connection.ask({ kind, session: this.#id, attachment }, this.#patience.timeoutMs);
     let answer = await ask(Kind.CLOSE, this.#attachment);
     if (answer?.code === "session_moved") {
       if (this.#openAttempts === 0) return true; // another program has taken over the session

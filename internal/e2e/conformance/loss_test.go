@@ -104,7 +104,7 @@ func silence(s *scene, c client) {
 // delayedKeepAlive delays the last answer that the client gets.
 func delayedKeepAlive(s *scene, c client) {
 	const ttl = 9 * time.Second
-	const delay = ttl / 8 // after ttl/6, the client would give up the connection
+	const delay = ttl / 8 // after ttl/6, the client would look for another member
 	d := s.start(c, ttl)
 	k := d.hold(lock())
 	answer := d.proxy.trap(answerTo(frames(wire.Touch)))()

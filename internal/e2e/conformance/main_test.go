@@ -88,6 +88,10 @@ func TestScenarios(t *testing.T) {
 		{"65 a try is not refused because of an abandoned wait", eachClient(tryAfterAbandonedWait)},
 		{"66 a keepalive that fails renews nothing", eachClient(failedKeepAlives)},
 		{"67 a job that has lost its lock does not write its start", eachClient(lateStartOfJob)},
+		{"68 a late answer renews the session while no other member answers", eachClient(lateAnswer)},
+		{"69 a slow stream ends between the next HELLO and its attach", eachClient(replacedStream)},
+		{"70 the timeout doubles after a timeout", eachClient(doubledTimeout)},
+		{"71 a session that opens too late is replaced", eachClient(lateOpen)},
 	})
 }
 
@@ -97,6 +101,7 @@ func TestTimedScenarios(t *testing.T) {
 		{"a killed waiter leaves within three seconds", eachClient(killedWaiter(3 * time.Second))},
 		{"a waiter keeps its place during a brief break", eachClient(briefBreak)},
 		{"a refused address does not keep the program alive", eachClient(refusedAddress)},
+		{"the timeout doubles only once, until a keepalive is timely", eachClient(resetTimeout)},
 	})
 }
 

@@ -103,7 +103,7 @@ class Connector:
         self._turn = self._cluster.endpoints.index(stream.endpoint) + 1
 
     def disconnected(self, stream: Stream, reason: str) -> None:
-        """Record that the engine has given up a stream."""
+        """Record that the engine has given up a stream, or wants to replace it."""
         if _clock.now() - self._connected_at >= STABLE_AFTER:
             self._failures = 0
         self._failed(stream.endpoint, Unavailable(reason))

@@ -295,7 +295,7 @@ class Contender:
             return
         kind = self._call and self._call.request.kind
         queued = kind == Kind.AWAIT or (kind in _WITHOUT_TICKET and self._has_waited)  # else it may be free
-        if self._timeout and queued and engine.session and engine.session.attached:
+        if self._timeout and queued and engine.session and engine.session.attached and not engine.overdue:
             code = "no_permits" if self._request.kind in _SEMAPHORE else "lock_held"
             self.fail(self._held(code, f"; waited {self._timeout:g} s"))
         else:

@@ -24,7 +24,8 @@ from ._connector import Cluster, Connector
 from ._errors import Error, frame_error
 from ._latch import Latch
 from ._log import log_in_background
-from ._session import Participant, Patience, Session
+from ._patience import Patience
+from ._session import Participant, Session
 from ._stream import Stream, forget_streams
 from ._timers import Timers
 from ._wire import Frame, Kind
@@ -62,12 +63,13 @@ class Engine:
         self.readers: dict[Reader, None] = {}
         self.timers = Timers()
         self.closing = False
+        self.overdue = False  # an answer on the stream is late, so the connector looks for another member
         self.stopped = Latch()
         self._siblings = weakref.ref(siblings)
         self._ttl, self._request_timeout = ttl, request_timeout
         self._pid = os.getpid()
         self._stream: Stream | None = None
-        self._patience = Patience()
+        self._patience = Patience(ttl)
         self._renewal: Call | None = None
         self._renewal_sent = self._paused = self._wake_at = self._linger_until = self._ping_at = 0.0
         self._stop_at = math.inf
@@ -186,8 +188,20 @@ class Engine:
         self._wake_at = min(self._wake_at, when)
         return False
 
-    def _answer_timeout(self) -> float:
-        return self._patience.seconds(self.session.ttl if self.session else self._ttl)
+    def _check_overdue(self, stream: Stream) -> None:
+        """Start or end the search for another member. The stream stays: all members may be as slow."""
+        if self.session:
+            sent = self._renewal_sent if self._renewal else math.inf
+        else:  # no keepalive tests the member
+            sent = self.calls.oldest_send_time()
+        was_overdue = self.overdue  # then the doubled timeout applies only to later requests
+        self.overdue = self._due(sent + (self._patience.timely if was_overdue else self._patience.timeout))
+        if self.overdue and not was_overdue:
+            self._patience.timed_out()
+            task = "renew the session" if self.session else "answer a request"
+            self.connector.disconnected(stream, f"the member did not {task} in time")
+        elif was_overdue and not self.overdue:
+            self.connector.connected(stream)
 
     def _step(self, readable: bool) -> None:
         if self.session and self.session.has_ended():
@@ -210,8 +224,9 @@ class Engine:
                 self._send(self._stream)
         except OSError as error:
             self.disconnect(str(error))
-        if not self._stream and (self.session or self.calls) and self._due(self.connector.next_at):
-            self.connector.attempt(self._answer_timeout())
+        needs_member = self.overdue if self._stream else self.session or self.calls
+        if needs_member and self._due(self.connector.next_at):
+            self.connector.attempt(self._patience.timely)
             self._due(self.connector.next_at)
         if self.session and self._due(self.session.safe_until):
             self._wake_at = 0
@@ -231,8 +246,7 @@ class Engine:
         if not session and not self.calls and now >= self._linger_until:
             self.disconnect("")
             return
-        limit = self._request_timeout if session else self._answer_timeout()  # no keepalive tests it
-        if now >= self.calls.oldest_send_time() + limit:
+        if now >= self.calls.oldest_send_time() + self._request_timeout:
             raise TimeoutError("the member did not answer a request in time")
         if session:
             if not self._renewal and self._due(session.renew_at):
@@ -242,14 +256,12 @@ class Engine:
                 )
                 self._renewal_sent = now
                 self.calls.send(self._renewal, now, stream.hello.max_frame)
-            if self._renewal and self._due(self._renewal_sent + self._answer_timeout()):
-                self._patience.record(self._answer_timeout())
-                raise TimeoutError("the member did not renew the session in time")
         elif now >= self._ping_at:
             self._ping_at = now + PING_INTERVAL
             stream.ping()
         if not session or session.attached:
             self.calls.send_backlog(session.id if session else 0, now, stream.hello)
+        self._check_overdue(stream)
         was_blocked = bool(stream.unsent)
         stream.send(self.calls.take_output())
         if stream.unsent or was_blocked:
@@ -285,6 +297,8 @@ class Engine:
         if code in _TRY_ELSEWHERE or (code == "session_moved" and current):
             self.disconnect(f"{answer.message} ({code})")  # the next stream repeats the call
             return
+        if not self.session:
+            self._patience.answered(_clock.now() - self.calls.oldest_send_time())
         self.calls.answered(call)
         if call.dropped:
             return
@@ -300,7 +314,7 @@ class Engine:
         if answer is UNANSWERED:
             session.late_attaches += request.kind != Kind.TOUCH
         elif answer.code == "too_many_requests":
-            session.renew_at = _clock.now() + min(answer.retry_ms / 1000, self._answer_timeout())
+            session.renew_at = _clock.now() + min(answer.retry_ms / 1000, self._patience.timely)
         elif answer.kind == Kind.ERROR and request.kind == Kind.OPEN:
             self._reject(frame_error("open a session", answer))
         elif answer.kind == Kind.ERROR:
@@ -308,9 +322,11 @@ class Engine:
         elif lost := [each for each in answer.lost if each.session == session.id]:
             self._end_session(lost[0].cause)
         else:
-            self._patience.record(_clock.now() - self._renewal_sent)
             session.renewed(request, self._renewal_sent, answer)
-            if request.kind == Kind.ATTACH:
+            self._patience.ttl = session.ttl
+            if request.kind == Kind.TOUCH:
+                self._patience.answered(_clock.now() - self._renewal_sent)
+            elif request.kind == Kind.ATTACH:
                 tokens = (contender.token for contender in answer.contenders)
                 listed = set(zip(answer.names, tokens, strict=False))  # old members send no names
                 for key, hold in list(session.holds.items()):
@@ -319,6 +335,10 @@ class Engine:
             _lose_unreported(session, answer.holds)
 
     def _connected(self, stream: Stream) -> None:
+        if self._stream:
+            self._check_overdue(self._stream)  # the answer may have just arrived
+        if self.overdue:  # attaches over two streams could commit in either order
+            self.disconnect("")
         if self._stream or self.stopped.is_set:
             stream.close()
             return
@@ -331,6 +351,7 @@ class Engine:
         stream, self._stream = self._stream, None
         if not stream:
             return
+        self.overdue = False
         self._selector.unregister(stream.socket)
         stream.close()
         if self.session:
@@ -342,6 +363,8 @@ class Engine:
             self.connector.disconnected(stream, failure)
 
     def _reject_all(self, error: Error) -> None:
+        if self._stream:  # its slow member may still answer
+            return
         self._fail_readers(error)
         self._reject(error)
 

@@ -12,12 +12,10 @@ from ._calls import Call, Calls
 from ._errors import Error
 from ._latch import Latch
 from ._origin import Origin
+from ._patience import Patience
 from ._wire import Frame, Kind
 
 CLOCK_TOLERANCE = 0.999  # the members' clocks may run 0.1 % faster
-MAX_KEEPALIVE_INTERVAL = 10.0
-MIN_PATIENCE, MAX_PATIENCE = 0.5, 5.0
-LOADED_PATIENCE = 1.0  # replaces the minimum while answers are slow
 RETRY_PAUSE = 1.0  # seconds until a failed release or close is repeated
 
 # A keepalive asks the member to confirm at most this many holds, of at most this size together.
@@ -42,24 +40,6 @@ class Participant(Protocol):
     def lose(self, cause: str, reason: str = "") -> None: ...
     def not_listed(self, name: str, *, list_is_complete: bool) -> None: ...
     def session_ended(self) -> None: ...
-
-
-class Patience:
-    """How long a member may take to answer before the client tries another one.
-
-    Under overload all members are slow. A client with a short TTL that keeps changing them loses its locks.
-    """
-
-    def __init__(self) -> None:
-        self._slow = 0.0  # the longest recent latency
-
-    def record(self, latency: float) -> None:
-        """Record the latency of a renewal, or the time after which the client has given it up."""
-        self._slow = max(latency, 0.75 * self._slow)
-
-    def seconds(self, ttl: float) -> float:
-        under_load = min(4 * self._slow, LOADED_PATIENCE, ttl / 2)
-        return min(max(ttl / 6, under_load, MIN_PATIENCE), MAX_PATIENCE)
 
 
 class Session:
@@ -155,7 +135,7 @@ class Session:
             self.attached, self.attachment, self.ttl = True, answer.attachment, answer.ttl_ms / 1000
         if not self.has_ended():
             self.safe_until = sent + CLOCK_TOLERANCE * self.ttl
-            self.renew_at = sent + min(self.ttl / 3, MAX_KEEPALIVE_INTERVAL)
+            self.renew_at = sent + Patience(self.ttl).interval
 
     def close(self, calls: Calls) -> None:
         """Close an ended session at the members, so that others need not wait for its TTL."""
