@@ -112,6 +112,8 @@ export function startLive() {
   }
 }
 
+const reloadTime = 15_000
+
 /**
  * Loads the data of a view, and loads them again when they may have changed. While that takes long, or fails, the view
  * keeps the old data, with the time when they were loaded.
@@ -119,21 +121,23 @@ export function startLive() {
  * @param {() => Promise<T>} load
  * @param {unknown[]} inputs the values on which load depends
  * @param {(change: Change) => boolean} [isAffected] whether a change concerns the view; absent: always
- * @param {number} [every] the longest time between two loads, in milliseconds
+ * @param {number | ((data: T) => number | undefined)} [every] the longest time between two loads, in milliseconds
  * @returns {{data?: T, error?: Error & {code?: string}, at: number, waitsSince: () => number, reload: () => Promise<void>}}
  */
-export function useLoad(load, inputs, isAffected = () => true, every = 15_000) {
+export function useLoad(load, inputs, isAffected = () => true, every = reloadTime) {
   const [result, setResult] = useState({ at: 0 })
   const latest = useRef()
   latest.current = { load, isAffected }
   const loader = useRef({ reload: async () => {}, began: 0 })
   useEffect(() => {
     let ended = false, running, again = false, timer = 0, idleUntil = 0
+    let pause = typeof every === 'number' ? every : reloadTime
     const run = async () => {
       const began = performance.now()
       const at = loader.current.began = Date.now() // the data may be as old as the request
       try {
         const data = await latest.current.load()
+        if (typeof every === 'function') pause = every(data) ?? reloadTime
         if (!ended) setResult({ data, at })
       } catch (error) {
         if (!ended) setResult(old => ({ ...old, error }))
@@ -146,7 +150,7 @@ export function useLoad(load, inputs, isAffected = () => true, every = 15_000) {
       running ||= run().finally(() => {
         running = undefined
         loader.current.began = 0
-        if (!ended && !document.hidden) schedule(again ? 0 : streaming.get() ? every : Math.min(every, pollTime))
+        if (!ended && !document.hidden) schedule(again ? 0 : streaming.get() ? pause : Math.min(pause, pollTime))
         again = false
       })
       return running

@@ -1,8 +1,8 @@
 // Whether a client is alive: its address, the age of its last keepalive, and the time until its session expires.
 import { get } from './api.js'
-import { duration, protocol, seconds } from './format.js'
+import { age, duration, protocol, seconds } from './format.js'
 import { useLoad } from './live.js'
-import { Details, html, Who } from './parts.js'
+import { Clock, Details, html, Who } from './parts.js'
 import { may, service } from './service.js'
 
 /** Keepalives cause no events, so views that show them load the session this often. In milliseconds. */
@@ -14,7 +14,13 @@ const precise = ms => ms < 9950 ? `${(Math.max(0, ms) / 1000).toFixed(1)}s` : du
 /** Clients send a keepalive after a third of the TTL. One that is older than half of the TTL is late. */
 const lateAfter = session => (session.ttl_ms ?? 1000 * seconds(session.ttl)) / 2
 
-const isLate = session => (session.keepalive_age_ms ?? session.silent_ms) > lateAfter(session)
+/** A reservation, such as a hold of 'lockkeeper acquire', has no process that sends keepalives. Its silence is normal. */
+export const isReservation = session => session?.labels?.lifetime === 'reservation'
+
+/** The end of a holder's reservation, if it is known. An end in the past is outdated by a renewal, or about to be. */
+export const reservedUntil = holder => age(holder.reserved_until) < 0 && html` until <${Clock} time=${holder.reserved_until} />`
+
+const isLate = session => !isReservation(session) && (session.keepalive_age_ms ?? session.silent_ms) > lateAfter(session)
 
 const lateBadge = html` <span class="badge warn">late</span>`
 
@@ -24,9 +30,11 @@ const lateBadge = html` <span class="badge warn">late</span>`
  */
 export function Listed({ client, holds, inSentence }) {
   if (!client) return 'nobody'
+  const who = html`<${Who} client=${client} inSentence=${inSentence} />`
+  if (client.reservation) return html`${who} <span class="quiet">(reservation${reservedUntil(client)})</span>`
   const concerns = n => n.session === client.session || n.names?.includes(holds) && Date.parse(client.since) < Date.parse(n.since)
   const late = service.get().notices.some(n => n.kind === 'keepalive_late' && !n.ended && concerns(n))
-  return html`<${Who} client=${client} inSentence=${inSentence} />${late && lateBadge}`
+  return html`${who}${late && lateBadge}`
 }
 
 const unknown = reason => html`<span class="quiet">unknown. <bdi>${reason.replace(/^./, first => first.toUpperCase())}</bdi></span>`
@@ -46,10 +54,11 @@ function keepalive(session) {
  * @param {string} [problem] why the session is absent, or old
  */
 export function livenessRows(session, problem) {
+  const sign = isReservation(session) ? 'renewal' : 'keepalive'
   return [
     ['address', session && (session.address ? html`<bdi class="name">${session.address}</bdi>` : unknown('The session has no recorded address.'))],
-    ['keepalive', problem ? unknown(problem) : session && keepalive(session)],
-    ['expires', !problem && session?.expires_in_ms !== undefined && `in ${precise(session.expires_in_ms)}, without another keepalive`],
+    [sign, problem ? unknown(problem) : session && keepalive(session)],
+    ['expires', !problem && session?.expires_in_ms !== undefined && `in ${precise(session.expires_in_ms)}, without another ${sign}`],
     ['account', session?.account && html`<bdi>${session.account}</bdi>`],
     ['protocol', session?.protocol && protocol(session.protocol)],
     ['client', session?.client && html`<bdi>${session.client}</bdi>`],
@@ -57,11 +66,13 @@ export function livenessRows(session, problem) {
 }
 
 /** A warning before an action that is safe only if the client has stopped. */
-export function AliveWarning({ session, who }) {
-  if (!session || isLate(session)) return null
-  const age = session.keepalive_age_ms
+export function AliveWarning({ session, who, reserved = isReservation(session) }) {
+  if (!reserved && (!session || isLate(session))) return null
+  const age = session?.keepalive_age_ms
+  const reason = reserved ? 'A reservation sends no keepalives while its work runs.'
+    : age === undefined ? 'Its last keepalive is not known.' : `It sent a keepalive ${precise(age)} ago.`
   // Screen readers read an alert again after each change, so they get a text without the age.
-  return html`<p class="alive"><span role="alert"><strong>! ${who} may still be running.</strong></span> ${age === undefined ? 'Its last keepalive is not known.' : `It sent a keepalive ${precise(age)} ago.`}</p>`
+  return html`<p class="alive"><span role="alert"><strong>! ${who} may still be running.</strong></span> ${reason}</p>`
 }
 
 /** The details of a holder or waiter, with its session, which this part keeps up to date. warns adds the AliveWarning. */
@@ -78,5 +89,5 @@ export function Client({ client, brief, warns }) {
   const { data } = useLoad(load, [id, refusal], () => false, livenessInterval)
   const { session, problem } = data?.id === id && data || {} // until the next load ends, data is of the previous client
   return html`<${Details} brief=${brief} client=${client} session=${session} liveness=${livenessRows(session, refusal || problem)} />
-    ${warns && html`<${AliveWarning} session=${session} who="The holder" />`}`
+    ${warns && html`<${AliveWarning} session=${session} reserved=${client.reservation} who="The holder" />`}`
 }

@@ -45,7 +45,7 @@ export const LockLink = ({ name, view = 'lock' }) => html`<a href=${link(view, n
 /** Links to locks. */
 export const Names = ({ names = [] }) => names.slice(0, 5).map(name => html`<span key=${name}> · <${LockLink} name=${name} /></span>`)
 
-const mainRows = ['reason', 'address', 'keepalive']
+const mainRows = ['reason', 'address', 'keepalive', 'renewal']
 
 /** A description list of rows [name, value]. It leaves out rows without a value. */
 export const Rows = ({ rows }) => html`<dl>${rows.map(([key, value], i) => value ? html`<div key=${i} class=${!mainRows.includes(key) && 'minor'}><dt><bdi>${key}</bdi></dt><dd>${value}</dd></div>` : null)}</dl>`

@@ -145,17 +145,36 @@ export function State() {
 
 /** Links to the subjects of a notice. The leader reports jobs and shares for the whole cluster, so its name would mislead. */
 function Subjects({ notice: n }) {
-  if (isOfJobs(n)) return html`<${Names} names=${n.names} /> · <a href=${link('jobs')}>all jobs</a>`
+  if (isOfJobs(n)) return html`<${Names} names=${n.names} /> · <a class="phrase" href=${link('jobs')}>all jobs</a>`
   if (isOfShare(n) && !n.account) return html` · <a href=${link('fences')}>fences</a>`
   if (isOfShare(n)) return managesAccounts() && html` · <a href=${link('accounts')}>accounts</a>`
   return html`${n.member && ` · member ${n.member}`}${n.session && html` · <a href=${link('session', n.session)}>session</a>`}<${Names} names=${n.names} />`
+}
+
+/** The views that replace the commands in a notice's advice: [kind of the notice, command, text of the link, view]. */
+const commandViews = [
+  ['job_failed', 'jobs', 'The list of jobs', 'jobs'],
+  ['job_overdue', 'jobs', 'The list of jobs', 'jobs'],
+  ['wait_long', 'inspect --blockers', "The lock's page", 'lock'],
+  ['wait_long', 'deadlocks', 'The overview', ''],
+  ['leader_changes', 'doctor', 'the list of members', 'members'],
+  ['account_share', 'fence list', 'the list of fences', 'fences'],
+]
+
+/** The advice of a notice, with a link in place of its command. A client's host can come before the command, so the last match counts. */
+function Advice({ notice: { kind, fix, names } }) {
+  const [last] = commandViews.filter(row => row[0] === kind).map(([, command, text, view]) => {
+    const quoted = `'lockkeeper ${command}'`, start = fix.lastIndexOf(quoted)
+    return { start, end: start + quoted.length, text, href: link(view, view === 'lock' ? names?.[0] : undefined) }
+  }).filter(match => match.start >= 0).sort((a, b) => b.start - a.start)
+  return last ? html`${fix.slice(0, last.start)}<a href=${last.href}>${last.text}</a>${fix.slice(last.end)}` : fix
 }
 
 /** A list of notices. A text has its own duration, which began before the member noticed it, so the line below it has a time. */
 export function Notices({ list }) {
   return html`<ul class="notices">${list.map(n => html`<li key=${[n.kind, n.member, n.session, n.account, n.since, n.fix].join()} class=${n.ended && 'ended'}>
     <p><strong><bdi>${n.text}</bdi></strong></p>
-    ${n.fix && html`<p><bdi>${n.fix}</bdi></p>`}
+    ${n.fix && html`<p><bdi><${Advice} notice=${n} /></bdi></p>`}
     <p class="quiet">Noticed at <${Clock} time=${n.since} />${n.ended && html`, ended at <${Clock} time=${n.ended} />`}<${Subjects} notice=${n} /></p>
   </li>`)}</ul>`
 }

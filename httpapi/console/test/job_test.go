@@ -53,17 +53,30 @@ func TestLockShowsTheLastRunOfItsJob(t *testing.T) {
 		t.Helper()
 		p.waitMatch("main section", "^"+words.Replace(text)+`\s*$`)
 	}
+	opens := func(text string) {
+		t.Helper()
+		p.waitMatch("main .summary", "^"+words.Replace(text))
+	}
 
 	run := start()
 	shows("Last run result running host HOST start TIME gap ends TIME")
 	require(run.Finish(t.Context(), sdk.RunSucceeded, 0), run.Hold().Unlock(t.Context()))
 	shows("Last run result succeeded host HOST start TIME end TIME last success TIME gap ends TIME")
+	opens("free Nobody holds it.")
 
 	run = start()
 	require(run.Finish(t.Context(), sdk.RunFailed, 3), run.Hold().Unlock(t.Context()))
 	shows("Last run result failed exit code 3 host HOST start TIME end TIME last success TIME gap ends TIME")
+	opens(`failed The last run ended at TIME \(.* ago\) on HOST, with exit code 3. The last success was at TIME`)
+	p.wait("Its lock is free.")
+	if evaluate[bool](p, `!!document.querySelector("main .badge.ok")`) {
+		t.Errorf("the page of a failed job has a green badge:\n%s", p.text())
+	}
 
-	require(start().Hold().Unlock(t.Context()))
+	run = start()
+	opens("earlier run failed The last success was at TIME")
+	require(run.Hold().Unlock(t.Context()))
+	opens(`died or was cut off The last run started at TIME \(.* ago\) on HOST.`)
 	shows("Last run result died or was cut off host HOST start TIME last success TIME gap ends TIME")
 
 	// Any client of the name can write the record.
@@ -72,6 +85,7 @@ func TestLockShowsTheLastRunOfItsJob(t *testing.T) {
 	put("last-run", `{"token":1,"start_ms":1,"result":"hung","host":"<img src=x>`+strings.Repeat("x", 200)+`"}`)
 	require(run.Hold().Unlock(t.Context()))
 	shows("Last recorded run result hung host <img src=x>x+…? start TIME")
+	opens("hung .* on <img src=x>x+…")
 	p.run(chromedp.EmulateViewport(360, 740))
 	if width := evaluate[int](p, `document.documentElement.scrollWidth`); width > 360 {
 		t.Errorf("on a phone, the page is %d pixels wide", width)

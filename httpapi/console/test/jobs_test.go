@@ -62,6 +62,7 @@ func TestJobsAreListedFoundAndReported(t *testing.T) {
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
 	p.wait("1 job failed", "1 job recorded no success", "2 of 112 jobs are troubled.")
 	p.click("zone/report")
+	p.waitMatch("main .summary", `^overdue A success is expected every 1s\. No success is recorded\.$`)
 	p.waitMatch("main section", `result\s+overdue unknown\s+expected\s+a success every 1s`)
 	if text := p.text(); strings.Contains(text, "What blocks it") {
 		t.Errorf("the page takes a notice about jobs for a blocker:\n%s", text)

@@ -2,7 +2,7 @@
 import { get } from '../api.js'
 import { age, clock, count, duration, link, number } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
-import { breakable, Clock, Heading, html, Loading, LockLink, Rows, Table } from '../parts.js'
+import { breakable, Clock, Heading, html, Loading, LockLink, Rows, shorten, Table } from '../parts.js'
 import { Filter, limitedNote } from './lists.js'
 
 const pageSize = 100
@@ -16,13 +16,19 @@ export const loadJobs = parameters => get(`jobs?${new URLSearchParams(Object.ent
 const results = { lost: 'lost its lock', died: 'died or was cut off', not_started: 'could not start' }
 const levels = { succeeded: 'ok', running: '', unknown: '', not_started: 'warn' }
 
-/** The result of the last run, with the job's troubles. A failure that no longer counts has no colour. */
-function Result({ job }) {
-  const level = levels[job.result] ?? (job.troubled !== undefined && !job.failure ? '' : 'bad')
-  return html`${job.overdue && html`<span class="badge bad">overdue</span> `}<span class=${`badge ${level}`}>${results[job.result] || job.result}</span>
-    ${job.exit_code && html` <span class="phrase">exit code ${job.exit_code}</span>`}
-    ${job.failure && job.failure !== job.result && html` <span class="badge bad">earlier run ${job.failure === 'lost' ? results.lost : job.failure}</span>`}`
+/** The result of the last run. A failure that no longer counts has no colour, nor has the old success of an overdue job. */
+function ResultBadge({ job }) {
+  const level = job.overdue && job.result === 'succeeded' ? ''
+    : levels[job.result] ?? (job.troubled !== undefined && !job.failure ? '' : 'bad')
+  return html`<span class=${`badge ${level}`}>${results[job.result] || job.result}</span>`
 }
+
+const EarlierFailure = ({ job }) => job.failure && job.failure !== job.result &&
+  html` <span class="badge bad">earlier run ${job.failure === 'lost' ? results.lost : job.failure}</span>`
+
+/** The result of the last run, with the job's troubles. */
+const Result = ({ job }) => html`${job.overdue && html`<span class="badge bad">overdue</span> `}<${ResultBadge} job=${job} />
+  ${job.exit_code && html` <span class="phrase">exit code ${job.exit_code}</span>`}<${EarlierFailure} job=${job} />`
 
 const expectation = job => job.expect_ms && `every ${duration(job.expect_ms / 1000)}`
 
@@ -31,6 +37,27 @@ function When({ time }) {
   useSecond()
   const s = age(time)
   return html`<time datetime=${time} title=${`${clock(time)} (${time})`}>${s < 0 ? `in ${duration(-s)}` : `${duration(s)} ago`}</time>`
+}
+
+const lastRunFailed = job => !['succeeded', 'running', 'unknown'].includes(job.result)
+
+/** Whether the last run has failed, or an earlier failure still counts. */
+export const hasFailed = job => lastRunFailed(job) || !!job.failure
+
+const at = time => html`at <strong><${Clock} time=${time} /></strong> <span class="phrase">(<${When} time=${time} />)</span>`
+
+/** The first sentence about a job that has failed or is overdue. A run that has died has no recorded end. */
+export function JobFailure({ job }) {
+  const time = lastRunFailed(job) && (job.ended || job.started)
+  const host = job.host && html` on <bdi>${breakable(shorten(job.host))}</bdi>`
+  return html`<p class="summary">
+    ${job.overdue && html`<span class="badge bad">overdue</span> `}
+    ${lastRunFailed(job) && html`<${ResultBadge} job=${job} /> `}
+    <${EarlierFailure} job=${job} />
+    ${time && html` The last run ${job.ended ? 'ended' : 'started'} ${at(time)}${host}${job.exit_code && `, with exit code ${job.exit_code}`}.`}
+    ${job.overdue && ` A success is expected ${expectation(job)}.`}
+    ${job.last_success ? html` The last success was ${at(job.last_success)}.` : ' No success is recorded.'}
+  </p>`
 }
 
 /** A cell that has its column's name beside it on a phone, where the table has no header. */

@@ -5,10 +5,10 @@ import { age, count, duration, link, protocol, seconds } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
 import { Age, Clock, Folded, html, Loading, LockLink, NameHeading, nameOf, Table, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
-import { Client, Listed } from '../liveness.js'
+import { Client, Listed, livenessInterval, reservedUntil } from '../liveness.js'
 import { isOfJobs, Notices, service } from '../service.js'
 import { Timeline } from '../timeline.js'
-import { LastRun, loadJobs } from './jobs.js'
+import { hasFailed, JobFailure, LastRun, loadJobs } from './jobs.js'
 
 const firstRows = 50
 const drawnEvents = 200 // for the time line
@@ -40,18 +40,21 @@ async function sameName(name) {
 export function Lock({ name }) {
   const [limit, setLimit] = useState(firstRows)
   const [releasing, setReleasing] = useState()
-  const loaded = useLoad(() => load(name, limit), [limit], change => change.names.includes(name))
+  const loaded = useLoad(() => load(name, limit), [limit], change => change.names.includes(name),
+    data => data.lock.holder?.reservation && livenessInterval) // a renewal causes no event
   const { lock, history, blockers, others, job } = loaded.data || {}
   const holder = lock?.holder
+  const failed = job && (job.overdue || hasFailed(job))
   useAnnounced(lock && (holder?.token || 0), () => holder ? `${nameOf(holder)} holds ${name} now.` : `${name} is free now.`)
   const notices = service.use().notices.filter(n => !isOfJobs(n) && n.names?.includes(name) || holder && n.session === holder.session)
   return html`
     <${NameHeading} name=${name} kind=${job && 'job'}>
-      ${lock && html`<${Action} kind="danger" off=${!holder && 'Nobody holds it'} onClick=${() => setReleasing(holder)}>Force release…<//>`}
+      ${lock && html`<${Action} kind=${failed && !holder ? 'danger wide' : 'danger'} off=${!holder && 'Nobody holds it'} onClick=${() => setReleasing(holder)}>Force release…<//>`}
     <//>
     <${Loading} ...${loaded} />
     ${lock && html`
-      <${Summary} lock=${lock} />
+      ${failed && html`<${JobFailure} job=${job} />`}
+      ${failed && !holder ? html`<p class="quiet">Its lock is free.</p>` : html`<${Summary} lock=${lock} />`}
       ${others?.map(view => html`<p key=${view}>There is a ${view} of this name: <a href=${link(view, name)}>show the ${view}</a>.</p>`)}
       ${(notices.length > 0 || blockers?.chain.length > 1) && html`<section>
         <h2>${blockers?.chain.length > 1 || notices.some(n => !n.ended) ? 'What blocks it' : 'Earlier notices'}</h2>
@@ -68,7 +71,7 @@ export function Lock({ name }) {
         </section>
         <${History} history=${history} />
       </div>
-      <p class="quiet">Elections use the same queue: <a href=${link('election', name)}>show it as an election</a>.</p>`}
+      ${!job && html`<p class="quiet">Elections use the same queue: <a href=${link('election', name)}>show it as an election</a>.</p>`}`}
     ${releasing && html`<${ForceRelease} kind="locks" name=${name} client=${releasing} next=${lock.waiters[0]} reload=${loaded.reload} close=${() => setReleasing(undefined)} />`}`
 }
 
@@ -81,7 +84,8 @@ function Summary({ lock }) {
   return html`<p class="summary">
     ${!holder && html`<span class="badge ok">free</span> Nobody holds it.`}
     ${holder && resting && html`<span class="badge warn">lock-delay</span> The session of <${Who} inSentence client=${holder} /> expired. Nobody gets the lock for another <strong>${duration(-age(holder.rests_until))}</strong>.`}
-    ${holder && !resting && html`<span class="badge">held</span> <${Who} inSentence client=${holder} /> has held it for <strong><${Age} since=${holder.since} /></strong>${lock.holders && `, together with ${count(lock.holders.length - 1, 'other reader')}`}.`}
+    ${holder && !resting && html`<span class="badge">${holder.reservation ? 'reservation' : 'held'}</span> <${Who} inSentence client=${holder} /> has held it for <strong><${Age} since=${holder.since} /></strong>${lock.holders && `, together with ${count(lock.holders.length - 1, 'other reader')}`}.`}
+    ${holder?.reservation && html` It is reserved<strong>${reservedUntil(holder) || ' until its TTL ends'}</strong>, unless it is renewed or released.`}
     ${' '}${lock.waiting > 0 ? html`<strong>${count(lock.waiting, 'client waits', 'clients wait')}</strong>${first && html`, the first for <strong><${Age} since=${first.enqueued} /></strong>`}.` : holder && 'Nobody waits.'}
   </p>`
 }

@@ -5,7 +5,7 @@ import { count, duration, number, seconds } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Clock, Heading, html, labelsRow, Loading, LockLink, Rows, Table } from '../parts.js'
 import { Action, Dialog } from '../actions.js'
-import { AliveWarning, livenessInterval, livenessRows } from '../liveness.js'
+import { AliveWarning, isReservation, livenessInterval, livenessRows } from '../liveness.js'
 import { Notices, service } from '../service.js'
 
 async function load(id, limit) {
@@ -30,6 +30,7 @@ export function Session({ name: id }) {
     <${Heading} title=${`Session ${id}`} action=${action}>Session <code>${id}</code><//>
     ${ended ? html`<p class="summary"><span class="badge">ended</span> This session has ended. It holds nothing.</p>` : html`<${Loading} ...${loaded} />`}
     ${session && !ended && html`
+      ${isReservation(session) && html`<p class="summary"><span class="badge">reservation</span> It sends no keepalives while its work runs.</p>`}
       <${Notices} list=${notices} />
       <${Rows} rows=${[
         ...livenessRows(session, loaded.error?.message),
