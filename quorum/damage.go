@@ -3,6 +3,8 @@ package quorum
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -22,6 +24,9 @@ func (r *resolvedConfig) unreadable(err error) error {
 	if errors.Is(err, errCheckFailed) {
 		return err
 	}
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; the member's user must be able to read and write all of the data directory: correct that with 'chown -R' or 'chmod -R u+rwX'", err)
+	}
 	return damage.Explain(err, r.DataDir, r.Name)
 }
 
@@ -35,6 +40,9 @@ func suggestsDamage(err error) bool {
 // checkFiles returns an error if the database or the log is damaged, or if they do not belong together. Etcd would panic,
 // or start with a log that has lost entries and votes.
 func (r *resolvedConfig) checkFiles() error {
+	if _, err := os.ReadDir(r.logDir()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("log: %w", err) // initialized would report that there is no log
+	}
 	db, err := checkDatabase(r.databasePath())
 	checksum, sealed := r.readSeal(db)
 	switch {
