@@ -22,6 +22,8 @@ const (
 	stuckWatch   problem = "observer stuck"
 	lateNewcomer problem = "newcomer late"
 	noNewcomer   problem = "newcomer stuck"
+
+	closedConnection problem = "connection closed"
 )
 
 // A finding is a problem of one contender.
@@ -40,7 +42,7 @@ func (r *row) find(c *contender, p problem, format string, args ...any) {
 // expected reports whether the manual says that this can happen.
 func (f finding) expected() bool {
 	switch {
-	case f.problem == twoHolders:
+	case f.problem == twoHolders, f.row.ordinary:
 		return false
 	case f.row.largeWrite && f.row.atLeader: // the others must vote it out, which takes long. But then the cluster must work
 		return f.problem != stuckWaiter && f.problem != stuckWatch
@@ -149,13 +151,13 @@ func (r *row) judgeNewcomers() {
 // report fails the test for each finding that is not expected.
 func (r *row) report() {
 	r.complete = true
-	r.t.Logf("the cluster paused for %v\n%s", r.pauses.total(), r.log.tail(byTest))
-	limit := pauseLimit
+	r.t.Logf("the cluster paused for %v\n%s", r.pause(), r.log.tail(byTest))
+	limit := cmp.Or(r.eachPause, pauseLimit)
 	if r.largeWrite && r.atLeader {
 		limit = voteOutLimit
 	}
-	if r.pauses.total() > limit {
-		r.t.Errorf("the cluster paused for %v; want at most %v", r.pauses.total(), limit)
+	if r.pause() > limit {
+		r.t.Errorf("the cluster paused for %v; want at most %v", r.pause(), limit)
 	}
 	for _, f := range r.findings {
 		if f.expected() {

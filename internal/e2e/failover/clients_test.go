@@ -67,6 +67,7 @@ type contender struct {
 	role      role
 	name      string // of its lock, and its label in the log
 	endpoints string
+	pid       int // of the process that connects; set by begin at the latest
 
 	begin    func()      // starts to acquire the lock, and does not wait for it
 	believes func() bool // asks the program whether it has the lock now
@@ -137,6 +138,7 @@ func prepareCommand(c *contender, flags ...string) {
 			c.end(err)
 			return
 		}
+		c.pid = p.pid
 		c.row.background.Go(func() {
 			<-p.exited
 			c.end("the command has exited")
@@ -164,10 +166,12 @@ func prepareSidecar(c *contender) {
 		return s, err
 	}
 	c.begin = func() {
-		if _, err := r.startProgram(c.name, clientGroup, c.role.nice(command), c.environment(), func(string) {}); err != nil {
+		p, err := r.startProgram(c.name, clientGroup, c.role.nice(command), c.environment(), func(string) {})
+		if err != nil {
 			c.end(err)
 			return
 		}
+		c.pid = p.pid
 		r.background.Go(func() {
 			clustertest.PollEvery(r.t.Context(), 50*time.Millisecond, func() bool {
 				s, _ := read() // it fails until the sidecar listens

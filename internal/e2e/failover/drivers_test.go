@@ -75,6 +75,7 @@ func (d *driver) serve(c *contender, endpoints string) {
 	if c.role == observer {
 		first.Do, first.Name = "observe", electionName
 	}
+	c.pid = d.pid
 	var id int
 	c.begin = func() {
 		id = d.send(first, func(e drivertest.Event) {

@@ -29,11 +29,16 @@ type fault struct {
 	// watch is the time after the fault in which it could cost a hold. Zero: one TTL.
 	watch time.Duration
 
+	// eachPause limits each pause of a row that has several. Zero: their sum is limited.
+	eachPause time.Duration
+
 	names      clustertest.NameOptions
 	silentDNS  bool // the first name server falls silent together with the member
 	refuses    bool // its machine refuses connections, so that clients lose no time there
 	hitsAll    bool // the other members follow, one at a time
 	largeWrite bool // meanwhile, 2 KB values are written and locks are released by force
+	ordinary   bool // nothing fails, so only a restart may change the leader or close a connection
+	onlyLeader bool // it has no row for a follower
 }
 
 func faults() []fault {
@@ -47,10 +52,7 @@ func faults() []fault {
 		vanished,
 		{name: "frozen", text: "frozen", inject: func(r *row) { r.victim.Pause(r.t) }},
 		{name: "cut-off", text: "cut off from the members", inject: func(r *row) { r.network.CutFromMembers(r.t, r.machine()) }},
-		{
-			name: "slow-disk", text: "fsync takes 800 ms", watch: 2 * ttl,
-			inject: func(r *row) { r.victim.DelayFsync(r.t, 800*time.Millisecond) },
-		},
+		{name: "slow-disk", text: "fsync takes 800 ms", watch: 2 * ttl, inject: slowDisk},
 		{
 			name: "large-packets", text: "loses large packets", watch: forcedLimit, largeWrite: true,
 			inject: func(r *row) { r.network.LoseLargePackets(r.t, r.machine()) },
@@ -66,8 +68,10 @@ func faults() []fault {
 			f.withSilentDNS("-silent-dns", ", name server silent", clustertest.NameOptions{Servers: 1, InHosts: true}),
 			f.withSilentDNS("-first-dns-down", ", first name server down", clustertest.NameOptions{Servers: 2}))
 	}
-	return all
+	return append(all, days()...)
 }
+
+func slowDisk(r *row) { r.victim.DelayFsync(r.t, 800*time.Millisecond) }
 
 func (f fault) withSilentDNS(name, text string, names clustertest.NameOptions) fault {
 	f.name, f.text, f.names, f.silentDNS = f.name+name, f.text+text, names, true

@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package failover tests that the failure of one machine of three costs no lock, for each client and each way to reach the
-// cluster. docs/robustness.md describes the test, and has the table that it prints.
+// cluster, and that ordinary days change nothing. docs/robustness.md describes the test, and has the table that it prints.
 package failover
 
 import (
@@ -45,7 +45,7 @@ func TestTimedFailover(t *testing.T) {
 	for _, f := range faults() {
 		for _, member := range []string{"leader", "follower"} {
 			name := f.name + "/" + member
-			if os.Getenv(allRowsVariable) == "" && !slices.Contains(shortRun, name) {
+			if f.onlyLeader && member != "leader" || os.Getenv(allRowsVariable) == "" && !slices.Contains(shortRun, name) {
 				continue
 			}
 			r := &row{fault: f, atLeader: member == "leader"}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,6 +66,28 @@ func (r *row) startProbes() {
 		}
 	}
 	r.every(probeInterval, func() { r.background.Go(probe) })
+}
+
+// pause returns the time that the row limits and prints.
+func (r *row) pause() time.Duration {
+	if r.eachPause > 0 {
+		return r.pauses.longest()
+	}
+	return r.pauses.total()
+}
+
+// longest returns the longest time in which no two probes in a row succeeded.
+func (p *pauses) longest() (longest time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var first, last time.Time
+	for _, begun := range slices.SortedFunc(slices.Values(p.failed), time.Time.Compare) {
+		if begun.Sub(last) > 5*probeInterval/2 {
+			first = begun
+		}
+		last, longest = begun, max(longest, begun.Sub(first)+probeInterval)
+	}
+	return longest
 }
 
 // total returns for how long the cluster did not work.

@@ -18,6 +18,7 @@ import (
 
 // A program is a process in the hub. It is killed when the row ends.
 type program struct {
+	pid    int
 	input  io.Writer
 	exited chan struct{}
 }
@@ -41,7 +42,7 @@ func (r *row) startProgram(label string, group uint32, command, env []string, on
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &program{input: input, exited: make(chan struct{})}
+	p := &program{pid: cmd.Process.Pid, input: input, exited: make(chan struct{})}
 	r.background.Go(func() {
 		defer close(p.exited)
 		for lines := bufio.NewScanner(output); lines.Scan(); {

@@ -59,9 +59,12 @@ type row struct {
 	services int // addresses of the balancer
 	jvm      *driver
 
+	removeRoutes func() // removes the packet filters of pinToVictim or route
+
 	gate, rival string
 	contenders  []*contender
 	pauses      pauses
+	day         day // only in an ordinary row
 
 	findings []finding
 	complete bool
@@ -79,11 +82,21 @@ func (r *row) run(t *testing.T, clients []client, busy *sync.Mutex) {
 	for time.Now().After(at) { // the machine is slow
 		at = at.Add(keepAliveInterval)
 	}
+	if r.ordinary {
+		clustertest.Sleep(t, time.Until(at)-faultLead)
+		r.beginDay()
+	}
 	clustertest.Sleep(t, time.Until(at))
 	r.strike()
+	if r.ordinary {
+		calm() // no client has to move
+	}
 	time.AfterFunc(movingTime, calm)
 	r.watchHolders()
 	r.judgeHolders()
+	if r.ordinary {
+		r.endDay()
+	}
 	r.openGate()
 	r.judgeNewcomers()
 	r.report()
@@ -92,7 +105,7 @@ func (r *row) run(t *testing.T, clients []client, busy *sync.Mutex) {
 // arrange starts everything but the newcomers, with all clients at the victim. It returns when the holders began.
 func (r *row) arrange(clients []client) (begun time.Time) {
 	leader := r.startCluster()
-	release := r.pinToVictim()
+	r.pinToVictim()
 	r.caFile = r.startProxies()
 	r.prepareContenders(clients)
 	r.gate, r.rival = r.openSession(), r.openSession()
@@ -120,11 +133,15 @@ func (r *row) arrange(clients []client) (begun time.Time) {
 		r.awaitReady(c)
 		r.enqueue(c, r.rival)
 	}
-	release()
+	r.route()
+	r.makeLeader(leader)
+	return begun
+}
+
+func (r *row) makeLeader(leader *clustertest.Member) {
 	if r.cluster.WaitLeader(r.t) != leader {
 		r.cluster.MustRun(r.t, "member", "move-leader", leader.Name)
 	}
-	return begun
 }
 
 func (r *row) startCluster() (leader *clustertest.Member) {
@@ -246,8 +263,10 @@ func (r *row) with(roles ...role) func(func(*contender) bool) {
 }
 
 // machine returns the victim's namespace.
-func (r *row) machine() *clustertest.Namespace {
-	return r.network.Members[slices.Index(r.cluster.Members, r.victim)]
+func (r *row) machine() *clustertest.Namespace { return r.machineOf(r.victim) }
+
+func (r *row) machineOf(m *clustertest.Member) *clustertest.Namespace {
+	return r.network.Members[slices.Index(r.cluster.Members, m)]
 }
 
 // every calls f in the background, now and at each interval, until the row ends.

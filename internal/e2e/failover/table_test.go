@@ -23,7 +23,7 @@ func table(rows []*row) string {
 		if r.t == nil { // -run has not selected it
 			continue
 		}
-		cells := []string{r.text, "follower", fmt.Sprintf("%.1f s", r.pauses.total().Seconds())}
+		cells := []string{r.text, "follower", fmt.Sprintf("%.1f s", r.pause().Seconds())}
 		if r.atLeader {
 			cells[1] = "leader"
 		}

@@ -82,34 +82,51 @@ func (r *row) newService() string {
 	return host
 }
 
-func address(m *clustertest.Member) string { return strings.Split(m.HTTP, ":")[0] }
+// addresses returns the members' current addresses, the victim's first.
+func (r *row) addresses() []string {
+	return []string{r.address(r.victim), r.address(r.others[0]), r.address(r.others[1])}
+}
 
-// pinToVictim lets clients and proxies reach only the member that will fail, until release is called. After that, the
-// balancer picks it for the next two connections of each client, and then for every third.
-func (r *row) pinToVictim() (release func()) {
-	hub, victim := r.network.Hub, address(r.victim)
-	others := fmt.Sprintf("{ %s, %s }", address(r.others[0]), address(r.others[1]))
-	r.names.Set(r.t, sharedHost, victim, address(r.others[0]), address(r.others[1]))
+func (r *row) setSharedName() { r.names.Set(r.t, sharedHost, r.addresses()...) }
+
+// pinToVictim lets clients and proxies reach only the member that will fail, until route is called.
+func (r *row) pinToVictim() {
+	hub, victim := r.network.Hub, r.address(r.victim)
+	others := fmt.Sprintf("{ %s, %s }", r.address(r.others[0]), r.address(r.others[1]))
+	r.setSharedName()
 	stopRejecting := hub.Filter(r.t, filterChain,
 		fmt.Sprintf("meta skgid %d ip daddr %s meta l4proto tcp reject with tcp reset", clientGroup, others))
 	stopRedirecting := hub.Filter(r.t, natChain, // a proxy would remember a refusal
 		fmt.Sprintf("meta skgid %d ip daddr %s dnat to %s", proxyGroup, others, victim),
 		fmt.Sprintf("ip daddr %s-%s dnat to %s", serviceAddress(firstService), serviceAddress(lastService), victim))
-	return func() {
-		const cycle = 61 // after so many connections, the picks begin again
-		picks := []string{"0: " + victim}
-		for i := range cycle - 1 {
-			picks = append(picks, fmt.Sprintf("%d: %s", i+1, []string{victim, address(r.others[0]), address(r.others[1])}[i%3]))
-		}
-		var rules []string
-		for i := range r.services {
-			rules = append(rules, fmt.Sprintf("ip daddr %s dnat to numgen inc mod %d map { %s }",
-				serviceAddress(firstService+i), cycle, strings.Join(picks, ", ")))
-		}
-		hub.Filter(r.t, natChain, rules...) // first: without any such chain, the kernel stops translating open connections
+	r.removeRoutes = func() {
 		stopRedirecting()
 		stopRejecting()
 	}
+}
+
+// route lets clients and proxies reach all members. The balancer picks the victim for the next two connections of each client,
+// and then for every third. The proxies and the test reach a member that has moved at its first address.
+func (r *row) route() {
+	const cycle = 61 // after so many connections, the picks begin again
+	addresses := r.addresses()
+	picks := []string{"0: " + addresses[0]}
+	for i := range cycle - 1 {
+		picks = append(picks, fmt.Sprintf("%d: %s", i+1, addresses[i%3]))
+	}
+	var rules []string
+	for i := range r.services {
+		rules = append(rules, fmt.Sprintf("ip daddr %s dnat to numgen inc mod %d map { %s }",
+			serviceAddress(firstService+i), cycle, strings.Join(picks, ", ")))
+	}
+	for _, m := range r.cluster.Members {
+		if first, _, _ := strings.Cut(m.HTTP, ":"); first != r.address(m) {
+			rules = append(rules, fmt.Sprintf("meta skgid != %d ip daddr %s meta l4proto tcp dnat to %s", clientGroup, first, r.address(m)))
+		}
+	}
+	remove := r.network.Hub.Filter(r.t, natChain, rules...) // first: without any such chain, the kernel stops translating open connections
+	r.removeRoutes()
+	r.removeRoutes = remove
 }
 
 // startProxies runs the configurations of docs/proxy.md, and returns the file with the authority of their certificate.

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // Domain is the domain of the members' host names, as in "m1.lockkeeper.test".
@@ -25,6 +26,8 @@ const etcOfNamespaces = "/etc/netns"
 type NameOptions struct {
 	Servers int  // number of name servers in resolv.conf, from 1 to 3
 	InHosts bool // all names are also in /etc/hosts
+
+	Delay time.Duration // of each answer of a name server
 }
 
 // Names are the host names of a [Network]. Only programs that [Namespace.Exec] starts can resolve them.
@@ -121,7 +124,10 @@ func (n *Names) serve(tb testing.TB, hub *Namespace, address string, silent *ato
 				return
 			}
 			if answer := n.answer(query[:size]); answer != nil && !silent.Load() {
-				_, _ = conn.WriteTo(answer, from) // the sender asks again
+				server.Go(func() {
+					Sleep(tb, n.options.Delay)
+					_, _ = conn.WriteTo(answer, from) // the sender asks again
+				})
 			}
 		}
 	})
