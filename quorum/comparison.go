@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/damage"
 )
 
 const (
@@ -22,14 +23,14 @@ const (
 	minComparePause  = 20 * time.Millisecond // between two rounds; it doubles up to compareTimeout
 	unconfirmedAfter = 5 * time.Second       // CompareData logs its failed rounds after this time; see also mayShareData
 	giveWayInterval  = 2 * time.Second       // see giveWayLoop
-	slowHashRate     = 20 << 20              // bytes per second that a member with busy cores still hashes
 )
 
 // trustFile makes the next start skip the comparison. An operator creates it if only members with different data are left.
 const trustFile = "TRUST"
 
 var (
-	errUnconfirmed  = errors.New("too few members have the same data")
+	errUnconfirmed  = errors.New("too few members have confirmed the data")
+	errLateHash     = errors.New("a member has not sent its hash in time, which is no sign of different data")
 	errOtherHash    = errors.New("a member has other data")
 	errSkippedWrite = errors.New("this member has skipped entries of the log")
 )
@@ -56,6 +57,9 @@ func (m *Member) CompareData(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
+		if differs && errors.Is(err, errLateHash) {
+			err = fmt.Errorf("%w; %w", errUnconfirmed, errOtherHash) // the result of an earlier round
+		}
 		differs = differs || errors.Is(err, errOtherHash)
 		if cause := m.Err(); cause != nil {
 			return cause
@@ -71,6 +75,10 @@ func (m *Member) CompareData(ctx context.Context) error {
 }
 
 func (m *Member) logUnconfirmed(err error) {
+	if errors.Is(err, errLateHash) {
+		m.log.Warn("waiting for other members to compare the data; start all members, and check their load and the network", "err", err)
+		return
+	}
 	m.log.Error("no other member confirms this member's data; start all members, and if this message continues, "+
 		"run 'lockkeeper member remove' for this one and serve with an empty --data-dir", "err", err)
 }
@@ -98,14 +106,17 @@ func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) err
 	// A hash depends on the last compaction. So the others begin at once, and this member hashes its view after them.
 	own := mvcc.KeyValueHash{Revision: view.revision, CompactRevision: view.compacted}
 	var others []peerHash
+	late := false
 	atOnce := max(len(members)/2, 1)
 	if allAtOnce {
 		atOnce = len(members)
 	}
 	for group := range slices.Chunk(asked, atOnce) {
-		// Each member has further time to hash: one that is given up goes on hashing, beside the next one.
-		groupCtx, cancel := context.WithTimeout(ctx, timeout+time.Duration(m.SizeInUse()/slowHashRate)*time.Second)
+		// Each member has further time to hash: one that is given up goes on hashing, beside the next one. The minimum
+		// lets a member that stays behind give its last answer, so that it does not count as late.
+		groupCtx, cancel := context.WithTimeout(ctx, timeout+max(damage.HashTime(m.SizeInUse()), followerTimeout))
 		answers := m.collectHashes(groupCtx, transport, group, own, timeout)
+		late = late || len(answers) < len(group) && groupCtx.Err() != nil
 		cancel()
 		if len(others) == 0 && len(answers) > 0 {
 			if own, err = view.hash(ctx); err != nil {
@@ -130,8 +141,11 @@ func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) err
 		return m.checkComplete(ctx, slices.Min(reached))
 	}
 	err = fmt.Errorf("%w: %d of %d at revision %d", errUnconfirmed, 1+len(reached), len(members), view.revision)
-	if len(others) > len(reached) {
+	switch {
+	case len(others) > len(reached):
 		return fmt.Errorf("%w; %w", err, errOtherHash)
+	case late:
+		return fmt.Errorf("%w; %w", err, errLateHash)
 	}
 	return err
 }

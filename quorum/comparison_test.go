@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -169,4 +172,24 @@ func TestMemberThatSkipsEntriesDoesNotBecomeReady(t *testing.T) {
 	if bad.Status().Ready {
 		t.Error("the damaged member is ready")
 	}
+}
+
+// The two pings of a round are on time, and its requests for hashes are not.
+func TestLateHashIsNoDifference(t *testing.T) {
+	t.Parallel()
+	members := quorumtest.StartThree(t)
+	quorumtest.Eventually(t, "a round reports the time-out", func() bool { // a round asks no follower whose ping is late
+		leader := quorumtest.WaitLeader(t, members[:]...)
+		var requests atomic.Int32
+		delay := &httptrace.ClientTrace{GetConn: func(string) {
+			if requests.Add(1) > 2 {
+				time.Sleep(3 * time.Second)
+			}
+		}}
+		err := quorum.CompareOnce(httptrace.WithClientTrace(t.Context(), delay), leader)
+		if err == nil || leader.Differences() > 0 {
+			t.Fatalf("the comparison returns %v, and has found %d differences; want a time-out", err, leader.Differences())
+		}
+		return strings.Contains(err.Error(), "no sign of different data")
+	})
 }

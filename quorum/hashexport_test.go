@@ -39,3 +39,6 @@ func ComparableHashes(m *Member, later int64) (int, error) {
 	others, err := m.fetchHashes(own, compareTimeout)
 	return len(others), err
 }
+
+// CompareOnce is the first round of CompareData, but asks all followers at once.
+func CompareOnce(ctx context.Context, m *Member) error { return m.compareOnce(ctx, false, true) }

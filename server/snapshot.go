@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -70,7 +71,10 @@ func (m *member) writeSnapshot(ctx context.Context, fresh lock.Read, w io.Writer
 		return err
 	}
 	if fresh.Linearizable {
-		if err := m.quorum.CompareData(wait); err != nil {
+		deadline, _ := wait.Deadline()
+		compare, cancel := context.WithDeadline(ctx, deadline.Add(damage.ComparisonTime(m.quorum.SizeInUse())))
+		defer cancel()
+		if err := m.quorum.CompareData(compare); err != nil {
 			return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 		}
 	}

@@ -36,6 +36,8 @@ func newSnapshotSave(a *app) *cobra.Command {
 		Long: "Save downloads the data of a member, including every change that was confirmed before the command\n" +
 			"started. Clients continue to work. FILE appears only when it is complete and matches its checksum.\n" +
 			"Existing files are not overwritten. FILE '-' is standard output; the summary then goes to standard error.\n\n" +
+			"Without --local, the member first compares its data with the others'. The time for that grows with the\n" +
+			"size of the database, and is added to --timeout.\n\n" +
 			"FILE contains data that ACLs protect, and the secret of session passwords. Store it safely.",
 		Example: "  lockkeeper snapshot save /backup/locks-$(date +%F).snapshot",
 		Args:    oneArg("name the file to write", "locks.snapshot"),

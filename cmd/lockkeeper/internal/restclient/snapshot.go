@@ -11,9 +11,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
+	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 )
 
@@ -72,14 +74,10 @@ type copyFunc func(io.Writer) (*SavedSnapshot, error)
 
 // getSnapshot calls save for each member that offers a snapshot, until save succeeds or returns a fileError.
 func getSnapshot(ctx context.Context, c *Client, timeout time.Duration, local bool, save func(copyFunc) (*SavedSnapshot, error)) (*SavedSnapshot, error) {
-	path := "/v1/snapshot"
-	if !local {
-		path += "?" + Linearizable().Encode()
-	}
 	var errs []error
 	for _, endpoint := range c.Endpoints {
 		c.findMember(ctx, endpoint)
-		saved, err := saveFrom(ctx, c, timeout, endpoint, path, save)
+		saved, err := saveFrom(ctx, c, timeout, endpoint, local, save)
 		if err == nil {
 			return saved, nil
 		}
@@ -100,13 +98,35 @@ func (e *fileError) Unwrap() error { return e.err }
 // errStalled cancels a download that has stopped receiving data.
 var errStalled = errors.New("the member sent no data within --timeout")
 
-// saveFrom requests a member's snapshot and passes it to save. It gives up when no data has arrived for timeout.
-func saveFrom(ctx context.Context, c *Client, timeout time.Duration, endpoint, urlPath string, save func(copyFunc) (*SavedSnapshot, error)) (*SavedSnapshot, error) {
+// sizeMetric has the bytes of a member's database that are in use.
+const sizeMetric = "etcd_mvcc_db_total_size_in_use_in_bytes"
+
+// comparisonTime returns how long a member may compare its data before it sends a snapshot, or 0 if their size is unknown.
+func (c *Client) comparisonTime(ctx context.Context, endpoint string) time.Duration {
+	metrics, _ := c.requestOnce(ctx, http.MethodGet, endpoint, "/metrics", nil) // the request for the snapshot reports errors
+	_, value, _ := strings.Cut(string(metrics), "\n"+sizeMetric+" ")
+	var size float64
+	if _, err := fmt.Sscan(value, &size); err != nil {
+		return 0
+	}
+	return damage.ComparisonTime(int64(size))
+}
+
+// saveFrom requests a member's snapshot and passes it to save. It gives up when no data has arrived for timeout. Unless
+// local is set, the first byte has further time for the member's comparison.
+func saveFrom(
+	ctx context.Context, c *Client, timeout time.Duration, endpoint string, local bool, save func(copyFunc) (*SavedSnapshot, error),
+) (*SavedSnapshot, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stalled := time.AfterFunc(timeout, func() { cancel(errStalled) })
 	defer stalled.Stop()
 
+	urlPath := "/v1/snapshot"
+	if !local {
+		urlPath += "?" + Linearizable().Encode()
+		stalled.Reset(timeout + c.comparisonTime(ctx, endpoint))
+	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, memberhttp.URL(endpoint)+urlPath, http.NoBody)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", endpoint, err)

@@ -2,9 +2,12 @@ package restclient
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
+	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,7 +16,12 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // The download arrives in pieces of different sizes.
@@ -77,5 +85,45 @@ func TestWriteDoesNotStartAgain(t *testing.T) {
 	_, err := WriteSnapshot(t.Context(), &Client{http: member.Client(), Endpoints: []string{member.URL, member.URL}}, time.Minute, &out, true)
 	if err == nil || !strings.Contains(err.Error(), "not a whole snapshot") || out.String() != "part" {
 		t.Errorf("WriteSnapshot = %v, with the output %q; want an error after the first part", err, &out)
+	}
+}
+
+func TestOnlyTheComparisonGetsTimeForTheSizeOfTheDatabase(t *testing.T) {
+	const large = "# TYPE " + sizeMetric + " gauge\n" + sizeMetric + " 6.5e+08\n"
+	for _, tc := range []struct {
+		name, metrics string
+		local         bool
+		first, rest   time.Duration // the member's waits before the first byte, and after it
+		saved         bool
+	}{
+		{name: "a large database", metrics: large, first: time.Minute, saved: true},
+		{name: "a member that never sends", metrics: large, first: time.Hour},
+		{name: "a member that stops sending", metrics: large, rest: time.Minute},
+		{name: "no comparison", metrics: large, local: true, first: time.Minute},
+		{name: "a small database", metrics: "\n" + sizeMetric + " 20480\n", first: time.Minute},
+		{name: "an unknown size", first: 14 * time.Second, saved: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			member := http.NewServeMux()
+			member.HandleFunc("/metrics", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, tc.metrics) })
+			member.HandleFunc("/v1/snapshot", func(w http.ResponseWriter, r *http.Request) {
+				clock.Sleep(r.Context(), tc.first)
+				w.Write(emptySum()[:1])
+				http.NewResponseController(w).Flush()
+				clock.Sleep(r.Context(), tc.rest)
+				w.Write(emptySum()[1:])
+			})
+			server, listener := &http.Server{Handler: member}, bufconn.Listen(4096)
+			go server.Serve(listener)
+			defer server.Close()
+			c := newTestClient(t, "http://127.0.0.1:1")
+			c.http.Transport = &http.Transport{
+				DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return listener.DialContext(ctx) },
+			}
+			_, err := WriteSnapshot(t.Context(), c, 15*time.Second, io.Discard, tc.local)
+			if (err == nil) != tc.saved || err != nil && !strings.Contains(err.Error(), errStalled.Error()) {
+				t.Errorf("%s: WriteSnapshot = %v; want a snapshot: %v", tc.name, err, tc.saved)
+			}
+		})
 	}
 }
