@@ -42,7 +42,7 @@ func (r *row) find(c *contender, p problem, format string, args ...any) {
 // expected reports whether the manual says that this can happen.
 func (f finding) expected() bool {
 	switch {
-	case f.problem == twoHolders, f.row.ordinary:
+	case f.problem == twoHolders, f.problem == closedConnection, f.row.ordinary && !f.row.moves:
 		return false
 	case f.row.largeWrite && f.row.atLeader: // the others must vote it out, which takes long. But then the cluster must work
 		return f.problem != stuckWaiter && f.problem != stuckWatch

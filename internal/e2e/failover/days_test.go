@@ -30,7 +30,7 @@ func days() []fault {
 		},
 		{
 			name: "ordinary-addresses", text: "none: new addresses, and hiccups", inject: func(r *row) { moveAll(r); hiccupsAtAllDisks(r) },
-			names: names, ordinary: true, hitsAll: true, onlyLeader: true, eachPause: ordinaryDelay,
+			names: names, ordinary: true, hitsAll: true, moves: true, onlyLeader: true, eachPause: ordinaryDelay,
 		},
 		{
 			name: "slow-after-hiccups", text: "fsync takes 800 ms after hiccups of 2 s", inject: slowAfterHiccups(hiccupTime),

@@ -38,6 +38,7 @@ type fault struct {
 	hitsAll    bool // the other members follow, one at a time
 	largeWrite bool // meanwhile, 2 KB values are written and locks are released by force
 	ordinary   bool // nothing fails, so only a restart may change the leader or close a connection
+	moves      bool // the members restart with other addresses
 	onlyLeader bool // it has no row for a follower
 }
 
