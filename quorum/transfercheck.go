@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
+	"github.com/lockkeeper/lockkeeper/internal/damage"
 )
 
 // storedHashTimeout limits the request for a hash that members have stored, so that a silent one delays no transfer for long.
@@ -47,7 +49,7 @@ func (m *Member) mayShareData() error {
 	if err != nil {
 		return err
 	}
-	return m.checkUndisputed(own, compareTimeout)
+	return m.checkUndisputed(own, compareTimeout+damage.HashTime(m.SizeInUse()))
 }
 
 // checkUndisputed returns nil unless another hash is at least as frequent as own among the members that answer.

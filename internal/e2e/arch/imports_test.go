@@ -23,7 +23,7 @@ var allowedImports = map[string][]string{
 	cli + "doctor":     {"httpapi", "notice", cli + "restclient"},
 	cli + "exit":       {},
 	cli + "heap":       {},
-	cli + "restclient": {"internal/clock", "internal/memberhttp", cli + "atomicfile", cli + "exit"},
+	cli + "restclient": {"internal/clock", "internal/damage", "internal/memberhttp", cli + "atomicfile", cli + "exit"},
 	cli + "runner": {
 		"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime",
 		"internal/logqueue", "internal/idleconn", "internal/probe",
