@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
-
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // The name server may fail together with a member, so the remaining members must be able to connect without it. All their
@@ -124,17 +122,14 @@ func (m *Member) closeLinks() {
 // lookUpInterval is the time between two lookups of a name that is not in use.
 const lookUpInterval = 30 * time.Second
 
-// lookUpLoop keeps the addresses of the other members' client listeners at hand, until the member closes. A follower
-// first needs one when the leader has failed.
-func (m *Member) lookUpLoop() {
-	last := map[string]time.Time{}
-	for ok := true; ok; ok = clock.Sleep(m.ctx, pingInterval) {
-		for _, info := range m.Members() {
-			if info.Self || len(info.ClientURLs) == 0 || time.Since(last[info.ClientURLs[0]]) < lookUpInterval {
-				continue
-			}
-			last[info.ClientURLs[0]] = time.Now()
-			m.cfg.dialer.Prepare(info.ClientURLs)
+// lookUpClientListeners keeps the addresses of the other members' client listeners at hand. A follower first needs one when
+// the leader has failed. last has the time of each URL's last lookup. The call does not block.
+func (m *Member) lookUpClientListeners(last map[string]time.Time) {
+	for _, info := range m.Members() {
+		if info.Self || len(info.ClientURLs) == 0 || time.Since(last[info.ClientURLs[0]]) < lookUpInterval {
+			continue
 		}
+		last[info.ClientURLs[0]] = time.Now()
+		m.cfg.dialer.Prepare(info.ClientURLs)
 	}
 }

@@ -150,7 +150,6 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	m.tasks.Go(m.becomeReady)
 	m.tasks.Go(m.giveWayLoop)
 	m.tasks.Go(m.presenceLoop)
-	m.tasks.Go(m.lookUpLoop)
 	m.tasks.Go(m.compactLoop)
 	m.tasks.Go(m.padLoop)
 	m.tasks.Go(m.purgeLoop)

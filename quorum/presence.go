@@ -54,7 +54,7 @@ func (r *roster) update(id uint64, change func(*presence)) {
 	change(r.members[id])
 }
 
-// presenceLoop probes the other members' peer listeners every second, until the member closes.
+// presenceLoop probes the other members' peer listeners every second and looks up their names, until the member closes.
 func (m *Member) presenceLoop() {
 	transport, err := m.cfg.peerTransport()
 	if err != nil {
@@ -62,7 +62,9 @@ func (m *Member) presenceLoop() {
 		return
 	}
 	defer transport.CloseIdleConnections()
+	lookedUp := map[string]time.Time{}
 	for clock.Sleep(m.ctx, pingInterval) {
+		m.lookUpClientListeners(lookedUp)
 		var wg sync.WaitGroup
 		for _, info := range m.Members() {
 			if !info.Self && len(info.PeerURLs) > 0 && (info.Started || !info.Learner) {
