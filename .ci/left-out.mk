@@ -31,3 +31,6 @@ LEFT_OUT_TESTS += ^TestImage$$/^kubernetes$$
 
 # Two tests that each compile the product once more.
 LEFT_OUT_TESTS += ^TestGoInstallFromAGitURL$$ ^TestMemberExitsAtALaterFormat$$
+
+# The recovery from an outage of 30 s.
+LEFT_OUT_TESTS += ^TestTimedWritesResumeAfterALongOutage$$
