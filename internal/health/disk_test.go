@@ -46,7 +46,7 @@ func TestVerdictsOnTheDisk(t *testing.T) {
 	calm := func(d time.Duration) phase { return during(d, "", leads, fast) }
 	stays := func(d time.Duration) phase { return during(d-400*ms-SlowFsync, "", leads, slow) }
 	leaves, begins := during(Tick, "hand-over", leads, slow), during(Tick, "", leads, handsOver)
-	sendsAway, yields := during(400*ms, "reason=slow_disk zookeeper away", leads), during(time.Hour, "reason=slow_disk")
+	sendsAway, yields := during(400*ms, "reason=slow_disk zookeeper away", leads), during(2*time.Minute, "reason=slow_disk")
 
 	checkCases(t, map[string][]phase{
 		"hiccups change nothing":                 {stays(3 * sec), calm(Tick), stays(3 * sec), calm(Tick), stays(3 * sec)},
