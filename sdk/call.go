@@ -26,7 +26,7 @@ type call struct {
 	withdraws   bool            // a release without a Hold, such as one by a ticket or a request id
 	reentrant   *reentrantLock  // nil: not a reentrant lock
 	holdValues  context.Context // gives the hold's context its values
-	renewal     bool            // a keepalive, OPEN or ATTACH, all of which renew sessions. It is not sent again on a new stream, and the client looks for another member if the answer is overdue
+	renewal     bool            // a keepalive, OPEN or ATTACH. It is not sent again on a new stream; see checkOverdueLocked
 	waitUpdates chan Wait       // the latest position in the queue; nil: not needed
 
 	// onFinish, if not nil, receives the result instead of done. It is called with Client.mu held.
