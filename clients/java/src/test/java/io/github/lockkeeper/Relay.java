@@ -10,6 +10,9 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -28,10 +31,13 @@ final class Relay implements Closeable {
     private final AtomicReference<Trigger> trigger = new AtomicReference<>();
     private final AtomicInteger accepted = new AtomicInteger();
     private final AtomicLong answerBytes = new AtomicLong();
+    private final ScheduledExecutorService lateWrites =
+            Executors.newSingleThreadScheduledExecutor(task -> Clock.daemon("relay", task));
     private final int targetPort;
     private final boolean zooKeeper;
     private volatile Cut cut = Cut.NONE;
     private volatile int answerMillis;
+    private volatile int latencyMillis;
 
     Relay(String target, boolean zooKeeper) throws IOException {
         this.targetPort = Integer.parseInt(target.substring(target.lastIndexOf(':') + 1));
@@ -54,6 +60,11 @@ final class Relay implements Closeable {
     /** Makes each answer take this long, one after the other. */
     void delayAnswers(int millis) {
         answerMillis = millis;
+    }
+
+    /** Makes each answer this much later, without delaying the next one further. */
+    void addLatency(int millis) {
+        latencyMillis = millis;
     }
 
     /** Returns the number of connections so far. */
@@ -80,6 +91,7 @@ final class Relay implements Closeable {
     public void close() throws IOException {
         listener.close();
         closeConnections();
+        lateWrites.shutdownNow();
     }
 
     private void closeConnections() throws IOException {
@@ -119,7 +131,12 @@ final class Relay implements Closeable {
                     Thread.sleep(answerMillis);
                 }
                 broken |= drops(direction);
-                if (!broken) {
+                if (!broken && direction == Cut.ANSWERS && latencyMillis > 0) {
+                    lateWrites.schedule(() -> {
+                        to.getOutputStream().write(data);
+                        return null;
+                    }, latencyMillis, TimeUnit.MILLISECONDS);
+                } else if (!broken) {
                     to.getOutputStream().write(data);
                 }
             }

@@ -138,6 +138,16 @@ class SilenceTest extends Fixture {
     }
 
     @Test
+    void lateAnswersAreNoSilence() throws Exception {
+        Relay relay = relay();
+        Hold hold = new Lockkeeper(curator(relay.address(), TIMEOUT)).lock(name);
+        relay.addLatency(TIMEOUT / 5);
+        Thread.sleep(TIMEOUT * 3 / 4); // longer than one confirmation lasts
+        hold.check();
+        assertEquals(1, relay.connections());
+    }
+
+    @Test
     void aBlockedEventThreadIsNoSilence() throws Exception {
         Relay relay = relay();
         var curator = curator(relay.address(), TIMEOUT);
