@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -18,6 +19,7 @@ import (
 const (
 	checkInterval      = 250 * time.Millisecond // between two checks of a request without an answer
 	maxQuestionTime    = 2 * time.Second        // between two questions about one waiter, and for the answer to one
+	maxOpenQuestions   = 4                      // about one waiter
 	quickAnswerTimeout = time.Second            // for a request that does not wait; it doubles with each repetition
 	slowAnswerFactor   = 3                      // between a recent answer's time and that timeout
 	endedWaitFactor    = 4                      // between that timeout and the one after a wait, whose repetition would wait again
@@ -106,7 +108,10 @@ func (s *sidecar) noteAnswerTime(p *proxyRequest, took time.Duration) {
 //   - errNoMember: the SDK client has had no stream for --retry-timeout
 func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyRequest, reconnected, answered <-chan struct{}) error {
 	began := time.Now()
-	lastConnected, nextQuestion := began, checkInterval<<max(p.overdue-quickRepetitions, 0)
+	lastConnected := began
+	q := &questions{next: checkInterval << max(p.overdue-quickRepetitions, 0), answers: make(chan waitState)}
+	ctx, cancel := context.WithCancel(ctx) // the attempt may linger, but its questions end
+	defer cancel()
 	firstCheck := checkInterval
 	if s.connectedMember() != endpoint { // the first check would probably cancel the request, so allow time for an answer
 		firstCheck = max(quickAnswerTimeout, s.cfg.Limits.RetryTimeout/2)
@@ -127,6 +132,14 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 		case <-answered: // with events
 			answered = nil
 			continue
+		case state := <-q.answers:
+			age := time.Since(began)
+			if state.stopped && answered != nil && age < p.wait() && clock.Sleep(ctx, state.grace) { // later, it has ended anyway
+				return fmt.Errorf("%s: %w", endpoint, errOverdue)
+			}
+			age = age.Truncate(checkInterval) // so that a check does not just miss q.next
+			q.next = age + min(age, maxQuestionTime)
+			continue
 		case <-check.C:
 		}
 		switch at := s.connectedMember(); {
@@ -137,7 +150,7 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 			return fmt.Errorf("%s: %w", endpoint, errFailover)
 		default:
 			lastConnected = time.Now()
-			if answered != nil && s.isOverdue(ctx, endpoint, p, time.Since(began), &nextQuestion) {
+			if answered != nil && s.isOverdue(ctx, endpoint, p, time.Since(began), q) {
 				return fmt.Errorf("%s: %w", endpoint, errOverdue)
 			}
 		}
@@ -145,10 +158,10 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 	}
 }
 
-// isOverdue reports whether an attempt of this age seems to have reached a failed member, although the stream works. From
-// the age nextQuestion on, it asks a member, and advances that age.
-func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, age time.Duration, nextQuestion *time.Duration) bool {
-	if memberhttp.Chances(len(s.cfg.Endpoints)) == 1 || age < *nextQuestion { // a long list names single members
+// isOverdue reports whether an attempt of this age seems to have reached a failed member, although the stream works. If
+// only a member can know that, it returns false and asks in the background.
+func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, age time.Duration, q *questions) bool {
+	if memberhttp.Chances(len(s.cfg.Endpoints)) == 1 || age < q.next { // a long list names single members
 		return false
 	}
 	wait, slow := p.wait(), time.Duration(s.slowAnswer.Load())
@@ -161,16 +174,43 @@ func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyReques
 		return age >= patience
 	case age > wait-checkInterval: // the wait ends, so a question would prove nothing
 		return age >= wait+endedWaitFactor*patience
-	default:
-		ask, cancel := context.WithTimeout(ctx, min(max(age/2, checkInterval), maxQuestionTime))
-		defer cancel()
-		if stopped, err := s.hasStoppedWaiting(ask, endpoint, p); err != nil || stopped {
-			// After an error, the next check asks again. The answer of a healthy member may be on its way.
-			return stopped && clock.Sleep(ctx, min(max(checkInterval, slowAnswerFactor*slow), maxQuestionTime))
-		}
+	case q.open.Load() < maxOpenQuestions:
+		q.open.Add(1)
+		go s.askAboutWait(ctx, endpoint, p, q) // ends with ctx
 	}
-	*nextQuestion = age + min(age, maxQuestionTime)
 	return false
+}
+
+// questions is the state of the questions about one attempt. A question can reach the failed member too. So each check asks
+// again until a member answers, and the earlier questions stay open, because their members may only be slow.
+type questions struct {
+	next    time.Duration // the age of the attempt from which a question is due
+	open    atomic.Int32
+	answers chan waitState
+}
+
+// A waitState is a member's answer to a question.
+type waitState struct {
+	stopped bool          // see hasStoppedWaiting
+	grace   time.Duration // for which a healthy member's response to the request may still be on its way
+}
+
+// askAboutWait asks one question, and sends its answer, if any, to q.answers.
+func (s *sidecar) askAboutWait(ctx context.Context, endpoint string, p *proxyRequest, q *questions) {
+	defer q.open.Add(-1)
+	ask, cancel := context.WithTimeout(ctx, maxQuestionTime)
+	defer cancel()
+	began := time.Now()
+	stopped, err := s.hasStoppedWaiting(ask, endpoint, p)
+	if err != nil {
+		<-ask.Done() // members that reject questions get no more of them than silent ones
+		return
+	}
+	slow := max(time.Since(began), time.Duration(s.slowAnswer.Load()))
+	select {
+	case q.answers <- waitState{stopped, min(max(checkInterval, slowAnswerFactor*slow), maxQuestionTime)}:
+	case <-ctx.Done():
+	}
 }
 
 // hasStoppedWaiting reports whether a member says that the request is not waiting: it has not arrived, or has its
@@ -188,6 +228,9 @@ func (s *sidecar) hasStoppedWaiting(ctx context.Context, endpoint string, p *pro
 	resp, err := s.send(ctx, endpoint, question)
 	if err != nil {
 		return false, err
+	}
+	if isTemporary(resp) { // a member without a quorum does not know
+		return false, errNoMember
 	}
 	var answer struct {
 		holdReport

@@ -2,10 +2,12 @@ package sidecar
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -77,6 +79,45 @@ func TestRequestLeavesASilentMemberWhileTheStreamWorks(t *testing.T) {
 				t.Errorf("acquire = %s; want the only hold", got.text)
 			}
 		})
+	}
+}
+
+// The questions about a wait reach the failed member too. A member answers only while an earlier question is open, so a
+// sidecar that waits for each question's timeout never gets its lock.
+func TestUnansweredQuestionDoesNotDelayTheNext(t *testing.T) {
+	t.Parallel()
+	b := &balancer{silent: 1}
+	var open atomic.Int64
+	app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if actionOf(r.URL.Path) == "keepalive" {
+			defer open.Add(-1)
+			if open.Add(1) < 3 {
+				_, _ = io.Copy(io.Discard, r.Body) // else the server does not notice the end of the connection
+				<-r.Context().Done()
+				return
+			}
+		}
+		b.handle(w, r, member)
+	})
+	lock := testName(t, "l")
+	got := <-acquireInBackground(t, app+"/v1/locks/"+lock+"/acquire?wait=10m", "")
+	if got.status != http.StatusOK || got.token() != holderToken(t, lock) || queueLength(t, lock) != 1 {
+		t.Errorf("acquire = %d %s; want the only hold", got.status, got.text)
+	}
+}
+
+// An answer that the request still waits would postpone the next question.
+func TestOutageIsNoAnswerToAQuestion(t *testing.T) {
+	t.Parallel()
+	for status, body := range map[int]string{http.StatusServiceUnavailable: `{"code":"unavailable"}`, http.StatusBadGateway: "<html>"} {
+		failed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, status) }))
+		t.Cleanup(failed.Close)
+		s := &sidecar{memberClient: failed.Client()}
+		s.cfg.Limits.MaxResponseBytes = 1 << 10
+		wait := newRequest(post, &url.URL{Path: "/v1/barriers/b/wait"})
+		if stopped, err := s.hasStoppedWaiting(t.Context(), failed.URL, wait); !errors.Is(err, errNoMember) {
+			t.Errorf("%d %s counts as the answer %v, %v; want errNoMember", status, body, stopped, err)
+		}
 	}
 }
 
