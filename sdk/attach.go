@@ -109,7 +109,7 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 	if asked, granted := s.cfg.ttl, s.TTL(); granted != asked && k.frame.Kind == wire.Open {
 		c.cfg.log.Warn("the service changed the TTL", "session", s.ID(), "asked", asked, "granted", granted)
 	}
-	s.phase, s.attached = sessionAttached, c.cfg.clock()
+	s.phase, s.attached, s.attachedAfter = sessionAttached, c.cfg.clock(), c.lastID
 	st.hasAttached = true
 	c.renewLocked(s, sent)
 	if err := s.endCause(); err != nil && isLoss(err) { // the answer came after the deadline

@@ -197,7 +197,8 @@ func (c *Client) handleKeepAliveLocked(st *stream, k *call, answer *wire.Frame, 
 	}
 	c.handleEndedHoldsLocked(answer.Holds)
 	for _, s := range c.sessions {
-		if s.phase == sessionAttached && s.attached < k.lastSent && !s.checkingRelease {
+		sentLater := s.attached < k.lastSent || s.attachedAfter < k.frame.ID // a coarse clock can show the same time for both
+		if s.phase == sessionAttached && sentLater && !s.checkingRelease {
 			c.renewLocked(s, k.lastSent)
 		}
 	}

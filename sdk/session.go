@@ -29,6 +29,7 @@ type Session struct {
 	phase           sessionPhase
 	requestID       string             // of the request that opens the session
 	attached        time.Duration      // when it was attached to the current stream, by the client's clock
+	attachedAfter   uint64             // Client.lastID at that time
 	lateAttaches    int                // number of unanswered ATTACHes that may still take effect; see handleMovedLocked
 	lastLateAttach  time.Duration      // when the last of them was sent
 	cleanup         lostSessionCleanup // closes the session at the service after it was lost

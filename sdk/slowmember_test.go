@@ -66,10 +66,8 @@ func TestLateAnswersLeaveACommandItsGrace(t *testing.T) {
 			t.Run(fmt.Sprintf("%v late, %d times for a dial", delay, roundTripsPerDial), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					f := newFakeCluster(DefaultTTL)
-					var late, dials, readings atomic.Int64
+					var late, dials atomic.Int64
 					c := f.client(t, WithEagerRenewal(), func(cfg *config) {
-						clock := cfg.clock // as with a real one, a keepalive is sent later than the answer that has caused it
-						cfg.clock = func() time.Duration { return clock() + time.Duration(readings.Add(1)) }
 						cfg.dial = func(ctx context.Context, endpoint string) (transport, error) {
 							dials.Add(1)
 							if err := hang(ctx, time.Duration(roundTripsPerDial*late.Load())); err != nil {
@@ -138,4 +136,72 @@ func TestOpenSessionOutlastsAMemberThatIsFrozenForItsTTL(t *testing.T) {
 			t.Errorf("the new session has %v left", left)
 		}
 	})
+}
+
+// An overdue attach has all the session's time, unless another connection answers HELLO.
+func TestClientAwaitsAnOverdueAttachWhileDialsAreAsSlow(t *testing.T) {
+	for _, ttl := range []time.Duration{2 * time.Second, 3 * time.Second, 5 * time.Second, DefaultTTL} {
+		for _, eager := range []bool{false, true} {
+			t.Run(fmt.Sprintf("TTL %v, eager %v", ttl, eager), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					f := newFakeCluster(ttl)
+					var late atomic.Int64
+					h := lock(t, f.client(t, withLateDials(f, &late), func(cfg *config) { cfg.eager = eager }).Mutex("a"))
+					answer := wire.Frame{TTLMS: ttl.Milliseconds(), Total: 1, Names: []string{"a"}}
+					answer.Contenders = []wire.Contender{{Token: int64(h.Token())}}
+					delay := ttl * 6 / 10
+					defer delayAttaches(f, answer, func() time.Duration {
+						late.Store(int64(delay))
+						return delay
+					})()
+					f.cut()
+					time.Sleep(2 * ttl)
+					wantState(t, h, Held)
+				})
+			})
+		}
+	}
+}
+
+func withLateDials(f *fakeCluster, delay *atomic.Int64) func(*config) {
+	return func(cfg *config) {
+		cfg.dial = func(ctx context.Context, endpoint string) (transport, error) {
+			if err := hang(ctx, time.Duration(delay.Load())); err != nil {
+				return nil, err
+			}
+			return f.dial(ctx, endpoint)
+		}
+	}
+}
+
+// Under a flood, all members answer late. The other clients of the overload benchmark have this TTL.
+func TestShortTTLOutlastsAnOverload(t *testing.T) {
+	const ms = time.Millisecond
+	for _, answerTime := range []time.Duration{450 * ms, 600 * ms, 850 * ms} {
+		for _, dialTime := range []time.Duration{0, 300 * ms, time.Second} {
+			t.Run(fmt.Sprintf("answers take %v, dials %v", answerTime, dialTime), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					f := newFakeCluster(2 * time.Second)
+					var answers, dials atomic.Int64
+					h := lock(t, f.client(t, withLateDials(f, &dials), withLateAnswers(&answers)).Mutex("a"))
+					answers.Store(int64(answerTime))
+					dials.Store(int64(dialTime))
+					time.Sleep(20 * time.Second)
+					if err := h.Err(); err != nil {
+						t.Error(err)
+					}
+				})
+			})
+		}
+	}
+}
+
+func withLateAnswers(delay *atomic.Int64) func(*config) {
+	return func(cfg *config) {
+		dial := cfg.dial
+		cfg.dial = func(ctx context.Context, endpoint string) (transport, error) {
+			s, err := dial(ctx, endpoint)
+			return &lateTransport{transport: s, delay: delay}, err
+		}
+	}
 }
