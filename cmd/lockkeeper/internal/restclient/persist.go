@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
@@ -64,16 +65,21 @@ func (c *Client) Persist(ctx context.Context, method, path string, body func() a
 	if uncertain {
 		return uncertainError(errs)
 	}
+	if slices.ContainsFunc(errs, isProxyRefusal) { // it has lasted, so the endpoint is probably wrong
+		return exit.With(exit.Failure, UnavailableError(errs))
+	}
 	return UnavailableError(errs)
 }
 
-// isTemporary reports whether a member or a proxy has refused a request because of its own load, or a proxy has no route,
-// as while it or the member restarts.
+// isTemporary reports whether a member has refused a request because of its own load, or a proxy has refused it for now.
 func isTemporary(err error) bool {
-	if other, ok := errors.AsType[*notMemberError](err); ok {
-		return other.status == http.StatusNotFound || other.status == http.StatusTooManyRequests
-	}
-	return HasCode(err, "too_many_requests", "too_many_waits")
+	return isProxyRefusal(err) || HasCode(err, "too_many_requests", "too_many_waits")
+}
+
+// isProxyRefusal reports whether a proxy is busy or has no route, as while it or the member restarts.
+func isProxyRefusal(err error) bool {
+	other, ok := errors.AsType[*notMemberError](err)
+	return ok && (other.status == http.StatusNotFound || other.status == http.StatusTooManyRequests)
 }
 
 // isDenial reports whether a request was rejected before a member evaluated it: by a proxy, or for its credentials.

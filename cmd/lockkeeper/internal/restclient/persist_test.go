@@ -75,7 +75,8 @@ func TestPersistReportsOnlyKnownOutcomes(t *testing.T) {
 		want    int
 	}{
 		{"a proxy's 404 and 429 are retried", []answer{{404, ""}, {429, ""}, {200, ""}}, exit.OK},
-		{"a lasting 404 does not mean that the hold is gone", []answer{{404, ""}}, exit.Unavailable},
+		{"a lasting 404 means a wrong endpoint, not that the hold is gone", []answer{{404, ""}}, exit.Failure},
+		{"a lasting 404 settles no earlier attempt", []answer{{504, ""}, {404, ""}}, exit.Uncertain},
 		{"a member's 404 is final", []answer{{504, ""}, {404, "no_ticket"}, {200, ""}}, exit.NotFound},
 		{"a first 401 is final", []answer{{401, "unauthenticated"}, {200, ""}}, exit.Failure},
 		{"a member's 401 settles no earlier attempt", []answer{{504, ""}, {401, "unauthenticated"}}, exit.Uncertain},
