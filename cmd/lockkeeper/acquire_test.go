@@ -144,3 +144,25 @@ func TestAcquireQueuesAgainAfterItsSessionButNotAfterAForcedRelease(t *testing.T
 	s.call(http.MethodPost, "/v1/locks/staging/release?force=true&token="+strconv.FormatInt(s.awaitWaiter().Token, 10))
 	wantExit(exit.Lost)
 }
+
+func TestAcquireWithATimeLimitEndsIfEachSessionIsLost(t *testing.T) {
+	t.Parallel()
+	s := newPipelineScene(t)
+	var attempts atomic.Int64
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPost || attempts.Add(1) > 10 {
+			s.forward.ServeHTTP(w, r)
+			return
+		}
+		time.Sleep(200 * time.Millisecond) // ten attempts take twice --timeout
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusGone)
+		_, _ = io.WriteString(w, `{"code":"session_lost"}`)
+	}))
+	defer proxy.Close()
+	args := []string{"acquire", "free", "--ttl", "1h", "--try", "--timeout", "1s", "--endpoints", proxy.URL}
+	err := run(t.Context(), args, nil, io.Discard, io.Discard)
+	if code := exit.Code(err); code != exit.RunUnavailable && code != exit.RunUncertain { // a busy machine can time out an attempt
+		t.Errorf("acquire = %v, exit code %d, after %d attempts; want it to give up after --timeout", err, code, attempts.Load())
+	}
+}

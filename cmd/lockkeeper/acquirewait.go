@@ -49,6 +49,8 @@ func (q *acquisition) await(ctx context.Context) (*ticketHold, error) {
 			return nil, q.timeUpError(ctx)
 		case !restclient.HasCode(err, "session_lost", "request_ended"): // after these, the place in the queue is gone
 			return hold, err
+		case waitCtx.Err() != nil && time.Since(end) > q.members.timeout:
+			return nil, exit.With(exit.Unavailable, fmt.Errorf("join the queue of lock %q: %w", q.name, err))
 		}
 	}
 	return nil, ctx.Err()
