@@ -67,7 +67,7 @@ func TestEachTroubledJobHasASeries(t *testing.T) {
 			m, admin := startForJobs(t, publicNames)
 			m.wantFailedSeries(admin, "(other)=0")
 			m.failHiddenJob(admin, "a")
-			for _, name := range []string{"b/nested", "b", "c", "d"} { // one request creates the first two directories
+			for _, name := range []string{"b/nested", "b", "c", "d"} {
 				m.recordRun(name, job.Failed)
 			}
 			m.wantFailedSeries(admin, named)

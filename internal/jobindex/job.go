@@ -44,7 +44,6 @@ type Job struct {
 	Expect time.Duration // the longest time from one success to the next; 0: no expectation
 	Forget bool          // the leader will delete the job
 
-	id       int64         // the czxid of the job's directory: the same at all members, and no clue to the name
 	values   []value       // without foreign content
 	acls     [][]znode.ACL // those that do not let every client read
 	host     string        // of the last recorded run
@@ -80,7 +79,6 @@ func read(t *znode.Tree, path string, before *Job, now int64) *Job {
 
 // readValues collects the children of dir that have the names and formats of a job's values. It returns the record.
 func (j *Job) readValues(t *znode.Tree, dir *znode.Node) (record job.Record) {
-	j.id = dir.Czxid()
 	j.addACL(dir)
 	for _, suffix := range suffixes() {
 		n, ok := t.Get(dir.Path() + suffix)
