@@ -22,6 +22,8 @@ type treeFixture struct {
 	l          *Locker
 	zxid       int64
 	contenders int // number of contenders ever created; the newest one has it as its sequence number
+
+	standby bool // join marks its contenders as standbys
 }
 
 func newTreeFixture(t *testing.T, sessions int) *treeFixture {
@@ -55,7 +57,7 @@ func (f *treeFixture) apply(c *znode.Change, data []byte) znode.Effect {
 func (f *treeFixture) join(lock string, session lease.ID, owner, form string) *znode.Node {
 	f.zxid++
 	f.contenders++
-	data, err := (&contenderData{Owner: owner, Protocol: "rest"}).encode()
+	data, err := (&contenderData{Owner: owner, Protocol: "rest", Standby: f.standby}).encode()
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -193,6 +195,7 @@ func TestCyclesMatchReferenceGraph(t *testing.T) {
 		rt.Repeat(map[string]func(*rapid.T){
 			"join": func(rt *rapid.T) {
 				form := rapid.SampledFrom(nameForms).Draw(rt, "form")
+				f.standby = rapid.IntRange(0, 3).Draw(rt, "standby") == 3
 				n := f.join(rapid.SampledFrom(testLocks).Draw(rt, "lock"), lease.ID(rapid.IntRange(1, 5).Draw(rt, "session")), rapid.SampledFrom(owners).Draw(rt, "owner"), form)
 				contenders = append(contenders, n)
 				if !n.IsWaiting() {
@@ -313,7 +316,13 @@ type actor struct {
 	owner   string
 }
 
-func actorOf(n *znode.Node) actor { return actor{n.Owner(), decodeContenderData(n.Data()).Owner} }
+func actorOf(n *znode.Node) actor {
+	data := decodeContenderData(n.Data())
+	if data.Standby && n.IsWaiting() {
+		return actor{owner: n.Path()}
+	}
+	return actor{n.Owner(), data.Owner}
+}
 
 // summary returns for each session how many of its contenders block others, and how many wait.
 func summary(states deadlock.Index) map[lease.ID][2]int {
