@@ -423,3 +423,33 @@ tests:
             exp_annotations:
               summary: "The job backup is overdue. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+  # Three members raise one alert. It lasts while the leader a stops, and b finds the next leader late.
+  - interval: 1m
+    input_series:
+      - series: 'etcd_server_has_leader{job="lockkeeper",instance="a"}'
+        values: '1x4 stale'
+      - series: 'lockkeeper_jobs_troubled_by_job{job="lockkeeper",instance="a",trouble="failed",id="7",name="backup"}'
+        values: '1x4 stale'
+      - series: 'etcd_server_has_leader{job="lockkeeper",instance="b"}'
+        values: '1x4 0 1x4'
+      - series: 'lockkeeper_jobs_troubled_by_job{job="lockkeeper",instance="b",trouble="failed",id="7",name="backup"}'
+        values: '1x10'
+      - series: 'etcd_server_has_leader{job="lockkeeper",instance="c"}'
+        values: '1x10'
+      - series: 'lockkeeper_jobs_troubled_by_job{job="lockkeeper",instance="c",trouble="failed",id="7",name="backup"}'
+        values: '1x10'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: LockkeeperJobTroubled
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "7", name: backup}
+            exp_annotations:
+              summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
+              runbook: docs/runbook.md#lockkeeperjobtroubled
+      - eval_time: 6m
+        alertname: LockkeeperJobTroubled
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "7", name: backup}
+            exp_annotations:
+              summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
+              runbook: docs/runbook.md#lockkeeperjobtroubled
