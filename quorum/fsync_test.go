@@ -1,11 +1,31 @@
 package quorum_test
 
 import (
+	"sync/atomic"
 	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
+
+// Some of etcd's metrics wait for the database's mutex, and the verdict must not. The test is not parallel, because all members
+// of the process share the registry.
+func TestReadDiskCollectsNoOtherMetric(t *testing.T) {
+	leader := quorumtest.WaitLeader(t, quorumtest.StartOne(t))
+	var collected atomic.Bool
+	other := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "other_metric"}, func() float64 {
+		collected.Store(true)
+		return 0
+	})
+	prometheus.MustRegister(other)
+	defer prometheus.Unregister(other)
+	leader.ReadDisk()
+	if collected.Load() {
+		t.Error("ReadDisk has collected another metric")
+	}
+}
 
 // The test is not parallel, because all members of the process share the counts.
 func TestFsyncCounts(t *testing.T) {

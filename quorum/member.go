@@ -134,6 +134,7 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 	m := &Member{cfg: r, log: r.Logger, exit: newExitState(), record: rec, ready: make(chan struct{}), padding: make(padding, catchUpEntries)}
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	m.exit.expectChanges()
+	fsyncRegistry() // its first call collects all metrics, and those of a running etcd can block
 	err = m.startEtcd(ctx, mode)
 	if err := r.removeFiles(tornLogCopies); err != nil {
 		m.log.Warn("cannot remove the copy of a repaired log file", "err", err)
