@@ -62,7 +62,7 @@ func TestJoin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := first.RemoveMember(ctx, again.ID(), false); err != nil {
+	if err := removeWhenAllAnswer(t, first, again.ID()); err != nil {
 		t.Fatal(err)
 	}
 	select {
