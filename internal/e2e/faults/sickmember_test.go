@@ -223,7 +223,7 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 	repair := leader.DelayFsync(t, fsync)
 	followers[0].DelayFsync(t, fsync)
 	speedUp := followers[1].DelayFsync(t, fsync)
-	for range 5 {
+	for n, began := 0, time.Now(); n < 5 || time.Since(began) < 5*time.Second; n++ { // a leader searches for a successor after 3 s
 		write()
 	}
 	must(client.Release(ctx, "a", hold.Session, hold.Token))(t)
@@ -265,12 +265,13 @@ func checkSlowDisks(t *testing.T, fsync time.Duration, flags ...string) {
 			return false
 		}
 		write()
-		handOvers := strings.Count(leader.Log(t), handOver)
+		handOvers, before := strings.Count(leader.Log(t), handOver), must(c.Status(ctx, leader))(t)
 		repair = leader.DelayFsync(t, fsync)
 		for began := time.Now(); time.Since(began) < 5*time.Second; {
 			write()
 		}
-		return strings.Count(leader.Log(t), handOver) == handOvers
+		led := before.Leader == leader.Name && must(c.Status(ctx, leader))(t).Epoch == before.Epoch // a follower never hands over
+		return led && strings.Count(leader.Log(t), handOver) == handOvers
 	})
 }
 
