@@ -13,8 +13,7 @@ import (
 // lost. exitCode is that of the job's program, or 0.
 //
 // Finish also ends the gap if result is [RunNotStarted], or if it is [RunFailed] or [RunHung] with [WithRetryFailed]. That
-// needs the hold. RunNotStarted with an exit code means that the program is broken, and is recorded as RunFailed. Without
-// one, it is recorded as [RunLost] if the gap remains.
+// needs the hold. RunNotStarted is recorded as [RunLost] if the gap remains.
 //
 // If ctx ends first, the error matches [ErrUncertain]. Unless the hold was over before the call, the client then continues
 // in the background, for one TTL at most or until [Client.Close], and the release of the lock follows the record. After
@@ -25,14 +24,21 @@ func (r *Run) Finish(ctx context.Context, result RunResult, exitCode int) error 
 	case RunSucceeded, RunLost:
 	case RunNotStarted:
 		endsGap = true
-		if exitCode != 0 {
-			result = RunFailed
-		}
 	case RunFailed, RunHung:
 		endsGap = r.hold.cfg.retryFailed
 	default:
 		return &InputError{Field: "result", Problem: fmt.Sprintf("%q is not the end of a run", result), Fix: "pass a result such as RunSucceeded or RunFailed"}
 	}
+	return r.finish(ctx, result, exitCode, endsGap)
+}
+
+// RecordFailedStart replaces [Run.Finish] if the job's program is broken, so that no work has begun. It records [RunFailed]
+// with this exit code, and ends the gap. Prefer [Mutex.RecordFailedStart] if the fault shows without the lock.
+func (r *Run) RecordFailedStart(ctx context.Context, exitCode int) error {
+	return r.finish(ctx, RunFailed, exitCode, true)
+}
+
+func (r *Run) finish(ctx context.Context, result RunResult, exitCode int, endsGap bool) error {
 	record := r.record
 	record.Result, record.ExitCode = string(result), exitCode
 	record.EndMS = record.StartMS + (r.hold.session.client.cfg.clock() - r.granted).Milliseconds()

@@ -132,6 +132,26 @@ func TestLastRunFollowsAJob(t *testing.T) {
 	}
 }
 
+func TestAFailedStartIsAFailureButACancelledOneIsNot(t *testing.T) {
+	ctx, name := testContext(t), newJobName()
+	c := client("host")
+	defer c.Close(ctx)
+	cancelled := startRun(t, c, name)
+	const noProcess = -1 // the exit code that os/exec reports for a command that was never started
+	if err := errors.Join(cancelled.Finish(ctx, sdk.RunNotStarted, noProcess), cancelled.Hold().Unlock(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	wantLastRun(t, c, name, sdk.RunNotStarted)
+	broken := startRun(t, c, name)
+	if err := errors.Join(broken.RecordFailedStart(ctx, 126), broken.Hold().Unlock(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	if last := wantLastRun(t, c, name, sdk.RunFailed); last.ExitCode != 126 {
+		t.Errorf("the exit code is %d, want 126", last.ExitCode)
+	}
+	startRun(t, c, name)
+}
+
 func TestALateFinishLeavesTheNextRunAlone(t *testing.T) {
 	ctx, name := testContext(t), newJobName()
 	c := client("host")

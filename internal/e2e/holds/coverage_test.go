@@ -38,7 +38,7 @@ const (
 	// Barriers, data and fences belong to no session. The REST actions apply the first two to the names and znodes of holds.
 	withoutSession = `Client.Barrier Barrier.Name Barrier.Set Barrier.Remove Barrier.Wait Barrier.Closed
 		Client.Data Data.Get Data.Put Data.Delete Hold.Put Client.Fence Fence.Name Fence.Check Fence.Highest WithLastToken
-		Run.Finish Mutex.RecordFailedStart WithExpect WithForget`
+		Run.Finish Run.RecordFailedStart Mutex.RecordFailedStart WithExpect WithForget`
 
 	readingRoutes = `/v1/sessions /v1/sessions/{id} /v1/sessions/{id}/holds /v1/names /v1/jobs /v1/locks /v1/locks/{name}
 		/v1/locks/{name}/blockers

@@ -86,11 +86,14 @@ func (w *watcher) finishJob(ctx context.Context, runErr error) {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, releaseTimeout, sdk.ErrUnavailable)
 	defer cancel()
-	result, code := w.jobResult(runErr), w.code
+	var err error
+	result := w.jobResult(runErr)
 	if result == sdk.RunNotStarted && !w.lost {
-		code = exit.Code(runErr) // makes it a failure
+		err = job.run.RecordFailedStart(ctx, exit.Code(runErr))
+	} else {
+		err = job.run.Finish(ctx, result, w.code)
 	}
-	if err := job.run.Finish(ctx, result, code); err != nil && result != sdk.RunLost { // a loss has its own message
+	if err != nil && result != sdk.RunLost { // a loss has its own message
 		w.printf("the end of the run may not be recorded, and its gap may remain: %v", err)
 	}
 }
