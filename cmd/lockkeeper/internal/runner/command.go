@@ -241,6 +241,9 @@ func (c *Config) lookUpProgram() error {
 	path, err := exec.LookPath(c.Command[0])
 	if err == nil || errors.Is(err, exec.ErrDot) { // PATH may include the working directory
 		c.program = path
+		if c.Once != nil { // under the lock, the error would make healthy machines skip the job
+			return lookUpInterpreter(path)
+		}
 		return nil
 	}
 	if outer, ok := errors.AsType[*exec.Error](err); ok {
