@@ -141,3 +141,19 @@ func TestFounderDoesNotAnswerForAnother(t *testing.T) {
 		return t.Failed() || strings.Contains(log.String(), "the member m3 answers at its address")
 	})
 }
+
+func TestOnlyTheListeningMemberIsFitIfTwoAdvertiseItsAddress(t *testing.T) {
+	t.Parallel()
+	configs := quorumtest.Configs(t, 3)
+	configs[1].AdvertiseClientURL = configs[2].ClientURL
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	put(t, members[0], "a", "1") // it now knows all addresses
+	quorumtest.Eventually(t, "the listening member is fit", func() bool {
+		fit := strings.Join(quorum.FitVoters(t.Context(), members[0]), ",")
+		if fit != "" && fit != configs[2].Name {
+			t.Fatalf("%s passed the fitness test; want only %s", fit, configs[2].Name)
+		}
+		return fit != ""
+	})
+}

@@ -24,15 +24,15 @@ import (
 // its name serves other members.
 func (r *resolvedConfig) callMember(ctx context.Context, addr *url.URL, method string, req joinRequest) (*joinReply, error) {
 	var reply joinReply
-	if err := r.call(ctx, addr, method, req, &reply); err != nil {
+	if err := r.call(ctx, addr, r.addresseeAt(addr), method, req, &reply); err != nil {
 		return nil, err
 	}
 	return &reply, nil
 }
 
-// call is callMember for any messages.
-func (r *resolvedConfig) call(ctx context.Context, addr *url.URL, method string, req, reply any) error {
-	conn, err := r.dial(addr, r.addresseeAt(addr))
+// call is callMember for any messages, and for a known addressee.
+func (r *resolvedConfig) call(ctx context.Context, addr *url.URL, to addressee, method string, req, reply any) error {
+	conn, err := r.dial(addr, to)
 	if err != nil {
 		return err
 	}

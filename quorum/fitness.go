@@ -51,7 +51,7 @@ func (m *Member) testVoters(ctx context.Context, test fitnessTest) <-chan fitnes
 			result := fitness{member: info}
 			address, err := url.Parse(info.ClientURLs[0])
 			if err == nil {
-				err = m.cfg.call(ctx, address, fitnessMethod, test, &result)
+				err = m.cfg.call(ctx, address, addressee(hexID(info.ID)), fitnessMethod, test, &result)
 			}
 			if err != nil {
 				m.log.Debug("a member has failed the fitness test", "name", info.Name, "err", err)

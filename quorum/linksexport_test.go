@@ -19,7 +19,15 @@ func AskForFitness(ctx context.Context, m *Member, clientURL string) error {
 	if err != nil {
 		return err
 	}
-	return m.cfg.call(ctx, address, fitnessMethod, fitnessTest{}, new(fitness))
+	return m.cfg.call(ctx, address, m.cfg.addresseeAt(address), fitnessMethod, fitnessTest{}, new(fitness))
+}
+
+// FitVoters returns the names of the other voters that pass a fitness test.
+func FitVoters(ctx context.Context, m *Member) (names []string) {
+	for result := range m.testVoters(ctx, fitnessTest{}) {
+		names = append(names, result.member.Name)
+	}
+	return names
 }
 
 // RaftPing returns a request with a raft message from m to another member.
