@@ -12,6 +12,7 @@ type Health struct {
 	CaughtUp          bool   // this member's copy of the data is recent enough to serve reads
 	StorageFull       bool   // the disk is nearly full, or the database too large: while this member leads, creates are rejected
 	SlowDisk          bool   // this member has given leadership to one with a faster disk, and its own is still slow
+	Late              bool   // this member has not confirmed for a second that its copy of the data is current
 	LeaderUnreachable bool   // the quorum's leader does not respond, so this member can only serve reads
 	Stalled           bool   // this member makes no progress; of the other fields, only Member and Revision are set
 	Member            string // name of this member

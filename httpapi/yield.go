@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// streamDelay is how long a member without a quorum, or with a slow disk, delays a new stream. The client's parallel attempt
+	// streamDelay is how long a member that is late, has no quorum or has a slow disk delays a new stream. The client's parallel attempt
 	// then picks another member. The lack of a quorum causes no refusal: clients connect during an outage, and wait for its end.
 	streamDelay = time.Second
 	healthPoll  = 25 * time.Millisecond
@@ -34,7 +34,7 @@ func (a *API) yieldToBetterMembers(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, streamDelay)
 	defer cancel()
 	for ctx.Err() == nil {
-		if h := a.cfg.Health(); h.Quorum && !h.SlowDisk || a.shutdown.Err() != nil {
+		if h := a.cfg.Health(); h.Quorum && !h.Late && !h.SlowDisk || a.shutdown.Err() != nil {
 			return nil
 		}
 		clock.Sleep(ctx, healthPoll)

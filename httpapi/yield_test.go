@@ -22,6 +22,7 @@ func TestMemberYieldsNewStreamsToBetterOnes(t *testing.T) {
 		want    error
 	}{
 		"healthy":                           {Health{Quorum: true}, never, 0, nil},
+		"late":                              {Health{Quorum: true, Late: true}, never, streamDelay, nil},
 		"no quorum":                         {Health{}, never, streamDelay, nil},
 		"slow disk, with its streams":       {slow, never, streamDelay, nil},
 		"slow disk, its clients move":       {slow, time.Second, streamDelay, errClientsAreMoving},

@@ -71,9 +71,6 @@ type diskWatch struct {
 	testing   bool          // a test write runs
 	sinceTest time.Duration // since it began, or else since it ended
 
-	syncedAt  time.Duration
-	sinceSync time.Duration
-
 	leader   uint64        // the last one that this member knew
 	searched bool          // that leader has searched for a faster disk
 	recent   time.Duration // until all hand-overs are forgotten
@@ -82,11 +79,11 @@ type diskWatch struct {
 	sentAway bool // that write was slow, and so was each since
 }
 
-func (w *diskWatch) tick(cfg Config, r Readings, v *Verdict) {
+func (w *diskWatch) tick(cfg Config, r Readings, sinceSync time.Duration, v *Verdict) {
 	w.countHandOvers(cfg, r)
 	w.measure(cfg, r)
 	// The search is the last part of the evidence: the leader stays unless one more write of its own is slow.
-	if w.run.count >= slowFsyncsInARow && w.run.lasted+SlowFsync >= w.neededSlowness() && !r.HandingOver {
+	if w.run.count >= slowFsyncsInARow && w.run.lasted+SlowFsync >= w.neededSlowness(sinceSync) && !r.HandingOver {
 		v.HandOver, w.run.count = w.run.fsync, 0
 	}
 
@@ -126,12 +123,9 @@ func (w *diskWatch) countHandOvers(cfg Config, r Readings) {
 
 // measure adds the readings of one tick.
 func (w *diskWatch) measure(cfg Config, r Readings) {
-	w.sinceTest, w.sinceSync = w.sinceTest+Tick, w.sinceSync+Tick
+	w.sinceTest += Tick
 	if w.run.lasted > 0 {
 		w.run.lasted += Tick
-	}
-	if r.SyncedAt != w.syncedAt {
-		w.syncedAt, w.sinceSync = r.SyncedAt, 0
 	}
 	if w.testing && r.Disk.Test > 0 {
 		w.testing, w.sinceTest = false, 0
@@ -147,9 +141,9 @@ func (w *diskWatch) measure(cfg Config, r Readings) {
 //
 // Live holds come first, so recent hand-overs count only while keepalives are confirmed in time. A confirmation waits for the same
 // steps as a Sync. A very slow fsync shows a late one in advance.
-func (w *diskWatch) neededSlowness() time.Duration {
+func (w *diskWatch) neededSlowness(sinceSync time.Duration) time.Duration {
 	needed := minSlowness
-	if w.sinceSync >= minSlowness || w.run.fsync > 2*SlowFsync {
+	if sinceSync >= minSlowness || w.run.fsync > 2*SlowFsync {
 		return needed
 	}
 	for rest := w.recent; rest > 0; rest -= forgetAfter {

@@ -90,6 +90,9 @@ type Disconnect struct {
 type State struct {
 	age time.Duration
 
+	syncedAt  time.Duration
+	sinceSync time.Duration // since syncedAt has changed
+
 	wait    Wait
 	waited  time.Duration
 	stalled bool
@@ -105,12 +108,15 @@ type State struct {
 // Decide returns the next state and the verdict, one Tick after the call that has returned s.
 func Decide(cfg Config, s State, r Readings) (State, Verdict) {
 	var v Verdict
-	s.age += Tick
+	s.age, s.sinceSync = s.age+Tick, s.sinceSync+Tick
+	if r.SyncedAt != s.syncedAt {
+		s.syncedAt, s.sinceSync = r.SyncedAt, 0
+	}
 	s.watchProgress(cfg, r, &v)
 	if s.age%Interval == 0 {
 		s.watchLog(cfg, r, &v)
 	}
-	s.disk.tick(cfg, r, &v)
+	s.disk.tick(cfg, r, s.sinceSync, &v)
 	s.leader.tick(cfg, r, &v)
 
 	v.Status, v.Behind = s.Status(r), s.log == behind

@@ -147,3 +147,21 @@ func TestVerdictsOnTheLeader(t *testing.T) {
 		"ten seconds without a stall reset that limit": {replaced(3 * sec), during(11*sec, "", newLeader), replaced(3 * sec)},
 	})
 }
+
+func TestMemberIsLateFromAMissingSyncUntilTheNext(t *testing.T) {
+	var s State
+	var v Verdict
+	r := Readings{Leader: other, QuorumAnswers: true, Loaded: true, SyncedAt: 1}
+	for since := time.Duration(0); since < 2*sec; since += Tick {
+		s, v = Decide(defaults(self), s, r)
+		if words := describe(v); v.Late != (since >= sec) || len(words) > 0 {
+			t.Fatalf("%v after a Sync, Late is %v, with %v; want it from a second on, and nothing else", since, v.Late, words)
+		}
+	}
+	only, synced := r, r
+	alone(&only)
+	synced.SyncedAt++
+	if s.Status(only).Late || s.Status(synced).Late {
+		t.Errorf("the only member has %+v, and one that has just synced has %+v; want neither late", s.Status(only), s.Status(synced))
+	}
+}

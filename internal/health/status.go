@@ -3,7 +3,7 @@ package health
 // maxLag is the number of unapplied revisions from which a member no longer counts as caught up.
 const maxLag = 5000
 
-// A Status is the part of a verdict that /readyz reports. Its fields are those of httpapi.Health.
+// A Status is the part of a verdict that the HTTP API uses. Its fields are those of httpapi.Health.
 type Status struct {
 	Stalled           bool // of the other fields, only Revision is set
 	Quorum            bool
@@ -11,6 +11,7 @@ type Status struct {
 	CaughtUp          bool
 	StorageFull       bool
 	SlowDisk          bool
+	Late              bool // a whole round of Sync is missing, which is too little evidence for a reason
 	Revision, Lag     int64
 }
 
@@ -22,6 +23,7 @@ func (s *State) Status(r Readings) Status {
 	return Status{
 		Quorum: r.QuorumAnswers && r.Leader != 0, LeaderUnreachable: r.LeaderSilent, CaughtUp: r.Loaded && r.Lag < maxLag && s.log != behind,
 		StorageFull: r.StorageFull, SlowDisk: s.disk.sentAway, Revision: r.Revision, Lag: r.Lag,
+		Late: s.sinceSync >= 2*Interval && r.SyncedAt == s.syncedAt && !r.Alone,
 	}
 }
 
