@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,14 +23,27 @@ type balancer struct {
 	arrive     bool  // they reach the cluster nevertheless
 	acquires   atomic.Int64
 	keepAlives atomic.Int64
-	endStream  atomic.Pointer[context.CancelFunc]
+
+	mu      sync.Mutex
+	streams []context.CancelFunc
+}
+
+// endStreams ends all streams so far. The client may use any of its parallel attempts, not only the last.
+func (b *balancer) endStreams() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, cancel := range b.streams {
+		cancel()
+	}
 }
 
 func (b *balancer) handle(w http.ResponseWriter, r *http.Request, member http.Handler) {
 	switch actionOf(r.URL.Path) {
 	case "stream":
 		ctx, cancel := context.WithCancel(r.Context())
-		b.endStream.Store(&cancel)
+		b.mu.Lock()
+		b.streams = append(b.streams, cancel)
+		b.mu.Unlock()
 		r = r.WithContext(ctx)
 	case "keepalive":
 		defer b.keepAlives.Add(1)
@@ -190,7 +204,7 @@ func TestWaitMovesWithTheStreamAndKeepsItsPlace(t *testing.T) {
 	later := request(t, http.MethodPost, lock+"/enqueue?ttl=10m", "")
 	defer requestOK(t, http.MethodDelete, member+"/v1/sessions/"+later.string("session"), "")
 
-	(*b.endStream.Load())()
+	b.endStreams()
 	eventually(t, "the wait is repeated", func() bool { return b.acquires.Load() > 1 })
 	forceRelease(t, name)
 	if got := <-answer; got.status != http.StatusOK || !strings.Contains(got.text, name) {
