@@ -49,7 +49,7 @@ func examples() []example {
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
 		{commands, "once nightly", "nightly", skips, []edit{command, {`.* root `, ""}}},
-		{commands, "once dump", "dump", skips, []edit{command}},
+		{commands, "once dump", "dump", skips, []edit{{`pg_dump shop \S+`, "work"}, {`gzip -f`, "true"}}},
 		{commands, "once mail", "mail/order-42", skips, []edit{command}},
 		{commands, "lock backup", "backup", waits, []edit{command}},
 		{commands, "lock refresh", "refresh", givesUp, []edit{command, {`--keep \w+`, "--keep 100ms"}}},
