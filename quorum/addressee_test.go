@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -148,7 +149,9 @@ func TestOnlyTheListeningMemberIsFitIfTwoAdvertiseItsAddress(t *testing.T) {
 	configs[1].AdvertiseClientURL = configs[2].ClientURL
 	members := quorumtest.StartAll(t, configs...)
 	quorumtest.WaitReady(t, members...)
-	put(t, members[0], "a", "1") // it now knows all addresses
+	quorumtest.Eventually(t, "all addresses are known", func() bool {
+		return !slices.ContainsFunc(members[0].Members(), func(info quorum.MemberInfo) bool { return len(info.ClientURLs) == 0 })
+	})
 	quorumtest.Eventually(t, "the listening member is fit", func() bool {
 		fit := strings.Join(quorum.FitVoters(t.Context(), members[0]), ",")
 		if fit != "" && fit != configs[2].Name {
