@@ -37,7 +37,7 @@ func firstLine(path string) string {
 	if err != nil {
 		return ""
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }() // it was only read
 	start := make([]byte, firstLineBytes)
 	n, _ := file.ReadAt(start, 0) // a short file returns io.EOF
 	if line, _, complete := strings.Cut(string(start[:n]), "\n"); complete {
