@@ -52,7 +52,7 @@ UNITS  = $(SLOW_UNITS) $(filter-out $(SLOW_UNITS) $(SUITES),$(ALL))
 SLOW_UNITS := ./quorum ./cmd/lockkeeper ./store ./sidecar ./server ./streamapi ./znode
 
 # The race detector cannot find anything in these packages, which have no goroutines.
-SEQUENTIAL := ./httpapi/wire ./internal/attempt ./internal/zkdata ./quorum/founding ./store/record ./store/replication ./znode
+SEQUENTIAL := ./httpapi/wire ./internal/attempt ./internal/zkimport/zkdata ./quorum/founding ./store/record ./store/replication ./znode
 
 # These suites use the Go SDK most, and have the race detector. The others have it in "make soak".
 RACE_SUITES := ./internal/e2e/conformance ./internal/e2e/holds

@@ -35,7 +35,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
-	"github.com/lockkeeper/lockkeeper/internal/jobindex"
+	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"

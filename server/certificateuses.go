@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/pemcopy"
 	"github.com/lockkeeper/lockkeeper/internal/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/pemfile/pemcopy"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 

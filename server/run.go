@@ -23,7 +23,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
 	"github.com/lockkeeper/lockkeeper/internal/damage"
-	"github.com/lockkeeper/lockkeeper/internal/jobindex"
+	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/mismatch"
 	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/internal/usage"

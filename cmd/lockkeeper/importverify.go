@@ -16,7 +16,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 	"github.com/lockkeeper/lockkeeper/internal/zkimport"
-	"github.com/lockkeeper/lockkeeper/internal/zkverify"
+	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkverify"
 )
 
 // A verifyConfig has the flags of 'import verify'.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/lockkeeper/lockkeeper/internal/zkdata"
+	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkdata"
 )
 
 // A candidate is the loaded tree of one server.

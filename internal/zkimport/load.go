@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/zkdata"
+	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkdata"
 )
 
 // DefaultMaxRecordBytes is the default of [Options.MaxRecordBytes]: 64 times ZooKeeper's default jute.maxbuffer.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/internal/zkdata"
+	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkdata"
 )
 
 // configLine matches a server in the data of [zkdata.ConfigPath] and in [Options.Ensemble].

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/defaults"
-	"github.com/lockkeeper/lockkeeper/internal/zkdata"
+	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkdata"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/store/replication"

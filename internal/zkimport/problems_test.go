@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/zkdata"
+	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkdata"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-const samples = "../zkdata/testdata/3.8-plain/version-2"
+const samples = "zkdata/testdata/3.8-plain/version-2"
 
 var testOptions = Options{MaxRecordBytes: DefaultMaxRecordBytes, MaxSessionTimeout: 40 * time.Second, MaxDatabaseBytes: 1 << 20, MaxBufferBytes: 1000}
 

@@ -17,7 +17,7 @@ func TestReleaseRefusesImportedSessions(t *testing.T) {
 	forReleases(t, earlierFormats, func(t *testing.T, r *buildtest.Version) {
 		old := clustertest.NewMember(t, "old")
 		c, file := clustertest.NewCluster(old), filepath.Join(t.TempDir(), "imported")
-		c.MustRun(t, "import", "zookeeper", "../../zkdata/testdata/3.9-gz", "--out", file)
+		c.MustRun(t, "import", "zookeeper", "../../zkimport/zkdata/testdata/3.9-gz", "--out", file)
 		restore := []string{"snapshot", "restore", file, "--name", old.Name, "--data-dir", old.DataDir, "--peer-listen", old.Peer}
 		if result := c.RunBinary(t, r.Binary, restore...); result.Code != 1 || !strings.Contains(result.Err, "version") {
 			t.Fatalf("the release's restore = %+v; want it to refuse the format", result)

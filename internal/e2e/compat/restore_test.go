@@ -24,7 +24,7 @@ func TestReleaseRestoresTheSameData(t *testing.T) {
 	forReleases(t, newestFormat, func(t *testing.T, r *buildtest.Version) {
 		imported := filepath.Join(t.TempDir(), "imported")
 		unused := clustertest.NewCluster(clustertest.NewMember(t, "unused"))
-		unused.MustRun(t, "import", "zookeeper", "../../zkdata/testdata/3.9-gz", "--out", imported)
+		unused.MustRun(t, "import", "zookeeper", "../../zkimport/zkdata/testdata/3.9-gz", "--out", imported)
 		c := restoreWithBoth(t, r, imported)
 
 		// The snapshot of this cluster has the imported keys in its table, and all later changes in its log.

@@ -20,7 +20,7 @@ import (
 
 // These facts about the files are in the README.md beside them.
 const (
-	zooKeeperFiles   = "../../zkdata/testdata/3.8-plain"
+	zooKeeperFiles   = "../../zkimport/zkdata/testdata/3.8-plain"
 	importedZxid     = 0x1c
 	importedHolder   = "/lock/x-lock-0000000001"
 	importedSession  = 72058431572475905

@@ -1,4 +1,5 @@
 // Package pemcopy passes checked certificates and keys to a library that reads them only from files.
+// It is no part of package pemfile, which the SDK imports, because it needs golang.org/x/sys.
 package pemcopy
 
 import (

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/internal/zkdata"
 	"github.com/lockkeeper/lockkeeper/internal/zkimport"
+	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkdata"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/store/replication"
