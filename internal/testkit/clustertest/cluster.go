@@ -30,6 +30,10 @@ type Options struct {
 	Env     []string // additional environment variables, as NAME=VALUE
 	Certs   string   // output directory of 'cert create' for m1, m2 and so on; empty: no TLS between the members
 
+	// AdvertisePeer returns the address at which the others reach a member's peer port, such as that of a relay. It is called
+	// once for each member, in order. nil: they dial the port itself.
+	AdvertisePeer func(address string) string
+
 	// LogPipes passes the members' output through pipes, for [Member.BlockLog]. [Member.Log] then lags a little.
 	LogPipes bool
 
@@ -76,6 +80,7 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		scheme = "https://"
 	}
 	var founders []string
+	peers := map[*Member]string{} // their advertised addresses
 	for i := range n {
 		m := &Member{Name: fmt.Sprintf("m%d", i+1), env: o.Env, dir: dir, DataDir: filepath.Join(dir, fmt.Sprintf("m%d", i+1))}
 		if o.DataDir != "" {
@@ -100,7 +105,11 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		m.binaryIndex = len(m.command)
 		m.command = append(m.command, binary)
 		c.Members = append(c.Members, m)
-		founders = append(founders, m.Name+"="+scheme+m.Advertised(m.Peer))
+		peers[m] = m.Advertised(m.Peer)
+		if o.AdvertisePeer != nil {
+			peers[m] = o.AdvertisePeer(m.Peer)
+		}
+		founders = append(founders, m.Name+"="+scheme+peers[m])
 	}
 	if o.Protected {
 		o.Certs = c.createCertificates(tb)
@@ -108,8 +117,8 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 	for _, m := range c.Members {
 		m.command = append(m.command, "serve", "--name", m.Name, "--data-dir", m.DataDir,
 			"--http-listen", m.HTTP, "--client-listen", m.Client, "--peer-listen", m.Peer, "--zookeeper-listen", m.ZooKeeper)
-		if m.Host != "" {
-			m.command = append(m.command, "--advertise-client", m.Advertised(m.Client), "--advertise-peer", m.Advertised(m.Peer))
+		if peers[m] != m.Peer {
+			m.command = append(m.command, "--advertise-client", m.Advertised(m.Client), "--advertise-peer", peers[m])
 		}
 		if n > 1 {
 			m.command = append(m.command, "--initial-cluster", strings.Join(founders, ","))
