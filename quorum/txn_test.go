@@ -82,10 +82,9 @@ func TestTxnRejectsTooLargeAndEmpty(t *testing.T) {
 	}
 	almost := quorum.Txn{Ops: []quorum.Op{{Key: "a", Value: make([]byte, quorum.MaxTxnBytes-1024)}}}
 	res, err := m.Txn(t.Context(), almost)
-	for errors.Is(err, quorum.ErrUnknown) { // a busy machine can be too slow for etcd's own timeout
-		res, err = m.Txn(t.Context(), almost)
-	}
-	if err != nil || !res.Committed {
+	if errors.Is(err, quorum.ErrUnknown) { // a busy machine can be too slow for etcd's own timeout, and a repetition would slow it further
+		quorumtest.Eventually(t, "the transaction is applied", func() bool { return m.Revision() > before })
+	} else if err != nil || !res.Committed {
 		t.Errorf("Txn just below MaxTxnBytes = %+v, %v", res, err)
 	}
 }
