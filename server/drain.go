@@ -69,30 +69,53 @@ func (m *member) transferLeadership() {
 
 // drainClients closes the listeners and waits until their clients have disconnected. After DrainTimeout it
 // closes the remaining connections.
-func (m *member) drainClients() (err error) {
-	ctx, cancel := m.drainContext(m.cfg.DrainTimeout)
-	defer cancel()
+//
+// ZooKeeper clients leave last, because Java's pauses for up to two seconds after each refused connection. If members refused
+// for longer, a client behind a balancer could follow a rolling restart from member to member, and lose its holds.
+func (m *member) drainClients() error {
 	started := time.Now()
-	var httpClosed sync.WaitGroup
-	if m.http != nil {
-		httpClosed.Go(func() { err = m.http.Close(ctx) })
+	left := func() time.Duration { return m.cfg.DrainTimeout - time.Since(started) }
+	isRunning := func() bool { return m.quorum != nil && m.quorum.Err() == nil }
+	var err error
+	var others sync.WaitGroup
+	others.Go(func() {
+		err = m.drainHTTP()
+		if isRunning() { // the removal needs etcd
+			m.removeWaiters(left())
+		}
+	})
+	if isRunning() { // otherwise ZooKeeper clients get no answers here
+		others.Wait()
 	}
-	if m.zk != nil {
-		m.zk.Drain(ctx)
-	}
-	httpClosed.Wait()
-	if m.quorum != nil && m.quorum.Err() == nil { // the removal needs a running etcd
-		m.removeWaiters(m.cfg.DrainTimeout - time.Since(started))
-	}
-	if m.zk != nil {
-		m.zk.Close()
-	}
-	if err != nil && ctx.Err() != nil {
-		m.log.Warn("some clients did not disconnect in time; their connections were closed", "err", err)
-		err = nil
-	}
+	m.drainZooKeeper(left())
+	others.Wait()
 	m.log.Debug("clients drained", "took", time.Since(started))
 	return err
+}
+
+func (m *member) drainHTTP() error {
+	if m.http == nil {
+		return nil
+	}
+	ctx, cancel := m.drainContext(m.cfg.DrainTimeout)
+	defer cancel()
+	err := m.http.Close(ctx)
+	if err != nil && ctx.Err() != nil {
+		m.log.Warn("some clients did not disconnect in time; their connections were closed", "err", err)
+		return nil
+	}
+	return err
+}
+
+// drainZooKeeper closes each connection after its last answer. Like removeWaiters, it always has some time for that.
+func (m *member) drainZooKeeper(left time.Duration) {
+	if m.zk == nil {
+		return
+	}
+	ctx, cancel := m.drainContext(max(left, acquire.WithdrawalTime))
+	defer cancel()
+	m.zk.Drain(ctx)
+	m.zk.Close()
 }
 
 // removeWaiters waits until the requests that have ended have left their queues. Otherwise a waiter without a client could

@@ -18,6 +18,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/zkapi/jute"
+	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
 )
 
 // TestDrainDelayOfEveryReadyMember stops a member that has just joined, as soon as /readyz reports it as ready. The first
@@ -97,6 +99,31 @@ func TestTimedStuckClientLeavesTimeToRemoveWaiters(t *testing.T) {
 	if n := queueLength(t, cfg, "a"); n != 1 {
 		t.Errorf("the queue has %d entries; want only the holder", n)
 	}
+}
+
+func TestZooKeeperClientsAreServedWhileTheOthersLeave(t *testing.T) {
+	t.Parallel()
+	cfg := memberConfig(t, "a")
+	cfg.DrainTimeout, cfg.ZooKeeperListen = time.Hour, fmt.Sprintf("127.0.0.1:%d", freeport.Ports(t, 1)[0])
+	stop, _ := runMember(t, cfg)
+	quorumtest.Eventually(t, "the member is ready", func() bool { return readiness(cfg) == "ready" })
+	stuck, err := net.Dial("tcp", cfg.HTTPListen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stuck.Close()
+	fmt.Fprint(stuck, "POST /v1/locks/a/acquire HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\nExpect: 100-continue\r\n\r\n")
+	if line, err := bufio.NewReader(stuck).ReadString('\n'); !strings.Contains(line, "100 Continue") {
+		t.Fatalf("the member does not wait for the body: %q, %v", line, err)
+	}
+
+	stop()
+	quorumtest.Eventually(t, "the HTTP listener is closed", func() bool { return readiness(cfg) == "" })
+	conn, err := zktest.Dial(cfg.ZooKeeperListen, 10*time.Second, jute.ConnectResponse{}, 0)
+	if err != nil {
+		t.Fatalf("a ZooKeeper client gets no session: %v", err)
+	}
+	conn.Close()
 }
 
 // queueLength returns the number of a lock's holders and waiters.
