@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package failover tests that the failure of one machine of three costs no lock, for each client and each way to reach the
-// cluster, and that ordinary days change nothing. docs/robustness.md describes the test, and has the table that it prints.
+// cluster, and that ordinary days change nothing. See README.md.
 package failover
 
 import (

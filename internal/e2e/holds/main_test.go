@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package holds checks that a program and the cluster agree on the program's holds. It runs random sequences of SDK
-// calls or requests to a sidecar, requests of other clients and faults against three members. See docs/robustness.md.
+// calls or requests to a sidecar, requests of other clients and faults against three members. See README.md.
 package holds
 
 import (
