@@ -140,7 +140,7 @@ const maxLogged = notice.MaxReported
 func (w *noticeWatch) logBegun(list []notice.Notice) {
 	for i := range list[:min(len(list), maxLogged)] {
 		n := &list[i]
-		w.log.Warn("notice", "kind", n.Kind, "about", n.Member, "text", n.Text, "fix", n.Fix)
+		w.log.Warn("notice", "kind", n.Kind, "about", n.Member, "text", n.Text, "fix", n.Fix, "help", "lockkeeper manual runbook#"+string(n.Kind))
 	}
 	if more := len(list) - maxLogged; more > 0 {
 		w.log.Warn("further notices", "count", more)

@@ -182,52 +182,6 @@ func TestFlagsInMessagesExist(t *testing.T) {
 	}
 }
 
-// anchor returns the anchor of a heading.
-func anchor(heading string) string {
-	kept := strings.Map(func(r rune) rune {
-		switch {
-		case r == ' ':
-			return '-'
-		case r == '-' || r == '_' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r > 127:
-			return r
-		}
-		return -1
-	}, strings.ToLower(heading))
-	return kept
-}
-
-// Links between the documents must have a target, and the runbook's index must link to each of its sections.
-func TestLinksInDocs(t *testing.T) {
-	texts := docs(t)
-	heading := regexp.MustCompile(`(?m)^#{1,4} (.+)$`)
-	anchors := map[string]map[string]bool{}
-	for name, text := range texts {
-		anchors[name] = map[string]bool{}
-		for _, m := range heading.FindAllStringSubmatch(text, -1) {
-			anchors[name][anchor(m[1])] = true
-		}
-	}
-	link := regexp.MustCompile(`\]\(((?:docs/)?[\w-]*(?:\.md)?)#([^)\s]+)\)`)
-	for name, text := range texts {
-		for _, m := range link.FindAllStringSubmatch(text, -1) {
-			to := strings.TrimPrefix(m[1], "docs/")
-			if to == "" {
-				to = name
-			}
-			if !anchors[to][m[2]] {
-				t.Errorf("%s links to %s#%s, which does not exist", name, to, m[2])
-			}
-		}
-	}
-	_, index, _ := strings.Cut(texts["runbook.md"], "\n## Index\n")
-	index, _, _ = strings.Cut(index, "\n## ")
-	for _, m := range regexp.MustCompile(`(?m)^### (.+)$`).FindAllStringSubmatch(texts["runbook.md"], -1) {
-		if !strings.Contains(index, "](#"+anchor(m[1])+")") {
-			t.Errorf("the index of docs/runbook.md has no link to %q", m[1])
-		}
-	}
-}
-
 // The table of errors must have the right exit code for each error code of a member.
 func TestExitCodesInTableOfErrors(t *testing.T) {
 	rows := 0

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/notice"
 )
 
 func newDoctor(a *app) *cobra.Command {
@@ -50,5 +52,22 @@ func printFindings(w io.Writer, found []doctor.Finding) error {
 			fmt.Fprintf(table, "\t\t→ %s\n", terminal.Escaped(f.Do))
 		}
 	}
+	if topics := runbookTopics(found); len(topics) > 0 {
+		fmt.Fprintf(table, "\n%s%s\n", readMore, strings.Join(topics, "\n"+readMore))
+	}
 	return table.Flush()
+}
+
+// runbookTopics returns the runbook's section for each notice, and the whole page if there is another problem.
+func runbookTopics(found []doctor.Finding) (topics []string) {
+	for _, f := range found {
+		switch {
+		case f.Level != doctor.LevelOK && slices.Contains(notice.Kinds(), notice.Kind(f.Check)):
+			topics = append(topics, "runbook#"+f.Check)
+		case f.Level == doctor.LevelProblem:
+			topics = append(topics, "runbook")
+		}
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }

@@ -12,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/lockkeeper/lockkeeper"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/manual"
 )
 
 // newMan returns the hidden command that writes the man pages, which are shipped with each version of Lockkeeper.
@@ -25,6 +27,11 @@ func newMan() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
+			}
+			if m, err := manual.Read(lockkeeper.Manual()); err == nil {
+				if _, _, err := m.Find(args[0]); err == nil { // the user may have abbreviated "manual"
+					cmd.PrintErrf("lockkeeper: writing man pages to a directory. To read the manual, run 'lockkeeper manual %s'.\n", args[0])
+				}
 			}
 			root := cmd.Root()
 			root.InitDefaultCompletionCmd()

@@ -21,7 +21,8 @@ func newRoot(a *app) *cobra.Command {
 		Long: "Lockkeeper is a distributed lock service in one binary.\n\n" +
 			"  lockkeeper serve                             # run a member on this machine\n" +
 			"  lockkeeper lock nightly -- ./report.sh       # run a command while holding a lock\n" +
-			"  lockkeeper inspect nightly                   # show who holds the lock, and who waits",
+			"  lockkeeper inspect nightly                   # show who holds the lock, and who waits\n" +
+			"  lockkeeper manual                            # list the pages of the manual",
 		SilenceErrors:    true, // main prints them
 		SilenceUsage:     true,
 		Version:          readBuild().String(),
@@ -46,7 +47,7 @@ func newRoot(a *app) *cobra.Command {
 	addGroup(root, "Operate the cluster:", newStatus(a), newTop(a), newDoctor(a), newHealth(a), newMember(a), newCert(a), newAccount(a),
 		newWhoAmI(a))
 	addGroup(root, "Manage data:", newSnapshot(a), newStored(a), newFence(a), newDefrag(a), newImport(a))
-	root.AddCommand(newVersion(a), newMan(), newGuard(a))
+	root.AddCommand(newManual(a), newVersion(a), newMan(), newGuard(a))
 	acceptSpellings(root)
 	return root
 }
@@ -82,11 +83,12 @@ func parentCommand(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Com
 	return cmd
 }
 
-// addGroup adds commands to root under a title of their own.
+// addGroup adds commands to root under a title of their own, and refers to the manual in their help.
 func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: title, Title: title})
 	for _, cmd := range commands {
 		cmd.GroupID = title
+		referToGuide(cmd, guideOf(cmd.Name()))
 	}
 	root.AddCommand(commands...)
 }

@@ -66,6 +66,7 @@ NOTICES (1)
 NOTICED   KIND            NOTICE
 1m0s ago  keepalive_late  billing?[2J has sent no keepalive.
                           Look at its host.
+                          Read more: lockkeeper manual KIND
 
 LONGEST WAITS
 FOR  LOCK       FIRST WAITER  WAITING  HOLDER          HELD FOR  REASON

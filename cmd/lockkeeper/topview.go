@@ -94,6 +94,9 @@ func (o *overview) noticeTable() terminal.TitledTable {
 			s.Rows = append(s.Rows, terminal.Row{Cells: []string{"", "", terminal.Escaped(n.Fix)}})
 		}
 	}
+	if len(active) > 0 {
+		s.Rows = append(s.Rows, terminal.Row{Cells: []string{"", "", readMore + "KIND"}})
+	}
 	return s
 }
 

@@ -24,6 +24,7 @@ var commandSynonyms = map[string]string{
 	"campaign": "elect",
 	"migrate":  "import zookeeper",
 	"watch":    "events", "follow": "events", "tail": "events",
+	"doc": "manual", "docs": "manual", "runbook": "manual runbook", "changelog": "manual changelog",
 
 	"member ls": "member list", "member rm": "member remove", "member delete": "member remove",
 	"barrier create": "barrier set", "barrier close": "barrier set",

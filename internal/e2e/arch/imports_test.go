@@ -12,10 +12,11 @@ const cli = "cmd/lockkeeper/internal/"
 // allowedImports lists the packages of this module that each package may import. Imports go one way, and
 // the packages of the client protocols never import each other. Each new package needs a line here.
 var allowedImports = map[string][]string{
+	module: {}, // the top directory, which embeds the manual
 	"cmd/lockkeeper": {
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkimport/zkverify", "internal/smallfile",
-		"internal/damage", "internal/lifetime", "lease", cli + "atomicfile", cli + "zoocfg",
+		"internal/damage", "internal/lifetime", "lease", cli + "atomicfile", cli + "zoocfg", cli + "manual", module,
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -23,6 +24,7 @@ var allowedImports = map[string][]string{
 	cli + "doctor":     {"httpapi", "notice", cli + "restclient"},
 	cli + "exit":       {},
 	cli + "heap":       {},
+	cli + "manual":     {"internal/suggest"},
 	cli + "restclient": {"internal/clock", "internal/damage", "internal/memberhttp", cli + "atomicfile", cli + "exit"},
 	cli + "runner": {
 		"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime",
@@ -192,7 +194,7 @@ func TestPackagesImportOnlyWhatTheTableAllows(t *testing.T) {
 			continue
 		}
 		for _, path := range p.Imports {
-			if below, ours := strings.CutPrefix(path, module+"/"); ours && !slices.Contains(allowed, below) {
+			if below := strings.TrimPrefix(path, module+"/"); isBelow(path, module) && !slices.Contains(allowed, below) {
 				t.Errorf("%s imports %s; allowed are %v", name, below, allowed)
 			}
 			if path == "testing" {

@@ -1,0 +1,145 @@
+package manual
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/lockkeeper/lockkeeper/internal/suggest"
+)
+
+// maxSuggestions is the number of topics that an error lists.
+const maxSuggestions = 8
+
+const listHint = "'lockkeeper manual' lists the pages"
+
+// noPage returns the error for an unknown page. section may be empty.
+func (m *Manual) noPage(name, section string) error {
+	topics := m.similarPages(pageName(name))
+	for i, topic := range topics {
+		if m.Page(topic).Section(section) != nil {
+			topics[i] += "#" + Anchor(section)
+		}
+	}
+	return notFound(fmt.Sprintf("the manual has no page %q", name), topics, listHint+"; examples and code are only in the source tree")
+}
+
+// noSection returns the error for a section that page lacks. It may be mistyped, or have moved to another page.
+func (m *Manual) noSection(page *Page, section string) error {
+	topics := append(similarSections([]*Page{page}, section), m.equalSections(section)...)
+	if len(topics) == 0 {
+		topics = mentions([]*Page{page}, section)
+	}
+	hint := fmt.Sprintf("'lockkeeper manual %s --sections' lists its sections", page.Name)
+	return notFound(fmt.Sprintf("the page %s has no section %q", page.Name, section), topics, hint)
+}
+
+// noTopic returns the error for a word that names no page, and no section or several.
+func (m *Manual) noTopic(word string) error {
+	if topics := m.equalSections(word); len(topics) > 0 {
+		return notFound(fmt.Sprintf("several pages have a section %q", word), topics, listHint)
+	}
+	pages := m.searchOrder()
+	topics := append(m.similarPages(pageName(word)), similarSections(pages, word)...)
+	if len(topics) == 0 {
+		topics = mentions(pages, word)
+	}
+	return notFound(fmt.Sprintf("the manual has no page or section %q", word), topics, listHint)
+}
+
+// notFound returns an error with a command for each topic, or with hint if there is none.
+func notFound(problem string, topics []string, hint string) error {
+	if len(topics) == 0 {
+		return fmt.Errorf("%s; %s", problem, hint)
+	}
+	const command = "\n  lockkeeper manual "
+	list := command + strings.Join(topics[:min(len(topics), maxSuggestions)], command)
+	if len(topics) > maxSuggestions {
+		list += fmt.Sprintf("\n  and %d more", len(topics)-maxSuggestions)
+	}
+	return fmt.Errorf("%s; try:%s", problem, list)
+}
+
+func (m *Manual) equalSections(section string) (topics []string) {
+	for _, p := range m.pagesWith(section) {
+		topics = append(topics, p.Name+"#"+Anchor(section))
+	}
+	return topics
+}
+
+func (m *Manual) similarPages(name string) (topics []string) {
+	for _, p := range m.Pages {
+		if !p.IsDecision() && (similar(name, p.Name) || similar(name, path.Base(p.Name))) {
+			topics = append(topics, p.Name)
+		}
+	}
+	return topics
+}
+
+// similarSections omits a page's title, which [Manual.similarPages] covers.
+func similarSections(pages []*Page, section string) (topics []string) {
+	section = Anchor(section)
+	for _, p := range pages {
+		for _, s := range p.Sections {
+			if i := slices.IndexFunc(s.Anchors, func(anchor string) bool { return similar(section, anchor) }); i >= 0 && s.Level > 1 {
+				topics = append(topics, p.Name+"#"+s.Anchors[i])
+			}
+		}
+	}
+	return topics
+}
+
+// similar reports whether typed is a part of name, or name with a typing error.
+func similar(typed, name string) bool {
+	return typed != "" && (strings.Contains(name, typed) || suggest.Nearest(typed, []string{name}) != "")
+}
+
+// mentions returns the sections whose own text contains words, such as an error code or a log message.
+func mentions(pages []*Page, words string) (topics []string) {
+	words = strings.ToLower(words)
+	for _, p := range pages {
+		for i, s := range p.Sections {
+			own := s.Text
+			if i+1 < len(p.Sections) {
+				own = p.Text[s.start:p.Sections[i+1].start]
+			}
+			if words != "" && strings.Contains(strings.ToLower(own), words) {
+				topics = append(topics, p.Name+"#"+s.Anchors[0])
+			}
+		}
+	}
+	return topics
+}
+
+// Complete returns the topics that begin with typed: pages, or after "#", a page's sections. If no page matches, it
+// returns sections of the runbook. Each topic keeps the case of typed, because shells drop other completions.
+func (m *Manual) Complete(typed string) []string {
+	name, section, hasSection := strings.Cut(typed, "#")
+	if !hasSection {
+		var names []string
+		for _, p := range m.Pages {
+			if !p.IsDecision() || strings.Contains(typed, "/") {
+				names = append(names, p.Name)
+			}
+		}
+		if topics := completions(typed, strings.TrimPrefix(typed, "docs/"), names); len(topics) > 0 {
+			return topics
+		}
+		name, section = runbook, typed
+	}
+	if page := m.Page(name); page != nil {
+		return completions(typed, section, page.Anchors())
+	}
+	return nil
+}
+
+// completions continues typed, which ends with prefix, with each name that begins with prefix.
+func completions(typed, prefix string, names []string) (topics []string) {
+	for _, name := range names {
+		if rest, ok := strings.CutPrefix(name, strings.ToLower(prefix)); ok {
+			topics = append(topics, typed+rest)
+		}
+	}
+	return topics
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/doctor"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/manual"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
+	"github.com/lockkeeper/lockkeeper/notice"
+)
+
+func readManual(t *testing.T) *manual.Manual {
+	t.Helper()
+	m, err := manual.Read(lockkeeper.Manual())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// namedTopics returns the pages and sections that the files of a source tree name, each with one such file. It omits
+// tests, tools, and the manual itself.
+func namedTopics(t *testing.T, tree string) map[string]string {
+	t.Helper()
+	var (
+		omitted = regexp.MustCompile(`^(docs|bench|scripts|internal/(e2e|testkit)|cmd/lockkeeper/internal/manual)/|^[^/]*\.md$|` +
+			`(^|/)(tests?|testdata)/|_test\.`)
+		file    = regexp.MustCompile(`(?:(?:/usr/share/doc/lockkeeper|\bdocs)/[\w/-]+|CHANGELOG)\.md(?:#[\w-]+)?`)
+		heading = regexp.MustCompile(`"([^"\n]+)" in (docs/[\w/-]+\.md)`)
+		name    = regexp.MustCompile(`(?:lockkeeper manual|- alert:) (\w[\w/#.-]*)`)
+	)
+	topics := map[string]string{}
+	for _, source := range sourceFiles(t, tree) {
+		if omitted.MatchString(source) || tree != sourceTree && path.Ext(source) == ".md" {
+			continue // the links of a release's README lead to that release's pages
+		}
+		for line := range strings.Lines(readSource(t, tree, source)) {
+			if !strings.Contains(line, ".md") && !strings.Contains(line, " manual ") && !strings.Contains(line, "alert:") {
+				continue // much faster than the expressions
+			}
+			for _, topic := range file.FindAllString(line, -1) {
+				topics[topic] = source
+			}
+			for _, m := range heading.FindAllStringSubmatch(line, -1) {
+				topics[m[2]+"#"+m[1]] = source
+			}
+			for _, m := range name.FindAllStringSubmatch(line, -1) {
+				if m[1] != strings.ToUpper(m[1]) { // no placeholder, such as KIND
+					topics[m[1]] = source
+				}
+			}
+		}
+	}
+	if len(topics) < 20 {
+		t.Errorf("%s names only the topics %q", tree, topics)
+	}
+	return topics
+}
+
+// openTopics checks that each topic opens, and has more than headings.
+func openTopics(t *testing.T, m *manual.Manual, topics map[string]string) {
+	t.Helper()
+	body := regexp.MustCompile(`(?m)^[^#<\n]`)
+	for topic, source := range topics {
+		if _, section, err := m.Find(topic); err != nil {
+			t.Errorf("%s names %s: %v", source, topic, err)
+		} else if section != nil && !body.MatchString(section.Text) {
+			t.Errorf("%s names %s, which has no text", source, topic)
+		}
+	}
+}
+
+func TestManualHasTheTopicsThatTheProductNames(t *testing.T) {
+	topics := namedTopics(t, sourceTree)
+	m := readManual(t)
+	for _, kind := range notice.Kinds() {
+		topics["runbook#"+string(kind)] = "a notice"
+		if page := m.Page(string(kind)); page != nil {
+			t.Errorf("the page %s hides the notice of that name", page.Name)
+		}
+	}
+	root := newRoot(&app{})
+	for _, g := range guides {
+		topics[g.page+".md"] = "the help"
+		if cmd, _, err := root.Find(g.commands[:1]); err != nil || !strings.HasSuffix(cmd.Long, readMore+g.page) {
+			t.Errorf("the help of %s does not name the page %s: %v", g.commands[0], g.page, err)
+		}
+	}
+	openTopics(t, m, topics)
+}
+
+// Alert rules, charts and clients stay in use after an upgrade of the members.
+func TestSystemManualHasTheTopicsThatReleasesName(t *testing.T) {
+	m := readManual(t)
+	releases := []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Last}
+	for _, commit := range slices.Compact(releases) {
+		t.Run(commit[:7], func(t *testing.T) { openTopics(t, m, namedTopics(t, buildtest.Tree(t, commit))) })
+	}
+}
+
+// Each page is in the binary and in the image's build context, and opens by its name and by the links of other pages.
+func TestManualHasEachPage(t *testing.T) {
+	m := readManual(t)
+	ignore := strings.Split(readSource(t, sourceTree, ".dockerignore"), "\n")
+	for _, file := range sourceFiles(t, sourceTree) {
+		if path.Ext(file) != ".md" || path.Dir(file) != "." && !strings.HasPrefix(file, "docs/") {
+			continue
+		}
+		page := m.Page(file)
+		if page == nil || page.Text != readSource(t, sourceTree, file) || m.Page(page.Name) != page || page.Title == "" {
+			t.Errorf("%s needs a pattern in manual.go, a title, and a name that no other page has", file)
+			continue
+		}
+		if !slices.Contains(ignore, "!"+file) && !slices.Contains(ignore, "!"+path.Dir(file)+"/*.md") {
+			t.Errorf(".dockerignore does not admit %s", file)
+		}
+		for _, link := range relativeLinks(page.Text) {
+			link, _, _ = strings.Cut(link, "#")
+			target := path.Join(path.Dir(file), link)
+			if _, err := fs.ReadFile(lockkeeper.Manual(), target); err == nil && m.Page(link) != m.Page(target) {
+				t.Errorf("%s has the link %s, which does not open %s; name the directory too", file, link, target)
+			}
+		}
+	}
+}
+
+func TestManualEndsQuietlyAtAClosedPipe(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Close()
+	defer w.Close()
+	for _, args := range [][]string{{"manual"}, {"manual", "runbook"}} {
+		var stderr strings.Builder
+		cmd := exec.Command("lockkeeper", args...) // TestMain provides it
+		cmd.Stdout, cmd.Stderr = w, &stderr
+		if err := cmd.Run(); err != nil || stderr.Len() > 0 {
+			t.Errorf("%q: %v, %q; want exit code 0 and no message", args, err, &stderr)
+		}
+	}
+}
+
+func TestDoctorRefersToTheManual(t *testing.T) {
+	healthy := doctor.Finding{Check: "certificate", Level: doctor.LevelOK}
+	failed := doctor.Finding{Check: "job_failed", Level: doctor.LevelNote}
+	problem := doctor.Finding{Check: "quorum", Level: doctor.LevelProblem}
+	for want, found := range map[string][]doctor.Finding{
+		"": {healthy, {Check: "listeners", Level: doctor.LevelNote}},
+		"Read more: lockkeeper manual runbook\n":            {problem, problem},
+		"Read more: lockkeeper manual runbook#job_failed\n": {failed, healthy, failed},
+	} {
+		var out strings.Builder
+		err := printFindings(&out, found)
+		if _, got, _ := strings.Cut(out.String(), "\n\n"); err != nil || got != want {
+			t.Errorf("doctor printed %q, %v; want %q after the table", &out, err, want)
+		}
+	}
+}
