@@ -57,9 +57,10 @@ func newAcquire(a *app) *cobra.Command {
 		Short: "Take a lock for several steps, and print its ticket",
 		Long: "Acquire waits for the lock NAME, prints a ticket, and exits. The lock stays held until 'lockkeeper release\n" +
 			"--ticket' releases it, or until --ttl has passed. 'lockkeeper renew' starts that time again, and prints the\n" +
-			"fencing token.\n\n" +
+			"fencing token. Inspect, the lists and the console show the hold as a reservation, with its end. With --json,\n" +
+			"acquire and renew print name, state, ticket, token, session, ttl and deadline.\n\n" +
 			"It waits in short requests, so it keeps its place in the queue behind a proxy. It leaves the queue after --wait,\n" +
-			"SIGINT or SIGTERM.\n\n" +
+			"SIGINT or SIGTERM. It retries a proxy's 404 or 429 for --timeout, and during its whole wait.\n\n" +
 			"Nothing stops your work when the TTL ends: the next client gets the lock. For a single command, use\n" +
 			"'lockkeeper lock', which ends the command in time.\n\n" + acquireExitHelp,
 		Example: "  ticket=$(lockkeeper acquire staging --ttl 1h --wait 30m --reason 'release 42') || exit\n" +

@@ -118,6 +118,9 @@ func newInspect(a *app) *cobra.Command {
 			"For a job of 'lockkeeper once', it also shows the last run.\n" +
 			"If the lock is free, it shows the semaphore, barrier or double barrier NAME, if there is one. Further\n" +
 			"uses of the name follow, such as its fence. Exit code 3: there is no holder, closed barrier or participant.\n\n" +
+			"--semaphore always shows the semaphore, and --blockers the lock, without further uses. Of several readers,\n" +
+			"permit holders or participants, inspect shows up to 100. With --json, their sessions are in holder_sessions,\n" +
+			"and that of a single holder is in holder_session.\n\n" +
 			"Without a quorum, it exits with 5, and shows one member's state, which may be outdated, on standard error.",
 		Example: "  lockkeeper inspect orders/42\n" +
 			"  lockkeeper inspect orders/42 --json | jq -r .holder.owner",

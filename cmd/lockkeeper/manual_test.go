@@ -154,8 +154,8 @@ func TestDoctorRefersToTheManual(t *testing.T) {
 	failed := doctor.Finding{Check: "job_failed", Level: doctor.LevelNote}
 	problem := doctor.Finding{Check: "quorum", Level: doctor.LevelProblem}
 	for want, found := range map[string][]doctor.Finding{
-		"": {healthy, {Check: "listeners", Level: doctor.LevelNote}},
-		"Read more: lockkeeper manual runbook\n":            {problem, problem},
+		"":                                       {healthy, {Check: "listeners", Level: doctor.LevelNote}},
+		"Read more: lockkeeper manual runbook\n": {problem, problem},
 		"Read more: lockkeeper manual runbook#job_failed\n": {failed, healthy, failed},
 	} {
 		var out strings.Builder

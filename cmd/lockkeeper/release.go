@@ -46,17 +46,19 @@ func newRelease(a *app) *cobra.Command {
 		Use:   "release {--ticket TICKET | NAME --force}",
 		Short: "Release a lock of 'lockkeeper acquire', or take a lock or permits from their holder",
 		Long: "With --ticket, release frees your own lock from 'lockkeeper acquire'. It exits with 3 if that lock has expired\n" +
-			"or was taken from you.\n\n" +
+			"or was taken from you, and with 5 or 6 if no member answers. If one attempt gets no answer and the next gets\n" +
+			"401 or 403, it exits with 6. It retries a proxy's 404 or 429 for --timeout, and then exits with 1. A repeated\n" +
+			"release exits with 0, or with 3 if the member has forgotten the first one, as after a restart.\n\n" +
 			"With --force, it takes a lock from its holder and gives it to the next waiter. The holder is notified, but its\n" +
 			"process may continue to work: make sure that it is dead, or that its writes are fenced. 'lockkeeper inspect NAME'\n" +
-			"shows its last keepalive. If that is recent, or if the hold is a reservation of 'lockkeeper acquire', release\n" +
-			"prints a warning, and still takes the lock.\n\n" +
+			"shows its last keepalive. Release warns if that is unknown or younger than half of the TTL. It always warns about\n" +
+			"a one-shot session, such as a reservation of 'lockkeeper acquire'. It still takes the lock.\n\n" +
 			"A ZooKeeper client does not notice the release, and continues as the holder. It does notice the end of its\n" +
 			"session: --close-session also closes the holder's session, with all its other locks and ephemeral znodes.\n\n" +
 			"Release affects only the hold that it has read. If the lock changes hands meanwhile, the new holder\n" +
 			"keeps it.\n\n" +
 			"If several readers hold the lock, release takes only the first one's hold, and the others keep theirs.\n" +
-			"--token selects another reader; 'lockkeeper inspect NAME' shows the tokens.\n\n" +
+			"--token selects another reader, or a waiter; 'lockkeeper inspect NAME' shows the tokens.\n\n" +
 			"With --semaphore, it takes all permits of one hold of the semaphore NAME. If there are several holds,\n" +
 			"--token selects one; 'lockkeeper inspect NAME --semaphore' shows the tokens.",
 		Example: "  lockkeeper release --ticket \"$ticket\"\n" +

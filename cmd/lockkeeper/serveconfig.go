@@ -43,7 +43,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.SortFlags = false
 	fs.StringVar(&c.file, "config", "", "YAML `file` with settings; flags and variables take precedence")
 	fs.BoolVar(&c.print, "print-config", false, "print the settings in effect as a YAML file, and exit")
-	fs.BoolVar(&c.temporary, "temporary", false, "for tests: use free ports and a new data directory, and delete it at the end. The member ends with its parent process, or when a pipe on its standard input closes")
+	fs.BoolVar(&c.temporary, "temporary", false, "for tests: use free ports and a new data directory in $TMPDIR, and delete it at the end. The member ends with its parent process, or when a pipe on its standard input closes. Excludes --data-dir, --join and --initial-cluster")
 
 	fs.StringVar(&c.Name, "name", c.Name, "`name` of this member in its cluster")
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "`directory` for this member's data")

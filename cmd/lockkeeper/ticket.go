@@ -45,7 +45,8 @@ func newRenew(a *app) *cobra.Command {
 		Use:   "renew --ticket TICKET",
 		Short: "Keep a lock of 'lockkeeper acquire' for another TTL, and print its fencing token",
 		Long: "Renew starts the TTL of a lock from 'lockkeeper acquire' again, and prints the fencing token. If the lock has\n" +
-			"expired or was released, it exits with 3: stop the work, because another client may hold the lock.",
+			"expired or was released, it exits with 3: stop the work, because another client may hold the lock.\n\n" +
+			"It exits with 5 if no member answers. It retries a proxy's 404 or 429 for --timeout, and then exits with 1.",
 		Example: "  token=$(lockkeeper renew --ticket \"$ticket\") && ./deploy.sh \"$token\"",
 		Args:    noArgs,
 	}
