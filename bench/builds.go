@@ -15,12 +15,6 @@ func (b *bench) builds(ctx context.Context) error {
 		b.logf("builds: nothing to compare; give binaries with -others")
 		return nil
 	}
-	if b.profile != "" {
-		return errors.New("other binaries cannot write profiles; omit -profile")
-	}
-	if err := b.buildBinary(ctx); err != nil {
-		return err
-	}
 	err := b.compareBuilds(ctx, func() (*system, error) { return startLockkeeper(ctx, b, 1) },
 		newLocksComparison("builds, locks"), newHotComparison("builds, hot"), newSingleComparison("builds, single"))
 	if err != nil {
@@ -35,12 +29,25 @@ func (b *bench) builds(ctx context.Context) error {
 	}, newZKLocksComparison("builds, zk-locks"))
 }
 
+// binaries returns the paths of the lockkeeper binary, which it builds if necessary, and of those in -others.
+func (b *bench) binaries(ctx context.Context) ([]string, error) {
+	others := strings.FieldsFunc(b.others, func(r rune) bool { return r == ',' })
+	if b.profile != "" && len(others) > 0 {
+		return nil, errors.New("other binaries cannot write profiles; omit -profile")
+	}
+	err := b.buildBinary(ctx)
+	return append([]string{b.binary}, others...), err
+}
+
 // compareBuilds calls start with each binary as b.binary, and runs the comparisons.
 func (b *bench) compareBuilds(ctx context.Context, start func() (*system, error), comparisons ...*comparison) (err error) {
-	own := b.binary
-	defer func() { b.binary = own }()
+	binaries, err := b.binaries(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { b.binary = binaries[0] }()
 	var systems []*system
-	for _, b.binary = range append([]string{own}, strings.Split(b.others, ",")...) {
+	for _, b.binary = range binaries {
 		p, startErr := start()
 		if startErr != nil {
 			return startErr

@@ -21,6 +21,7 @@ const etcdTTL = 60
 func runEtcd(ctx context.Context, cfg childConfig, ready func(string)) error {
 	c := embed.NewConfig()
 	c.Name, c.Dir, c.LogLevel = cfg.Name, cfg.Dir, "fatal" // hides errors that it logs on every shutdown
+	c.EnableGRPCGateway = true                             // as in the program etcd
 	client, err := url.Parse(fmt.Sprintf("http://127.0.0.1:%d", cfg.Ports.Client))
 	if err != nil {
 		return err
@@ -73,6 +74,7 @@ func startEtcd(ctx context.Context, b *bench, members int) (_ *system, err error
 	if err != nil {
 		return nil, err
 	}
+	p.address = addresses[0]
 	client, err := clientv3.New(clientv3.Config{Endpoints: addresses, DialTimeout: startTimeout, Logger: zap.NewNop()})
 	if err != nil {
 		return nil, err

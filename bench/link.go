@@ -40,6 +40,7 @@ type link struct {
 	*network
 	translate bool
 	listeners []net.Listener
+	accepted  atomic.Int64       // number of connections so far
 	cancel    context.CancelFunc // ends the connections
 	wg        sync.WaitGroup
 }
@@ -64,6 +65,7 @@ func (n *network) openLink(ctx context.Context, translate bool, ports ...int) (*
 				if err != nil {
 					return
 				}
+				l.accepted.Add(1)
 				l.wg.Go(func() { l.forward(ctx, front, port) })
 			}
 		})

@@ -19,6 +19,8 @@
 //	three        the scenarios locks and hot, with three members each; 3 minutes
 //	zones        three members with a delay between them, and crashes of the leader, compared with etcd and ZooKeeper;
 //	             about 5 minutes for each of -round-trips
+//	http         REST and the sidecar, compared with etcd's HTTP gateway and with -others; the start of "lock"; 2 minutes
+//	http-zones   REST and the sidecar in the network of zones; 1 minute for each of -round-trips
 //	zk-locks     go-zookeeper's Lock on distinct paths, compared with Apache ZooKeeper; 1 minute
 //	zk-import    import, restore and start of 100,000 and 1,000,000 znodes, and ZooKeeper's start; 3 minutes
 //	zk-switch    the move of three ZooKeeper servers with Curator holders; 1 minute
@@ -91,6 +93,8 @@ var scenarios = []struct {
 	{"holders", (*bench).holders},
 	{"three", (*bench).three},
 	{"zones", (*bench).zones},
+	{"http", (*bench).http},
+	{"http-zones", (*bench).httpZones},
 	{"zk-locks", (*bench).zkLocks},
 	{"zk-import", (*bench).zkImport},
 	{"zk-switch", (*bench).zkSwitch},
@@ -116,10 +120,12 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.StringVar(&b.dir, "dir", "out", "directory for data, which is removed at the end; must be on a real disk")
 	flags.StringVar(&b.profile, "profile", "", "directory for CPU and allocation profiles; empty: no profiles")
 	flags.StringVar(&b.binary, "lockkeeper", "", "lockkeeper binary to measure; empty: build it from the checkout. growth and sessions ignore it")
-	flags.StringVar(&b.others, "others", "", "for the scenario builds: other lockkeeper binaries, separated by commas")
+	flags.StringVar(&b.others, "others", "", "for the scenarios builds, http and http-zones: other lockkeeper binaries, separated by commas")
 	flags.StringVar(&floods, "floods", "all", "for the scenario overload: protocols with cluster sizes, such as stream-1,rest-3,zookeeper-3, or all")
-	flags.StringVar(&roundTrips, "round-trips", "2ms,20ms", "for the scenario zones: round trips between the members, separated by commas")
+	flags.StringVar(&roundTrips, "round-trips", "2ms,20ms", "for the scenarios zones and http-zones: round trips between the members, separated by commas")
 	flags.StringVar(&child, "child", "", "internal: run as a server process with this JSON configuration")
+	fsyncDelay := flags.Duration("fsync-delay", 0, "time to add to each fsync of all servers, such as 2ms")
+	delayed := flags.Bool(delayedFlag, false, "internal: the parent process applies -fsync-delay")
 	chart := flags.Bool("chart", false, "measure nothing: read the output of a run from standard input, and print a chart of its rates as SVG")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -143,6 +149,12 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if b.roundTrips, err = parseRoundTrips(roundTrips); err != nil {
 		return err
 	}
+	if *fsyncDelay < 0 {
+		return fmt.Errorf("-fsync-delay %v: use 0, or a duration such as 2ms", *fsyncDelay)
+	}
+	if *fsyncDelay > 0 && !*delayed {
+		return runWithSlowDisk(ctx, *fsyncDelay, args, stdout, stderr)
+	}
 	if err := b.createDir(); err != nil {
 		return err
 	}
@@ -150,6 +162,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	machine, err := describeMachine(b.dir)
 	if err != nil {
 		return err
+	}
+	if *delayed {
+		machine += fmt.Sprintf(", with -fsync-delay %v", *fsyncDelay)
 	}
 	b.out = newReport(machine, b.scale)
 	for _, s := range scenarios {

@@ -60,6 +60,15 @@ func (r *report) addRatio(name string, ours, baseline *series, figure func(*resu
 	r.addRatioRow(name, our, their, ratios.median())
 }
 
+// addPairs adds the medians of two lists of figures to the last table, with the median of the ratios of ours[i] to theirs[i].
+func (r *report) addPairs(name string, ours, theirs []float64, baseline string, format func(float64) string) {
+	each := make([]float64, len(ours))
+	for i := range each {
+		each[i] = ours[i] / theirs[i]
+	}
+	r.addRatioRow(name, format(median(ours)), format(median(theirs))+" "+baseline, median(each))
+}
+
 // addRatioRow adds a row to the last table.
 func (r *report) addRatioRow(name, our, their string, ratio float64) {
 	r.ratios = append(r.ratios, fmt.Sprintf("| %s | %s | %s | %.4g |\n", name, our, their, ratio))

@@ -90,9 +90,10 @@ func (s *series) median(f func(*result) float64) float64 {
 	for i := range s.rounds {
 		values[i] = f(&s.rounds[i])
 	}
-	slices.Sort(values)
-	return quantile(values, 0.5)
+	return median(values)
 }
+
+func median(values []float64) float64 { return quantile(slices.Sorted(slices.Values(values)), 0.5) }
 
 // quantile returns the value at the fraction q of sorted values. It interpolates between two neighbours.
 func quantile(sorted []float64, q float64) float64 {

@@ -14,7 +14,7 @@ import (
 
 // TestMain lets scenarios start the test binary as their child process.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "-child" {
+	if len(os.Args) > 1 && (os.Args[1] == "-child" || os.Args[1] == "-"+delayedFlag) {
 		main()
 		return
 	}
@@ -83,7 +83,9 @@ func TestComparisonsWithRedisHaveEqualConnections(t *testing.T) {
 	checkRatio(t, report, "hot: hand-overs", "Redis with redsync, "+fastRetry)
 }
 
-func TestBuildsComparesBinaries(t *testing.T) {
+// otherBinary returns a second path of the lockkeeper binary.
+func otherBinary(t *testing.T) string {
+	t.Helper()
 	b := &bench{dir: t.TempDir(), binary: os.Getenv("LK_TEST_PROGRAM")}
 	if err := b.buildBinary(t.Context()); err != nil {
 		t.Fatal(err)
@@ -92,7 +94,11 @@ func TestBuildsComparesBinaries(t *testing.T) {
 	if err := os.Symlink(b.binary, other); err != nil {
 		t.Fatal(err)
 	}
-	report := runScaledScenario(t, "builds", "0.02", "-others", other)
+	return other
+}
+
+func TestBuildsComparesBinaries(t *testing.T) {
+	report := runScaledScenario(t, "builds", "0.02", "-others", otherBinary(t))
 	if n := strings.Count(report, "divided by those of other"); n != 4 {
 		t.Errorf("the report has %d comparisons; want 4:\n%s", n, report)
 	}

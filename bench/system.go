@@ -19,7 +19,7 @@ type system struct {
 	series
 	setup   string // name of the variant; empty for the original
 	version string // versions of the server and the client library
-	address string // host and port of the first server, if the system is Lockkeeper or Redis
+	address string // host and port of the first server, if the system is Lockkeeper, etcd or Redis
 	servers []runningServer
 	closers []func() error // close the clients; called in reverse order
 	client  *sdk.Client    // client of the last member, if the system is Lockkeeper

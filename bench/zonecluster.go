@@ -30,6 +30,7 @@ type zoneCluster struct {
 	system
 	*network
 	configs []childConfig
+	binary  string // of Lockkeeper's members
 
 	startServer starter
 	clientPort  func(ports) int
@@ -41,16 +42,6 @@ type zoneCluster struct {
 
 // zoneClusters returns the three systems, which do not run yet.
 func (b *bench) zoneClusters(n *network) (ours, etcd, apache *zoneCluster) {
-	ours = &zoneCluster{network: n, connect: connectLockkeeper, leads: lockkeeperLeads}
-	ours.clientPort = func(p ports) int { return p.ZooKeeper } // for HTTP, which must keep its port in a restart
-	ours.startServer = func(ctx context.Context, cfg childConfig) (runningServer, string, error) {
-		cfg.Args = []string{
-			"--http-listen", hostPort(nearHost, ours.clientPort(cfg.Ports)),
-			"--advertise-peer", hostPort(farHost, cfg.Ports.Peer), "--advertise-client", hostPort(farHost, cfg.Ports.Client),
-		}
-		return startMember(ctx, b.binary, cfg)
-	}
-
 	etcd = &zoneCluster{network: n, connect: connectEtcd, leads: etcdLeads, startServer: startChildServer}
 	etcd.clientPort = func(p ports) int { return p.Client }
 
@@ -59,8 +50,23 @@ func (b *bench) zoneClusters(n *network) (ours, etcd, apache *zoneCluster) {
 	apache.startServer = func(ctx context.Context, cfg childConfig) (runningServer, string, error) {
 		return startFarZooKeeper(ctx, cfg, apache.configs)
 	}
-	ours.name, etcd.name, apache.name = lockkeeperName, etcdName, zooKeeperName
-	return ours, etcd, apache
+	etcd.name, apache.name = etcdName, zooKeeperName
+	return lockkeeperInZones(n, b.binary), etcd, apache
+}
+
+// lockkeeperInZones returns a cluster of one binary, which does not run yet.
+func lockkeeperInZones(n *network, binary string) *zoneCluster {
+	ours := &zoneCluster{network: n, binary: binary, connect: connectLockkeeper, leads: lockkeeperLeads}
+	ours.clientPort = func(p ports) int { return p.ZooKeeper } // for HTTP, which must keep its port in a restart
+	ours.startServer = func(ctx context.Context, cfg childConfig) (runningServer, string, error) {
+		cfg.Args = []string{
+			"--http-listen", hostPort(nearHost, ours.clientPort(cfg.Ports)),
+			"--advertise-peer", hostPort(farHost, cfg.Ports.Peer), "--advertise-client", hostPort(farHost, cfg.Ports.Client),
+		}
+		return startMember(ctx, binary, cfg)
+	}
+	ours.name = lockkeeperName
+	return ours
 }
 
 // startFarZooKeeper starts one server of an ensemble. In its configuration, only its own address is near.

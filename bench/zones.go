@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -48,7 +47,7 @@ func (f zoneFigures) median(key zoneKey) float64 {
 	if len(f[key]) == 0 {
 		return 0
 	}
-	return quantile(slices.Sorted(slices.Values(f[key])), 0.5)
+	return median(f[key])
 }
 
 // parseRoundTrips parses the value of -round-trips.

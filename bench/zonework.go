@@ -151,13 +151,7 @@ func (r *zoneRun) handOvers(ctx context.Context) error {
 	if err != nil || r.name != lockkeeperName {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	return r.recordHandOver(ctx, rowREST, func(int) mutex {
-		conn := newRESTConn(r.endpoints(r.member)[0])
-		context.AfterFunc(ctx, conn.close)
-		return &waitingRESTMutex{conn: conn, path: "/v1/locks/hot"}
-	})
+	return r.httpHandOvers(ctx, viaOneShotSession)
 }
 
 // reads measures the rate of linearizable reads by the workers of one client.

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+)
+
+// startSidecar starts a sidecar for one member, and returns its address. The caller must stop it.
+func startSidecar(ctx context.Context, b *bench, binary, member string) (*program, string, error) {
+	s, err := startProgram(ctx, b.newDir("sidecar"), binary,
+		"sidecar", "--app-always", "--listen", hostPort(nearHost, 0), "--endpoints", "http://"+member)
+	if err != nil {
+		return nil, "", err
+	}
+	line, err := s.readLine()
+	for field := range strings.FieldsSeq(line) {
+		if url, ok := strings.CutPrefix(field, "listen="); ok {
+			return s, strings.TrimPrefix(url, "http://"), nil
+		}
+	}
+	return nil, "", errors.Join(fmt.Errorf("lockkeeper sidecar printed %q instead of its address", line), err, s.kill())
+}
+
+// sidecarCosts starts a new sidecar. It returns its resident memory in MiB while it is idle, and the number of connections that it
+// then opens for the workers of c. A link counts them. It takes CPU time, so rates come from another sidecar.
+func (b *bench) sidecarCosts(ctx context.Context, c *comparison, binary, member string) (memory, connections float64, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	near, err := netip.ParseAddrPort(member)
+	if err != nil {
+		return 0, 0, err
+	}
+	l, err := new(network).openLink(ctx, false, int(near.Port()))
+	if err != nil {
+		return 0, 0, err
+	}
+	defer l.close()
+	s, address, err := startSidecar(ctx, b, binary, hostPort(farHost, int(near.Port())))
+	if err != nil {
+		return 0, 0, err
+	}
+	defer func() { err = errors.Join(err, s.stop()) }()
+	if err := sleep(ctx, settleTime); err != nil { // not scaled: the sidecar opens its stream and its session meanwhile
+		return 0, 0, err
+	}
+	memory, _, err = processMemory(s.cmd.Process.Pid)
+	if err != nil {
+		return 0, 0, err
+	}
+	mutexes, err := httpMutexes(address, viaSidecar)(ctx, c.lockNames())
+	if err != nil {
+		return 0, 0, err
+	}
+	before := l.accepted.Load()
+	_, err = runLockCycles(ctx, mutexes, b.scaleTime(c.duration), s.cpu, cycleLatency, false)
+	return memory, float64(l.accepted.Load() - before), err
+}
