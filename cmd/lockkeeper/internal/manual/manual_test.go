@@ -61,9 +61,12 @@ func TestNamesOfPages(t *testing.T) {
 func TestNamesOfSections(t *testing.T) {
 	m := sample(t)
 	for want, topics := range map[string][]string{
-		slowDisk: {"docs/runbook.md#lockkeeperslowcommits", "LOCKKEEPERSLOWCOMMITS", "disk_slow", "#disk_slow", "runbook#The disk is slow"},
+		slowDisk: {"docs/runbook.md#lockkeeperslowcommits", "LOCKKEEPERSLOWCOMMITS"},
 		lostData: {"A member's data is lost", "runbook#oldname", "runbook#older", "runbook#oldest", "runbook#inside"},
 		alerts:   {"runbook#alerts"},
+
+		slowDisk[strings.Index(slowDisk, "### `disk"):]: {"disk_slow", "#disk_slow"},
+		slowDisk[strings.Index(slowDisk, "### The"):]:   {"runbook#The disk is slow"},
 
 		"#### Steps\n\nReplace it.\n": {"runbook#steps-1"},
 		"## End\n\nBye.\n":            {"end"},

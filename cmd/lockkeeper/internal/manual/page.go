@@ -15,6 +15,8 @@ type Page struct {
 	Title    string // its first heading
 	Text     string
 	Sections []Section
+
+	headings map[string]int // offset of each heading, by its anchor
 }
 
 // A Section is a heading with its text. It has several names if headings of one level follow each other without
@@ -27,12 +29,16 @@ type Section struct {
 	start int // offset in the page
 }
 
-// Section returns the section with an anchor or a heading, in any case, or nil.
+// Section returns the section with an anchor or a heading, in any case, or nil. As in a browser, its text begins
+// with that heading.
 func (p *Page) Section(name string) *Section {
 	name = Anchor(name)
-	for i, s := range p.Sections {
+	for _, s := range p.Sections {
 		if slices.ContainsFunc(s.Anchors, func(anchor string) bool { return Anchor(anchor) == name }) {
-			return &p.Sections[i]
+			if skip := p.headings[name] - s.start; skip > 0 && skip < len(s.Text) {
+				s.Text = s.Text[skip:]
+			}
+			return &s
 		}
 	}
 	return nil
@@ -66,7 +72,7 @@ func Parse(name, text string) *Page {
 		id      = regexp.MustCompile(`<a id="([^"]+)"></a>`)
 		target  = regexp.MustCompile(`\]\([^)]*\)`)
 	)
-	p := &Page{Name: name, Text: text}
+	p := &Page{Name: name, Text: text, headings: map[string]int{}}
 	var (
 		ids   []string // those since the last text or heading
 		empty bool     // the last section has no text yet
@@ -91,7 +97,9 @@ func Parse(name, text string) *Page {
 			if level := len(m[1]); !empty || p.last().Level != level {
 				p.Sections = append(p.Sections, Section{Level: level, start: line.offset})
 			}
-			p.last().Anchors = append(p.last().Anchors, numbered(Anchor(target.ReplaceAllString(m[2], "")), uses))
+			anchor := numbered(Anchor(target.ReplaceAllString(m[2], "")), uses)
+			p.headings[anchor] = line.offset
+			p.last().Anchors = append(p.last().Anchors, anchor)
 		}
 		empty = m != nil
 		if len(p.Sections) > 0 { // an id before a paragraph names the section around it
