@@ -51,7 +51,8 @@ func checkDeadlineAfter(t *testing.T, got map[string]any, sent, from, to time.Ti
 
 func TestDeadlineAfterCountsFromTheAnsweredAttempt(t *testing.T) {
 	const pause = 20 * time.Millisecond // far more than the rounding
-	a, _ := newMemberAPI(t)
+	const longWait = time.Second        // its grant has a new deadline
+	a, m := newMemberAPI(t)
 	for i, recipe := range []struct{ kind, path, fields string }{
 		{"a lock", "locks/%s/acquire", ""},
 		{"several locks", "multilocks/acquire", `"names":["%s","%s/b"],`},
@@ -60,6 +61,8 @@ func TestDeadlineAfterCountsFromTheAnsweredAttempt(t *testing.T) {
 	} {
 		for _, oneShot := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s, one-shot %v", recipe.kind, oneShot), func(t *testing.T) {
+				a := newAPIOf(t, m, nil) // counts only this test's waits
+				t.Parallel()
 				u, name := restUser{t, a}, fmt.Sprintf("n%d-%v", i, oneShot)
 				named := func(format string) string { return strings.ReplaceAll(format, "%s", name) }
 				send := func(fields string) *httptest.ResponseRecorder {
@@ -100,11 +103,11 @@ func TestDeadlineAfterCountsFromTheAnsweredAttempt(t *testing.T) {
 				wg.Go(func() { granted = send(fields) })
 				eventually(t, "the request waits", func() bool { return a.waiting.Load() == 1 })
 				waits := time.Now()
-				time.Sleep(pause)
+				time.Sleep(longWait)
 				wantFields(t, do(t, a, http.MethodDelete, fmt.Sprint("/v1/sessions/", holder["session"]), ""), http.StatusOK, nil)
 				wg.Wait()
 				hold := check(granted, sent, waits)
-				if after := hold["deadline_after_ms"].(float64); after < float64((time.Minute + pause/2).Milliseconds()) {
+				if after := hold["deadline_after_ms"].(float64); after < float64((time.Minute + longWait - pause/2).Milliseconds()) {
 					t.Errorf("deadline_after_ms is %v; want the TTL from the end of the wait", after)
 				}
 

@@ -44,8 +44,8 @@ func (a *acquisition) current() *attempt.Contender { return &a.Parts[a.Current].
 // Acquire requests a lock and waits for it. With wait 0 it does not wait; a negative wait has no limit. If
 // the lock is not granted in time, the request leaves the queue and the error is a [*HeldError]. The error is
 // [store.ErrUncertain] instead if the request may still get the lock, for example through another attempt. If ctx
-// ends, the request leaves the queue, too. The hold's Deadline counts from a keepalive that was confirmed with the
-// grant or after it.
+// ends, the request leaves the queue, too. The hold's Deadline counts from a confirmed keepalive: after no wait or a short
+// one, from that of the request, and otherwise from one after the grant.
 func (l *Locker) Acquire(ctx context.Context, r Request, wait time.Duration) (Hold, error) {
 	a, err := l.prepare(ctx, []string{r.Name}, &r, wait == 0, false)
 	if err != nil {

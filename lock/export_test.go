@@ -2,6 +2,9 @@ package lock
 
 import "github.com/lockkeeper/lockkeeper/internal/attempt"
 
+// ShortWait is shortWait.
+var ShortWait = shortWait
+
 // MayAnswer reports whether an attempt that has reached a state with a ticket's contender may answer from the current tree.
 func (l *Locker) MayAnswer(ticket string, state attempt.State) (bool, error) {
 	c, err := parseTicket(ticket)

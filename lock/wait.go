@@ -9,6 +9,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/lease/deadline"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -77,7 +78,7 @@ func (l *Locker) run(ctx context.Context, a *acquisition, wait time.Duration, ho
 			return w.refusal
 		case state == attempt.Granted:
 			if a.Confirm && (a.KeepAliveSent == 0 || w.begun) {
-				if a.KeepAliveSent, err = l.confirmKeepAlive(ctx, a.current().Session); err != nil {
+				if err := l.renewForGrant(ctx, a); err != nil {
 					return err
 				}
 			}
@@ -184,10 +185,23 @@ func (l *Locker) waitForChange(ctx context.Context, a *acquisition, w *waitState
 	return err
 }
 
-// confirmKeepAlive sends a keepalive and waits until it is confirmed. It returns the time at which the
-// keepalive was sent, by [clock.Boot].
-func (l *Locker) confirmKeepAlive(ctx context.Context, session lease.ID) (sent time.Duration, err error) {
-	keepAlive := l.sessions.ExpectKeepAlive(session)
-	l.store.KeepAlive(session, true)
-	return keepAlive.Wait(ctx)
+// renewForGrant sends a keepalive, so that the session's TTL counts from the grant. It waits for the confirmation, unless
+// the acquisition has a confirmed keepalive younger than [shortWait]. The hold then has the deadline of that earlier
+// keepalive: a.KeepAliveSent is never the time of an unconfirmed one.
+func (l *Locker) renewForGrant(ctx context.Context, a *acquisition) (err error) {
+	id := a.current().Session
+	session, _, alive := l.sessions.GetLocal(id)
+	if alive && a.KeepAliveSent != 0 && clock.Boot()-a.KeepAliveSent < shortWait(session.TTL) {
+		l.store.KeepAlive(id, false)
+		return nil
+	}
+	keepAlive := l.sessions.ExpectKeepAlive(id)
+	l.store.KeepAlive(id, true)
+	a.KeepAliveSent, err = keepAlive.Wait(ctx)
+	return err
 }
+
+// shortWait returns the age below which a confirmed keepalive is recent enough for a grant. Some programs ignore the
+// deadline, and count a whole TTL from the response. The leader's grace covers them even if the grant's own keepalive is
+// lost, and a quarter of it remains for the delivery of the response. See docs/adr/0052.
+func shortWait(ttl time.Duration) time.Duration { return min(ttl/10, deadline.Grace(ttl)*3/4) }

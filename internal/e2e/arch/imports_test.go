@@ -69,7 +69,7 @@ var allowedImports = map[string][]string{
 	"election":  {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock", "internal/sorted"},
 	"lock": {
 		"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode",
-		"internal/clock", "internal/lifetime", "internal/sorted", "internal/usage",
+		"internal/clock", "internal/lifetime", "internal/sorted", "internal/usage", "lease/deadline",
 	},
 	"internal/stored":  {"access", "data", "internal/barrierdata", "internal/job", "internal/job/jobindex", "lease", "lock", "store", "znode"},
 	"lock/deadlock":    {"znode"},
