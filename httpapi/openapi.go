@@ -4,18 +4,21 @@ import (
 	"embed"
 	"net/http"
 	"strings"
+	"sync"
 )
 
 //go:embed openapi/*.yaml
 var openAPIFiles embed.FS
 
-// openAPI is the OpenAPI 3.1 description. It is split into files of a readable size. Each file continues the YAML text
-// before it.
-var openAPI = joinOpenAPI(
-	"paths", "semaphores", "barriers-paths", "operation-paths", "accounts-paths", "notices-paths", "lists-paths",
-	"schemas", "barriers-schemas", "operation-schemas", "accounts-schemas", "notices-schemas", "lists-schemas",
-	"responses", "barriers-responses", "operation-responses", "accounts-responses", "notices-responses", "lists-responses",
-)
+// openAPI returns the OpenAPI 3.1 description. It is split into files of a readable size. Each file continues the YAML text
+// before it. The first call joins them, because all commands link this package, and would otherwise start later.
+var openAPI = sync.OnceValue(func() []byte {
+	return joinOpenAPI(
+		"paths", "semaphores", "barriers-paths", "operation-paths", "accounts-paths", "notices-paths", "lists-paths",
+		"schemas", "barriers-schemas", "operation-schemas", "accounts-schemas", "notices-schemas", "lists-schemas",
+		"responses", "barriers-responses", "operation-responses", "accounts-responses", "notices-responses", "lists-responses",
+	)
+})
 
 // joinOpenAPI joins the files and inserts the fields of queue-fields.yaml. YAML's own merge keys cannot extend a list
 // of parameters, and not every OpenAPI tool reads them.
@@ -45,6 +48,6 @@ func readOpenAPI(name string) string {
 var yamlType = []string{"application/yaml"}
 
 func (c *call) openAPI() error {
-	c.sendBytes(http.StatusOK, yamlType, c.api.cfg.Revision(), openAPI)
+	c.sendBytes(http.StatusOK, yamlType, c.api.cfg.Revision(), openAPI())
 	return nil
 }

@@ -31,7 +31,7 @@ var loadSpec = sync.OnceValues(func() (*openapi3.T, error) {
 		return string(b), err
 	}
 	openapi3filter.RegisterBodyDecoder("text/event-stream", text)
-	doc, err := openapi3.NewLoader().LoadFromData(openAPI)
+	doc, err := openapi3.NewLoader().LoadFromData(openAPI())
 	if err != nil {
 		return nil, err
 	}

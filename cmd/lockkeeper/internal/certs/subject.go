@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
@@ -132,7 +133,9 @@ func checkSubjectName(name string) error {
 }
 
 // dnsName matches host names. It accepts underscores, which the standard forbids, because container platforms use them.
-var dnsName = regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$`)
+var dnsName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$`)
+})
 
 // parseHost returns the host of an address, which may be a URL or host:port, as in --initial-cluster.
 func parseHost(text string) (string, error) {
@@ -156,7 +159,7 @@ func parseHost(text string) (string, error) {
 		return "", fmt.Errorf("%q means every address; give one that others can dial", text)
 	case ip != nil:
 		return ip.String(), nil
-	case len(host) > 253 || !dnsName.MatchString(host) || strings.Trim(host[strings.LastIndexByte(host, '.')+1:], "0123456789") == "":
+	case len(host) > 253 || !dnsName().MatchString(host) || strings.Trim(host[strings.LastIndexByte(host, '.')+1:], "0123456789") == "":
 		return "", fmt.Errorf("%q is neither an IP address nor a DNS name", text)
 	}
 	return host, nil
