@@ -157,18 +157,14 @@ func TestLeaderNoticesEndWithTheLeadership(t *testing.T) {
 	}
 }
 
-// docs/runbook.md has a section for each kind, and no other one under "Notices".
+// docs/runbook.md has a section for each kind. No other heading begins with a lower-case letter.
 func TestRunbookExplainsEachKind(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("..", "docs", "runbook.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	section := regexp.MustCompile(`(?s)\n## Notices\n(.*?)\n## `).FindSubmatch(text)
-	if section == nil {
-		t.Fatal("docs/runbook.md has no section Notices")
-	}
 	var documented, want []string
-	for _, m := range regexp.MustCompile(`(?m)^### (.+)$`).FindAllSubmatch(section[1], -1) {
+	for _, m := range regexp.MustCompile(`(?m)^### ([a-z].*)$`).FindAllSubmatch(text, -1) {
 		documented = append(documented, string(m[1]))
 	}
 	for _, kind := range Kinds() {

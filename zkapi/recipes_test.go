@@ -25,10 +25,9 @@ func TestRecipes(t *testing.T) {
 		}
 	}
 	var b strings.Builder
-	b.WriteString("| Lockkeeper | Curator | kazoo | go-zookeeper | tests |\n| --- | --- | --- | --- | --- |\n")
+	b.WriteString("| Lockkeeper | Curator | kazoo | go-zookeeper |\n| --- | --- | --- | --- |\n")
 	for _, r := range recipes {
 		fmt.Fprintf(&b, "| %s |", r.name)
-		var tests []string
 		for i, c := range []interop{r.curator, r.kazoo, r.goZK} {
 			client := []string{"Curator", "kazoo", "go-zookeeper"}[i]
 			if c.result == "" || (len(c.tests) == 0) == (c.reason == "") {
@@ -40,14 +39,8 @@ func TestRecipes(t *testing.T) {
 				}
 			}
 			b.WriteString(" " + c.cell() + " |")
-			tests = append(tests, c.tests...)
 		}
-		// The page names the package zkclients once, above the table.
-		b.WriteString(" " + strings.ReplaceAll(listTests(tests), "`zkclients ", "`"))
-		if r.protocols != allProtocols {
-			b.WriteString(" (only " + r.protocols + ")")
-		}
-		b.WriteString(" |\n")
+		b.WriteString("\n")
 	}
 	checkTable(t, "../docs/zookeeper-compatibility.md", "TestRecipes", recipesBegin, recipesEnd, b.String())
 }

@@ -3,11 +3,10 @@ package zkapi_test
 // A recipe is a row of the table: a Lockkeeper recipe, and how it works together with each ZooKeeper
 // client's.
 type recipe struct {
-	name      string
-	protocols string // used by the tests for Lockkeeper's side
-	curator   interop
-	kazoo     interop
-	goZK      interop
+	name    string
+	curator interop
+	kazoo   interop
+	goZK    interop
 }
 
 // An interop is a cell of the table. It names either the tests that show the result, or the reason why
@@ -40,29 +39,23 @@ func tested(clientRecipe, result string, tests ...string) interop {
 	return interop{clientRecipe: clientRecipe, result: result, tests: tests}
 }
 
-// The protocols that tests use in turn. The SDK uses the stream.
-const (
-	allProtocols = "all"
-	withoutCLI   = "REST and SDK"
-)
-
-// recipes are the rows of the table.
+// recipes are the rows of the table. Unless noted, the tests use REST, the SDK and the command line in turn for Lockkeeper's side.
 var recipes = []recipe{
 	{
-		"mutex", allProtocols,
+		"mutex",
 		tested("`InterProcessMutex`", exclusive, "zkclients TestFourClientsCountExactly", "zkclients TestMutexQueue",
 			"faults TestClientsOfAllProtocolsShareOneLock"),
 		tested("`Lock`, `ReadLock`, `WriteLock`", exclusive, "zkclients TestAliases", "zkclients TestFourClientsCountExactly"),
 		tested("`Lock`", exclusive, "zkclients TestMutexWithGoZooKeeper", "zkclients TestMutexQueue", "faults TestClientsOfAllProtocolsShareOneLock"),
 	},
 	{
-		"forced release", allProtocols,
+		"forced release",
 		tested("`InterProcessMutex`", "loses the lock and its znode", "zkclients TestForce"),
 		tested("`Lock`", "loses the lock and its znode", "zkclients TestForce"),
 		tested("`Lock`", "loses the lock", "zkclients TestMutexWithGoZooKeeper"),
 	},
 	{
-		"read-write lock", allProtocols,
+		"read-write lock",
 		tested("`InterProcessReadWriteLock`, `InterProcessMutex`", "readers share; writers and the mutex are exclusive",
 			"zkclients TestReadWriteLocks", "zkclients TestReadWriteAliases"),
 		tested("`ReadLock`, `WriteLock`, `Lock`", "readers share; the others are exclusive, but `Lock` ignores readers",
@@ -70,55 +63,55 @@ var recipes = []recipe{
 		tested("`Lock`", exclusive, "zkclients TestReadWriteAliases"),
 	},
 	{
-		"several locks", allProtocols,
+		"several locks",
 		tested("`InterProcessMultiLock`", exclusive, "zkclients TestMultiLocks"),
 		tested("`Lock` for each", exclusive, "zkclients TestMultiLocks"),
 		tested("`Lock` for each", exclusive, "zkclients TestMultiLocks"),
 	},
 	{
-		"lock-delay", allProtocols,
+		"lock-delay",
 		tested("`InterProcessMutex`, `InterProcessReadWriteLock`", lockDelay, "zkclients TestLockDelay"),
 		tested("`Lock`", lockDelay, "zkclients TestLockDelay"),
 		tested("`Lock`", lockDelay, "zkclients TestLockDelay"),
 	},
 	{
-		"semaphore", allProtocols,
+		"semaphore",
 		tested("`InterProcessSemaphoreV2` with a `SharedCount`", "shared permits, one limit, one queue", "zkclients TestSemaphores"),
 		incompatible("`Semaphore` has [other znodes](#semaphores)"),
 		noRecipe("no semaphores"),
 	},
 	{
-		"election", allProtocols,
+		"election",
 		tested("`LeaderSelector`", election, "zkclients TestElections"),
 		tested("`Election`", election, "zkclients TestElections"),
 		noRecipe("no elections"),
 	},
 	{
-		"election, `compat=latch`", allProtocols,
+		"election, `compat=latch`",
 		tested("`LeaderLatch`", election, "zkclients TestElections"),
 		noRecipe("no latches"),
 		noRecipe("no elections"),
 	},
 	{
-		"barrier", allProtocols,
+		"barrier",
 		tested("`DistributedBarrier`", "each side waits at the other's barrier", "zkclients TestBarriers"),
 		tested("`Barrier`", "each side waits at the other's barrier", "zkclients TestBarriers"),
 		noRecipe("no barriers"),
 	},
 	{
-		"double barrier", withoutCLI,
+		"double barrier", // only REST and the SDK
 		tested("`DistributedDoubleBarrier`", "all enter and leave together", "zkclients TestDoubleBarriers"),
 		tested("`DoubleBarrier`", "all enter and leave together; once a kazoo client leaves, clients that enter late wait, and may count for the next round", "zkclients TestDoubleBarriers"),
 		noRecipe("no barriers"),
 	},
 	{
-		"guarded write", withoutCLI,
+		"guarded write", // only REST and the SDK
 		tested("`InterProcessMutex`", guardedWrite, "zkclients TestGuardedWrites"),
 		tested("`Lock`", guardedWrite, "zkclients TestGuardedWrites"),
 		tested("`Lock`", guardedWrite, "zkclients TestGuardedWrites"),
 	},
 	{
-		"deadlocks", withoutCLI,
+		"deadlocks", // only REST and the SDK
 		tested("`InterProcessMutex`", deadlock, "zkclients TestDeadlocks"),
 		tested("`Lock`", deadlock, "zkclients TestDeadlocks"),
 		tested("`Lock`", deadlock, "zkclients TestDeadlocks"),
