@@ -1,6 +1,9 @@
 // Package console has the files of the web console: a page that shows locks, sessions and members, and that uses only
 // the REST API. Browsers run the files as they are, so there is no build step.
 //
+// "make console-deps" fetches the libraries again. In the directory test, "go test -run TestScreenshots -update" retakes
+// the pictures of docs/console.md; it needs Chromium, Curator and user namespaces.
+//
 // This package is a part of the server. To use locks, import package sdk; to run a member, package server.
 package console
 

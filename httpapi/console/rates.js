@@ -17,7 +17,11 @@ const headroom = 1.25 // the scale ends above the peak
 const series = { grants: 'Grants', waits: 'Waits', losses: 'Losses' }
 let previous // the counters of the last sample
 
-/** Returns the counters in a text of Prometheus metrics. */
+/**
+ * Returns the counters in a text of Prometheus metrics. Grants do not include permits that a semaphore grants without a
+ * wait. A wait is a request that joined a queue behind another one. So it includes a reader that joins other readers, and
+ * excludes the first waiter of a semaphore. A loss is a hold that expired, was released by force, or whose znode was deleted.
+ */
 function countersOf(text) {
   const lines = text.split('\n')
   const sum = start => lines.filter(l => l.startsWith(start)).reduce((total, l) => total + Number(l.slice(l.lastIndexOf(' '))), 0)
