@@ -3,10 +3,10 @@ import { clearTimeout, setTimeout } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { HeldError, type LockkeeperError, LostError, memberError } from "./errors.js";
 import { Holder } from "./hold.js";
-import { nameOf, type Request, sendRelease } from "./request.js";
+import { nameOf, sendRelease } from "./request.js";
 import type { Call, Participant, Session } from "./session.js";
 import { onAbort } from "./signal.js";
-import { type Frame, Kind, State } from "./wire.js";
+import { type Frame, Kind, type Request, State } from "./wire.js";
 
 // After these errors, an attempt to acquire has changed nothing.
 const NOT_BEGUN_CODES = new Set(["lock_held", "no_permits", "not_permitted", "too_many_waiters"]);

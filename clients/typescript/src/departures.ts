@@ -1,4 +1,4 @@
-import type { Request } from "./request.js";
+import type { Request } from "./wire.js";
 
 /**
  * Departures has the waiters and holders of a session that are leaving their queues. A member runs requests

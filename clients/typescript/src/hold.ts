@@ -1,10 +1,10 @@
 import { now, setAlarm } from "./clock.js";
 import { LockkeeperError, LostError, memberError, throwToCaller } from "./errors.js";
 import { type Entry, type HeldLock, listedLocks, type Loss } from "./holds.js";
-import { isNotHeld, nameOf, type Request, sendRelease } from "./request.js";
+import { isNotHeld, nameOf, sendRelease } from "./request.js";
 import type { End, Participant, Session } from "./session.js";
 import type { Hold } from "./types.js";
-import { type Frame, Kind, State } from "./wire.js";
+import { type Frame, Kind, type Request, State } from "./wire.js";
 
 /** A Holder follows a hold from its grant until it is released or lost. Programs get only a handle of it. */
 export class Holder implements Entry, Participant {

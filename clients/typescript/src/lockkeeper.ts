@@ -10,7 +10,6 @@ import type { Holder } from "./hold.js";
 import { hasRunRecently, Run, storeExpectation } from "./job.js";
 import { observe } from "./observation.js";
 import { readHolders, readLeader } from "./query.js";
-import type { Request } from "./request.js";
 import { Session } from "./session.js";
 import { onAbort } from "./signal.js";
 import type {
@@ -28,7 +27,7 @@ import type {
   WaitOptions,
   Work,
 } from "./types.js";
-import { Kind } from "./wire.js";
+import { Kind, type Request } from "./wire.js";
 
 const DEFAULT_TTL_MS = 15_000;
 const DEFAULT_REQUEST_TIMEOUT_MS = 15_000;

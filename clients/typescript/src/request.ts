@@ -1,11 +1,5 @@
 import type { Session } from "./session.js";
-import { type Frame, Kind } from "./wire.js";
-
-/**
- * The request for a hold: an ACQUIRE that does not wait, an ENQUEUE, one of their _PERMITS forms, a CAMPAIGN, or an
- * ACQUIRE_ALL. The last has names, and an empty name.
- */
-export type Request = Frame & { name: string };
+import { type Frame, Kind, type Request } from "./wire.js";
 
 // A message lists at most this many names.
 const MAX_LISTED_NAMES = 10;

@@ -116,6 +116,12 @@ export const frameFields = {
 /** A request, an answer or a push. The member omits fields that are zero or empty. */
 export type Frame = Message<typeof frameFields>;
 
+/**
+ * The request for a hold: an ACQUIRE that does not wait, an ENQUEUE, one of their _PERMITS forms, a CAMPAIGN, or an
+ * ACQUIRE_ALL. The last has names, and an empty name.
+ */
+export type Request = Frame & { name: string };
+
 /** A holder or a waiter in an answer. */
 export type Contender = Message<typeof contenderFields>;
 
