@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/adoption"
 )
 
 // Adopt watches a lock, or permits of a semaphore, that the session acquired without this client, for
@@ -35,7 +36,7 @@ func (s *Session) Adopt(ctx context.Context, name string, token Token, permits i
 	}
 	h := &Hold{session: s, name: name, token: token, permits: permits, since: time.Now(), adopted: true}
 	k := newHoldersCall(h)
-	k.cfg, k.adopts = cfg, h
+	k.cfg, k.adopts, k.frame.Revision = cfg, h, adoption.Revision(ctx)
 	s.client.startAdoption(k)
 	err := s.client.await(ctx, k)
 	if err == nil {
@@ -66,6 +67,10 @@ func (c *Client) handleAdoptionLocked(k *call, answer *wire.Frame) {
 	switch h := k.adopts; {
 	case k.abandoned:
 		c.finishLocked(k, ErrCancelled)
+	case !h.mayBeIn(answer) && k.frame.Revision != 0:
+		// A grant after a wait has the revision at which the wait began. So the member's tree may be older than the grant.
+		k.frame.Revision = 0
+		c.retryLaterLocked(k, 0)
 	case !h.mayBeIn(answer):
 		c.finishLocked(k, h.missingError())
 	case k.session.withdrawals[h.name] > 0: // one of them may release this hold

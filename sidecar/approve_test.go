@@ -55,8 +55,8 @@ func TestGrantIsWithheldAfterALossDuringTheStartOfItsWatch(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run, session := startRun(t)
 			body := fmt.Sprintf(`{"session":"%s","names":[%q,%q]}`, session.ID(), testName(t, "a"), testName(t, "b"))
-			grant := []byte(requestOK(t, http.MethodPost, member+"/v1/multilocks/acquire", body).text)
-			first := must(run.holds.track(t.Context(), Lock, &parseReports(grant)[0], session, 0)).hold
+			grant := parseReports([]byte(requestOK(t, http.MethodPost, member+"/v1/multilocks/acquire", body).text))
+			first := must(run.holds.track(t.Context(), &proxyRequest{}, Lock, &grant[0], session, 0)).hold
 			ctx := hookedContext{t.Context(), sync.OnceFunc(func() {
 				tt.lose(t, first)
 				<-first.Context().Done()
@@ -73,7 +73,7 @@ func TestGrantInTheApplicationsOwnSessionIsWithheldIfItsCallerHasLeft(t *testing
 	run, _ := startRun(t)
 	ctx, leave := context.WithCancel(t.Context())
 	leave()
-	err := run.approveGrant(ctx, &proxyRequest{undo: &proxyRequest{}}, []byte(`{"session":"0000000000000007","state":"held"}`))
+	err := run.approveGrant(ctx, &proxyRequest{undo: &proxyRequest{}}, []holdReport{{Session: "0000000000000007", State: "held"}})
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("approveGrant = %v; want the caller's error", err)
 	}

@@ -15,6 +15,10 @@ import (
 
 // A forwarded request has its own connection, on which a failed member is just silent. The SDK client's stream shows
 // whether its member works. But behind a name or a load balancer, the request may have reached another member.
+//
+// So the sidecar repeats all pending requests when its stream is replaced. With one or two endpoints, it also acts while the
+// stream works, if a late copy of the request does no harm. It repeats a request without a wait after quickAnswerTimeout. For a
+// request that waits, it asks a member at growing intervals whether the waiter is there, and repeats the request otherwise.
 
 const (
 	checkInterval      = 250 * time.Millisecond // between two checks of a request without an answer

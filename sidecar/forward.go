@@ -28,6 +28,15 @@ type memberResponse struct {
 	body   []byte
 	stream *http.Response // events; nil if body is set
 	stop   func()         // must be called when the stream has ended
+	parsed []holdReport   // see reports
+}
+
+// reports returns the result of parseReports. It parses the body only once.
+func (r *memberResponse) reports() []holdReport {
+	if r.parsed == nil {
+		r.parsed = parseReports(r.body)
+	}
+	return r.parsed
 }
 
 var (

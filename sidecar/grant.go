@@ -20,8 +20,11 @@ var (
 //
 // A grant leaves the sidecar only if the sidecar watches the hold in a live session, and the caller is still there.
 // Beyond Limits.MaxHolds, a live session and the caller are enough. The application watches its own sessions itself.
-func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byte) error {
-	reports := parseReports(body)
+//
+// No undo may end a hold that the application has got. So a request that can return an existing hold first waits for the running
+// releases of its name: a keepalive, a wait with a ticket, or an acquire with the application's request_id. If it finds the
+// hold of an unanswered acquire, it also waits for that answer; see exchangeSettled.
+func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []holdReport) error {
 	session, err := run.sidecar.sessions.find(cmp.Or(reports[0].Session, p.namedSession()))
 	switch {
 	case err != nil:
@@ -41,7 +44,7 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, body []byt
 		}
 		var t *trackedHold
 		maxHold := cmp.Or(p.maxHold, p.visit.maxHoldOf(&r))
-		if t, err = run.holds.track(ctx, kind, &r, session, maxHold); err != nil {
+		if t, err = run.holds.track(ctx, p, kind, &r, session, maxHold); err != nil {
 			break
 		}
 		if maxHold > 0 {

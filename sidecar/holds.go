@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/adoption"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -50,6 +51,7 @@ type requestHolds struct {
 	tracked    map[holdKey]*trackedHold
 	candidates map[ticket]holdKey         // the session's candidates and leaders, by ticket; see kindOfHold
 	releases   map[chan struct{}][]string // the names of each running release, by a channel that is closed afterwards
+	pending    map[string][]*pendingGrant // by name
 	overdue    recentHolds                // holds that have reached their max_hold
 	plain      recentHolds                // holds and waiters in the application's own sessions that are not reentrant
 }
@@ -57,6 +59,7 @@ type requestHolds struct {
 func newRequestHolds(s *sidecar) *requestHolds {
 	return &requestHolds{
 		sidecar: s, tracked: map[holdKey]*trackedHold{}, candidates: map[ticket]holdKey{}, releases: map[chan struct{}][]string{},
+		pending: map[string][]*pendingGrant{},
 	}
 }
 
@@ -68,6 +71,9 @@ type holdReport struct {
 	State    string       `json:"state"`
 	Ticket   ticket       `json:"ticket"`
 	Permits  int          `json:"permits"`
+	Count    int          `json:"count"` // of the acquires of a reentrant hold
+	Repeated bool         `json:"repeated"`
+	Revision int64        `json:"revision"` // at which the request has joined the queue
 	Holds    []holdReport `json:"holds"`    // if the request was for several locks: one for each
 	Released []holdReport `json:"released"` // the same for a release of several locks
 }
@@ -87,11 +93,11 @@ func parseReports(body []byte) []holdReport {
 }
 
 // noteRelease stops tracking the holds that a successful request has ended.
-func (h *requestHolds) noteRelease(p *proxyRequest, body []byte) {
+func (h *requestHolds) noteRelease(p *proxyRequest, reports []holdReport) {
 	if p.isForced() {
 		return // the holder may be another thread, so it needs the member's report of the loss
 	}
-	for _, r := range parseReports(body) {
+	for _, r := range reports {
 		h.kindOfHold(p, &r) // forgets a candidate's ticket
 		switch {
 		case p.route.effect == handsOver:
@@ -106,6 +112,7 @@ func (h *requestHolds) noteRelease(p *proxyRequest, body []byte) {
 func (h *requestHolds) handedOver(next *holdReport) {
 	h.mu.Lock()
 	tracked := maps.Clone(h.tracked)
+	h.endAdoptionsLocked(next.Name, func(r *holdReport) bool { return r.Token < next.Token && r.Permits == 0 })
 	h.mu.Unlock()
 	for key, t := range tracked {
 		if key.name == next.Name && key.token < next.Token && t.kind != Semaphore {
@@ -151,6 +158,7 @@ func (h *requestHolds) removeLocked(key holdKey) {
 		t.limit.Stop()
 	}
 	delete(h.tracked, key)
+	h.endAdoptionsLocked(key.name, func(r *holdReport) bool { return r.Token == key.token })
 	h.plain.remove(key)
 	if l := h.ledger.Load(); l != nil {
 		l.noteEnd(key)
@@ -158,9 +166,11 @@ func (h *requestHolds) removeLocked(key holdKey) {
 	maps.DeleteFunc(h.candidates, func(_ ticket, candidate holdKey) bool { return candidate == key })
 }
 
-// track starts watching a hold, unless it is tracked already. It returns nil if Limits.MaxHolds is reached, and
-// for a hold with a maxHold also an error.
-func (h *requestHolds) track(ctx context.Context, kind Kind, r *holdReport, s *sdk.Session, maxHold time.Duration) (*trackedHold, error) {
+// track starts watching a hold in the answer to p, unless it is tracked already. It returns nil if Limits.MaxHolds is reached,
+// and for a hold with a maxHold also an error.
+func (h *requestHolds) track(
+	ctx context.Context, p *proxyRequest, kind Kind, r *holdReport, s *sdk.Session, maxHold time.Duration,
+) (*trackedHold, error) {
 	key := holdKey{r.Name, r.Token}
 	h.mu.Lock()
 	known, full := h.tracked[key], len(h.tracked) >= h.sidecar.cfg.Limits.MaxHolds
@@ -176,12 +186,16 @@ func (h *requestHolds) track(ctx context.Context, kind Kind, r *holdReport, s *s
 		h.sidecar.log.Error("too many holds: the application will not be notified if it loses this lock", "name", key.name, "max-holds", h.sidecar.cfg.Limits.MaxHolds)
 		return nil, nil
 	}
-	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), r.Permits, sdk.OnState(skipFirstHeld(h.onState)))
+	pending, revision := h.beginAdoption(p, r)
+	hold, err := s.Adopt(adoption.WithRevision(ctx, revision), key.name, sdk.Token(key.token), r.Permits, sdk.OnState(skipFirstHeld(h.onState)))
 	if err != nil {
 		return nil, err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if pending.ended { // the answer to its release has overtaken that of Adopt
+		hold.Orphan()
+	}
 	if err := hold.Err(); err != nil { // onState has not found it in h.tracked
 		return nil, err
 	}
@@ -309,39 +323,6 @@ func (h *requestHolds) onState(hold *sdk.Hold, state sdk.State) {
 	default: // released, or the run has ended
 		h.untrack(key, "")
 	}
-}
-
-// beginRelease records a request that may end holds of these names. Call done after noteRelease has seen the response.
-func (h *requestHolds) beginRelease(names []string) (done func()) {
-	finished := make(chan struct{})
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.releases[finished] = names
-	return func() {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		delete(h.releases, finished)
-		close(finished)
-	}
-}
-
-func (h *requestHolds) numReleases() int {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return len(h.releases)
-}
-
-// awaitReleases waits for the requests that beginRelease has recorded so far for one of the names, for up to --retry-timeout.
-func (h *requestHolds) awaitReleases(ctx context.Context, names []string) error {
-	var running []<-chan struct{}
-	h.mu.Lock()
-	for finished, released := range h.releases {
-		if slices.ContainsFunc(released, func(name string) bool { return slices.Contains(names, name) }) {
-			running = append(running, finished)
-		}
-	}
-	h.mu.Unlock()
-	return h.sidecar.await(ctx, running...)
 }
 
 // isMissing reports whether a hold has ended because the cluster no longer has it, without a report of a loss.

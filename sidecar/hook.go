@@ -32,6 +32,15 @@ const (
 // On Linux, 'lockkeeper sidecar' runs each command under a guard process, which ends the command's descendants even if
 // the sidecar hangs or is killed. Another program that calls [Run] needs [WithGuard] for that. Without a guard, it ends
 // the command's process group and, on Linux, the descendants that it finds. If it is killed, the command keeps running.
+//
+// Under a guard, the descendants outlive only a command that exits by itself. They and the command get SIGTERM when the timeout
+// passes or a signal kills the command, and SIGKILL a second later. For OnGain, that delay is at most a sixth of the TTL.
+// OnGain also ends when the hold is lost or about to expire, the application is gone, or the sidecar stops. If the sidecar or
+// the guard is killed, the other one kills the processes at once.
+//
+// Without a working guard, the sidecar finds descendants on Linux by their parents and an inherited variable _LOCKKEEPER_HOOK_….
+// It misses a process that has left the group, has lost its parent and has replaced its environment, as "env -i", "su -" and
+// programs that set their title do.
 type Hook struct {
 	Command []string      // program and arguments; no shell is used
 	URL     string        // receives the event by POST and must answer 2xx

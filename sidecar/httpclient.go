@@ -22,6 +22,8 @@ func newHTTPClient() *http.Client {
 func newMemberClient(cfg *Config, dialer *memberhttp.Dialer) (*http.Client, error) {
 	files := memberhttp.Files{CA: cfg.CAFile, Cert: cfg.CertFile, Key: cfg.KeyFile, Secret: cfg.SecretFile}
 	transport := newTransport()
+	// Each running request has a connection. With a smaller pool, a busy sidecar would dial for most requests.
+	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = cfg.Limits.MaxRequests, cfg.Limits.MaxRequests
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()

@@ -59,8 +59,7 @@ func (h *requestHolds) hasRoom(names []string) bool {
 
 // checkInTime returns errMaxHold if the answer to a release names a hold that has reached its max_hold. A member takes that
 // release for a repetition of the sidecar's, and reports a success.
-func (h *requestHolds) checkInTime(p *proxyRequest, body []byte) error {
-	reports := parseReports(body)
+func (h *requestHolds) checkInTime(p *proxyRequest, reports []holdReport) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !p.isForced() && slices.ContainsFunc(reports, func(r holdReport) bool { return h.overdue.has(holdKey{r.Name, r.Token}) }) {

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
+	"sync"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -23,7 +25,8 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 	}
 	select {
 	case slots <- struct{}{}:
-		defer func() { <-slots }()
+		p.freeSlot = sync.OnceFunc(func() { <-slots })
+		defer p.freeSlot()
 	default:
 		refuse(w, http.StatusTooManyRequests, "too_many_requests", "the sidecar is handling too many requests", "try again in a second; the limit is --max-requests")
 		return
@@ -198,11 +201,23 @@ func (s *sidecar) writeResponse(w http.ResponseWriter, result forwardResult) err
 		s.copyEvents(w, resp)
 		return nil
 	}
+	if len(resp.body) > 0 { // or a flush would make the response chunked, whose end needs a second write
+		w.Header().Set("Content-Length", strconv.Itoa(len(resp.body)))
+	}
 	w.WriteHeader(resp.status)
-	if _, err := w.Write(resp.body); err != nil {
+	_, err := w.Write(resp.body)
+	return err
+}
+
+// flushResponse is writeResponse, but sends the response at once. Its error shows that the application has disconnected.
+func (s *sidecar) flushResponse(w http.ResponseWriter, p *proxyRequest, result forwardResult) error {
+	if err := s.writeResponse(w, result); err != nil {
 		return err
 	}
-	return http.NewResponseController(w).Flush() // shows whether the application is still connected
+	if p.freeSlot != nil {
+		p.freeSlot() // the caller's next request may arrive before this handler returns
+	}
+	return http.NewResponseController(w).Flush()
 }
 
 // copyEvents forwards a member's events until the member or the application disconnects.

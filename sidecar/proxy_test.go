@@ -183,7 +183,7 @@ func TestTicketsOfFormerCandidatesAreForgotten(t *testing.T) {
 			if r[0] != "" {
 				p.route.kind = Lock // as in the routes of tickets
 			}
-			h.noteRelease(p, []byte(r[1]))
+			h.noteRelease(p, parseReports([]byte(r[1])))
 		}
 		if len(h.candidates) > 0 {
 			t.Errorf("%s: the sidecar still has the tickets %v", name, h.candidates)

@@ -24,6 +24,7 @@ type proxyRequest struct {
 	session string // the application's, if the request may concern one of its holds
 
 	maxHold      time.Duration // see takeMaxHold; 0: no limit
+	freeSlot     func()        // stops counting it for Limits.MaxRequests; nil: it does not count
 	namesSession bool          // the application has sent the field session
 	visit        *visit        // nil unless the answer may return a contender of the sidecar's live session
 

@@ -49,6 +49,7 @@ func (p *proxyRequest) mayHaveAcquired(result forwardResult) bool {
 // request has an undo request, forwardGrant withdraws the waiter or releases the hold in the background. unresolved
 // reports that an attempt may have acquired something that the application has not received.
 func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *proxyRequest) (unresolved bool) {
+	defer run.holds.expectGrant(p)()
 	parent, settle := ctx, func() {}
 	if p.undo != nil {
 		parent = run.releasing // the request outlasts its caller, so that the undo request can come after it
@@ -69,14 +70,14 @@ func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *p
 		return true
 	}
 	if result.succeeded() {
-		result.err = run.approveGrant(ctx, p, result.resp.body)
+		result.err = run.approveGrant(ctx, p, result.resp.reports())
 	}
 	if !result.succeeded() && p.mayHaveAcquired(result) {
 		run.undo(p, nil, cancel, settle) // before the error is written, so that the application's next request waits for it
 		_ = run.sidecar.writeResponse(w, result)
 		return true
 	}
-	if run.sidecar.writeResponse(w, result) != nil && result.succeeded() {
+	if err := run.sidecar.flushResponse(w, p, result); err != nil && result.succeeded() {
 		run.undo(p, nil, cancel, settle)
 		return true
 	}
@@ -121,7 +122,7 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 	done := run.holds.beginRelease(names)
 	result := run.sidecar.exchange(ctx, p)
 	if result.succeeded() {
-		run.holds.noteRelease(p, result.resp.body)
+		run.holds.noteRelease(p, result.resp.reports())
 	}
 	if result.isUnsettled() && p.namedSession() == p.session && p.namesOneAcquire {
 		run.repeatRelease(p, done)
@@ -130,7 +131,7 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 		done()
 	}
 	if result.succeeded() {
-		result.err = run.holds.checkInTime(p, result.resp.body)
+		result.err = run.holds.checkInTime(p, result.resp.reports())
 	}
 	_ = run.sidecar.writeResponse(w, result) // a caller that has left needs no response
 }
@@ -172,7 +173,7 @@ func (run *appRun) release(p *proxyRequest) forwardResult {
 	defer cancel()
 	result := run.sidecar.exchange(ctx, p)
 	if result.succeeded() {
-		run.holds.noteRelease(p, result.resp.body)
+		run.holds.noteRelease(p, result.resp.reports())
 	}
 	return result
 }

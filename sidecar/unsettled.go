@@ -44,7 +44,7 @@ func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forward
 		if !result.succeeded() || p.undo != nil {
 			return result
 		}
-		report := &parseReports(result.resp.body)[0]
+		report := &result.resp.reports()[0]
 		settled := run.unsettled.find(report)
 		if settled == nil || report.State != "held" {
 			return result

@@ -77,3 +77,46 @@ func TestQueueWithATokenListsOnlyThatContender(t *testing.T) {
 		t.Errorf("an unknown token: %+v", got)
 	}
 }
+
+// The follower's tree has two holds that have ended. So only an answer from that tree lists them.
+func TestOnlyAReadOfAnOwnHoldAtAReachedRevisionSkipsTheLeader(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3)
+	leader, follower := membertest.WaitLeader(t, members...), membertest.WaitFollower(t, members...)
+	_, leaderURL := serve(t, leader, streamapi.Limits{})
+	_, followerURL := serve(t, follower, streamapi.Limits{})
+	other, otherSession := dialWithSession(t, leaderURL)
+	p, session := dialWithSession(t, followerURL)
+	holds := map[wire.Kind]wire.Frame{
+		wire.Queue:     p.mustOK(wire.Frame{Kind: wire.Acquire, Session: session, Name: "a"}),
+		wire.Semaphore: p.mustOK(wire.Frame{Kind: wire.AcquirePermits, Session: session, Name: "a", PermitLimit: 1}),
+	}
+	resume := membertest.Stall(t, follower)
+	other.mustOK(wire.Frame{Kind: wire.Release, Name: "a", Force: true})
+	ahead := other.mustOK(wire.Frame{Kind: wire.ReleasePermits, Name: "a", Token: holds[wire.Semaphore].Token, Force: true}).Revision
+	linearizable := map[*wire.Frame]<-chan wire.Frame{}
+	for kind, h := range holds {
+		for _, f := range []wire.Frame{
+			{Session: session, Token: h.Token},
+			{Session: session, Token: h.Token, Revision: ahead},
+			{Session: session, Token: h.Token, Revision: 1 << 60},
+			{Session: session, Revision: h.Revision},
+			{Session: otherSession, Token: h.Token, Revision: h.Revision},
+		} {
+			f.Kind, f.Name, f.Limit = kind, "a", 1
+			_, linearizable[&f] = p.send(f)
+		}
+		if got := p.mustOK(wire.Frame{Kind: kind, Name: "a", Session: session, Token: h.Token, Revision: h.Revision}); len(got.Contenders) != 1 {
+			t.Errorf("the member's own tree has %+v; want the hold", got.Contenders)
+		}
+	}
+	resume()
+	for f, answer := range linearizable {
+		if got := p.await(answer); got.Kind != wire.OK || len(got.Contenders) != 0 {
+			t.Errorf("the answer to %+v is %+v; want no hold", f, got)
+		}
+	}
+	for range holds {
+		p.waitPush(wire.HoldLost)
+	}
+}

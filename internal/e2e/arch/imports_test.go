@@ -62,9 +62,9 @@ var allowedImports = map[string][]string{
 	"zkapi/jute": {"znode"},
 	"sidecar": {
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
-		"internal/supervise", "znode", "internal/redact", "internal/smallfile", "internal/probe", "internal/attempt",
+		"internal/supervise", "znode", "internal/redact", "internal/smallfile", "internal/probe", "internal/attempt", "internal/adoption",
 	},
-	"sdk":       {"httpapi/wire", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
+	"sdk":       {"httpapi/wire", "internal/adoption", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
 	"sdk/fence": {"sdk"}, // for tokens and errors
 	"election":  {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock", "internal/sorted"},
 	"lock": {
@@ -109,6 +109,7 @@ var allowedImports = map[string][]string{
 	"internal/clock":           {},
 	"internal/health":          {"internal/stall"},
 	"internal/stall":           {},
+	"internal/adoption":        {},
 	"internal/behind":          {},
 	"internal/damage":          {},
 	"internal/defaults":        {},
@@ -242,11 +243,11 @@ func isBelow(path, root string) bool {
 func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
-		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"):
+		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"), p.name() == "internal/adoption":
 		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/version"}, p.name()):
 		case slices.Contains([]string{"internal/clock", "internal/job", "internal/pemfile", "internal/redact", "internal/smallfile"}, p.name()):
 		default:
-			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/clock, internal/job, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
+			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/adoption, internal/clock, internal/job, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
 		}
 	}
 }
