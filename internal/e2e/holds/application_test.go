@@ -34,6 +34,10 @@ var applicationActions = []action{
 	{"sidecar: forget a failed request", queues, 30, about(idle((*order).hasOnlyID), forget)},
 	{"sidecar: leave a request", queues, 6, cancelCall},
 	{"sidecar: delay answers", queues, 10, delayAnswers},
+	{"sidecar: a member lags", queues, 4, lagSomeMember},
+	{"sidecar: a release overtakes its grant", queues, 5, race(releaseBeforeGrant)},
+	{"sidecar: a loss overtakes its grant", queues, 3, race(loseBeforeGrant)},
+	{"sidecar: a grant overtakes the log", queues, 12, race(grantAfterWait)},
 	{"sidecar: lose the session", queues, 4, loseSession},
 	{"sidecar: stop", queues, 10, stopSidecar},
 }
@@ -278,35 +282,41 @@ func (s *sequence) pursue(o *order, q question, w *wait) {
 		s.trace.add("the stream's answers are delayed")
 	}
 	s.launch(fmt.Sprintf("%+v timeout=%v", q, limit), w, limit, func(ctx context.Context) error {
-		var answer struct {
-			entry
-			Holds []entry
-		}
-		session := cmp.Or(o.place.Session, s.app.state().Session) // only this call changes o.place
-		s.app.starting.RLock()
-		late, err := s.app.ask(ctx, q, &answer)
-		s.app.starting.RUnlock()
-		if code := clustertest.ErrorCode(err); code == "hold_lost" || code == "session_lost" {
-			s.checkLoss(o, session, code)
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if o.busy = false; err != nil {
-			return err
-		}
-		if answer.Metadata = map[string]string{"step": o.tag}; strings.HasSuffix(q.path, "/enqueue") {
-			o.place = answer.entry
-			s.see(o.place)
-		}
-		if len(answer.Holds) == 0 {
-			answer.Holds = []entry{answer.entry}
-		}
-		for _, h := range where(answer.Holds, func(h entry) bool { return h.State == held }) {
-			h.Session, h.Metadata = cmp.Or(h.Session, answer.Session, o.place.Session), answer.Metadata
-			s.receive(o, h, late)
-		}
-		return nil
+		defer s.locked(func() { o.busy = false })
+		return s.obtain(ctx, o, q)
 	})
+}
+
+// obtain sends a request of a busy order, and records its answer.
+func (s *sequence) obtain(ctx context.Context, o *order, q question) error {
+	var answer struct {
+		entry
+		Holds []entry
+	}
+	session := cmp.Or(o.place.Session, s.app.state().Session) // only this call changes o.place
+	s.app.starting.RLock()
+	late, err := s.app.ask(ctx, q, &answer)
+	s.app.starting.RUnlock()
+	if code := clustertest.ErrorCode(err); code == "hold_lost" || code == "session_lost" {
+		s.checkLoss(o, session, code)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	if answer.Metadata = map[string]string{"step": o.tag}; strings.HasSuffix(q.path, "/enqueue") {
+		o.place = answer.entry
+		s.see(o.place)
+	}
+	if len(answer.Holds) == 0 {
+		answer.Holds = []entry{answer.entry}
+	}
+	for _, h := range where(answer.Holds, func(h entry) bool { return h.State == held }) {
+		h.Session, h.Metadata = cmp.Or(h.Session, answer.Session, o.place.Session), answer.Metadata
+		s.receive(o, h, late)
+	}
+	return nil
 }
 
 // receive records a grant, and checks that the sidecar was right to pass it on.

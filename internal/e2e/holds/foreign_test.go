@@ -327,7 +327,7 @@ func closeSessionOverREST(s *sequence, e entry) {
 }
 
 func (s *sequence) disturbAll() {
-	for _, name := range []string{"a", "b", "c", "election", "semaphore", "barrier"} {
+	for _, name := range []string{"a", "b", "c", "election", "semaphore", "barrier", racedLock, racedSemaphore} {
 		s.disturbed[s.prefix+name] = true
 	}
 }

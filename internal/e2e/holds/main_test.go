@@ -49,6 +49,7 @@ type run struct {
 	sidecars  bool // see sidecarVariable
 	binary    string
 	cluster   *clustertest.Cluster
+	peers     peerLinks
 	readers   []*clustertest.Client // one for each member, without retries
 	zooKeeper *zk.Conn
 
@@ -93,7 +94,8 @@ func setting[T any](t *testing.T, variable string, value T, parse func(string) (
 
 func startRun(t *testing.T, seed uint64) *run {
 	t.Helper()
-	r := &run{t: t, seed: seed, cluster: clustertest.Start(t, 3, clustertest.Options{}), taken: map[string]int{}}
+	r := &run{t: t, seed: seed, taken: map[string]int{}}
+	r.cluster = clustertest.Start(t, 3, clustertest.Options{AdvertisePeer: func(address string) string { return r.peers.relay(t, address) }})
 	r.binary = clustertest.Binary(t)
 	var addresses []string
 	for _, m := range r.cluster.Members {

@@ -28,6 +28,8 @@ type proxy struct {
 	endpoints []string
 	streams   *frametest.Proxy
 	transport http.Transport
+	detour    int      // REST requests go to the member that comes this many places after that of their endpoint
+	onGrant   sync.Map // by the path of a REST request: a func() that runs before a successful answer passes
 
 	mu       sync.Mutex
 	errors   errorRates
@@ -69,6 +71,9 @@ func startProxy(s *sequence) *proxy {
 		trace: s.trace, mode: s.mode, members: s.cluster.Endpoints(), sent: map[string]bool{}, enqueued: map[string]int64{},
 		errors: randomErrorRates(s), random: rand.New(rand.NewPCG(s.random.Uint64(), 0)),
 	}
+	if s.usesSidecar() {
+		p.detour = s.random.IntN(len(p.members))
+	}
 	p.streams = frametest.Start(s.t, frametest.Config{Members: p.members, Serve: p.serve, ServeREST: p.forward})
 	p.endpoints = p.streams.Endpoints
 	return p
@@ -102,12 +107,16 @@ func (p *proxy) serve(stream *frametest.Stream, member int) {
 
 // forward passes a REST request to a member. The answer may be late, or an error although the request has taken effect.
 func (p *proxy) forward(w http.ResponseWriter, r *http.Request, member int) {
+	member = (member + p.detour) % len(p.members)
 	(&httputil.ReverseProxy{
 		Transport: &p.transport,
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(p.members[member], "://")
 		},
 		ModifyResponse: func(response *http.Response) error {
+			if hook, ok := p.onGrant.Load(r.URL.Path); ok && response.StatusCode == http.StatusOK {
+				hook.(func())()
+			}
 			p.mu.Lock()
 			stall, fate := p.restStall, p.sometimes(p.errors.any, "DROPPED")
 			p.mu.Unlock()

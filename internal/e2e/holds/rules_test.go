@@ -71,6 +71,18 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		failure: "after the caller had left",
 	},
 	{
+		rule: "the sidecar asks the leader about a grant that a release has overlapped",
+		file: "sidecar/pendinggrant.go",
+		old:  "!isNew || g.overlapped", new: "!isNew",
+		failure: "after the answer to its release",
+	},
+	{
+		rule: "only the leader can show that a new grant has ended",
+		file: "sdk/adopt.go",
+		old:  "k.frame.Revision != 0:", new: "false:",
+		failure: "although nothing was lost",
+	},
+	{
 		rule: "the sidecar undoes a grant that it withholds",
 		file: "sidecar/undo.go",
 		old:  "if !result.succeeded() && p.mayHaveAcquired(result) {", new: "if false {",
@@ -157,7 +169,7 @@ func runChanged(t *testing.T, file, content, failure string) (output string, err
 	}
 	test := exec.CommandContext(t.Context(), "go", "test", overlay, "-vet=off", "-count=1", "-run", "^TestProgramAndClusterAgree$", ".")
 	test.Env = append(os.Environ(), "LK_TEST_PROGRAM="+program, stopVariable+"="+failure,
-		fmt.Sprint(sidecarVariable, "=", strings.HasPrefix(file, "sidecar/")))
+		fmt.Sprint(sidecarVariable, "=", strings.HasPrefix(file, "sidecar/") || file == "sdk/adopt.go"))
 	out, err := test.CombinedOutput()
 	return string(out), err
 }
