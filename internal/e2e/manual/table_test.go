@@ -41,7 +41,7 @@ func examples() []example {
 		{"docs/python.md", "uvicorn", "billing", waits, []edit{command}},
 		{"docs/typescript.md", ".request(", "orders/42", waits, nil},
 		{"docs/java.md", "lockkeeper.lock", "orders/42", waits, []edit{{`\A`, "Lockkeeper lockkeeper = new Lockkeeper(curator);\n"}}},
-		{"docs/sidecar.md", "/acquire", "orders/42", givesUp, []edit{{`\./work.sh`, "work"}}},
+		{"docs/sidecar.md", "/release", "orders/42", givesUp, []edit{{`\./work.sh`, "work"}}},
 
 		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
 		{"docs/guarded-writes.md", "/acquire", "import", givesUp, []edit{{`\$api/data`, "$$WORK"}}},
@@ -67,6 +67,7 @@ var withoutWork = map[string][]string{
 	"deploy/package/README.md": {"lockkeeper inspect"},
 	"docs/elections.md":        {"/observe"},
 	"docs/http-api.md":         {"curl -X POST http://127.0.0.1:7070/v1/locks/orders/42/acquire"},
+	"docs/sidecar.md":          {`"held"`},
 	"docs/retries.md":          {"&attempt="},
 	"docs/tour.md":             {"&owner=host-7"},
 }
