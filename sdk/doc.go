@@ -35,4 +35,15 @@
 //
 // Use [errors.Is] to compare errors with the sentinels of this package, such as [ErrHeld] and [ErrLost].
 // [HeldError], [LostError], [StaleTokenError] and [InputError] contain details.
+//
+// A request with more than 4,096 names, or more than 1,024 labels or pairs of metadata, fails with an InputError. If the
+// members reject the credentials at a reconnect, all calls except releases return [ErrUnauthenticated].
+//
+// # Repeated requests
+//
+// The client repeats a request if the connection breaks, or if a member answers "uncertain", "unavailable", "shutting_down"
+// or "too_many_requests". It stops when the call's context or session ends; see also [WithRequestTimeout]. It repeats the
+// release of its own hold also after "internal", and in the background after "not_permitted".
+//
+// Acquires and releases take effect only once. Other changes, such as [Data.Put] without [IfVersion], can take effect twice.
 package sdk

@@ -151,7 +151,8 @@ func (h *Hold) Unlock(ctx context.Context) error {
 //
 // Other clients can find the lock held for a moment longer, and so can reads such as [Client.Queue]. This client's
 // own TryLock waits for the release, and so does [Client.Close]. If the program exits without Close, the lock may stay
-// held until the session expires.
+// held until the session expires. Enqueue, and Lock with [WithMaxQueue] or [OnWait], also wait for the pending releases of
+// their name. A Lock that refuses deadlocks waits for those of its owner.
 //
 // If the hold was lost before, Release returns the reason, as Err does. Unlike Unlock, it cannot report a loss that the
 // client has not learned of yet: State and [OnState] report the outcome later. If the hold was released before, the

@@ -126,8 +126,8 @@ func defaultOwner() string {
 }
 
 // WithTTL sets the TTL of the client's sessions. It is how long other clients wait for the locks of a
-// program that died, and how long a holder survives a network failure. The default is [DefaultTTL]. The
-// service may choose another TTL: see [Session.TTL].
+// program that died. A holder survives only a shorter outage: 5 seconds for certain with the default, [DefaultTTL]. See
+// also [WithEagerRenewal]. The service may choose another TTL: see [Session.TTL].
 func WithTTL(d time.Duration) Option { return func(c *config) { c.session.ttl = d } }
 
 // WithEagerRenewal lets holds survive longer outages, at the cost of more traffic. It is for programs that need a part of
@@ -154,9 +154,11 @@ func WithLabels(labels map[string]string) Option {
 func WithOwner(owner string) Option { return func(c *config) { c.owner = owner } }
 
 // WithLogger sets the logger for events that interest operators: failed connections, changes to another
-// member, pauses of this process, and lost sessions. By default the client logs only to [slog.Default], and only a
-// warning if [Dial] or another call waits long for a connection, or waits for room at a member, if
-// the time of [WithExpect] cannot be stored, or if [Mutex.Unlock] cannot identify its caller's hold.
+// member, pauses of this process of more than a second, lost sessions, and lost holds that no member has reported.
+//
+// By default the client logs only to [slog.Default], and only a warning if [Dial] or another call waits long for a
+// connection, or waits for room at a member, if the time of [WithExpect] cannot be stored, or if [Mutex.Unlock] cannot
+// identify its caller's hold.
 func WithLogger(log *slog.Logger) Option {
 	return func(c *config) {
 		if log != nil {
@@ -196,8 +198,9 @@ func WithMaxUnsent(bytes int) Option { return func(c *config) { c.maxUnsent = by
 // [ErrTooManySessions]. The default is [DefaultMaxSessions].
 func WithMaxSessions(n int) Option { return func(c *config) { c.maxSessions = n } }
 
-// WithRedial sets the pauses between rounds of attempts to reach a member. They double from shortest to
-// longest, with jitter. The defaults are [DefaultRedialMin] and [DefaultRedialMax].
+// WithRedial sets the pauses between rounds of attempts to reach a member. They double from shortest to longest, with
+// jitter. A connection that breaks within a second counts as a failed round. The defaults are [DefaultRedialMin] and
+// [DefaultRedialMax].
 func WithRedial(shortest, longest time.Duration) Option {
 	return func(c *config) { c.redialMin, c.redialMax = shortest, longest }
 }

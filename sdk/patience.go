@@ -11,7 +11,7 @@ const (
 )
 
 // A patience has the times after which a client renews its sessions, and looks for another member. The clients for Python
-// and TypeScript have the same type; see "Leaving a member" in docs/clients.md.
+// and TypeScript have the same type; see "Leaving a slow member" in decision 41 of docs/adr.
 type patience struct {
 	ttl     time.Duration // the shortest of the open sessions, or DefaultTTL without one
 	doubled bool          // an answer was overdue, and no keepalive has been timely since: all members may be slow

@@ -1,5 +1,3 @@
-// Package job defines the data of a scheduled job: the end of its gap, and the record of its last run. The clients in
-// other languages share the formats, which docs/run-under-a-lock-reference.md describes.
 package job
 
 import (

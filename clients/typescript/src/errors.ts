@@ -24,7 +24,10 @@ export class HeldError extends LockkeeperError {
   }
 }
 
-/** A hold is lost for good. Another client may have the lock, so stop the work. */
+/**
+ * A hold is lost for good. Another client may have the lock, so stop the work. A call that still waits for other locks
+ * also gets this error if an operator takes one of its locks.
+ */
 export class LostError extends LockkeeperError {
   override name = "LostError";
 

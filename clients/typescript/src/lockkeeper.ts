@@ -37,7 +37,8 @@ type Waits = { ifAvailable?: false | undefined };
 
 /**
  * A client of a Lockkeeper cluster. A program needs one: all its calls share a connection and a session, which open on
- * first use. The client keeps the process alive only while it holds, waits, observes or releases.
+ * first use. The client keeps the process alive only while it holds, waits, observes or releases. After a TTL without
+ * calls and holds, it closes the connection and the session, and the next call opens new ones.
  */
 export class Lockkeeper implements AsyncDisposable {
   readonly #client: Client;

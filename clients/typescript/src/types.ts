@@ -19,6 +19,7 @@ export interface Hold extends AsyncDisposable {
   /**
    * Ends the hold, and gives the lock back. It resolves when a member has confirmed that, or the session has ended.
    * It rejects with a `LostError` if the hold was lost before. Further calls have the same result.
+   * It also rejects if a member rejects the release, which the client then repeats in the background.
    */
   release(): Promise<void>;
 }
@@ -50,7 +51,11 @@ export type Leadership =
   | { readonly state: "known"; readonly leader: Leader }
   | { readonly state: "none" | "unknown"; readonly leader?: undefined };
 
-/** Receives the client's warnings. `console` and the loggers of pino, winston and NestJS fit. */
+/**
+ * Receives the client's warnings. `console` and the loggers of pino, winston and NestJS fit. The client warns when calls
+ * or holds have had no usable member for 5 s, and then once a minute. It also warns of a member's limits, and of a loss
+ * that no member has reported.
+ */
 export interface Logger {
   warn(message: string): void;
 }
@@ -99,7 +104,7 @@ export interface HoldOptions {
 
 /** The options that limit a wait. Without them, a call waits for its turn however long that takes. */
 export interface WaitOptions extends HoldOptions {
-  /** Do not wait. If the lock is held, the hold is null. */
+  /** Do not wait. If the lock is held, the hold is null. It excludes `timeoutMs` and `signal`. */
   ifAvailable?: boolean | undefined;
 
   /** Reject with a `HeldError` after this time, or with an `UnavailableError` if no member answers. 0 does not wait. */

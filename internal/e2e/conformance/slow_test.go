@@ -9,7 +9,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// The cases for "Leaving a member" in docs/clients.md.
+// The cases for "Leaving a slow member" in decision 41 of docs/adr.
 
 const (
 	slowTTL     = 12 * time.Second

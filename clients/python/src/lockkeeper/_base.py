@@ -37,10 +37,11 @@ class BaseClient:
         Args:
             endpoints: The URLs of all members, as a list or with commas. The default is the variable
                 LOCKKEEPER_ENDPOINTS, or else "http://127.0.0.1:7070".
-            ttl: How long others wait for the locks of this process if it dies, and how long its holds
-                survive without a member. It does not limit how long a lock is held.
+            ttl: How long others wait for the locks of this process if it dies. Holds survive only a
+                shorter outage: 5 s for certain with the default. It does not limit how long a lock is held.
             owner: The holder's name for people. The default is "host:pid".
-            request_timeout: How long a call waits for a member's answer, or for the first connection.
+            request_timeout: How long `timeout=0`, `once`, `release`, `holders` and `leader` wait for an
+                answer, and calls without a `timeout` for the client's first connection.
             ca_file: The authorities that sign the members' certificates (LOCKKEEPER_CA_FILE).
             cert_file: The certificate of the client's account (LOCKKEEPER_CERT_FILE).
             key_file: The key of that certificate (LOCKKEEPER_KEY_FILE).

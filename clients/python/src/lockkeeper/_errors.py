@@ -24,6 +24,8 @@ class Lost(Error):
 
     `cause` is "expired", "forced", "deleted", "closed", "max_hold", "released", "forked" or "unknown".
     `reason` is the text that came with a forced release.
+
+    A waiting call raises it if an operator removes the waiter, or takes one of the locks of `lock_all`.
     """
 
     def __init__(self, message: str, *, code: str = "", cause: str = "unknown", reason: str = "") -> None:
@@ -33,7 +35,7 @@ class Lost(Error):
 
 
 class Unavailable(Error):
-    """No member has answered in time."""
+    """No member has answered in time. The message has the last failure of each endpoint."""
 
 
 class Unauthenticated(Error):

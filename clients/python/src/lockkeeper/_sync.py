@@ -66,7 +66,8 @@ class Hold(BaseHold):
         """Release the hold. Raises `Lost` if it was lost before. A second call changes nothing.
 
         It waits until a member confirms the release, the session ends, or `request_timeout` has passed.
-        The client repeats an unconfirmed release in the background.
+        It raises `Error` if a member rejects the release. The client repeats an unconfirmed or rejected
+        release in the background.
         """
         contender = self._contender
         if contender.release():
@@ -282,7 +283,8 @@ class Client(BaseClient):
 
         Returns whether `work` ran. If `work` raises and `retry_failed` is set, the next call may run it at
         once. `sys.exit(0)` is a success, except in a signal handler. A run that crashes or loses its lock
-        always counts. The cluster keeps a record of the last run.
+        always counts. A call that is cancelled before the work begins ends its gap if it can. The cluster
+        keeps a record of the last run.
 
         For a schedule by the clock, choose half of its shortest interval as `gap`, and at most two hours,
         unless the machines' time zones or delays differ by more. Choose nine tenths if each machine counts

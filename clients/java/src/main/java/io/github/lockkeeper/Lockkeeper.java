@@ -99,7 +99,11 @@ public final class Lockkeeper {
     }
 
     /**
-     * Like {@link #lock}, but returns nothing if others are still ahead after the wait.
+     * Like {@link #lock}, but returns nothing if others are still ahead after the wait. With a wait of zero, it does
+     * not join the queue of a taken lock.
+     *
+     * <p>If the members stop answering, the call uses their last answer: if others were ahead then, the lock counts as
+     * taken. If only entries that this process is deleting are ahead, a short wait lasts up to a second longer.
      *
      * @throws LockkeeperException also if the cluster has not answered within the wait or Curator's connection
      *     timeout, whichever is longer
