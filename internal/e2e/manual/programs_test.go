@@ -80,7 +80,10 @@ func shellPrograms(t *testing.T, text string, isScript bool) []program {
 }
 
 func goProgram(t *testing.T, text string) []string {
-	source := writeSource(t, "main.go", text)
+	return buildGo(t, writeSource(t, "main.go", text))
+}
+
+func buildGo(t *testing.T, source string) []string {
 	binary := strings.TrimSuffix(source, ".go")
 	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, source)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
@@ -91,24 +94,33 @@ func goProgram(t *testing.T, text string) []string {
 }
 
 func nodeProgram(t *testing.T, text string) []string {
+	text = apply(text, importNodeClient(t), edit{`Lockkeeper\(\)`, "Lockkeeper({ requestTimeoutMs })"})
+	return []string{"node", writeSource(t, "main.mjs", text)}
+}
+
+// importNodeClient returns the edit that makes a block import the checkout's client.
+func importNodeClient(t *testing.T) edit {
 	drivertest.TypeScript(t, "clients/typescript") // builds the client
 	client, err := filepath.Abs(drivertest.Repository + "/clients/typescript/dist/index.js")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text = apply(text, edit{"lockkeeper-client", client}, edit{`Lockkeeper\(\)`, "Lockkeeper({ requestTimeoutMs })"})
-	return []string{"node", writeSource(t, "main.mjs", text)}
+	return edit{"lockkeeper-client", client}
 }
 
 var defaultPort = regexp.MustCompile(`\S*:(7070|7071|2181)\b`)
 
 // writeSource puts a fragment into its file from testdata, and returns the path of the result.
 func writeSource(t *testing.T, name, fragment string) string {
-	if address := defaultPort.FindString(fragment); address != "" {
+	return writeProgram(t, name, strings.Replace(readFile(t, "testdata/"+name+".in"), "FRAGMENT", fragment, 1))
+}
+
+// writeProgram writes a whole program to a new file, and returns its path.
+func writeProgram(t *testing.T, name, source string) string {
+	if address := defaultPort.FindString(source); address != "" {
 		t.Fatalf("the block would connect to %s; replace that with an edit", address)
 	}
 	path := filepath.Join(t.TempDir(), name)
-	source := strings.Replace(readFile(t, "testdata/"+name+".in"), "FRAGMENT", fragment, 1)
 	if err := os.WriteFile(path, []byte(source), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -35,22 +35,30 @@ func examples() []example {
 		{"README.md", "lockkeeper.lock", "orders/42", waits, []edit{{`System.out.println`, "ship"}}},
 		{"deploy/package/README.md", "lockkeeper lock", "nightly-report", givesUp, []edit{command}},
 
-		{"docs/sdk.md", ".Do(", "orders/42", waits, nil},
-		{"docs/python.md", "client.lock", "orders/42", givesUp, nil},
+		{"docs/sdk.md", ".Do(", "orders/42", waits, []edit{
+			{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*\s+return nil`, "return ship()"},
+		}},
+		{"docs/python.md", "client.lock", "orders/42", givesUp, []edit{{`# the members.*`, ""}, {`print\(`, "ship("}}},
 		{"docs/python.md", "on_lost", "export", waits, []edit{{`\A`, "import lockkeeper\nclient = lockkeeper.Client()\n"}}},
 		{"docs/python.md", "uvicorn", "billing", waits, []edit{command}},
-		{"docs/typescript.md", ".request(", "orders/42", waits, nil},
+		{"docs/typescript.md", ".request(", "orders/42", waits, []edit{{`// the members.*`, ""}, {`console.log`, "await ship"}}},
+		{"docs/typescript.md", "fetch(", "orders/42", waits, []edit{
+			{`\A`, `import { Lockkeeper } from "lockkeeper-client"; const locks = new Lockkeeper();`},
+		}},
 		{"docs/java.md", "lockkeeper.lock", "orders/42", waits, []edit{{`\A`, "Lockkeeper lockkeeper = new Lockkeeper(curator);\n"}}},
 		{"docs/sidecar.md", "/release", "orders/42", givesUp, []edit{{`\./work.sh`, "work"}}},
 
+		{"docs/jobs.md", "once report", "report", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
+		{"docs/jobs.md", "once nightly", "nightly", skips, []edit{command, {`(?s).* root `, ""}}},
+		{"docs/jobs.md", "once dump", "dump", skips, []edit{{`pg_dump shop \S+`, "work"}, {`gzip -f`, "true"}}},
+		{"docs/jobs.md", "once drill", "drill", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
+		{"docs/jobs.md", "once mail", "mail/order-42", skips, []edit{command}},
+
 		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
-		{"docs/guarded-writes.md", "/acquire", "import", givesUp, []edit{{`\$api/data`, "$$WORK"}}},
+		{"docs/fencing.md", "/acquire", "import", givesUp, []edit{{`\$api/data`, "$$WORK"}}},
 		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}}},
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
-		{commands, "once nightly", "nightly", skips, []edit{command, {`.* root `, ""}}},
-		{commands, "once dump", "dump", skips, []edit{{`pg_dump shop \S+`, "work"}, {`gzip -f`, "true"}}},
-		{commands, "once mail", "mail/order-42", skips, []edit{command}},
 		{commands, "lock backup", "backup", waits, []edit{command}},
 		{commands, "lock refresh", "refresh", givesUp, []edit{command, {`--keep \w+`, "--keep 100ms"}}},
 		{commands, "acquire staging", "staging", givesUp, []edit{{`\./deploy.sh`, "work"}}},
@@ -65,6 +73,7 @@ func examples() []example {
 // withoutWork has, for each page, the last lines of the shell blocks that take a lock only to show the request.
 var withoutWork = map[string][]string{
 	"deploy/package/README.md": {"lockkeeper inspect"},
+	"docs/deadlocks.md":        {"would never end"},
 	"docs/elections.md":        {"/observe"},
 	"docs/http-api.md":         {"curl -X POST http://127.0.0.1:7070/v1/locks/orders/42/acquire"},
 	"docs/sidecar.md":          {`"held"`},

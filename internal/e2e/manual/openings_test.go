@@ -1,0 +1,52 @@
+//go:build linux
+
+package manual
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+)
+
+// Each client's guide opens with a whole program, which must run without any code around it.
+func TestOpeningProgramsRun(t *testing.T) {
+	t.Parallel()
+	const greeting = "orders/42 is ours, with token"
+	member := clustertest.Start(t, 1, clustertest.Options{}).Members[0]
+	for page, prepare := range map[string]func(t *testing.T, text string) []string{
+		"sdk.md": func(t *testing.T, text string) []string {
+			return buildGo(t, writeProgram(t, "main.go", text))
+		},
+		"python.md": func(t *testing.T, text string) []string {
+			return []string{childtest.Python(t), writeProgram(t, "orders.py", text)}
+		},
+		"typescript.md": func(t *testing.T, text string) []string {
+			return []string{"node", writeProgram(t, "orders.mjs", apply(text, importNodeClient(t)))}
+		},
+		"java.md": func(t *testing.T, text string) []string {
+			return drivertest.Java(t, writeProgram(t, "Orders.java", text), drivertest.QuietJava...)
+		},
+	} {
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			text := example{page: filepath.Join("docs", page), marker: greeting}.block(t).text
+			command := prepare(t, apply(text, edit{`127.0.0.1:7070`, member.HTTP}, edit{`127.0.0.1:2181`, member.ZooKeeper}))
+			ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
+			defer cancel()
+			cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+			cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "LOCKKEEPER_ENDPOINTS=" + member.HTTP}
+			out, err := cmd.CombinedOutput()
+			if err != nil || !regexp.MustCompile(greeting+` [1-9]\d*\n`).Match(out) {
+				t.Errorf("the program ends with %v, and prints:\n%s\nwant %q and a token", err, out, greeting)
+			}
+		})
+	}
+}
