@@ -88,6 +88,7 @@ func TestErrorsSuggestTopics(t *testing.T) {
 		"docs/runbok.md#disk_slow":     "manual runbook#disk_slow",
 		"runbook#disk-slow":            "manual runbook#disk_slow",
 		"SlowCommits":                  "manual runbook#lockkeeperslowcommits",
+		"docs/restore.md":              "manual backup#restore",
 		"runbook#restore":              "manual backup#restore",
 		"storage_full":                 "try:\n  lockkeeper manual runbook#a-members-data-is-lost",
 		"limits":                       "manual backup#limits\n  lockkeeper manual security#limits",

@@ -22,6 +22,7 @@ func (m *Manual) noPage(name, section string) error {
 			topics[i] += "#" + Anchor(section)
 		}
 	}
+	topics = append(topics, m.equalSections(pageName(name))...) // the page may have become a section
 	return notFound(fmt.Sprintf("the manual has no page %q", name), topics, listHint+"; examples and code are only in the source tree")
 }
 
