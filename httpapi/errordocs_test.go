@@ -13,7 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// docs/http-api.md must list each error code of the REST API with its status. docs/runbook.md must explain the
+// docs/http-api-reference.md must list each error code of the REST API with its status. docs/runbook.md must explain the
 // codes that only streams or the sidecar use. Neither may list a code that does not exist.
 func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 	read := func(path ...string) string {
@@ -66,8 +66,8 @@ func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 			}
 		}
 	}
-	_, api, _ := strings.Cut(read("docs", "http-api.md"), "\n## Errors\n")
-	compare("docs/http-api.md", rows(api, "(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\|"), known)
+	_, api, _ := strings.Cut(read("docs", "http-api-reference.md"), "\n## Errors\n")
+	compare("docs/http-api-reference.md", rows(api, "(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\|"), known)
 	_, runbook, _ := strings.Cut(read("docs", "runbook.md"), "\n## Error codes\n")
 	codes = slices.DeleteFunc(codes, func(code string) bool { return slices.Contains(rest, code) })
 	compare("docs/runbook.md", rows(runbook, "(?m)^\\| `([a-z_]+)` \\|"), codes)

@@ -15,8 +15,9 @@ var openAPIFiles embed.FS
 var openAPI = sync.OnceValue(func() []byte {
 	return joinOpenAPI(
 		"paths", "semaphores", "barriers-paths", "operation-paths", "accounts-paths", "notices-paths", "lists-paths",
-		"schemas", "barriers-schemas", "operation-schemas", "accounts-schemas", "notices-schemas", "lists-schemas",
+		"schemas", "problem-schemas", "barriers-schemas", "operation-schemas", "accounts-schemas", "notices-schemas", "lists-schemas",
 		"responses", "barriers-responses", "operation-responses", "accounts-responses", "notices-responses", "lists-responses",
+		"tags", "errors",
 	)
 })
 

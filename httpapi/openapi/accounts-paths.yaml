@@ -63,7 +63,8 @@
       operationId: listAccounts
       tags: [accounts]
       summary: List the accounts
-      description: Needs the role admin, like all routes below.
+      description: |
+        The response does not have the secrets' text.
       responses:
         "200": {$ref: "#/components/responses/Accounts"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -95,7 +96,9 @@
       operationId: setAccount
       tags: [accounts]
       summary: Create or replace an account
-      description: The secrets of an existing account stay, except with new_secret.
+      description: |
+        Creates an account, or replaces everything but its secrets. With `"new_secret": true`, the same commit replaces
+        the secrets with a new one, which the response has in `secret`.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
@@ -120,7 +123,8 @@
       operationId: removeAccount
       tags: [accounts]
       summary: Remove an account
-      description: Members refuse its clients from then on, and its sessions expire.
+      description: |
+        Members refuse its clients from then on. Its sessions expire after their TTL.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
       responses:

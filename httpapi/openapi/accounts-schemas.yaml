@@ -14,7 +14,7 @@
       additionalProperties: false
       properties:
         role: {$ref: "#/components/schemas/Role"}
-        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. * stands for all."}
+        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. `*` stands for all."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
         claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
         required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
@@ -28,7 +28,7 @@
         account: {type: string, description: Name of the account.}
         secrets: {type: array, items: {$ref: "#/components/schemas/Secret"}}
         role: {$ref: "#/components/schemas/Role"}
-        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. * stands for all."}
+        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. `*` stands for all."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
         claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
         required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
@@ -45,7 +45,7 @@
         account: {type: string, description: Name of the account.}
         secrets: {type: array, items: {$ref: "#/components/schemas/Secret"}}
         role: {$ref: "#/components/schemas/Role"}
-        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. * stands for all."}
+        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. `*` stands for all."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
         claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
         required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}

@@ -77,7 +77,8 @@
       tags: [barriers]
       summary: Wait at a barrier
       description: |
-        The request blocks until the barrier is open or the wait ends.
+        The request blocks until the barrier is open or the wait ends. In the second case, the response is 423
+        `barrier_closed`.
       parameters:
         - $ref: "#/components/parameters/QueryWait"
       requestBody:
@@ -129,9 +130,12 @@
       tags: [barriers]
       summary: Enter a double barrier
       description: |
-        The request blocks until count participants have entered or the wait ends. If the wait ends
-        first, the participant is removed. Without a session, the server opens one for the
-        participant and closes it when the participant leaves.
+        Waits for `count` participants; all must give the same `count`. If the `wait` ends first (423 `barrier_closed`)
+        or the connection closes, the participant is removed. With a `request_id` or the participant's `id`, the request
+        is repeatable at any member.
+
+        Without `session`, enter opens one and keeps it alive while it waits. Then keep it alive yourself, until leave
+        closes it.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -182,8 +186,8 @@
       tags: [barriers]
       summary: Leave a double barrier
       description: |
-        The request blocks until all participants have left or the wait ends. The participant is
-        removed in any case.
+        Needs enter's `session` and `id`, and takes its `token`. It returns 200 when all have left, or 202 when the
+        `wait` ends. The participant with the lowest id is removed after its wait, any other at once.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -225,7 +229,7 @@
       tags: [data]
       summary: Read a znode
       description: |
-        The body is the raw data. Headers have its metadata.
+        The body is the raw data of the znode `/{name}`. Headers have its metadata.
       parameters:
         - $ref: "#/components/parameters/Consistency"
         - $ref: "#/components/parameters/MinRevision"
@@ -243,7 +247,7 @@
       tags: [data]
       summary: Write a znode
       description: |
-        The body is stored unchanged. Missing parents are created as containers.
+        The body can have any content type, and is stored unchanged.
       parameters:
         - $ref: "#/components/parameters/QueryIfToken"
         - $ref: "#/components/parameters/QueryGuardLock"
@@ -270,6 +274,8 @@
       operationId: deleteValue
       tags: [data]
       summary: Delete data
+      description: |
+        The znode stays while there are names below it; its own ACL must then let you write.
       parameters:
         - $ref: "#/components/parameters/QueryIfToken"
         - $ref: "#/components/parameters/QueryGuardLock"

@@ -32,7 +32,7 @@
               count: {type: integer, minimum: 1}
               owner: {type: string}
               protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
-              door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
+              door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
               since: {$ref: "#/components/schemas/Time"}
         revision: {$ref: "#/components/schemas/Revision"}
     Place:

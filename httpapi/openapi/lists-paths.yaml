@@ -5,11 +5,11 @@
       summary: List the names of all kinds
       description: |
         Lists every use of a name, with its kind. One name can have several entries, such as a lock and
-        its fence. The parameter limit counts names.
+        its fence. The parameter `limit` counts names.
         The list is sorted by name, and has only names that the client may read.
       parameters:
-        - {name: name, in: query, description: Only this name. Not with prefix., schema: {$ref: "#/components/schemas/Name"}}
-        - {name: include, in: query, description: "Also list scheduled jobs, with the kind job.", schema: {enum: [jobs]}}
+        - {name: name, in: query, description: Only this name. Not with `prefix`., schema: {$ref: "#/components/schemas/Name"}}
+        - {name: include, in: query, description: "Also list scheduled jobs, with the kind `job`.", schema: {enum: [jobs]}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"
@@ -30,14 +30,14 @@
       tags: [locks]
       summary: List the scheduled jobs
       description: |
-        Lists the jobs that the client may read: first the troubled ones, then the others, each sorted by name.
-        The parameter owner selects by the host of the last run.
+        Lists the jobs that the client may read: first the troubled ones, then the others, each sorted by name. The
+        parameter `owner` selects by the host of the last run. [Jobs](jobs.md) explains the results.
       parameters:
-        - {name: name, in: query, description: Only this name. Not with prefix., schema: {$ref: "#/components/schemas/Name"}}
+        - {name: name, in: query, description: Only this name. Not with `prefix`., schema: {$ref: "#/components/schemas/Name"}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"
-        - {name: after, in: query, description: The value of next in the previous page., schema: {type: string}}
+        - {name: after, in: query, description: The value of `next` in the previous page., schema: {type: string}}
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"
         - $ref: "#/components/parameters/MinRevision"
@@ -83,7 +83,7 @@
       parameters:
         - name: order
           in: query
-          description: "waiting: only semaphores with waiters, the longest wait first. Leaves out those whose holders all have the metadata lifetime=application. Cannot be combined with after."
+          description: "`waiting`: only semaphores with waiters, the longest wait first. Leaves out those whose holders all have the metadata `lifetime=application`. Cannot be combined with `after`."
           schema: {type: string, enum: [waiting]}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
@@ -105,8 +105,9 @@
       tags: [barriers]
       summary: List the closed barriers
       description: |
-        Lists the barriers that Lockkeeper clients have closed.
-        The list is sorted by name, and has only names that the client may read.
+        Lists the barriers that Lockkeeper clients have closed. The list is sorted by name, and has only names that the
+        client may read. ZooKeeper's recipes do not mark their znodes. A barrier that a ZooKeeper client has closed is
+        in no list; `GET /v1/barriers/{name}` shows it.
       parameters:
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
@@ -148,7 +149,7 @@
   /v1/stored:
     parameters:
       - {name: prefix, in: query, description: Only names that begin with this text., schema: {type: string}}
-      - {name: after, in: query, description: The field next of the previous page., schema: {type: string}}
+      - {name: after, in: query, description: The field `next` of the previous page., schema: {type: string}}
       - $ref: "#/components/parameters/Limit"
       - $ref: "#/components/parameters/Consistency"
       - $ref: "#/components/parameters/MinRevision"
@@ -157,8 +158,8 @@
       tags: [data]
       summary: List the stored names
       description: |
-        Lists the znodes that no session owns, each before those below it, and only those that the client
-        may read. A page can be short or empty although it has next.
+        Lists the [stored names](capacity.md#stored-names): the znodes that no session owns. The list has only the names
+        that your account may read, below znodes whose ACL lets you list them.
       responses:
         "200": {$ref: "#/components/responses/StoredPage"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -175,8 +176,8 @@
       tags: [data]
       summary: Delete a stored name that is not in use
       description: |
-        The names below it stay. If the name is only their directory, the request deletes the job and the idle
-        semaphore of that name. Needs the role operator.
+        The names below it stay. If the name is only their directory, the request deletes the job and the idle semaphore
+        of that name. Needs the role `operator`. It returns 423 `in_use` for a name in use.
       responses:
         "200": {$ref: "#/components/responses/Deleted"}
         "404": {$ref: "#/components/responses/NoValue"}
@@ -191,13 +192,15 @@
     parameters:
       - {name: unchanged_for, in: query, required: true, description: "Minimum time since the last change, by the leader's clock, such as 720h.", schema: {type: string}}
       - {name: prefix, in: query, description: Only names that begin with this text., schema: {type: string}}
-      - {name: after, in: query, description: The field next of the previous page., schema: {type: string}}
+      - {name: after, in: query, description: The field `next` of the previous page., schema: {type: string}}
       - $ref: "#/components/parameters/Limit"
     get:
       operationId: listPrunable
       tags: [data]
       summary: List the old jobs and idle semaphores
-      description: Lists one page of the names that POST would delete. Needs the role operator.
+      description: |
+        Lists one page of the [jobs and idle semaphores](capacity.md#pruning-jobs-and-semaphores) that `POST` would
+        delete. Needs the role `operator`.
       responses:
         "200": {$ref: "#/components/responses/PrunePage"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -213,7 +216,7 @@
       description: |
         Deletes one page of them, and lists those that it has deleted. It spares names that are in use or
         change meanwhile, and jobs whose gap is not over. A job with an expectation stays until it has been
-        overdue for unchanged_for. Needs the role operator.
+        overdue for unchanged_for. Needs the role `operator`.
       responses:
         "200": {$ref: "#/components/responses/PrunePage"}
         "400": {$ref: "#/components/responses/BadRequest"}

@@ -1,4 +1,4 @@
-    Match: {$ref: "#/components/schemas/Contender", description: "With the parameter owner, the first holder or waiter that matches."}
+    Match: {$ref: "#/components/schemas/Contender", description: "With the parameter `owner`, the first holder or waiter that matches."}
     ElectionRow:
       type: object
       required: [name, state, total]
@@ -21,7 +21,7 @@
         holding: {type: integer, minimum: 0}
         waiting: {type: integer, minimum: 0}
         match: {$ref: "#/components/schemas/Match"}
-        first_waiter: {$ref: "#/components/schemas/Contender", description: "The next holder. Only in lists with order."}
+        first_waiter: {$ref: "#/components/schemas/Contender", description: "The next holder. Only in lists with `order`."}
     BarrierRow:
       type: object
       required: [name, state, since]
@@ -53,7 +53,7 @@
       additionalProperties: false
       properties:
         names: {type: array, items: {$ref: "#/components/schemas/NameRow"}}
-        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     JobRow:
       type: object
@@ -82,7 +82,7 @@
         jobs: {type: array, items: {$ref: "#/components/schemas/JobRow"}}
         total: {type: integer, minimum: 0, description: Number of jobs on all pages. Only on the first page.}
         troubled: {type: integer, minimum: 0, description: Number of troubled jobs on all pages. Only on the first page.}
-        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     ElectionPage:
       type: object
@@ -90,7 +90,7 @@
       additionalProperties: false
       properties:
         elections: {type: array, items: {$ref: "#/components/schemas/ElectionRow"}}
-        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     SemaphorePage:
       type: object
@@ -98,8 +98,8 @@
       additionalProperties: false
       properties:
         semaphores: {type: array, items: {$ref: "#/components/schemas/SemaphoreRow"}}
-        more: {type: boolean, description: "Only in lists with order, which have no next page: the limit has cut the list."}
-        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        more: {type: boolean, description: "Only in lists with `order`, which have no next page: the limit has cut the list."}
+        next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     BarrierPage:
       type: object
@@ -107,7 +107,7 @@
       additionalProperties: false
       properties:
         barriers: {type: array, items: {$ref: "#/components/schemas/BarrierRow"}}
-        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     DoubleBarrierPage:
       type: object
@@ -115,7 +115,7 @@
       additionalProperties: false
       properties:
         double_barriers: {type: array, items: {$ref: "#/components/schemas/DoubleBarrierRow"}}
-        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     StoredPage:
       type: object
@@ -123,7 +123,7 @@
       additionalProperties: false
       properties:
         stored: {type: array, items: {$ref: "#/components/schemas/StoredRow"}}
-        next: {type: string, description: The parameter after of the next page. Absent on the last page.}
+        next: {type: string, description: The parameter `after` of the next page. Absent on the last page.}
         revision: {type: integer}
     PrunePage:
       type: object
@@ -131,7 +131,7 @@
       additionalProperties: false
       properties:
         prune: {type: array, items: {$ref: "#/components/schemas/StoredRow"}}
-        next: {type: string, description: The parameter after of the next page. Absent on the last page.}
+        next: {type: string, description: The parameter `after` of the next page. Absent on the last page.}
         revision: {type: integer}
     StoredRow:
       type: object

@@ -52,9 +52,9 @@
       tags: [operation]
       summary: Remove a member
       description: |
-        The removal is permanent, and the data directory of the member is no longer usable. If the
-        member is the leader, leadership moves first. The request is rejected if too few of the
-        other voters respond to form a quorum.
+        The removal is permanent, and the data directory of the member is no longer usable. If the member is the leader,
+        leadership moves first. The request is rejected if too few of the other voters respond to form a quorum. `force`
+        skips the [quorum check](members.md#the-quorum-check).
       parameters:
         - {name: force, in: query, description: "Continue even if the quorum would be lost.", schema: {type: boolean}}
       requestBody:
@@ -86,7 +86,8 @@
       tags: [operation]
       summary: Make a learner a voter
       description: |
-        A member that was started with --join becomes a voter automatically.
+        A member that was started with --join becomes a voter automatically. `force` skips the
+        [quorum check](members.md#the-quorum-check).
       parameters:
         - {name: force, in: query, description: "Continue even if the quorum would be lost.", schema: {type: boolean}}
       requestBody:
@@ -138,7 +139,7 @@
       description: |
         Returns the current database of this member, followed by its SHA-256. It contains all data
         of the cluster, including data protected by ACLs and the secret for the sessions' passwords.
-        Restore it with 'lockkeeper snapshot restore': with etcd's own tools, tokens would repeat.
+        Restore it with `lockkeeper snapshot restore`: with etcd's own tools, tokens would repeat.
       parameters:
         - $ref: "#/components/parameters/Consistency"
         - $ref: "#/components/parameters/MinRevision"
@@ -157,9 +158,9 @@
       tags: [operation]
       summary: Defragment this member's database
       description: |
-        Rewrites the database without its unused space. Meanwhile this member applies no changes. A
-        leader first hands leadership to another voter; without one, the whole cluster is blocked. Run
-        it on one member at a time.
+        Rewrites the database without its unused space. Meanwhile this member applies no changes. A leader first hands
+        leadership to another voter; without one, the whole cluster is blocked. Run it on one member at a time. See
+        [Defragmenting](capacity.md#defragmenting).
       responses:
         "200": {$ref: "#/components/responses/Defragmented"}
         "400": {$ref: "#/components/responses/BadRequest"}

@@ -21,21 +21,11 @@ info:
 
     HEAD works wherever GET does. /healthz and /readyz also answer OPTIONS like GET.
 
-    Errors are RFC 9457 problems. The meaning of a code never changes.
+    Errors are RFC 9457 problems. The meaning of a code never changes. x-errors explains each code.
+
+    Links in the descriptions lead to pages of the manual, in the directory docs.
 servers:
   - url: http://127.0.0.1:7070
-tags:
-  - name: sessions
-  - name: locks
-  - name: semaphores
-  - name: elections
-  - name: accounts
-  - name: barriers
-  - name: data
-  - name: fences
-  - name: events
-  - name: stream
-  - name: operation
 paths:
   /v1/sessions:
     post:
@@ -43,8 +33,9 @@ paths:
       tags: [sessions]
       summary: Open a session
       description: |
-        With a request_id the request is repeatable: the same id returns the same session as long as
-        that is open.
+        With a request_id the request is repeatable: the same id returns the same session as long as that is open. The
+        default `ttl` is `"15s"`. A `ttl` outside `--min-ttl` and `--max-ttl` is changed to that limit, with a
+        `warning`.
       parameters:
         - $ref: "#/components/parameters/QueryTTL"
         - $ref: "#/components/parameters/QueryRequestID"
@@ -142,12 +133,12 @@ paths:
       tags: [sessions]
       summary: Keep a session alive
       description: |
-        The response is sent after the quorum has confirmed the keepalive. The session then stays
-        open for at least its TTL, counted from the time when this request was sent. A lock that was
-        released by force is not reported: only the keepalive of the lock does that.
+        The response is sent after the quorum has confirmed the keepalive. The session then stays open for at least its
+        TTL, counted from the time when this request was sent. A lock that was released by force is not reported: only
+        the keepalive of the lock does that.
 
-        With `ttl`, the session gets a longer TTL. A shorter one has no effect. The response has the
-        granted TTL.
+        With `ttl`, the session gets a longer TTL. A shorter one has no effect. The response has the granted TTL. The
+        TTL of a ZooKeeper session cannot be raised.
       parameters:
         - $ref: "#/components/parameters/QueryGeneration"
         - $ref: "#/components/parameters/QueryTTL"
@@ -171,11 +162,14 @@ paths:
       tags: [locks]
       summary: List the locks
       description: |
-        Lists the locks that are held or in their lock-delay, sorted by name. With order, it returns
-        the locks with the longest waits, holds or queues instead, the longest first.
+        Lists the locks and elections that are held or in their lock-delay, sorted by name.
+
+        With `order`, it returns those with the longest waits, holds or queues instead, the longest first. The first two
+        orders leave out holds that are meant to be long, which would hide a lock that is stuck. Such a list has no next
+        page. It has `more` if it is cut.
       parameters:
         - $ref: "#/components/parameters/LockOrder"
-        - {name: include, in: query, description: "all: the orders waiting and held leave out no elections and holds.", schema: {type: string, enum: [all]}}
+        - {name: include, in: query, description: "`all`: the orders `waiting` and `held` leave out no elections and holds.", schema: {type: string, enum: [all]}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"
@@ -198,7 +192,8 @@ paths:
       tags: [locks]
       summary: Get a lock
       description: |
-        Returns the holder and the waiters, in order. An unused lock is free.
+        Returns the holder and the waiters, in order. An unused lock is free. `holders` appears if readers share it, and
+        `job` if the name is a [scheduled job](run-under-a-lock.md#the-last-run).
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"
@@ -241,9 +236,9 @@ paths:
       tags: [locks]
       summary: List the deadlocks
       description: |
-        Lists cycles of waits between sessions, and between owners within a session, across all
-        protocols. If several cycles are connected, so that all their sessions wait for each other,
-        only one of them is listed. The oldest cycle comes first.
+        Lists cycles of waits between sessions, and between owners within a session, across all protocols. If several
+        cycles are connected, so that all their sessions wait for each other, only one of them is listed. The oldest
+        cycle comes first. [Deadlocks](deadlocks.md) explains the search.
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"
@@ -263,9 +258,9 @@ paths:
       tags: [locks]
       summary: Acquire a lock
       description: |
-        Without a session, the server opens one. The release of this hold closes it, which also ends
-        later holds in that session. With a wait, the request blocks until the lock is held or the
-        wait ends. A client that closes the connection leaves the queue.
+        Without a session, the server opens one. The release of this hold closes it, which also ends later holds in that
+        session. With a wait, the request blocks until the lock is held or the wait ends. A client that closes the
+        connection leaves the queue. [The guide](http-api.md#acquire) explains how a wait ends.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryWait"
@@ -331,10 +326,10 @@ paths:
       tags: [locks]
       summary: Release a lock
       description: |
-        To repeat a release safely, send the request_id of the acquire or, unless the hold is
-        reentrant, its token. With force, the request takes the lock from its holder, who receives the
-        reason. With a token or request_id, it takes only that hold, so that a repeated request leaves
-        the next holder alone.
+        To repeat a release safely, send the request_id of the acquire or, unless the hold is reentrant, its token. With
+        force, the request takes the lock from its holder, who receives the reason. With a token or request_id, it takes
+        only that hold, so that a repeated request leaves the next holder alone. [The guide](http-api.md#release)
+        explains which hold ends.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -364,8 +359,9 @@ paths:
       tags: [locks]
       summary: Keep a hold alive
       description: |
-        Keeps the session alive and reports whether it still holds the lock or waits for it.
-        The token selects the hold. Without it, the response can describe another hold of the session.
+        Keeps the session alive and reports whether it still holds the lock or waits for it. The token selects the hold.
+        Without it, the response can describe another hold of the session. That can be the hold of another thread. If
+        the hold has ended, the response is an error.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -393,8 +389,9 @@ paths:
       tags: [locks]
       summary: Change a hold from write to read
       description: |
-        The lock stays held during the change, and the hold keeps its token. The response's
-        ticket replaces the earlier ones.
+        Turns the `session`'s write lock into a read lock, and keeps the `token`. The response has a new `ticket`.
+        Earlier tickets of the hold then get `no_ticket`, and do not release it. There is no upgrade. The lock stays
+        held during the change.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -419,9 +416,13 @@ paths:
       tags: [locks]
       summary: Acquire several locks
       description: |
-        Acquires all locks or none. One commit joins all queues, so such requests cannot deadlock
-        with each other if their sessions hold no other locks. Without a session, the server opens
-        one, and the release of one lock releases all.
+        Acquires all locks or none. One commit joins all queues, so such requests cannot deadlock with each other if
+        their sessions hold no other locks. Without a session, the server opens one, and the release of one lock
+        releases all.
+
+        The response's `holds` are sorted by name. Fence each resource with its own lock's `token`. The tokens are
+        equal, unless a repeated request has acquired a lost lock again. If they differ, release by the `request_id`, or
+        release each lock with its own token.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryWait"
@@ -451,9 +452,9 @@ paths:
       tags: [locks]
       summary: Release several locks
       description: |
-        Releases the locks in one commit if possible, otherwise one by one. If the session neither
-        holds nor waits for one of them, the others are released, and the response is an error.
-        An error that asks for a retry takes precedence over that one.
+        Releases the locks in one commit if possible, otherwise one by one. If the session neither holds nor waits for
+        one of them, the others are released, and the response is an error. An error that asks for a retry takes
+        precedence over that one. So after `hold_lost` or `not_held`, none of the selected holds is left.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -481,8 +482,9 @@ paths:
       tags: [locks]
       summary: Wait with a ticket
       description: |
-        Can be repeated. If the wait ends first, the status is 202 and the place in the queue
-        remains.
+        Can be repeated. If the wait ends first, the status is 202 and the place in the queue remains. If the ticket
+        holds the lock, the request also renews its session. The ticket may also come from a `keepalive`: after the
+        wait's answer, the place or hold stays even if its acquire is cancelled or times out.
       parameters:
         - $ref: "#/components/parameters/QueryWait"
       responses:
@@ -500,7 +502,9 @@ paths:
       tags: [locks]
       summary: Delete a ticket
       description: |
-        Leaves the queue, or releases the lock if the ticket already holds it.
+        Leaves the queue, or releases the lock if the ticket already holds it. It can be repeated. Each `reentrant`
+        acquire has its own ticket, which undoes only that acquire. `keepalive` and `downgrade` return the latest
+        ticket.
       responses:
         "200": {$ref: "#/components/responses/Released"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -559,8 +563,8 @@ paths:
       summary: Delete a fence
       description: |
         Deletes the fence, which then accepts any token again. Returns the token that it had, or 0 if
-        there was no such fence. With token, it fails if the fence has seen a higher one. Needs the
-        role operator.
+        there was no such fence. With `token`, it fails if the fence has seen a higher one. Needs the
+        role `operator`.
       parameters:
         - $ref: "#/components/parameters/QueryToken"
       responses:
@@ -626,9 +630,10 @@ paths:
       tags: [elections]
       summary: Follow an election
       description: |
-        Streams server-sent events. The events leader, none and unknown report the current state and
-        each change. The event asked reports that a candidate with a higher priority than the leader
-        is waiting. The data of each event is an Observation. An idle stream sends comments.
+        Streams server-sent events. The events [`leader`, `none` and `unknown`](elections.md#observers) report the
+        current state and each change. The event [`asked`](elections.md#priorities) reports that a candidate with a
+        higher priority than the leader is waiting. The data of each event is an [Observation](#observation-object). An
+        idle stream sends comments.
       responses:
         "200": {$ref: "#/components/responses/Observations"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -709,7 +714,7 @@ paths:
       tags: [elections]
       summary: Change the leader's value
       description: |
-        The request succeeds only while the session leads with the token.
+        The request succeeds only while the session leads with the token. A `reentrant` lock has no value.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -768,8 +773,9 @@ paths:
       tags: [elections]
       summary: Hand leadership over to a candidate
       description: |
-        The candidate becomes the leader in one step, ahead of all other candidates. The response
-        has the token of the candidate's term.
+        The candidate becomes the leader in one step, ahead of all other candidates. The response has the token of the
+        candidate's term. All waiters get new tokens; `resign` and `keepalive` accept their old ones
+        [as for a semaphore](#semaphores). See [Handing over](elections.md#handing-over).
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -822,8 +828,18 @@ paths:
       tags: [events]
       summary: Follow the events of locks
       description: |
-        Streams server-sent events in the order of the log. The data of each event is an Event. An
-        idle stream sends comments. The event gap reports that events were missed.
+        Streams server-sent events of the locks, elections and semaphores whose names begin with `prefix`, in log order.
+        With `interval=500ms` (at most `5s`), the member sends them in batches to save CPU time. The data of each event
+        is an [Event](#event-object) or a [Gap](#gap-object).
+
+        **To resume,** send the last id to any member, as the header `Last-Event-ID` or as `?last_event_id=`. Each event
+        stream begins with an id.
+
+        **To start with the full state,** open the event stream, and send its `Lockkeeper-Revision` as `min_revision` to
+        list the locks.
+
+        An idle event stream sends a comment every 15 s. [Envoy and Google Cloud](http-api.md#behind-a-load-balancer)
+        still end it. The member ends it if you leave an event unread for 15 s.
       parameters:
         - $ref: "#/components/parameters/EventPrefix"
         - {name: interval, in: query, description: "How long the member collects events before it sends them together, at most 5s. By default, it sends each at once.", schema: {$ref: "#/components/schemas/Duration"}}
@@ -844,8 +860,9 @@ paths:
       tags: [events]
       summary: List the last events of a name
       description: |
-        Lists the events of a lock, an election or a semaphore, the newest first. Each member keeps
-        the last 16,384 events of all names, and has none from before its start.
+        Lists the events of a lock, an election or a semaphore, the newest first. Each member keeps the last 16,384
+        events of all names, and has none from before its start. If `complete` is `false`, other members may have older
+        ones.
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"
@@ -865,9 +882,8 @@ paths:
       tags: [stream]
       summary: Open a WebSocket stream
       description: |
-        A WebSocket with the subprotocol lockkeeper.v1 and binary messages. It carries many
-        concurrent requests, and reports lost locks and sessions. docs/stream.md describes the
-        messages.
+        A WebSocket with the subprotocol `lockkeeper.v1` and binary messages. It carries many concurrent requests, and
+        reports lost locks and sessions. [The stream](stream.md) describes the messages.
       responses:
         "101": {description: The connection is now a stream}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -893,6 +909,8 @@ paths:
       operationId: healthz
       tags: [operation]
       summary: Check that the process is alive
+      description: |
+        This route and `/readyz` answer HEAD and OPTIONS too, for the health checks of [proxies](proxy.md).
       responses:
         "200": {$ref: "#/components/responses/Alive"}
         default: {$ref: "#/components/responses/Problem"}
@@ -901,6 +919,12 @@ paths:
       operationId: readyz
       tags: [operation]
       summary: Check that the member can serve clients
+      description: |
+        Returns 200 if the member can serve clients, with `"status": "degraded"` if its disk or database is full
+        (`storage_full`), or it has handed over and [its disk is still slow](runbook.md#the-disk-is-slow) (`slow_disk`).
+        Otherwise it returns 503 with a `reason`: [`stalled`](runbook.md#lockkeepermemberstalled), `no_quorum`,
+        `leader_unreachable`, `not_caught_up` or `shutting_down`. All members that a client uses must return the same
+        `cluster` id.
       responses:
         "200": {$ref: "#/components/responses/Ready"}
         "503": {$ref: "#/components/responses/NotReady"}
@@ -934,7 +958,9 @@ paths:
       operationId: command
       tags: [operation]
       summary: Run a command of ZooKeeper's AdminServer
-      description: If the command fails, the status is still 200, and the response contains the error.
+      description: |
+        If the command fails, the status is still 200, and the response contains the error. If the ZooKeeper API is off,
+        the status is 404.
       parameters:
         - {name: name, in: path, required: true, description: Name or short name of a command, schema: {type: string}}
       responses:

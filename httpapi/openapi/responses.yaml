@@ -19,12 +19,12 @@
     Consistency:
       name: consistency
       in: query
-      description: "linearizable returns every write that was answered before the read."
+      description: "`linearizable` returns every write that was answered before the read."
       schema: {enum: [local, linearizable], default: local}
     MinRevision:
       name: min_revision
       in: query
-      description: "Wait until this member has applied this revision, for example that of an earlier response. If it has not within its --request-timeout, the code is unavailable."
+      description: "Wait until this member has applied this revision, for example that of an earlier response. If it has not within its --request-timeout, the code is `unavailable`."
       schema: {$ref: "#/components/schemas/Revision"}
     Limit:
       name: limit
@@ -44,22 +44,22 @@
     OwnerPart:
       name: owner
       in: query
-      description: "Only names with a holder, waiter or participant whose owner, or whose session's address or label host, has this part, in any case. For a barrier, the owner that closed it. Not with order."
+      description: "Only names with a holder, waiter or participant whose owner, or whose session's address or label `host`, has this part, in any case. For a barrier, the owner that closed it. Not with `order`."
       schema: {type: string, maxLength: 1024}
     LockOrder:
       name: order
       in: query
-      description: "waiting: the locks whose first waiter has waited longest. held: those held longest. Both leave out elections, and holds with the metadata lifetime=application. queue: those with the most waiters. Cannot be combined with after."
+      description: "`waiting`: the locks whose first waiter has waited longest. `held`: those held longest. Both leave out elections, and holds with the metadata `lifetime=application`. `queue`: those with the most waiters. Cannot be combined with `after`."
       schema: {type: string, enum: [waiting, held, queue]}
     AfterName:
       name: after
       in: query
-      description: "The field next of the previous page."
+      description: "The field `next` of the previous page."
       schema: {type: string, maxLength: 1024}
     AfterSession:
       name: after
       in: query
-      description: "The field next of the previous page."
+      description: "The field `next` of the previous page."
       schema: {$ref: "#/components/schemas/SessionID"}
     EventPrefix:
       name: prefix
@@ -177,7 +177,7 @@
     QueryIfToken:
       name: if_token
       in: query
-      description: "The write succeeds only while this token holds the lock in the parameter lock."
+      description: "The write succeeds only while this token holds the lock in the parameter `lock`."
       schema: {$ref: "#/components/schemas/Token"}
     QueryGuardLock:
       name: lock
@@ -187,17 +187,17 @@
     IfMatch:
       name: If-Match
       in: header
-      description: "The change succeeds only if the account has this ETag or, with *, exists."
+      description: "The change succeeds only if the account has this ETag or, with `*`, exists."
       schema: {type: string}
     IfNoneMatch:
       name: If-None-Match
       in: header
-      description: "With *, the change succeeds only if the account does not exist."
+      description: "With `*`, the change succeeds only if the account does not exist."
       schema: {type: string}
     QueryVersion:
       name: version
       in: query
-      description: "The write succeeds only if the data has this version. With none, it succeeds only if there is no value yet."
+      description: "The write succeeds only if the data has this version. With `none`, it succeeds only if there is no value yet."
       schema: {type: string, pattern: "^([0-9]{1,10}|none)$"}
 
   requestBodies:
@@ -228,12 +228,17 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings"}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
               mode: {$ref: "#/components/schemas/Mode"}
               lock_delay: {$ref: "#/components/schemas/LockDelay"}
-              reentrant: {type: boolean, default: false, description: "If true, this session and owner can acquire the lock again. It needs as many releases."}
+              reentrant:
+                type: boolean
+                default: false
+                description: >-
+                  `true` lets the same `session` (required) and `owner` take the lock again. Each acquire must set it,
+                  and needs its own release.
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
               wait: {$ref: "#/components/schemas/Wait"}
     Enqueue:
@@ -244,12 +249,17 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings"}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
               mode: {$ref: "#/components/schemas/Mode"}
               lock_delay: {$ref: "#/components/schemas/LockDelay"}
-              reentrant: {type: boolean, default: false, description: "If true, this session and owner can acquire the lock again. It needs as many releases."}
+              reentrant:
+                type: boolean
+                default: false
+                description: >-
+                  `true` lets the same `session` (required) and `owner` take the lock again. Each acquire must set it,
+                  and needs its own release.
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
     Release:
       content:
@@ -263,7 +273,7 @@
               token: {$ref: "#/components/schemas/Token"}
               request_id: {$ref: "#/components/schemas/RequestID"}
               force: {type: boolean, default: false, description: "Take the lock or the permits from their holder. No session is needed."}
-              reason: {$ref: "#/components/schemas/Text"}
+              reason: {$ref: "#/components/schemas/Text", description: "Why the release is forced. The holder receives it."}
     KeepAlive:
       content:
         application/json:
@@ -295,7 +305,7 @@
             properties:
               # include queue-fields as properties
               names: {$ref: "#/components/schemas/Names"}
-              labels: {$ref: "#/components/schemas/Strings"}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
               mode: {$ref: "#/components/schemas/Mode"}
@@ -332,7 +342,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings"}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               permits: {type: integer, minimum: 1, maximum: 2147483647, default: 1}
               limit: {$ref: "#/components/schemas/PermitLimit"}
@@ -345,7 +355,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings"}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               permits: {type: integer, minimum: 1, maximum: 2147483647, default: 1}
               limit: {$ref: "#/components/schemas/PermitLimit"}
@@ -365,7 +375,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings"}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/ElectionCompat"}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
@@ -380,7 +390,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings"}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/ElectionCompat"}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
@@ -407,7 +417,7 @@
               session: {$ref: "#/components/schemas/SessionID"}
               generation: {$ref: "#/components/schemas/Generation"}
               token: {$ref: "#/components/schemas/Token"}
-              candidate: {$ref: "#/components/schemas/Token"}
+              candidate: {$ref: "#/components/schemas/Token", description: "The token of the waiter that becomes the leader."}
 
   headers:
     Revision:

@@ -3,23 +3,51 @@ components:
     Revision: {type: integer, minimum: 0, maximum: 9007199254740991, description: Revision of the quorum's log.}
     Token: {type: integer, minimum: 1, maximum: 9007199254740991, description: A fencing token. It increases with every grant.}
     SessionID: {type: string, pattern: "^[0-9a-f]{16}$"}
-    Generation: {type: integer, minimum: 1, maximum: 9007199254740991, description: "Grows each time that the session is attached to another connection, such as a stream. Requests with an older generation are rejected."}
+    Generation:
+      type: integer
+      minimum: 1
+      maximum: 9007199254740991
+      description: >-
+        Grows whenever a connection, such as a stream, attaches the session. A request with another `generation` fails
+        with `session_moved`.
     Duration: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", examples: ["30s", "1m30s"]}
-    Wait: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$|^forever$", default: "0", description: "Duration of the wait. 0 tries once. forever is the longest wait that the server allows."}
+    Wait:
+      type: string
+      pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$|^forever$"
+      default: "0"
+      description: >-
+        How long the request waits. `"0"` tries once, and `"forever"` waits for the member's `--max-wait`.
     Name: {type: string, minLength: 1, maxLength: 1024, description: "A znode path without the leading slash."}
-    RequestID: {type: string, maxLength: 128, description: "Makes the request repeatable: while its hold, place in the queue or session exists, the same id returns it. Use a random one: without a session, an id that a request with another owner is using is a bad_request. In a release, the request_id of the acquire."}
+    RequestID:
+      type: string
+      maxLength: 128
+      description: >-
+        [Makes the request repeatable](retries.md): while its hold, place in the queue or session exists, the same id
+        returns it. Use a random one. Without `session`, clients of one account share these ids, as do all clients
+        without accounts. If two requests with one id give different `owner`s, the second gets `bad_request`. In a
+        release, it is the `request_id` of the acquire.
     Attempt: {type: integer, minimum: 1, maximum: 2147483647, description: "1 when a request_id is sent for the first time, then 2, 3 and so on. An attempt that arrives after its request has ended fails with request_ended."}
     Text: {type: string, maxLength: 1024}
     Permits: {type: integer, minimum: 1, maximum: 2147483647, description: "Permits held or requested. Absent for a lock."}
     PermitLimit: {type: integer, minimum: 1, maximum: 2147483647, description: Number of permits of the semaphore.}
-    Compat: {type: string, enum: ["", all], description: "With all, the request creates the aliases for kazoo clients at once."}
-    Mode: {type: string, enum: ["", read, write], description: "read shares the lock with other readers. write is exclusive, and can be downgraded to read. The default is exclusive, too."}
-    LockDelay: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Lock-delay: how long nobody can get the lock after its holder's session has expired. After a reader, other readers still can."}
+    Compat:
+      type: string
+      enum: ["", all]
+      description: >-
+        `"all"` [creates the aliases for kazoo at once](zookeeper-compatibility.md#kazoo-and-compatall). It is seldom
+        needed.
+    Mode: {type: string, enum: ["", read, write], description: "`read` shares the lock with other readers. `write` is exclusive, and can be downgraded to read. The default is exclusive, too."}
+    LockDelay: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Lock-delay: how long nobody can get the lock after its holder's session has expired. After a reader, other readers still can. The default is none."}
     Names: {type: array, items: {$ref: "#/components/schemas/Name"}, minItems: 1, maxItems: 100, uniqueItems: true}
     Count: {type: integer, minimum: 1, description: Number of releases that a reentrant hold needs.}
-    DeadlockMode: {type: string, enum: ["", refuse, report], description: "Handling of a wait that would close a cycle of waits. The default is a setting of the member."}
+    DeadlockMode:
+      type: string
+      enum: ["", refuse, report]
+      description: >-
+        Whether the member [refuses or reports](deadlocks.md#refuse-or-report) a wait that would close a cycle. The
+        default is a setting of the member.
     Expected: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Expected wait, estimated from the lock's recent holds. Absent if there are none, during a lock-delay, and once the holder has exceeded the usual time."}
-    ElectionCompat: {type: string, enum: ["", all, latch], description: "With all, the request creates the aliases for kazoo clients at once. latch is compatible with Curator's LeaderLatch instead of its LeaderSelector."}
+    ElectionCompat: {type: string, enum: ["", all, latch], description: "With `all`, the request creates the aliases for kazoo clients at once. `latch` is compatible with Curator's LeaderLatch instead of its LeaderSelector."}
     Value: {type: string, description: Value that the leader publishes.}
     Priority: {type: integer, minimum: 0, maximum: 1000000, default: 0, description: A leader with a lower priority is asked to hand over.}
     Warning: {type: string, description: "The requested ttl is outside the limits. A new session gets the nearest allowed one."}
@@ -47,12 +75,36 @@ components:
         labels: {$ref: "#/components/schemas/Strings"}
         one_shot: {type: boolean, description: "The session was opened for one hold, or one place in a double barrier, and is closed with it."}
         account: {type: string, description: Account of the client that opened the session.}
-        protocol: {enum: [rest, stream, zookeeper], description: "Protocol of the client that opened the session. Only GET returns this and the next six fields."}
-        address: {type: string, description: "Address of the client that opened the session, or that last attached it to a connection."}
-        client: {type: string, description: "The User-Agent of that client, or the client of its HELLO; at most 200 bytes."}
-        keepalive_age_ms: {type: integer, minimum: 0, description: Time since the leader received the last keepalive.}
-        keepalive_unknown: {type: string, description: Why keepalive_age_ms is absent. For people.}
-        silent_ms: {type: integer, minimum: 0, description: "Time since the leader took over, if it has received no keepalive since."}
+        protocol:
+          enum: [rest, stream, zookeeper]
+          description: >-
+            Protocol of the client that opened the session. Only `GET` returns it, like `address`, `client` and the
+            fields about keepalives.
+        address:
+          type: string
+          description: >-
+            The address of the client's connection, such as `"192.0.2.7:51234"`; behind a proxy, the proxy's. It follows
+            a stream or ZooKeeper client that reconnects. For REST, it is that of the request that opened the session.
+        client:
+          type: string
+          description: >-
+            The first 200 bytes of the `User-Agent`, or of a stream's `client`. ZooKeeper clients send none.
+        keepalive_age_ms:
+          type: integer
+          minimum: 0
+          description: >-
+            Time since the leader received the last keepalive. Opening the session, and each change in it, count as one.
+        keepalive_unknown:
+          type: string
+          description: >-
+            Why `keepalive_age_ms` is absent, for people: there is no leader, it does not answer within a second, or it
+            has received none since it took over.
+        silent_ms:
+          type: integer
+          minimum: 0
+          description: >-
+            Time since the leader took over, if it has received no keepalive since. The last keepalive is older than
+            that.
         expires_in_ms: {type: integer, minimum: 0, description: "The rest of the TTL. Without a keepalive, the session expires up to 1.5 s later."}
         opened: {$ref: "#/components/schemas/Time"}
         generation: {$ref: "#/components/schemas/Generation"}
@@ -81,7 +133,7 @@ components:
       additionalProperties: false
       properties:
         sessions: {type: array, items: {$ref: "#/components/schemas/Session"}}
-        next: {$ref: "#/components/schemas/SessionID", description: Value of after for the next page. Absent on the last page.}
+        next: {$ref: "#/components/schemas/SessionID", description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
 
     Hold:
@@ -100,7 +152,7 @@ components:
         deadline: {$ref: "#/components/schemas/Deadline"}
         deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
         position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
-        ahead: {type: integer, minimum: 1, description: "The same as position. Only for waiters."}
+        ahead: {type: integer, minimum: 1, description: "The same as `position`. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         ticket: {type: string, description: Identifies this place in the queue.}
         owner: {$ref: "#/components/schemas/Text"}
@@ -125,7 +177,7 @@ components:
       properties:
         name: {$ref: "#/components/schemas/Name"}
         token: {$ref: "#/components/schemas/Token", description: "Token of the released hold or waiter. For a handover, that of the new term."}
-        state: {enum: [released, held], description: "held if a reentrant hold needs more releases."}
+        state: {enum: [released, held], description: "`held` if a reentrant hold needs more releases."}
         count: {$ref: "#/components/schemas/Count"}
         repeated: {type: boolean, description: The lock had already been released.}
         revision: {$ref: "#/components/schemas/Revision"}
@@ -156,19 +208,28 @@ components:
         position: {type: integer, minimum: 0}
         mode: {enum: [read, write]}
         rests_until: {type: string, format: date-time, description: "End of the lock-delay after the session of the holder has expired."}
-        ahead: {type: integer, minimum: 1, description: "The same as position. Only for waiters."}
+        ahead: {type: integer, minimum: 1, description: "The same as `position`. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         owner: {type: string}
         value: {$ref: "#/components/schemas/Value", description: "Value of an election's candidate. Absent for ZooKeeper clients."}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
-        protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
-        door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
+        protocol:
+          enum: [rest, stream, zookeeper]
+          description: >-
+            Protocol that the client uses. A candidate with [only a value](zookeeper-compatibility.md#elections) has
+            none: read its session.
+        door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
-        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label lifetime=reservation."}
-        reserved_until: {type: string, format: date-time, description: "End of the reservation, unless it is renewed. Absent if it is not known."}
+        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label `lifetime=reservation`."}
+        reserved_until:
+          type: string
+          format: date-time
+          description: >-
+            The end of the reservation's TTL, in `GET /v1/locks/{name}` and in the lists of locks and names. A renewal
+            or a change of leader moves it. Absent if the leader does not answer within a second.
     SessionHold:
       description: "A lock, an election or permits that a session holds or waits for."
       type: object
@@ -183,23 +244,23 @@ components:
         permits: {$ref: "#/components/schemas/Permits"}
         position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
         mode: {enum: [read, write]}
-        ahead: {type: integer, minimum: 1, description: "The same as position. Only for waiters."}
+        ahead: {type: integer, minimum: 1, description: "The same as `position`. Only for waiters."}
         owner: {type: string}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
         protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
-        door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
+        door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
-        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label lifetime=reservation."}
+        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label `lifetime=reservation`."}
     SessionHolds:
       type: object
       required: [session, holds, total, revision]
       additionalProperties: false
       properties:
         session: {$ref: "#/components/schemas/SessionID"}
-        holds: {type: array, items: {$ref: "#/components/schemas/SessionHold"}, description: "At most limit entries."}
+        holds: {type: array, items: {$ref: "#/components/schemas/SessionHold"}, description: "At most `limit` entries."}
         total: {type: integer, minimum: 0, description: "Number of all holds and waits."}
         revision: {$ref: "#/components/schemas/Revision"}
     LockRow:
@@ -214,7 +275,7 @@ components:
         contenders: {type: integer, minimum: 0, description: "Number of holders and waiters."}
         waiting: {type: integer, minimum: 0, description: "Number of waiters."}
         match: {$ref: "#/components/schemas/Match"}
-        first_waiter: {$ref: "#/components/schemas/Contender", description: "The next holder. Only in lists with order."}
+        first_waiter: {$ref: "#/components/schemas/Contender", description: "The next holder. Only in lists with `order`."}
     Lock:
       type: object
       required: [name, state, contenders, waiters, revision]
@@ -223,10 +284,10 @@ components:
         name: {$ref: "#/components/schemas/Name"}
         state: {enum: [held, free, resting]}
         holder: {$ref: "#/components/schemas/Contender"}
-        holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "All readers, if there are several. At most limit entries."}
+        holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "All readers, if there are several. At most `limit` entries."}
         contenders: {type: integer, minimum: 0}
         waiting: {type: integer, minimum: 0}
-        waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In order. With the holders, at most limit entries."}
+        waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In order. With the holders, at most `limit` entries."}
         job: {$ref: "#/components/schemas/Job"}
         revision: {$ref: "#/components/schemas/Revision"}
     Job:
@@ -249,8 +310,8 @@ components:
       additionalProperties: false
       properties:
         locks: {type: array, items: {$ref: "#/components/schemas/LockRow"}}
-        next: {type: string, description: Value of after for the next page. Absent on the last page.}
-        more: {type: boolean, description: "Only in lists with order, which have no next page: the limit has cut the list."}
+        next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
+        more: {type: boolean, description: "Only in lists with `order`, which have no next page: the limit has cut the list."}
         revision: {$ref: "#/components/schemas/Revision"}
     Semaphore:
       type: object
@@ -262,8 +323,8 @@ components:
         in_use: {type: integer, minimum: 0, description: "Permits in use. Permits for which Curator clients still wait are included, so the number can exceed the limit."}
         holding: {type: integer, minimum: 0, description: Total number of holders.}
         waiting: {type: integer, minimum: 0, description: Total number of waiters.}
-        holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In the order of their grants. At most limit entries."}
-        waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In order. At most limit entries."}
+        holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In the order of their grants. At most `limit` entries."}
+        waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In order. At most `limit` entries."}
         revision: {$ref: "#/components/schemas/Revision"}
     LimitSet:
       type: object
@@ -291,7 +352,7 @@ components:
         session: {$ref: "#/components/schemas/SessionID"}
         owner: {type: string}
         protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
-        door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
+        door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         holds: {$ref: "#/components/schemas/Stand", description: "The lock for which the previous one in the chain waits. If the state is waiting, this one does not hold the lock, but is ahead in its queue."}
         waits: {$ref: "#/components/schemas/Stand", description: The lock for which this one waits.}
     Links: {type: array, items: {$ref: "#/components/schemas/Link"}}
@@ -321,7 +382,7 @@ components:
               cycle: {$ref: "#/components/schemas/Links"}
               actors: {type: integer, minimum: 2, description: Number of sessions and owners that wait for each other. The cycle contains some of them.}
               since: {type: string, format: date-time, description: Start of the latest wait in the cycle.}
-        total: {type: integer, minimum: 0, description: Total number of deadlocks. At most limit are listed.}
+        total: {type: integer, minimum: 0, description: Total number of deadlocks. At most `limit` are listed.}
         search_limit: {$ref: "#/components/schemas/SearchLimit"}
         revision: {$ref: "#/components/schemas/Revision"}
     Term:
@@ -362,16 +423,25 @@ components:
         state: {enum: [held, waiting, resting]}
         position: {type: integer, minimum: 0}
         mode: {enum: [read, write]}
-        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label lifetime=reservation."}
-        reserved_until: {type: string, format: date-time, description: "End of the reservation, unless it is renewed. Absent if it is not known."}
+        reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label `lifetime=reservation`."}
+        reserved_until:
+          type: string
+          format: date-time
+          description: >-
+            The end of the reservation's TTL, in `GET /v1/locks/{name}` and in the lists of locks and names. A renewal
+            or a change of leader moves it. Absent if the leader does not answer within a second.
         rests_until: {$ref: "#/components/schemas/Time"}
         ahead: {type: integer, minimum: 1, description: "Number of holders and waiters ahead. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         owner: {type: string}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
-        protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
-        door: {enum: [rest, stream, zookeeper], description: The same as protocol.}
+        protocol:
+          enum: [rest, stream, zookeeper]
+          description: >-
+            Protocol that the client uses. A candidate with [only a value](zookeeper-compatibility.md#elections) has
+            none: read its session.
+        door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
@@ -395,7 +465,7 @@ components:
         state: {enum: [leader, none]}
         leader: {$ref: "#/components/schemas/Candidate"}
         total: {type: integer, minimum: 0, description: Number of the leader and the candidates.}
-        candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "In order. With the leader, at most limit entries."}
+        candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "In order. With the leader, at most `limit` entries."}
         revision: {$ref: "#/components/schemas/Revision"}
     Observation:
       type: object
@@ -403,7 +473,7 @@ components:
       additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        state: {enum: [leader, none, unknown], description: "unknown means that this member does not know the leader."}
+        state: {enum: [leader, none, unknown], description: "`unknown` means that this member does not know the leader."}
         leader: {$ref: "#/components/schemas/Candidate"}
         asked: {$ref: "#/components/schemas/Candidate", description: A candidate with a higher priority that asks for leadership.}
         revision: {$ref: "#/components/schemas/Revision"}
@@ -421,7 +491,7 @@ components:
             properties:
               name: {$ref: "#/components/schemas/Name"}
               highest: {$ref: "#/components/schemas/Token"}
-        next: {type: string, description: Value of after for the next page. Absent on the last page.}
+        next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     Fence:
       type: object
@@ -454,8 +524,8 @@ components:
       additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        events: {type: array, items: {$ref: "#/components/schemas/Event"}, description: "The newest first. At most limit entries."}
-        complete: {type: boolean, description: "false if there are fewer events than limit, and the member may have forgotten older ones."}
+        events: {type: array, items: {$ref: "#/components/schemas/Event"}, description: "The newest first. At most `limit` entries."}
+        complete: {type: boolean, description: "`false` if there are fewer events than `limit`, and the member may have forgotten older ones."}
         revision: {$ref: "#/components/schemas/Revision"}
     Gap:
       type: object
@@ -510,46 +580,3 @@ components:
         cluster: {type: string, description: "Id of the cluster, the same at all members."}
         waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
         fix: {type: string, description: Advice if the member waits for others.}
-
-    Problem:
-      type: object
-      required: [type, title, status, code, detail]
-      additionalProperties: false
-      properties:
-        type: {type: string, pattern: "^urn:lockkeeper:problem:[a-z_]+$"}
-        title: {type: string}
-        status: {type: integer, minimum: 400, maximum: 599}
-        code:
-          enum: [bad_request, lock_held, in_use, no_permits, no_limit, limit_differs, too_many_permits, hold_lost, session_lost, not_held, stale_token, no_ticket, too_many_entries, request_ended, too_many_waiters, too_many_sessions, too_many_requests, too_many_waits, too_many_streams, too_many_connections, uncertain, unavailable, shutting_down, storage_full, quota_exceeded, session_moved, not_permitted, unauthenticated, no_account, old_members, not_a_lock, body_too_large, body_timeout, unsupported_media_type, cross_origin, upgrade_required, unknown_route, method_not_allowed, deadlock, internal, barrier_closed, barrier_count, not_a_barrier, too_many_participants, not_holder, bad_version, no_value, not_a_value, no_candidate, no_member, loses_quorum, member_exists, learner_exists, learner_behind, not_a_learner, cannot_lead, defrag_running, snapshot_running]
-        detail: {type: string}
-        field: {type: string, description: The invalid field or parameter.}
-        fix: {type: string, description: How to correct the request.}
-        name: {type: string, description: "Name of the lock, semaphore, fence or other object."}
-        account: {type: string, description: The client's account.}
-        needs: {$ref: "#/components/schemas/Role", description: The lowest role that may do this.}
-        holder: {$ref: "#/components/schemas/Contender"}
-        position: {type: integer, minimum: 0, description: Number of holders and waiters ahead.}
-        ahead: {type: integer, minimum: 0, description: Number of holders and waiters ahead.}
-        expected_wait: {$ref: "#/components/schemas/Expected"}
-        cycle: {$ref: "#/components/schemas/Links"}
-        token: {$ref: "#/components/schemas/Token"}
-        highest: {$ref: "#/components/schemas/Token", description: The highest token that the fence has seen.}
-        permits: {type: integer, minimum: 1, description: Number of requested permits.}
-        limit: {type: integer, minimum: 0, description: Number of permits of the semaphore.}
-        in_use: {type: integer, minimum: 0, description: Number of permits in use.}
-        waiting: {type: integer, minimum: 0, description: Number of waiters.}
-        session: {$ref: "#/components/schemas/SessionID"}
-        cause: {enum: [expired, closed, unknown, forced, deleted], description: Why the hold or the session ended.}
-        reason: {type: string, description: Reason of a forced release.}
-        routes: {type: array, items: {type: string}}
-        allow: {type: string}
-        owner: {type: string, description: The owner given when the barrier was closed.}
-        since: {$ref: "#/components/schemas/Time"}
-        count: {type: integer, minimum: 1, description: "Number of participants that open the double barrier. For barrier_count, the number that the others gave."}
-        participants: {type: integer, minimum: 0, description: Number of participants at the double barrier.}
-        version: {type: integer, minimum: 0, description: The current version of the data.}
-        voters: {type: integer, minimum: 0, description: Number of voters after the change.}
-        need: {type: integer, minimum: 0, description: Number of voters that must respond.}
-        answering: {type: array, items: {type: string}, description: Voters that respond.}
-        silent: {type: array, items: {type: string}, description: Voters that do not respond.}
-        revision: {$ref: "#/components/schemas/Revision"}

@@ -24,8 +24,8 @@
       tags: [semaphores]
       summary: Set the number of permits
       description: |
-        A higher limit grants permits to waiters immediately. A lower one takes no permits back, but
-        grants none until enough are released.
+        A higher limit grants permits to waiters immediately. A lower one takes no permits back, but grants none until
+        enough are released. It [can block the queue](guarantees.md#what-is-not-promised).
       parameters:
         - {$ref: "#/components/parameters/QueryPermitLimit"}
       requestBody: {$ref: "#/components/requestBodies/SetLimit"}

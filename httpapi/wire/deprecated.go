@@ -22,7 +22,7 @@ const (
 	CauseUnknown = "unknown"
 )
 
-// Deprecated: New versions add kinds of events. docs/http-api.md lists the values of [Frame.Event].
+// Deprecated: New versions add kinds of events. docs/http-api-reference.md lists the values of [Frame.Event].
 const (
 	EventAcquired = "acquired"
 	EventReleased = "released"

@@ -1,0 +1,311 @@
+# The values of a Problem's code. exit is the exit code of commands that run no program.
+x-errors:
+  bad_request:
+    status: 400
+    exit: 2
+    meaning: "`field` is wrong; `fix` corrects it"
+    remedy: "Fix the client"
+  cross_origin:
+    status: 403
+    exit: 1
+    meaning: >-
+      a page of another site sent the request, or a browser used a DNS name that `--browser-hosts` does not allow.
+      Deno's `fetch` and native macOS and iOS apps count as browsers
+    remedy: >-
+      A [proxy](proxy.md) must keep the header `Host` with its port. Use an IP address or TLS, or add the member's DNS
+      name to `--browser-hosts`
+  unauthenticated:
+    status: 401
+    exit: 1
+    meaning: "the listener asks for an [account](#accounts); see `fix`"
+    remedy: >-
+      Give the client a valid secret. `lockkeeper account rotate NAME` creates one, but the account's other secrets then
+      expire after 24 hours
+  not_permitted:
+    status: 403
+    exit: 1
+    meaning: "the `account` lacks the role in `needs`, or a ZooKeeper ACL forbids it"
+    remedy: "With `needs`, follow the `fix`. Otherwise run `zkCli.sh getAcl /path`, and ask the ACL's owner"
+  unknown_route:
+    status: 404
+    exit: 3
+    meaning: "no such path; `routes` lists all"
+    remedy: "Compare versions with `lockkeeper doctor`"
+  no_ticket:
+    status: 404
+    exit: 3
+    meaning: "the place in the queue is gone"
+    remedy: "Join the queue again"
+  no_value:
+    status: 404
+    exit: 3
+    meaning: "no such znode"
+    remedy: "Check the name"
+  no_candidate:
+    status: 404
+    exit: 3
+    meaning: "the candidate no longer waits"
+    remedy: "Choose a candidate from `lockkeeper leader NAME`"
+  no_member:
+    status: 404
+    exit: 3
+    meaning: "no such member"
+    remedy: "Use a name or id from the list. If you repeated `member remove`, the first attempt succeeded"
+  no_account:
+    status: 404
+    exit: 3
+    meaning: "no such account"
+    remedy: "See `lockkeeper account list`"
+  method_not_allowed:
+    status: 405
+    exit: 1
+    meaning: "see `allow` and `fix`"
+    remedy: "Fix the client"
+  body_timeout:
+    status: 408
+    exit: 1
+    meaning: "the body arrived too slowly"
+    remedy: "Check the client's network, or raise `--read-timeout`"
+  old_members:
+    status: 409
+    exit: 1
+    meaning: >-
+      accounts cannot be created, or fences deleted, yet: a member is down, or
+      [too old](upgrading-older.md#until-the-cluster-uses-format-3)
+    remedy: "Start and [upgrade](upgrading.md) all members, and wait a minute"
+  not_held:
+    status: 409
+    exit: 3
+    meaning: "the session neither holds nor waits for the lock; with `force`: no session does"
+    remedy: "After a release, nothing. Otherwise stop working"
+  deadlock:
+    status: 409
+    exit: 7
+    meaning: "the wait would close the [`cycle`](deadlocks.md#detection)"
+    remedy: "[Take locks in one order](runbook.md#programs-wait-for-each-other)"
+  session_moved:
+    status: 409
+    exit: 1
+    meaning: "the session has another `generation`"
+    remedy: "Give each process its own session"
+  not_a_lock:
+    status: 409
+    exit: 1
+    meaning: "an ephemeral znode is in the lock's path"
+    remedy: "Use another name"
+  not_holder:
+    status: 409
+    exit: 1
+    meaning: "`token` does not hold the lock; `holder` does, if any"
+    remedy: "Stop working. Do not repeat the [guarded write](guarded-writes.md) without its token"
+  not_a_value:
+    status: 409
+    exit: 1
+    meaning: "the path cannot store [data](#data)"
+    remedy: "Use another name"
+  not_a_barrier:
+    status: 409
+    exit: 1
+    meaning: "the znode has another use"
+    remedy: "Use another name"
+  barrier_count:
+    status: 409
+    exit: 1
+    meaning: "the others wait for `count` participants"
+    remedy: "Use one `--count` for all participants"
+  loses_quorum:
+    status: 409
+    exit: 8
+    meaning: "too few of the remaining `voters` respond; see `need`, `answering`, `silent`"
+    remedy: "Start the unreachable voters, or add a member. [Avoid `--force`](runbook.md#first)"
+  member_exists:
+    status: 409
+    exit: 1
+    meaning: "a member has this address"
+    remedy: "First `lockkeeper member remove` the old one at that address"
+  learner_exists:
+    status: 409
+    exit: 1
+    meaning: "another learner is catching up"
+    remedy: "Wait until it votes. If it never will, `lockkeeper member remove` it"
+  learner_behind:
+    status: 409
+    exit: 1
+    meaning: "the learner is behind, not running, or cannot read the storage format"
+    remedy: "Start the learner, with the version of the others, and wait. `--force` does not help"
+  not_a_learner:
+    status: 409
+    exit: 1
+    meaning: "the member already votes"
+    remedy: "Nothing"
+  cannot_lead:
+    status: 409
+    exit: 1
+    meaning: "the member is a learner, does not respond, or cannot read the storage format"
+    remedy: >-
+      Choose a voter that answers, and [upgrade it](runbook.md#a-members-version-is-too-old) if needed. After `defrag`,
+      no other voter took over from the cluster's leader: wait until they have caught up, and repeat it
+  defrag_running:
+    status: 409
+    exit: 1
+    meaning: "the database is being rewritten"
+    remedy: "Wait. Do not restart the member"
+  snapshot_running:
+    status: 409
+    exit: 1
+    meaning: "a snapshot is being read"
+    remedy: "Wait until `lockkeeper snapshot save` or the transfer to a lagging member ends"
+  no_limit:
+    status: 409
+    exit: 1
+    meaning: "the semaphore needs a `limit` first"
+    remedy: "Set it: `lockkeeper lock NAME --permits 1 --limit 4 -- true`"
+  limit_differs:
+    status: 409
+    exit: 1
+    meaning: "the semaphore has another `limit`"
+    remedy: "Use one limit in all programs"
+  too_many_permits:
+    status: 409
+    exit: 1
+    meaning: "more permits than the `limit`"
+    remedy: "Ask for fewer, or raise the semaphore's limit"
+  request_ended:
+    status: 409
+    exit: 1
+    meaning: >-
+      the request with this `request_id` [is over](retries.md#why-attempts-have-numbers), or has lost one of several
+      locks
+    remedy: "Release by that id, and acquire with a new one"
+  too_many_entries:
+    status: 409
+    exit: 1
+    meaning: "a reentrant lock would exceed `--max-reentrant`"
+    remedy: "Fix the client that never releases it, or raise the limit"
+  session_lost:
+    status: 410
+    exit: 3
+    meaning: "the session and its locks are gone; `cause`: `expired`, `closed` or `unknown`"
+    remedy: "Open a new session. [Was the client paused?](runbook.md#a-holder-is-paused-past-its-ttl)"
+  hold_lost:
+    status: 410
+    exit: 3
+    meaning: "the hold was taken away; `cause` and `reason` as in [events](#events)"
+    remedy: "Stop working, and acquire again"
+  stale_token:
+    status: 412
+    exit: 1
+    meaning: "the fence has seen a higher token, `highest`"
+    remedy: "Stop working. Do not reset the fence"
+  bad_version:
+    status: 412
+    exit: 1
+    meaning: "the value or account has another `version`, does not exist, or exists already"
+    remedy: "Read again"
+  body_too_large:
+    status: 413
+    exit: 2
+    meaning: "the body exceeds its limit (the connection then closes), or the change is too large for the replicated log"
+    remedy: "Send less, or raise `--max-body-bytes` or `--max-value-bytes`"
+  unsupported_media_type:
+    status: 415
+    exit: 1
+    meaning: "the content type is not JSON"
+    remedy: "Send `Content-Type: application/json`"
+  no_permits:
+    status: 423
+    exit: 4
+    meaning: "too few permits are free: `in_use`, `limit`, `waiting`"
+    remedy: "Wait, unless [a holder is dead](runbook.md#a-holder-dies)"
+  lock_held:
+    status: 423
+    exit: 4
+    meaning: "others have the lock: `holder`, `position`, `ahead`, `expected_wait`"
+    remedy: "Wait, unless [the holder is dead](runbook.md#a-holder-dies)"
+  barrier_closed:
+    status: 423
+    exit: 4
+    meaning: "the barrier is still closed: `owner`, `since`; a double barrier: `count`, `participants`"
+    remedy: "Ask the `owner`, or run `lockkeeper barrier remove NAME`. For a double barrier, start the missing participants"
+  in_use:
+    status: 423
+    exit: 4
+    meaning: "the [stored name](#stored-names) is in use, has just changed, or is the end of a gap that is not over"
+    remedy: "Leave the name, or delete it when its clients are done"
+  upgrade_required:
+    status: 426
+    exit: 1
+    meaning: "the path needs a [WebSocket](stream.md)"
+    remedy: "Let WebSockets through the [proxy](proxy.md) that drops `Upgrade`"
+  too_many_waiters:
+    status: 429
+    exit: 1
+    meaning: "the queue has reached `--max-waiters` or `max_queue`"
+    remedy: "[Is the holder dead?](runbook.md#a-holder-dies) Otherwise raise the limit"
+  too_many_sessions:
+    status: 429
+    exit: 1
+    meaning: "above `--max-sessions`, or the [account's share](security-reference.md#sharing-limits-between-accounts) of it"
+    remedy: "Close sessions, shorten TTLs, or raise the limit"
+  too_many_participants:
+    status: 429
+    exit: 1
+    meaning: "above `--max-participants`"
+    remedy: "Check who enters the barrier, or raise the limit"
+  too_many_requests:
+    status: 429
+    exit: 1
+    meaning: "[too many in progress](capacity.md#overload) for a second; nothing was done. Keepalives never get it"
+    remedy: "[Is the disk slow?](runbook.md#the-disk-is-slow)"
+  too_many_waits:
+    status: 429
+    exit: 1
+    meaning: "the request would have to wait, but this member's `--max-waiting`, or the account's share of it, is reached"
+    remedy: "Ask another member, or raise the limit"
+  too_many_streams:
+    status: 429
+    exit: 1
+    meaning: "this member has too many streams"
+    remedy: "Ask another member. Use one stream per process, or raise `--max-streams` or `--max-event-streams`"
+  internal:
+    status: 500
+    exit: 1
+    meaning: "a fault in the member"
+    remedy: "Report it, with the member's ERROR log lines"
+  uncertain:
+    status: 503
+    exit: 6
+    meaning: "the outcome is unknown"
+    remedy: "After a command, check the result before you repeat it. Repeat an HTTP request with the same `request_id`"
+  unavailable:
+    status: 503
+    exit: 5
+    meaning: >-
+      no quorum or leader in time, the member has not reached `min_revision`, or a JWT needs a key that its
+      [issuer](security.md#jwts-and-kubernetes-service-accounts) does not provide; nothing was done
+    remedy: >-
+      If it lasts, check [the quorum](runbook.md#the-quorum-is-lost) and
+      [the member](runbook.md#lockkeepermemberstalled). Check that `min_revision` is from this cluster. For a JWT, read
+      the members' logs
+  shutting_down:
+    status: 503
+    exit: 5
+    meaning: "the member is stopping; nothing was done"
+    remedy: "List every member in `--endpoints`, or give a name with all their addresses"
+  too_many_connections:
+    status: 503
+    exit: 5
+    meaning: "above `--max-conns`"
+    remedy: "[Reuse connections](runbook.md#lockkeeperconnectionsrefused), or raise the limit"
+  storage_full:
+    status: 507
+    exit: 1
+    meaning: >-
+      the [storage](capacity.md#storage-limits) is full, and `detail` names the limit; deletes, releases, closes and
+      keepalives still work
+    remedy: "[Make room](runbook.md#the-disk-runs-full)"
+  quota_exceeded:
+    status: 507
+    exit: 1
+    meaning: "a ZooKeeper quota forbids it"
+    remedy: "`zkCli.sh listquota /path`. Remove znodes, or raise the quota"
