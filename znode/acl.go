@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 )
 
 // A Perm is a set of permission bits, as in ZooKeeper.
@@ -156,7 +155,7 @@ func validID(scheme, id string) bool {
 		_, ok := parseNet(id)
 		return ok
 	case "x509":
-		return id == "" || distinguishedName().MatchString(id)
+		return id == "" || distinguishedName.MatchString(id)
 	case AccountScheme:
 		return id != ""
 	}
@@ -166,9 +165,7 @@ func validID(scheme, id string) bool {
 // distinguishedName matches names such as "CN=billing,O=acme", with the attributes that Java knows by name, or their
 // numbers. It does not check escapes. An entry matches a certificate only if it is written as ZooKeeper writes the
 // certificate's name: without spaces after commas.
-var distinguishedName = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^` + attribute + `(?:[,;+]` + attribute + `)*$`)
-})
+var distinguishedName = regexp.MustCompile(`^` + attribute + `(?:[,;+]` + attribute + `)*$`)
 
 const attribute = `\s*(?i:CN|C|L|ST?|OU?|T|IP|STREET|DC|DNQ(?:UALIFIER)?|SURNAME|GIVENNAME|INITIALS|GENERATION|EMAIL(?:ADDRESS)?|UID|` +
 	`SERIALNUMBER|(?:OID\.)?[0-2](?:\.\d+)+)\s*=(?:"(?:[^"\\]|\\.)*"|[^"\\,+;<>]|\\.)*`

@@ -6,21 +6,18 @@ import (
 	"io"
 	"regexp"
 	"strings"
-	"sync"
 )
 
 // credentials match the texts that have the form of a credential, also if a message has cut off their end. The groups
 // match the text around the credential, which stays.
-var credentials = sync.OnceValue(func() []*regexp.Regexp {
-	return []*regexp.Regexp{
-		regexp.MustCompile(`(lk_[\w.-]+?_)(?:[A-Z2-7]{16,}|[a-z2-7]{52})`),                 // the secret of an account
-		regexp.MustCompile(`()\beyJ[\w-]{10,}\.[\w.-]*`),                                   // a JWT
-		regexp.MustCompile(`()-----BEGIN [A-Z ]*PRIVATE KEY-----(?:[\w\s+/=:,-]|\\[nr])*`), // a key in PEM
-		regexp.MustCompile(`()\bLS0tLS1CRUdJTi[\w+/=]+`),                                   // PEM in Base64, as in a Secret of Kubernetes
-		regexp.MustCompile(`(\w:)[A-Za-z0-9+/]{27}=`),                                      // the digest of a ZooKeeper user
-		regexp.MustCompile(`(://[^\s/:"]*:)(?:[^\s/"]|\\")+(@)`),                           // the password in a URL
-	}
-})
+var credentials = []*regexp.Regexp{
+	regexp.MustCompile(`(lk_[\w.-]+?_)(?:[A-Z2-7]{16,}|[a-z2-7]{52})`),                 // the secret of an account
+	regexp.MustCompile(`()\beyJ[\w-]{10,}\.[\w.-]*`),                                   // a JWT
+	regexp.MustCompile(`()-----BEGIN [A-Z ]*PRIVATE KEY-----(?:[\w\s+/=:,-]|\\[nr])*`), // a key in PEM
+	regexp.MustCompile(`()\bLS0tLS1CRUdJTi[\w+/=]+`),                                   // PEM in Base64, as in a Secret of Kubernetes
+	regexp.MustCompile(`(\w:)[A-Za-z0-9+/]{27}=`),                                      // the digest of a ZooKeeper user
+	regexp.MustCompile(`(://[^\s/:"]*:)(?:[^\s/"]|\\")+(@)`),                           // the password in a URL
+}
 
 // Text returns text with "[hidden]" in place of each credential.
 func Text(text string) string {
@@ -29,7 +26,7 @@ func Text(text string) string {
 		!strings.Contains(text, "LS0t") && !strings.ContainsAny(text, "=@") {
 		return text
 	}
-	for _, c := range credentials() {
+	for _, c := range credentials {
 		text = c.ReplaceAllString(text, "${1}[hidden]${2}")
 	}
 	return text

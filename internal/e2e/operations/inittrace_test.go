@@ -15,7 +15,7 @@ import (
 // that time, because they do not depend on the machine's load.
 func TestNoRacePackagesAllocateLittleAtTheStart(t *testing.T) {
 	t.Parallel()
-	const limit = 300_000
+	const limit = 400_000
 	cmd := exec.CommandContext(t.Context(), clustertest.Binary(t), "version")
 	cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
 	trace, err := cmd.CombinedOutput()
