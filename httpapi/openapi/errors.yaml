@@ -71,7 +71,7 @@ x-errors:
     exit: 1
     meaning: >-
       accounts cannot be created, or fences deleted, yet: a member is down, or
-      [too old](upgrading-older.md#until-the-cluster-uses-format-3)
+      [too old](../CHANGELOG.md#until-the-cluster-uses-format-3)
     remedy: "Start and [upgrade](upgrading.md) all members, and wait a minute"
   not_held:
     status: 409
@@ -97,7 +97,7 @@ x-errors:
     status: 409
     exit: 1
     meaning: "`token` does not hold the lock; `holder` does, if any"
-    remedy: "Stop working. Do not repeat the [guarded write](guarded-writes.md) without its token"
+    remedy: "Stop working. Do not repeat the [guarded write](fencing.md#guarded-writes) without its token"
   not_a_value:
     status: 409
     exit: 1

@@ -193,7 +193,7 @@ paths:
       summary: Get a lock
       description: |
         Returns the holder and the waiters, in order. An unused lock is free. `holders` appears if readers share it, and
-        `job` if the name is a [scheduled job](run-under-a-lock.md#the-last-run).
+        `job` if the name is a [scheduled job](jobs.md#the-last-run).
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"

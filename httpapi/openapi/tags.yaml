@@ -57,7 +57,7 @@ tags:
     description: |
       A name can store a value: the bytes of its znode.
 
-      - **Conditions.** With `lock` and `if_token`, a [write is guarded](guarded-writes.md). With `version`, the data
+      - **Conditions.** With `lock` and `if_token`, a [write is guarded](fencing.md#guarded-writes). With `version`, the data
         must have that version. With `version=none`, `PUT` only creates the value. A held lock does not stop other
         clients from overwriting data of the same name.
       - **Conditions belong in the query.** In the body of a `DELETE`, or in `If-Match` or `If-None-Match`, they get
