@@ -1,4 +1,14 @@
 // Package damage finds damage in a database file, and words the error of a member that cannot read its data directory.
+//
+// The reason after "may be damaged" says which file is affected. The remedy is the same for all:
+//
+//   - "database: …" and "read the tree: …": member/snap/db is damaged or truncated.
+//   - "log: …" and "the log in member/wal is missing": a file in member/wal is damaged or missing.
+//   - "the database is missing or older than the log": member/snap/db was deleted, emptied or replaced by a copy.
+//   - "the log is incomplete or older than the database": member/wal has lost its end, or was replaced by a copy.
+//
+// A member needs neither member/snap/*.snap nor member/db.checksum. It rebuilds an older database if its log still has all
+// later entries.
 package damage
 
 import (

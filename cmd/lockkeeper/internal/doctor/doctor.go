@@ -1,4 +1,20 @@
 // Package doctor asks the members of a cluster to measure themselves, and finds problems in their answers.
+//
+// The checks report these problems:
+//
+//   - reach, versions: a member does not answer; members run different versions.
+//   - start: a member without data waits for others.
+//   - progress, ready: a member is stalled; its /readyz fails.
+//   - cluster: the endpoints belong to different clusters. Nothing else is then compared.
+//   - quorum, leader: a voter cannot reach another; members know no leader, or different ones.
+//   - link: a member runs, but its --peer-listen does not answer another member, or large packets to it are lost.
+//   - clocks: clocks differ by more than 1 s.
+//   - disk: the median fsync takes longer than --heartbeat, or the slowest longer than half of --election. A median above
+//     10 ms is a note.
+//   - free disk: less than --min-free-disk is free. Less than twice that is a note.
+//   - database: the data exceeds --max-database-bytes. More than 80 % of it, or much unused space in the file, is a note.
+//   - time-outs: --election is below ten round trips to another member, --heartbeat below one, or members have different values.
+//   - lag: a member still has to apply more than 5,000 revisions.
 package doctor
 
 import (
