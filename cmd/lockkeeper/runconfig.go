@@ -12,6 +12,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -118,7 +119,21 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 	}
 	fs.StringVar(&c.onLost, "on-lost", "", onLostUsage)
 	fs.StringVar(&c.Events, "events", "", eventsUsage)
+	c.bindGuardWarning(fs)
 	c.members.bindConnect(fs)
+}
+
+// bindGuardWarning makes --quiet the flag that hides the portable guard's warning. 'barrier enter' has the flag only for
+// that. It accepts it on Linux too, so that a script from a Mac runs there.
+func (c *runConfig) bindGuardWarning(fs *pflag.FlagSet) {
+	const usage = "do not warn that this system is only for development"
+	switch {
+	case c.Barrier != nil:
+		fs.BoolVar(&c.Quiet, "quiet", false, usage)
+		fs.Lookup("quiet").Hidden = !supervise.Portable
+	case supervise.Portable:
+		fs.Lookup("quiet").Usage += ", and " + usage
+	}
 }
 
 // load reads the arguments and checks the flags.

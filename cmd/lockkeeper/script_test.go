@@ -17,6 +17,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
@@ -45,6 +46,7 @@ func TestScript(t *testing.T) {
 			env.Setenv("GORACE", "atexit_sleep_ms=20 "+os.Getenv("GORACE"))
 			return nil
 		},
+		Condition: condition,
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits":     exits,
 			"hup":       sendSignal(syscall.SIGHUP),
@@ -55,6 +57,14 @@ func TestScript(t *testing.T) {
 			"waitready": waitReady,
 		},
 	})
+}
+
+// condition evaluates "[portable]", which is true with the guard of macOS.
+func condition(name string) (bool, error) {
+	if name != "portable" {
+		return false, fmt.Errorf("unknown condition %q", name)
+	}
+	return supervise.Portable, nil
 }
 
 // noRace is the command "norace". After it, "lockkeeper" is the binary in LK_TEST_PROGRAM, if that variable is set. It is

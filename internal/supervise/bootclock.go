@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && !portableguard
 
 package supervise
 
@@ -12,6 +12,9 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
+
+// Now reads the clock of [Command.Deadline]: the time since the machine started, which is the same in all processes.
+func Now() time.Duration { return clock.Boot() }
 
 // A bootClock measures the time since the machine started, and has an alarm. Unlike Go's own timers, the clock and
 // the alarm also run while the machine is suspended.
@@ -32,7 +35,7 @@ func newBootClock() (*bootClock, error) {
 	return c, nil
 }
 
-func (c *bootClock) now() time.Duration { return clock.Boot() }
+func (c *bootClock) now() time.Duration { return Now() }
 
 func (c *bootClock) alarm() <-chan struct{} { return c.wake }
 

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin
 
 package supervise
 
@@ -29,9 +29,6 @@ const (
 	// killTimeout limits the wait for processes that were sent SIGKILL because their guard is gone.
 	killTimeout = 5 * time.Second
 )
-
-// selfPath is the running program, even if its file has been replaced.
-const selfPath = "/proc/self/exe"
 
 // ErrGuardGone reports that the guard has ended or does not read calls.
 var ErrGuardGone = errors.New("the guard is gone")
@@ -65,7 +62,11 @@ var starting sync.Mutex
 func startGuard(stdin, stdout *os.File, args ...string) (*Guard, error) {
 	starting.Lock()
 	defer starting.Unlock()
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	program, err := executable()
+	if err != nil {
+		return nil, fmt.Errorf("start the guard: %w", err)
+	}
+	pair, err := socketPair()
 	if err != nil {
 		return nil, socketError(err)
 	}
@@ -77,7 +78,7 @@ func startGuard(stdin, stdout *os.File, args ...string) (*Guard, error) {
 	}
 	defer unix.Close(theirs)
 	// No context: the guard decides when the command ends.
-	cmd := exec.CommandContext(context.Background(), selfPath, append(args, strconv.Itoa(theirs))...)
+	cmd := exec.CommandContext(context.Background(), program, append(args, strconv.Itoa(theirs))...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, os.Stderr
 	// Signals to the caller's group must not reach the guard. But a group whose leader is outside this pid namespace has
@@ -112,6 +113,9 @@ func (g *Guard) read() {
 			return
 		}
 		switch r.Kind {
+		case announced:
+			g.pgid.Store(int64(r.PID))
+			continue
 		case Started:
 			g.pgid.Store(int64(r.PID))
 		case Gone, Failed:
@@ -187,6 +191,9 @@ func (g *Guard) Close(ctx context.Context) error {
 		defer setSubreaper(false)
 	}
 	if pgid := int(g.pgid.Load()); pgid != 0 {
+		if Portable {
+			reclaimTerminal(pgid) // now, because macOS forgets which group had the terminal when that group ends
+		}
 		defer reclaimTerminal(pgid)
 	}
 	if g.running.Load() && !g.killOrphans() {
@@ -237,7 +244,7 @@ func (g *Guard) killGroup() {
 	if pgid == 0 {
 		return
 	}
-	if err := unix.Kill(-pgid, unix.SIGKILL); errors.Is(err, unix.ESRCH) {
+	if err := unix.Kill(-pgid, unix.SIGKILL); groupHasEnded(pgid, err) {
 		g.pgid.Store(0) // the kernel may reuse the number
 	}
 }

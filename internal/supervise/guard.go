@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin
 
 package supervise
 
@@ -15,7 +15,7 @@ type alarmClock interface {
 	now() time.Duration
 	// set sets the alarm to a time of that clock, which may be past, or turns it off with [never].
 	set(at time.Duration) error
-	// alarm returns the channel that receives a value when the alarm's time has come.
+	// alarm returns the channel that receives a value when the alarm's time has come, or earlier.
 	alarm() <-chan struct{}
 }
 

@@ -29,9 +29,9 @@ func WithGuard(ctx context.Context, subcommand string) context.Context {
 	return context.WithValue(ctx, guardKey{}, subcommand)
 }
 
-// GuardOf returns the subcommand of [WithGuard], or "" if this program has none. Only Linux has guards.
+// GuardOf returns the subcommand of [WithGuard], or "" if this program has none. The sidecar's hooks have guards only on Linux.
 func GuardOf(ctx context.Context) string {
-	if runtime.GOOS != "linux" {
+	if runtime.GOOS != "linux" || Portable {
 		return ""
 	}
 	subcommand, _ := ctx.Value(guardKey{}).(string)

@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
@@ -25,7 +24,7 @@ const testTimeout = poll.Timeout
 func shellCommand(script string, args ...string) Command {
 	return Command{
 		Path: "/bin/sh", Args: append([]string{"sh", "-c", script, "sh"}, args...), Env: os.Environ(),
-		Deadline: clock.Boot() + time.Hour, Grace: 10 * time.Second, Margin: 100 * time.Millisecond,
+		Deadline: Now() + time.Hour, Grace: 10 * time.Second, Margin: 100 * time.Millisecond,
 	}
 }
 
@@ -141,7 +140,7 @@ func TestTimedOverdueGroupEndsBeforeTheDeadline(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	c := shellCommand(`trap '' TERM; sh -c "trap '' TERM; echo \$\$ > $1/inner; while :; do sleep 1; done" & echo $$ > "$1"/outer; wait; while :; do sleep 1; done`, dir)
-	c.Deadline, c.Grace, c.Margin = clock.Boot()+6*time.Second, time.Second, time.Second
+	c.Deadline, c.Grace, c.Margin = Now()+6*time.Second, time.Second, time.Second
 	g := start(t, c)
 	nextReport(t, g, Started)
 	inner := waitForFile(t, dir+"/inner")[0]
@@ -152,7 +151,7 @@ func TestTimedOverdueGroupEndsBeforeTheDeadline(t *testing.T) {
 		t.Errorf("report = %+v; want SIGKILL", r)
 	}
 	nextReport(t, g, Gone)
-	left := c.Deadline - clock.Boot()
+	left := c.Deadline - Now()
 	if t.Logf("ended %v before the deadline", left); left <= 0 {
 		t.Error("the group ended after its deadline")
 	}
@@ -162,7 +161,7 @@ func TestTimedOverdueGroupEndsBeforeTheDeadline(t *testing.T) {
 func TestStoppedCommandEndsBeforeTheDeadline(t *testing.T) {
 	t.Parallel()
 	c := shellCommand(`kill -STOP $$; exit 0`)
-	c.Deadline, c.Grace, c.Margin = clock.Boot()+5*time.Second, time.Second, time.Second
+	c.Deadline, c.Grace, c.Margin = Now()+5*time.Second, time.Second, time.Second
 	g := start(t, c)
 	nextReport(t, g, Started)
 	if r := nextReport(t, g, Stopped); r.Signal != syscall.SIGSTOP {
@@ -201,7 +200,9 @@ func TestCommandEndsWhenTheGuardIsKilled(t *testing.T) {
 	if err := g.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	waitForExit(t, outer, testTimeout) // the kernel kills it when the guard dies
+	if !Portable {
+		waitForExit(t, outer, testTimeout) // the kernel kills it when the guard dies
+	}
 	for range g.Reports() {
 		t.Error("report after the guard was killed")
 	}
@@ -210,6 +211,7 @@ func TestCommandEndsWhenTheGuardIsKilled(t *testing.T) {
 	if err := g.Close(ctx); err != nil {
 		t.Error(err)
 	}
+	waitForExit(t, outer, time.Second)
 	waitForExit(t, inner, time.Second)
 }
 
@@ -255,7 +257,7 @@ func runCaller(dir string) {
 		return
 	}
 	c := shellCommand(ignoresTerm, dir)
-	c.Deadline, c.Grace, c.Margin = clock.Boot()+3*time.Second, 500*time.Millisecond, 500*time.Millisecond
+	c.Deadline, c.Grace, c.Margin = Now()+3*time.Second, 500*time.Millisecond, 500*time.Millisecond
 	_ = g.Run(c)
 	fmt.Println(int64(c.Deadline))
 	for range g.Reports() {
@@ -292,7 +294,7 @@ func TestTimedCommandEndsWhenTheCallerDiesOrStops(t *testing.T) {
 			begun := time.Now()
 			waitForExit(t, outer, testTimeout)
 			waitForExit(t, inner, testTimeout)
-			left := time.Duration(deadline) - clock.Boot()
+			left := time.Duration(deadline) - Now()
 			if t.Logf("ended after %v, %v before the deadline", time.Since(begun), left); left <= 0 {
 				t.Error("the group ended after its deadline")
 			}

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin
 
 package supervise
 
@@ -28,6 +28,7 @@ type processGroup struct {
 	// create that group later, as timeout does.
 	pgid     int
 	shared   *sharedGroup  // nil unless the command starts in the caller's group
+	loan     *terminalLoan // nil unless the portable guard may lend a terminal to the group
 	linger   time.Duration // how long the group may outlive a normal end
 	events   chan Report   // Stopped, Exited, Left, Gone; closed after Gone
 	strays   *strays
@@ -37,32 +38,19 @@ type processGroup struct {
 
 	mu   sync.Mutex
 	gone bool // the group pgid is empty; the kernel may reuse its number
+	// probe is the signal with which isEmpty looks for processes: 0, or SIGKILL once the portable guard has sent that.
+	// It ends a process that has started during the first SIGKILL. The Linux guard finds that one with strays.killAll.
+	probe syscall.Signal
 }
 
-// startProcess starts a program that shares the standard streams. The kernel kills it when the calling thread ends,
-// so the caller must have called runtime.LockOSThread.
-func startProcess(path string, args, env []string, sys syscall.SysProcAttr) (*os.Process, error) {
-	sys.Pdeathsig = syscall.SIGKILL
-	return os.StartProcess(path, args, &os.ProcAttr{Env: env, Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}, Sys: &sys})
-}
-
-// startGroup starts the command with startProcess. The caller must run waitAll until it returns, and then close the
-// shared group.
-func startGroup(c *Command) (g *processGroup, err error) {
-	g = &processGroup{events: make(chan Report), keep: c.KeepProcesses, mainOnly: c.SignalMainOnly}
+// startGroup starts the command; report sends a report to the guard's caller. The caller of startGroup must have called
+// runtime.LockOSThread. It must run waitAll until that returns, and then close the shared group.
+func startGroup(c *Command, report func(Report)) (*processGroup, error) {
+	g := &processGroup{events: make(chan Report), keep: c.KeepProcesses, mainOnly: c.SignalMainOnly}
 	if c.Linger {
 		g.linger = c.Grace
 	}
-	if c.ShareGroup {
-		if g.shared, err = newSharedGroup(); err != nil {
-			return nil, err
-		}
-		g.command, err = g.shared.start(c)
-	} else {
-		_ = unix.Setpgid(0, 0) // if Start has left this process in the caller's group
-		g.command, err = startProcess(c.Path, c.Args, c.Env, syscall.SysProcAttr{Setpgid: true})
-	}
-	if err != nil {
+	if err := g.start(c, report); err != nil {
 		g.shared.close()
 		return nil, err
 	}
@@ -98,6 +86,9 @@ func (g *processGroup) signalGroup(sig syscall.Signal, toGroup bool) {
 	}
 	if sig == syscall.SIGKILL {
 		_ = g.command.Kill() // the command may have moved to another group; the handle never refers to a later process
+		if Portable {
+			g.probe = sig
+		}
 	}
 	if !toGroup {
 		g.shared.signal(sig)
@@ -114,7 +105,7 @@ func (g *processGroup) includeStrays() {
 func (g *processGroup) isEmpty() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.gone = g.gone || errors.Is(unix.Kill(-g.pgid, 0), unix.ESRCH)
+	g.gone = g.gone || groupHasEnded(g.pgid, unix.Kill(-g.pgid, g.probe))
 	return g.gone && g.shared.isEmpty()
 }
 
@@ -130,17 +121,18 @@ func (g *processGroup) waitAll() {
 		switch {
 		case errors.Is(err, unix.EINTR), err == nil && pid != g.pgid:
 			continue
-		case err == nil && status.Stopped():
-			g.events <- Report{Kind: Stopped, Signal: status.StopSignal()}
+		case err == nil && stopSignal(status) != 0:
+			g.loan.onStopped(stopSignal(status))
+			g.events <- Report{Kind: Stopped, Signal: stopSignal(status)}
 			continue
 		case err == nil && status.Signaled():
 			g.includeStrays()
-			g.events <- Report{Kind: Exited, Code: 128 + int(status.Signal()), Signal: status.Signal()}
+			g.events <- Report{Kind: Exited, Code: 128 + int(status.Signal()), Signal: status.Signal(), HadTerminal: g.loan.end()}
 		default: // err is nil, because this process always has a child here
 			if g.shared.wasAskedToEnd() { // the command was faster than the caller's call
 				g.includeStrays()
 			}
-			g.events <- Report{Kind: Exited, Code: status.ExitStatus()}
+			g.events <- Report{Kind: Exited, Code: status.ExitStatus(), HadTerminal: g.loan.end()}
 		}
 		break
 	}
@@ -148,6 +140,15 @@ func (g *processGroup) waitAll() {
 		g.waitOthers()
 	}
 	g.events <- Report{Kind: Gone}
+}
+
+// stopSignal returns the signal that has suspended a process, or 0 if the process has ended. It reads the bits itself,
+// because on macOS the methods Stopped and StopSignal take SIGSTOP for a continuation.
+func stopSignal(status unix.WaitStatus) syscall.Signal {
+	if status.Exited() || status.Signaled() {
+		return 0
+	}
+	return syscall.Signal(status >> 8 & 0xff)
 }
 
 // waitOthers waits for the processes that the command has left behind. It polls, because not all of them need

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin
 
 package supervise
 
@@ -49,7 +49,7 @@ func Serve(fd int) error {
 		return fmt.Errorf("open the socket %d: %w", fd, err)
 	}
 	if first.Parent != 0 {
-		writeReport(conn, failure(become(first.Run, first.Parent)))
+		writeReport(conn, failure(become(first)))
 		return nil
 	}
 	setSubreaper(true)
@@ -70,7 +70,7 @@ func Serve(fd int) error {
 		g.report(Report{Kind: Failed, Why: Overdue})
 		return nil
 	}
-	p, err := startGroup(first.Run)
+	p, err := startGroup(first.Run, g.report)
 	if err != nil {
 		g.report(failure(err))
 		return nil

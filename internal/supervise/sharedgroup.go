@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && !portableguard
 
 package supervise
 
@@ -8,8 +8,6 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A sharedGroup is the command's part of the caller's process group: see [Command.ShareGroup]. The group also has the
@@ -60,34 +58,10 @@ func (s *sharedGroup) leaveSession() {
 // startInherited starts the command in this process's group, which has no number. A second process of this program
 // inherits the group, and becomes the command only after this process has left.
 func startInherited(c *Command) (*os.Process, error) {
-	heir, err := Start(os.Args[1 : len(os.Args)-1]...)
-	if err != nil {
-		return nil, err
-	}
-	defer heir.wg.Wait()
-	defer func() { _ = heir.socket.Close() }()
-	if _, err = unix.Setsid(); err == nil {
-		err = heir.enc.Encode(call{Run: c, Parent: os.Getpid()})
-	}
-	heir.closeWrite()
-	for r := range heir.reports { // a successful exec closes the socket
-		err = r.Errno
-	}
-	if err != nil {
-		_ = heir.cmd.Wait()
-		return nil, err
-	}
-	return heir.cmd.Process, nil
-}
-
-// become replaces this process by the command, for startInherited. It returns only after an error.
-func become(c *Command, parent int) error {
-	_ = unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0)
-	// The guard may have died, or this process may have been suspended with its group until the deadline.
-	if os.Getppid() != parent || clock.Boot() >= c.Deadline-c.Margin {
-		return unix.Kill(os.Getpid(), unix.SIGKILL)
-	}
-	return syscall.Exec(c.Path, c.Args, c.Env)
+	return startThroughHeir(call{Run: c}, func(int) error {
+		_, err := unix.Setsid()
+		return err
+	})
 }
 
 // has reports whether p, a descendant of this process, is one of the command's processes in the group.

@@ -1,12 +1,9 @@
-//go:build linux
+//go:build linux && !portableguard
 
 package supervise
 
 import (
-	"os"
-	"os/signal"
 	"runtime"
-	"slices"
 	"syscall"
 	"unsafe"
 
@@ -20,33 +17,12 @@ const (
 	sigsetSize = 8
 )
 
-// forwardedSignals are meant for the command, not for the processes that supervise it.
-var forwardedSignals = []syscall.Signal{
-	syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2,
-	syscall.SIGALRM, syscall.SIGWINCH,
-}
-
-// stopRequests are the signals that ask the command to end. After one of them, its end is not normal.
-var stopRequests = []syscall.Signal{syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM}
-
-// Notify relays to c the signals that are meant for the command, so that the caller can forward them with
-// [Guard.Signal]. It leaves out those of job control. Call [signal.Stop] to end the relaying.
-func Notify(c chan<- os.Signal) {
-	relayed := slices.Clone(forwardedSignals)
+// realtimeSignals returns the real-time signals that Go programs can catch.
+func realtimeSignals() (sigs []syscall.Signal) {
 	for number := syscall.Signal(firstRealtimeSignal); number <= maxSignal; number++ {
-		relayed = append(relayed, number)
+		sigs = append(sigs, number)
 	}
-	NotifyUnlessIgnored(c, relayed...)
-}
-
-// NotifyUnlessIgnored is [signal.Notify] for those of sigs that this process does not ignore. The others stay ignored,
-// also by the command (nohup).
-func NotifyUnlessIgnored(c chan<- os.Signal, sigs ...syscall.Signal) {
-	for _, sig := range sigs {
-		if !isIgnored(sig) {
-			signal.Notify(c, sig)
-		}
-	}
+	return sigs
 }
 
 // A sigaction is the kernel's struct of that name. The zero value is the default action.

@@ -1,6 +1,6 @@
 // Package supervise runs a command under a lock. The command must end before the lock expires: it has a
-// deadline, which each renewal of the lock extends. The package needs Linux; on other systems it
-// only compiles.
+// deadline, which each renewal of the lock extends. The package needs Linux, or macOS with the weaker
+// portable guard. On other systems it only compiles.
 //
 // Two processes supervise the command. The caller, which talks to the lock service, starts the guard: the
 // same program, with arguments that make it call [Serve]. The guard is the command's parent. It forwards the
@@ -27,7 +27,9 @@
 // reports [Gone].
 //
 // On a terminal, the command stays in the caller's group instead ([Command.ShareGroup]), because only one group can
-// use the terminal. "The command's group" then means the command and its descendants in that group.
+// use the terminal. "The command's group" then means the command and its descendants in that group. The guard is outside
+// that group, so it survives a SIGKILL or SIGSTOP to it. Two further processes, which ps shows as "witness", let the guard
+// distinguish a signal to the whole group from one that it must forward. One is in the group, and one outside it.
 //
 // Some descendants leave the group: daemons, but also the jobs of timeout, su and interactive shells. They survive
 // only a normal end: the command exits by itself, and was not asked to by SIGINT, SIGQUIT or SIGTERM. After every
@@ -36,12 +38,25 @@
 // No signal ends a process in uninterruptible sleep, and processes may run for a moment when a frozen
 // container or a suspended machine wakes up. Protect work that must not happen twice with fencing tokens.
 //
+// # The portable guard
+//
+// macOS has no subreapers, no parent-death signal and no /proc. There, the files portable*.go replace these
+// primitives, and [Portable] is true. The build tag portableguard selects them on Linux too, for tests.
+// The schedule and the reports are the same, with these differences:
+//
+//   - The command always leads its own group, and borrows the terminal ([Command.LendTerminal]).
+//   - Only that group is ended. Descendants in other groups survive every end.
+//   - If the guard dies, the caller kills the group. If both die, the group survives.
+//
 // # Pid 1
 //
 // The first process of a container has additional duties. [Init] fulfils them in a process that does nothing
 // else:
 //
 //	lockkeeper (pid 1) ── lockkeeper sidecar ──socket── guard ── command and its process group
+//
+// The second process, the worker, holds the lock, serves the probes and starts the guard. The guard reaps the command's
+// orphans, and pid 1 those of processes that enter the container from outside.
 package supervise
 
 import (
@@ -55,8 +70,7 @@ type Command struct {
 	Args []string // including the program's name as the first
 	Env  []string
 
-	// Deadline is when the command's processes must be gone, as the time since the machine started: see
-	// [github.com/lockkeeper/lockkeeper/internal/clock.Boot].
+	// Deadline is when the command's processes must be gone, as the time since the machine started: see [Now].
 	Deadline time.Duration
 	// Grace is the time between SIGTERM and SIGKILL.
 	Grace time.Duration
@@ -78,6 +92,8 @@ type Command struct {
 	// ShareGroup keeps the command in the caller's process group, so that it shares the terminal and its signals with
 	// the caller's script or pipeline.
 	ShareGroup bool
+	// LendTerminal lets the command's own group use the caller's terminal, if there is one. Only the portable guard does that.
+	LendTerminal bool
 }
 
 // A ReportKind is the type of a [Report].
@@ -94,6 +110,9 @@ const (
 	Left    ReportKind = "left"    // the command has ended by itself, but processes that it started still run; the guard will end them
 	Gone    ReportKind = "gone"    // all processes are gone, except those that survive a normal end; the last report
 )
+
+// announced is the portable guard's report of the PID that the command will have. [Guard.Reports] leaves it out.
+const announced ReportKind = "announced"
 
 // An EndReason is the reason why the guard ends a command.
 type EndReason string
@@ -118,6 +137,9 @@ type Report struct {
 	Why    EndReason      `json:",omitempty"` // of Ending and Failed
 	Errno  syscall.Errno  `json:",omitempty"` // of Failed
 	All    bool           `json:",omitempty"` // of Left: the guard ends all descendants, not only the group
+
+	// HadTerminal is set with Exited if the command had borrowed the terminal, so that Ctrl-C did not reach the caller's group.
+	HadTerminal bool `json:",omitempty"`
 }
 
 // A call is a message to the guard from one method of [Guard]. Calls are encoded with gob, because JSON would change
@@ -128,6 +150,8 @@ type call struct {
 	Signal   syscall.Signal // set by Signal
 	Stop     bool           // set by Stop
 	Parent   int            // set with Run by a guard, to its pid: the receiver becomes the command
+
+	TerminalFrom int // set with Parent by the portable guard: the receiver takes the terminal from this group
 
 	toGroup bool // set by the guard: Signal was sent to the caller's whole group, which the command shares
 }

@@ -1,10 +1,11 @@
-//go:build linux
+//go:build linux && !portableguard
 
 package supervise
 
 import (
 	"os"
 	"strconv"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -47,3 +48,10 @@ func reclaimTerminal(from int) {
 		withSignalsBlocked(func() { _ = unix.IoctlSetPointerInt(fd, unix.TIOCSPGRP, unix.Getpgrp()) })
 	}
 }
+
+// A terminalLoan does nothing: with this guard, the command shares the group that has the terminal.
+type terminalLoan struct{}
+
+func (*terminalLoan) onStopped(syscall.Signal) {}
+
+func (*terminalLoan) end() (hadTerminal bool) { return false }

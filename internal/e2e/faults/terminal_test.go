@@ -128,3 +128,26 @@ func TestCommandUsesTheTerminal(t *testing.T) {
 		t.Errorf("exit code %d; want the command's 9", code)
 	}
 }
+
+// TestScriptHasTheTerminalAfterItsCommand matters for the portable guard, which lends the terminal to the command.
+func TestScriptHasTheTerminalAfterItsCommand(t *testing.T) {
+	runParallel(t, lightLoad)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	const (
+		script       = `chmod +x job; $LOCK ./job; echo "lock $?" >>log; read -r line; echo "got $line" >>log`
+		jobStart     = "#!/bin/sh\n" + notePIDs
+		inForeground = `read -r _ _ _ _ group _ _ foreground _ </proc/$$/stat; [ $group = $foreground ]`
+	)
+	for _, tt := range []struct{ name, job, want string }{
+		{"the command has it from its start", jobStart + inForeground, "lock 0"},
+		{"the command cannot start", "no program", "lock 126"},
+		{"the guard is killed", jobStart + "kill -KILL $PPID; exec sleep 600", "lock 125"},
+		{"only lock gets SIGINT", jobStart + "kill -INT $caller; while :; do sleep 0.05; done", "lock 130"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := startShell(t, lockPrefix(t, c, "--ttl 5m"), script, tt.job)
+			s.press("sh script\n", tt.want)
+			s.press("secret\n", "got secret", "status 0")
+		})
+	}
+}

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin
 
 package runner
 
@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -58,6 +57,7 @@ func (r *runner) runCommand(ctx context.Context, hold grant) error {
 	w.requests = r.handOverRequests()
 	until := hold.Deadline()
 	r.events.write(runEvent{Event: r.cfg.kind().startEvent, Token: w.token, Deadline: until})
+	r.warnOfPortableGuard()
 	r.flush() // the command's output follows ours
 	err := w.startCommand()
 	if err == nil {
@@ -70,6 +70,14 @@ func (r *runner) runCommand(ctx context.Context, hold grant) error {
 		return exit.With(exit.Lost, fmt.Errorf("%w; %s is not released, and expires within %v", survivors, r.cfg.subject(), hold.Session().TTL()))
 	}
 	return w.release(ctx, err)
+}
+
+// warnOfPortableGuard prints the limits of the portable guard before the first run of the command.
+func (r *runner) warnOfPortableGuard() {
+	if supervise.Portable && !r.cfg.Quiet && !r.warned {
+		r.warned = true
+		r.printf("for development only on this system: a child in another process group can outlive the lock, and so can the command if both lockkeeper processes are killed (--quiet hides this)")
+	}
 }
 
 // startCommand sends the command to the guard, which starts it.
@@ -92,7 +100,7 @@ func (w *watcher) startCommand() error {
 	err = w.guard.Run(supervise.Command{
 		Path: w.cfg.program, Args: w.cfg.Command, Env: w.commandEnvironment(), SignalMainOnly: w.cfg.SignalMainOnly,
 		Deadline: deadline, Grace: grace, Margin: margin,
-		ShareGroup: w.onTerminal, Linger: true, EndDescendants: w.cfg.EndDescendants,
+		ShareGroup: w.onTerminal, LendTerminal: true, Linger: true, EndDescendants: w.cfg.EndDescendants,
 	})
 	if err != nil {
 		return exit.With(exit.RunFailure, fmt.Errorf("%w; the command was not run", err))
@@ -105,7 +113,7 @@ func (w *watcher) startCommand() error {
 // lost.
 func (w *watcher) bootDeadline() (time.Duration, bool) {
 	// Read the clock first. If this process is stopped in between, the deadline is early, not late.
-	now := clock.Boot()
+	now := supervise.Now()
 	until := w.hold.Deadline()
 	return now + time.Until(until), !until.IsZero()
 }
@@ -183,6 +191,7 @@ func (w *watcher) handleReport(r supervise.Report) error {
 		w.printf("the command has ended, but has left processes %s; they are ended before the lock is released", where)
 	case supervise.Exited:
 		w.code, w.exited = r.Code, true
+		w.passOnInterrupt(r)
 		w.events.write(runEvent{Event: "ended", Token: w.token, ExitCode: &w.code})
 	case supervise.Gone:
 		w.groupGone = true
@@ -210,7 +219,7 @@ func (w *watcher) forwardSignal(sig os.Signal) {
 
 // killTime returns the time of day at which the guard ends the command unless a renewal succeeds.
 func (w *watcher) killTime() string {
-	return time.Now().Add(w.deadline - w.grace - w.margin - clock.Boot()).Format(time.TimeOnly)
+	return time.Now().Add(w.deadline - w.grace - w.margin - supervise.Now()).Format(time.TimeOnly)
 }
 
 // onStateChange reports an overdue renewal, and the next one that succeeds.
@@ -228,7 +237,7 @@ func (w *watcher) onStateChange(s sdk.State) {
 }
 
 // guardDiedError is the result if the guard was killed. The kernel then kills the command, and
-// closeGuard kills its descendants.
+// closeGuard kills its descendants. With the portable guard, closeGuard kills the command's group.
 func (w *watcher) guardDiedError() error {
 	return exit.With(exit.RunFailure, fmt.Errorf("the process 'lockkeeper guard' was killed, and the command with it; %s is released. Find out what killed the guard", w.cfg.subject()))
 }

@@ -88,7 +88,9 @@ func TestResultOfARunThatItsLockMayNotCover(t *testing.T) {
 			}
 			err := r.runCommand(t.Context(), fixedGrant{hold, time.Now().Add(tt.left), func() error {
 				if pid, _ := os.ReadFile(job); len(pid) > 0 {
-					if _, err := os.Stat("/proc/" + strings.TrimSpace(string(pid))); err == nil {
+					stat, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/stat")
+					awaitsPid1 := supervise.Portable && strings.Contains(string(stat), ") Z ") // the portable guard reaps no orphans
+					if err == nil && !awaitsPid1 {
 						t.Error("the lock is released while the job runs")
 					}
 				}

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin
 
 package runner
 
@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -63,7 +63,7 @@ func (w *watcher) release(ctx context.Context, runErr error) error {
 		return w.commandResult()
 	}
 	until, ok := w.bootDeadline()
-	heldUntilEnd := ok && clock.Boot() < until
+	heldUntilEnd := ok && supervise.Now() < until
 	w.finishJob(ctx, runErr)
 	ctx, cancel := context.WithTimeoutCause(ctx, releaseTimeout, fmt.Errorf("no answer within %v", releaseTimeout))
 	defer cancel()

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin
 
 package runner
 
@@ -55,6 +55,7 @@ type runner struct {
 	states   chan sdk.State // state changes of the hold
 	term     *sdk.Term      // the current term of an election; otherwise nil
 	stopping bool           // do not retry: a signal asked the command to end, or its processes cannot be killed
+	warned   bool           // the limits of the portable guard were printed
 	// keepSession leaves the session open at exit, because processes of the command may still run.
 	keepSession bool
 	wg          sync.WaitGroup // the command of --on-lost
@@ -198,6 +199,10 @@ func (r *runner) flush() {
 // RunGate is [Run] for 'lockkeeper sidecar -- COMMAND', the entry point of a container. If this
 // process has pid 1, it starts a child process that does the work, and itself reaps orphans.
 func RunGate(ctx context.Context, cfg *Config) error {
+	if supervise.Portable {
+		return exit.With(exit.RunFailure, errors.New("gate mode needs Linux, because only Linux can end all descendants of COMMAND; "+
+			"use a Linux container, or for development 'lockkeeper lock' or 'lockkeeper elect'. COMMAND was not run"))
+	}
 	if os.Getpid() != 1 {
 		return Run(ctx, cfg)
 	}

@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !linux && !darwin
 
 package runner
 
@@ -9,8 +9,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 )
 
-// errNeedsLinux is the error of lock, elect, barrier enter and gate mode on other systems.
-var errNeedsLinux = errors.New("this command needs Linux, because only Linux can end COMMAND before another client gets the lock; " +
+// errNeedsLinux is the error of lock, once, elect, barrier enter and gate mode on systems without a guard.
+var errNeedsLinux = errors.New("this command needs Linux, because it cannot end COMMAND on this system before another client gets the lock; " +
 	"use the Go SDK, the REST API or a Linux container. COMMAND was not run")
 
 // Run returns an error: it needs Linux.

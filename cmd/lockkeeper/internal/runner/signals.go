@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin
 
 package runner
 
@@ -39,6 +39,15 @@ func NoteInterrupts() (mark func(err error) error) {
 func RaiseInterrupt(err error) {
 	if _, ok := errors.AsType[interruptError](err); ok {
 		supervise.Raise(syscall.SIGINT)
+	}
+}
+
+// passOnInterrupt sends SIGINT to this process's group, with the calling script, if Ctrl-C has ended a command that
+// had borrowed the terminal. Like a shell, it infers Ctrl-C from the command's end, unless it has forwarded a signal itself.
+func (w *watcher) passOnInterrupt(exited supervise.Report) {
+	if exited.HadTerminal && exited.Code == interruptCode && !w.stopping && !w.interrupted {
+		w.stopping = true
+		_ = syscall.Kill(0, syscall.SIGINT)
 	}
 }
 

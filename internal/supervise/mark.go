@@ -1,3 +1,5 @@
+//go:build linux && !portableguard
+
 package supervise
 
 import (

@@ -1,3 +1,5 @@
+//go:build linux || darwin
+
 package supervise
 
 import (
@@ -9,8 +11,6 @@ import (
 	"os/exec"
 	"slices"
 	"time"
-
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // hookExtendInterval is the longest time between a renewal of the lock and its report to a hook's guard.
@@ -43,7 +43,7 @@ func (h *Hook) Run(ctx context.Context, subcommand string) error {
 	if err != nil {
 		return err
 	}
-	run := &hookRun{Hook: h, guard: g, timeoutAt: clock.Boot() + h.Timeout}
+	run := &hookRun{Hook: h, guard: g, timeoutAt: Now() + h.Timeout}
 	err = run.watch(ctx, &Command{Path: cmd.Path, Args: cmd.Args, Env: cmd.Environ(), Grace: h.Grace, Margin: h.Margin, KeepProcesses: true})
 	if g.running.Load() {
 		mark.Kill()
@@ -66,7 +66,7 @@ func (r *hookRun) deadline() time.Duration {
 	if r.Deadline == nil {
 		return deadline
 	}
-	now := clock.Boot() // first: if this process is stopped in between, the deadline is early, not late
+	now := Now() // first: if this process is stopped in between, the deadline is early, not late
 	return min(deadline, now+max(0, time.Until(r.Deadline())))
 }
 
@@ -79,7 +79,7 @@ func (r *hookRun) watch(ctx context.Context, c *Command) (result error) {
 	extend := time.Tick(hookExtendInterval)
 	cancelled := ctx.Done()
 	var cause error // why the hook is being ended
-	for limit := r.timeoutAt; clock.Boot() < limit+r.Grace+killTimeout; {
+	for limit := r.timeoutAt; Now() < limit+r.Grace+killTimeout; {
 		select {
 		case report, ok := <-r.guard.Reports():
 			switch {
@@ -106,7 +106,7 @@ func (r *hookRun) watch(ctx context.Context, c *Command) (result error) {
 		case <-cancelled:
 			cancelled = nil
 			cause = context.Cause(ctx)
-			limit = clock.Boot()
+			limit = Now()
 			_ = r.guard.Stop()
 		}
 	}
