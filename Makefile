@@ -105,13 +105,13 @@ test: build ## run the tests that need only Go
 	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 8 $(call skip,^TestSystem ^TestTimed $(SIMULATIONS)) $(UNITS)
 
 # The linters start after the timed tests. "modules" comes late, because they compile its packages.
-STEPS := test test-deps no-race alone idle:check,lint faults suites python typescript java readme race race-suites modules fuzz
+STEPS := test test-deps no-race alone idle:check,lint faults suites python typescript java readme portable race race-suites modules fuzz
 
 .PHONY: gate test-all
 gate: ## run the tests and checks of CI; installs missing programs (Debian, root)
 	@GATE=1 scripts/steps.sh $(STEPS)
 test-all: ## run those, and the tests in .ci/left-out.mk
-	@GATE= scripts/steps.sh $(STEPS)
+	@GATE= scripts/steps.sh $(STEPS) portable-all
 
 .PHONY: test-deps
 test-deps: ## install missing test programs (Debian only)
@@ -122,10 +122,12 @@ check: ## check formatting and the console's types, run vet and staticcheck
 	@scripts/check-format.sh
 	@scripts/check-console.sh $(TSC)
 	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --enable-only $(LINT_ALL) ./...) || failed=1; done; exit $$failed
+	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --enable-only $(LINT_ALL) ./internal/supervise
 
 .PHONY: lint
 lint: ## run further linters on the new code of all modules
 	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --new-from-rev $(LINT_SINCE) ./...) || failed=1; done; exit $$failed
+	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --new-from-rev $(LINT_SINCE) ./internal/supervise
 
 .PHONY: no-race
 no-race: build # the tests that only compute, and that "make test" leaves out; this also compiles the released versions
@@ -226,6 +228,28 @@ many-jobs: build # check that JOBS (100000) stored jobs cost an idle member noth
 .PHONY: readme
 readme: ## run the commands and programs in README.md and docs/tour.md
 	@scripts/check-readme.sh
+
+# The portable guard is that of macOS. A tag selects it on Linux, and only internal/supervise has files for it.
+PORTABLE_TAGS := nomsgpack,portableguard
+PORTABLE_TEST := LK_TEST_PROGRAM='$(CURDIR)/bin/portable/lockkeeper' scripts/go-test.sh
+portable portable-all: export GOFLAGS := $(GOFLAGS) -tags=$(PORTABLE_TAGS)
+portable portable-all: export CGO_ENABLED := 0
+
+# The tests of internal/e2e/faults that apply to it, and their cases that do not: see docs/run-under-a-lock-reference.md#macos.
+PORTABLE_FAULTS := LockCommand|ForcedReleaseEndsTheCommand|OnceWhoseGuard|TheTerminal|AsUnderFlock
+LINUX_FAULTS    := Flock/(Ctrl-Z|Ctrl-C_spares|ignored_signals|.*pid_namespace)|Flock/.*/pid_namespace
+
+.PHONY: portable portable-all
+portable: ## test the commands, the README and the tour with the guard of macOS
+	scripts/go-test.sh -parallel 8 -skip '^TestTimed' ./internal/supervise
+	scripts/go-test.sh -parallel 8 -run '^TestScript$$/^(guards|lock|once|elect|barrier)$$' ./cmd/lockkeeper
+	@scripts/check-readme.sh portable
+portable-all: # its other tests, and the linters for macOS
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/portable/lockkeeper ./cmd/lockkeeper
+	$(PORTABLE_TEST) -p 1 -parallel 4 ./internal/supervise ./cmd/lockkeeper/internal/runner
+	$(PORTABLE_TEST) -parallel 8 -run '^TestScript$$/^(once.+|mainonly|maxhold|readwrite|semaphores)$$' ./cmd/lockkeeper
+	$(PORTABLE_TEST) -parallel 4 -run '$(PORTABLE_FAULTS)' -skip '$(LINUX_FAULTS)' ./internal/e2e/faults
+	GOOS=darwin GOARCH=arm64 $(GOLANGCI) run --enable $(LINT_ALL) --new-from-rev $(LINT_SINCE) ./internal/supervise
 
 .PHONY: vuln
 vuln: ## check the linked code for known vulnerabilities (needs the internet)

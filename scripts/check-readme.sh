@@ -9,15 +9,20 @@
 #   sh holder            in the background, until a later block kills it; the script waits until it prints
 #   sh waiter            in the background; it must wait until the next block has run, and then print a higher token
 #   go, python, ts, java as a program that prints its token; scripts/readme has the code around the fragments
+#
+# With the argument "portable", it runs only the shell blocks, with the guard of macOS. "make portable" sets GOFLAGS for that.
 set -euo pipefail
 repo=$(cd "$(dirname "$0")/.." && pwd)
+guard=${1:-linux}
 
-if [ -z "${LK_README_PYTHON:-}" ]; then
-	"$repo"/clients/typescript/setup.sh # these two may need the network
-	LK_README_PYTHON=$("$repo"/scripts/python-env.sh)
-	export LK_README_PYTHON
+if [ -z "${LK_README_PREPARED:-}" ]; then
+	if [ "$guard" = linux ]; then
+		"$repo"/clients/typescript/setup.sh # these two may need the network
+		LK_README_PYTHON=$("$repo"/scripts/python-env.sh)
+	fi
+	export LK_README_PYTHON LK_README_PREPARED=1
 	if unshare --net true 2>/dev/null && command -v ip >/dev/null; then
-		exec unshare --net "$0" # needs root
+		exec unshare --net "$0" "$guard" # needs root
 	fi
 	echo "check-readme: running without a network namespace; the ports in README.md must be free" >&2
 fi
@@ -51,6 +56,9 @@ fail() {
 }
 
 curl() { command curl --silent --show-error --fail --max-time 60 "$@"; }
+if [ "$guard" = portable ]; then
+	make() { command make BUILD_FLAGS="$GOFLAGS" "$@"; }
+fi
 
 # await WHAT COMMAND… repeats the command until it succeeds. "make run" may have to compile everything.
 await() {
@@ -104,6 +112,7 @@ run_block() { # run_block FENCE TEXT
 	'sh holder')
 		eval "$2" >"$work"/holder.log 2>&1
 		await 'the holder' token_of holder
+		[ "$guard" = linux ] || grep -q 'for development only' "$work"/holder.log || fail 'the holder does not have the portable guard'
 		;;
 	'sh waiter')
 		waiter=$(eval "$2" >"$work"/waiter.log 2>&1 & echo $!) # as in another terminal: $! remains the holder
@@ -129,8 +138,11 @@ while IFS= read -r line <&3; do
 		'```'?*) fence=${line#'```'} block='' ;;
 		esac
 	elif [ "$line" = '```' ]; then
-		run_block "$fence" "$block"
-		fence='' blocks=$((blocks + 1))
+		if [[ $guard == linux || $fence == sh* ]]; then
+			run_block "$fence" "$block"
+			blocks=$((blocks + 1))
+		fi
+		fence=''
 	else
 		block+=$line$'\n'
 	fi
