@@ -57,7 +57,7 @@ func examples() []example {
 		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
 		{"docs/fencing.md", "/acquire", "import", givesUp, []edit{{`\$api/data`, "$$WORK"}}},
 		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}}},
-		{commands, "lock nightly-report", "nightly-report", waits, []edit{command}},
+		{commands, "lock nightly-report", "nightly-report", waits, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
 		{commands, "lock backup", "backup", waits, []edit{command}},
 		{commands, "lock refresh", "refresh", givesUp, []edit{command, {`--keep \w+`, "--keep 100ms"}}},
