@@ -75,7 +75,7 @@ var withoutWork = map[string][]string{
 	"deploy/package/README.md": {"lockkeeper inspect"},
 	"docs/deadlocks.md":        {"would never end"},
 	"docs/elections.md":        {"/observe"},
-	"docs/http-api.md":         {"curl -X POST http://127.0.0.1:7070/v1/locks/orders/42/acquire"},
+	"docs/http-api.md":         {"curl -X POST http://127.0.0.1:7070/v1/locks/orders/42/acquire", `"state":"held"`},
 	"docs/sidecar.md":          {`"held"`},
 	"docs/retries.md":          {"&attempt="},
 	"docs/tour.md":             {"&owner=host-7"},
