@@ -186,12 +186,12 @@ func TestFlagsInMessagesExist(t *testing.T) {
 func TestExitCodesInTableOfErrors(t *testing.T) {
 	rows := 0
 	row := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\| ([^|]*) \\|")
-	for _, m := range row.FindAllStringSubmatch(docs(t)["http-api.md"], -1) {
+	for _, m := range row.FindAllStringSubmatch(docs(t)["http-api-reference.md"], -1) {
 		rows++
 		status, _ := strconv.Atoi(m[2])
 		p := &restclient.ProblemError{Status: status, Code: m[1]}
 		if want := strconv.Itoa(p.ExitStatus()); m[3] != want {
-			t.Errorf("docs/http-api.md: %s (status %d) has the exit code %s; want %s", m[1], status, m[3], want)
+			t.Errorf("docs/http-api-reference.md: %s (status %d) has the exit code %s; want %s", m[1], status, m[3], want)
 		}
 	}
 	if rows < 50 {
