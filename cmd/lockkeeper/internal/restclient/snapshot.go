@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,7 +87,17 @@ func getSnapshot(ctx context.Context, c *Client, timeout time.Duration, local bo
 		}
 		errs = append(errs, WithEndpoint(endpoint, err))
 	}
-	return nil, UnavailableError(errs)
+	err := UnavailableError(errs)
+	if !local && slices.ContainsFunc(errs, mayLackQuorum) {
+		err = fmt.Errorf("%w\nif the quorum is lost for good, add --local to save one member's data, which may be outdated", err)
+	}
+	return nil, err
+}
+
+// mayLackQuorum reports whether err can come from a member that runs without a quorum.
+func mayLackQuorum(err error) bool {
+	problem, ok := errors.AsType[*ProblemError](err)
+	return ok && problem.Status == http.StatusServiceUnavailable || errors.Is(err, errStalled)
 }
 
 // A fileError reports a problem with the local file, so that trying another member is useless.
