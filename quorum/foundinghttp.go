@@ -48,6 +48,7 @@ type founderReply struct {
 // as etcd does later.
 func (f *founder) serve() (stop func(), err error) {
 	info := f.PeerTLS.transportInfo()
+	info.HandshakeFailure = logRejectedSources(f.Logger)
 	l, err := transport.NewListenerWithOpts(f.peerListen.Host, f.peerListen.Scheme, transport.WithTLSInfo(&info))
 	if err != nil {
 		return nil, fmt.Errorf("--peer-listen: %w", err)

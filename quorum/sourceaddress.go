@@ -3,9 +3,11 @@ package quorum
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -21,6 +23,22 @@ import (
 
 // After the TLS handshake, etcd's peer listener closes a connection without a message unless the client's certificate names
 // the connection's source address. The client listener has no such check.
+
+// logRejectedSources returns a handler for the connections that a founder's peer listener rejects. It logs each source
+// address that a trusted certificate lacks, once. Behind NAT or a proxy, the connecting member cannot know that address.
+func logRejectedSources(log *slog.Logger) func(*tls.Conn, error) {
+	var logged sync.Map
+	return func(conn *tls.Conn, err error) {
+		if !conn.ConnectionState().HandshakeComplete {
+			return // the other side gets a TLS alert with the reason
+		}
+		source := ipOf(conn.RemoteAddr())
+		if _, again := logged.LoadOrStore(source, true); !again {
+			log.Warn("rejected a member whose certificate does not list its source address", "source", source, "err", err,
+				"fix", "if this lasts, add the address to that certificate, or keep the members' ports out of the proxy or service mesh")
+		}
+	}
+}
 
 // A hangUpError means that a peer listener has closed a connection after the TLS handshake, without a response.
 type hangUpError struct {
@@ -92,7 +110,7 @@ func (r *resolvedConfig) sourceProblem(sources []string) string {
 	}
 	missing := slices.DeleteFunc(slices.Clone(sources), func(ip string) bool { return pair.Leaf.VerifyHostname(ip) == nil })
 	if len(missing) == 0 {
-		return "it closes the connection after the TLS handshake: if this member is behind NAT, its certificate must list the translated address"
+		return "it closes the connection after the TLS handshake: if this member is behind NAT, its certificate must list the translated address, which the other member logs"
 	}
 	slices.Sort(missing)
 	missing = slices.Compact(missing)

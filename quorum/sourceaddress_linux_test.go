@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"fmt"
+	"log/slog"
 	"net"
 	"path/filepath"
 	"strings"
@@ -45,6 +46,33 @@ func TestJoiningMemberReportsAllAddressesThatItsCertificateLacks(t *testing.T) {
 	}
 
 	quorumtest.WaitReady(t, quorumtest.Start(t, withCertificate(t, ca, cfg, sources...)))
+}
+
+// The proxy of a service mesh passes each connection on from 127.0.0.6.
+func TestMemberLogsTheSourceAddressThatItRejects(t *testing.T) {
+	t.Parallel()
+	for name, hasData := range map[string]bool{"a founder": false, "a member with data": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			const proxy = "127.0.0.6"
+			var log quorumtest.LogBuffer
+			ca := certtest.NewCA(t, "members")
+			a, b := withCertificate(t, ca, quorumtest.Config(t, "a")), withCertificate(t, ca, quorumtest.Config(t, "b"))
+			a.AdvertisePeerURL, a.Logger = translate(t, a.PeerURL, proxy), slog.New(slog.NewTextHandler(&log, nil))
+			b.AdvertisePeerURL = translate(t, b.PeerURL, proxy)
+			b.InitialCluster = map[string]string{"a": a.AdvertisePeerURL, "b": b.AdvertisePeerURL}
+			if hasData {
+				quorumtest.WaitReady(t, quorumtest.Start(t, a))
+			} else {
+				a.InitialCluster = b.InitialCluster
+				founder, _ := startWaiting(t, a)
+				defer founder.stop(t)
+			}
+			rejected, _ := startWaiting(t, b)
+			defer rejected.stop(t)
+			quorumtest.Eventually(t, "the log names the proxy's address", func() bool { return strings.Contains(log.String(), proxy) })
+		})
+	}
 }
 
 // withCertificate returns cfg with TLS, and a certificate for 127.0.0.1 and the given addresses.
