@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds a tarball and a Debian package for each architecture: [VERSION=v1.2.3] scripts/dist.sh NFPM…, where
-# NFPM is the command to run nfpm. The variable ARCHES lists the architectures (default: amd64 arm64), and
+# NFPM is the command to run nfpm. The variable ARCHES lists the architectures (default: amd64 arm64).
+# MACOS_ARCHES lists those that get a tarball for macOS (default: arm64; empty: none).
 # DIST is the target directory (default: bin/dist). Builds of the same commit are identical.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -12,14 +13,14 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$dist"
 
-build() { # build ARCH FILE
-	CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOFLAGS=$(<scripts/go-flags.txt) go build -buildvcs=false \
-		-ldflags "-s -w -buildid= -X main.version=$version" -o "$2" ./cmd/lockkeeper
+build() { # build OS ARCH FILE
+	CGO_ENABLED=0 GOOS=$1 GOARCH=$2 GOFLAGS=$(<scripts/go-flags.txt) go build -buildvcs=false \
+		-ldflags "-s -w -buildid= -X main.version=$version" -o "$3" ./cmd/lockkeeper
 }
 
 # The binary for this machine generates the completions and man pages.
 host=$(go env GOHOSTARCH)
-build "$host" "$work/lockkeeper"
+build linux "$host" "$work/lockkeeper"
 mkdir "$work/completion"
 "$work/lockkeeper" completion bash >"$work/completion/lockkeeper.bash"
 "$work/lockkeeper" completion zsh >"$work/completion/_lockkeeper"
@@ -35,17 +36,23 @@ README=$(realpath "$work/doc/README.md") find "$work/doc" -name '*.md' -execdir 
 	s/\[([^][]*)\]\((?![a-z]+:)([^)#]+)(#[^)]*)?\)/!-e $2 || $3 && realpath($2) eq $ENV{README} ? $1 : $&/ge' {} +
 chmod -R go=rX,u+rw "$work/doc"
 
-debian=$(scripts/debian-version.sh "$version" "$epoch")
-for arch in ${ARCHES:-amd64 arm64}; do
-	stage=$work/lockkeeper_${version}_linux_$arch
-	mkdir "$stage"
-	if [ "$arch" = "$host" ]; then cp "$work/lockkeeper" "$stage"; else build "$arch" "$stage/lockkeeper"; fi
-	cp -r "$work/completion" "$work/man" "$stage"
-	cp -r deploy/systemd "$stage/systemd"
-	cp -r deploy/package/lockkeeper.yaml "$work"/doc/* "$stage"
-	STAGE=$stage DOC=$work/doc ARCH=$arch VERSION=$debian DATE=$(date -u -d "@$epoch" +%Y-%m-%dT%H:%M:%SZ) SOURCE_DATE_EPOCH=$epoch \
-		"$@" package --config deploy/package/nfpm.yaml --packager deb --target "$dist/lockkeeper_${version}_$arch.deb" >/dev/null
+tarball() { # tarball OS ARCH [FILE…]: fills the directory $stage, also with these files, and packs it
+	stage=$work/lockkeeper_${version}_$1_$2
+	mkdir -p "$stage/monitoring"
+	if [ "$1/$2" = "linux/$host" ]; then cp "$work/lockkeeper" "$stage"; else build "$1" "$2" "$stage/lockkeeper"; fi
+	cp -r "$work/completion" "$work/man" "$work"/doc/* "${@:3}" "$stage"
+	cp deploy/monitoring/{alerts.yaml,dashboard.json} "$stage/monitoring"
 	tar --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX,u+rw --mtime="@$epoch" -C "$work" -cf - "$(basename "$stage")" |
 		gzip -n >"$dist/$(basename "$stage").tar.gz"
+}
+
+debian=$(scripts/debian-version.sh "$version" "$epoch")
+for arch in ${ARCHES:-amd64 arm64}; do
+	tarball linux "$arch" deploy/systemd deploy/package/lockkeeper.yaml
+	STAGE=$stage DOC=$work/doc ARCH=$arch VERSION=$debian DATE=$(date -u -d "@$epoch" +%Y-%m-%dT%H:%M:%SZ) SOURCE_DATE_EPOCH=$epoch \
+		"$@" package --config deploy/package/nfpm.yaml --packager deb --target "$dist/lockkeeper_${version}_$arch.deb" >/dev/null
+done
+for arch in ${MACOS_ARCHES-arm64}; do
+	tarball darwin "$arch"
 done
 (cd "$dist" && sha256sum -- *"$version"*.deb *"$version"*.tar.gz >"lockkeeper_${version}_sha256sums.txt")

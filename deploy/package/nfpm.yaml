@@ -1,4 +1,4 @@
-# The Debian package. "make dist" sets the variables, and puts the binary, completions and man pages
+# The Debian package. "make dist" sets the variables, and puts the binary, completions, man pages and monitoring
 # into ${STAGE}, and the documentation into ${DOC}.
 name: lockkeeper
 arch: ${ARCH}
@@ -49,6 +49,10 @@ contents:
   - src: ${STAGE}/man/*.1
     expand: true
     dst: /usr/share/man/man1
+    file_info: {mode: 0644}
+  - src: ${STAGE}/monitoring/*
+    expand: true
+    dst: /usr/share/lockkeeper/monitoring
     file_info: {mode: 0644}
   - src: ${DOC}/
     expand: true

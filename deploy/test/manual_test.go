@@ -28,6 +28,9 @@ func checkManual(t *testing.T, dir string) {
 	}
 	link := regexp.MustCompile(`(?:\]\(|src="|srcset=")([^)"#:]*)(?:#([^)"]+))?[)"]`)
 	err = fs.WalkDir(os.DirFS(dir), ".", func(page string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(page) == ".go" {
+			t.Errorf("the manual in %s has the source file %s", dir, page)
+		}
 		if err != nil || filepath.Ext(page) != ".md" {
 			return err
 		}

@@ -3,6 +3,7 @@
 package deploy
 
 import (
+	"debug/macho"
 	"fmt"
 	"os"
 	"os/exec"
@@ -43,7 +44,8 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 	for range 2 {
 		dir = t.TempDir()
 		// GZIP selects the fastest compression. The default level takes as long as linking the binary.
-		runProgram(t, []string{"VERSION=", "ARCHES=" + runtime.GOARCH, "DIST=" + dir, "GZIP=-1"}, "scripts/dist.sh", nfpmCommand(t)...)
+		env := []string{"VERSION=", "ARCHES=" + runtime.GOARCH, "MACOS_ARCHES=", "DIST=" + dir, "GZIP=-1"}
+		runProgram(t, env, "scripts/dist.sh", nfpmCommand(t)...)
 		text, err := os.ReadFile(filepath.Join(dir, "lockkeeper_"+version.Number+"_sha256sums.txt"))
 		if err != nil {
 			t.Fatal(err)
@@ -72,6 +74,8 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 		"usr/share/fish/vendor_completions.d/lockkeeper.fish":                    "complete",
 		"usr/share/man/man1/lockkeeper.1":                                        ".SH NAME\nlockkeeper",
 		"usr/share/man/man1/lockkeeper-serve.1":                                  `\-\-http\-listen`,
+		"usr/share/lockkeeper/monitoring/alerts.yaml":                            "LockkeeperNoQuorum",
+		"usr/share/lockkeeper/monitoring/dashboard.json":                         "panels",
 		"usr/share/doc/lockkeeper/README.md":                                     "docs/operations.md",
 		"usr/share/doc/lockkeeper/docs/operations.md":                            "# ",
 		"usr/share/doc/lockkeeper/docs/adr/0009-a-restore-is-another-cluster.md": "# ",
@@ -101,6 +105,28 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 	checkManual(t, filepath.Join(into, top))
 	checkReadmeFiles(t, filepath.Join(into, top), into)
 	t.Run("readme", func(t *testing.T) { testReadmeCommands(t, filepath.Join(into, top)) })
+}
+
+// TestTarballForMacOS compiles the product for macOS, which can take longer than runProgram waits.
+func TestTarballForMacOS(t *testing.T) {
+	dir := t.TempDir()
+	dist := exec.CommandContext(t.Context(), repositoryRoot+"/scripts/dist.sh", nfpmCommand(t)...)
+	dist.Env = append(os.Environ(), "VERSION=", "ARCHES="+runtime.GOARCH, "DIST="+dir, "GZIP=-1")
+	if out, err := dist.CombinedOutput(); err != nil {
+		t.Fatalf("dist.sh: %v\n%s", err, out)
+	}
+	tarball := "lockkeeper_" + version.Number + "_darwin_arm64.tar.gz"
+	wantText(t, readText(t, dir, "lockkeeper_"+version.Number+"_sha256sums.txt"), tarball)
+	runProgram(t, nil, "tar", "-xzf", filepath.Join(dir, tarball), "--strip-components=1", "-C", dir)
+	checkManual(t, dir)
+	program, err := macho.Open(filepath.Join(dir, "lockkeeper"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer program.Close()
+	if program.Cpu != macho.CpuArm64 {
+		t.Errorf("the binary is for %v; want arm64", program.Cpu)
+	}
 }
 
 // TestPackageVersionsSortByAge checks with dpkg that the versions of later builds are higher.
