@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func TestImage(t *testing.T) {
 	})
 	for name, test := range map[string]func(*testing.T, *podman){
 		"content": testImageContent, "member": testMemberContainer, "sidecar": testSidecarContainers, "gate": testGateContainers,
-		"kubernetes": testChartInKubernetes, "source": testImageFromSource,
+		"kubernetes": testChartInKubernetes, "source": testImageFromSource, "manual": testManualInImage,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -87,5 +88,27 @@ func testImageContent(t *testing.T, p *podman) {
 	}
 	if got := p.run(t, "exec", "content", "/lockkeeper", "version"); !strings.HasPrefix(got, "lockkeeper "+testVersion+" ") {
 		t.Errorf("the binary's version is %q", got)
+	}
+	p.run(t, "exec", "content", "lockkeeper", "version") // on the PATH
+}
+
+// testManualInImage opens a notice's section, and each page and section that the alerts and the chart's messages name.
+func testManualInImage(t *testing.T, p *podman) {
+	texts := readText(t, monitoringDir, "alerts.yaml")
+	for _, name := range []string{"NOTES.txt", "guards.yaml", "example.yaml"} {
+		texts += readText(t, repositoryRoot, "deploy/helm/templates", name)
+	}
+	paths := regexp.MustCompile(`docs/[\w/-]+\.md(#[\w-]+)?`).FindAllString(texts, -1)
+	if alerts := strings.Count(texts, "- alert:"); len(paths) < alerts {
+		t.Errorf("%d alerts name only the paths %q", alerts, paths)
+	}
+	slices.Sort(paths)
+	p.start(t, "manual", append(withBusybox(t), "--network=none", "--entrypoint=/busybox"), "sleep", "1200")
+	for _, path := range append(slices.Compact(paths), "runbook#job_failed") {
+		text := p.run(t, "exec", "manual", "lockkeeper", "manual", path)
+		headings := anchors(text)
+		if _, anchor, _ := strings.Cut(path, "#"); len(headings) == 0 || anchor != "" && headings[0] != anchor {
+			t.Errorf("lockkeeper manual %s prints another text:\n%s", path, text)
+		}
 	}
 }

@@ -104,7 +104,7 @@ func importGoImage(t *testing.T, p *podman) string {
 	t.Helper()
 	root := t.TempDir()
 	runProgram(t, nil, "mkdir", "-p", root+"/tmp", root+"/bin", root+"/usr/bin")
-	for _, name := range []string{"bash", "cat", "dirname", "env", "find", "mkdir", "sh", "sort"} {
+	for _, name := range []string{"bash", "cat", "dirname", "env", "find", "ln", "mkdir", "sh", "sort"} {
 		path, err := exec.LookPath(name)
 		if err != nil {
 			t.Fatal(err)
