@@ -12,7 +12,7 @@ commonAnnotations: {}
 
 image:
   repository: lockkeeper
-  tag: latest # empty: the chart's appVersion
+  tag: latest # empty: the chart's appVersion. Quote a tag such as "1.0" or "007", or YAML changes it.
   digest: "" # for example sha256:…; it replaces the tag
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -20,8 +20,8 @@ imagePullSecrets: []
 # 1, 3, 5 or 7. To change it in a running cluster, follow docs/kubernetes.md.
 members: 3
 
-# RollingUpdate: the chart refuses an upgrade while only some members are ready. OnDelete: an upgrade restarts no pod;
-# you delete them one by one.
+# RollingUpdate: the chart refuses an upgrade that could restart a member while another one is down. OnDelete: an upgrade
+# restarts no pod; you delete them one by one.
 updateStrategy: RollingUpdate
 
 # The chart refuses an upgrade that changes members or turns off security, because "helm upgrade --set" resets all
@@ -93,6 +93,10 @@ serviceAccount:
 
 # For the Service with one address.
 service:
+  # Empty: ClusterIP. NodePort and LoadBalancer serve clients outside Kubernetes; first set security.enabled.
+  type: ""
+  # The protocol of port 7070, for a service mesh or a gateway, for example https with security.enabled.
+  appProtocol: ""
   labels: {}
   annotations: {}
 
@@ -127,7 +131,8 @@ extraArgs: []
 extraEnv: []
 extraEnvFrom: []
 
-# Example application with sidecars, the same as in deploy/kubernetes/sidecar.
+# Example application with sidecars, the same as in deploy/kubernetes/sidecar. It has no account; for
+# security.enabled, see docs/kubernetes.md#5-run-a-sidecar.
 example:
   enabled: false
   image: orders:latest

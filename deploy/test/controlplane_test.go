@@ -76,7 +76,8 @@ current-context: test
 		"--service-account-key-file=kube/api/member.crt", "--service-account-signing-key-file=kube/api/member.key")
 	waitFor(t, "the API server is ready", func() bool { return c.call(t.Context(), http.MethodGet, "/readyz", nil, nil) == nil })
 	c.startDaemon(t, "kube-controller-manager", "--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0", "--root-ca-file=kube/api/http-ca.crt",
-		"--controllers=statefulset,garbagecollector,serviceaccount,root-ca-cert-publisher,persistentvolume-binder,pvc-protection")
+		"--controllers=statefulset,deployment,replicaset,namespace,"+
+			"garbagecollector,serviceaccount,root-ca-cert-publisher,persistentvolume-binder,pvc-protection")
 	c.addStorage(t)
 	return c
 }
@@ -84,7 +85,7 @@ current-context: test
 // addStorage creates a default storage class, and the volumes that its driver would create on demand.
 func (c *controlPlane) addStorage(t *testing.T) {
 	t.Helper()
-	const volumes = 24 // a deleted claim does not free its volume
+	const volumes = 28 // a deleted claim does not free its volume
 	text := "---\n{apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: example.com/disk, allowVolumeExpansion: true, " +
 		"metadata: {name: disk, annotations: {storageclass.kubernetes.io/is-default-class: 'true'}}}"
 	for i := range volumes {
@@ -129,13 +130,14 @@ func (c *controlPlane) startDaemon(t *testing.T, line ...string) {
 }
 
 // try runs a shell script until a command fails, and returns all its output. A real kubelet would serve kubectl's exec,
-// attach and logs; here they call podman.
+// attach and logs; here they call podman. port-forward only checks that the Service has the port.
 func (c *controlPlane) try(ctx context.Context, script string) (string, error) {
 	const prelude = `kubectl() {
 		case "$1 ${3-}" in
 		"-n exec") PODMAN exec "$2_$4" "${@:6}" ;;
 		"-n attach") PODMAN attach "$2_$4" ;;
 		"-n logs") PODMAN logs "$2_$4" ;;
+		"-n port-forward") command kubectl -n "$2" get "$4" | grep "$5/TCP" ;;
 		*) command kubectl "$@" ;;
 		esac
 	}

@@ -186,6 +186,8 @@ func TestChartSchemaRejectsWrongValues(t *testing.T) {
 		"a wrong type":                  {"tls": map[string]any{"enabled": "no"}},
 		"a size that is not a number":   {"storage": map[string]any{"size": "large"}},
 		"a digest without its kind":     {"image": map[string]any{"digest": "0123"}},
+		"a tag that YAML has shortened": {"image": map[string]any{"tag": 1.10}},
+		"an unknown type of Service":    {"service": map[string]any{"type": "Public"}},
 		"a pattern for namespaces":      {"networkPolicy": map[string]any{"clientNamespaces": []any{"*"}}},
 		"an argument without dashes":    {"extraArgs": []any{"debug"}},
 	} {

@@ -4,6 +4,7 @@ package deploy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,17 +30,27 @@ import (
 )
 
 // A kubelet stands in for Kubernetes's own, which would change the settings of the machine. It runs pods with podman,
-// updates their Secrets, and reports their state. It restarts no container, and has only the images of example.com/lockkeeper.
+// updates their Secrets, and reports their state. It restarts no container, and has only the images of hasImage.
 type kubelet struct {
 	*controlPlane
-	nodes   []*clustertest.Namespace // by the number of the member; other pods run in the hub
+	nodes   []*clustertest.Namespace // by the number of the member
+	apps    []*clustertest.Namespace // for the pods with a sidecar; other pods run in the hub
+	placed  []types.UID              // the pods that have used apps, in order
 	pending atomic.Value             // the name of a pod that finds no node
 	running map[string]types.UID     // the pods with a container, by the container's name
 	passed  map[types.UID]time.Time  // when each pod has last passed its readiness probe
+	busybox []string                 // the flags that turn the image into busyboxImage
 	secrets []corev1.Secret          // as of the current sync
 }
 
 func containerName(pod *corev1.Pod) string { return pod.Namespace + "_" + pod.Name }
+
+const busyboxImage = "busybox:stable"
+
+// hasImage reports whether the kubelet can run an image. The tag "typo" does not exist.
+func hasImage(name string) bool {
+	return name == busyboxImage || strings.HasPrefix(name, "example.com/lockkeeper:") && !strings.HasSuffix(name, ":typo")
+}
 
 // apiPath returns the API's path of an object in the namespace of a pod.
 func apiPath(pod *corev1.Pod, object string) string {
@@ -49,8 +60,9 @@ func apiPath(pod *corev1.Pod, object string) string {
 func podHost(i int) string { return fmt.Sprintf("lockkeeper-%d.lockkeeper-members.locks.svc", i) }
 
 // startKubelet runs a kubelet until the test ends.
-func startKubelet(t *testing.T, c *controlPlane, nodes []*clustertest.Namespace) *kubelet {
-	k := &kubelet{controlPlane: c, nodes: nodes, running: map[string]types.UID{}, passed: map[types.UID]time.Time{}}
+func startKubelet(t *testing.T, c *controlPlane, nodes, apps []*clustertest.Namespace) *kubelet {
+	k := &kubelet{controlPlane: c, nodes: nodes, apps: apps, running: map[string]types.UID{}, passed: map[types.UID]time.Time{}}
+	k.busybox = append(withBusybox(t), "--entrypoint=/busybox", "--stop-signal=KILL") // as pid 1, it ignores SIGTERM
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for t.Context().Err() == nil {
@@ -91,23 +103,41 @@ func (k *kubelet) sync(ctx context.Context) error {
 	}
 	var errs []error
 	for _, pod := range pods.Items {
-		if pod.Name != k.pending.Load() && strings.HasPrefix(pod.Spec.Containers[0].Image, "example.com/lockkeeper:") {
+		if pod.Name != k.pending.Load() && hasImage(pod.Spec.Containers[0].Image) {
 			errs = append(errs, k.syncPod(ctx, &pod))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func (k *kubelet) syncPod(ctx context.Context, pod *corev1.Pod) error {
-	node, container := k.namespace, pod.Spec.Containers[0]
+// place returns the network of a pod.
+func (k *kubelet) place(pod *corev1.Pod) *clustertest.Namespace {
 	if number, err := strconv.Atoi(strings.TrimPrefix(pod.Name, "lockkeeper-")); err == nil {
-		node = k.nodes[number]
+		return k.nodes[number]
 	}
-	if k.running[containerName(pod)] == "" {
-		if err := k.startContainer(ctx, pod, node); err != nil {
+	if len(pod.Spec.InitContainers) == 0 {
+		return k.namespace
+	}
+	if !slices.Contains(k.placed, pod.UID) {
+		k.placed = append(k.placed, pod.UID)
+	}
+	return k.apps[slices.Index(k.placed, pod.UID)%len(k.apps)]
+}
+
+func (k *kubelet) syncPod(ctx context.Context, pod *corev1.Pod) error {
+	node, containers := k.place(pod), slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers)
+	for _, container := range containers {
+		name := containerName(pod)
+		if container.RestartPolicy != nil {
+			name += "_sidecar"
+		}
+		if k.running[name] != "" {
+			continue
+		}
+		if err := k.startContainer(ctx, name, pod, &container, node); err != nil {
 			return err
 		}
-		k.running[containerName(pod)] = pod.UID
+		k.running[name] = pod.UID
 	}
 	if pod.Spec.RestartPolicy == corev1.RestartPolicyNever {
 		return k.reportExit(ctx, pod)
@@ -119,7 +149,9 @@ func (k *kubelet) syncPod(ctx context.Context, pod *corev1.Pod) error {
 			}
 		}
 	}
-	probe := container.ReadinessProbe.HTTPGet
+	container := containers[0]
+	check := cmp.Or(container.ReadinessProbe, container.StartupProbe)
+	probe := check.HTTPGet
 	port := container.Ports[slices.IndexFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.Name == probe.Port.String() })]
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s:%d%s", node.Address, port.ContainerPort, probe.Path), http.NoBody)
 	if err != nil {
@@ -131,7 +163,7 @@ func (k *kubelet) syncPod(ctx context.Context, pod *corev1.Pod) error {
 		k.passed[pod.UID] = time.Now()
 	}
 	// The real kubelet tolerates some failed probes. This one saves that time only if the process has ended.
-	patience := time.Duration(container.ReadinessProbe.FailureThreshold*container.ReadinessProbe.PeriodSeconds) * time.Second
+	patience := time.Duration(check.FailureThreshold*check.PeriodSeconds) * time.Second
 	if time.Since(k.passed[pod.UID]) < patience && !errors.Is(err, syscall.ECONNREFUSED) {
 		ready = corev1.ConditionTrue
 	}
@@ -160,15 +192,22 @@ func (k *kubelet) reportExit(ctx context.Context, pod *corev1.Pod) error {
 }
 
 // startContainer runs the locally built image, whichever tag the pod names.
-func (k *kubelet) startContainer(ctx context.Context, pod *corev1.Pod, node *clustertest.Namespace) error {
-	container := pod.Spec.Containers[0]
-	line := append(k.podman.runFlags(containerName(pod)), inNetwork(node), "--replace", fmt.Sprint("--interactive=", container.Stdin),
+func (k *kubelet) startContainer(
+	ctx context.Context, name string, pod *corev1.Pod, container *corev1.Container, node *clustertest.Namespace,
+) error {
+	line := append(k.podman.runFlags(name), inNetwork(node), "--replace", fmt.Sprint("--interactive=", container.Stdin),
 		fmt.Sprint("--memory=", container.Resources.Limits.Memory().Value()), "--add-host="+issuerHost+":"+k.namespace.Address)
 	if user := pod.Spec.SecurityContext; user.RunAsUser != nil {
 		line = append(line, fmt.Sprintf("--user=%d:%d", *user.RunAsUser, *user.RunAsGroup))
 	}
 	for i, node := range k.nodes {
 		line = append(line, "--add-host="+podHost(i)+":"+node.Address)
+	}
+	if pod.Spec.Subdomain != "" && pod.Namespace != "locks" {
+		line = append(line, fmt.Sprintf("--add-host=%s.%s.%s.svc:%s", pod.Name, pod.Spec.Subdomain, pod.Namespace, node.Address))
+	}
+	if container.Image == busyboxImage {
+		line = append(line, k.busybox...)
 	}
 	for _, env := range container.Env {
 		line = append(line, "--env="+env.Name+"="+env.Value)

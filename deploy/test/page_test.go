@@ -59,3 +59,13 @@ func (p *page) block(t *testing.T, section string, i int) string {
 	delete(p.unused, p.blocks[section][i])
 	return p.blocks[section][i]
 }
+
+// A change to another page can fail testChartInKubernetes, which takes minutes. This test finds that at once.
+func TestKubernetesPageLinksToNoUntestedBlock(t *testing.T) {
+	t.Parallel()
+	for block, section := range readPage(t).unused {
+		if !strings.HasPrefix(section, "#") && section != jwtSection {
+			t.Errorf("docs/kubernetes.md links to %s, but no step runs its block:\n%s", section, block)
+		}
+	}
+}

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,6 +33,8 @@ const (
 	membersStep      = "#2-start-the-members"
 	accountStep      = "#3-create-an-account"
 	lockStep         = "#4-take-a-lock"
+	restoreStep      = "#2-restore-one-file"
+	jwtSection       = "security.md#jwts-and-kubernetes-service-accounts"
 	renewal          = "#renew-the-certificates"
 )
 
@@ -47,8 +48,11 @@ type reader struct {
 // testChartInKubernetes follows docs/kubernetes.md from an empty API server, and tries the mistakes that the chart and
 // the blocks must refuse. Each step needs the one before.
 func testChartInKubernetes(t *testing.T, p *podman) {
-	network := clustertest.NewNetwork(t, 5)
-	r := &reader{kubelet: startKubelet(t, startControlPlane(t, p, network.Hub), network.Members), page: readPage(t)}
+	network := clustertest.NewNetwork(t, 7)
+	r := &reader{kubelet: startKubelet(t, startControlPlane(t, p, network.Hub), network.Members[:5], network.Members[5:]), page: readPage(t)}
+	if !t.Run("one node", r.testTrial) {
+		return
+	}
 	for _, step := range []struct {
 		name    string
 		run     func(*testing.T)
@@ -56,9 +60,13 @@ func testChartInKubernetes(t *testing.T, p *podman) {
 	}{
 		{"install", r.testInstall, 3},
 		{"endpoints", r.testEndpoints, 3},
+		{"sidecar", r.testSidecar, 3},
+		{"console", r.testConsole, 3},
+		{"mesh", r.testMeshValues, 3},
 		{"service accounts", r.testServiceAccounts, 3},
 		{"lost values", r.testLostValues, 3},
 		{"a member is down", r.testUpgradeWhileAMemberIsDown, 3},
+		{"wrong tag", r.testWrongTag, 3},
 		{"renew", r.testRenewal, 3},
 		{"enlarge", r.testLargerVolumes, 3},
 		{"add", func(t *testing.T) { r.follow(t, "#add-members") }, 5},
@@ -67,6 +75,8 @@ func testChartInKubernetes(t *testing.T, p *podman) {
 		{"remove", func(t *testing.T) { r.follow(t, "#remove-members") }, 3},
 		{"lost volume", r.testLostVolume, 3},
 		{"restore", r.testRestore, 3},
+		{"two lost volumes", r.testTwoLostVolumes, 3},
+		{"uninstall", r.testUninstallKeepsTheData, 3},
 		{"wrong image", r.testWrongImage, 3},
 		{"kustomize", r.testKustomize, 3},
 		{"upgrade from 0.4.0", r.testOldRelease, 3},
@@ -196,11 +206,14 @@ func (r *reader) checkApplication(t *testing.T, out string) {
 }
 
 func (r *reader) testInstall(t *testing.T) {
+	const restrict = "kubectl label namespace %s pod-security.kubernetes.io/enforce=restricted"
 	r.follow(t, certificatesStep)
+	r.run(t, fmt.Sprintf(restrict, "locks"))
 	wantText(t, r.follow(t, membersStep), "account create")
 	metrics, _ := get(r.namespace, "http://"+r.nodes[0].Address+":7072/metrics") // an error fails the check
 	checkFewSeries(t, metrics)
 	r.follow(t, accountStep)
+	r.run(t, fmt.Sprintf(restrict, "billing"))
 	r.checkApplication(t, r.follow(t, lockStep))
 	r.token = r.acquire(t, "orders")
 }
@@ -243,7 +256,7 @@ func (r *reader) testEndpoints(t *testing.T) {
 }
 
 func (r *reader) testServiceAccounts(t *testing.T) {
-	const section = "security.md#jwts-and-kubernetes-service-accounts"
+	const section = jwtSection
 	indented := func(block int) string { return strings.ReplaceAll("\n"+r.block(t, section, block), "\n", "\n    ") }
 	writeFile(t, r.dir+"/members.yaml", "spec:\n template:\n  spec:"+indented(1))
 	r.run(t, "kubectl -n locks patch statefulset lockkeeper --patch-file members.yaml --dry-run=server") // the alternative to Helm
@@ -326,41 +339,17 @@ func (r *reader) testInstallAgain(t *testing.T) {
 	}
 }
 
-func (r *reader) testLostVolume(t *testing.T) {
-	var claim corev1.PersistentVolumeClaim
-	r.read(t, "/api/v1/namespaces/locks/persistentvolumeclaims/data-lockkeeper-2", &claim)
-	r.podman.run(t, "kill", "locks_lockkeeper-2")
-	r.podman.wantExit(t, "locks_lockkeeper-2", "137")
-	if err := os.RemoveAll(r.dir + "/volumes/" + string(claim.UID)); err != nil {
-		t.Fatal(err)
-	}
-	r.run(t, "kubectl -n locks wait pod lockkeeper-2 --for=condition=Ready=false --timeout=2m")
-	r.follow(t, "#replace-a-lost-volume")
-}
-
-func (r *reader) testRestore(t *testing.T) {
-	r.follow(t, "#save-a-snapshot")
-	lost := r.acquire(t, "orders/later")
-	restore := r.block(t, "#restore-a-snapshot", 0)
-	if out := r.run(t, restore); strings.Count(out, "restored to:") != 3 {
-		t.Errorf("not all three members have restored the snapshot:\n%s", out)
-	}
-	if token := r.acquire(t, "orders/later"); token <= lost {
-		t.Errorf("the token after the restore is %d; want more than %d", token, lost)
-	}
-	r.wantSamePods(t, func() { r.wantRefused(t, restore, "locks.snapshot") }) // a second restore would repeat tokens
-}
-
-// startOver deletes the members with their data, and the application's Secret.
+// startOver deletes the members with their data. It leaves the application's Secret, which the page must replace.
 func (r *reader) startOver(t *testing.T) {
 	t.Helper()
 	r.run(t, `kubectl -n locks delete statefulset,service,pdb,networkpolicy,pvc --all
 		kubectl -n locks delete secret --selector owner=helm
-		kubectl -n billing delete secret,pod --all`)
+		kubectl -n billing delete pod --all`)
 }
 
 func (r *reader) testWrongImage(t *testing.T) {
-	r.startOver(t)
+	r.uninstallWithData(t)
+	r.run(t, r.block(t, certificatesStep, 0))
 	install := strings.NewReplacer("example.com/lockkeeper", "example.com/typo", "--timeout=5m", "--timeout=1s")
 	r.wantRefused(t, install.Replace(r.block(t, membersStep, 0)), "timed out")
 	r.run(t, "kubectl -n locks wait pod lockkeeper-2 --for=create --timeout=2m")

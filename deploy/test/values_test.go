@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/internal/version"
 )
 
 func parseYAML[T any](t *testing.T, text string) (value T) {
@@ -138,6 +139,28 @@ prometheusRule: {enabled: true}`)
 	// This includes the selector and the templates of claims, which Kubernetes cannot change.
 	if diff := cmp.Diff(want, getObject[*appsv1.StatefulSet](t, m, "StatefulSet/lockkeeper").Spec); diff != "" {
 		t.Errorf("the StatefulSet (+) does not match the values (-):\n%s", diff)
+	}
+}
+
+// Helm reads a number in --set as an integer, and one in a file or in an earlier release as a float.
+func TestChartAcceptsANumberAsTag(t *testing.T) {
+	t.Parallel()
+	skiptest.RequirePrograms(t, "helm")
+	for flag, tag := range map[string]string{
+		"--set=image.tag=20261231": "20261231", "--set-json=image.tag=20261231235959": "20261231235959",
+		"--set=image.tag=0": "0", "--set=image.tag=1.10": "1.10", "--set=image.tag=null": version.Number,
+	} {
+		wantText(t, runProgram(t, nil, "helm", "template", "deploy/helm", flag), `image: "lockkeeper:`+tag+`"`)
+	}
+}
+
+func TestChartExposesOnlyTheServiceForClients(t *testing.T) {
+	t.Parallel()
+	want := baseManifests(t)
+	service := &getObject[*corev1.Service](t, want, "Service/lockkeeper").Spec
+	service.Type, service.Ports[0].AppProtocol = corev1.ServiceTypeLoadBalancer, new("https")
+	if diff := cmp.Diff(want, renderValues(t, "service: {type: LoadBalancer, appProtocol: https}")); diff != "" {
+		t.Errorf("the objects (+) do not match the values (-):\n%s", diff)
 	}
 }
 

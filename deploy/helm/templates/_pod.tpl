@@ -1,6 +1,8 @@
 {{- define "lockkeeper.image" -}}
 {{- with .Values.image }}
-{{- if .digest }}{{ .repository }}@{{ .digest }}{{ else }}{{ .repository }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{- /* A tag such as 20261231 is a number. Helm stores it as a float, which would print as 2.0261231e+07. */}}
+{{- $tag := ternary (int64 .tag | toString) .tag (has (kindOf .tag) (list "int64" "float64")) }}
+{{- if .digest }}{{ .repository }}@{{ .digest }}{{ else }}{{ .repository }}:{{ $tag | default $.Chart.AppVersion }}{{ end }}
 {{- end }}
 {{- end }}
 

@@ -1,5 +1,5 @@
 {{- if .Values.example.enabled }}
-{{- if (.Values.security).enabled }}{{ fail "example.enabled: the example has no account; set security.enabled to false" }}{{ end }}
+{{- if (.Values.security).enabled }}{{ fail "example.enabled: the example has no account; set example.enabled to false, and follow docs/kubernetes.md#5-run-a-sidecar" }}{{ end }}
 # Example: an application with two pods, one of which is the leader.
 apiVersion: apps/v1
 kind: Deployment

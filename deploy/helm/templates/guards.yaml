@@ -68,7 +68,15 @@ the protection. "helm template" sees no cluster, and checks nothing.
   {{- if and $ready (ge $i $wanted) }}
     {{- fail (printf "%s is still a member, and would count for the quorum without its pod. Run \"lockkeeper member remove %s\" first" $pod $pod) }}
   {{- end }}
-  {{- if $ready }}{{ $anyReady = true }}{{ else if lt $i $wanted }}{{ $down = append $down $pod }}{{ end }}
+  {{- /*
+  Kubernetes replaces the last pod first, and waits for it. So an upgrade may correct the values with which that pod cannot
+  start. A member that runs could become ready at any moment, and an earlier roll-out would then stop the next one.
+  */}}
+  {{- $replacedFirst := and (eq $members $wanted) (eq (add1 $i) $members) }}
+  {{- range dig "status" "containerStatuses" list $state }}
+    {{- if and (eq .name "lockkeeper") (.state).running }}{{ $replacedFirst = false }}{{ end }}
+  {{- end }}
+  {{- if $ready }}{{ $anyReady = true }}{{ else if and (lt $i $wanted) (not $replacedFirst) }}{{ $down = append $down $pod }}{{ end }}
 {{- end }}
 {{- /* Without a ready member, there is no quorum to lose. */}}
 {{- if and $down $anyReady (not $restore) (ne (toString .Values.updateStrategy) "OnDelete") }}

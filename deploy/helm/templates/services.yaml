@@ -35,12 +35,18 @@ metadata:
   name: {{ $name }}
   {{- include "lockkeeper.metadata" (list . .Values.service) | nindent 2 }}
 spec:
+  {{- with (.Values.service).type }}
+  type: {{ . }}
+  {{- end }}
   selector:
     {{- include "lockkeeper.selector" . | nindent 4 }}
   ports:
     - name: http
       port: 7070
       targetPort: http
+      {{- with (.Values.service).appProtocol }}
+      appProtocol: {{ quote . }}
+      {{- end }}
     {{- if .Values.zookeeper.enabled }}
     - name: zookeeper
       port: 2181

@@ -1,0 +1,86 @@
+//go:build linux
+
+package deploy
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// loseVolume kills a member, and deletes the files of its volume.
+func (r *reader) loseVolume(t *testing.T, pod string) {
+	t.Helper()
+	var claim corev1.PersistentVolumeClaim
+	r.read(t, "/api/v1/namespaces/locks/persistentvolumeclaims/data-"+pod, &claim)
+	r.podman.run(t, "kill", "locks_"+pod)
+	r.podman.wantExit(t, "locks_"+pod, "137")
+	if err := os.RemoveAll(r.dir + "/volumes/" + string(claim.UID)); err != nil {
+		t.Fatal(err)
+	}
+	r.run(t, "kubectl -n locks wait pod "+pod+" --for=condition=Ready=false --timeout=2m")
+}
+
+func (r *reader) testLostVolume(t *testing.T) {
+	r.loseVolume(t, "lockkeeper-2")
+	r.follow(t, "#replace-a-lost-volume")
+}
+
+func (r *reader) testRestore(t *testing.T) {
+	r.follow(t, "#save-a-snapshot")
+	lost := r.acquire(t, "orders/later")
+	restore := strings.Replace(r.block(t, restoreStep, 0), "file=lockkeeper-0.snapshot", "file=locks.snapshot", 1)
+	if out := r.run(t, restore); strings.Count(out, "restored to:") != 3 {
+		t.Errorf("not all three members have restored the snapshot:\n%s", out)
+	}
+	if token := r.acquire(t, "orders/later"); token <= lost {
+		t.Errorf("the token after the restore is %d; want more than %d", token, lost)
+	}
+	r.wantSamePods(t, func() { r.wantRefused(t, restore, "locks.snapshot") }) // a second restore would repeat tokens
+}
+
+// testTwoLostVolumes checks that the changes since the last snapshot survive with the last volume.
+func (r *reader) testTwoLostVolumes(t *testing.T) {
+	save, restore := r.block(t, "#save-a-snapshot", 0), r.block(t, restoreStep, 0)
+	r.run(t, save+inFirstPod+"account create newest --role user --names orders")
+	token := r.acquire(t, "orders/newest")
+	r.loseVolume(t, "lockkeeper-1")
+	r.loseVolume(t, "lockkeeper-2")
+	r.wantSamePods(t, func() {
+		r.wantRefused(t, r.block(t, "#replace-a-lost-volume", 0), "lockkeeper: ")
+		r.wantRefused(t, save, "add --local")
+		r.wantRefused(t, restore, "lockkeeper-0.snapshot") // the reader has skipped the first step
+	})
+	wantText(t, r.follow(t, "#1-save-the-remaining-members"), "NOT SAVED: lockkeeper-1")
+	r.run(t, restore)
+	wantText(t, r.run(t, inFirstPod+"account list"), "newest")
+	wantText(t, r.run(t, inFirstPod+"inspect orders/newest"), fmt.Sprint(token))
+	if next := r.acquire(t, "orders/next"); next <= token {
+		t.Errorf("the token after the restore is %d; want more than %d", next, token)
+	}
+}
+
+// testWrongTag corrects an upgrade that has stopped at its first pod. The right tag is a number, which later steps reuse.
+func (r *reader) testWrongTag(t *testing.T) {
+	images := func() string {
+		return r.run(t, "kubectl -n locks get pods -o jsonpath='{.items[*].spec.containers[*].image}'")
+	}
+	setState := func(state string) {
+		r.run(t, "kubectl -n locks patch pod lockkeeper-2 --subresource=status --type=merge "+
+			"--patch 'status: {containerStatuses: [{name: lockkeeper, state: {"+state+"}}]}'")
+	}
+	r.run(t, upgradeKeepingValues+"--set image.tag=typo")
+	waitFor(t, "the last pod has the wrong tag", func() bool { return strings.HasSuffix(images(), ":typo") })
+	correction := strings.Replace(r.block(t, "#upgrade", 0), "tag=v2", "tag=20261231", 1)
+	setState(`running: {startedAt: "2026-01-01T00:00:00Z"}`)
+	r.wantRefused(t, correction, "lockkeeper-2 is not ready")
+	setState("waiting: {reason: ImagePullBackOff}")
+	r.wantRefused(t, upgradeKeepingValues+"--set members=5,previous.members=3", "lockkeeper-2 is not ready")
+	r.run(t, correction)
+	if got := images(); strings.Count(got, ":20261231") != 3 {
+		t.Errorf("the pods have the images %s; want the corrected one", got)
+	}
+}
