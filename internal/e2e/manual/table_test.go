@@ -77,6 +77,7 @@ var withoutWork = map[string][]string{
 	"docs/elections.md":        {"/observe"},
 	"docs/http-api.md":         {"curl -X POST http://127.0.0.1:7070/v1/locks/orders/42/acquire", `"state":"held"`},
 	"docs/sidecar.md":          {`"held"`},
+	"docs/kubernetes.md":       {"lockkeeper inspect"},
 	"docs/retries.md":          {"&attempt="},
 	"docs/tour.md":             {"&owner=host-7"},
 }
