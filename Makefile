@@ -44,7 +44,7 @@ SOAK ?= 1
 
 # The main module's packages. Suites run real processes, and need Java, root or the repository's history. The others
 # need only Go, except for their tests named TestSystem….
-ALL    = $(patsubst github.com/lockkeeper/lockkeeper/%,./%,$(shell $(GO) list ./...))
+ALL    = $(patsubst github.com/lockkeeper/lockkeeper%,.%,$(shell $(GO) list ./...))
 SUITES = $(filter ./internal/e2e/% ./zkapi/differential,$(ALL))
 UNITS  = $(SLOW_UNITS) $(filter-out $(SLOW_UNITS) $(SUITES),$(ALL))
 
@@ -224,6 +224,11 @@ holds-rules: # show that "holds" finds errors: take out the rules that keep both
 many-jobs: build # check that JOBS (100000) stored jobs cost an idle member nothing, and are forgotten although the leader dies
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' LK_TEST_JOBS=$(or $(JOBS),100000) \
 		CGO_ENABLED=0 $(GO) test ./internal/e2e/operations -run '^TestManyJobsLeaveNothing$$' -v -count=1 -timeout 0
+
+.PHONY: docs
+docs: build ## rewrite the generated pages and tables of the manual (Linux)
+	LK_UPDATE_DOCS=1 $(GO_TEST) -count=1 -run '^TestGenerated' ./cmd/lockkeeper ./httpapi ./internal/e2e/manual
+	$(GO_TEST) -count=1 -run '^Test(Statements|Recipes)' ./zkapi -update
 
 .PHONY: readme
 readme: ## run the commands and programs in README.md and docs/tour.md

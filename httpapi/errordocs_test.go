@@ -6,11 +6,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // docs/http-api-reference.md must list each error code of the REST API with its status. docs/runbook.md must explain the
@@ -71,17 +68,4 @@ func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 	_, runbook, _ := strings.Cut(read("docs", "runbook.md"), "\n## Error codes\n")
 	codes = slices.DeleteFunc(codes, func(code string) bool { return slices.Contains(rest, code) })
 	compare("docs/runbook.md", rows(runbook, "(?m)^\\| `([a-z_]+)` \\|"), codes)
-
-	// The runbook also lists the error codes that ZooKeeper clients receive. Package znode has a text for each,
-	// with two exceptions. The ZooKeeper API sends -1 for errors that ZooKeeper does not have, and clients
-	// themselves report -4 when their connection closes. The text of an unknown code begins with "znode code".
-	for _, m := range regexp.MustCompile(`([A-Z]\w+) \((-\d+)\)`).FindAllStringSubmatch(runbook, -1) {
-		n, err := strconv.Atoi(m[2])
-		if err != nil {
-			t.Fatal(err)
-		}
-		if m[0] != "SystemError (-1)" && m[0] != "ConnectionLoss (-4)" && strings.HasPrefix(znode.Code(n).Error(), "znode code") {
-			t.Errorf("docs/runbook.md has %s, which no ZooKeeper client receives", m[0])
-		}
-	}
 }

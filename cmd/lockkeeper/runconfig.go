@@ -16,7 +16,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// Help texts of the flags that several commands share. docs/cli.md lists a flag once if its texts are equal.
+// Help texts of the flags that several commands share.
 const (
 	waitUsage     = "maximum time to wait until COMMAND can start (default: no limit)"
 	reasonUsage   = "`text` that shows others why you need the lock or leadership"
