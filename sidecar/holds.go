@@ -187,7 +187,8 @@ func (h *requestHolds) track(
 		return nil, nil
 	}
 	pending, revision := h.beginAdoption(p, r)
-	hold, err := s.Adopt(adoption.WithRevision(ctx, revision), key.name, sdk.Token(key.token), r.Permits, sdk.OnState(skipFirstHeld(h.onState)))
+	ctx = adoption.WithRevision(ctx, revision)
+	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), r.Permits, sdk.OnState(skipFirstHeld(h.onState)))
 	if err != nil {
 		return nil, err
 	}
