@@ -82,9 +82,17 @@ func releaseBeforeGrant(ctx context.Context, s *sequence, o *order) error {
 // loseBeforeGrant takes a hold away whose grant is on its way. The application must get an error, or the event lost.
 func loseBeforeGrant(ctx context.Context, s *sequence, o *order) error {
 	s.locked(func() { s.disturbed[o.names[0]] = true })
-	force := fields{"force": true, "request_id": o.body["request_id"]}
 	s.beforeGrant(ctx, o, func() {
-		_ = s.rest.Do(ctx, http.MethodPost, o.releasePath(), force, 0, &struct{}{}) // it may have ended
+		other := s.readers[(s.proxy.current().member+1)%len(s.readers)] // the stream's member would answer only after its lag
+
+		entries, _ := s.read(ctx, other) // it may be down
+		for _, e := range where(entries, func(e entry) bool { return e.tag() == o.tag }) {
+			err := other.Do(ctx, http.MethodPost, o.releasePath(), fields{"force": true, "token": e.Token}, 0, &struct{}{})
+			s.trace.add("        the forced release of %s returns %v", e, err)
+			if clustertest.ErrorCode(err) == "bad_request" {
+				s.contradict("the forced release of %s is invalid: %v", e, err)
+			}
+		}
 	})
 	return s.obtain(ctx, o, question{method: http.MethodPost, path: o.path, body: o.body})
 }
