@@ -14,7 +14,6 @@ import (
 // the server, and starting it loads pages that are never used again. If the process needs such a page later, the
 // kernel reads it from the file. Call ReleaseMemory once, when the process starts.
 func ReleaseMemory() {
-	debug.SetGCPercent(50) // the heap has only a few MiB, so more frequent collections cost little
 	debug.FreeOSMemory()
 	exe, err := os.Readlink("/proc/self/exe")
 	if err != nil {

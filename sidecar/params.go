@@ -16,6 +16,7 @@ type params struct {
 	body    []byte
 	fields  []field
 	invalid bool // members reject this query or body, so it has no fields and gets none
+	encoded bool // encode has written the query. The application's own may have a "#", which would hide further fields
 }
 
 // A field is a parameter of a query, or a member of a JSON object.
@@ -94,7 +95,13 @@ func (p *params) add(name string, value any) bool {
 		return false
 	}
 	raw, _ := json.Marshal(value) // only strings, numbers and lists of strings
-	p.encode(append(slices.Clip(p.fields), field{name, fmt.Sprint(value), raw}))
+	added := field{name, fmt.Sprint(value), raw}
+	p.fields = append(slices.Clip(p.fields), added)
+	if p.encoded && p.query != "" {
+		p.query += "&" + url.QueryEscape(name) + "=" + url.QueryEscape(added.text)
+	} else {
+		p.encode(p.fields)
+	}
 	return true
 }
 
@@ -114,7 +121,7 @@ func (p *params) encode(fields []field) {
 		for _, f := range fields {
 			values.Add(f.name, f.text)
 		}
-		p.query = values.Encode()
+		p.query, p.encoded = values.Encode(), true
 		return
 	}
 	body := []byte("{")

@@ -158,3 +158,12 @@ func TestKeepAliveWithATokenDoesNotConfirmTheHoldOfAnotherThread(t *testing.T) {
 	checkProblem(t, request(t, http.MethodPost, fmt.Sprint(lock, "/keepalive?token=", lost), ""), http.StatusGone, "hold_lost")
 	requestOK(t, http.MethodPost, fmt.Sprint(lock, "/keepalive?token=", held), "")
 }
+
+func TestFieldsAreAddedToAnyValidQuery(t *testing.T) {
+	p := parseParams("reason=#7", nil)
+	p.add("session", "s")
+	p.add("owner", "a&b c")
+	if want := "reason=%237&session=s&owner=a%26b+c"; p.query != want {
+		t.Errorf("the query is %q; want %q", p.query, want)
+	}
+}
