@@ -2,7 +2,7 @@
 # LEFT_OUT_TESTS has patterns for "go test -skip", and LEFT_OUT_MODULES has directories.
 
 # Builds for other platforms.
-LEFT_OUT_TESTS += ^TestNoRaceCommandAndSDKCompile
+LEFT_OUT_TESTS += ^TestNoRaceCommandAndSDKCompile ^TestTarballForMacOS$$
 
 # Kafka, and go-zookeeper's own suite.
 LEFT_OUT_TESTS += ^TestKafka ^TestGoZooKeeperItself

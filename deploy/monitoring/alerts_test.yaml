@@ -23,6 +23,7 @@ tests:
             exp_annotations:
               summary: "a does not answer. Start it: with three members, the next failure loses the quorum."
               runbook: docs/runbook.md#lockkeepermemberdown
+              manual: lockkeeper manual runbook#lockkeepermemberdown
   - interval: 1m
     input_series:
       - series: 'etcd_server_has_leader{job="lockkeeper",instance="a"}'
@@ -41,6 +42,7 @@ tests:
             exp_annotations:
               summary: "No member reports a leader, so probably no lock can be acquired or released. Start the stopped members with their data."
               runbook: docs/runbook.md#lockkeepernoquorum
+              manual: lockkeeper manual runbook#lockkeepernoquorum
   # A pod is Pending, so Prometheus has no target for it. The short restart before is no reason for an alert.
   - interval: 1m
     input_series:
@@ -60,6 +62,7 @@ tests:
             exp_annotations:
               summary: "Voters offline: 1. Find them with lockkeeper member list, and start them."
               runbook: docs/runbook.md#lockkeepervoteroffline
+              manual: lockkeeper manual runbook#lockkeepervoteroffline
   # All members are down, so their series end.
   - interval: 1m
     input_series:
@@ -79,6 +82,7 @@ tests:
             exp_annotations:
               summary: "No member reports a leader, so probably no lock can be acquired or released. Start the stopped members with their data."
               runbook: docs/runbook.md#lockkeepernoquorum
+              manual: lockkeeper manual runbook#lockkeepernoquorum
   - interval: 1m
     input_series:
       - series: 'etcd_server_has_leader{job="lockkeeper",instance="a"}'
@@ -98,6 +102,7 @@ tests:
             exp_annotations:
               summary: "a has no leader and rejects writes. Check its network to the other members."
               runbook: docs/runbook.md#lockkeepermemberwithoutleader
+              manual: lockkeeper manual runbook#lockkeepermemberwithoutleader
   - interval: 1m
     input_series:
       - series: 'lockkeeper_store_takeovers_total{job="lockkeeper",instance="a"}'
@@ -116,6 +121,7 @@ tests:
             exp_annotations:
               summary: "Members have taken over as leader 12 times within an hour. Run lockkeeper doctor to check disks and time-outs."
               runbook: docs/runbook.md#lockkeeperleaderchanges
+              manual: lockkeeper manual runbook#lockkeeperleaderchanges
   - interval: 1m
     input_series:
       - series: 'lockkeeper_store_storage_full{job="lockkeeper",instance="a"}'
@@ -133,6 +139,7 @@ tests:
             exp_annotations:
               summary: "a is out of storage. If it leads, new locks and sessions fail: move leadership to a member with room."
               runbook: docs/runbook.md#lockkeeperstoragefull
+              manual: lockkeeper manual runbook#lockkeeperstoragefull
   - interval: 1m
     input_series:
       - series: 'lockkeeper_server_stalled{job="lockkeeper",instance="a"}'
@@ -150,6 +157,7 @@ tests:
             exp_annotations:
               summary: "a runs, but makes no progress and serves no client. Check its disk, and restart it."
               runbook: docs/runbook.md#lockkeepermemberstalled
+              manual: lockkeeper manual runbook#lockkeepermemberstalled
   - interval: 1m
     input_series:
       - series: 'lockkeeper_server_log_dropped_total{job="lockkeeper",instance="a"}'
@@ -169,6 +177,7 @@ tests:
             exp_annotations:
               summary: "a drops lines of its log or audit log. Repair the program or the disk that takes them."
               runbook: docs/runbook.md#lockkeeperlogdropped
+              manual: lockkeeper manual runbook#lockkeeperlogdropped
   - interval: 1m
     input_series:
       - series: 'lockkeeper_store_lag_revisions{job="lockkeeper",instance="a"}'
@@ -186,6 +195,7 @@ tests:
             exp_annotations:
               summary: "a is 6k revisions behind its log and not ready. Check its CPU, memory and disk."
               runbook: docs/runbook.md#lockkeepertreelags
+              manual: lockkeeper manual runbook#lockkeepertreelags
   - interval: 1m
     input_series:
       - series: 'lockkeeper_lease_expired_total{job="lockkeeper",instance="a"}'
@@ -202,6 +212,7 @@ tests:
             exp_annotations:
               summary: "2 sessions expire per second, and their locks are lost. Check whether one program or all clients are affected."
               runbook: docs/runbook.md#lockkeepersessionsexpire
+              manual: lockkeeper manual runbook#lockkeepersessionsexpire
   - interval: 1m
     input_series:
       - series: 'lockkeeper_http_connections_refused_total{job="lockkeeper",instance="a"}'
@@ -219,6 +230,7 @@ tests:
             exp_annotations:
               summary: "a rejects new connections because --max-conns is reached. Find the clients that open too many."
               runbook: docs/runbook.md#lockkeeperconnectionsrefused
+              manual: lockkeeper manual runbook#lockkeeperconnectionsrefused
   - interval: 1m
     input_series:
       - series: 'lockkeeper_store_commit_seconds_bucket{job="lockkeeper",instance="a",le="0.1"}'
@@ -240,6 +252,7 @@ tests:
             exp_annotations:
               summary: "One commit in a hundred takes 910ms or more on a. Run lockkeeper doctor to check the disks."
               runbook: docs/runbook.md#lockkeeperslowcommits
+              manual: lockkeeper manual runbook#lockkeeperslowcommits
   - interval: 1m
     input_series:
       - series: 'lockkeeper_store_differences_total{job="lockkeeper",instance="a"}'
@@ -257,6 +270,7 @@ tests:
             exp_annotations:
               summary: "a has other data than another member. If a member has stopped with exit code 9, replace it."
               runbook: docs/runbook.md#lockkeepermembersdiffer
+              manual: lockkeeper manual runbook#lockkeepermembersdiffer
   - interval: 1m
     input_series:
       - series: 'lockkeeper_server_certificate_file_expires_seconds{job="lockkeeper",instance="a",flag="tls-ca-file"}'
@@ -282,6 +296,7 @@ tests:
             exp_annotations:
               summary: "A certificate in --tls-ca-file of a expires in 13d 23h 56m 0s. Renew it."
               runbook: docs/runbook.md#lockkeepercertificateexpires
+              manual: lockkeeper manual runbook#lockkeepercertificateexpires
   # The disk of a loses 1 GiB an hour, and has 20 GiB left after 10 hours. That of b keeps its size.
   - interval: 10m
     input_series:
@@ -302,6 +317,7 @@ tests:
             exp_annotations:
               summary: "The disk of a will be full within a day. Free space, or enlarge the disk."
               runbook: docs/runbook.md#lockkeeperdiskfills
+              manual: lockkeeper manual runbook#lockkeeperdiskfills
   - interval: 1m
     input_series:
       - series: 'lockkeeper_notice_active{job="lockkeeper",instance="a",kind="disk_slow"}'
@@ -323,6 +339,7 @@ tests:
             exp_annotations:
               summary: "Lockkeeper reports disk_slow. Run lockkeeper doctor to see the notice and its fix."
               runbook: docs/runbook.md#lockkeepernotice
+              manual: lockkeeper manual runbook#lockkeepernotice
   # Notices that need action are warnings.
   - interval: 1m
     input_series:
@@ -340,14 +357,17 @@ tests:
             exp_annotations:
               summary: "Lockkeeper reports job_failed. Run lockkeeper doctor to see the notice and its fix."
               runbook: docs/runbook.md#lockkeepernotice
+              manual: lockkeeper manual runbook#lockkeepernotice
           - exp_labels: {job: lockkeeper, severity: warning, kind: job_overdue}
             exp_annotations:
               summary: "Lockkeeper reports job_overdue. Run lockkeeper doctor to see the notice and its fix."
               runbook: docs/runbook.md#lockkeepernotice
+              manual: lockkeeper manual runbook#lockkeepernotice
           - exp_labels: {job: lockkeeper, severity: warning, kind: recipe_mismatch}
             exp_annotations:
               summary: "Lockkeeper reports recipe_mismatch. Run lockkeeper doctor to see the notice and its fix."
               runbook: docs/runbook.md#lockkeepernotice
+              manual: lockkeeper manual runbook#lockkeepernotice
   # One job fails, then a second one whose name is hidden, then three beyond the limit of series.
   - interval: 1m
     input_series:
@@ -371,6 +391,7 @@ tests:
             exp_annotations:
               summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+              manual: lockkeeper manual runbook#lockkeeperjobtroubled
       - eval_time: 13m
         alertname: LockkeeperJobTroubled
         exp_alerts:
@@ -378,10 +399,12 @@ tests:
             exp_annotations:
               summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+              manual: lockkeeper manual runbook#lockkeeperjobtroubled
           - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "9"}
             exp_annotations:
               summary: "A job has failed. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+              manual: lockkeeper manual runbook#lockkeeperjobtroubled
       - eval_time: 13m
         alertname: LockkeeperJobsTroubled
       - eval_time: 18m
@@ -391,10 +414,12 @@ tests:
             exp_annotations:
               summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+              manual: lockkeeper manual runbook#lockkeeperjobtroubled
           - exp_labels: {job: lockkeeper, severity: warning, trouble: failed, id: "9"}
             exp_annotations:
               summary: "A job has failed. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+              manual: lockkeeper manual runbook#lockkeeperjobtroubled
       - eval_time: 18m
         alertname: LockkeeperJobsTroubled
         exp_alerts:
@@ -402,6 +427,7 @@ tests:
             exp_annotations:
               summary: "The number of failed jobs is 5, and not each has an alert of its own. Run lockkeeper jobs to list them."
               runbook: docs/runbook.md#lockkeeperjobstroubled
+              manual: lockkeeper manual runbook#lockkeeperjobstroubled
   # A job is overdue only at a member that has a leader.
   - interval: 1m
     input_series:
@@ -423,6 +449,7 @@ tests:
             exp_annotations:
               summary: "The job backup is overdue. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+              manual: lockkeeper manual runbook#lockkeeperjobtroubled
   # Three members raise one alert. It lasts while the leader a stops, and b finds the next leader late.
   - interval: 1m
     input_series:
@@ -446,6 +473,7 @@ tests:
             exp_annotations:
               summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+              manual: lockkeeper manual runbook#lockkeeperjobtroubled
       - eval_time: 6m
         alertname: LockkeeperJobTroubled
         exp_alerts:
@@ -453,3 +481,4 @@ tests:
             exp_annotations:
               summary: "The job backup has failed. Run lockkeeper jobs to see its last run and host."
               runbook: docs/runbook.md#lockkeeperjobtroubled
+              manual: lockkeeper manual runbook#lockkeeperjobtroubled
