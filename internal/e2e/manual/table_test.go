@@ -73,6 +73,7 @@ func examples() []example {
 // withoutWork has, for each page, the last lines of the shell blocks that take a lock only to show the request.
 var withoutWork = map[string][]string{
 	"deploy/package/README.md": {"lockkeeper inspect"},
+	"docs/cli.md":              {"worker-3"},
 	"docs/deadlocks.md":        {"would never end"},
 	"docs/elections.md":        {"/observe"},
 	"docs/http-api.md":         {"curl -X POST http://127.0.0.1:7070/v1/locks/orders/42/acquire", `"state":"held"`},
