@@ -1,5 +1,6 @@
 # The tests that "make test-all" runs, and "make gate" does not. CONTRIBUTING.md says which changes need them.
 # LEFT_OUT_TESTS has patterns for "go test -skip", and LEFT_OUT_MODULES has directories.
+# "make test-all" also has the step portable-all: more tests with the guard of macOS.
 
 # Builds for other platforms.
 LEFT_OUT_TESTS += ^TestNoRaceCommandAndSDKCompile ^TestTarballForMacOS$$

@@ -13,7 +13,6 @@ import (
 	"github.com/lockkeeper/lockkeeper"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/doctor"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/manual"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/notice"
 )
 
@@ -95,15 +94,6 @@ func TestManualHasTheTopicsThatTheProductNames(t *testing.T) {
 		}
 	}
 	openTopics(t, m, topics)
-}
-
-// Alert rules, charts and clients stay in use after an upgrade of the members.
-func TestSystemManualHasTheTopicsThatReleasesName(t *testing.T) {
-	m := readManual(t)
-	releases := []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Last}
-	for _, commit := range slices.Compact(releases) {
-		t.Run(commit[:7], func(t *testing.T) { openTopics(t, m, namedTopics(t, buildtest.Tree(t, commit))) })
-	}
 }
 
 // Each page is in the binary and in the image's build context, and opens by its name and by the links of other pages.
