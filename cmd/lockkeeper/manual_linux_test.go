@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
