@@ -85,7 +85,9 @@ func (g *processGroup) signalGroup(sig syscall.Signal, toGroup bool) {
 		_ = unix.Kill(-g.pgid, sig)
 	}
 	if sig == syscall.SIGKILL {
-		_ = g.command.Kill() // the command may have moved to another group; the handle never refers to a later process
+		// The command may have moved to another group. On Linux, the handle never refers to a later process. On macOS,
+		// it is only the pid, which the kernel does not reuse while the group has a process.
+		_ = g.command.Kill()
 		if Portable {
 			g.probe = sig
 		}

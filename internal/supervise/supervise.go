@@ -46,7 +46,7 @@
 //
 //   - The command always leads its own group, and borrows the terminal ([Command.LendTerminal]).
 //   - Only that group is ended. Descendants in other groups survive every end.
-//   - If the guard dies, the caller kills the group. If both die, the group survives.
+//   - If the guard dies, the caller kills the group. If the caller is dead or suspended, the group survives.
 //
 // # Pid 1
 //

@@ -76,7 +76,8 @@ func (r *runner) runCommand(ctx context.Context, hold grant) error {
 func (r *runner) warnOfPortableGuard() {
 	if supervise.Portable && !r.cfg.Quiet && !r.warned {
 		r.warned = true
-		r.printf("for development only on this system: a child in another process group can outlive the lock, and so can the command if both lockkeeper processes are killed (--quiet hides this)")
+		r.printf("for development only on this system: a child in another process group can outlive the lock, " +
+			"and so can the command if both lockkeeper processes are killed or suspended (--quiet hides this)")
 	}
 }
 
