@@ -106,11 +106,12 @@ func newSnapshotRestore(a *app) *cobra.Command {
 		Long: "Restore creates the data directory of one member of a new cluster. It accepts the settings of 'lockkeeper\n" +
 			"serve' as flags, variables and file. Start the member with the same settings. For several members, run\n" +
 			"restore once for each, with the same FILE and --initial-cluster.\n\n" +
-			"Make sure that no member of the old cluster runs any more. The new cluster has the locks and sessions of\n" +
-			"the snapshot; sessions whose clients do not return expire. Its epoch is 1,024 higher and its revision\n" +
-			"more than 10^12 higher, so that new tokens are greater than all old ones, unless the old cluster's epoch has\n" +
-			"grown by more than 1,000 since the snapshot. In that case, as after any restore since the snapshot,\n" +
-			"also give --restored-before.\n\n" + stdinHelp,
+			"Make sure that no member of the old cluster runs any more. Then stop all holders, or wait for their longest\n" +
+			"TTL, before you start the new cluster: it grants a lock that was acquired after the snapshot again at once.\n\n" +
+			"The new cluster has the snapshot's locks and sessions; sessions whose clients do not return expire.\n" +
+			"Its epoch is 1,024 higher and its revision more than 10^12 higher, so that new tokens are greater than all\n" +
+			"old ones, unless the old cluster's epoch has grown by more than 1,000 since the snapshot. In that case, as\n" +
+			"after any restore since the snapshot, also give --restored-before.\n\n" + stdinHelp,
 		Example: "  lockkeeper snapshot restore locks.snapshot --data-dir /var/lib/lockkeeper",
 		Args:    oneArg("name the file", "locks.snapshot"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -190,6 +191,7 @@ func printSnapshot(w io.Writer, info *server.SnapshotInfo, asJSON bool) error {
 		fmt.Fprintf(table, "restored to:\t%s\n", info.DataDir)
 		fmt.Fprintf(table, "new epoch:\t%d\n", info.RestoredEpoch)
 		fmt.Fprintf(table, "new revision:\t%d\n", info.RestoredRevision)
+		fmt.Fprintln(table, "warning:\tlocks acquired after the snapshot are free. If there are any, stop their holders or wait for their TTL before you start")
 	}
 	return table.Flush()
 }

@@ -93,8 +93,8 @@ func TestSnapshotRestoresAnotherCluster(t *testing.T) {
 	for _, m := range members {
 		out := c.MustRun(t, "snapshot", "restore", file, "--name", m.Name, "--data-dir", m.DataDir,
 			"--peer-listen", m.Peer, "--initial-cluster", strings.Join(founders, ","))
-		if !strings.Contains(out, "restored to:") {
-			t.Errorf("snapshot restore prints %s; want the line restored to", out)
+		if !strings.Contains(out, "restored to:") || !strings.Contains(out, "stop their holders") {
+			t.Errorf("snapshot restore prints %s; want the line restored to, and the warning about holders", out)
 		}
 	}
 	for _, m := range members[1:] { // otherwise, a member stops as soon as the members compare their data
