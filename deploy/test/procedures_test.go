@@ -33,6 +33,7 @@ const (
 	membersStep      = "#2-start-the-members"
 	accountStep      = "#3-create-an-account"
 	lockStep         = "#4-take-a-lock"
+	saveMembersStep  = "#1-save-the-remaining-members"
 	restoreStep      = "#2-restore-one-file"
 	jwtSection       = "security.md#jwts-and-kubernetes-service-accounts"
 	renewal          = "#renew-the-certificates"

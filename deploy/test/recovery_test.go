@@ -32,14 +32,15 @@ func (r *reader) testLostVolume(t *testing.T) {
 func (r *reader) testRestore(t *testing.T) {
 	r.follow(t, "#save-a-snapshot")
 	lost := r.acquire(t, "orders/later")
-	restore := strings.Replace(r.block(t, restoreStep, 0), "file=lockkeeper-0.snapshot", "file=locks.snapshot", 1)
-	if out := r.run(t, restore); strings.Count(out, "restored to:") != 3 {
+	r.run(t, r.block(t, saveMembersStep, 0)) // these files stay, and no block may restore them unasked
+	restore := r.block(t, restoreStep, 0)
+	if out := r.run(t, "cp locks.snapshot chosen.snapshot\n"+restore); strings.Count(out, "restored to:") != 3 {
 		t.Errorf("not all three members have restored the snapshot:\n%s", out)
 	}
 	if token := r.acquire(t, "orders/later"); token <= lost {
 		t.Errorf("the token after the restore is %d; want more than %d", token, lost)
 	}
-	r.wantSamePods(t, func() { r.wantRefused(t, restore, "locks.snapshot") }) // a second restore would repeat tokens
+	r.wantSamePods(t, func() { r.wantRefused(t, restore, "chosen.snapshot") }) // a second restore would repeat tokens
 }
 
 // testTwoLostVolumes checks that the changes since the last snapshot survive with the last volume.
@@ -52,15 +53,25 @@ func (r *reader) testTwoLostVolumes(t *testing.T) {
 	r.wantSamePods(t, func() {
 		r.wantRefused(t, r.block(t, "#replace-a-lost-volume", 0), "lockkeeper: ")
 		r.wantRefused(t, save, "add --local")
-		r.wantRefused(t, restore, "lockkeeper-0.snapshot") // the reader has skipped the first step
+		r.wantRefused(t, restore, "chosen.snapshot") // the reader has skipped the first step
 	})
-	wantText(t, r.follow(t, "#1-save-the-remaining-members"), "NOT SAVED: lockkeeper-1")
-	r.run(t, restore)
+	r.run(t, "sha256sum *.snapshot > earlier.sha256")
+	wantText(t, r.follow(t, saveMembersStep), "NOT SAVED: lockkeeper-1")
+	r.run(t, "sha256sum --check earlier.sha256") // an earlier file can be the only copy of the data
+	r.run(t, "cp "+r.highestRevision(t)+" chosen.snapshot\n"+restore)
 	wantText(t, r.run(t, inFirstPod+"account list"), "newest")
 	wantText(t, r.run(t, inFirstPod+"inspect orders/newest"), fmt.Sprint(token))
 	if next := r.acquire(t, "orders/next"); next <= token {
 		t.Errorf("the token after the restore is %d; want more than %d", next, token)
 	}
+}
+
+// highestRevision chooses as the page does, among all snapshots since the installation. A failed save has left an empty one.
+func (r *reader) highestRevision(t *testing.T) string {
+	t.Helper()
+	return r.run(t, `for file in *.snapshot; do
+		echo $(lockkeeper snapshot verify $file 2>&1 | grep ^revision:) $file
+	done | sort -n -k2 | tail -1 | cut -d' ' -f3`)
 }
 
 // testWrongTag corrects an upgrade that has stopped at its first pod. The right tag is a number, which later steps reuse.
@@ -75,8 +86,18 @@ func (r *reader) testWrongTag(t *testing.T) {
 	r.run(t, upgradeKeepingValues+"--set image.tag=typo")
 	waitFor(t, "the last pod has the wrong tag", func() bool { return strings.HasSuffix(images(), ":typo") })
 	correction := strings.Replace(r.block(t, "#upgrade", 0), "tag=v2", "tag=20261231", 1)
-	setState(`running: {startedAt: "2026-01-01T00:00:00Z"}`)
-	r.wantRefused(t, correction, "lockkeeper-2 is not ready")
+	for _, starting := range []string{"", "waiting: {reason: ContainerCreating}", `running: {startedAt: "2026-01-01T00:00:00Z"}`} {
+		setState(starting)
+		r.wantRefused(t, correction, "lockkeeper-2 is not ready")
+	}
+	const dryRun = upgradeKeepingValues + "--set image.tag=v2 --dry-run=server"
+	const setConditions = "kubectl -n locks patch pod lockkeeper-2 --subresource=status --type=merge --patch 'status: {conditions: [%s]}'"
+	setState("")
+	r.run(t, fmt.Sprintf(setConditions, `{type: PodScheduled, status: "False", reason: Unschedulable}`))
+	r.run(t, dryRun)
+	r.run(t, fmt.Sprintf(setConditions, ""))
+	setState("terminated: {exitCode: 2}")
+	r.run(t, dryRun)
 	setState("waiting: {reason: ImagePullBackOff}")
 	r.wantRefused(t, upgradeKeepingValues+"--set members=5,previous.members=3", "lockkeeper-2 is not ready")
 	r.run(t, correction)

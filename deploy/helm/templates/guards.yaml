@@ -70,12 +70,17 @@ the protection. "helm template" sees no cluster, and checks nothing.
   {{- end }}
   {{- /*
   Kubernetes replaces the last pod first, and waits for it. So an upgrade may correct the values with which that pod cannot
-  start. A member that runs could become ready at any moment, and an earlier roll-out would then stop the next one.
+  start. A pod that reports no such error could become ready at any moment, and an earlier roll-out would then stop the next one.
   */}}
-  {{- $replacedFirst := and (eq $members $wanted) (eq (add1 $i) $members) }}
-  {{- range dig "status" "containerStatuses" list $state }}
-    {{- if and (eq .name "lockkeeper") (.state).running }}{{ $replacedFirst = false }}{{ end }}
+  {{- $cannotStart := false }}
+  {{- range dig "status" "conditions" list $state }}
+    {{- if eq (toString .reason) "Unschedulable" }}{{ $cannotStart = true }}{{ end }}
   {{- end }}
+  {{- range dig "status" "containerStatuses" list $state }}
+    {{- $failed := or (dig "state" "terminated" "exitCode" 0 .) (regexMatch "Err|BackOff|Invalid" (dig "state" "waiting" "reason" "" .)) }}
+    {{- if and (eq .name "lockkeeper") $failed (not $state.metadata.deletionTimestamp) }}{{ $cannotStart = true }}{{ end }}
+  {{- end }}
+  {{- $replacedFirst := and $cannotStart (eq $members $wanted) (eq (add1 $i) $members) }}
   {{- if $ready }}{{ $anyReady = true }}{{ else if and (lt $i $wanted) (not $replacedFirst) }}{{ $down = append $down $pod }}{{ end }}
 {{- end }}
 {{- /* Without a ready member, there is no quorum to lose. */}}
