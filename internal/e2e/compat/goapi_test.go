@@ -22,7 +22,10 @@ import (
 
 // allowedChanges maps incompatible changes of the Go API to the reason why they are accepted. The key is the start of
 // the change as the test reports it.
-var allowedChanges = map[string]string{}
+var allowedChanges = map[string]string{
+	"httpapi: Config.Jobs: changed from *" + module + "/internal/jobindex.Index to *" +
+		module + "/internal/job/jobindex.Index": "only the path of an internal package differs, which programs cannot import",
+}
 
 // newNamesFile lists the exported names outside sdk that the last release does not have, each with a reason.
 const newNamesFile = "testdata/newnames.txt"
