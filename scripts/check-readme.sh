@@ -36,6 +36,8 @@ ln -s "$repo"/clients/typescript "$work"/node_modules/lockkeeper-client
 cd "$work"/checkout
 ln -s "$repo"/* "$repo"/{.ci,.git} .
 rm -f bin lockkeeper-data # "make run" creates these anew
+rm ./*.md docs            # the binary embeds these, and Go embeds no links
+cp -r "$repo"/*.md "$repo"/docs .
 export TMPDIR=$work/tmp
 : >"$work"/members.log
 set -m # each background command gets a process group, so that stop_all also stops the children of make
