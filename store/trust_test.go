@@ -202,7 +202,7 @@ func TestTreeDoesNotKeepTheZxidOfADamagedGuard(t *testing.T) {
 		m.Close()
 	}
 	damaged := guard
-	damaged.Zxid += 4 << 32
+	damaged.Zxid = 1<<35 - 1 // the highest varint of the same length; no write has this counter, whatever its epoch
 	late.Restart(func(c *membertest.Config) {
 		c.Quorum.Election = 50 * time.Second // so that the other members win all elections
 		c.Observers = []store.Observer{onRebuilt(sync.OnceFunc(func() { membertest.RestartAll(t, others) }))}
