@@ -3,16 +3,18 @@ package sidecar
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 )
 
-// In each round, all requests that the sidecar admits are at the member at once.
+// In each round, all requests that the sidecar admits are at the member at once. The first round is slow.
 func TestSidecarKeepsAConnectionForEachRequest(t *testing.T) {
 	t.Parallel()
 	const workers = 24
+	slowOnce := sync.OnceFunc(func() { time.Sleep(2 * quickAnswerTimeout) })
 	var mu sync.Mutex
 	connections, arrived, full := map[string]bool{}, 0, make(chan struct{})
 	proxy := behind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
@@ -27,12 +29,15 @@ func TestSidecarKeepsAConnectionForEachRequest(t *testing.T) {
 		mu.Unlock()
 		select {
 		case <-round:
+			slowOnce()
 			member.ServeHTTP(w, r)
 		case <-t.Context().Done():
 		}
 	})
 	app := startSidecar(t, proxy, func(c *Config) {
-		c.Endpoints = slices.Repeat(c.Endpoints, 4) // with fewer, the sidecar repeats slow requests
+		for _, port := range freeport.Ports(t, 2) { // two members that are down; with fewer than three, the sidecar repeats slow requests
+			c.Endpoints = append(c.Endpoints, fmt.Sprint("http://127.0.0.1:", port))
+		}
 		c.Limits.MaxRequests, c.TTL = workers, 10*time.Minute
 	}).appURL
 	for round := range 3 {
