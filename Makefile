@@ -19,7 +19,7 @@ export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell $(GO) env GOFLAGS)) $(BUIL
 build check lint fuzz stress: export CGO_ENABLED := 0
 
 # Compilers and linkers are faster if they collect less garbage. See also scripts/go-test.sh.
-build check lint: export GOGC := 400
+build race-build check lint: export GOGC := 400
 
 # The versions of the tools. They run from the caches of Go and npm, and are not in go.mod.
 NFPM     := $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.0
@@ -53,6 +53,7 @@ SLOW_UNITS := ./quorum ./cmd/lockkeeper ./store ./sidecar ./server ./streamapi .
 
 # The race detector cannot find anything in these packages, which have no goroutines.
 SEQUENTIAL := ./httpapi/wire ./internal/attempt ./internal/zkimport/zkdata ./quorum/founding ./store/record ./store/replication ./znode
+RACE_UNITS  = $(filter-out $(SEQUENTIAL),$(UNITS)) $(call having,TestSystem,$(SEQUENTIAL))
 
 # These suites use the Go SDK most, and have the race detector. The others have it in "make soak".
 RACE_SUITES := ./internal/e2e/conformance ./internal/e2e/holds
@@ -104,8 +105,11 @@ test: build ## run the tests that need only Go
 	@rm -f bin/test-results.txt
 	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 8 $(call skip,^TestSystem ^TestTimed $(SIMULATIONS)) $(UNITS)
 
-# The linters start after the timed tests. "modules" comes late, because they compile its packages.
-STEPS := test test-deps no-race alone idle:check,lint faults suites python typescript java readme portable race race-suites modules fuzz
+# Work without time limits runs beside the steps that leave a core free, but not beside "alone". That step needs the released
+# versions, which "no-race" compiles. The linters compile the packages of "modules".
+STEPS := test test-deps
+STEPS += idle:no-race python typescript java readme portable fuzz wait alone
+STEPS += idle:check,lint,race-build faults suites modules wait race race-suites
 
 .PHONY: gate test-all
 gate: ## run the tests and checks of CI; installs missing programs (Debian, root)
@@ -138,10 +142,11 @@ no-race: build # the tests that only compute, and that "make test" leaves out; t
 alone: build # the tests that assert durations, one package at a time
 	$(GO_TEST) -p 1 -parallel 4 -run '^TestTimed' $(call skip) $(call having,TestTimed,$(ALL))
 
-.PHONY: race
+.PHONY: race race-build
 race: build # the packages of "make test" with the race detector, and their tests that need other programs
-	$(GO_TEST) -race -p $(PARALLEL) -parallel 4 $(call skip,^TestNoRace ^TestTimed) \
-		$(filter-out $(SEQUENTIAL),$(UNITS)) $(call having,TestSystem,$(SEQUENTIAL))
+	$(GO_TEST) -race -p $(PARALLEL) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(RACE_UNITS)
+race-build: # compile the packages of "race" and "race-suites"
+	@CGO_ENABLED=1 $(GO) list -race -export -deps -test $(RACE_UNITS) $(RACE_SUITES) >/dev/null
 
 .PHONY: race-suites faults suites
 race-suites: build # the suites that need the race detector

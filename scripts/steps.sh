@@ -2,7 +2,8 @@
 # Runs targets of the Makefile in turn, also after one has failed: scripts/steps.sh TARGET…
 #
 # An argument such as "idle:check,lint" starts these targets in the background, with the lowest priority. They use the time in
-# which the later targets wait. At the end, the script prints the slowest packages, and each target's wall time, CPU time and result.
+# which the later targets wait. The argument "wait" waits until they have ended, and prints their output. At the end, the script
+# prints the slowest packages, and each target's wall time, CPU time and result.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
@@ -17,8 +18,13 @@ run() { # run NICENESS TARGET
 }
 
 background=''
-for step; do
-	if [[ $step == idle:* ]]; then
+for step in "$@" wait; do
+	if [[ $step == wait ]]; then
+		for pid in $background; do wait "$pid"; done
+		background=''
+		cat "$work/idle.log"
+		: >"$work/idle.log"
+	elif [[ $step == idle:* ]]; then
 		set -m # a process group of its own, which the trap can stop
 		for target in $(tr , ' ' <<<"${step#idle:}"); do run 19 "$target"; done </dev/null >>"$work/idle.log" 2>&1 &
 		background+=" $!"
@@ -27,8 +33,6 @@ for step; do
 		(run 0 "$step") # a subshell, so that its time lacks that of a background job that ends meanwhile
 	fi
 done
-for pid in $background; do wait "$pid"; done
-cat "$work/idle.log"
 
 scripts/slowest.sh
 awk -v wall=$SECONDS '
