@@ -5,6 +5,9 @@ go 1.26.0
 // Some npm packages contain Go files.
 ignore node_modules
 
+// Tests replace directories in it while others list the packages.
+ignore ./bin
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/bufbuild/protocompile v0.14.1
