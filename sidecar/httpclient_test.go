@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 // In each round, all requests that the sidecar admits are at the member at once. The first round is slow.
@@ -17,7 +17,11 @@ func TestSidecarKeepsAConnectionForEachRequest(t *testing.T) {
 	slowOnce := sync.OnceFunc(func() { time.Sleep(2 * quickAnswerTimeout) })
 	var mu sync.Mutex
 	connections, arrived, full := map[string]bool{}, 0, make(chan struct{})
-	proxy := behind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+	app := startPatient(t, func(*wire.Frame) {}, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if actionOf(r.URL.Path) != "acquire" {
+			member.ServeHTTP(w, r)
+			return
+		}
 		mu.Lock()
 		round := full
 		connections[r.RemoteAddr] = true
@@ -33,13 +37,7 @@ func TestSidecarKeepsAConnectionForEachRequest(t *testing.T) {
 			member.ServeHTTP(w, r)
 		case <-t.Context().Done():
 		}
-	})
-	app := startSidecar(t, proxy, func(c *Config) {
-		for _, port := range freeport.Ports(t, 2) { // two members that are down; with fewer than three, the sidecar repeats slow requests
-			c.Endpoints = append(c.Endpoints, fmt.Sprint("http://127.0.0.1:", port))
-		}
-		c.Limits.MaxRequests, c.TTL = workers, 10*time.Minute
-	}).appURL
+	}, func(c *Config) { c.Limits.MaxRequests = workers })
 	for round := range 3 {
 		var answers []<-chan response
 		for worker := range workers {

@@ -23,29 +23,43 @@ type tappedSidecar struct {
 }
 
 func startTapped(t *testing.T) *tappedSidecar {
-	s, rest := &tappedSidecar{}, httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
+	s := &tappedSidecar{}
+	s.app = startPatient(t, s.see, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		relay(w, r, member, func() {
+			if hook, ok := s.beforeAnswer.LoadAndDelete(actionOf(r.URL.Path)); ok {
+				hook.(func())()
+			}
+		})
+	})
+	return s
+}
+
+// startPatient starts a sidecar behind a proxy, and returns its URL. It has three endpoints and cannot replace its stream,
+// so it does not repeat slow requests. see gets all frames, and handle all REST requests.
+func startPatient(
+	t *testing.T, see func(*wire.Frame), handle func(w http.ResponseWriter, r *http.Request, member http.Handler), tweaks ...func(*Config),
+) string {
+	rest := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
 	rest.Transport = testClient.Transport
+	var connected atomic.Bool
 	proxy := frametest.Start(t, frametest.Config{
-		Members: []string{member, member, member, member}, // with fewer, the sidecar repeats slow requests
+		Members: []string{member, member, member},
+		Admit:   func(int) bool { return !connected.Load() },
 		Serve: func(stream *frametest.Stream, _ int) {
 			stream.Run(func(d frametest.Direction, frames []wire.Frame) {
 				for i := range frames {
-					s.see(&frames[i])
+					see(&frames[i])
 				}
 				stream.Send(d, frames)
 			}, func() bool { return false })
 		},
-		ServeREST: func(w http.ResponseWriter, r *http.Request, _ int) {
-			relay(w, r, rest, func() {
-				if hook, ok := s.beforeAnswer.LoadAndDelete(actionOf(r.URL.Path)); ok {
-					hook.(func())()
-				}
-			})
-		},
+		ServeREST: func(w http.ResponseWriter, r *http.Request, _ int) { handle(w, r, rest) },
 	})
 	t.Cleanup(proxy.Close)
-	s.app = startSidecar(t, func(c *Config) { c.Endpoints, c.TTL = proxy.Endpoints, 10*time.Minute }).appURL
-	return s
+	app := startSidecar(t, append(tweaks, func(c *Config) { c.Endpoints, c.TTL = proxy.Endpoints, 10*time.Minute })...).appURL
+	openAppSession(t, app)
+	connected.Store(true)
+	return app
 }
 
 func (s *tappedSidecar) see(f *wire.Frame) {

@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"log/slog"
 	"os"
@@ -202,7 +203,8 @@ func TestTreeDoesNotKeepTheZxidOfADamagedGuard(t *testing.T) {
 		m.Close()
 	}
 	damaged := guard
-	damaged.Zxid = 1<<35 - 1 // the highest varint of the same length; no write has this counter, whatever its epoch
+	bits := 7 * len(binary.AppendUvarint(nil, uint64(guard.Zxid)))
+	damaged.Zxid = 1<<bits - 1 // the highest varint of the same length; no write has this counter, whatever its epoch
 	late.Restart(func(c *membertest.Config) {
 		c.Quorum.Election = 50 * time.Second // so that the other members win all elections
 		c.Observers = []store.Observer{onRebuilt(sync.OnceFunc(func() { membertest.RestartAll(t, others) }))}

@@ -3,6 +3,7 @@ package streamapi_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
@@ -81,17 +82,16 @@ func TestQueueWithATokenListsOnlyThatContender(t *testing.T) {
 // The follower's tree has two holds that have ended. So only an answer from that tree lists them.
 func TestOnlyAReadOfAnOwnHoldAtAReachedRevisionSkipsTheLeader(t *testing.T) {
 	t.Parallel()
-	members := membertest.Start(t, 3)
-	leader, follower := membertest.WaitLeader(t, members...), membertest.WaitFollower(t, members...)
-	_, leaderURL := serve(t, leader, streamapi.Limits{})
-	_, followerURL := serve(t, follower, streamapi.Limits{})
-	other, otherSession := dialWithSession(t, leaderURL)
-	p, session := dialWithSession(t, followerURL)
+	c := startSlowCluster(t)
+	_, leaderURL := serve(t, c.leader, streamapi.Limits{RequestTimeout: time.Hour})
+	_, followerURL := serve(t, c.follower, streamapi.Limits{RequestTimeout: time.Hour})
+	other, otherSession := c.dial(leaderURL)
+	p, session := c.dial(followerURL)
 	holds := map[wire.Kind]wire.Frame{
 		wire.Queue:     p.mustOK(wire.Frame{Kind: wire.Acquire, Session: session, Name: "a"}),
 		wire.Semaphore: p.mustOK(wire.Frame{Kind: wire.AcquirePermits, Session: session, Name: "a", PermitLimit: 1}),
 	}
-	resume := membertest.Stall(t, follower)
+	resume := membertest.Stall(t, c.follower)
 	other.mustOK(wire.Frame{Kind: wire.Release, Name: "a", Force: true})
 	ahead := other.mustOK(wire.Frame{Kind: wire.ReleasePermits, Name: "a", Token: holds[wire.Semaphore].Token, Force: true}).Revision
 	linearizable := map[*wire.Frame]<-chan wire.Frame{}

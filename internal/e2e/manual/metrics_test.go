@@ -74,7 +74,7 @@ func scrape(t *testing.T, address string) string {
 		}
 		defer answer.Body.Close()
 		text, err = io.ReadAll(answer.Body)
-		return err == nil && answer.StatusCode == http.StatusOK
+		return err == nil && answer.StatusCode == http.StatusOK && !strings.Contains(string(text), "\nlockkeeper_server_stalled 1")
 	})
 	return string(text)
 }
