@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/version"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
@@ -76,9 +77,9 @@ type peerLink struct {
 	via  http.RoundTripper
 }
 
-// ping returns nil if the member itself answers a request that has padding further bytes.
-func (l peerLink) ping(ctx context.Context, padding int) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, foundingTimeout, errors.New("no answer in time"))
+// ping returns nil if the member itself answers a request that has padding further bytes, within limit.
+func (l peerLink) ping(ctx context.Context, padding int, limit time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("no answer in time"))
 	defer cancel()
 	_, err := l.identify(ctx, padding)
 	return err

@@ -124,6 +124,18 @@ var (
 // CheckPeerLink returns an error unless another member's peer listener, which carries raft's messages, answers a small
 // and a large request.
 func (m *Member) CheckPeerLink(ctx context.Context, id uint64) error {
+	return m.checkPeerLink(ctx, id, foundingTimeout)
+}
+
+// LosesLargePackets reports whether another member's peer listener answers a small request, but not a large one within half an
+// election timeout. It never reports true sooner.
+func (m *Member) LosesLargePackets(ctx context.Context, id uint64) bool {
+	began, limit := time.Now(), m.cfg.Election/2
+	return errors.Is(m.checkPeerLink(ctx, id, limit), errLargePackets) && time.Since(began) >= limit
+}
+
+// checkPeerLink is CheckPeerLink with a time limit for each of the two requests.
+func (m *Member) checkPeerLink(ctx context.Context, id uint64, limit time.Duration) error {
 	info, _, err := m.findMember(id)
 	if err != nil || len(info.PeerURLs) == 0 {
 		return ErrNoMember
@@ -134,13 +146,13 @@ func (m *Member) CheckPeerLink(ctx context.Context, id uint64) error {
 	}
 	defer transport.CloseIdleConnections()
 	link := peerLink{m, &info, transport}
-	switch err := link.ping(ctx, 0); {
+	switch err := link.ping(ctx, 0, limit); {
 	case errors.Is(err, errOtherMember):
 		return err
 	case err != nil:
 		return errPeerSilent
 	}
-	if link.ping(ctx, largeMessageBytes) != nil {
+	if link.ping(ctx, largeMessageBytes, limit) != nil {
 		return errLargePackets
 	}
 	return nil

@@ -77,7 +77,7 @@ func (m *Member) presenceLoop() {
 
 // probe sends a request to another member, and logs if that member has gone or returned.
 func (m *Member) probe(transport *http.Transport, other *MemberInfo) {
-	err := peerLink{m, other, transport}.ping(m.ctx, 0)
+	err := peerLink{m, other, transport}.ping(m.ctx, 0, foundingTimeout)
 	if m.ctx.Err() != nil {
 		return
 	}

@@ -60,12 +60,23 @@ func (s *Store) replaceLeader(leader uint64, waited time.Duration, fit bool) {
 	}
 	began := clock.Boot()
 	s.q.VoteOut(s.ctx, leader, func() bool {
-		return !s.leaderServes(leader, health.Interval) && s.silenceSince(before, began).Stalls() && clock.Boot()-began < suspectLimits*waited
+		return s.stillStalls(leader, before, began) && clock.Boot()-began < suspectLimits*waited
 	})
 	now := s.q.Leader()
 	if s.parts.OnLeaderStall != nil && (now == s.self || fit && (now == leader || now == 0)) { // 0: the election still runs
 		s.parts.OnLeaderStall(name)
 	}
+}
+
+// stillStalls reports whether a stalled leader has not recovered since that time, and the guard's revision guardRev. Its answers
+// do not count while large packets to it are lost: each new connection works until the first of them.
+func (s *Store) stillStalls(leader uint64, guardRev int64, began time.Duration) bool {
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	losesPackets := make(chan bool, 1)
+	s.wg.Go(func() { losesPackets <- s.q.LosesLargePackets(ctx, leader) })
+	silent := !s.leaderServes(leader, health.Interval) && s.silenceSince(guardRev, began).Stalls()
+	return silent || <-losesPackets
 }
 
 // requestLeadership asks raft to make this member the leader. It only logs a failure.

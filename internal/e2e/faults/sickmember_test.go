@@ -166,6 +166,28 @@ func TestLeaderThatLosesLargePacketsIsVotedOut(t *testing.T) {
 	}
 }
 
+// A lost packet blocks a connection until the follower replaces it. The followers' connections need not be blocked at the same time.
+func TestNewConnectionDoesNotSaveALeaderThatLosesLargePackets(t *testing.T) {
+	runParallel(t, lightLoad)
+	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{})
+	w.network.LoseLargePackets(t, w.namespace(w.leader))
+	votedOut := func() bool { return w.Metric(t, w.leader, "etcd_server_is_leader") == 0 }
+	turn := 0
+	clustertest.Eventually(t, poll.Timeout, "another member leads", func() bool {
+		turn++
+		m := w.followers[turn%2]
+		w.WaitReady(t, m)
+		logged := len(m.Log(t))
+		heal := w.namespace(w.leader).Filter(t, "type filter hook input priority 0", "ip saddr "+w.namespace(m).Address+" tcp dport 2379 drop")
+		clustertest.Eventually(t, poll.Timeout, m.Name+" gives up its connection", func() bool {
+			return votedOut() || strings.Contains(m.Log(t)[logged:], "connection to the leader is silent")
+		})
+		heal()
+		return votedOut()
+	})
+	must(clientOf(t, w.Cluster, w.followers...).Acquire(limited(t), "a", clustertest.Acquire{}))(t)
+}
+
 func TestLeaderThatServesOnlyItsOwnClientsIsVotedOut(t *testing.T) {
 	runParallel(t, lightLoad)
 	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{})
