@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
@@ -49,4 +50,23 @@ func TestOpeningProgramsRun(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOpeningProgramReportsItsLoss(t *testing.T) {
+	t.Parallel()
+	const page, prompt = "docs/clients.md", "$ python3 export.py\n"
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	working := filepath.Join(t.TempDir(), "working")
+	text := apply(example{page: page, marker: "client.lock"}.block(t).text, edit{`time\.sleep`, `open(sys.argv[1], "w").close(); $0`})
+	r := newRun(t, cluster, program{
+		command: []string{childtest.Python(t), writeProgram(t, "export.py", text), working},
+		prints:  strings.TrimPrefix(example{page: page, marker: prompt}.block(t).text, prompt),
+	})
+	r.start()
+	clustertest.Eventually(t, poll.Timeout, "the program works", func() bool {
+		_, err := os.Stat(working)
+		return err == nil
+	})
+	cluster.MustRun(t, "release", "export", "--force", "--reason", "maintenance")
+	r.want(outcome{succeeded: false})
 }
