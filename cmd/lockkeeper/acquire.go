@@ -59,8 +59,9 @@ func newAcquire(a *app) *cobra.Command {
 			"--ticket' releases it, or until --ttl has passed. 'lockkeeper renew' starts that time again, and prints the\n" +
 			"fencing token. Inspect, the lists and the console show the hold as a reservation, with its end. With --json,\n" +
 			"acquire and renew print name, state, ticket, token, session, ttl and deadline.\n\n" +
-			"It waits in short requests, so it keeps its place in the queue behind a proxy. It leaves the queue after --wait,\n" +
-			"SIGINT or SIGTERM. It retries a proxy's 404 or 429 for --timeout, and during its whole wait.\n\n" +
+			"A change of the cluster's leader also restarts the TTL, so an abandoned lock can stay held for longer.\n\n" +
+			"Acquire waits in short requests, so it keeps its place in the queue behind a proxy. It leaves the queue after\n" +
+			"--wait, SIGINT or SIGTERM. It retries a proxy's 404 or 429 for --timeout, and during its whole wait.\n\n" +
 			"Nothing stops your work when the TTL ends: the next client gets the lock. For a single command, use\n" +
 			"'lockkeeper lock', which ends the command in time.\n\n" + acquireExitHelp,
 		Example: "  ticket=$(lockkeeper acquire staging --ttl 1h --wait 30m --reason 'release 42') || exit\n" +
