@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
-trap 'for pid in $(jobs -p); do kill -- "-$pid" 2>/dev/null || true; done; cat "$work/idle.log"; rm -rf "$work"' EXIT
+trap 'for pid in $(jobs -p); do kill -- "-$pid" 2>/dev/null || true; done; cat "$work/idle.log" || true; rm -rf "$work"' EXIT
 : >"$work/idle.log"
 
 run() { # run NICENESS TARGET
