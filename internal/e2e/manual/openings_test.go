@@ -67,6 +67,6 @@ func TestOpeningProgramReportsItsLoss(t *testing.T) {
 		_, err := os.Stat(working)
 		return err == nil
 	})
-	cluster.MustRun(t, "release", "export", "--force", "--reason", "maintenance")
+	cluster.MustRun(t, "release", "demo-of-a-loss", "--force", "--reason", "maintenance")
 	r.want(outcome{succeeded: false})
 }
