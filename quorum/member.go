@@ -36,6 +36,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
 
 var (
@@ -85,6 +86,8 @@ type Member struct {
 	suspect       atomic.Uint64 // the leader that this member wants to vote out; 0: none
 	mayCompact    atomic.Int64  // see AllowCompaction
 	committedTerm atomic.Uint64 // term in which this member has committed an entry as the only voter; 0: none; see commitInTerm
+
+	packetLoss atomic.Pointer[health.PacketLoss] // see ReadPacketLoss
 
 	// See health.Disk.
 	searches, handOvers atomic.Uint64

@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"context"
-	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/health"
@@ -52,12 +51,36 @@ func (m *Member) majoritySuspects(ctx context.Context, leader uint64) bool {
 	return false
 }
 
+// ProbeLeader reports whether that member leads, and large packets to it are lost. [Member.ReadPacketLoss] then has the loss, and
+// the verdict on this member's health begins a VoteOut. So call it only after a follower has long waited for the leader.
+func (m *Member) ProbeLeader(ctx context.Context, leader uint64) (lost bool) {
+	lost = m.Leader() == leader && m.LosesLargePackets(ctx, leader)
+	if lost {
+		m.packetLoss.Store(&health.PacketLoss{Leader: leader, At: clock.Boot()})
+	}
+	return lost
+}
+
+// ReadPacketLoss returns the last loss that [Member.ProbeLeader] has found. It never blocks.
+func (m *Member) ReadPacketLoss() health.PacketLoss {
+	if loss := m.packetLoss.Load(); loss != nil {
+		return *loss
+	}
+	return health.PacketLoss{}
+}
+
+// ignore drops the leader's raft messages until another member leads. A majority does the same, so the election need not wait
+// for its timeout.
 func (m *Member) ignore(ctx context.Context, leader uint64) {
 	m.log.Warn("ignoring a leader that commits nothing, so that the others can elect another; check its network for lost large packets",
 		"leader", hexID(leader))
 	m.PausePeer(leader)
 	defer m.ResumePeer(leader)
-	end := time.Now().Add(faultyLeaderElections * m.cfg.Election)
-	for time.Now().Before(end) && (m.Leader() == leader || m.Leader() == 0) && clock.Sleep(ctx, m.cfg.Heartbeat) {
+	ctx, cancel := context.WithTimeout(ctx, faultyLeaderElections*m.cfg.Election)
+	defer cancel()
+	if term := m.termUnder(leader); term != 0 {
+		m.campaignInTurns(ctx, leader, term)
+	}
+	for (m.Leader() == leader || m.Leader() == 0) && clock.Sleep(ctx, m.cfg.Heartbeat) {
 	}
 }

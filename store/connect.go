@@ -29,7 +29,7 @@ func (s *Store) connectLoop() {
 	case <-s.trusted:
 	case <-s.ctx.Done():
 	}
-	warned := false
+	warned, led := false, false
 	var firstLeader time.Duration // when this member first knew a leader, which then may not have published its address yet
 	for s.ctx.Err() == nil {
 		elected := s.q.LeaderChanged()
@@ -41,8 +41,13 @@ func (s *Store) connectLoop() {
 		switch leader {
 		case 0: // no leader is known yet
 		case s.self:
+			led = true
 			s.connectLocal()
 		default:
+			if led {
+				led = false
+				s.wg.Go(func() { s.probeSuccessor(leader) })
+			}
 			err = s.connectRemote(leader)
 		}
 		if err != nil && s.ctx.Err() == nil {
@@ -151,6 +156,7 @@ func (s *Store) connectRemote(leader uint64) error {
 		defer cancel(nil)
 		if quorum.WaitUntilSilent(ctx, conn, func() { s.leaderAnswered.Store(int64(clock.Boot())) }) {
 			s.log.Warn("connection to the leader is silent, reconnecting", "leader", leader)
+			s.wg.Go(func() { s.q.ProbeLeader(s.ctx, leader) }) // the new connection would hide a loss of large packets
 		}
 	})
 	wg.Go(func() {

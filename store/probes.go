@@ -17,6 +17,7 @@ type probes struct {
 	quorumAnswers atomic.Bool
 	alone         atomic.Bool
 	lag           atomic.Int64
+	lossy         atomic.Bool
 	wait          atomic.Pointer[health.Wait]
 	leader        atomic.Pointer[health.LeaderCheck]
 }
@@ -28,6 +29,7 @@ func (s *Store) readings() health.Readings {
 		Leader: s.q.Leader(), Alone: p.alone.Load(), QuorumAnswers: p.quorumAnswers.Load(), LeaderSilent: s.LeaderSilent(),
 		Loaded: s.CaughtUp(), Revision: s.revisions.last(), Lag: p.lag.Load(), SyncedAt: s.SyncedAt(), CommitWait: s.CommitWait(),
 		StorageFull: s.DiskFull(), Wait: valueOrZero(p.wait.Load()), LeaderCheck: valueOrZero(p.leader.Load()),
+		PacketLoss: s.q.ReadPacketLoss(), Lossy: p.lossy.Load(),
 	}
 }
 
@@ -65,6 +67,15 @@ func (s *Store) probeProgress() {
 		s.WaitProgress(s.ctx)
 		s.probes.lag.Store(s.Lag())
 		s.probes.wait.Store(nil)
+	}
+}
+
+// probeSuccessor publishes whether this member, which has led, loses large packets to the new leader. It returns when
+// the packets arrive, or that member no longer leads.
+func (s *Store) probeSuccessor(leader uint64) {
+	defer s.probes.lossy.Store(false)
+	for s.q.Leader() == leader && s.q.LosesLargePackets(s.ctx, leader) { // a loss takes half an election timeout
+		s.probes.lossy.Store(true)
 	}
 }
 

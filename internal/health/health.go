@@ -19,6 +19,9 @@ const (
 
 	// Interval is the time between two rounds of a probe, and between two repetitions of an action.
 	Interval = 5 * Tick
+
+	// missedSync is the time without a completed Sync in which a whole round is missing.
+	missedSync = 2 * Interval
 )
 
 // Besides stall.ErrStalled, these are the causes for disconnecting clients.
@@ -41,6 +44,7 @@ type Readings struct {
 	Alone         bool          // the cluster has no other member
 	QuorumAnswers bool          // the last read index has returned in time
 	LeaderSilent  bool          // the leader answers no pings
+	Lossy         bool          // this member has led, and loses large packets to its successor
 	Loaded        bool          // the tree has reached the quorum's revision since it was last loaded
 	StorageFull   bool          // the disk is nearly full, or the data too large
 	Revision      int64         // the tree's revision
@@ -49,6 +53,7 @@ type Readings struct {
 	CommitWait    time.Duration // how long this member has waited for a commit as leader
 	Wait          Wait
 	LeaderCheck   LeaderCheck
+	PacketLoss    PacketLoss
 	Disk          Disk
 
 	HandingOver bool // the action of Verdict.HandOver still runs
@@ -153,7 +158,10 @@ func (s *State) watchLog(cfg Config, r Readings, v *Verdict) {
 	if !r.Loaded || r.Alone || leads {
 		s.gap = syncGap{}
 	}
-	s.log = s.gap.tick(logPosition{r.SyncedAt, r.Revision, r.Leader, leads && r.CommitWait >= cfg.StallLimit}, cfg.StallLimit, cfg.Election)
+	s.log = s.gap.tick(logPosition{
+		syncedAt: r.SyncedAt, revision: r.Revision, leader: r.Leader,
+		stalled: leads && r.CommitWait >= cfg.StallLimit, lossy: r.Lossy,
+	}, cfg.StallLimit, cfg.Election)
 	switch {
 	case s.log == following:
 		s.nextBreak = 0

@@ -23,10 +23,16 @@ func alone(r *Readings)     { r.Leader, r.Alone = self, true }
 func noLeader(r *Readings)  { r.Leader = 0 }
 func newLeader(r *Readings) { r.Leader = third }
 func noSync(r *Readings)    { r.SyncedAt, r.QuorumAnswers = 0, false }
+func lossy(r *Readings)     { r.Lossy = true }
 func replacing(r *Readings) { r.Replacing = true }
 
 func waitsFor(part string, round uint64) change {
 	return func(r *Readings) { r.Wait = Wait{part, round} }
+}
+
+// losesPackets is a probe of the leader that has ended at that time.
+func losesPackets(leader uint64, at time.Duration) change {
+	return func(r *Readings) { r.PacketLoss = PacketLoss{leader, at} }
 }
 
 func silent(first, second Silence) change {
@@ -118,6 +124,13 @@ func TestVerdictsOnTheMember(t *testing.T) {
 			during(900*ms, "reason=no_quorum"+turnsAway, noSync),
 			during(sec, ""),
 		},
+		"a former leader that loses large packets turns all clients away at the first missing Sync": {
+			during(sec, "", leads),
+			during(time.Minute, "", lossy),
+			during(sec, "reason=no_quorum", lossy, noSync),
+			during(900*ms, "reason=no_quorum"+turnsAway, lossy, noSync),
+			during(sec, "", lossy),
+		},
 		"a leader without a quorum waits for raft": {during(time.Minute, "reason=no_quorum", leads, noSync)},
 		"a starting member disconnects no client":  {during(time.Minute, "reason=no_quorum", noSync, func(r *Readings) { r.Loaded = false })},
 		"a tree that lags is not ready":            {during(sec, "reason=not_caught_up", func(r *Readings) { r.Lag = maxLag })},
@@ -134,13 +147,20 @@ func TestVerdictsOnTheLeader(t *testing.T) {
 		return check(fmt.Sprint("take-over vote-out=", after), silent(stalled, stalled))
 	}
 	checkCases(t, map[string][]phase{
-		"a leader that commits nothing is replaced":    {replaced(3 * sec)},
-		"a follower without pings only votes":          {check("vote-out=3s", silent(unreachable, unreachable))},
-		"a follower with an old tree only votes":       {check("vote-out=3s", silent(stalled, Silence{Unanswered: true, Pinged: true}))},
-		"a leader that answers late stays":             {check("", silent(stalled, Silence{}))},
-		"an overloaded leader stays":                   {check("", silent(stalled, Silence{Unanswered: true, Committed: true, Pinged: true}))},
-		"a busy follower replaces no leader":           {check("", silent(stalled, Silence{Unanswered: true, Busy: true}))},
-		"a check of the former leader does not count":  {check("", silent(stalled, stalled), newLeader)},
+		"a leader that commits nothing is replaced":   {replaced(3 * sec)},
+		"a follower without pings only votes":         {check("vote-out=3s", silent(unreachable, unreachable))},
+		"a follower with an old tree only votes":      {check("vote-out=3s", silent(stalled, Silence{Unanswered: true, Pinged: true}))},
+		"a leader that answers late stays":            {check("", silent(stalled, Silence{}))},
+		"an overloaded leader stays":                  {check("", silent(stalled, Silence{Unanswered: true, Committed: true, Pinged: true}))},
+		"a busy follower replaces no leader":          {check("", silent(stalled, Silence{Unanswered: true, Busy: true}))},
+		"a check of the former leader does not count": {check("", silent(stalled, stalled), newLeader)},
+		"a leader that loses large packets is voted out once for each probe": {
+			check("vote-out=3s", losesPackets(other, 1)), during(time.Minute, "", losesPackets(other, 1)), check("vote-out=3s", losesPackets(other, 2)),
+		},
+		"a probe of the former leader does not count": {check("", losesPackets(other, 1), newLeader), check("", losesPackets(other, 1))},
+		"a probe during a replacement begins no other": {
+			replaced(3 * sec), check("", losesPackets(other, 1), replacing), check("", losesPackets(other, 1)),
+		},
 		"replacements do not overlap":                  {replaced(3 * sec), check("", silent(stalled, stalled), replacing)},
 		"a failed replacement leaves the limit":        {replaced(3 * sec), check(""), replaced(3 * sec)},
 		"a replacement doubles the limit":              {replaced(3 * sec), during(9*sec, "", newLeader), replaced(6 * sec)},

@@ -29,6 +29,13 @@ func (s Silence) Stalls() bool { return s.Unanswered && !s.Busy && !(s.Committed
 // fit reports whether this member could lead. Without answers to pings, the fault may be in its own network.
 func (s Silence) fit() bool { return s.Pinged && s.Synced }
 
+// A PacketLoss is the last probe that has found large packets to the leader lost. A follower probes only after it, or another
+// follower, has waited for the leader's answer for several seconds.
+type PacketLoss struct {
+	Leader uint64        // 0: none
+	At     time.Duration // distinguishes the probes
+}
+
 // A Replacement demands the vote-out of a stalled leader, which needs a majority.
 type Replacement struct {
 	Leader uint64        // 0: the leader stays
@@ -42,6 +49,7 @@ type Replacement struct {
 // would pass from one leader to the next for ever.
 type leaderWatch struct {
 	checked   uint64 // the number of the last check
+	loss      PacketLoss
 	suspect   uint64 // the leader of the running Replacement; 0: none
 	doublings int
 	calm      int // checks without a stall since the last doubling
@@ -49,7 +57,8 @@ type leaderWatch struct {
 
 func (w *leaderWatch) tick(cfg Config, r Readings, v *Verdict) {
 	check, isNew := r.LeaderCheck, r.LeaderCheck.Number != w.checked
-	w.checked = check.Number
+	losesPackets := r.PacketLoss != w.loss && r.PacketLoss.Leader == r.Leader
+	w.checked, w.loss = check.Number, r.PacketLoss
 	first, second := check.Halves[0], check.Halves[1]
 	switch {
 	case r.Replacing:
@@ -58,6 +67,9 @@ func (w *leaderWatch) tick(cfg Config, r Readings, v *Verdict) {
 			w.doublings, w.calm = w.doublings+1, 0
 		}
 		w.suspect = 0
+	case losesPackets: // raft's transfer would wait for the lost entries
+		w.suspect = r.Leader
+		v.Replace = Replacement{Leader: r.Leader, Waited: cfg.StallLimit}
 	case !isNew:
 	case first.Stalls() && second.Stalls() && check.Leader == r.Leader:
 		w.suspect = check.Leader

@@ -23,7 +23,7 @@ func (s *State) Status(r Readings) Status {
 	return Status{
 		Quorum: r.QuorumAnswers && r.Leader != 0, LeaderUnreachable: r.LeaderSilent, CaughtUp: r.Loaded && r.Lag < maxLag && s.log != behind,
 		StorageFull: r.StorageFull, SlowDisk: s.disk.sentAway, Revision: r.Revision, Lag: r.Lag,
-		Late: s.sinceSync >= 2*Interval && r.SyncedAt == s.syncedAt && !r.Alone,
+		Late: s.sinceSync >= missedSync && r.SyncedAt == s.syncedAt && !r.Alone,
 	}
 }
 

@@ -35,6 +35,7 @@ type logPosition struct {
 	revision int64
 	leader   uint64 // 0: none
 	stalled  bool   // this member leads, and has waited for a commit for the stall limit
+	lossy    bool   // see Readings.Lossy
 }
 
 // A syncGap measures how long a member has not followed the log.
@@ -43,11 +44,12 @@ type syncGap struct {
 	total      time.Duration // since the last completed Sync
 	sameLeader time.Duration // the part of total since the leader has changed, also to none
 	unchanged  time.Duration // the part of sameLeader since the tree has grown
-	deposed    bool          // this member has stalled as leader, and has completed no Sync as a follower
+	deposed    bool          // this member has failed as leader, and has completed no Sync since
 }
 
 // tick takes a reading every Interval. A change of leader gets more time, so that an election disconnects no client.
 // A leader that has stalled gets none: its clients have waited for several seconds, and its fault has probably not ended.
+// One that still loses large packets gets only one round of Sync.
 func (g *syncGap) tick(now logPosition, limit, election time.Duration) logState {
 	g.total, g.sameLeader, g.unchanged = g.total+Interval, g.sameLeader+Interval, g.unchanged+Interval
 	switch {
@@ -58,7 +60,7 @@ func (g *syncGap) tick(now logPosition, limit, election time.Duration) logState 
 	case now.revision != g.last.revision:
 		g.unchanged = 0
 	}
-	g.deposed = g.last.stalled || g.deposed && now.syncedAt == g.last.syncedAt
+	g.deposed = g.last.stalled || now.lossy && g.total >= missedSync || g.deposed && now.syncedAt == g.last.syncedAt
 	g.last = now
 	switch {
 	case !g.deposed && g.unchanged < limit && g.total < slowSyncLimits*limit:

@@ -188,6 +188,38 @@ func TestNewConnectionDoesNotSaveALeaderThatLosesLargePackets(t *testing.T) {
 	must(clientOf(t, w.Cluster, w.followers...).Acquire(limited(t), "a", clustertest.Acquire{}))(t)
 }
 
+// Only one follower's connection is blocked, and the leader commits all that it gets. So only probes show the loss to the others.
+func TestOneBlockedFollowerIsEnoughToVoteOutALeaderThatLosesLargePackets(t *testing.T) {
+	runParallel(t, lightLoad)
+	for name, o := range map[string]clustertest.Options{"without TLS": {}, "with TLS": {Protected: true}} {
+		t.Run(name, func(t *testing.T) {
+			w := startWard(t, clustertest.NewNetwork(t, 3), o)
+			ctx, blocked := limited(t), w.followers[0]
+			for _, m := range w.followers { // their connections are open
+				must(clientOf(t, w.Cluster, m).Acquire(ctx, m.Name, clustertest.Acquire{TTL: time.Hour}))(t)
+			}
+			w.network.LoseLargePackets(t, w.namespace(w.leader))
+			w.namespace(w.leader).Filter(t, "type filter hook input priority 0", "ip saddr "+w.namespace(blocked).Address+" tcp dport 2379 drop")
+			w.WaitLeader(t, w.leader)
+			must(acquireLarge(ctx, clientOf(t, w.Cluster, blocked), "large"))(t)
+			awaitLog(t, w.leader, "turns its clients away")
+		})
+	}
+}
+
+// With this election timeout, a follower replaces its blocked connection long before the stall limit, and gets an answer again.
+func TestNewConnectionDoesNotHideThatTheLeaderLosesLargePackets(t *testing.T) {
+	runParallel(t, lightLoad)
+	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{Flags: []string{"--election", "4s", "--heartbeat", "200ms"}})
+	blocked := w.followers[0]
+	w.network.LoseLargePackets(t, w.namespace(w.leader))
+	heal := w.namespace(w.leader).Filter(t, "type filter hook input priority 0", "ip saddr "+w.namespace(blocked).Address+" tcp dport 2379 drop")
+	awaitLog(t, blocked, "connection to the leader is silent")
+	heal()
+	w.WaitLeader(t, w.leader)
+	must(acquireLarge(limited(t), clientOf(t, w.Cluster, blocked), "large"))(t)
+}
+
 func TestLeaderThatServesOnlyItsOwnClientsIsVotedOut(t *testing.T) {
 	runParallel(t, lightLoad)
 	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{})
