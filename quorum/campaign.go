@@ -28,14 +28,14 @@ func (m *Member) termUnder(leader uint64) uint64 {
 
 // campaignInTurns makes this member give pre-votes, and ask for them whenever it has its turn. Two members that asked at once
 // would split the vote, and a single one might lack entries. It returns when the term has ended, because a further
-// campaign would disturb the election.
+// campaign would disturb the election. Members that begin at different times can still split a vote, which costs the timeout.
 func (m *Member) campaignInTurns(ctx context.Context, leader, term uint64) {
 	own, voters := m.turnAmongVoters(leader)
 	if own < 0 || m.raft.ForgetLeader(ctx) != nil {
 		return
 	}
 	heard := 0
-	pause := probeInterval // until the others have been refused too
+	pause := probeInterval // until the others have given up the leader too
 	for turn := 0; clock.Sleep(ctx, pause); turn++ {
 		status := m.raft.Status()
 		if status.Lead != raft.None {

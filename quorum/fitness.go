@@ -77,8 +77,8 @@ func (m *Member) handleFitnessTest(ctx context.Context, body []byte) (*fitness, 
 	default:
 		return nil, status.Error(codes.Unavailable, "member is starting")
 	}
-	// This member's own connection to the suspect may not have carried a large packet yet.
-	if test.Suspect != 0 && m.suspect.Load() != test.Suspect && !m.ProbeLeader(ctx, test.Suspect) {
+	// This member's own connection to the suspect may not have carried a large packet yet. A probe that outlasts the call counts for the next.
+	if test.Suspect != 0 && m.suspect.Load() != test.Suspect && !m.ProbeLeader(m.ctx, test.Suspect) {
 		return nil, status.Error(codes.FailedPrecondition, "member finds no fault with the leader")
 	}
 	if test.Suspect == 0 {

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -62,6 +63,23 @@ func TestVoteOutAsksTheLeaderOnceMore(t *testing.T) {
 			t.Fatal("the follower has ignored a leader that answers again")
 		}
 	}
+}
+
+// A split vote or a busy machine can delay a single election.
+func TestVoteOutNeedsNoElectionTimeout(t *testing.T) {
+	t.Parallel()
+	members, election := startVoters(t, 3)
+	quorumtest.Eventually(t, "another member leads before the election timeout", func() bool {
+		leader, began := quorumtest.WaitLeader(t, members...), time.Now()
+		var followers sync.WaitGroup
+		for _, m := range members {
+			if m != leader {
+				followers.Go(func() { m.VoteOut(t.Context(), leader.ID(), func() bool { return time.Since(began) < election }) })
+			}
+		}
+		followers.Wait()
+		return quorumtest.WaitLeader(t, members...) != leader && time.Since(began) < election*9/10
+	})
 }
 
 // The log's fsyncs were slow, as with large entries, but the leader's disk is as fast as that of its followers.

@@ -3,9 +3,9 @@ package quorum
 import (
 	"context"
 	"errors"
-	"net/http/httptrace"
-	"sync/atomic"
-	"time"
+	"sync"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A link with a wrong MTU passes heartbeats and pings. Each connection on it works until its first large packet, and then blocks.
@@ -19,23 +19,6 @@ var (
 // CheckPeerLink returns an error unless another member's peer listener, which carries raft's messages, answers a small
 // and a large request.
 func (m *Member) CheckPeerLink(ctx context.Context, id uint64) error {
-	return m.checkPeerLink(ctx, id, foundingTimeout)
-}
-
-// LosesLargePackets reports whether another member's peer listener answers a small request, but not a large one within half an
-// election timeout. With TLS, the handshake has large packets, so an accepted connection counts as the small request.
-// LosesLargePackets never reports true sooner, or after ctx has ended.
-func (m *Member) LosesLargePackets(ctx context.Context, id uint64) bool {
-	var beganTLS atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{TLSHandshakeStart: func() { beganTLS.Store(true) }})
-	began, limit := time.Now(), m.cfg.Election/2
-	err := m.checkPeerLink(ctx, id, limit)
-	unanswered := errors.Is(err, errLargePackets) || errors.Is(err, errPeerSilent) && beganTLS.Load()
-	return unanswered && time.Since(began) >= limit && ctx.Err() == nil
-}
-
-// checkPeerLink is CheckPeerLink with a time limit for each of the two requests.
-func (m *Member) checkPeerLink(ctx context.Context, id uint64, limit time.Duration) error {
 	info, _, err := m.findMember(id)
 	if err != nil || len(info.PeerURLs) == 0 {
 		return ErrNoMember
@@ -46,14 +29,48 @@ func (m *Member) checkPeerLink(ctx context.Context, id uint64, limit time.Durati
 	}
 	defer transport.CloseIdleConnections()
 	link := peerLink{m, &info, transport}
-	switch err := link.ping(ctx, 0, limit); {
+	switch err := link.ping(ctx, 0, foundingTimeout); {
 	case errors.Is(err, errOtherMember):
 		return err
 	case err != nil:
 		return errPeerSilent
 	}
-	if link.ping(ctx, largeMessageBytes, limit) != nil {
+	if link.ping(ctx, largeMessageBytes, foundingTimeout) != nil {
 		return errLargePackets
 	}
 	return nil
+}
+
+// overtakingRequests is the number of small requests that must overtake a large one. With TLS, that needs five round trips.
+const overtakingRequests = 10
+
+// LosesLargePackets reports whether another member's peer listener answers ten small requests in a row, over at least half an
+// election timeout, while a large one waits. A member that is slow, paused or far away delays both kinds.
+func (m *Member) LosesLargePackets(ctx context.Context, id uint64) bool {
+	info, _, err := m.findMember(id)
+	open := m.presenceLinks.Load() // a new connection would not do for the small ones: a TLS handshake has large packets
+	if err != nil || len(info.PeerURLs) == 0 || open == nil {
+		return false
+	}
+	fresh, err := m.cfg.peerTransport()
+	if err != nil {
+		return false
+	}
+	defer fresh.CloseIdleConnections()
+	var large sync.WaitGroup
+	defer large.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	large.Go(func() {
+		defer cancel()
+		_, _ = peerLink{m, &info, fresh}.identify(ctx, largeMessageBytes) // an error is no silence either
+	})
+	small := peerLink{m, &info, open}
+	for range overtakingRequests {
+		// Not with ctx, whose end would close the open connection.
+		if !clock.Sleep(ctx, m.cfg.Election/2/overtakingRequests) || small.ping(m.ctx, 0, m.cfg.Election) != nil {
+			return false
+		}
+	}
+	return ctx.Err() == nil
 }

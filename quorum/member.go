@@ -87,7 +87,8 @@ type Member struct {
 	mayCompact    atomic.Int64  // see AllowCompaction
 	committedTerm atomic.Uint64 // term in which this member has committed an entry as the only voter; 0: none; see commitInTerm
 
-	packetLoss atomic.Pointer[health.PacketLoss] // see ReadPacketLoss
+	presenceLinks atomic.Pointer[http.Transport]    // the connections that presenceLoop keeps open; nil: none
+	packetLoss    atomic.Pointer[health.PacketLoss] // see ReadPacketLoss
 
 	// See health.Disk.
 	searches, handOvers atomic.Uint64

@@ -15,7 +15,7 @@ import (
 )
 
 // A member logs one line when another goes, and one when it returns. etcd's own warnings about a missing member repeat every
-// few seconds and lack its name, so they are logged as Debug. No decision depends on anything in this file.
+// few seconds and lack its name, so they are logged as Debug. No decision depends on the results.
 
 const (
 	// settleTime is how long a missing member or quorum is ordinary after a start or a stop: others may follow.
@@ -62,6 +62,7 @@ func (m *Member) presenceLoop() {
 		return
 	}
 	defer transport.CloseIdleConnections()
+	m.presenceLinks.Store(transport)
 	lookedUp := map[string]time.Time{}
 	for clock.Sleep(m.ctx, pingInterval) {
 		m.lookUpClientListeners(lookedUp)

@@ -70,8 +70,8 @@ func (s *Store) probeProgress() {
 	}
 }
 
-// probeSuccessor publishes whether this member, which has led, loses large packets to the new leader. It returns when
-// the packets arrive, or that member no longer leads.
+// probeSuccessor publishes whether this member, which has led, loses large packets to the new leader. It returns at
+// the first probe without a loss, or when that member no longer leads.
 func (s *Store) probeSuccessor(leader uint64) {
 	defer s.probes.lossy.Store(false)
 	for s.q.Leader() == leader && s.q.LosesLargePackets(s.ctx, leader) { // a loss takes half an election timeout

@@ -29,8 +29,8 @@ func (s Silence) Stalls() bool { return s.Unanswered && !s.Busy && !(s.Committed
 // fit reports whether this member could lead. Without answers to pings, the fault may be in its own network.
 func (s Silence) fit() bool { return s.Pinged && s.Synced }
 
-// A PacketLoss is the last probe that has found large packets to the leader lost. A follower probes only after it, or another
-// follower, has waited for the leader's answer for several seconds.
+// A PacketLoss is the last probe that has found large packets to the leader lost, after this follower or another has
+// waited for the leader's answer for several seconds.
 type PacketLoss struct {
 	Leader uint64        // 0: none
 	At     time.Duration // distinguishes the probes

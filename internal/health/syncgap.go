@@ -49,7 +49,7 @@ type syncGap struct {
 
 // tick takes a reading every Interval. A change of leader gets more time, so that an election disconnects no client.
 // A leader that has stalled gets none: its clients have waited for several seconds, and its fault has probably not ended.
-// One that still loses large packets gets only one round of Sync.
+// A former leader that loses large packets gets only one round of Sync.
 func (g *syncGap) tick(now logPosition, limit, election time.Duration) logState {
 	g.total, g.sameLeader, g.unchanged = g.total+Interval, g.sameLeader+Interval, g.unchanged+Interval
 	switch {

@@ -210,7 +210,8 @@ func TestOneBlockedFollowerIsEnoughToVoteOutALeaderThatLosesLargePackets(t *test
 // With this election timeout, a follower replaces its blocked connection long before the stall limit, and gets an answer again.
 func TestNewConnectionDoesNotHideThatTheLeaderLosesLargePackets(t *testing.T) {
 	runParallel(t, lightLoad)
-	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{Flags: []string{"--election", "4s", "--heartbeat", "200ms"}})
+	const election = 4 * time.Second
+	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{Flags: []string{"--election", election.String(), "--heartbeat", "200ms"}})
 	blocked := w.followers[0]
 	w.network.LoseLargePackets(t, w.namespace(w.leader))
 	heal := w.namespace(w.leader).Filter(t, "type filter hook input priority 0", "ip saddr "+w.namespace(blocked).Address+" tcp dport 2379 drop")
@@ -218,6 +219,10 @@ func TestNewConnectionDoesNotHideThatTheLeaderLosesLargePackets(t *testing.T) {
 	heal()
 	w.WaitLeader(t, w.leader)
 	must(acquireLarge(limited(t), clientOf(t, w.Cluster, blocked), "large"))(t)
+	// Any other follower would wait for four election timeouts.
+	clustertest.Eventually(t, 3*election, "the former leader turns its clients away", func() bool {
+		return strings.Contains(w.leader.Log(t), "turns its clients away")
+	})
 }
 
 func TestLeaderThatServesOnlyItsOwnClientsIsVotedOut(t *testing.T) {
