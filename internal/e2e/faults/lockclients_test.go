@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os/exec"
 	"path"
 	"strconv"
 	"testing"
@@ -16,9 +15,9 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clienttest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -233,9 +232,5 @@ func zkServers(members []*clustertest.Member) []string {
 // kazooCommand returns the command line that runs the kazoo client.
 func kazooCommand(t *testing.T) []string {
 	t.Helper()
-	const python = "/usr/bin/python3" // Debian's Python, which finds Debian's kazoo
-	if err := exec.CommandContext(t.Context(), python, "-c", "import kazoo").Run(); err != nil {
-		skiptest.SkipMissing(t, "kazoo (python3-kazoo)")
-	}
-	return []string{python, "testdata/kazoo_lock.py"}
+	return []string{childtest.KazooPython(t), "testdata/kazoo_lock.py"}
 }

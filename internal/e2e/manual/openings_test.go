@@ -32,6 +32,9 @@ func TestOpeningProgramsRun(t *testing.T) {
 		"typescript.md": func(t *testing.T, text string) []string {
 			return []string{"node", writeProgram(t, "orders.mjs", apply(text, importNodeClient(t)))}
 		},
+		"zookeeper-compatibility.md": func(t *testing.T, text string) []string {
+			return []string{childtest.KazooPython(t), writeProgram(t, "orders.py", text)}
+		},
 		"java.md": func(t *testing.T, text string) []string {
 			return drivertest.Java(t, writeProgram(t, "Orders.java", text), drivertest.QuietJava...)
 		},

@@ -15,7 +15,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clienttest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
 // A program is a client in another process. It stops at the end of its standard input.
@@ -84,11 +83,7 @@ func (p *program) stop(t *testing.T, kill bool) {
 // kazooCommand returns the command line of the kazoo client.
 func kazooCommand(t *testing.T) []string {
 	t.Helper()
-	const python = "/usr/bin/python3" // Debian's Python, which finds Debian's kazoo
-	if err := exec.CommandContext(t.Context(), python, "-c", "import kazoo").Run(); err != nil {
-		skiptest.SkipMissing(t, "kazoo (python3-kazoo)")
-	}
-	return []string{python, "testdata/kazoo_counter.py"}
+	return []string{childtest.KazooPython(t), "testdata/kazoo_counter.py"}
 }
 
 // counterVariable is the environment variable with the path of the counter for TestLockedCommand.

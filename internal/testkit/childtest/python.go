@@ -30,3 +30,13 @@ func Python(tb testing.TB) string {
 	root := output("go", "list", "-m", "-f", "{{.Dir}}", "github.com/lockkeeper/lockkeeper")
 	return output(filepath.Join(root, "scripts", "python-env.sh"))
 }
+
+// KazooPython returns the path of an interpreter that can import kazoo.
+func KazooPython(tb testing.TB) string {
+	tb.Helper()
+	const python = "/usr/bin/python3" // Debian's Python, which finds Debian's kazoo
+	if err := exec.CommandContext(tb.Context(), python, "-c", "import kazoo").Run(); err != nil {
+		skiptest.SkipMissing(tb, "kazoo (python3-kazoo)")
+	}
+	return python
+}
