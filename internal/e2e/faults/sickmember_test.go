@@ -198,6 +198,7 @@ func TestOneBlockedFollowerIsEnoughToVoteOutALeaderThatLosesLargePackets(t *test
 			for _, m := range w.followers { // their connections are open
 				must(clientOf(t, w.Cluster, m).Acquire(ctx, m.Name, clustertest.Acquire{TTL: time.Hour}))(t)
 			}
+			clustertest.Sleep(t, 2500*time.Millisecond) // so are those of the members' pings, which begin a second after the start
 			w.network.LoseLargePackets(t, w.namespace(w.leader))
 			w.namespace(w.leader).Filter(t, "type filter hook input priority 0", "ip saddr "+w.namespace(blocked).Address+" tcp dport 2379 drop")
 			w.WaitLeader(t, w.leader)
