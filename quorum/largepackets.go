@@ -3,9 +3,12 @@ package quorum
 import (
 	"context"
 	"errors"
+	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
 
 // A link with a wrong MTU passes heartbeats and pings. Each connection on it works until its first large packet, and then blocks.
@@ -41,11 +44,12 @@ func (m *Member) CheckPeerLink(ctx context.Context, id uint64) error {
 	return nil
 }
 
-// overtakingRequests is the number of small requests that must overtake a large one. With TLS, that needs five round trips.
+// overtakingRequests is the number of small requests that must overtake a large one. With TLS, the large one needs five round trips.
 const overtakingRequests = 10
 
-// LosesLargePackets reports whether another member's peer listener answers ten small requests in a row, over at least half an
-// election timeout, while a large one waits. A member that is slow, paused or far away delays both kinds.
+// LosesLargePackets reports whether another member's peer listener answers ten small requests in a row, over at least half a
+// second, while a large one waits on a new connection. A member that is slow, paused or far away delays both kinds. The call
+// returns at most a second after ctx has ended.
 func (m *Member) LosesLargePackets(ctx context.Context, id uint64) bool {
 	info, _, err := m.findMember(id)
 	open := m.presenceLinks.Load() // a new connection would not do for the small ones: a TLS handshake has large packets
@@ -57,6 +61,12 @@ func (m *Member) LosesLargePackets(ctx context.Context, id uint64) bool {
 		return false
 	}
 	defer fresh.CloseIdleConnections()
+	var connected atomic.Bool // otherwise small packets are lost too
+	fresh.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := m.cfg.dialer.DialContext(ctx, network, address)
+		connected.Store(err == nil)
+		return conn, err
+	}
 	var large sync.WaitGroup
 	defer large.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -68,9 +78,9 @@ func (m *Member) LosesLargePackets(ctx context.Context, id uint64) bool {
 	small := peerLink{m, &info, open}
 	for range overtakingRequests {
 		// Not with ctx, whose end would close the open connection.
-		if !clock.Sleep(ctx, m.cfg.Election/2/overtakingRequests) || small.ping(m.ctx, 0, m.cfg.Election) != nil {
+		if !clock.Sleep(ctx, health.Interval/overtakingRequests) || small.ping(m.ctx, 0, pingTimeout) != nil {
 			return false
 		}
 	}
-	return ctx.Err() == nil
+	return connected.Load() && ctx.Err() == nil
 }

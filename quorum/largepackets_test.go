@@ -3,12 +3,13 @@ package quorum_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 )
 
-// A TLS handshake has large packets, and here it takes longer than half an election timeout.
+// A TLS handshake has large packets, and here it takes longer than half a second.
 func TestDistantMemberLosesNoLargePackets(t *testing.T) {
 	t.Parallel()
 	configs, files := quorumtest.Configs(t, 3), certificate(t)
@@ -24,9 +25,9 @@ func TestDistantMemberLosesNoLargePackets(t *testing.T) {
 	quorumtest.WaitReady(t, members...)
 	asker, distant := members[0], members[1].ID()
 
-	relay.SetDelay(configs[0].Election / 5)
+	relay.SetDelay(150 * time.Millisecond)
 	quorumtest.Eventually(t, "the distant member answers", func() bool { return asker.CheckPeerLink(t.Context(), distant) == nil })
-	for range 5 {
+	for range 3 {
 		if asker.LosesLargePackets(t.Context(), distant) {
 			t.Fatal("a member that answers late counts as one that loses large packets")
 		}

@@ -62,7 +62,7 @@ func (m *Member) presenceLoop() {
 		return
 	}
 	defer transport.CloseIdleConnections()
-	m.presenceLinks.Store(transport)
+	m.presenceLinks.Store(transport) // for LosesLargePackets; etcd closes a connection that is idle for five seconds
 	lookedUp := map[string]time.Time{}
 	for clock.Sleep(m.ctx, pingInterval) {
 		m.lookUpClientListeners(lookedUp)
