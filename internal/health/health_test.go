@@ -155,7 +155,9 @@ func TestVerdictsOnTheLeader(t *testing.T) {
 		"a busy follower replaces no leader":          {check("", silent(stalled, Silence{Unanswered: true, Busy: true}))},
 		"a check of the former leader does not count": {check("", silent(stalled, stalled), newLeader)},
 		"a leader that loses large packets is voted out once for each probe": {
-			check("vote-out=3s", losesPackets(other, 1)), during(time.Minute, "", losesPackets(other, 1)), check("vote-out=3s", losesPackets(other, 2)),
+			check("vote-out=3s", losesPackets(other, 1)),
+			during(time.Minute, "", losesPackets(other, 1)),
+			check("vote-out=3s", losesPackets(other, 2)),
 		},
 		"a probe of the former leader does not count": {check("", losesPackets(other, 1), newLeader), check("", losesPackets(other, 1))},
 		"a probe during a replacement begins no other": {

@@ -212,7 +212,8 @@ func TestOneBlockedFollowerIsEnoughToVoteOutALeaderThatLosesLargePackets(t *test
 func TestNewConnectionDoesNotHideThatTheLeaderLosesLargePackets(t *testing.T) {
 	runParallel(t, lightLoad)
 	const election = 4 * time.Second
-	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{Flags: []string{"--election", election.String(), "--heartbeat", "200ms"}})
+	flags := []string{"--election", election.String(), "--heartbeat", "200ms"}
+	w := startWard(t, clustertest.NewNetwork(t, 3), clustertest.Options{Flags: flags})
 	blocked := w.followers[0]
 	w.network.LoseLargePackets(t, w.namespace(w.leader))
 	heal := w.namespace(w.leader).Filter(t, "type filter hook input priority 0", "ip saddr "+w.namespace(blocked).Address+" tcp dport 2379 drop")
