@@ -74,7 +74,7 @@ func (s *Store) probeProgress() {
 // the first probe without a loss, or when that member no longer leads.
 func (s *Store) probeSuccessor(leader uint64) {
 	defer s.probes.lossy.Store(false)
-	for s.q.Leader() == leader && s.q.LosesLargePackets(s.ctx, leader) { // a loss takes half an election timeout
+	for s.q.Leader() == leader && s.q.LosesLargePackets(s.ctx, leader) { // a loss takes half a second
 		s.probes.lossy.Store(true)
 	}
 }
