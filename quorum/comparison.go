@@ -227,21 +227,19 @@ func (m *Member) compareAtStart() error {
 }
 
 // giveWayLoop transfers leadership whenever this member has led for a while without being ready. Raft elects a member
-// whatever its data, and such a leader serves no request.
-func (m *Member) giveWayLoop() {
+// whatever its data, and such a leader serves no request. The end of ctx also cancels a search for a successor.
+func (m *Member) giveWayLoop(ctx context.Context) {
 	tick := time.Tick(giveWayInterval)
 	for led := false; ; led = m.IsLeader() {
 		select {
 		case <-tick:
-		case <-m.ready:
-			return
-		case <-m.ctx.Done():
+		case <-ctx.Done():
 			return
 		}
 		if !led {
 			continue
 		}
-		if err := m.TransferLeadership(m.ctx); err != nil {
+		if err := m.TransferLeadership(ctx); err != nil {
 			m.log.Debug("leadership transfer failed", "err", err)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/http"
 	"net/http/httptrace"
 	"os"
 	"path/filepath"
@@ -15,9 +17,11 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
@@ -68,6 +72,40 @@ func TestDamagedMemberWaitsForAThirdOpinionAndStops(t *testing.T) {
 	third := quorumtest.Start(t, configs[1])
 	quorumtest.WaitReady(t, third)
 	awaitDiffers(t, bad)
+}
+
+// The leader gets its follower's hash only when it has begun to give way, and the answer to its ping only when it is ready.
+func TestLeaderThatHasBecomeReadyDoesNotGiveWay(t *testing.T) {
+	t.Parallel()
+	pinged, sendHashes := context.WithCancel(t.Context())
+	defer sendHashes()
+	ready, answerPings := context.WithCancel(t.Context())
+	defer answerPings()
+	configs := quorumtest.Configs(t, 2)
+	for i := range configs {
+		cfg := &configs[i]
+		cfg.Election = 3 * time.Second // a ping may take as long
+		cfg.AdvertisePeerURL = startPeerProxy(t, cfg.PeerURL, func(r *http.Request) {
+			if r.URL.Path == etcdserver.PeerHashKVPath {
+				<-pinged.Done()
+			}
+		})
+		cfg.InitialCluster[cfg.Name] = cfg.AdvertisePeerURL
+		cfg.AdvertiseClientURL = "http://" + relaytest.StartFunc(t, func(ctx context.Context) (net.Conn, error) {
+			sendHashes()
+			<-ready.Done()
+			return new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(cfg.ClientURL, "http://"))
+		}).Address
+	}
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	changed := members[0].LeaderChanged()
+	answerPings()
+	select {
+	case <-changed:
+		t.Error("the leader has given way although it was ready")
+	case <-time.After(time.Second):
+	}
 }
 
 func TestTwoSoundMembersOfFiveStartBesideADamagedOne(t *testing.T) {

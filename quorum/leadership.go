@@ -35,6 +35,9 @@ func (m *Member) LeaderChanged() <-chan struct{} { return m.server.LeaderChanged
 // MoveLeader transfers leadership to the voter with id to. It waits until this member knows the new
 // leader, or ctx ends. Transactions may get ErrDropped meanwhile. MoveLeader works at any member.
 func (m *Member) MoveLeader(ctx context.Context, to uint64) error {
+	if ctx.Err() != nil && m.Leader() != to { // raft might begin the transfer anyway
+		return fmt.Errorf("move leadership to %s: %w", hexID(to), context.Cause(ctx))
+	}
 	if err := m.server.MoveLeader(ctx, m.server.Lead(), to); err != nil {
 		if ctx.Err() != nil {
 			err = fmt.Errorf("%w: %w", context.Cause(ctx), err)

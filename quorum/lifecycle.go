@@ -19,8 +19,11 @@ import (
 // that was committed by then, and has passed [Member.CompareData]. It stays closed.
 func (m *Member) Ready() <-chan struct{} { return m.ready }
 
-// becomeReady closes m.ready once the member is a voter and has caught up. A learner promotes itself.
+// becomeReady closes m.ready once the member is a voter and has caught up. Until then, a learner promotes itself, and a leader gives way.
 func (m *Member) becomeReady() {
+	starting, stopGivingWay := context.WithCancel(m.ctx)
+	defer stopGivingWay()
+	m.tasks.Go(func() { m.giveWayLoop(starting) })
 	m.campaignIfOnlyVoter()
 	if !m.awaitFirstEntry() {
 		return
@@ -34,6 +37,7 @@ func (m *Member) becomeReady() {
 			if m.compareAtStart() != nil {
 				return // the member has stopped
 			}
+			stopGivingWay()
 			close(m.ready)
 			m.log.Info("member is ready", "revision", m.Revision())
 			return

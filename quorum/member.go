@@ -153,7 +153,6 @@ func Start(ctx context.Context, cfg Config) (*Member, error) {
 		return nil, errors.Join(fmt.Errorf("sync the data directory: %w", err), m.Close(ctx))
 	}
 	m.tasks.Go(m.becomeReady)
-	m.tasks.Go(m.giveWayLoop)
 	m.tasks.Go(m.presenceLoop)
 	m.tasks.Go(m.compactLoop)
 	m.tasks.Go(m.padLoop)
