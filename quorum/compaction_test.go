@@ -80,8 +80,7 @@ func TestNoRaceRaftLogIsLimitedInBytes(t *testing.T) {
 }
 
 // TestCompactionLimitsDatabaseSize writes the same key repeatedly.
-func TestCompactionLimitsDatabaseSize(t *testing.T) {
-	t.Parallel()
+func TestCompactionLimitsDatabaseSize(t *testing.T) { // not parallel: it keeps the processors busy
 	cfg := quorumtest.Config(t, "m1")
 	cfg.CompactEvery, cfg.KeepRevisions = 50*time.Millisecond, 100
 	m := quorumtest.Start(t, cfg)

@@ -105,8 +105,7 @@ func TestDefragReportsTheEndOfItsContext(t *testing.T) {
 
 // TestDefragIsRejectedDuringATransferUnderWrites keeps the database in commits for most of the time, while it is read
 // as for a member that catches up.
-func TestDefragIsRejectedDuringATransferUnderWrites(t *testing.T) {
-	t.Parallel()
+func TestDefragIsRejectedDuringATransferUnderWrites(t *testing.T) { // not parallel: it keeps the processors busy
 	m := quorumtest.StartOne(t)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -195,8 +194,7 @@ func TestDefragOnOneProcessor(t *testing.T) {
 	}
 }
 
-func TestDefragAndMeasureDisk(t *testing.T) {
-	t.Parallel()
+func TestDefragAndMeasureDisk(t *testing.T) { // not parallel: it keeps the processors busy
 	m := quorumtest.StartOne(t)
 	for range 20 {
 		put(t, m, "a", string(make([]byte, 1<<20)))

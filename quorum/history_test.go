@@ -16,8 +16,7 @@ import (
 // TestHistoryIsCompleteDuringCompaction changes two distant keys in the same way in every transaction, while the
 // log is compacted all the time. So History has returned the state of one revision if all pairs are equal. The last
 // call of History pauses until compaction has overtaken it.
-func TestHistoryIsCompleteDuringCompaction(t *testing.T) {
-	t.Parallel()
+func TestHistoryIsCompleteDuringCompaction(t *testing.T) { // not parallel: it keeps the processors busy
 	const keys, size = 2000, 1 << 10
 	cfg := quorumtest.Config(t, "m1")
 	cfg.KeepRevisions, cfg.CompactEvery = 1, time.Millisecond

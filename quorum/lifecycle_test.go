@@ -233,8 +233,7 @@ func TestCloseAfterLosingQuorum(t *testing.T) {
 }
 
 // TestCloseEndsRunningCalls closes a member while all kinds of calls run.
-func TestCloseEndsRunningCalls(t *testing.T) {
-	t.Parallel()
+func TestCloseEndsRunningCalls(t *testing.T) { // not parallel: it keeps the processors busy
 	cfg := quorumtest.Config(t, "m1")
 	cfg.CompactEvery, cfg.KeepRevisions = 5*time.Millisecond, 10
 	cfg.ServicePrefix = []string{"lockkeeper.test"}

@@ -99,11 +99,7 @@ func startPeerProxy(t *testing.T, target string, onRequest func(*http.Request)) 
 // write commits a value of that size, and repeats it if an election intervenes.
 func (c *laggingCluster) write(t *testing.T, key string, size int) {
 	t.Helper()
-	txn := quorum.Txn{Ops: []quorum.Op{{Key: key, Value: make([]byte, size)}}}
-	quorumtest.Eventually(t, "the cluster commits", func() bool {
-		_, err := c.members[0].Txn(t.Context(), txn)
-		return err == nil
-	})
+	put(t, c.members[0], key, string(make([]byte, size)))
 }
 
 // replaceRaftLog writes until no running member has any of its present entries in memory.
@@ -146,8 +142,7 @@ func (c *laggingCluster) awaitLog(t *testing.T, message, receiver string) {
 }
 
 // The receiver still answers heartbeats, like one with a frozen disk, so raft begins one transfer after the other.
-func TestStalledTransferEndsAndTheMemberCatchesUpLater(t *testing.T) {
-	t.Parallel()
+func TestStalledTransferEndsAndTheMemberCatchesUpLater(t *testing.T) { // not parallel: it keeps the processors busy
 	for name, mib := range map[string]int{"in the middle of the database": 12, "before the answer": 0} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -185,8 +180,7 @@ func (r slowReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func TestSlowTransferContinues(t *testing.T) {
-	t.Parallel()
+func TestSlowTransferContinues(t *testing.T) { // not parallel: it keeps the processors busy
 	c := startLagging(t, 3, 20, func(r *http.Request) {
 		r.Body = slowReader{r.Body, time.Now().Add(8 * time.Second)} // the limit is five seconds
 	})
@@ -286,8 +280,7 @@ func TestMajorityStartsIfOneOfItsMembersNeedsTheDatabase(t *testing.T) {
 }
 
 // Etcd rejects a member's proposals while it counts more than 5,000 entries as not applied.
-func TestMemberFarBehindAnIdleClusterBecomesReady(t *testing.T) {
-	t.Parallel()
+func TestMemberFarBehindAnIdleClusterBecomesReady(t *testing.T) { // not parallel: it keeps the processors busy
 	var failed atomic.Bool
 	c := startLagging(t, 3, 0, func(r *http.Request) {
 		if !failed.Swap(true) { // the second transfer includes the entry that the member has proposed at its start

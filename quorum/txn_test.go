@@ -66,8 +66,7 @@ func TestTxnAppliesAllOpsInOneRevision(t *testing.T) {
 	}
 }
 
-func TestTxnRejectsTooLargeAndEmpty(t *testing.T) {
-	t.Parallel()
+func TestTxnRejectsTooLargeAndEmpty(t *testing.T) { // not parallel: it keeps the processors busy
 	m := quorumtest.StartOne(t)
 	before := m.Revision()
 	large := quorum.Txn{Ops: []quorum.Op{{Key: "a", Value: make([]byte, quorum.MaxTxnBytes)}}}

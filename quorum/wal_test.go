@@ -45,8 +45,7 @@ func checkRestart(t *testing.T, cfg quorum.Config, revision int64) {
 	}
 }
 
-func TestLogFilesBeforeASnapshotAreRemoved(t *testing.T) {
-	t.Parallel()
+func TestLogFilesBeforeASnapshotAreRemoved(t *testing.T) { // not parallel: it keeps the processors busy
 	m, cfg := fillLogFiles(t)
 	var last int64
 	for range 1100 { // enough for a snapshot
@@ -57,8 +56,7 @@ func TestLogFilesBeforeASnapshotAreRemoved(t *testing.T) {
 	checkRestart(t, cfg, last)
 }
 
-func TestLogFilesSinceASnapshotAreKept(t *testing.T) {
-	t.Parallel()
+func TestLogFilesSinceASnapshotAreKept(t *testing.T) { // not parallel: it keeps the processors busy
 	for _, test := range []struct {
 		name string
 		stop func(*quorum.Member)

@@ -65,8 +65,7 @@ func TestTooLargeRequestsDoNotAffectOthers(t *testing.T) {
 }
 
 // A checkpoint must also write znodes that nearly fill a transaction. A znode must not grow beyond that.
-func TestCheckpointWritesTheLargestZnodes(t *testing.T) {
-	t.Parallel()
+func TestCheckpointWritesTheLargestZnodes(t *testing.T) { // not parallel: it keeps the processors busy
 	m := membertest.StartOne(t, func(c *membertest.Config) {
 		c.Store.CheckpointEvery = time.Hour
 		// etcd waits for a commit for 5 s plus two election timeouts. If a slow machine needs longer for the largest
