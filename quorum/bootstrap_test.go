@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
@@ -153,33 +154,29 @@ func TestFoundersMayStartOneAfterAnother(t *testing.T) {
 	configs := quorumtest.Configs(t, 3)
 	w, _ := startWaiting(t, configs[0])
 	w.stop(t)
-	started := make(chan *quorum.Member, 3)
-	start := func(cfg quorum.Config) {
-		go func() {
-			m, err := quorum.Start(t.Context(), cfg)
-			if err != nil {
-				t.Error(err)
-			}
-			started <- m
-		}()
-	}
-	waits := make(chan string, 100)
+	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
+	defer cancel()
+	members, errs := make([]*quorum.Member, len(configs)), make([]error, len(configs))
+	var starts sync.WaitGroup
 	for i, cfg := range configs {
-		cfg.OnWaiting = func([]quorum.AwaitedMember) { waits <- cfg.Name }
-		start(cfg)
-		if i < 2 {
-			for name := ""; name != cfg.Name; name = <-waits { // until this founder waits, too
+		waiting, report := context.WithCancel(ctx)
+		defer report()
+		cfg.OnWaiting = func([]quorum.AwaitedMember) { report() }
+		starts.Go(func() {
+			members[i], errs[i] = quorum.Start(ctx, cfg)
+			if errs[i] != nil {
+				cancel()
+				return
 			}
+			t.Cleanup(func() { quorumtest.Close(t, members[i]) })
+		})
+		if i < 2 {
+			<-waiting.Done()
 		}
 	}
-	var members []*quorum.Member
-	for range configs {
-		m := <-started
-		if m == nil {
-			t.FailNow()
-		}
-		t.Cleanup(func() { quorumtest.Close(t, m) })
-		members = append(members, m)
+	starts.Wait()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
 	}
 	quorumtest.WaitReady(t, members...)
 	put(t, members[0], "a", "1")

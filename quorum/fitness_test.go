@@ -13,7 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
-// startVoters starts a cluster whose election timeout leaves a busy machine enough time for a fitness test.
+// startVoters starts a cluster whose election timeout leaves a busy machine enough time for a fitness test or a transfer.
 func startVoters(t *testing.T, n int) (members []*quorum.Member, election time.Duration) {
 	t.Helper()
 	configs := quorumtest.Configs(t, n)

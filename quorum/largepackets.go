@@ -61,7 +61,7 @@ func (m *Member) LosesLargePackets(ctx context.Context, id uint64) bool {
 		return false
 	}
 	defer fresh.CloseIdleConnections()
-	var connected atomic.Bool // otherwise small packets are lost too
+	var connected atomic.Bool // a connection that does not open loses small packets too
 	fresh.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := m.cfg.dialer.DialContext(ctx, network, address)
 		connected.Store(err == nil)

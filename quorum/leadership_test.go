@@ -3,6 +3,7 @@ package quorum_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,24 +13,24 @@ import (
 
 func TestMoveLeader(t *testing.T) {
 	t.Parallel()
-	members := quorumtest.StartThree(t)
+	members, _ := startVoters(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
 	defer cancel()
-	first := quorumtest.WaitLeader(t, members[:]...)
+	first := quorumtest.WaitLeader(t, members...)
 	changed := first.LeaderChanged()
 	for _, to := range members {
 		if err := first.MoveLeader(ctx, to.ID()); err != nil {
 			t.Fatalf("MoveLeader to %s: %v", to.Name(), err)
 		}
-		if got := quorumtest.WaitLeader(t, members[:]...); got != to {
+		if got := quorumtest.WaitLeader(t, members...); got != to {
 			t.Errorf("%s leads; want %s", got.Name(), to.Name())
 		}
 	}
-	leader := quorumtest.WaitLeader(t, members[:]...)
-	if err := leader.TransferLeadership(ctx); err != nil {
+	leader := quorumtest.WaitLeader(t, members...)
+	if err := whenAllAnswer(t, quorum.ErrCannotLead, leader.TransferLeadership); err != nil {
 		t.Fatal(err)
 	}
-	if got := quorumtest.WaitLeader(t, members[:]...); got == leader {
+	if got := quorumtest.WaitLeader(t, members...); got == leader {
 		t.Errorf("%s still leads after TransferLeadership", got.Name())
 	}
 	if err := leader.TransferLeadership(ctx); err != nil {
@@ -42,6 +43,25 @@ func TestMoveLeader(t *testing.T) {
 	}
 	if err := leader.MoveLeader(ctx, 42); err == nil {
 		t.Error("MoveLeader to an unknown member = nil; want an error")
+	}
+}
+
+// Raft may begin a transfer although its context has ended.
+func TestNoTransferBeginsAfterItsContextHasEnded(t *testing.T) {
+	t.Parallel()
+	members, _ := startVoters(t, 2)
+	leader := quorumtest.WaitLeader(t, members...)
+	follower := members[1-slices.Index(members, leader)]
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 20 {
+		if err := follower.TransferLeadershipTo(ended, follower.ID()); !errors.Is(err, quorum.ErrDropped) {
+			t.Fatalf("TransferLeadershipTo = %v; want ErrDropped", err)
+		}
+		put(t, follower, "a", "1") // reaches the leader after a request for a transfer
+		if !leader.IsLeader() {
+			t.Fatal("the leader has changed")
+		}
 	}
 }
 

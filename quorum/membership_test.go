@@ -40,10 +40,10 @@ func TestThreeMembersReplicateWrites(t *testing.T) {
 // be rejected on the way.
 func TestReplaceAMember(t *testing.T) {
 	t.Parallel()
-	three := quorumtest.StartThree(t)
+	three, election := startVoters(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
 	defer cancel()
-	leader := quorumtest.WaitLeader(t, three[:]...)
+	leader := quorumtest.WaitLeader(t, three...)
 	var others []*quorum.Member
 	for _, m := range three {
 		if m != leader {
@@ -74,6 +74,7 @@ func TestReplaceAMember(t *testing.T) {
 
 	// Add a new member before it starts, then start it.
 	fresh := quorumtest.Config(t, "fresh")
+	fresh.Election = election
 	for _, info := range leader.Members() {
 		if info.Self { // another one may be the dead member, whose removal this member has not applied yet
 			fresh.Join = info.ClientURLs[0]
@@ -95,7 +96,8 @@ func TestReplaceAMember(t *testing.T) {
 	if err := leader.TransferLeadershipTo(ctx, id); !errors.Is(err, quorum.ErrCannotLead) {
 		t.Errorf("TransferLeadershipTo to a learner = %v; want ErrCannotLead", err)
 	}
-	if err := leader.PromoteMember(ctx, id, false); !errors.Is(err, quorum.ErrLearnerBehind) {
+	promote := func(ctx context.Context) error { return leader.PromoteMember(ctx, id, false) }
+	if err := whenAllAnswer(t, quorum.ErrLosesQuorum, promote); !errors.Is(err, quorum.ErrLearnerBehind) {
 		t.Errorf("promoting a learner that has not started = %v; want ErrLearnerBehind", err)
 	}
 	if err := leader.PromoteMember(ctx, leader.ID(), false); !errors.Is(err, quorum.ErrNotLearner) {

@@ -16,15 +16,20 @@ import (
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
-// removeWhenAllAnswer removes a member without force. It repeats after a refusal of the quorum check, which changes nothing:
-// on a busy machine, a voter can answer too late. It returns the last error.
-func removeWhenAllAnswer(t *testing.T, at *quorum.Member, id uint64) (err error) {
+// whenAllAnswer repeats a change after that refusal, which changes nothing: on a busy machine, a voter can answer too late.
+// It returns the last error.
+func whenAllAnswer(t *testing.T, refusal error, change func(context.Context) error) (err error) {
 	ctx := membertest.Context(t, poll.Timeout)
 	poll.Until(ctx, 100*time.Millisecond, func() bool {
-		err = at.RemoveMember(ctx, id, false)
-		return !errors.Is(err, quorum.ErrLosesQuorum)
+		err = change(ctx)
+		return !errors.Is(err, refusal)
 	})
 	return err
+}
+
+// removeWhenAllAnswer removes a member without force.
+func removeWhenAllAnswer(t *testing.T, at *quorum.Member, id uint64) error {
+	return whenAllAnswer(t, quorum.ErrLosesQuorum, func(ctx context.Context) error { return at.RemoveMember(ctx, id, false) })
 }
 
 // The handshakes with a distant or busy member can take more than a second.
