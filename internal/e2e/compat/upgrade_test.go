@@ -56,12 +56,12 @@ func testRollingUpgrade(t *testing.T, r *buildtest.Version) {
 
 // The commits of the releases that a test runs with.
 var (
-	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth}
+	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth}
 	firstAndLast   = []string{buildtest.First, buildtest.Last}
-	newestFormat   = []string{buildtest.Third, buildtest.Fourth, buildtest.Fifth}
-	withJobs       = []string{buildtest.Third, buildtest.Fourth, buildtest.Fifth} // these have the command once
-	withClients    = []string{buildtest.Fourth, buildtest.Fifth}                  // these have clients for Python, TypeScript and Java
-	earlierFormats = []string{buildtest.First, buildtest.Second}                  // these cannot read the newest storage format
+	newestFormat   = []string{buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth}
+	withJobs       = []string{buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth} // these have the command once
+	withClients    = []string{buildtest.Fourth, buildtest.Fifth, buildtest.Sixth}                  // these have clients for Python, TypeScript and Java
+	earlierFormats = []string{buildtest.First, buildtest.Second}                                   // these cannot read the newest storage format
 )
 
 // forReleases runs a test with each of the released versions, in parallel.

@@ -24,10 +24,11 @@ const (
 	Third  = "f23b8026ce3edbdfa447993d36f9e4089ec804d8" // 0.3.0, storage format 3
 	Fourth = "18a920764ef5db9aa0686fa233b04cfb97a6da91" // 0.4.0, storage format 3
 	Fifth  = "6f9e6dbd4e6ebe0997130da0a4ddd0ab86247e9d" // 0.5.0, storage format 3
+	Sixth  = "9e98922946a98215cf7949e68ba6c289a8f0cd32" // 0.6.0, storage format 3
 )
 
 // Last is the commit of the newest release.
-const Last = Fifth
+const Last = Sixth
 
 // A Version is the source tree of a released version and the binary built from it.
 type Version struct {
