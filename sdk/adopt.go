@@ -103,12 +103,15 @@ func (h *Hold) isOrphaned() bool { return errors.Is(h.endCause(), errOrphaned) }
 // hold's context ends with [ErrReleased]. Orphan does not block, and has no effect on a hold that is over.
 func (h *Hold) Orphan() {
 	h.markProgramDone()
+	if h.reentrant != nil {
+		h.reentrant.preventReentry(h) // no Unlock follows that would remove it from the session
+	}
 	c := h.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if h.end(annotate("lock", h.name, errOrphaned)) {
 		h.enterPhase(phaseReleased)
-		delete(h.session.holds, h.key())
+		h.session.removeHold(h.key())
 		h.notifyState()
 	}
 }

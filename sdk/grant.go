@@ -56,6 +56,15 @@ func (c *Client) newHoldLocked(k *call, h *Hold) (*Hold, error) {
 	return h, nil
 }
 
+// removeHold removes a hold from the session, together with its count in contenders. No other function deletes from
+// holds. Client.mu must be held.
+func (s *Session) removeHold(key holdKey) {
+	if h := s.holds[key]; h != nil {
+		delete(s.holds, key)
+		s.countContenders(h.cfg, -1, h.name)
+	}
+}
+
 // acquireDoneLocked counts down the session's pending acquires. After the last one it clears the reports that
 // arrived before the grant of their hold: no grant is left to which they could belong.
 func (c *Client) acquireDoneLocked(s *Session) {

@@ -51,10 +51,7 @@ func (c *Client) endHoldLocked(h *Hold, cause error) {
 // get an answer from before that end, and must not return the hold.
 func (c *Client) forgetHoldLocked(h *Hold) {
 	s, key := h.session, h.key()
-	if known := s.holds[key]; known != nil {
-		delete(s.holds, key)
-		s.countContenders(known.cfg, -1, known.name)
-	}
+	s.removeHold(key)
 	if len(s.adoptions[key]) > 0 {
 		c.failAdoptionsLocked(s, h.missingError())
 	}

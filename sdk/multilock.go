@@ -76,7 +76,7 @@ func (c *Client) handleAllGrantedLocked(k *call, f *wire.Frame) {
 	}
 	if err != nil {
 		for _, h := range holds {
-			delete(h.session.holds, h.key())
+			h.session.removeHold(h.key())
 			h.end(annotate("lock", h.name, ErrReleased))
 			h.notifyState()
 		}
