@@ -1,0 +1,178 @@
+//go:build linux
+
+package sidecar
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+)
+
+// A detector is the flag that selects how a sidecar detects its application.
+type detector string
+
+const (
+	connection detector = "app-connection"
+	pid        detector = "app-pid"
+	pidFile    detector = "app-pid-file"
+	health     detector = "app-health"
+	heartbeat  detector = "app-heartbeat"
+	always     detector = "app-always"
+)
+
+func (d detector) canSignal() bool { return d == pid || d == pidFile }
+
+// A pod is an application that holds a lock by a request, and its sidecar, which leads a configured election.
+type pod struct {
+	application
+	t            *testing.T
+	election     string
+	config       string // the sidecar's file
+	log          *os.File
+	app, sidecar *exec.Cmd
+}
+
+// startPod returns when the pod holds both names, and a successor waits for each.
+func startPod(t *testing.T, cluster *clustertest.Cluster, d detector, row promise) *pod {
+	t.Helper()
+	dir, ports, prefix := t.TempDir(), freeport.Ports(t, 2), clustertest.RequestID()
+	p := &pod{t: t, election: prefix + "/election", config: filepath.Join(dir, "config.yaml"), application: application{
+		Sidecar: fmt.Sprint("127.0.0.1:", ports[0]), Health: fmt.Sprint("127.0.0.1:", ports[1]),
+		PIDFile: filepath.Join(dir, "pid"), Heartbeat: filepath.Join(dir, "heartbeat"), Journal: journal(filepath.Join(dir, "journal")),
+		Lock: prefix + "/lock", MaxHold: row.maxHold,
+	}}
+	var err error
+	p.log, err = os.Create(filepath.Join(dir, "log"))
+	p.must(err)
+	t.Cleanup(p.close)
+	p.startApp(p.application)
+	p.writeConfig(cluster, d, row)
+	p.startSidecar()
+	p.Journal.await(t, gained, p.election)
+	p.Journal.await(t, confirmed, p.Lock)
+	p.startSuccessor(cluster, p.Lock)
+	p.startSuccessor(cluster, p.election)
+	return p
+}
+
+func (p *pod) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p *pod) close() {
+	kill(p.t, p.sidecar)
+	kill(p.t, p.app)
+	p.must(p.log.Close())
+	if p.t.Failed() {
+		for _, path := range []string{string(p.Journal), p.log.Name()} {
+			text, _ := os.ReadFile(path) // empty if the file does not exist
+			p.t.Logf("%s:\n%s", filepath.Base(path), text[max(0, len(text)-4<<10):])
+		}
+	}
+}
+
+func (p *pod) writeConfig(cluster *clustertest.Cluster, d detector, row promise) {
+	// The hook is slow, so that a release which does not wait for it comes first.
+	script := fmt.Sprintf(`sleep 1; echo '{"event":%q}' >> "$0"; %t`, demoted, !row.hookFails)
+	hook := map[string]any{"command": []string{"sh", "-c", script, string(p.Journal)}, "timeout": endless.String()}
+	config := map[string]any{
+		"endpoints": cluster.Endpoints(), "listen": p.Sidecar, "ttl": row.ttl().String(), "notify-file": p.Journal,
+		"elections": []map[string]any{{"name": p.election, "on-loss": hook}},
+		"app-every": "500ms", "app-failures": "100000", "app-heartbeat-age": endless.String(), "stop-timeout": endless.String(),
+	}
+	config[string(d)] = map[detector]string{
+		connection: "true", pid: strconv.Itoa(p.app.Process.Pid), pidFile: p.PIDFile,
+		health: "http://" + p.Health, heartbeat: p.Heartbeat, always: "true",
+	}[d]
+	if d.canSignal() {
+		config["notify-signal"] = "USR1"
+	}
+	if row.doubts {
+		config["app-failures"], config["app-heartbeat-age"] = "4", "4s"
+	}
+	if row.stopTimeout > 0 {
+		config["stop-timeout"] = row.stopTimeout.String()
+	}
+	text, err := json.Marshal(config)
+	p.must(err)
+	p.must(os.WriteFile(p.config, text, 0o600))
+}
+
+func (p *pod) startApp(a application) {
+	settings, err := json.Marshal(a)
+	p.must(err)
+	p.app = startProcess(p.t, p.log, os.Args[0], applicationCommand, string(settings))
+}
+
+func (p *pod) startSidecar() {
+	p.sidecar = startProcess(p.t, p.log, clustertest.Binary(p.t), "sidecar", "--config", p.config)
+}
+
+// startSuccessor lets another client wait for a name at a member, and record its grant.
+func (p *pod) startSuccessor(cluster *clustertest.Cluster, name string) {
+	ctx, client := p.t.Context(), cluster.Client(clustertest.ClientOptions{})
+	p.t.Cleanup(client.Close)
+	var wg sync.WaitGroup
+	p.t.Cleanup(wg.Wait)
+	wg.Go(func() {
+		_, err := client.Acquire(ctx, name, clustertest.Acquire{TTL: endless, Wait: endless})
+		if err == nil {
+			err = p.Journal.add(record{Event: succeeded, Name: name})
+		}
+		if err != nil && ctx.Err() == nil {
+			p.t.Errorf("the successor of %s: %v", name, err)
+		}
+	})
+	clustertest.Eventually(p.t, clustertest.WaitTimeout, "a successor waits for "+name, func() bool {
+		q, err := client.Queue(ctx, name)
+		return err == nil && q.Contenders == 2 || p.Journal.read(p.t).has(succeeded, name)
+	})
+}
+
+// A step is a part of an incident.
+type step func(*pod)
+
+func freezeApp(p *pod)   { p.must(p.app.Process.Signal(syscall.SIGSTOP)) }
+func resumeApp(p *pod)   { p.must(p.app.Process.Signal(syscall.SIGCONT)) }
+func closePort(p *pod)   { p.must(p.app.Process.Signal(stopSignal)) }
+func stopSidecar(p *pod) { p.must(p.sidecar.Process.Signal(syscall.SIGTERM)) }
+
+// awaitHook waits until the sidecar has reacted to an incident.
+func awaitHook(p *pod) { p.Journal.await(p.t, demoted, p.election) }
+
+// keepWorking gives the sidecar the time to free the lock too early.
+func keepWorking(p *pod) { clustertest.Sleep(p.t, 7*time.Second) }
+
+func finishWork(p *pod) {
+	p.must(p.app.Process.Signal(finishSignal))
+	if err := p.app.Wait(); err != nil {
+		p.t.Errorf("the application's release has failed: %v", err)
+	}
+}
+
+// crashApp replaces the application with one that does not know the lock.
+func crashApp(p *pod) {
+	p.must(p.Journal.add(record{Event: workEnded}))
+	kill(p.t, p.app)
+	restarted := p.application
+	restarted.Lock = ""
+	p.startApp(restarted)
+}
+
+func crashSidecar(p *pod) {
+	kill(p.t, p.sidecar)
+	p.startSidecar()
+}

@@ -1,0 +1,195 @@
+//go:build linux
+
+package sidecar
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+const (
+	expiringTTL = 12 * time.Second // much longer than a detector needs, and than a restart of the sidecar
+	endless     = 5 * time.Minute  // longer than a test waits
+)
+
+// A fate describes how a name passes on to its successor.
+type fate struct {
+	passes  bool     // false: the pod keeps the name, and gets no report of a loss
+	expires bool     // the successor starts after the application's last safe time
+	after   []string // the events that come before the successor; signalled only if the detector knows the process
+}
+
+func stays() fate                         { return fate{} }
+func releasedAfter(events ...string) fate { return fate{passes: true, after: events} }
+func expiresAfter(events ...string) fate  { return fate{passes: true, expires: true, after: events} }
+
+// A promise is an incident in a pod, and its outcome with some detectors.
+type promise struct {
+	incident       string
+	detectors      []detector
+	steps          []step
+	lock, election fate // of the request's hold, and of the configured election
+
+	doubts      bool // health checks and heartbeats fail within seconds; false: they outlast the incident
+	hookFails   bool
+	maxHold     time.Duration
+	stopTimeout time.Duration // 0: endless
+}
+
+// ttl returns the sidecar's TTL. If the row expects only releases, no expiry can take their place.
+func (p promise) ttl() time.Duration {
+	if p.lock.passes && !p.lock.expires && !p.election.expires {
+		return endless
+	}
+	return expiringTTL
+}
+
+var (
+	knowing      = []detector{connection, pid, pidFile} // they know when the application is gone
+	doubting     = []detector{health, heartbeat}
+	blind        = []detector{always}
+	allDetectors = slices.Concat(knowing, doubting, blind)
+)
+
+var promises = []promise{
+	{
+		incident: "the application is busy", detectors: slices.Concat(knowing, blind), doubts: true,
+		steps: []step{freezeApp},
+		lock:  stays(), election: stays(),
+	},
+	{
+		incident: "the application is busy", detectors: doubting, doubts: true,
+		steps: []step{freezeApp},
+		lock:  expiresAfter(lost), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the application is busy and recovers", detectors: doubting, doubts: true,
+		steps: []step{freezeApp, awaitHook, resumeApp},
+		lock:  expiresAfter(lost), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the application stops gracefully", detectors: knowing, doubts: true,
+		steps: []step{closePort, keepWorking, finishWork},
+		lock:  releasedAfter(workEnded), election: releasedAfter(workEnded),
+	},
+	{
+		incident: "the application stops gracefully", detectors: doubting, doubts: true,
+		steps: []step{closePort, awaitHook, keepWorking, finishWork},
+		lock:  releasedAfter(lost, workEnded), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the application stops gracefully", detectors: blind, doubts: true,
+		steps: []step{closePort, keepWorking, finishWork},
+		lock:  releasedAfter(workEnded), election: stays(),
+	},
+	{
+		incident: "the application stops gracefully and on-loss fails", detectors: []detector{health}, doubts: true, hookFails: true,
+		steps: []step{closePort, awaitHook, finishWork},
+		lock:  releasedAfter(lost, workEnded), election: expiresAfter(demoted, lost),
+	},
+	{
+		incident: "the application crashes and restarts", detectors: knowing,
+		steps: []step{crashApp},
+		lock:  releasedAfter(workEnded), election: releasedAfter(workEnded),
+	},
+	{
+		// These detectors miss a quick restart, so only max_hold frees the lock.
+		incident: "the application crashes and restarts", detectors: slices.Concat(doubting, blind), maxHold: expiringTTL / 2,
+		steps: []step{crashApp},
+		lock:  expiresAfter(), election: stays(),
+	},
+	{
+		incident: "the sidecar stops", detectors: allDetectors,
+		steps: []step{stopSidecar},
+		lock:  expiresAfter(lost, signalled), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the sidecar stops and reaches its timeout", detectors: []detector{connection, pidFile}, stopTimeout: expiringTTL / 3,
+		steps: []step{stopSidecar},
+		lock:  expiresAfter(lost, signalled), election: releasedAfter(), // a slow machine's hook may reach the timeout too
+	},
+	{
+		incident: "the sidecar stops and the application closes its port", detectors: doubting, doubts: true,
+		steps: []step{stopSidecar, closePort},
+		lock:  expiresAfter(lost), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the sidecar stops and the application finishes", detectors: blind,
+		steps: []step{stopSidecar, awaitHook, keepWorking, finishWork},
+		lock:  releasedAfter(lost, workEnded), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the sidecar stops and the application crashes", detectors: []detector{connection, pidFile},
+		steps: []step{stopSidecar, awaitHook, crashApp},
+		lock:  releasedAfter(lost, workEnded), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the sidecar is killed and restarts", detectors: allDetectors,
+		steps: []step{crashSidecar},
+		lock:  expiresAfter(), election: expiresAfter(lost, signalled, demoted),
+	},
+}
+
+// The sidecar frees a request's hold before its safe time only if the application has released it, or is known to be gone.
+//
+// The cells mostly wait, so they all run at once, whatever -parallel allows. Their many processes would disturb other tests.
+func TestSidecarKeepsEachSafeTime(t *testing.T) {
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	starting := make(chan struct{}, 4) // a burst of new processes could make health checks fail
+	start := func(t *testing.T, d detector, row promise) *pod {
+		starting <- struct{}{}
+		defer func() { <-starting }()
+		return startPod(t, cluster, d, row)
+	}
+	var cells sync.WaitGroup
+	for _, row := range promises {
+		for _, d := range row.detectors {
+			cells.Go(func() {
+				t.Run(row.incident+" with "+string(d), func(t *testing.T) { row.check(t, start(t, d, row), d) })
+			})
+		}
+	}
+	cells.Wait()
+}
+
+func (p promise) check(t *testing.T, subject *pod, d detector) {
+	expiry := time.Now().Add(expiringTTL + tolerance) // of a session that is no longer renewed
+	for _, take := range p.steps {
+		take(subject)
+	}
+	fates := map[string]fate{subject.Lock: p.lock, subject.election: p.election}
+	for name, f := range fates {
+		if f.passes {
+			subject.Journal.await(t, succeeded, name)
+		} else {
+			clustertest.Sleep(t, time.Until(expiry))
+		}
+	}
+	for name, f := range fates {
+		f.check(t, subject.Journal.read(t), name, d)
+	}
+}
+
+func (f fate) check(t *testing.T, h history, name string, d detector) {
+	if !f.passes {
+		for _, event := range []string{succeeded, lost, signalled, demoted} {
+			if h.has(event, name) {
+				t.Errorf("%s has the event %q; want that the pod keeps it", name, event)
+			}
+		}
+		return
+	}
+	successor := h.index(succeeded, name)
+	if early := h.safeTime().Sub(h[successor].Time); f.expires && early > 0 {
+		t.Errorf("the successor has %s %v before the safe time", name, early.Round(time.Millisecond))
+	}
+	for _, event := range f.after {
+		if !h[:successor].has(event, name) && (event != signalled || d.canSignal()) {
+			t.Errorf("the successor has %s without an earlier event %q", name, event)
+		}
+	}
+}
