@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
@@ -30,16 +31,14 @@ func (run *appRun) endVisit(p *proxyRequest, unresolved bool) {
 	}
 }
 
-// beforeRead prevents the undo of contenders that a read may show, and waits for one that has begun. The application may check
+// beforeRead prevents or postpones the undo of contenders that a read may show, and waits for one that has begun. The application may check
 // whether a failed acquire has taken effect, and then work.
 func (s *sidecar) beforeRead(ctx context.Context, p *proxyRequest) error {
-	s.mu.Lock()
-	run := s.run
-	s.mu.Unlock()
-	if p.method != get || run == nil || run.holds.ledger.Load() == nil {
+	run := s.currentAppRun()
+	if p.method != get || p.route.shows == 0 || run == nil || run.holds.ledger.Load() == nil {
 		return nil
 	}
-	undoing := run.holds.ledger.Load().exemptRead(cmp.Or(p.names...))
+	undoing := run.holds.ledger.Load().noteRead(p.route.shows, strings.TrimSuffix(cmp.Or(p.names...), "/"))
 	if len(undoing) == 0 {
 		return nil
 	}

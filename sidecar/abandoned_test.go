@@ -23,19 +23,21 @@ type lossyApp struct {
 
 func startLossyApp(t *testing.T, maxHolds int) *lossyApp {
 	app := &lossyApp{t: t}
-	app.url = startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
-		if r.Header.Get("Accept") == "nothing" {
-			w.WriteHeader(http.StatusInternalServerError)
-			w = httptest.NewRecorder()
-		}
-		if actionOf(r.URL.Path) == "release" && r.ContentLength > 0 {
-			body, _ := io.ReadAll(r.Body)
-			app.releases.Store(r.URL.Path, string(body))
-			r.Body = io.NopCloser(strings.NewReader(string(body)))
-		}
-		member.ServeHTTP(w, r)
-	}, withMaxHolds(maxHolds), func(c *Config) { c.TTL = abandonTTL })
+	app.url = startSidecarBehind(t, "", app.forward, withMaxHolds(maxHolds), func(c *Config) { c.TTL = abandonTTL })
 	return app
+}
+
+func (a *lossyApp) forward(w http.ResponseWriter, r *http.Request, member http.Handler) {
+	if r.Header.Get("Accept") == "nothing" {
+		w.WriteHeader(http.StatusInternalServerError)
+		w = httptest.NewRecorder()
+	}
+	if actionOf(r.URL.Path) == "release" && r.ContentLength > 0 {
+		body, _ := io.ReadAll(r.Body)
+		a.releases.Store(r.URL.Path, string(body))
+		r.Body = io.NopCloser(strings.NewReader(string(body)))
+	}
+	member.ServeHTTP(w, r)
 }
 
 // play sends requests about a name, such as "locks/NAME/acquire BODY". The answer to one that begins with "!" is lost.
@@ -137,6 +139,23 @@ func TestAcquireThatTheApplicationMayKnowIsNeverUndone(t *testing.T) {
 	if got := countContenders(t, session); got != want {
 		t.Errorf("%d holds and waiters are left; want %d", got, want)
 	}
+}
+
+func TestReadDoesNotKeepAnAbandonedAcquireForEver(t *testing.T) {
+	t.Parallel()
+	const maxHold = abandonTTL + 2*time.Second
+	app, began := startLossyApp(t, 100), time.Now()
+	app.play("unseen", "!"+ownAcquire)
+	for _, collection := range []string{"data", "fences", "barriers", "semaphores"} {
+		request(t, get, app.url+"/v1/"+collection+"/"+testName(t, "unseen"), "")
+	}
+	app.play("seen", fmt.Sprint("!", ownAcquire, "&max_hold=", maxHold))
+	requestOK(t, get, app.url+"/v1/locks/"+testName(t, "seen"), "")
+	waitUntilFree(t, testName(t, "seen"))
+	if took := time.Since(began); took < maxHold {
+		t.Errorf("a hold that the application has read has ended after %v; want its max_hold, %v", took, maxHold)
+	}
+	waitUntilFree(t, testName(t, "unseen"))
 }
 
 // The answer to a keepalive is on its way while the sidecar searches for an abandoned hold.

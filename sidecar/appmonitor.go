@@ -2,21 +2,16 @@ package sidecar
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 	"unicode"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/smallfile"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
 )
 
 // An appMonitor detects whether the application is present.
@@ -29,20 +24,18 @@ type appMonitor struct {
 	reason       string        // why the application is or was last absent
 	logged       string        // the last reason in the log, without its digits
 	absenceCount int           // how often the application has disappeared
-	changed      chan struct{} // closed at the next change of present
+	lastEnd      int           // absenceCount when the application was last known to be gone; any other absence is only a doubt
+	checked      bool          // the first check has its result
+	changed      chan struct{} // closed at the next change of present or checked
 	connections  int           // open connections to GET /app
+	dropped      bool          // the sidecar has closed one of them since there was none, so its reader may still run
 	process      *os.Process   // for WatchPID, while the process runs
+	name         string        // of process; see processName
 
 	// Only watchOneProcess uses these.
 	first     processID     // the PID file as it was first read
 	writtenBy time.Duration // the latest time when first was written, as the time since the machine started
 	ended     processID     // the last process that has ended
-}
-
-// A processID is the id of the application's process, with the time when the PID file was written (0: no file).
-type processID struct {
-	pid     int
-	written int64
 }
 
 func newAppMonitor(app App, log *slog.Logger) *appMonitor {
@@ -59,6 +52,28 @@ func (m *appMonitor) absences() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.absenceCount
+}
+
+// hasEndedSince reports whether the application is known to have ended since absences returned that count.
+func (m *appMonitor) hasEndedSince(absences int) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lastEnd > absences
+}
+
+// await waits until done returns true after a change of the status. It returns false if ctx ends first.
+func (m *appMonitor) await(ctx context.Context, done func() bool) bool {
+	for {
+		_, _, changed := m.status()
+		if done() {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 // status reports whether the application is present, and why it is absent or was last absent. The channel is
@@ -81,14 +96,20 @@ func (m *appMonitor) setLocked(present bool, reason string) {
 		m.reason = reason
 		m.logReasonLocked()
 	}
-	if m.present != present {
-		if !present {
-			m.absenceCount++
-		}
-		m.present = present
+	if m.present && !present {
+		m.absenceCount++
+	}
+	if m.present != present || !m.checked {
+		m.present, m.checked = present, true
 		close(m.changed)
 		m.changed = make(chan struct{})
 	}
+}
+
+// setEndedLocked records that the application is known to be gone.
+func (m *appMonitor) setEndedLocked(reason string) {
+	m.setLocked(false, reason)
+	m.lastEnd = m.absenceCount
 }
 
 // logReasonLocked logs why the application is absent, if the reason has changed. A change of its numbers, such as the count
@@ -122,17 +143,24 @@ func (m *appMonitor) watch(ctx context.Context) {
 }
 
 // connectionOpened counts a connection to GET /app. The caller must call closed when the connection ends.
-func (m *appMonitor) connectionOpened() (closed func()) {
+func (m *appMonitor) connectionOpened() (closed func(bySidecar bool)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.connections++; m.app.Watch == WatchConnection {
 		m.setLocked(true, "")
 	}
-	return func() {
+	return func(bySidecar bool) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.connections--; m.connections == 0 && m.app.Watch == WatchConnection {
-			m.setLocked(false, "it has closed its connection to GET /app")
+		m.connections--
+		m.dropped = m.dropped || bySidecar
+		switch {
+		case m.connections > 0 || m.app.Watch != WatchConnection:
+		case m.dropped:
+			m.dropped = false
+			m.setLocked(false, "the sidecar has closed a connection to GET /app that was not read")
+		default:
+			m.setEndedLocked("it has closed its connection to GET /app")
 		}
 	}
 }
@@ -189,117 +217,4 @@ func (m *appMonitor) watchHeartbeat(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// watchProcess watches the application's process. When that has ended, it watches the next process in the PID file.
-func (m *appMonitor) watchProcess(ctx context.Context) {
-	for {
-		err := m.watchOneProcess(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		m.mu.Lock()
-		m.process = nil
-		m.setLocked(false, err.Error())
-		m.mu.Unlock()
-		if !clock.Sleep(ctx, m.app.CheckInterval) {
-			return
-		}
-	}
-}
-
-// readProcessID returns the configured process id, or reads it from the PID file.
-func (m *appMonitor) readProcessID() (id processID, err error) {
-	if m.app.PIDFile == "" {
-		return processID{pid: m.app.PID}, nil
-	}
-	info, err := os.Stat(m.app.PIDFile)
-	if err != nil {
-		return id, err
-	}
-	text, err := smallfile.Read(m.app.PIDFile)
-	if err != nil {
-		return id, err
-	}
-	id.written = info.ModTime().UnixNano()
-	line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n") // PostgreSQL writes further lines
-	id.pid, err = strconv.Atoi(strings.TrimSpace(line))
-	if err != nil || id.pid <= 0 {
-		return id, fmt.Errorf("%s does not contain a process id as its first line", m.app.PIDFile)
-	}
-	return id, nil
-}
-
-// watchOneProcess waits until the application's process has ended. It returns at once if the process does not run. The
-// error says why the application is absent.
-func (m *appMonitor) watchOneProcess(ctx context.Context) error {
-	id, err := m.readProcessID()
-	if err != nil {
-		return err
-	}
-	m.noteFirst(id)
-	pid := id.pid
-	if id == m.ended { // a process that has this id now is not the application
-		return fmt.Errorf("process %d has ended", pid)
-	}
-	process, err := os.FindProcess(pid) // the handle never refers to a later process with the same id
-	if err != nil {
-		return fmt.Errorf("process %d: %w", pid, err)
-	}
-	defer func() { _ = process.Release() }()
-	watch, err := openProcessWatch(pid)
-	if err != nil {
-		return fmt.Errorf("process %d: %w", pid, err)
-	}
-	defer watch.close()
-	// If process still exists, its id was not reused, so watch refers to the same process. EPERM means that the
-	// process exists, but belongs to another user.
-	if err := process.Signal(syscall.Signal(0)); err != nil && !errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("process %d: %w", pid, err)
-	}
-	if m.isStale(id) {
-		return fmt.Errorf("process %d started after %s was written, so it is another program, or the clock was set forward; if it is the application, write the file again", pid, m.app.PIDFile)
-	}
-	if watch.exited() {
-		return fmt.Errorf("process %d has ended, but its parent has not waited for it", pid)
-	}
-	m.mu.Lock()
-	m.process = process
-	m.setLocked(true, "")
-	m.mu.Unlock()
-	if err := watch.waitForExit(ctx); err != nil {
-		return fmt.Errorf("process %d: %w", pid, err)
-	}
-	m.ended = id
-	return fmt.Errorf("process %d has ended", pid)
-}
-
-// fileTimeSlack is how much too early a file's time may be: some file systems round it down to two seconds.
-const fileTimeSlack = 2 * time.Second
-
-// noteFirst records the first read of the PID file. Only this comparison uses the time of day, so later steps of the
-// clock do not matter. A file from the future, as on a machine whose clock starts in 1970, was written by now.
-func (m *appMonitor) noteFirst(id processID) {
-	if m.first == (processID{}) {
-		age := time.Since(time.Unix(0, id.written))
-		m.first, m.writtenBy = id, clock.Boot()-max(0, age-fileTimeSlack)
-	}
-}
-
-// isStale reports whether the process is younger than its PID file, as after a reboot. A file that has changed while the
-// sidecar runs is never stale, even if its time comes from a wrong clock.
-func (m *appMonitor) isStale(id processID) bool {
-	start, known := supervise.StartTime(id.pid)
-	return known && id.written != 0 && id == m.first && start > m.writtenBy
-}
-
-var errNoProcess = errors.New("the application's process does not run")
-
-func (m *appMonitor) signal(sig syscall.Signal) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.process == nil {
-		return errNoProcess
-	}
-	return m.process.Signal(sig)
 }

@@ -34,7 +34,7 @@ func TestClaimsFollowTheApplication(t *testing.T) {
 			var come, leave func(*testSidecar)
 			election, lock := testName(t, "e"), testName(t, "l")
 			r := startSidecar(t, withClaims(Claim{Kind: Election, Name: election}, Claim{Kind: Lock, Name: lock}), func(c *Config) {
-				c.App.Watch = way.watch
+				c.App.Watch, c.TTL = way.watch, time.Hour
 				come, leave = way.open(t, c)
 			})
 			if a := request(t, http.MethodGet, r.statusURL+"/leader", ""); a.status != http.StatusServiceUnavailable {
@@ -58,15 +58,19 @@ func TestClaimsFollowTheApplication(t *testing.T) {
 				session = mine.string("session")
 				leave(r)
 				events.next(t, AppGone, "", Lost)
+				if way.watch == WatchHealth || way.watch == WatchHeartbeat { // these only raise a doubt
+					events.next(t, Lost, lock+"/mine")
+					requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+lock+"/mine/release", "")
+				}
 				for _, n := range []string{election, lock, lock + "/mine"} {
 					waitUntilFree(t, n)
 				}
 				if a := request(t, http.MethodGet, r.statusURL+"/leader", ""); a.status != http.StatusServiceUnavailable {
 					t.Errorf("/leader after the application has gone = %d %s", a.status, a.text)
 				}
-				if a := request(t, http.MethodGet, member+"/v1/sessions/"+session, ""); a.status == http.StatusOK {
-					t.Errorf("the session still exists: %s", a.text)
-				}
+				eventually(t, "the session is closed", func() bool {
+					return request(t, http.MethodGet, member+"/v1/sessions/"+session, "").status == http.StatusGone
+				})
 			}
 			view := request(t, http.MethodGet, r.appURL+"/state", "")
 			if app, _ := view.fields["app"].(map[string]any); app["present"] != false || app["why"] == nil {

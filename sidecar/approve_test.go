@@ -20,6 +20,7 @@ import (
 func startRun(t *testing.T) (*appRun, *sdk.Session) {
 	t.Helper()
 	s := &sidecar{cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler), memberClient: testClient, connected: make(chan struct{})}
+	s.monitor = newAppMonitor(s.cfg.App, s.log)
 	client := must(sdk.Dial(t.Context(), []string{member}))
 	s.client.Store(client)
 	close(s.connected)

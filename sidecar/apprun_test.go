@@ -1,7 +1,6 @@
 package sidecar
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -24,17 +23,22 @@ func stopInBackground(t *testing.T, r *testSidecar) (wait func() time.Duration) 
 
 func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
 	t.Parallel()
-	for _, reaction := range []string{"releases", "ends", "works on"} {
+	for _, reaction := range []string{"releases", "releases by name", "ends"} {
 		t.Run("the application "+reaction, func(t *testing.T) {
 			t.Parallel()
 			name, claimed := testName(t, "l"), testName(t, "claim")
-			r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: claimed}), func(c *Config) { c.App.Watch = WatchConnection })
+			r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: claimed}), func(c *Config) {
+				c.App.Watch, c.TTL, c.Limits.StopTimeout = WatchConnection, time.Hour, time.Hour
+			})
 			events, lock := openStream(t, r.appURL+"/app"), r.appURL+"/v1/locks/"+name
 			waitUntilHeld(t, r.statusURL+"/held")
 			token := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+			session := "/v1/sessions/" + openAppSession(t, r.appURL)
 			wait := stopInBackground(t, r)
 			events.next(t, Lost, name)
 			waitUntilFree(t, claimed)
+			waitUntilOrphaned(t, r)
+			checkProblem(t, request(t, http.MethodPost, r.appURL+session+"/keepalive", ""), http.StatusConflict, "app_absent")
 			checkProblem(t, request(t, http.MethodPost, lock+"/keepalive", ""), http.StatusConflict, "app_absent")
 			checkProblem(t, request(t, http.MethodPost, lock+"/other/acquire", ""), http.StatusConflict, "app_absent")
 			if got := holderToken(t, name); got != token {
@@ -43,12 +47,13 @@ func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
 			switch reaction {
 			case "releases":
 				requestOK(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), "")
+			case "releases by name":
+				requestOK(t, http.MethodPost, lock+"/release", "")
 			case "ends":
 				events.close()
 			}
-			if took := wait(); took >= drainTimeout != (reaction == "works on") {
-				t.Errorf("the stop took %v; the limit for the application is %v", took, drainTimeout)
-			}
+			wait()
+			checkProblem(t, request(t, http.MethodGet, member+session, ""), http.StatusGone, "session_lost")
 			if holderToken(t, name) != 0 {
 				t.Error("the lock is held after the stop")
 			}
@@ -64,7 +69,7 @@ func TestStopWaitsForTheAnswerToARelease(t *testing.T) {
 		_, _ = send(t.Context(), http.MethodPost, member+"/v1/locks/"+name+"/release?force=true", "") // the answer shows a failure
 		select {
 		case <-req.Context().Done():
-		case <-time.After(drainTimeout / 20):
+		case <-time.After(250 * time.Millisecond):
 			proxy.ServeHTTP(w, req)
 		}
 	}))
@@ -75,19 +80,7 @@ func TestStopWaitsForTheAnswerToARelease(t *testing.T) {
 	checkProblem(t, request(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), ""), http.StatusGone, "hold_lost")
 }
 
-func TestStopWaitsItsWholeTimeForAHoldThatItDoesNotWatch(t *testing.T) {
-	t.Parallel()
-	r := startSidecar(t, func(c *Config) { c.Limits.MaxHolds = 1 })
-	watched := r.appURL + "/v1/locks/" + testName(t, "watched")
-	requestOK(t, http.MethodPost, watched+"/acquire", "")
-	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+testName(t, "beyond")+"/acquire", "")
-	requestOK(t, http.MethodPost, watched+"/release", "")
-	if took := stopInBackground(t, r)(); took < drainTimeout {
-		t.Errorf("the stop took %v; want %v", took, drainTimeout)
-	}
-}
-
-// An event stream that falls behind is closed. If it is GET /app, the application counts as gone at once.
+// An event stream that falls behind is closed. If it is GET /app, the application misses its losses.
 func TestStopReportsMoreLossesThanAStreamQueues(t *testing.T) {
 	t.Parallel()
 	r := startSidecar(t, func(c *Config) { c.App.Watch = WatchConnection })
@@ -114,25 +107,13 @@ func TestStopReportsMoreLossesThanAStreamQueues(t *testing.T) {
 	t.Errorf("the stream ended after %d of %d losses", lost, requests*names)
 }
 
-func TestSessionIsClosedAfterTheStopTimeout(t *testing.T) {
-	t.Parallel()
-	r, name := startSidecar(t, func(c *Config) { c.Limits.StopTimeout = time.Nanosecond }), testName(t, "l")
-	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+name+"/acquire", "")
-	stopInBackground(t, r)()
-	if holderToken(t, name) != 0 {
-		t.Error("the lock is held after the stop")
-	}
-}
-
 // The next process of the application must not inherit the holds of its predecessor.
 func TestRunEndsIfTheApplicationWasGoneOnlyForAMoment(t *testing.T) {
 	s := &sidecar{monitor: newAppMonitor(App{}, slog.New(slog.DiscardHandler))}
 	for _, present := range []bool{true, false, true} {
 		s.monitor.set(present, "it has restarted")
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	stop()
-	if _, stopping := s.waitForAppGone(ctx, 0); stopping {
+	if newAppRun(s, 0).isActive() {
 		t.Error("the run continues until the sidecar stops")
 	}
 }

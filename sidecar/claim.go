@@ -37,7 +37,7 @@ type Claim struct {
 	CompatAll   bool   // kazoo clients wait even while a member of version 0.3.0 or earlier leads
 	Write       bool   // of a lock: take the write lock, which Curator's InterProcessReadWriteLock waits for
 	OnGain      Hook   // runs before the event Gained; if it fails, the claim is released and retried
-	OnLoss      Hook   // runs after a loss or the session's close; on shutdown, hand-over or failed OnGain, it runs before the release
+	OnLoss      Hook   // runs before a release, unless the application is known to be gone; also after a loss or a restart of the sidecar
 
 	// Deprecated: Use CompatLatch.
 	Latch bool
@@ -87,6 +87,7 @@ const (
 type claim struct {
 	Claim
 	sidecar *sidecar
+	demoted chan struct{}            // closed when demoteAfterRestart has finished
 	held    atomic.Pointer[sdk.Hold] // set from the event Gained until the loss or the start of the release
 }
 
@@ -108,6 +109,10 @@ type grant struct {
 
 // maintain acquires the claim, and acquires it again whenever the hold ends, until the application's run ends.
 func (c *claim) maintain(run *appRun) {
+	select {
+	case <-c.demoted:
+	case <-run.ctx.Done():
+	}
 	backoff := minBackoff
 	for run.ctx.Err() == nil {
 		g, err := c.acquire(run)
@@ -174,8 +179,7 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 	h := g.hold
 	if err := c.runGainHook(run, h); err != nil {
 		c.publish(HookFailed, h, "on-gain: "+err.Error())
-		c.runLossHook(h, "the on-gain hook failed")
-		c.release(g, sdk.Contender{})
+		c.stepDown(run, g, sdk.Contender{}, "the on-gain hook failed")
 		return false
 	}
 	c.held.Store(h)
@@ -195,22 +199,39 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 	switch err := h.Err(); {
 	case err != nil && !errors.Is(err, sdk.ErrReleased) && !errors.Is(err, sdk.ErrClosed):
 		c.publish(Lost, h, err.Error())
-		c.runLossHook(h, err.Error())
+		c.runLossHook(c.newEvent(Lost, h, err.Error()))
 	case err != nil: // not a loss: the session was closed, normally because the application's run has ended
 		if cause := context.Cause(run.ctx); cause != nil {
 			err = cause
 		}
 		c.publish(Released, h, err.Error())
-		c.runLossHook(h, err.Error())
+		c.runLossHook(c.newEvent(Lost, h, err.Error()))
 	default:
 		reason := "a candidate of higher priority takes over"
 		if successor.Token == 0 {
 			reason = context.Cause(run.ctx).Error()
 		}
-		c.runLossHook(h, reason)
-		c.release(g, successor)
-		c.publish(Released, h, reason)
+		if c.stepDown(run, g, successor, reason) {
+			c.publish(Released, h, reason)
+		}
 	}
+	return true
+}
+
+// stepDown runs the on-loss hook, and then releases the grant. But if the hook fails during a drain, the application may
+// still work. Then stepDown reports a loss and returns false, and the hold expires with the session.
+func (c *claim) stepDown(run *appRun, g grant, successor sdk.Contender, reason string) (released bool) {
+	lost := c.newEvent(Lost, g.hold, reason)
+	demoted := c.runLossHook(lost)
+	switch draining := run.ctx.Err() != nil && !run.isAppGone(); {
+	case draining && !demoted:
+		run.holds.unwatched.Store(true)
+		c.sidecar.notifier.publish(lost)
+		return false
+	case draining && !c.OnLoss.isSet() && c.sidecar.cfg.Notify.Signal != 0: // the signal may be its only notice
+		c.sidecar.notifier.signalLoss(lost)
+	}
+	c.release(g, successor)
 	return true
 }
 
@@ -227,11 +248,15 @@ func (c *claim) runGainHook(run *appRun, h *sdk.Hold) error {
 	return c.OnGain.run(ctx, c.sidecar, c.newEvent(Gained, h, ""), h)
 }
 
-// runLossHook runs the on-loss hook. The hook gets the event Lost even if the sidecar releases the claim.
-func (c *claim) runLossHook(h *sdk.Hold, reason string) {
-	if err := c.OnLoss.run(context.Background(), c.sidecar, c.newEvent(Lost, h, reason), nil); err != nil {
-		c.publish(HookFailed, h, "on-loss: "+err.Error())
+// runLossHook runs the on-loss hook, and reports whether it has succeeded. The hook gets the event Lost even if the sidecar
+// releases the claim.
+func (c *claim) runLossHook(e Event) bool {
+	err := c.OnLoss.run(context.Background(), c.sidecar, e, nil)
+	if err != nil {
+		e.Event, e.Why = HookFailed, "on-loss: "+err.Error()
+		c.sidecar.notifier.publish(e)
 	}
+	return err == nil
 }
 
 // release releases the lock, or hands leadership over to successor if its token is not 0. If the successor is

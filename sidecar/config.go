@@ -62,7 +62,7 @@ type Limits struct {
 	MaxBodyBytes     int           // bytes of a request's body
 	MaxResponseBytes int           // bytes of a member's response
 	RetryTimeout     time.Duration // how long to look for a member that answers a request
-	StartTimeout     time.Duration // how long a request waits for the application to be detected
+	StartTimeout     time.Duration // how long a request waits for the application to be detected, and for the end of its earlier holds
 	StopTimeout      time.Duration // for releasing locks when the application is gone or the sidecar stops; a shutdown then waits this long again for remaining events and requests
 
 	// Deprecated: Use MaxBodyBytes, which this field replaces unless it is zero.
@@ -110,10 +110,10 @@ type App struct {
 	PID           int           // 0: read it from PIDFile
 	PIDFile       string        // has the process id as its first line; read again after that process has ended
 	HeartbeatFile string        // its modification time is the heartbeat
-	HeartbeatAge  time.Duration // time without a heartbeat after which the application is gone
+	HeartbeatAge  time.Duration // time without a heartbeat after which the application is in doubt
 	CheckInterval time.Duration // interval between checks
 	HealthTimeout time.Duration // of a request to HealthURL
-	MaxFailures   int           // consecutive failures of HealthURL after which the application is gone
+	MaxFailures   int           // consecutive failures of HealthURL after which the application is in doubt
 
 	// Deprecated: Use HeartbeatFile, which this field replaces unless it is zero.
 	Heartbeat string

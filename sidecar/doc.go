@@ -8,5 +8,6 @@
 // requests.
 //
 // [Run] runs a sidecar until its context ends. Each time the sidecar detects the application, it uses a new session
-// until the application is gone. Closing that session releases everything that the application held.
+// until the application is no longer detected. It closes that session if the application is known to be gone or holds
+// nothing, and otherwise lets it expire.
 package sidecar

@@ -241,7 +241,33 @@ func (s *sidecar) send(ctx context.Context, endpoint string, p *proxyRequest) (*
 		_ = json.Unmarshal(body, &problem)
 		return nil, fmt.Errorf("%s: %w: %s; %s", endpoint, errRejected, problem.Detail, problem.Fix)
 	}
+	if p.needsMember(resp.StatusCode) && !isFromMember(resp.StatusCode, body) {
+		return nil, fmt.Errorf("%s: a proxy has answered %d in place of a member; check its routes", endpoint, resp.StatusCode)
+	}
 	return &memberResponse{status: resp.StatusCode, header: resp.Header, body: body}, nil
+}
+
+// needsMember reports whether a response with that status counts only if a member has sent it, because the sidecar or the
+// application would conclude from it who has a hold.
+func (p *proxyRequest) needsMember(status int) bool {
+	switch status {
+	case http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
+		return false // no repetition can pass
+	case http.StatusBadRequest, http.StatusForbidden:
+		if p.route.effect.begins() {
+			return false // a filter that refuses this name would also refuse each undo
+		}
+	}
+	isOwnRead := p.arrived.IsZero() && p.method == get && strings.HasPrefix(p.path, "/v1/")
+	return settles(status) && (isOwnRead || p.route.effect != concernsNoHold)
+}
+
+// isFromMember reports whether a JSON response has the form that members of all versions give it.
+func isFromMember(status int, body []byte) bool {
+	if status < http.StatusMultipleChoices {
+		return bytes.HasPrefix(body, []byte("{")) && bytes.Contains(body, []byte(`"revision":`))
+	}
+	return bytes.Contains(body, []byte(`"`+problemType))
 }
 
 // requestHeaders are forwarded from the application to members. Authorization is not: members get the sidecar's own

@@ -49,6 +49,8 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 		}
 		if maxHold > 0 {
 			run.holds.limit(t, maxHold)
+		} else if !run.holds.isDelivered(holdKey{r.Name, r.Token}) {
+			run.sidecar.warnOfUnlimitedHold()
 		}
 		if t != nil {
 			watched = append(watched, t)

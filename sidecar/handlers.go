@@ -20,9 +20,10 @@ import (
 // timeLayout is the format of times in responses.
 const timeLayout = time.RFC3339Nano
 
-// streamHeartbeat is the interval of the comments that keep an idle event stream alive, and the time that a reader
-// has for the rest of a closed stream.
-const streamHeartbeat = 10 * time.Second
+const (
+	streamHeartbeat = 2 * time.Second  // between the comments of an idle event stream; HTTP clients often wait only 5 s for data
+	streamGrace     = 10 * time.Second // for a reader to take the rest of a closed stream
+)
 
 // appHandler serves the listener of the application.
 func (s *sidecar) appHandler() http.Handler {
@@ -172,10 +173,11 @@ func (s *sidecar) serveEvents(w http.ResponseWriter, r *http.Request) {
 	defer unsubscribe()
 	wg.Go(func() { // until then, a write may wait: the reader can need long for a burst of events
 		<-events.open.Done()
-		_ = control.SetWriteDeadline(time.Now().Add(streamHeartbeat))
+		_ = control.SetWriteDeadline(time.Now().Add(streamGrace))
 	})
 	if r.URL.Path == "/app" {
-		defer s.monitor.connectionOpened()()
+		closed := s.monitor.connectionOpened()
+		defer func() { closed(events.open.Err() != nil) }()
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
@@ -215,9 +217,12 @@ func refuse(w http.ResponseWriter, status int, code, detail, fix string) {
 	writeProblem(w, status, code, map[string]any{"detail": redact.Text(detail), "fix": fix})
 }
 
+// problemType, followed by a code, is the type of an error response.
+const problemType = "urn:lockkeeper:problem:"
+
 // writeProblem completes the fields of problem, and writes it in the members' format (RFC 9457).
 func writeProblem(w http.ResponseWriter, status int, code string, problem map[string]any) {
-	problem["type"], problem["title"] = "urn:lockkeeper:problem:"+code, http.StatusText(status)
+	problem["type"], problem["title"] = problemType+code, http.StatusText(status)
 	problem["status"], problem["code"] = status, code
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)

@@ -35,8 +35,26 @@ func TestUnreadStreamEndsOnlyAfterItsQueueHasOverflowed(t *testing.T) {
 			s.notifier.publish(Event{Event: Jeopardy})
 		}
 		overflow := time.Now()
-		if after := (<-ended).Sub(overflow); after != streamHeartbeat {
-			t.Errorf("the stream has ended %v after the overflow; want %v", after, streamHeartbeat)
+		if after := (<-ended).Sub(overflow); after != streamGrace {
+			t.Errorf("the stream has ended %v after the overflow; want %v", after, streamGrace)
+		}
+	})
+}
+
+func TestIdleStreamOutlastsAShortReadTimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cfg := DefaultConfig()
+		s := &sidecar{notifier: must(newNotifier(&cfg, nil, func(Event) {}))}
+		defer s.notifier.close(t.Context())
+		reader, writer := net.Pipe()
+		defer reader.Close()
+		go s.serveEvents(connWriter{writer}, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/events", nil))
+		for range 10 {
+			must(0, reader.SetReadDeadline(time.Now().Add(3*time.Second)))
+			if _, err := reader.Read(make([]byte, 100)); err != nil {
+				t.Fatal(err)
+			}
 		}
 	})
 }

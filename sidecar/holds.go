@@ -28,8 +28,9 @@ type trackedHold struct {
 	kind      Kind
 	hold      *sdk.Hold
 	ticket    ticket
-	delivered bool // a response has returned it to the application
-	revoked   bool // the sidecar has reported it as lost, because it is stopping or for max_hold
+	ended     chan struct{} // closed when it is no longer tracked
+	delivered bool          // a response has returned it to the application
+	revoked   bool          // the sidecar has reported it as lost, in a drain or for max_hold
 
 	limit    *time.Timer // ends it at limitEnd; nil: it has no max_hold
 	limitEnd time.Time
@@ -45,7 +46,7 @@ func (t *trackedHold) event(event, why string) Event {
 type requestHolds struct {
 	sidecar   *sidecar
 	ledger    atomic.Pointer[ledger] // of the latest session; nil before the first
-	unwatched atomic.Bool            // the application has got a hold beyond Limits.MaxHolds
+	unwatched atomic.Bool            // the application may use a hold beyond Limits.MaxHolds, or a claim whose on-loss hook has failed
 
 	mu         sync.Mutex
 	tracked    map[holdKey]*trackedHold
@@ -154,8 +155,11 @@ func (h *requestHolds) forgetCandidates() {
 
 // removeLocked removes a hold or a candidate that has ended.
 func (h *requestHolds) removeLocked(key holdKey) {
-	if t := h.tracked[key]; t != nil && t.limit != nil {
-		t.limit.Stop()
+	if t := h.tracked[key]; t != nil {
+		close(t.ended)
+		if t.limit != nil {
+			t.limit.Stop()
+		}
 	}
 	delete(h.tracked, key)
 	h.endAdoptionsLocked(key.name, func(r *holdReport) bool { return r.Token == key.token })
@@ -201,7 +205,7 @@ func (h *requestHolds) track(
 		return nil, err
 	}
 	if h.tracked[key] == nil { // else another response has reported the same hold
-		h.tracked[key] = &trackedHold{kind: kind, hold: hold, ticket: r.Ticket}
+		h.tracked[key] = &trackedHold{kind: kind, hold: hold, ticket: r.Ticket, ended: make(chan struct{})}
 	}
 	return h.tracked[key], nil
 }
@@ -211,13 +215,17 @@ func (h *requestHolds) track(
 func (h *requestHolds) deliver(p *proxyRequest, holds []*trackedHold, check func() error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	now := time.Now()
 	if err := check(); err != nil {
 		return err
 	}
 	for _, t := range holds {
 		if t.limit != nil && (!t.delivered || p.route.effect.joinsQueue()) { // the caller counts from this answer
-			t.limitEnd = time.Now().Add(t.maxHold)
+			t.limitEnd = now.Add(t.maxHold)
 			t.limit.Reset(t.maxHold)
+		}
+		if t.limit != nil {
+			p.limits = append(p.limits, holdLimit{t.hold.Name(), t.limitEnd, t.limitEnd.Sub(now)})
 		}
 		t.delivered = true
 	}
@@ -309,6 +317,9 @@ func skipFirstHeld(f func(*sdk.Hold, sdk.State)) func(*sdk.Hold, sdk.State) {
 // onState publishes an event for a change of a hold's state.
 func (h *requestHolds) onState(hold *sdk.Hold, state sdk.State) {
 	key := holdKey{hold.Name(), int64(hold.Token())}
+	if err := hold.Session().Err(); errors.Is(err, sdk.ErrReleased) && errors.Is(hold.Err(), err) {
+		return // a drain has orphaned the session, and waits for the release; or the run is over
+	}
 	switch state {
 	case sdk.Jeopardy, sdk.Held:
 		h.mu.Lock()
@@ -321,7 +332,7 @@ func (h *requestHolds) onState(hold *sdk.Hold, state sdk.State) {
 			_ = h.awaitReleases(context.Background(), []string{key.name})
 		}
 		h.untrack(key, hold.Err().Error())
-	default: // released, or the run has ended
+	default: // released
 		h.untrack(key, "")
 	}
 }
@@ -345,19 +356,6 @@ func (h *requestHolds) untrack(key holdKey, lostBecause string) {
 	if t != nil {
 		t.hold.Orphan() // ends the watch without another release
 	}
-}
-
-// revoke returns the holds that the application believes in. The caller reports them as lost, and they get no other event.
-func (h *requestHolds) revoke() (revoked []*trackedHold) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, t := range h.tracked {
-		if t.delivered && !t.revoked {
-			revoked = append(revoked, t)
-		}
-		t.revoked = true
-	}
-	return revoked
 }
 
 // A holdView is a hold in the response of GET /state.
@@ -385,6 +383,9 @@ func (h *requestHolds) list() []holdView {
 		view := newHoldView(t.kind, t.hold)
 		if t.limit != nil && t.limitEnd.Before(t.hold.Deadline()) {
 			view.Deadline = t.limitEnd.UTC().Format(timeLayout)
+		}
+		if t.revoked {
+			view.State, view.Deadline = Lost, ""
 		}
 		views = append(views, view)
 	}

@@ -65,6 +65,8 @@ func (h *Hook) validate(field, claim string) error {
 	return nil
 }
 
+func (h *Hook) isSet() bool { return h.URL != "" || len(h.Command) > 0 }
+
 // run runs the hook for an event until the hook ends, its timeout has passed, or ctx ends. If hold is not nil, a guard also
 // ends a command before that hold can expire.
 func (h *Hook) run(ctx context.Context, s *sidecar, e Event, hold *sdk.Hold) error {

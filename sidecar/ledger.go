@@ -59,8 +59,13 @@ type record struct {
 	delivered  int64         // the highest token that an answer has returned, until that token has ended
 	proclaimed int64         // the highest token at this name that an answer has returned without a ticket
 	maxHold    time.Duration // of the latest request
-	exempt     bool          // the application may know the contender in another way
+	limitEnd   time.Time     // maxHold after the last attempt, or after the delivery of another lock of its request
+	shown      bool          // the application may have learnt of the contender from a read, or from another lock of its request
+	atMember   bool          // the application may have repeated the request at a member
 }
+
+// isExempt reports whether the application may use the contender without a limit, although no answer has returned it.
+func (r *record) isExempt() bool { return r.atMember || r.shown && r.maxHold == 0 }
 
 // A visit is a running request whose answer may return a contender.
 type visit struct {
@@ -110,7 +115,7 @@ func (l *ledger) begin(p *proxyRequest) *visit {
 		}
 		r.attempts++
 		r.maxHold = p.maxHold
-		r.exempt = r.exempt || p.namesSession // the application can repeat such a request at a member
+		r.atMember = r.atMember || p.namesSession
 		v.records = append(v.records, r)
 	}
 	return v
@@ -125,6 +130,7 @@ func (v *visit) end(failedID string) {
 	for _, r := range v.records {
 		r.attempts--
 		r.lastEnd = time.Now()
+		r.limitEnd = r.lastEnd.Add(r.maxHold)
 		if failedID != "" && !slices.Contains(r.failed, failedID) {
 			r.failed = append(r.failed, failedID)
 		}
@@ -153,7 +159,9 @@ func (v *visit) deliver(reports []holdReport) error {
 				r.proclaimed = max(r.proclaimed, report.Token)
 			case r.contenderID == id:
 				if r.delivered == 0 && len(reports) < len(r.names) {
-					l.exemptAllLocked(r)
+					for _, other := range l.siblingsLocked(r) { // the application may infer them
+						other.shown, other.limitEnd = true, time.Now().Add(other.maxHold)
+					}
 				}
 				r.delivered, r.lastEnd = max(r.delivered, report.Token), time.Now()
 			}
@@ -175,30 +183,32 @@ func (v *visit) maxHoldOf(report *holdReport) time.Duration {
 	return 0
 }
 
-// exemptAllLocked exempts all locks of r's request. The application has received one of them, and may infer the others.
-func (l *ledger) exemptAllLocked(r *record) {
+// siblingsLocked returns the records of all names of r's request, including r.
+func (l *ledger) siblingsLocked(r *record) (siblings []*record) {
 	for _, name := range r.names {
-		if other := l.findLocked(contenderID{name: name, uuid: r.uuid}); other != nil {
-			other.exempt = true
+		if other := l.findLocked(contenderID{name, r.uuid, r.permits}); other != nil {
+			siblings = append(siblings, other)
 		}
 	}
+	return siblings
 }
 
-// exemptRead exempts the undelivered contenders that a read of a name, or of the session with that id, may show. It returns
+// noteRead records the undelivered contenders that a read of a name, or of the session with that id, may show. It returns
 // the names at which an undo may have begun.
-func (l *ledger) exemptRead(subject string) (undoing []string) {
+func (l *ledger) noteRead(shows view, subject string) (undoing []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	shown := l.records[subject]
-	if subject == l.session.ID().String() {
-		shown = slices.Concat(slices.Collect(maps.Values(l.records))...)
+	records := l.records[subject]
+	if shows == showsSession && subject == l.session.ID().String() {
+		records, shows = slices.Concat(slices.Collect(maps.Values(l.records))...), showsQueue|showsPermits
 	}
-	for _, r := range shown {
-		if r.delivered != 0 {
+	for _, r := range records {
+		if r.delivered != 0 || r.permits && shows&showsPermits == 0 || !r.permits && shows&showsQueue == 0 {
 			continue
 		}
-		r.exempt = true
-		l.exemptAllLocked(r)
+		for _, other := range l.siblingsLocked(r) {
+			other.shown = true
+		}
 		if len(r.failed) > 0 {
 			undoing = append(undoing, r.names...)
 		}
@@ -215,11 +225,23 @@ func (l *ledger) noteEnd(key holdKey) {
 			continue
 		}
 		r.delivered = 0
-		if r.exempt {
+		if r.isExempt() {
 			r.failed = nil
 		}
 	}
 	l.pruneLocked(key.name)
+}
+
+// mayHideHold reports whether the application may use a hold that no answer has returned.
+func (l *ledger) mayHideHold() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, records := range l.records {
+		if slices.ContainsFunc(records, func(r *record) bool { return r.delivered == 0 && (r.shown || r.atMember) }) {
+			return true
+		}
+	}
+	return l.incomplete
 }
 
 // mayBeReentrant reports whether the session may have a reentrant contender of that name.
@@ -245,7 +267,8 @@ func (l *ledger) abandoned() (due []*record) {
 }
 
 func (l *ledger) isAbandonedLocked(r *record, before time.Time) bool {
-	return len(r.failed) > 0 && r.attempts == 0 && r.delivered == 0 && !r.exempt && !l.incomplete && r.lastEnd.Before(before)
+	mayBeUsed := r.delivered != 0 || r.isExempt() || r.shown && time.Now().Before(r.limitEnd)
+	return len(r.failed) > 0 && r.attempts == 0 && !mayBeUsed && !l.incomplete && r.lastEnd.Before(before)
 }
 
 // conclude handles the result of a search for r's contender. It returns the request ids to undo. The caller must have begun a
@@ -284,7 +307,7 @@ func (l *ledger) stale() (due []*record) {
 	}
 	for _, records := range l.records {
 		for _, r := range records {
-			if len(due) < checksPerSweep && r.attempts == 0 && (r.delivered != 0 || r.exempt) && now.Sub(r.lastEnd)>>r.checks > ttl {
+			if len(due) < checksPerSweep && r.attempts == 0 && (r.delivered != 0 || r.isExempt()) && now.Sub(r.lastEnd)>>r.checks > ttl {
 				r.checks++
 				due = append(due, r)
 			}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A sidecar replaces the socket of a killed sidecar, but neither a socket in use nor another file.
@@ -24,7 +25,7 @@ func TestUnixSocketReplacesOnlyAStaleSocket(t *testing.T) {
 	}
 	left.SetUnlinkOnClose(false)
 	left.Close()
-	r := startSidecar(t, on)
+	r := startSidecar(t, on, func(c *Config) { c.Limits.StopTimeout = time.Second })
 	if r.appURL != "http://unix:"+path {
 		t.Errorf("the sidecar listens on %s", r.appURL)
 	}

@@ -10,7 +10,6 @@ import (
 	"log"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"os"
 	"strings"
 	"sync"
@@ -113,16 +112,20 @@ func tryStartSidecar(t *testing.T, tweaks ...func(*Config)) (*testSidecar, error
 	return r, nil
 }
 
-// releaseAll ends the holds that a test has left, for which the sidecar's stop would wait. After an error, it does wait.
+// releaseAll closes the session if a test has left holds, for which the sidecar's stop would wait. After an error, it does wait.
 func (r *testSidecar) releaseAll() {
-	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
-	resp, _ := send(ctx, http.MethodGet, r.appURL+"/state", "")
-	var state stateView
-	_ = json.Unmarshal([]byte(resp.text), &state)
-	for _, h := range state.Holds {
-		at := url.URL{Path: fmt.Sprintf("/v1/%ss/%s/release", strings.Replace(string(h.Kind), "election", "lock", 1), h.Name)}
-		_, _ = send(ctx, http.MethodPost, member+at.EscapedPath(), fmt.Sprintf(`{"force":true,"token":%d}`, h.Token))
+	state := func() (state stateView) {
+		resp, _ := send(ctx, http.MethodGet, r.appURL+"/state", "")
+		_ = json.Unmarshal([]byte(resp.text), &state)
+		return state
+	}
+	if left := state(); len(left.Holds) > 0 && left.Session != "" {
+		_, _ = send(ctx, http.MethodDelete, member+"/v1/sessions/"+left.Session, "")
+		for state().Session == left.Session {
+			time.Sleep(5 * time.Millisecond)
+		}
 	}
 }
 
@@ -190,6 +193,11 @@ func requestOK(t *testing.T, method, url, body string, header ...string) respons
 func (a response) token() int64 {
 	n, _ := a.fields["token"].(float64)
 	return int64(n)
+}
+
+func (a response) millis(key string) time.Duration {
+	n, _ := a.fields[key].(float64)
+	return time.Duration(n) * time.Millisecond
 }
 
 func (a response) string(key string) string {

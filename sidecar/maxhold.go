@@ -2,9 +2,11 @@ package sidecar
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -66,6 +68,57 @@ func (h *requestHolds) checkInTime(p *proxyRequest, reports []holdReport) error 
 		return errMaxHold
 	}
 	return nil
+}
+
+// warnOfUnlimitedHold logs the first hold without max_hold, if the sidecar can miss the end of the application.
+func (s *sidecar) warnOfUnlimitedHold() {
+	if watch := s.cfg.App.Watch; watch != WatchPID && watch != WatchConnection {
+		s.warnedOfWatch.Do(func() {
+			s.log.Warn("a hold has no max_hold, and stays if the application restarts unnoticed; "+
+				"send max_hold, or use --app-pid-file, --app-pid or --app-connection", "watch", string(watch))
+		})
+	}
+}
+
+// A holdLimit is the end of a hold's max_hold, as a response must show it.
+type holdLimit struct {
+	name string
+	end  time.Time
+	left time.Duration // at the response
+}
+
+// applyLimits returns a response with one or several holds, in which none has more time than its max_hold leaves.
+func (p *proxyRequest) applyLimits(body []byte) []byte {
+	if len(p.limits) == 0 {
+		return body
+	}
+	object := parseParams("", body)
+	var holds []json.RawMessage
+	if json.Unmarshal(object.field("holds").raw, &holds) == nil {
+		for i := range holds {
+			holds[i] = p.applyLimits(holds[i])
+		}
+		object.replace("holds", holds)
+	}
+	if i := slices.IndexFunc(p.limits, func(l holdLimit) bool { return l.name == object.text("name") }); i >= 0 {
+		p.limits[i].lower(&object, p.arrived)
+	}
+	object.encode(object.fields)
+	return append(object.body, '\n')
+}
+
+// lower lowers the times of a hold in the response to a request that has arrived at that time.
+func (l holdLimit) lower(hold *params, arrived time.Time) {
+	left := max(0, l.left).Truncate(time.Millisecond)
+	if ttl, _ := time.ParseDuration(hold.text("ttl")); ttl > left {
+		hold.replace("ttl", left.String())
+		hold.replace("ttl_ms", left.Milliseconds())
+	}
+	if deadline, _ := time.Parse(timeLayout, hold.text("deadline")); deadline.After(l.end) {
+		hold.replace("deadline", l.end.UTC())
+	}
+	after, _ := strconv.ParseInt(hold.text("deadline_after_ms"), 10, 64) // includes the wait
+	hold.replace("deadline_after_ms", min(after, max(0, l.end.Sub(arrived).Milliseconds())))
 }
 
 // limit ends a hold after maxHold, unless it has a limit already. deliver restarts that time.

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -99,5 +100,74 @@ func TestRepeatedAcquireGetsItsWholeMaxHold(t *testing.T) {
 	token := requestOK(t, http.MethodPost, acquire, "").token()
 	if e := events.next(t, Lost, name); e.Token == token && e.Time.Sub(repeated) < 3*time.Second {
 		t.Errorf("the hold has ended %v after its acquire; want 3s", e.Time.Sub(repeated))
+	}
+}
+
+func TestNoResponsePromisesMoreThanMaxHoldLeaves(t *testing.T) {
+	t.Parallel()
+	const limit, pause = 10 * time.Minute, 100 * time.Millisecond
+	api, name := startSidecar(t, func(c *Config) { c.TTL = time.Hour }).appURL+"/v1/", testName(t, "l")
+	lock, began := api+"locks/"+name, time.Now()
+	hold := requestOK(t, post, lock+"/acquire?max_hold=10m", "")
+	several := requestOK(t, post, api+"multilocks/acquire", fmt.Sprintf(`{"max_hold":"10m","names":["%s/a","%[1]s/b"]}`, name))
+	requestOK(t, post, api+"elections/"+name+"/e/campaign?max_hold=10m", "")
+	requestOK(t, post, api+"semaphores/"+name+"/s/acquire?max_hold=10m&limit=1", "")
+	end := time.Now().Add(limit)
+	check := func(got response, sent time.Time, left time.Duration) {
+		t.Helper()
+		ttl, deadline := got.millis("ttl_ms"), must(time.Parse(timeLayout, got.string("deadline")))
+		if ttl > left || ttl < limit/2 || got.string("ttl") != ttl.String() || deadline.After(end) {
+			t.Errorf("%v; want a TTL of almost %v, and a deadline up to %v", got.fields, left, end)
+		}
+		if after := got.millis("deadline_after_ms"); after < ttl || sent.Add(after).After(end) {
+			t.Errorf("the safe time is %v after %v; want one up to %v", after, sent, end)
+		}
+	}
+	check(hold, began, limit)
+	for _, one := range several.fields["holds"].([]any) {
+		check(response{fields: one.(map[string]any)}, began, limit)
+	}
+	time.Sleep(pause)
+	for url, method := range map[string]string{
+		lock + "/keepalive": post, lock + "/b/keepalive": post, api + "tickets/" + hold.string("ticket"): get,
+		api + "elections/" + name + "/e/keepalive": post, api + "semaphores/" + name + "/s/keepalive": post,
+	} {
+		sent := time.Now()
+		check(requestOK(t, method, url, ""), sent, limit-pause)
+	}
+	for _, url := range []string{api + "sessions/" + hold.string("session") + "/keepalive", lock + "/long/acquire?max_hold=2h"} {
+		if got := requestOK(t, post, url, ""); got.millis("ttl_ms") != time.Hour {
+			t.Errorf("%s = %s; want the session's TTL", url, got.text)
+		}
+	}
+}
+
+func TestSafeTimeWithMaxHoldIncludesTheWait(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	p := proxyRequest{arrived: now.Add(-time.Minute), limits: []holdLimit{{"a", now.Add(2 * time.Second), 2 * time.Second}}}
+	got := p.applyLimits([]byte(`{"name":"a","ttl":"15s","ttl_ms":15000,"deadline_after_ms":75000,"metadata":{"ttl":"1h"}}`))
+	if want := `{"name":"a","ttl":"2s","ttl_ms":2000,"deadline_after_ms":62000,"metadata":{"ttl":"1h"}}` + "\n"; string(got) != want {
+		t.Errorf("the response is %s; want %s", got, want)
+	}
+}
+
+func TestHoldWithoutMaxHoldIsLoggedOnceIfARestartCanGoUnnoticed(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		watch Watch
+		query string
+		want  int
+	}{{WatchAlways, "", 1}, {WatchAlways, "?max_hold=1h", 0}, {WatchConnection, "", 0}} {
+		var log strings.Builder
+		r := startSidecar(t, func(c *Config) { c.App.Watch, c.Logger = tt.watch, slog.New(slog.NewTextHandler(&log, nil)) })
+		openStream(t, r.appURL+"/app")
+		for _, action := range []string{"acquire" + tt.query, "keepalive", "release", "acquire" + tt.query, "release"} {
+			requestOK(t, post, r.appURL+"/v1/locks/"+testName(t, "l")+"/"+action, "")
+		}
+		stopInBackground(t, r)()
+		if got := strings.Count(log.String(), "has no max_hold"); got != tt.want {
+			t.Errorf("%+v: the log has %d warnings", tt, got)
+		}
 	}
 }

@@ -31,7 +31,7 @@ type Event struct {
 // The values of [Event.Event].
 const (
 	AppPresent = "app_present" // the application was detected
-	AppGone    = "app_gone"    // the application is gone; the sidecar now releases everything that it held
+	AppGone    = "app_gone"    // the application is no longer detected, so its holds end
 	Gained     = "gained"      // the sidecar holds a configured lock or election (a [Claim]), and its OnGain hook has succeeded
 	Jeopardy   = "jeopardy"    // a renewal of the session is overdue; if none succeeds, the hold is lost
 	Held       = "held"        // a renewal has succeeded after Jeopardy
@@ -81,8 +81,8 @@ type notifier struct {
 
 // A sink is a receiver that stays: the file, the webhook or the signal.
 type sink struct {
-	queue      *eventQueue
-	onlyLosses bool
+	queue    *eventQueue
+	isSignal bool
 }
 
 func newNotifier(config *Config, signal func(syscall.Signal) error, count func(Event)) (*notifier, error) {
@@ -106,7 +106,7 @@ func newNotifier(config *Config, signal func(syscall.Signal) error, count func(E
 		n.addSink(sink{}, n.postToWebhook, func() {})
 	}
 	if cfg.Signal != 0 {
-		n.addSink(sink{onlyLosses: true}, n.signalLoss, func() {})
+		n.addSink(sink{isSignal: true}, n.signalLoss, func() {})
 	}
 	return n, nil
 }
@@ -129,7 +129,10 @@ func (n *notifier) addSink(s sink, handle func(Event), closeSink func()) {
 
 // publish passes an event to all receivers without blocking. A sink whose queue is full misses an event. An
 // event stream that is too far behind is closed, so that its client notices the gap.
-func (n *notifier) publish(e Event) {
+func (n *notifier) publish(e Event) { n.deliver(e, e.Event == Lost) }
+
+// deliver is publish, but the caller decides whether the application's process gets the signal.
+func (n *notifier) deliver(e Event, signals bool) {
 	e.Time = time.Now().UTC()
 	n.count(e)
 	n.log.Info(e.Event, "kind", string(e.Kind), "name", e.Name, "token", e.Token, "why", e.Why)
@@ -139,7 +142,7 @@ func (n *notifier) publish(e Event) {
 		return
 	}
 	for _, s := range n.sinks {
-		if s.onlyLosses && e.Event != Lost {
+		if s.isSignal && !signals {
 			continue
 		}
 		if dropped, full := s.queue.pushOrDrop(e); full {

@@ -105,6 +105,14 @@ func (p *params) add(name string, value any) bool {
 	return true
 }
 
+// replace changes the value of a body's field, if it is there. Call encode afterwards. Unlike the other methods, it also
+// changes copies.
+func (p *params) replace(name string, value any) {
+	if i := slices.IndexFunc(p.fields, func(f field) bool { return f.name == name }); i >= 0 {
+		p.fields[i].raw, _ = json.Marshal(value) // only strings, numbers, times and valid JSON
+	}
+}
+
 // remove removes the field with that name, unless it is given twice.
 func (p *params) remove(name string) {
 	others := slices.DeleteFunc(slices.Clone(p.fields), func(f field) bool { return f.name == name })

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -19,8 +20,12 @@ import (
 // is gone.
 func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 	p := newRequest(r.Method, r.URL)
+	p.arrived = time.Now()
+	if p.ticket != "" {
+		p.parse(r.URL.RawQuery, nil) // its wait decides whether it is a keepalive
+	}
 	slots := s.requestSlots
-	if r.Method == http.MethodDelete || p.route.effect.reducesHold() {
+	if e := p.route.effect; r.Method == http.MethodDelete || e.reducesHold() || e == handsOver || p.isKeepAlive() {
 		slots = s.releaseSlots
 	}
 	select {
@@ -74,7 +79,7 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		refuseField(w, field, "applies only to a new session, but the request uses the application's session", "remove it, and set --ttl and --labels of the sidecar; to end a hold after a fixed time, give max_hold, and stop the work by then")
 		return
 	}
-	run := s.joinAppRun(r.Context())
+	run := s.joinAppRun(r.Context(), p.route.effect)
 	if run == nil {
 		s.refuseAppAbsent(w)
 		return
@@ -86,8 +91,8 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 // serve forwards a request that may concern a hold.
 func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest) {
 	s, lifetime := run.sidecar, run.ctx
-	if p.route.effect.givesUp() {
-		lifetime = run.releasing
+	if id := p.namedSession(); p.route.effect.givesUp() || p.isKeepAlive() && id != "" && !run.hasSession(id) {
+		lifetime = run.releasing // a drain does not concern the application's own sessions
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
@@ -156,6 +161,12 @@ func (s *sidecar) openSession(ctx context.Context, run *appRun) (*sdk.Session, e
 	if session := run.currentSession(); session != nil {
 		return session, nil // also if the caller has left: its release still counts
 	}
+	if cause := context.Cause(run.ctx); cause != nil {
+		if session := run.lastSession(); session != nil {
+			return session, nil // for the releases during a drain
+		}
+		return nil, cause
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
 	defer cancel()
 	return run.openSession(ctx)
@@ -170,8 +181,11 @@ func (s *sidecar) awaitConnection(ctx context.Context) error {
 	return err
 }
 
-// checkRenewal rejects the keepalive of a former session, which would renew holds that the application has lost.
+// checkRenewal rejects the keepalive of a former or draining session, which would renew holds that the application has lost.
 func (s *sidecar) checkRenewal(ctx context.Context, id string) error {
+	if run := s.currentAppRun(); run != nil && run.ctx.Err() != nil && run.hasSession(id) {
+		return context.Cause(run.ctx)
+	}
 	if err := s.awaitConnection(ctx); err != nil {
 		return err
 	}
@@ -243,14 +257,14 @@ func (s *sidecar) copyEvents(w http.ResponseWriter, resp *memberResponse) {
 
 // serveSession answers POST /v1/sessions with the session of the application's current run.
 func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
-	run := s.joinAppRun(r.Context())
+	run := s.joinAppRun(r.Context(), opensSession)
 	if run == nil {
 		s.refuseAppAbsent(w)
 		return
 	}
 	defer run.wg.Done()
 	session, err := s.openSession(r.Context(), run)
-	if err != nil {
+	if err = cmp.Or(context.Cause(run.ctx), err); err != nil {
 		s.refuseUnanswered(w, err)
 		return
 	}
@@ -259,16 +273,19 @@ func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
 
 // refuseAppAbsent rejects a request that needs a session, because no application is detected.
 func (s *sidecar) refuseAppAbsent(w http.ResponseWriter) {
-	_, reason, _ := s.monitor.status()
+	present, reason, _ := s.monitor.status()
 	w.Header().Set("Retry-After", "1")
-	fix := "start the application and try again"
+	detail, fix := "no application is detected: ", "start the application and try again"
 	switch {
+	case present:
+		detail, fix = "the application was not detected for a while, and its earlier holds have not ended yet: ",
+			"stop the work under those holds, release them, and try again"
 	case s.cfg.App.Watch == WatchConnection:
 		fix = "open GET /app, keep it open while the application runs, and try again"
 	case s.cfg.App.Watch == WatchPID && s.cfg.App.PID != 0: // a restarted application has another id
 		fix = "restart the sidecar with the application's new --app-pid"
 	}
-	refuse(w, http.StatusConflict, "app_absent", "no application is detected: "+reason, fix)
+	refuse(w, http.StatusConflict, "app_absent", detail+reason, fix)
 }
 
 // refuseUnanswered reports why no member has answered a request, or why the sidecar withholds the answer.
@@ -289,8 +306,8 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 		refuseLost(w, "hold_lost", err)
 	case errors.Is(err, context.Canceled):
 		refuse(w, http.StatusServiceUnavailable, "uncertain", "the connection was closed before the answer", "keep both of its directions open until the answer arrives")
-	case errors.Is(err, errAppGone), errors.Is(err, errStopping):
-		refuse(w, http.StatusConflict, "app_absent", err.Error(), "stop the work, and acquire the locks again when the application and the sidecar run; the sidecar releases all earlier holds")
+	case errors.Is(err, errAppGone), errors.Is(err, errAppInDoubt), errors.Is(err, errStopping):
+		refuse(w, http.StatusConflict, "app_absent", err.Error(), "stop the work and release its locks; acquire them again when the sidecar runs and detects the application")
 	case errors.Is(err, sdk.ErrNotPermitted):
 		refuse(w, http.StatusForbidden, "not_permitted", err.Error(), "give the account of the sidecar's --secret-file or --cert-file more rights")
 	case !inDoubt && errors.Is(err, errEarlierRequest):

@@ -23,6 +23,8 @@ type proxyRequest struct {
 	ticket  ticket // of a request to /v1/tickets/…
 	session string // the application's, if the request may concern one of its holds
 
+	arrived      time.Time     // at the sidecar; zero for its own requests
+	limits       []holdLimit   // of the holds in its response
 	maxHold      time.Duration // see takeMaxHold; 0: no limit
 	freeSlot     func()        // stops counting it for Limits.MaxRequests; nil: it does not count
 	namesSession bool          // the application has sent the field session
@@ -118,6 +120,11 @@ func (p *proxyRequest) mayArriveLate() bool {
 
 // changesNothing reports whether the request is a read, a keepalive or a wait, whose outcome is never in doubt.
 func (p *proxyRequest) changesNothing() bool { return p.route.repeat == readOnly }
+
+// isKeepAlive reports whether the request only renews a hold or a session, without a wait.
+func (p *proxyRequest) isKeepAlive() bool {
+	return p.route.effect == renewsSession || p.route.effect == reports && p.changesNothing() && p.wait() == 0
+}
 
 // isForced reports whether the request is a forced release.
 func (p *proxyRequest) isForced() bool { return p.isTrue("force") }

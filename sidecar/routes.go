@@ -28,6 +28,7 @@ const (
 
 func (e effect) concernsHold() bool { return e >= acquires }
 func (e effect) joinsQueue() bool   { return e == acquires || e == enqueues }
+func (e effect) begins() bool       { return e.joinsQueue() || e == enters || e == opensSession }
 func (e effect) reducesHold() bool  { return e == releases || e == downgrades }
 func (e effect) givesUp() bool      { return e == releases || e == handsOver || e == leaves }
 
@@ -50,6 +51,15 @@ const (
 	byKeepAlive          // the keepalive of its name
 )
 
+// A view says which holders and waiters the response to a read can show.
+type view uint8
+
+const (
+	showsQueue   view = 1 << iota // those of the lock or election with its name
+	showsPermits                  // those of the semaphore with its name
+	showsSession                  // those of the session with its id
+)
+
 // A route says what the requests with a method and a path mean. In a pattern, a variable such as {name} matches one or more
 // path segments.
 type route struct {
@@ -59,6 +69,7 @@ type route struct {
 	repeat          repetition
 	undo            string // the action that undoes it
 	ask             question
+	shows           view
 	onClaims        bool // allowed on the sidecar's own locks and elections, because it neither ends them nor waits for their end
 }
 
@@ -100,7 +111,7 @@ var routes = [...]route{
 
 	{method: post, pattern: "/v1/sessions", effect: opensSession},
 	{method: post, pattern: "/v1/sessions/{id}/keepalive", effect: renewsSession, repeat: readOnly},
-	{method: del, pattern: "/v1/sessions/{id}", effect: closesSession},
+	{method: del, pattern: "/v1/sessions/{id}", effect: closesSession, repeat: anyOrder},
 
 	{method: post, pattern: "/v1/barriers/{name}/wait", repeat: readOnly, ask: withoutWait},
 	{method: post, pattern: "/v1/fences/{name}/check", repeat: anyOrder},
@@ -116,16 +127,16 @@ var routes = [...]route{
 	{method: del, pattern: "/v1/login"},
 
 	{method: get, pattern: "/v1/sessions", repeat: readOnly},
-	{method: get, pattern: "/v1/sessions/{id}/holds", repeat: readOnly},
-	{method: get, pattern: "/v1/sessions/{id}", repeat: readOnly},
+	{method: get, pattern: "/v1/sessions/{id}/holds", repeat: readOnly, shows: showsSession},
+	{method: get, pattern: "/v1/sessions/{id}", repeat: readOnly, shows: showsSession},
 	{method: get, pattern: "/v1/locks", repeat: readOnly},
-	{method: get, pattern: "/v1/locks/{name}/blockers", repeat: readOnly},
-	{method: get, pattern: "/v1/locks/{name}", repeat: readOnly},
+	{method: get, pattern: "/v1/locks/{name}/blockers", repeat: readOnly, shows: showsQueue},
+	{method: get, pattern: "/v1/locks/{name}", repeat: readOnly, shows: showsQueue},
 	{method: get, pattern: "/v1/semaphores", repeat: readOnly},
-	{method: get, pattern: "/v1/semaphores/{name}", repeat: readOnly},
+	{method: get, pattern: "/v1/semaphores/{name}", repeat: readOnly, shows: showsPermits},
 	{method: get, pattern: "/v1/elections", repeat: readOnly},
-	{method: get, pattern: "/v1/elections/{name}/observe", repeat: readOnly},
-	{method: get, pattern: "/v1/elections/{name}", repeat: readOnly},
+	{method: get, pattern: "/v1/elections/{name}/observe", repeat: readOnly, shows: showsQueue},
+	{method: get, pattern: "/v1/elections/{name}", repeat: readOnly, shows: showsQueue},
 	{method: get, pattern: "/v1/fences", repeat: readOnly},
 	{method: get, pattern: "/v1/fences/{name}", repeat: readOnly},
 	{method: get, pattern: "/v1/barriers", repeat: readOnly},
@@ -133,7 +144,7 @@ var routes = [...]route{
 	{method: get, pattern: "/v1/double-barriers", repeat: readOnly},
 	{method: get, pattern: "/v1/double-barriers/{name}", repeat: readOnly},
 	{method: get, pattern: "/v1/data/{name}", repeat: readOnly},
-	{method: get, pattern: "/v1/history/{name}", repeat: readOnly},
+	{method: get, pattern: "/v1/history/{name}", repeat: readOnly, shows: showsQueue | showsPermits},
 	{method: get, pattern: "/v1/names", repeat: readOnly},
 	{method: get, pattern: "/v1/jobs", repeat: readOnly},
 	{method: get, pattern: "/v1/deadlocks", repeat: readOnly},

@@ -80,6 +80,15 @@ func identityAt(address string) string {
 	return fmt.Sprintf("sidecar/%x", sum[:6])
 }
 
+// A sessionRecord is a member's response to the read of a session.
+type sessionRecord struct {
+	Client string
+	Labels map[string]string
+}
+
+// isOf reports whether a sidecar with that identity has opened the session.
+func (r *sessionRecord) isOf(identity string) bool { return strings.HasSuffix(r.Client, " "+identity) }
+
 // findSession is [sessionHistory.find], but also returns errSessionLost for a session that the sidecar had before its restart.
 // The cluster keeps such a session for a TTL after a crash. No process watches it, and each request would renew it. renews
 // says that the request is the keepalive of a session, which returns no hold.
@@ -96,9 +105,9 @@ func (s *sidecar) findSession(ctx context.Context, id string, renews bool) (*sdk
 		if result.isUnsettled() {
 			return nil, cmp.Or(result.err, fmt.Errorf("read the session: %w: %w", result.failure(), errNoMember))
 		}
-		var session struct{ Client string }
+		var session sessionRecord
 		_ = json.Unmarshal(result.resp.body, &session) // a session that the account cannot read is not the sidecar's
-		inherited = strings.HasSuffix(session.Client, " "+s.identity)
+		inherited = session.isOf(s.identity)
 		if result.succeeded() {
 			s.sessions.setInherited(id, inherited)
 		}

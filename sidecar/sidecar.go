@@ -32,26 +32,27 @@ type sidecar struct {
 	memberClient *http.Client  // for requests that are forwarded to members
 	hookClient   *http.Client  // for hooks that are URLs
 	requestSlots chan struct{} // one slot for each running request
-	releaseSlots chan struct{} // in its place for releases, because waiting requests may need one
+	releaseSlots chan struct{} // in its place for releases and keepalives, which waiting requests must not keep out
 
 	client    atomic.Pointer[sdk.Client] // nil until a member has answered
 	connected chan struct{}              // closed when client is set
 	stopping  atomic.Bool                // the context of Run has ended, or a listener has failed
 
-	identity     string // see identityAt; set before client
-	sessions     sessionHistory
-	warnedOfName sync.Once // see warnOfReleaseByName
+	identity      string // see identityAt; set before client
+	sessions      sessionHistory
+	warnedOfName  sync.Once // see warnOfReleaseByName
+	warnedOfWatch sync.Once // see warnOfUnlimitedHold
 
 	slowAnswer atomic.Int64 // how long members have recently taken to answer; see noteAnswerTime
 
 	mu          sync.Mutex
-	run         *appRun       // the application's current run, from its detection until it is gone; nil: it is not detected
+	run         *appRun       // the application's current run, from its detection until the end of its drain; nil: none
 	runChanged  chan struct{} // closed when run changes
 	reconnected chan struct{} // closed when the SDK client has a new stream; nil before the first
 }
 
-// Run runs a sidecar until ctx ends or a listener fails. Before it returns, it releases everything that it
-// holds.
+// Run runs a sidecar until ctx ends or a listener fails. Before it returns, it reports the holds of requests as
+// lost, and waits for their releases for up to Limits.StopTimeout. Holds that the application keeps expire with the session.
 //
 // Run calls ready, if not nil, as soon as the listeners are open, without waiting for a member. It returns
 // nil after ctx has ended, and an [*InputError] if the configuration is invalid. Other errors name the
@@ -80,7 +81,7 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 		return err
 	}
 	for _, c := range cfg.Claims {
-		s.claims = append(s.claims, &claim{Claim: c, sidecar: s})
+		s.claims = append(s.claims, &claim{Claim: c, sidecar: s, demoted: make(chan struct{})})
 	}
 	return s.serve(ctx, ready)
 }
@@ -104,14 +105,15 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	var wg sync.WaitGroup
 	wg.Go(func() { s.monitor.watch(running) })
 	wg.Go(func() { s.dial(running) })
-	s.followApp(ctx) // returns after ctx has ended and everything is released
+	wg.Go(func() { s.demoteAfterRestart(ctx) })
+	s.followApp(ctx) // returns after ctx and the last run have ended
 
 	closing, cancelClosing := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.Limits.StopTimeout)
 	defer cancelClosing()
 	cancel()
 	wg.Wait()
 	if c := s.client.Load(); c != nil {
-		_ = c.Close(closing) // its sessions are already closed
+		_ = c.Close(closing) // its sessions are already closed or orphaned
 	}
 	s.notifier.close(closing)
 	for _, srv := range servers {
@@ -180,22 +182,23 @@ func (s *sidecar) setAppRun(run *appRun) {
 }
 
 // joinAppRun returns the application's current run and adds the caller to its wait group wg. The caller must
-// call wg.Done.
+// call wg.Done. A request that begins something waits during a drain, unless no other run can follow.
 //
 // If no application is detected before Limits.StartTimeout has passed or ctx ends, joinAppRun returns nil.
 // With WatchConnection, applications must open GET /app before they send requests. So joinAppRun returns nil at once
 // if no such connection is open. If one is, it waits, because the previous run's hooks may delay the start of the new run.
-func (s *sidecar) joinAppRun(ctx context.Context) *appRun {
+func (s *sidecar) joinAppRun(ctx context.Context, e effect) *appRun {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Limits.StartTimeout)
 	defer cancel()
 	for {
 		s.mu.Lock()
 		run, changed := s.run, s.runChanged
-		if run != nil {
+		joins := run != nil && (!e.begins() || run.isActive() || s.stopping.Load() && run.ctx.Err() != nil)
+		if joins {
 			run.wg.Add(1)
 		}
 		s.mu.Unlock()
-		if run != nil {
+		if joins {
 			return run
 		}
 		present, _, presenceChanged := s.monitor.status()
@@ -211,7 +214,7 @@ func (s *sidecar) joinAppRun(ctx context.Context) *appRun {
 	}
 }
 
-// currentAppRun returns the application's current run, or nil if the application is not detected.
+// currentAppRun returns the application's current run, which may be in its drain, or nil.
 func (s *sidecar) currentAppRun() *appRun {
 	s.mu.Lock()
 	defer s.mu.Unlock()

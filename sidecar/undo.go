@@ -23,7 +23,12 @@ type forwardResult struct {
 
 // isUnsettled reports whether no member has completed the request.
 func (r forwardResult) isUnsettled() bool {
-	return r.err != nil || r.resp.status == http.StatusTooManyRequests || r.resp.status >= http.StatusInternalServerError
+	return r.err != nil || !settles(r.resp.status)
+}
+
+// settles reports whether a member's response with that status completes a request.
+func settles(status int) bool {
+	return status != http.StatusTooManyRequests && status < http.StatusInternalServerError
 }
 
 // failure returns why a request is unsettled.
@@ -71,6 +76,7 @@ func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *p
 	}
 	if result.succeeded() {
 		result.err = run.approveGrant(ctx, p, result.resp.reports())
+		result.resp.body = p.applyLimits(result.resp.body)
 	}
 	if !result.succeeded() && p.mayHaveAcquired(result) {
 		run.undo(p, nil, cancel, settle) // before the error is written, so that the application's next request waits for it
@@ -120,10 +126,7 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 		names = nil // it waits for the other participants, so their requests must not wait for it
 	}
 	done := run.holds.beginRelease(names)
-	result := run.sidecar.exchange(ctx, p)
-	if result.succeeded() {
-		run.holds.noteRelease(p, result.resp.reports())
-	}
+	result := run.exchangeRelease(ctx, p)
 	if result.isUnsettled() && p.namedSession() == p.session && p.namesOneAcquire {
 		run.repeatRelease(p, done)
 		result.err = &uncertainError{fmt.Errorf("the sidecar repeats the release in the background: %w", result.failure())}
@@ -171,9 +174,18 @@ func (run *appRun) releaseUntilDone(p *proxyRequest, done func()) {
 func (run *appRun) release(p *proxyRequest) forwardResult {
 	ctx, cancel := context.WithTimeout(run.releasing, releaseTimeout)
 	defer cancel()
+	return run.exchangeRelease(ctx, p)
+}
+
+// exchangeRelease is exchange for a request that ends holds, and records their end.
+func (run *appRun) exchangeRelease(ctx context.Context, p *proxyRequest) forwardResult {
 	result := run.sidecar.exchange(ctx, p)
-	if result.succeeded() {
+	switch {
+	case result.succeeded():
 		run.holds.noteRelease(p, result.resp.reports())
+	case result.err == nil && result.resp.status == http.StatusGone && run.ctx.Err() != nil:
+		lost := result.resp.reports()[0] // during a drain, the stream reports no losses
+		run.holds.untrack(holdKey{lost.Name, lost.Token}, "its release has found it lost")
 	}
 	return result
 }

@@ -196,18 +196,48 @@ func TestReleasesInTheBackgroundAreLimited(t *testing.T) {
 	eventually(t, "an acquire succeeds", func() bool { return request(t, http.MethodPost, at+"/acquire", "").status == http.StatusOK })
 }
 
-func TestWaitersDoNotKeepOutTheReleaseThatTheyNeed(t *testing.T) {
+func TestWaitersKeepOutNeitherKeepAlivesNorTheRelease(t *testing.T) {
 	t.Parallel()
 	name := testName(t, "l")
-	lock := startSidecar(t, func(c *Config) { c.Limits.MaxRequests = 2 }).appURL + "/v1/locks/" + name
-	token := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
+	app := startSidecar(t, func(c *Config) { c.Limits.MaxRequests = 2 }).appURL
+	lock := app + "/v1/locks/" + name
+	hold := requestOK(t, http.MethodPost, lock+"/acquire", "")
 	for want := 1.0; want <= 2; want++ {
 		acquireInBackground(t, lock+"/acquire?wait=10m", "")
 		eventually(t, "a thread waits", func() bool {
 			return requestOK(t, http.MethodGet, member+"/v1/locks/"+name, "").fields["waiting"] == want
 		})
 	}
-	requestOK(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", token), "")
+	requestOK(t, post, lock+"/keepalive", "")
+	requestOK(t, post, app+"/v1/sessions/"+hold.string("session")+"/keepalive", "")
+	requestOK(t, get, app+"/v1/tickets/"+hold.string("ticket"), "")
+	checkProblem(t, request(t, get, app+"/v1/tickets/"+hold.string("ticket")+"?wait=1m", ""), http.StatusTooManyRequests, "too_many_requests")
+	requestOK(t, http.MethodPost, fmt.Sprint(lock, "/release?token=", hold.token()), "")
+}
+
+func TestOnlyAMembersResponseSettlesARequest(t *testing.T) {
+	t.Parallel()
+	var status atomic.Int64
+	app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if code := status.Load(); code != 0 && r.Method == post {
+			http.Error(w, `{"message":"no route"}`, int(code))
+			return
+		}
+		member.ServeHTTP(w, r)
+	}, func(c *Config) { c.Limits.RetryTimeout = 300 * time.Millisecond })
+	for _, code := range []int64{http.StatusOK, http.StatusFound, http.StatusForbidden, http.StatusNotFound} {
+		name := testName(t, fmt.Sprint(code))
+		lock := app + "/v1/locks/" + name
+		eventually(t, "the lock is held", func() bool { return request(t, post, lock+"/acquire?request_id=mine", "").status == http.StatusOK })
+		status.Store(code)
+		checkProblem(t, request(t, post, lock+"/keepalive", ""), http.StatusServiceUnavailable, "unavailable")
+		checkProblem(t, request(t, post, lock+"/release?request_id=mine", ""), http.StatusServiceUnavailable, "uncertain")
+		if got := request(t, post, lock+"/other/acquire", ""); got.status < http.StatusBadRequest {
+			t.Errorf("an acquire that no member has seen = %d %s", got.status, got.text)
+		}
+		status.Store(0)
+		waitUntilFree(t, name)
+	}
 }
 
 func TestRefusedRequestOfACallerThatHasLeftNeedsNoUndo(t *testing.T) {

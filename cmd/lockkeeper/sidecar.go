@@ -26,7 +26,8 @@ func newSidecar(a *app) *cobra.Command {
 		Long: "Sidecar runs beside an application, on its machine or in its pod, and serves the REST API to it at\n" +
 			"--listen. While the application is alive, sidecar keeps a session alive, holds the locks of --lock,\n" +
 			"campaigns in the elections of --elect, and reports lost locks and lost leadership to the application.\n" +
-			"When the application is gone, sidecar releases everything at once.\n\n" +
+			"When the application's process or connection ends, sidecar releases everything at once. After failed\n" +
+			"health checks, a missed heartbeat or SIGTERM, the locks of requests stay until their release or expiry.\n\n" +
 			"Choose how to detect the application: give one of the --app-… flags, or set it in the file of --config.\n" +
 			"The locks and elections in that file can have hooks: commands to run, or URLs to call, after a gain or\n" +
 			"a loss. docs/sidecar.md has the details and the limits.\n\n" +

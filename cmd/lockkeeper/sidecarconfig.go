@@ -71,8 +71,8 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.always, "app-always", false, "the application counts as alive while the sidecar runs")
 	fs.DurationVar(&a.CheckInterval, "app-every", a.CheckInterval, "time between two checks of the application")
 	fs.DurationVar(&a.HealthTimeout, "app-timeout", a.HealthTimeout, "time limit for an answer of --app-health")
-	fs.IntVar(&a.MaxFailures, "app-failures", a.MaxFailures, "`number` of failed --app-health checks in a row after which the application is gone")
-	fs.DurationVar(&a.HeartbeatAge, "app-heartbeat-age", a.HeartbeatAge, "time without an update of --app-heartbeat after which the application is gone")
+	fs.IntVar(&a.MaxFailures, "app-failures", a.MaxFailures, "`number` of failed --app-health checks in a row after which the application loses its locks")
+	fs.DurationVar(&a.HeartbeatAge, "app-heartbeat-age", a.HeartbeatAge, "time without an update of --app-heartbeat after which the application loses its locks")
 
 	fs.StringArrayVar(&c.elections, "elect", nil, "`name` of an election to campaign in; repeatable")
 	fs.StringVar(&c.value, "value", "", "with --elect: "+valueUsage)
@@ -94,8 +94,8 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.IntVar(&l.MaxBodyBytes, "max-body-bytes", l.MaxBodyBytes, "maximum `bytes` in the body of a request")
 	fs.IntVar(&l.MaxResponseBytes, "max-answer-bytes", l.MaxResponseBytes, "maximum `bytes` of a member's response")
 	fs.DurationVar(&l.RetryTimeout, "retry-timeout", l.RetryTimeout, "time limit to find a member that answers a request")
-	fs.DurationVar(&l.StartTimeout, "start-timeout", l.StartTimeout, "maximum time that a request waits for the application to be detected")
-	fs.DurationVar(&l.StopTimeout, "stop-timeout", l.StopTimeout, "during shutdown, time limit for the release of locks, and again for the remaining events and requests")
+	fs.DurationVar(&l.StartTimeout, "start-timeout", l.StartTimeout, "maximum time that a request waits for the application to be detected, and for its lost holds to end")
+	fs.DurationVar(&l.StopTimeout, "stop-timeout", l.StopTimeout, "during shutdown, time limit for the application to release its locks, and again for the remaining events and requests")
 
 	c.gate.bind(fs)
 

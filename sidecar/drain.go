@@ -1,0 +1,142 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+// The application may work until the safe time of a hold's last response. So a run closes its session only if the
+// application is known to be gone, or has no holds. Otherwise the session expires. See docs/adr/0056.
+
+// end ends the run. stop ends when the sidecar begins to stop.
+func (run *appRun) end(stop context.Context, cause error) {
+	deadline := time.Now().Add(run.sidecar.cfg.Limits.StopTimeout)
+	run.cancel(cause)
+	session := run.lastSession()
+	mayClose, orphaned := true, false
+	if session != nil && !run.isAppGone() {
+		mayClose, orphaned = run.drain(stop, session)
+	}
+	run.sidecar.setAppRun(nil)
+	run.stopReleasing(cause)
+	if session != nil && mayClose {
+		run.gaining.Lock() // an on-gain hook must not run beside the next holder
+		run.closeSession(session, orphaned, deadline)
+		run.gaining.Unlock()
+	}
+	<-run.claimsEnded
+	run.wg.Wait()
+}
+
+// drain reports the holds of requests as lost, and renews the session until the claims' hooks have ended. If holds remain,
+// it orphans the session, and waits for their releases.
+func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, orphaned bool) {
+	s := run.sidecar
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	appLives, appEnded := context.WithCancel(context.Background())
+	defer appEnded()
+	wg.Go(func() {
+		s.monitor.await(appLives, run.isAppGone)
+		appEnded()
+	})
+	ctx, exit := context.WithCancel(appLives)
+	defer exit()
+	defer context.AfterFunc(stop, func() {
+		clock.Sleep(ctx, s.cfg.Limits.StopTimeout)
+		exit()
+	})()
+
+	holds := run.holds.revoke(context.Cause(run.ctx).Error())
+	select {
+	case <-run.claimsEnded: // hooks have their own timeouts
+	case <-appLives.Done():
+		return true, false
+	}
+	if !run.holds.mayBeInUse(holds) && session.Err() == nil {
+		run.holds.awaitEnd(ctx, holds)
+		return true, false
+	}
+
+	leaving, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	session.Orphan(leaving)
+	if !errors.Is(session.Err(), sdk.ErrReleased) {
+		return false, true // the session is lost, so its holds have ended without a release
+	}
+	s.log.Info("the application may still work, so its locks stay until it releases them or the session expires",
+		"session", session.ID(), "within", session.TTL())
+	unexpired, cancel := context.WithTimeout(ctx, session.TTL())
+	defer cancel()
+	run.holds.awaitEnd(unexpired, holds)
+	if run.holds.mayBeInUse(holds) {
+		<-unexpired.Done()
+	}
+	return run.isAppGone() || !run.holds.mayBeInUse(holds), true
+}
+
+// closeSession closes the session, which releases everything that it holds. It waits until the deadline, but for at least
+// releaseTimeout, because a drain may have used up the time.
+func (run *appRun) closeSession(session *sdk.Session, orphaned bool, deadline time.Time) {
+	ctx, cancel := context.WithTimeout(context.Background(), max(time.Until(deadline), releaseTimeout))
+	defer cancel()
+	var err error
+	if orphaned { // the SDK client no longer has it
+		result := run.sidecar.exchange(ctx, newRequest(del, &url.URL{Path: "/v1/sessions/" + session.ID().String()}))
+		if result.err != nil || !result.succeeded() && result.resp.status != http.StatusGone {
+			err = result.failure()
+		}
+	} else {
+		err = session.Close(ctx)
+	}
+	if err != nil && !errors.Is(err, sdk.ErrSessionLost) {
+		run.sidecar.log.Warn("cannot confirm that the session is closed; its locks are released when it expires",
+			"session", session.ID(), "within", session.TTL(), "err", err)
+	}
+}
+
+// revoke reports the holds that the application believes in as lost, and returns them. No hold gets another event.
+func (h *requestHolds) revoke(why string) (revoked []*trackedHold) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, t := range h.tracked {
+		if t.delivered && !t.revoked {
+			revoked = append(revoked, t)
+			h.sidecar.notifier.publish(t.event(Lost, why))
+		}
+		t.revoked = true
+	}
+	return revoked
+}
+
+// mayBeInUse reports whether the application may still have one of the holds, or one that the sidecar does not watch.
+func (h *requestHolds) mayBeInUse(holds []*trackedHold) bool {
+	for _, t := range holds {
+		select {
+		case <-t.ended:
+		default:
+			return true
+		}
+	}
+	return h.unwatched.Load() || h.ledger.Load().mayHideHold()
+}
+
+// awaitEnd waits until the holds have ended and their releases are answered, or until ctx ends.
+func (h *requestHolds) awaitEnd(ctx context.Context, holds []*trackedHold) {
+	names := make([]string, len(holds))
+	for i, t := range holds {
+		names[i] = t.hold.Name()
+		select {
+		case <-t.ended:
+		case <-ctx.Done():
+		}
+	}
+	_ = h.awaitReleases(ctx, names) // the stream may show the end of a hold before its release is answered
+}

@@ -1,0 +1,87 @@
+package sidecar
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+)
+
+// A sidecar that is killed reports no loss, so its application may still act as the leader. The next sidecar finds that
+// hold in the cluster, and reports its loss. It never closes the session, which may have confirmed time to other holds.
+
+// processLabel is the label of a session that identifies the application's process; see appMonitor.processName.
+const processLabel = "app-process"
+
+// sessionLabels returns the labels of a new session.
+func (s *sidecar) sessionLabels() map[string]string {
+	labels := map[string]string{}
+	if host, err := os.Hostname(); err == nil && len(s.cfg.Labels) == 0 { // the SDK's default
+		labels["host"] = strings.ToValidUTF8(host, "?")
+	}
+	if process := s.monitor.processName(); process != "" {
+		labels[processLabel] = process
+	}
+	maps.Copy(labels, s.cfg.Labels)
+	return labels
+}
+
+// demoteAfterRestart reports the loss of each claim that a session from before the sidecar's start still holds. It does not
+// wait for the application, which may be too busy to be detected.
+func (s *sidecar) demoteAfterRestart(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, c := range s.claims {
+		wg.Go(func() {
+			defer close(c.demoted)
+			if s.cfg.Listen == Off { // such sidecars of one host have the same identity
+				return
+			}
+			if err := c.demoteAfterRestart(ctx); err != nil && ctx.Err() == nil {
+				s.log.Warn("cannot check whether the sidecar had this lock or leadership before its start", "name", c.Name, "err", err)
+			}
+		})
+	}
+}
+
+func (c *claim) demoteAfterRestart(ctx context.Context) error {
+	s := c.sidecar
+	if _, err := s.waitForClient(ctx); err != nil {
+		return err
+	}
+	var queue struct{ Holder holdReport }
+	lock := newRead(readablePath("/v1/locks/"+c.Name), "consistency=linearizable")
+	if err := s.readJSON(ctx, lock, &queue); err != nil || queue.Holder.Session == "" {
+		return err
+	}
+	var session sessionRecord
+	if err := s.readJSON(ctx, newSessionRead(queue.Holder.Session), &session); err != nil || !session.isOf(s.identity) {
+		return err
+	}
+	lost := Event{Event: Lost, Kind: c.Kind, Name: c.Name, Token: queue.Holder.Token, Why: "the sidecar has restarted", Time: time.Now().UTC()}
+	process := session.Labels[processLabel]
+	s.notifier.deliver(lost, process != "" && s.monitor.isWatching(ctx, process))
+	c.runLossHook(lost)
+	return nil
+}
+
+// readJSON decodes the response to a read. It leaves value as it is if the object is missing, or hidden from the account.
+func (s *sidecar) readJSON(ctx context.Context, p *proxyRequest, value any) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
+	defer cancel()
+	for {
+		switch result := s.exchange(ctx, p); {
+		case result.succeeded():
+			return json.Unmarshal(result.resp.body, value)
+		case !result.isUnsettled():
+			return nil
+		case !clock.Sleep(ctx, roundDelay):
+			return result.failure()
+		}
+	}
+}

@@ -1,0 +1,128 @@
+package sidecar
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/server"
+)
+
+// asUser starts a member that requires accounts, and connects sidecars to it with the role user, for the names below "orders".
+func asUser(t *testing.T) func(*Config) {
+	t.Helper()
+	cfg, ports := server.DefaultConfig(), freeport.Ports(t, 3)
+	cfg.DataDir = must(os.MkdirTemp("", "lk")) //nolint:usetesting // the path of a socket must be short
+	cfg.ZooKeeperListen, cfg.RequireAccount = server.Off, true
+	for i, address := range []*string{&cfg.HTTPListen, &cfg.ClientListen, &cfg.PeerListen} {
+		*address = fmt.Sprint("127.0.0.1:", ports[i])
+	}
+	ready, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer os.RemoveAll(cfg.DataDir)
+		must(0, server.Run(t.Context(), cfg, func(server.Addresses) { close(ready) }))
+	}()
+	t.Cleanup(func() { <-ended })
+	<-ready
+	admin := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(cfg.DataDir, "admin.sock"))
+	}}
+	var account struct{ Secret string }
+	for _, step := range [][3]string{{put, "", `{"role":"user","names":["orders"]}`}, {post, "/secrets", ""}} {
+		req := must(http.NewRequestWithContext(t.Context(), step[0], "http://localhost/v1/accounts/app"+step[1], strings.NewReader(step[2])))
+		resp, err := admin.RoundTrip(req)
+		must(0, err)
+		must(0, json.NewDecoder(resp.Body).Decode(&account))
+		resp.Body.Close()
+	}
+	file := filepath.Join(t.TempDir(), "secret")
+	must(0, os.WriteFile(file, []byte(account.Secret), 0o600))
+	return func(c *Config) { c.Endpoints, c.SecretFile = []string{cfg.HTTPListen}, file }
+}
+
+// The first sidecar leaves its term behind as a killed one does, because its hook fails.
+func TestRestartedSidecarDemotesOnlyItsOwnApplication(t *testing.T) {
+	t.Parallel()
+	user := asUser(t)
+	for _, tt := range []struct {
+		name             string
+		demotes, signals bool
+	}{{"same-process", true, true}, {"new-process", true, false}, {"other-address", false, false}, {"listen-off", false, false}} {
+		t.Run(tt.name, func(t *testing.T) {
+			dir, app, name := t.TempDir(), startSleep(t), "orders/"+tt.name
+			listen := fmt.Sprint("127.0.0.1:", freeport.Ports(t, 1)[0])
+			if tt.name == "listen-off" {
+				listen = Off
+			}
+			start := func(onLoss string, signal syscall.Signal) *testSidecar {
+				claim := Claim{Kind: Election, Name: name, OnLoss: Hook{Command: []string{"sh", "-c", onLoss, dir + "/demoted"}}}
+				return startSidecar(t, user, withClaims(claim), func(c *Config) {
+					c.App.Watch, c.App.PID, c.Listen, c.Notify.Signal = WatchPID, app.Process.Pid, listen, signal
+					c.TTL, c.Limits.StopTimeout = time.Hour, 100*time.Millisecond
+				})
+			}
+			first := start("false", 0)
+			token := waitUntilHeld(t, first.statusURL+"/leader")
+			stopInBackground(t, first)()
+			switch tt.name {
+			case "new-process":
+				app = startSleep(t)
+			case "other-address":
+				listen = "127.0.0.1:0"
+			}
+
+			second, lock := start(`printf %s "$LOCKKEEPER_TOKEN" >"$0"`, syscall.SIGTERM), startSidecar(t, user).appURL+"/v1/locks/"+name
+			if !tt.signals {
+				eventually(t, "the sidecar campaigns", func() bool { return requestOK(t, get, lock, "").fields["waiting"] == 1.0 })
+				stopInBackground(t, second)()
+				must(0, app.Process.Kill())
+			}
+			if err := app.Wait(); strings.Contains(err.Error(), "terminated") != tt.signals {
+				t.Errorf("the application has ended with %v", err)
+			}
+			if tt.signals {
+				stopInBackground(t, second)()
+			}
+			if got, _ := os.ReadFile(dir + "/demoted"); (string(got) == fmt.Sprint(token)) != tt.demotes {
+				t.Errorf("on-loss has got the token %q, and the former term has %d", got, token)
+			}
+			if got := requestOK(t, get, lock, ""); !strings.Contains(got.text, fmt.Sprint(`"holder":{"token":`, token)) {
+				t.Errorf("the former term has ended early: %s", got.text)
+			}
+		})
+	}
+}
+
+func TestFailedReadOfTheHolderDoesNotBlockTheCampaign(t *testing.T) {
+	t.Parallel()
+	name := testName(t, "e")
+	failing := behind(t, name, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.WriteHeader(http.StatusInternalServerError)
+	})
+	r := startSidecar(t, failing, withClaims(Claim{Kind: Election, Name: name}), func(c *Config) { c.Limits.RetryTimeout = time.Second })
+	waitUntilHeld(t, r.statusURL+"/leader")
+}
+
+func TestStopSignalsALeaderWithoutAHook(t *testing.T) {
+	t.Parallel()
+	app := startSleep(t)
+	r := startSidecar(t, withClaims(Claim{Kind: Election, Name: testName(t, "e")}), func(c *Config) {
+		c.App.Watch, c.App.PID, c.Notify.Signal = WatchPID, app.Process.Pid, syscall.SIGTERM
+	})
+	waitUntilHeld(t, r.statusURL+"/leader")
+	stopInBackground(t, r)()
+	must(0, app.Process.Kill())
+	if err := app.Wait(); !strings.Contains(err.Error(), "terminated") {
+		t.Errorf("the application has ended with %v; want the sidecar's signal", err)
+	}
+}
