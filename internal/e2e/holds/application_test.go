@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ var applicationActions = []action{
 	{"sidecar: wait for a ticket", queues, 10, about(idle((*order).hasTicket), awaitTicket)},
 	{"sidecar: repeat a request", queues, 10, about(idle((*order).hasID), repeat)},
 	{"sidecar: repeat a granted request", queues, 30, about(idle((*order).isGrantedWithID), repeat)},
+	{"sidecar: keep a hold alive", queues, 20, about(idle((*order).isGranted), keepAlive)},
 	{"sidecar: release", queues, 16, about(idle(anyOrder), giveBack)},
 	{"sidecar: forget a failed request", queues, 30, about(idle((*order).hasOnlyID), forget)},
 	{"sidecar: leave a request", queues, 6, cancelCall},
@@ -40,18 +42,21 @@ var applicationActions = []action{
 	{"sidecar: a grant overtakes the log", queues, 12, race(grantAfterWait)},
 	{"sidecar: lose the session", queues, 4, loseSession},
 	{"sidecar: stop", queues, 10, stopSidecar},
+	{"sidecar: the heartbeat is missing", queues, 8, raiseDoubt},
 }
 
 // An application is the program of a sequence that uses a sidecar instead of the SDK. sequence.mu guards the fields
 // from process on.
 type application struct {
 	sidecar
-	limited    bool   // the sidecar watches only one hold
-	explicit   bool   // it sends the optional fields with their defaults, as generated clients do
-	idPercent  int    // the share of its requests that have their own request_id
-	ownSession string // which the application has opened at a member
-	events     sync.WaitGroup
-	starting   sync.RWMutex // keeps requests from a new sidecar until the application reads its events
+	limited     bool   // the sidecar watches only one hold
+	explicit    bool   // it sends the optional fields with their defaults, as generated clients do
+	idPercent   int    // the share of its requests that have their own request_id
+	ownSession  string // which the application has opened at a member
+	heartbeat   string // the file of --app-heartbeat; empty: --app-always
+	stopTimeout time.Duration
+	events      sync.WaitGroup
+	starting    sync.RWMutex // keeps requests from a new sidecar until the application reads its events
 
 	process *exec.Cmd
 	fault   *call // the last one that has cut off or stopped the sidecar
@@ -59,7 +64,7 @@ type application struct {
 	orders  []*order
 	lost    map[holdKey]bool
 	overdue map[string]string     // for the tag of each waiter of a session that the sidecar has given up, that session
-	awaited map[holdKey]time.Time // until when a stopping sidecar must keep a hold that is not released
+	awaited map[holdKey]time.Time // until when a draining sidecar must keep a hold that is not released
 }
 
 type holdKey struct {
@@ -75,6 +80,11 @@ type order struct {
 	body  fields
 	tag   string
 	names []string
+
+	maxHold  time.Duration // 0: no limit
+	created  time.Time     // max_hold counts from a later time
+	answered time.Time     // when its last acquire returned; max_hold counts from an earlier time
+	promises []promise
 
 	place    entry   // the answer to an enqueue
 	holds    []entry // all that answers have granted
@@ -94,7 +104,8 @@ func (o *order) hasID() bool         { return o.body["request_id"] != nil }
 func (o *order) hasTicket() bool     { return o.place.Ticket != "" }
 func (o *order) hasOwnSession() bool { return o.body["session"] != nil }
 
-func (o *order) isGrantedWithID() bool { return o.hasID() && len(o.holds) > 0 }
+func (o *order) isGranted() bool       { return len(o.holds) > 0 }
+func (o *order) isGrantedWithID() bool { return o.hasID() && o.isGranted() }
 
 func (o *order) hasOnlyID() bool {
 	return o.hasID() && len(o.holds) == 0 && !o.hasTicket() && !o.hasOwnSession()
@@ -124,8 +135,11 @@ func (s *sequence) startApplication() (stop func(), err error) {
 	}
 	s.app = &application{
 		sidecar: sidecar(fmt.Sprint("127.0.0.1:", ports[0])), limited: s.chance(20), ownSession: own.Session,
-		explicit: s.chance(50), idPercent: oneOf(s, 30, 30, 100),
+		explicit: s.chance(50), idPercent: oneOf(s, 30, 30, 100), stopTimeout: oneOf(s, s.mode.ttl/3, time.Minute),
 		lost: map[holdKey]bool{}, overdue: map[string]string{}, awaited: map[holdKey]time.Time{},
+	}
+	if s.chance(70) {
+		s.app.heartbeat = filepath.Join(s.dir, own.Session)
 	}
 	if err := s.startSidecar(); err != nil {
 		releasePort()
@@ -149,7 +163,14 @@ func (s *sequence) startApplication() (stop func(), err error) {
 func (s *sequence) startSidecar() error {
 	s.app.starting.Lock()
 	defer s.app.starting.Unlock()
-	flags := []string{"--app-always", "--ttl", s.mode.ttl.String()}
+	flags := []string{"--app-always"}
+	if s.app.heartbeat != "" {
+		flags = []string{"--app-heartbeat", s.app.heartbeat, "--app-heartbeat-age", "1h", "--app-every", "50ms"}
+		if err := s.app.beat(); err != nil {
+			return err
+		}
+	}
+	flags = append(flags, "--ttl", s.mode.ttl.String(), "--stop-timeout", s.app.stopTimeout.String())
 	if s.app.limited {
 		flags = append(flags, "--max-holds", "1")
 	}
@@ -201,7 +222,7 @@ func (s *sequence) applicationBeliefs(session string) (must, may []belief) {
 
 func askFor(r recipe, route string) func(*sequence) {
 	return func(s *sequence) {
-		o := &order{tag: s.tag(), names: []string{s.name(r)}}
+		o := &order{tag: s.tag(), names: []string{s.name(r)}, created: time.Now()}
 		o.path, o.body = strings.Replace(route, "{name}", o.names[0], 1), fields{"metadata": map[string]string{"step": o.tag}}
 		switch {
 		case r == semaphores:
@@ -222,6 +243,10 @@ func askFor(r recipe, route string) func(*sequence) {
 			if s.chance(30) {
 				o.body["session"] = s.app.ownSession
 			}
+		}
+		if !s.app.limited && !o.hasOwnSession() && !strings.HasSuffix(route, "/enqueue") && s.chance(25) {
+			o.maxHold = oneOf(s, s.mode.ttl/10, s.mode.ttl/2)
+			o.body["max_hold"] = o.maxHold.String()
 		}
 		s.app.orders = append(s.app.orders, o)
 		repeat(s, o)
@@ -290,11 +315,12 @@ func (s *sequence) pursue(o *order, q question, w *wait) {
 // obtain sends a request of a busy order, and records its answer.
 func (s *sequence) obtain(ctx context.Context, o *order, q question) error {
 	var answer struct {
-		entry
-		Holds []entry
+		grant
+		Holds []grant
 	}
 	session := cmp.Or(o.place.Session, s.app.state().Session) // only this call changes o.place
 	s.app.starting.RLock()
+	sent := time.Now()
 	late, err := s.app.ask(ctx, q, &answer)
 	s.app.starting.RUnlock()
 	if code := clustertest.ErrorCode(err); code == "hold_lost" || code == "session_lost" {
@@ -302,6 +328,7 @@ func (s *sequence) obtain(ctx context.Context, o *order, q question) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	o.answered = time.Now()
 	if err != nil {
 		return err
 	}
@@ -310,11 +337,13 @@ func (s *sequence) obtain(ctx context.Context, o *order, q question) error {
 		s.see(o.place)
 	}
 	if len(answer.Holds) == 0 {
-		answer.Holds = []entry{answer.entry}
+		answer.Holds = []grant{{entry: answer.entry}}
 	}
-	for _, h := range where(answer.Holds, func(h entry) bool { return h.State == held }) {
+	for _, h := range where(answer.Holds, func(h grant) bool { return h.State == held }) {
 		h.Session, h.Metadata = cmp.Or(h.Session, answer.Session, o.place.Session), answer.Metadata
-		s.receive(o, h, late)
+		s.receive(o, h.entry, late)
+		s.confirm(o, h.entry, answer.safeFields, sent)
+		s.confirm(o, h.entry, h.safeFields, sent)
 	}
 	return nil
 }
@@ -339,7 +368,7 @@ func (s *sequence) checkLoss(o *order, session, report string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	lives := o.hasOwnSession() || session != "" && session == current && !s.isUpset()
-	if lives && !o.released && s.isIntact(o) && s.proxy.errors.any == 0 {
+	if lives && !o.released && !o.mayBeAtLimit() && s.isIntact(o) && s.proxy.errors.any == 0 {
 		s.contradictLocked("the sidecar has reported %s for #%s, although nothing was lost", report, o.tag)
 	}
 }

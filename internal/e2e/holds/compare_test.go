@@ -46,18 +46,22 @@ func (e entry) String() string {
 	return strings.Join(strings.Fields(text), " ")
 }
 
-// read returns the entries of all sessions that the program has opened.
+// read returns the entries of all sessions that the program has opened. It also checks an application's safe times.
 func (s *sequence) read(ctx context.Context, client *clustertest.Client) ([]entry, error) {
 	get := func(path string, into any) error {
 		return client.Do(ctx, http.MethodGet, "/v1/"+path+"?consistency=linearizable", nil, 0, into)
 	}
 	var entries []entry
+	began := time.Now()
 	for _, session := range s.proxy.openedSessions() {
 		var answer struct{ Holds []entry }
 		if err := get("sessions/"+session+"/holds", &answer); err != nil && clustertest.ErrorCode(err) != "session_lost" {
 			return nil, err
 		}
 		entries = append(entries, answer.Holds...)
+	}
+	if s.app != nil {
+		s.checkPromises(entries, began)
 	}
 	if s.recipes&barriers == 0 {
 		return entries, nil

@@ -48,6 +48,7 @@ type run struct {
 	began     time.Time
 	sidecars  bool // see sidecarVariable
 	binary    string
+	dir       string // for the applications' heartbeats
 	cluster   *clustertest.Cluster
 	peers     peerLinks
 	readers   []*clustertest.Client // one for each member, without retries
@@ -94,7 +95,7 @@ func setting[T any](t *testing.T, variable string, value T, parse func(string) (
 
 func startRun(t *testing.T, seed uint64) *run {
 	t.Helper()
-	r := &run{t: t, seed: seed, taken: map[string]int{}}
+	r := &run{t: t, seed: seed, dir: t.TempDir(), taken: map[string]int{}}
 	r.cluster = clustertest.Start(t, 3, clustertest.Options{AdvertisePeer: func(address string) string { return r.peers.relay(t, address) }})
 	r.binary = clustertest.Binary(t)
 	var addresses []string

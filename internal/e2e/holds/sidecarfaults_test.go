@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -17,7 +18,6 @@ import (
 const (
 	longDelay  = 3 * noticeTime         // callers leave before it ends
 	watchLimit = 120 * time.Millisecond // enough for a member's answer
-	stopWait   = 5 * time.Second        // for which a stopping sidecar waits for the application's releases
 )
 
 // delayAnswers delays the answers to forwarded requests, or those on the stream. The sidecar needs both for a grant.
@@ -89,49 +89,64 @@ func loseSession(s *sequence) {
 	})
 }
 
-// stopSidecar sends SIGTERM while the application works, and starts a new sidecar after the exit. The application works a
-// little longer, and then mostly releases its holds.
+// stopSidecar sends SIGTERM while the application works, and starts a new sidecar after the exit.
 func stopSidecar(s *sequence) {
-	works := func(o *order) bool { return !o.released && len(o.holds) > 0 && s.isIntact(o) }
-	if !slices.ContainsFunc(s.app.orders, works) && s.chance(90) {
-		return
-	}
-	process, work, releases := s.app.process, oneOf(s, 10*time.Millisecond, 200*time.Millisecond), s.chance(80)
-	s.upset(fmt.Sprint("work=", work, " releases=", releases), func(ctx context.Context) error {
-		watched, end := s.app.state().Holds, time.Now().Add(stopWait)
-		s.locked(func() {
-			for _, h := range watched { // after its deadline, the session may be lost
-				s.app.awaited[holdKey{h.Name, h.Token}] = slices.MinFunc([]time.Time{end, h.Deadline}, time.Time.Compare)
-			}
-		})
-		if err := process.Process.Signal(syscall.SIGTERM); err != nil {
-			s.contradict("stop the sidecar: %v", err)
-		}
-		time.Sleep(work)
-		entries, err := s.read(ctx, s.rest)
-		s.locked(func() {
-			for _, o := range where(s.app.orders, func(o *order) bool { return !o.released && err == nil }) {
-				for _, h := range where(o.holds, s.isAwaited) {
-					if !slices.ContainsFunc(entries, func(e entry) bool { return e.key() == h.key() }) {
-						s.contradictLocked("the stopping sidecar has not waited for the release of %s", h)
-					}
-				}
-			}
-			if s.action = "after SIGTERM, release"; releases {
-				s.giveUpOrders()
-			}
-		})
+	process := s.app.process
+	s.drain(func() error { return process.Process.Signal(syscall.SIGTERM) }, func(context.Context, string) error {
 		if err := process.Wait(); err != nil {
 			s.contradict("the sidecar has ended with: %v", err)
 		}
-		if err := s.startSidecar(); err != nil {
-			s.contradict("start the sidecar again: %v", err)
-		}
-		return nil
+		return s.startSidecar()
 	})
 }
 
-// isAwaited reports whether a stopping sidecar must still wait for the release of a hold. An injected error may end its session.
+// raiseDoubt deletes the heartbeat of the working application, until the sidecar has given up its session.
+func raiseDoubt(s *sequence) {
+	if s.app.heartbeat == "" {
+		return
+	}
+	s.drain(func() error { return os.Remove(s.app.heartbeat) }, func(ctx context.Context, session string) error {
+		clustertest.Poll(ctx, func() bool { return session == "" || s.app.state().Session != session })
+		return s.app.beat()
+	})
+}
+
+func (a *application) beat() error { return os.WriteFile(a.heartbeat, nil, 0o600) }
+
+// drain runs a fault that makes the sidecar give up its session. After begin, the application works a little longer, and
+// then mostly releases its holds. finish gets the session, and makes the sidecar usable again.
+func (s *sequence) drain(begin func() error, finish func(ctx context.Context, session string) error) {
+	works := func(o *order) bool { return !o.released && o.isGranted() && s.isIntact(o) }
+	if !slices.ContainsFunc(s.app.orders, works) && s.chance(90) {
+		return
+	}
+	work, releases := oneOf(s, 10*time.Millisecond, 200*time.Millisecond), s.chance(60)
+	s.upset(fmt.Sprint("work=", work, " releases=", releases), func(ctx context.Context) error {
+		before, end := s.app.state(), time.Now().Add(s.app.stopTimeout)
+		s.locked(func() {
+			for _, h := range before.Holds { // after its deadline, the session may be lost
+				s.app.awaited[holdKey{h.Name, h.Token}] = slices.MinFunc([]time.Time{end, h.Deadline}, time.Time.Compare)
+			}
+		})
+		if err := begin(); err != nil {
+			s.contradict("begin the drain: %v", err)
+		}
+		time.Sleep(work)
+		_, _ = s.read(ctx, s.rest) // it checks the safe times
+		s.locked(func() {
+			if s.action = "during the drain, release"; releases {
+				s.giveUpOrders()
+			}
+		})
+		if err := finish(ctx, before.Session); err != nil {
+			s.contradict("continue after the drain: %v", err)
+		}
+		_, err := s.read(ctx, s.rest)
+		return err
+	})
+}
+
+// isAwaited reports whether a draining sidecar must still wait for the release of a hold. An injected error may end its session.
 func (s *sequence) isAwaited(h entry) bool {
 	return time.Now().Before(s.app.awaited[h.key()]) && !s.disturbed[h.Name] && s.proxy.errors.any == 0
 }
@@ -140,7 +155,7 @@ func (s *sequence) isAwaited(h entry) bool {
 func (s *sequence) checkForwarded(o *order, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if clustertest.ErrorCode(err) == "app_absent" && slices.ContainsFunc(o.holds, s.isAwaited) {
-		s.contradictLocked("the stopping sidecar has not forwarded the release of #%s: %v", o.tag, err)
+	if clustertest.ErrorCode(err) == "app_absent" && !o.mayBeAtLimit() && slices.ContainsFunc(o.holds, s.isAwaited) {
+		s.contradictLocked("the draining sidecar has not forwarded the release of #%s: %v", o.tag, err)
 	}
 }
