@@ -34,6 +34,7 @@ var endActions = []action{
 	{"Semaphore.ForceRelease", semaphores, 2, about(seen(semaphores), forcePermits((*sdk.Semaphore).ForceRelease))},
 	{"Semaphore.ReleaseByForce", semaphores, 1, about(seen(semaphores), forcePermits((*sdk.Semaphore).ReleaseByForce))},
 	{"Session.Close", allRecipes, 1, closeSession},
+	{"Session.Orphan", allRecipes, 1, orphanSession},
 	{"Client.Close", allRecipes, 1, closeClient},
 }
 
@@ -153,6 +154,18 @@ func forcePermits(force func(*sdk.Semaphore, context.Context, sdk.Token, string)
 func closeSession(s *sequence) {
 	_, session := s.holder()
 	s.call(session.ID().String(), nil, session.Close)
+}
+
+// orphanSession is rare, because the next comparison waits until the session has expired.
+func orphanSession(s *sequence) {
+	if s.chance(70) {
+		return
+	}
+	_, session := s.holder()
+	s.call(session.ID().String(), nil, func(ctx context.Context) error {
+		session.Orphan(ctx)
+		return nil
+	})
 }
 
 // closeClient replaces the client. Objects of the old one stay in use.
