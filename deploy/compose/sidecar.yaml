@@ -2,7 +2,7 @@
 #
 #   docker compose -f deploy/compose/compose.yaml -f deploy/compose/sidecar.yaml up
 #
-# The application is a shell script. It serves /healthz for its sidecar, and prints every two seconds whether
+# The application is a shell script. It keeps GET /app open at its sidecar, and prints every two seconds whether
 # it leads, and its fencing token. If you stop the leader's application or its sidecar, the other copy leads.
 # For trials only: the applications share the members' network, so they could change all data.
 x-sidecar: &sidecar
@@ -27,7 +27,8 @@ x-app: &app
     - sh
     - -c
     - |
-      mkdir -p /tmp/www && echo ok >/tmp/www/healthz && httpd -p 127.0.0.1:8080 -h /tmp/www
+      # The connection closes when this container ends. The loop opens it again if the sidecar has closed it.
+      while :; do wget -q -O /dev/null http://127.0.0.1:7071/app; sleep 1; done &
       while sleep 2; do
         if token=$$(wget -q -O - http://127.0.0.1:7071/leader/token); then
           echo "leading, with token $$token"
@@ -42,7 +43,7 @@ services:
     command:
       - sidecar
       - --endpoints=a:7070,b:7070,c:7070
-      - --app-health=http://127.0.0.1:8080/healthz
+      - --app-connection
       - --elect=orders/leader
       - --value=app-1
   app-1:
@@ -54,7 +55,7 @@ services:
     command:
       - sidecar
       - --endpoints=a:7070,b:7070,c:7070
-      - --app-health=http://127.0.0.1:8080/healthz
+      - --app-connection
       - --elect=orders/leader
       - --value=app-2
   app-2:

@@ -136,3 +136,6 @@ extraEnvFrom: []
 example:
   enabled: false
   image: orders:latest
+  # Set this to the image's ENTRYPOINT and CMD, for example [/orders, --verbose]. The image's sh starts it, and the sidecar
+  # watches its process. Empty: the sidecar can only poll /healthz, and misses a crash with a quick restart.
+  command: []

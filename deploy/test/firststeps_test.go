@@ -25,8 +25,7 @@ func (r *reader) testTrial(t *testing.T) {
 
 // testSidecar runs the page's two pods, and kills the application of the one that leads.
 func (r *reader) testSidecar(t *testing.T) {
-	const section = "#5-run-a-sidecar"
-	r.follow(t, section)
+	r.follow(t, sidecarStep)
 	var pods corev1.PodList
 	r.read(t, "/api/v1/namespaces/billing/pods?labelSelector=app=first-sidecar", &pods)
 	leader, standby := &pods.Items[0], &pods.Items[1]
@@ -46,8 +45,12 @@ func (r *reader) testSidecar(t *testing.T) {
 	})
 	r.podman.run(t, "kill", containerName(leader))
 	waitFor(t, "the other pod leads", func() bool { return token(standby) > first })
-	wantText(t, r.run(t, r.block(t, section, 1)), standby.Name)
+	wantText(t, r.run(t, r.block(t, sidecarStep, 1)), standby.Name)
 	r.run(t, "kubectl -n billing scale deployment first-sidecar --replicas=0")
+
+	// This kubelet cannot run the patched pods. TestPods does.
+	writeFile(t, r.dir+"/patch.yaml", r.block(t, noShellSection, 0))
+	r.run(t, "kubectl -n billing patch deployment first-sidecar --patch-file patch.yaml --warnings-as-errors")
 }
 
 // testConsole sends a browser's requests to the member that port-forward could choose.

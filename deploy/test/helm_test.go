@@ -124,7 +124,7 @@ func TestChartSendsNoTokenToAPublicIssuer(t *testing.T) {
 // deploy/kubernetes/sidecar.
 func TestChartExampleRendersTheManifests(t *testing.T) {
 	t.Parallel()
-	chart, err := renderChart(t, "lockkeeper", map[string]any{"example": map[string]any{"enabled": true}})
+	chart, err := renderChart(t, "lockkeeper", map[string]any{"example": map[string]any{"enabled": true, "command": []any{"/orders"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,6 +133,17 @@ func TestChartExampleRendersTheManifests(t *testing.T) {
 	if diff := cmp.Diff(want, chart); diff != "" {
 		t.Errorf("deploy/kubernetes with its example (-) and deploy/helm (+) differ:\n%s", diff)
 	}
+}
+
+// Values of earlier charts have no example.command, and their image may lack a shell.
+func TestChartExampleWithoutACommandKeepsTheEntryPoint(t *testing.T) {
+	t.Parallel()
+	m := renderValues(t, "example: {enabled: true, image: example.com/orders, command: null}")
+	pod := getObject[*appsv1.Deployment](t, m, "Deployment/orders").Spec.Template.Spec
+	if app := pod.Containers[0]; app.Command != nil || app.Args != nil || pod.ShareProcessNamespace != nil {
+		t.Errorf("the image's entry point does not run as pid 1: %+v", pod)
+	}
+	wantText(t, flagValue(t, pod.InitContainers[0].Args, "--app-health"), ":8080/healthz")
 }
 
 // TestChartAppliesItsValues checks that values change the manifests, and that the result is valid.

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -62,7 +63,8 @@ func podHost(i int) string { return fmt.Sprintf("lockkeeper-%d.lockkeeper-member
 // startKubelet runs a kubelet until the test ends.
 func startKubelet(t *testing.T, c *controlPlane, nodes, apps []*clustertest.Namespace) *kubelet {
 	k := &kubelet{controlPlane: c, nodes: nodes, apps: apps, running: map[string]types.UID{}, passed: map[types.UID]time.Time{}}
-	k.busybox = append(withBusybox(t), "--entrypoint=/busybox", "--stop-signal=KILL") // as pid 1, it ignores SIGTERM
+	busybox, _ := exec.LookPath("busybox") // newPodman has found it
+	k.busybox = append(withBusybox(t), "--entrypoint=/busybox", "--volume="+busybox+":/bin/httpd:ro")
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for t.Context().Err() == nil {
@@ -74,7 +76,7 @@ func startKubelet(t *testing.T, c *controlPlane, nodes, apps []*clustertest.Name
 	})
 	t.Cleanup(func() {
 		wg.Wait()
-		for name := range k.running {
+		for _, name := range k.stopOrder() {
 			if t.Failed() {
 				t.Logf("pod %s:\n%s", name, k.podman.logs(name))
 			}
@@ -83,6 +85,9 @@ func startKubelet(t *testing.T, c *controlPlane, nodes, apps []*clustertest.Name
 	})
 	return k
 }
+
+// stopOrder returns the names of the running containers, each application before its sidecar.
+func (k *kubelet) stopOrder() []string { return slices.Sorted(maps.Keys(k.running)) }
 
 // sync stops the containers of deleted pods, then starts those of new pods.
 func (k *kubelet) sync(ctx context.Context) error {
@@ -93,8 +98,8 @@ func (k *kubelet) sync(ctx context.Context) error {
 		return err
 	}
 	k.secrets = secrets.Items
-	for name, uid := range k.running {
-		if !slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return p.UID == uid }) {
+	for _, name := range k.stopOrder() {
+		if !slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return p.UID == k.running[name] }) {
 			if _, err := k.podman.try("rm", "--force", "--time=60", name); err != nil {
 				return err
 			}
@@ -209,6 +214,9 @@ func (k *kubelet) startContainer(
 	if container.Image == busyboxImage {
 		line = append(line, k.busybox...)
 	}
+	if sharesProcesses(&pod.Spec) && container.RestartPolicy == nil {
+		line = append(line, "--pid=container:"+containerName(pod)+"_sidecar")
+	}
 	for _, env := range container.Env {
 		line = append(line, "--env="+env.Name+"="+env.Value)
 	}
@@ -221,8 +229,8 @@ func (k *kubelet) startContainer(
 	}
 	line = append(line, k.podman.image)
 	// No Service has to notice that a member stops, which saves five seconds for each restart.
-	fill := strings.NewReplacer("$(POD_NAME)", pod.Name, "$(POD_NAMESPACE)", pod.Namespace, "--drain-delay=5s", "--drain-delay=0s")
-	for _, arg := range container.Args {
+	fill := strings.NewReplacer("$$", "$", "$(POD_NAME)", pod.Name, "$(POD_NAMESPACE)", pod.Namespace, "--drain-delay=5s", "--drain-delay=0s")
+	for _, arg := range slices.Concat(container.Command, container.Args) {
 		line = append(line, fill.Replace(arg))
 	}
 	_, err := k.podman.try(line...)
@@ -238,6 +246,8 @@ func (k *kubelet) prepareVolume(ctx context.Context, pod *corev1.Pod, name strin
 		var claim corev1.PersistentVolumeClaim
 		err = k.call(ctx, http.MethodGet, apiPath(pod, "persistentvolumeclaims/"+v.PersistentVolumeClaim.ClaimName), nil, &claim)
 		dir = filepath.Join(k.dir, "volumes", string(claim.UID))
+	case v.EmptyDir != nil:
+		return dir, errors.Join(os.MkdirAll(dir, 0o700), os.Chmod(dir, 0o777))
 	case v.Secret != nil:
 		i := slices.IndexFunc(k.secrets, func(s corev1.Secret) bool { return s.Namespace == pod.Namespace && s.Name == v.Secret.SecretName })
 		if i < 0 {

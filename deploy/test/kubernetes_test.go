@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -50,6 +51,8 @@ func (m manifests) add(t *testing.T, file string, text []byte) {
 			object = &appsv1.StatefulSet{}
 		case "apps/v1/Deployment":
 			object = &appsv1.Deployment{}
+		case "batch/v1/Job":
+			object = &batchv1.Job{}
 		case "policy/v1/PodDisruptionBudget":
 			object = &policyv1.PodDisruptionBudget{}
 		case "networking.k8s.io/v1/NetworkPolicy":

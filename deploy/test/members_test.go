@@ -223,9 +223,9 @@ func testComposeSidecars(t *testing.T, names string, namespaces []*clustertest.N
 		}
 		h := &host{namespace: namespace, hostsFile: names, args: sidecar.Command}
 		h.start(t)
-		script := strings.ReplaceAll(strings.ReplaceAll(app.Command[2], "$$", "$"), "/tmp/www", t.TempDir())
-		// The shell uses busybox for httpd and wget, as busybox's image does. Killing it also kills httpd.
-		line := slices.Concat(namespace.Exec(), []string{"unshare", "--pid", "--fork", "--kill-child", "busybox", "sh", "-c", "alias httpd='busybox httpd'; alias wget='busybox wget'\n" + script})
+		script := "alias wget='busybox wget'\n" + strings.ReplaceAll(app.Command[2], "$$", "$")
+		// The shell uses busybox for wget, as busybox's image does. Killing it also kills wget.
+		line := slices.Concat(namespace.Exec(), []string{"unshare", "--pid", "--fork", "--kill-child", "busybox", "sh", "-c", script})
 		cmd := exec.Command(line[0], line[1:]...)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		if err := cmd.Start(); err != nil {

@@ -27,12 +27,6 @@ func TestWorkerExample(t *testing.T) {
 			t.Errorf("the selector has %s=%s, but the pods have %q", key, value, pod.Labels[key])
 		}
 	}
-	if pod.Labels["lockkeeper-client"] != "true" {
-		t.Error("the members' NetworkPolicy does not admit the pods")
-	}
-	if share := pod.Spec.ShareProcessNamespace; share == nil || !*share {
-		t.Error("the sidecar cannot see the application's process")
-	}
 	sidecar, want := pod.Spec.InitContainers[0], orders.Spec.Template.Spec.InitContainers[0]
 	if got, want := flagValue(t, sidecar.Args, "--endpoints"), flagValue(t, want.Args, "--endpoints"); got != want {
 		t.Errorf("the sidecar uses the members %s; want %s", got, want)

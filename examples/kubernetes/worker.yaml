@@ -9,6 +9,9 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: worker
+  strategy:
+    rollingUpdate:
+      maxUnavailable: 0 # a broken roll-out stops no pod
   template:
     metadata:
       labels:
@@ -16,6 +19,7 @@ spec:
         lockkeeper-client: "true" # required by the members' NetworkPolicy
     spec:
       shareProcessNamespace: true # the sidecar watches and signals the application's process
+      terminationGracePeriodSeconds: 30 # at least 10 s more than the application works after SIGTERM
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -39,11 +43,25 @@ spec:
             - --owner=$(POD_NAME)
             - --app-pid-file=/pid/app
             - --notify-signal=TERM # ends the application when the pod no longer leads
+            - --status-listen=0.0.0.0:7072
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+          ports:
+            - name: status
+              containerPort: 7072
+          startupProbe: # a roll-out with wrong endpoints stops here
+            httpGet:
+              path: /readyz
+              port: status
+            periodSeconds: 1
+            failureThreshold: 1000000 # an outage of the members causes no restart, and thus no back-off
+          resources:
+            requests:
+              cpu: 50m
+              memory: 32Mi
           securityContext: &restricted
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -72,7 +90,7 @@ spec:
             - sh
             - -c
             - while sleep 1; do echo "working with token $LEADER_TOKEN"; done
-          livenessProbe: # ends the application if its sidecar was killed, and therefore could not signal it
+          livenessProbe: # ends the application if its sidecar was killed, and does not restart in time to signal it
             exec:
               command:
                 - sh
@@ -81,5 +99,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 1
+          resources:
+            requests:
+              cpu: 100m
           securityContext: *restricted
           volumeMounts: *pid

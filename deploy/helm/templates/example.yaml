@@ -1,5 +1,7 @@
 {{- if .Values.example.enabled }}
 {{- if (.Values.security).enabled }}{{ fail "example.enabled: the example has no account; set example.enabled to false, and follow docs/kubernetes.md#5-run-a-sidecar" }}{{ end }}
+{{- /* A pod cannot wrap an entry point that it does not know. Values without a command get --app-health. */}}
+{{- $command := .Values.example.command }}
 # Example: an application with two pods, one of which is the leader.
 apiVersion: apps/v1
 kind: Deployment
@@ -12,8 +14,8 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: orders
-  # Kubernetes stops a pod when its replacement is ready. If the pod was the leader, another pod leads at
-  # once.
+  # Kubernetes stops a pod when its replacement is ready. If the pod was the leader, another pod leads as
+  # soon as its application has exited.
   strategy:
     type: RollingUpdate
     rollingUpdate:
@@ -27,13 +29,18 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 60 # at least 10 s more than the application works after SIGTERM
+      {{- if $command }}
+      shareProcessNamespace: true # the sidecar watches the application's process
+      volumes:
+        - name: pid
+          emptyDir: {}
+      {{- end }}
       securityContext:
         {{- omit (include "lockkeeper.podSecurityContext" . | fromYaml) "fsGroup" "fsGroupChangePolicy" | toYaml | nindent 8 }}
       initContainers:
         # A native sidecar: it starts before the application, restarts independently, and stops after the
-        # application. It gives up the leadership as soon as --app-health fails, even if the application still
-        # works. So answer /healthz until the leader's work has ended, and let resources check the fencing token.
+        # application.
         - name: lockkeeper
           image: {{ include "lockkeeper.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -42,7 +49,11 @@ spec:
             - sidecar
             - --endpoints={{ include "lockkeeper.endpoints" (list . "" ":7070") }}
             - --status-listen=0.0.0.0:7072
+            {{- if $command }}
+            - --app-pid-file=/pid/app
+            {{- else }}
             - --app-health=http://127.0.0.1:8080/healthz
+            {{- end }}
             - --elect=orders/leader
             - --value=$(POD_IP):8080
             - --owner=$(POD_NAME)
@@ -59,14 +70,19 @@ spec:
           ports:
             - name: status
               containerPort: 7072
-          # The application starts as soon as the sidecar answers. The sidecar does not need a member for
-          # that.
+          {{- if $command }}
+          volumeMounts:
+            - name: pid
+              mountPath: /pid
+          {{- end }}
+          # The application starts when the sidecar has reached a member, so a roll-out with wrong endpoints
+          # stops. If your application can serve without locks, use /healthz.
           startupProbe:
             httpGet:
-              path: /healthz
+              path: /readyz
               port: status
             periodSeconds: 1
-            failureThreshold: 30
+            failureThreshold: 1000000 # an outage of the members causes no restart, and thus no back-off
           livenessProbe:
             httpGet:
               path: /healthz
@@ -76,7 +92,7 @@ spec:
             failureThreshold: 6
           resources:
             requests:
-              cpu: 10m
+              cpu: 50m
               memory: 32Mi
             limits:
               memory: 64Mi
@@ -90,10 +106,19 @@ spec:
         - name: app
           image: "{{ .Values.example.image }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if $command }}
+          # The shell writes its process id, and then becomes the application. Kubernetes turns $$$$ into $$.
+          # For an image without a shell, see docs/kubernetes.md#an-image-without-a-shell.
+          command: [sh, -c, 'echo $$$$ > /pid/app && exec "$@"', sh]
+          args: {{ toJson $command }}
+          volumeMounts:
+            - name: pid
+              mountPath: /pid
+          {{- end }}
           ports:
             - name: http
               containerPort: 8080
-          # Must succeed on all pods, not only on the leader. The sidecar uses the same check.
+          # Must succeed on all pods, not only on the leader. It ends an application that hangs with a lock.
           livenessProbe:
             httpGet:
               path: /healthz

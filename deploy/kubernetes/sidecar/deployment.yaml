@@ -9,8 +9,8 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: orders
-  # Kubernetes stops a pod when its replacement is ready. If the pod was the leader, another pod leads at
-  # once.
+  # Kubernetes stops a pod when its replacement is ready. If the pod was the leader, another pod leads as
+  # soon as its application has exited.
   strategy:
     type: RollingUpdate
     rollingUpdate:
@@ -24,7 +24,11 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 60 # at least 10 s more than the application works after SIGTERM
+      shareProcessNamespace: true # the sidecar watches the application's process
+      volumes:
+        - name: pid
+          emptyDir: {}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -33,8 +37,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         # A native sidecar: it starts before the application, restarts independently, and stops after the
-        # application. It gives up the leadership as soon as --app-health fails, even if the application still
-        # works. So answer /healthz until the leader's work has ended, and let resources check the fencing token.
+        # application. It keeps the locks and the leadership until the application's process ends.
         - name: lockkeeper
           image: lockkeeper:latest
           imagePullPolicy: IfNotPresent
@@ -43,7 +46,7 @@ spec:
             - sidecar
             - --endpoints=lockkeeper-0.lockkeeper-members:7070,lockkeeper-1.lockkeeper-members:7070,lockkeeper-2.lockkeeper-members:7070
             - --status-listen=0.0.0.0:7072
-            - --app-health=http://127.0.0.1:8080/healthz
+            - --app-pid-file=/pid/app
             - --elect=orders/leader
             - --value=$(POD_IP):8080
             - --owner=$(POD_NAME)
@@ -60,14 +63,17 @@ spec:
           ports:
             - name: status
               containerPort: 7072
-          # The application starts as soon as the sidecar answers. The sidecar does not need a member for
-          # that.
+          volumeMounts:
+            - name: pid
+              mountPath: /pid
+          # The application starts when the sidecar has reached a member, so a roll-out with wrong endpoints
+          # stops. If your application can serve without locks, use /healthz.
           startupProbe:
             httpGet:
-              path: /healthz
+              path: /readyz
               port: status
             periodSeconds: 1
-            failureThreshold: 30
+            failureThreshold: 1000000 # an outage of the members causes no restart, and thus no back-off
           livenessProbe:
             httpGet:
               path: /healthz
@@ -77,7 +83,7 @@ spec:
             failureThreshold: 6
           resources:
             requests:
-              cpu: 10m
+              cpu: 50m
               memory: 32Mi
             limits:
               memory: 64Mi
@@ -91,10 +97,17 @@ spec:
         - name: app
           image: orders:latest # replace it with your application
           imagePullPolicy: IfNotPresent
+          # The shell writes its process id, and then becomes the application. Kubernetes turns $$$$ into $$.
+          # For an image without a shell, see docs/kubernetes.md#an-image-without-a-shell.
+          command: [sh, -c, 'echo $$$$ > /pid/app && exec "$@"', sh]
+          args: [/orders] # replace it with your image's ENTRYPOINT and CMD
+          volumeMounts:
+            - name: pid
+              mountPath: /pid
           ports:
             - name: http
               containerPort: 8080
-          # Must succeed on all pods, not only on the leader. The sidecar uses the same check.
+          # Must succeed on all pods, not only on the leader. It ends an application that hangs with a lock.
           livenessProbe:
             httpGet:
               path: /healthz
