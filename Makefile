@@ -16,7 +16,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 # for MessagePack, and the information for debuggers.
 BUILD_FLAGS    := $(shell cat scripts/go-flags.txt)
 export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell $(GO) env GOFLAGS)) $(BUILD_FLAGS)
-build check lint fuzz stress: export CGO_ENABLED := 0
+build check lint fuzz stress pods: export CGO_ENABLED := 0
 
 # Compilers and linkers are faster if they collect less garbage. See also scripts/go-test.sh.
 build race-build check lint: export GOGC := 400
@@ -127,11 +127,13 @@ check: ## check formatting and the console's types, run vet and staticcheck
 	@scripts/check-console.sh $(TSC)
 	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --enable-only $(LINT_ALL) ./...) || failed=1; done; exit $$failed
 	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --enable-only $(LINT_ALL) ./internal/supervise
+	cd deploy/test && $(GOLANGCI) run --build-tags $(PODS_TAGS) --enable-only $(LINT_ALL) .
 
 .PHONY: lint
 lint: ## run further linters on the new code of all modules
 	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --new-from-rev $(LINT_SINCE) ./...) || failed=1; done; exit $$failed
 	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --new-from-rev $(LINT_SINCE) ./internal/supervise
+	cd deploy/test && $(GOLANGCI) run --build-tags $(PODS_TAGS) --new-from-rev $(LINT_SINCE) .
 
 .PHONY: no-race
 no-race: build # the tests that only compute, and that "make test" leaves out; this also compiles the released versions
@@ -206,7 +208,7 @@ robustness: ## run clients and random faults for DURATION (30m), or repeat them 
 robustness-rules: # show that "robustness" finds errors: take out safety rules, one at a time, each for at most DURATION
 	scripts/robustness.sh TestMissingRulesAreFound $(DURATION) $(SEED)
 
-# The rows that "make failover" runs, as a pattern for "go test -run", such as frozen/leader. Empty: all.
+# The rows that "make failover" or "make pods" runs, as a pattern for "go test -run", such as frozen/leader. Empty: all.
 ROWS ?=
 
 .PHONY: failover
@@ -214,6 +216,18 @@ failover: test-deps build ## fail one machine of three in each way, with all cli
 	@rm -rf bin/failover && mkdir bin/failover
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' FAILOVER_ALL=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/failover \
 		-run '^TestTimedFailover$$/$(value ROWS)' -v -count=1 -timeout 0 -artifacts -outputdir '$(CURDIR)/bin/failover'
+
+# A tag keeps TestPods out of all other targets.
+PODS_TAGS := nomsgpack,pods
+
+.PHONY: pods
+pods: build ## test the pods that we ship under a real kubelet (Debian, root, cgroup v1), or only ROWS; logs are in bin/pods
+	@scripts/install-test-deps.sh pods
+	@scripts/one-node-kubernetes.sh
+	@rm -rf bin/pods && mkdir -p bin/pods/{images,log}
+	scripts/pod-images.sh bin/pods/images
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' $(GO) -C deploy/test test -tags $(PODS_TAGS) -run '^TestPods$$/$(value ROWS)' \
+		-v -count=1 -timeout 1h -exec '../../scripts/one-node-kubernetes.sh ../../bin/pods/images ../../bin/pods/log'
 
 .PHONY: holds holds-kills holds-rules
 holds: build ## compare a program's holds with the cluster's, in random sequences for DURATION (30m), or with SEED

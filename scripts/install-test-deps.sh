@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs the programs that the tests need besides Go. This works as root on Debian and its derivatives.
 # Elsewhere the script only lists the missing packages, and the tests that need them are skipped.
+# With the argument "pods", it also installs the Kubernetes node of "make pods".
 set -euo pipefail
 
 missing=()
@@ -26,7 +27,6 @@ need gcc gcc                         # the race detector
 need buildah buildah                 # builds the image
 need podman podman                   # runs the image
 need runc runc                       # the container runtime for podman
-need busybox busybox                 # the application in deploy/compose/sidecar.yaml
 need systemd-analyze systemd         # checks the systemd unit
 need promtool prometheus             # checks the alert rules
 need redis-server redis-server       # for comparison in bench/, which starts its own server
@@ -39,6 +39,11 @@ command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initd
 /usr/bin/python3 -c 'import kazoo' 2>/dev/null || missing+=(python3-kazoo)
 [ -e /usr/include/zookeeper/zookeeper.h ] || missing+=(libzookeeper-mt-dev)
 [ -e /usr/include/stdlib.h ] || missing+=(libc6-dev)
+if [ "${1-}" != pods ]; then
+	need busybox busybox # the application in deploy/compose/sidecar.yaml
+elif ! command -v busybox >/dev/null 2>&1 || ldd "$(command -v busybox)" >/dev/null 2>&1; then
+	missing+=(busybox-static) # for images without libraries; it replaces the package busybox
+fi
 
 # from_conda NAME "COMMAND…" PACKAGE… installs programs that Debian lacks into /opt/NAME, if a command is missing.
 # Commands without a path get a link in PATH. Without them, the other tests still run.
@@ -63,6 +68,15 @@ from_conda "golangci-lint-$linter" "/opt/golangci-lint-$linter/bin/golangci-lint
 from_conda minio minio minio-server # examples/objectstore
 from_conda kubernetes "kube-apiserver kube-controller-manager kubectl helm etcd" \
 	kubernetes-server kubernetes-client kubernetes-helm etcd # deploy/test
+
+if [ "${1-}" = pods ]; then
+	need containerd containerd
+	need iptables iptables
+	need conntrack conntrack
+	need pgrep procps
+	[ -e /usr/lib/cni/bridge ] || missing+=(containernetworking-plugins)
+	from_conda kubernetes-node "kubelet kube-proxy kube-scheduler coredns" kubernetes-node kubernetes-server coredns
+fi
 
 if [ ${#missing[@]} -eq 0 ]; then
 	exit 0
