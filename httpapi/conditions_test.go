@@ -28,12 +28,14 @@ func TestMisplacedConditionIsRejected(t *testing.T) {
 		{put, "data/a", "", []string{"If-Match", `"3"`}, "If-Match"},
 		{del, "data/a", "", []string{"If-Match", `"3"`}, "If-Match"},
 		{post, "locks/a/release?force=true", "", []string{"If-Match", "9"}, "If-Match"},
+		{del, "sessions/0000000000000007", "", []string{"Lockkeeper-Force-Close", "yes"}, "Lockkeeper-Force-Close"},
 
 		{del, "data/a", `{}`, nil, ""},
 		{del, "data/a", `any text`, nil, ""},
 		{del, "data/a", `{"reason": "old version: 3", "csrf_token": "x"}`, nil, ""},
 		{del, "data/a?lock=b/c&if_token=9", `{"lock": "b\/c", "if_token": 9}`, nil, ""},
 		{del, "data/a", "", []string{"If-Match", "*"}, ""},
+		{del, "sessions/0000000000000007", "", []string{"Lockkeeper-Force-Close", "True"}, ""},
 		{get, "data/a", `{"version": 3}`, []string{"If-None-Match", `"3"`}, ""},
 		{put, "data/a", `{"version": 3}`, []string{"Content-Type", "application/octet-stream"}, ""},
 	} {

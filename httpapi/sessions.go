@@ -3,8 +3,10 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -152,8 +154,15 @@ func (c *call) closeSession() error {
 	if err := c.noFields(); err != nil {
 		return err
 	}
-	c.in.Force = c.isOthersSession(id) // only for the audit log
 	ctx := c.requestContext()
+	switch strings.ToLower(c.r.Header.Get(forcedclose.Header)) {
+	case "true":
+		ctx = forcedclose.Mark(ctx)
+	case "", "false":
+	default:
+		return badInput(forcedclose.Header, "is not a boolean", "send true or false")
+	}
+	c.in.Force = forcedclose.IsMarked(ctx) || c.isOthersSession(id)      // only for the audit log
 	if err := api.AuthorizeSession(ctx, c.api.service, id); err != nil { // check first, because the request to close also counts as a keepalive
 		return err
 	}

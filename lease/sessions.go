@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/lease/deadline"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -208,9 +209,14 @@ func (s *Sessions) List(ctx context.Context, after ID, limit int, consistency st
 
 // Close closes a session and releases everything that it holds. An owner that is not zero must be the
 // connection to which the session is attached, or the error is [znode.ErrSessionMoved]. If the session
-// has already ended, the error is a [*LostError].
+// has already ended, the error is a [*LostError]. If the session belongs to another account than the caller's, its
+// holds count as lost.
 func (s *Sessions) Close(ctx context.Context, id ID, owner znode.Owner) (revision int64, err error) {
-	out, err := s.store.Do(ctx, &znode.Request{Session: id, Owner: owner, Ops: []znode.Op{{Kind: znode.OpCloseSession}}})
+	op := znode.Op{Kind: znode.OpCloseSession}
+	if forcedclose.IsMarked(ctx) || s.isOfOtherAccount(ctx, id) {
+		op.Note = forcedclose.Note
+	}
+	out, err := s.store.Do(ctx, &znode.Request{Session: id, Owner: owner, Ops: []znode.Op{op}})
 	if err != nil {
 		return 0, err
 	}
@@ -221,4 +227,15 @@ func (s *Sessions) Close(ctx context.Context, id ID, owner znode.Owner) (revisio
 		return out.Revision, out.Code
 	}
 	return out.Revision, nil
+}
+
+// isOfOtherAccount reports whether a session belongs to an account that the caller does not have. The check of the caller's
+// rights has already waited until this member's tree has the session.
+func (s *Sessions) isOfOtherAccount(ctx context.Context, id ID) bool {
+	client := access.ClientOf(ctx)
+	if client == nil {
+		return false
+	}
+	session, _, ok := s.GetLocal(id)
+	return ok && !client.MayUse(session.Account)
 }

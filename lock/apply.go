@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -141,6 +142,9 @@ func (l *Locker) recordEnd(c *znode.Change, n *znode.Node) (session lease.ID, ki
 
 // notifyLost notifies all subscribers of a lost hold of the lock or semaphore at path.
 func (l *Locker) notifyLost(path string, session lease.ID, c *znode.Change, n *znode.Node, cause string) {
+	if c.Session == session && c.Note == forcedclose.Note {
+		return // the client is notified of the session's end, and reports its holds as lost with the cause "closed"
+	}
 	for _, sub := range l.subscribers {
 		sub.HoldLost(session, &HoldLostError{Name: lockName(path), Token: Token(n.Czxid()), Cause: cause, Reason: c.Note})
 	}
@@ -173,13 +177,13 @@ func (l *Locker) wake(path string) {
 	}
 }
 
-// howEnded returns how a contender of the session ended: EventReleased if the session released it, or if the
-// session was closed, even by another client. Otherwise it returns EventLost with the cause for a [HoldLostError].
+// howEnded returns how a contender of the session ended: EventReleased if the session's own client released it
+// or closed the session. Otherwise it returns EventLost with the cause for a [HoldLostError].
 func howEnded(c *znode.Change, session lease.ID) (EventKind, string) {
 	switch {
 	case c.Expired:
 		return EventLost, "expired"
-	case c.Session == session && c.Note != attempt.ForeignNote:
+	case c.Session == session && c.Note != attempt.ForeignNote && c.Note != forcedclose.Note:
 		return EventReleased, ""
 	case c.Note != "" || c.Session == 0: // a forced release belongs to no session
 		return EventLost, "forced"

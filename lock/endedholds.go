@@ -183,7 +183,7 @@ func (l *Locker) repeatedRelease(r *attempt.Release, token Token) (ReleaseResult
 // methods while the mutexes of the tree and the Locker are locked. They must return quickly, and must not
 // call the store or a Locker. To read all events of locks, use a [Subscription] instead.
 type Subscriber interface {
-	// HoldLost reports that a session's hold ended other than by its release.
+	// HoldLost reports that a session's hold ended other than by its release or the close of the session.
 	HoldLost(session lease.ID, e *HoldLostError)
 	// Rebuilt reports that the tree was rebuilt. Holds and sessions may have ended without a call of
 	// HoldLost.

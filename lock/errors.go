@@ -60,7 +60,7 @@ func (e *HeldError) Is(target error) bool { return target == ErrHeld }
 type HoldLostError struct {
 	Name   string
 	Token  Token
-	Cause  string // "expired" with its session, "forced" by a forced release, or "deleted" by another session
+	Cause  string // "expired" with its session, "forced" by a forced release or close, or "deleted" by another session
 	Reason string // of a forced release
 }
 

@@ -16,7 +16,7 @@ type EventKind string
 // The kinds of events. Newer versions of the service may report others.
 const (
 	EventAcquired EventKind = "acquired"
-	EventReleased EventKind = "released" // the holder's session released the lock, or was closed
+	EventReleased EventKind = "released" // the holder released the lock, or closed its session
 	EventLost     EventKind = "lost"     // the hold ended in any other way; see Cause
 	EventWaiting  EventKind = "waiting"  // joined the queue behind others
 	EventLeft     EventKind = "left"     // left the queue without the lock

@@ -190,7 +190,7 @@ func (b *Batch) Expire(id SessionID, zxid, now int64) bool {
 	}
 	b.beginRequest(&Request{Session: id}, zxid, now)
 	b.expired = true
-	b.endSession(s)
+	b.endSession(s, false)
 	b.endRequest()
 	return true
 }

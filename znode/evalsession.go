@@ -4,6 +4,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 )
 
@@ -139,7 +140,7 @@ func (b *Batch) closeSession(op *Op) Code {
 		}
 	}
 	b.sessionID = id
-	b.endSession(s)
+	b.endSession(s, op.Note == forcedclose.Note)
 	return OK
 }
 
@@ -170,6 +171,7 @@ func (b *Batch) setRecord(s *batchSession, record *Session) {
 const (
 	closedTTL  time.Duration = -1 // closed by a request
 	expiredTTL time.Duration = -2 // closed by the leader, because the session was overdue
+	forcedTTL  time.Duration = -3 // closed by another client; members up to 0.6.0 treat it like closedTTL
 )
 
 // Closing reports whether the session is being closed and still has ephemerals, and whether it is
@@ -200,16 +202,21 @@ func (b *Batch) sessionIsClosing(n *batchNode) bool {
 }
 
 // endSession closes a session. If it has many ephemerals, endSession only starts or continues to close
-// it; see the field CloseLimit.
-func (b *Batch) endSession(s *batchSession) {
+// it; see the field CloseLimit. forced says that another client closes it.
+func (b *Batch) endSession(s *batchSession, forced bool) {
 	closing, expired := s.record.Closing()
 	if closing {
-		b.expired = expired
+		b.expired, forced = expired, s.record.TTL == forcedTTL
 	}
 	if !closing && b.CloseLimit > 0 && b.countEphemerals(s) >= b.CloseLimit {
 		record := *s.record
-		if record.TTL = closedTTL; b.expired {
+		switch {
+		case b.expired:
 			record.TTL = expiredTTL
+		case forced:
+			record.TTL = forcedTTL
+		default:
+			record.TTL = closedTTL
 		}
 		b.moveSession(s, record)
 		return
@@ -217,7 +224,7 @@ func (b *Batch) endSession(s *batchSession) {
 	earlier, all := b.earlierEphemerals(s)
 	for _, path := range earlier {
 		if n := b.findEarlier(s.id, path); n != nil {
-			b.endEphemeral(n)
+			b.endEphemeral(n, forced)
 		}
 	}
 	if !all {
@@ -225,7 +232,7 @@ func (b *Batch) endSession(s *batchSession) {
 	}
 	if b.Rules.On(rule.CloseSeesOwnBatch) {
 		for _, n := range s.createdNodes() {
-			b.endEphemeral(n)
+			b.endEphemeral(n, forced)
 		}
 	}
 	b.setRecord(s, nil)
@@ -234,12 +241,15 @@ func (b *Batch) endSession(s *batchSession) {
 
 // endEphemeral deletes an ephemeral of a closing session. But the znode of an expired holder stays for its
 // lock-delay, if it has one, so that no other session gets the lock.
-func (b *Batch) endEphemeral(n *batchNode) {
+func (b *Batch) endEphemeral(n *batchNode, forced bool) {
 	dir, _ := Split(n.path)
 	parent := b.find(dir)
-	if b.needsLockDelay(parent, n) {
+	switch {
+	case b.needsLockDelay(parent, n):
 		b.startLockDelay(n)
-	} else {
+	case forced:
+		b.removeNode(parent, n, forcedclose.Note)
+	default:
 		b.removeNode(parent, n, "")
 	}
 	b.lastChange().SideEffect = true

@@ -57,6 +57,7 @@ const (
 	// OpCloseSession closes a session and deletes its ephemerals. If there are many, this takes several batches, and the
 	// client gets its answer after the last one. Fields: Session.ID, where 0 means the request's session. With Path,
 	// it fails with [ErrNoNode] unless that znode has the czxid Czxid. Leaders of earlier versions do not check that.
+	// If Note is that of a forced close, the deletions have it too. Leaders up to 0.6.0 ignore it.
 	OpCloseSession
 	// OpFence raises the fence called Path to the token Czxid. It fails with [ErrStaleToken] if the
 	// fence has seen a higher one.

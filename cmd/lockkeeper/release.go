@@ -144,7 +144,7 @@ func (r *releaseOptions) release(ctx context.Context, a *app, c *restclient.Clie
 // closeReleasedSession closes the session of a client whose hold was released. A session that has ended already is no error.
 func closeReleasedSession(ctx context.Context, c *restclient.Client, session string) error {
 	path := restclient.RoutePath("sessions", session, "")
-	err := c.Do(ctx, http.MethodDelete, path, nil, nil, &struct{}{})
+	_, err := forceClose(ctx, c, session)
 	if err == nil || exit.Code(err) == exit.NotFound {
 		return nil
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -111,4 +112,34 @@ func TestReleaseWarnsOfASilentReservation(t *testing.T) {
 	wantReleaseWarning(t, proxy.URL, "has a reservation", "marked", "--timeout", "1m")
 	s.call(http.MethodPost, "/v1/locks/unmarked/acquire?ttl=1h") // as the command of 0.5.0 does
 	wantReleaseWarning(t, proxy.URL, "may be a reservation", "unmarked", "--timeout", "1m")
+}
+
+func TestHoldersReleaseFailsAfterACommandHasClosedItsSession(t *testing.T) {
+	t.Parallel()
+	s := sdktest.Start(t)
+	command := func(args ...string) error {
+		return run(t.Context(), append(args, "--timeout", "1m", "--endpoints", s.Endpoints()[0]), nil, io.Discard, io.Discard)
+	}
+	for _, closeSession := range []func(id string) error{
+		func(id string) error { return command("sessions", "close", id, "--force") },
+		func(string) error { return command("release", "orders", "--force", "--close-session") },
+	} {
+		h, err := s.Client(t).Mutex("orders").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		session := h.Session().ID().String()
+		var stock struct{ Ticket string }
+		status, answer, err := request(t.Context(), http.MethodPost, s.Endpoints()[0]+"/v1/locks/stock/enqueue?session="+session, "")
+		if err != nil || status != http.StatusOK || json.Unmarshal([]byte(answer), &stock) != nil {
+			t.Fatalf("enqueue = %d %s, %v", status, answer, err)
+		}
+		if err := closeSession(session); err != nil {
+			t.Fatal(err)
+		}
+		err = command("release", "--ticket", stock.Ticket)
+		if exit.Code(err) != exit.NotFound || !strings.Contains(err.Error(), "session closed by another client") {
+			t.Errorf("release --ticket = %v; want the loss and its reason", err)
+		}
+	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 )
 
 const exampleSession = "3f0a6c1b52e9d705"
@@ -203,14 +204,20 @@ func newSessionsClose(a *app) *cobra.Command {
 		}
 		id := sessionID(args[0])
 		warnIfAlive(ctx, a, c, id)
-		var raw json.RawMessage
-		if err := c.Do(ctx, http.MethodDelete, restclient.RoutePath("sessions", id, ""), nil, nil, &raw); err != nil {
+		raw, err := forceClose(ctx, c, id)
+		if err != nil {
 			return err
 		}
 		if cfg.json {
 			return terminal.WriteJSON(a.stdout, raw)
 		}
-		_, err := fmt.Fprintf(a.stdout, "session %s closed\n", id)
+		_, err = fmt.Fprintf(a.stdout, "session %s closed\n", id)
 		return err
 	})
+}
+
+// forceClose closes another client's session, so that its holds count as lost. It returns the member's response.
+func forceClose(ctx context.Context, c *restclient.Client, id string) (raw json.RawMessage, err error) {
+	err = c.WithHeader(forcedclose.Header, "true").Do(ctx, http.MethodDelete, restclient.RoutePath("sessions", id, ""), nil, nil, &raw)
+	return raw, err
 }

@@ -1,6 +1,6 @@
 // Buttons and dialogs for requests that change something.
 import { useLayoutEffect, useRef, useState } from './vendor/hooks.js'
-import { ApiError, get, pathOf, request, shared } from './api.js'
+import { ApiError, forceClose, get, pathOf, request, shared } from './api.js'
 import { Client } from './liveness.js'
 import { html, nameOf, Problem } from './parts.js'
 import { canChange, may, service } from './service.js'
@@ -99,7 +99,7 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
       throw error.code === 'not_held' ? changed(`no longer ${holds ? 'holds' : 'waits for'} ${name}`) : error
     }
     try { // after the release, which proves the hold
-      if (closeSession) await request('DELETE', pathOf('sessions', seen.session))
+      if (closeSession) await forceClose(seen.session)
     } catch (error) {
       if (error.code !== 'session_lost') throw final(`The hold was released, but the session ${seen.session} may still be open: ${error.message}`)
     }

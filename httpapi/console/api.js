@@ -88,6 +88,12 @@ export async function request(method, path, body, anyStatus, headers) {
 
 export const get = path => request('GET', path)
 
+/**
+ * Closes another client's session, so that its holds count as lost.
+ * @param {string} id
+ */
+export const forceClose = id => request('DELETE', pathOf('sessions', id), undefined, false, { 'Lockkeeper-Force-Close': 'true' })
+
 /** Returns the text at an absolute path, such as /metrics. */
 export async function getText(path) {
   const response = await fetch('..' + path, { signal: AbortSignal.timeout(timeout) }).catch(() => undefined)

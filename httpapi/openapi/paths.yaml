@@ -91,7 +91,10 @@ paths:
       tags: [sessions]
       summary: Close a session
       description: |
-        The session releases everything that it holds and leaves every queue.
+        The session releases everything that it holds and leaves every queue. A close by another account, or with the
+        header below, is [forced](http-api.md#sessions): the holds count as lost.
+      parameters:
+        - $ref: "#/components/parameters/ForceClose"
       responses:
         "200": {$ref: "#/components/responses/SessionClosed"}
         "400": {$ref: "#/components/responses/BadRequest"}

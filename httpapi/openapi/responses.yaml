@@ -184,6 +184,11 @@
       in: query
       description: "The lock that if_token belongs to."
       schema: {$ref: "#/components/schemas/Name"}
+    ForceClose:
+      name: Lockkeeper-Force-Close
+      in: header
+      description: "Send `true` if the session is another client's. That client's releases then get `hold_lost`."
+      schema: {type: boolean}
     IfMatch:
       name: If-Match
       in: header

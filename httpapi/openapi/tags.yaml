@@ -90,7 +90,7 @@ tags:
       Locks, elections and semaphores have these events:
 
       - `acquired`: the lock has a new holder.
-      - `released`: the holder released it, or its session was closed.
+      - `released`: the holder released it, or closed its session.
       - `lost`: `cause` is `expired`, `deleted` or `forced` (with its `reason`).
       - `waiting`: a client joined the queue behind others.
       - `left`: a client left the queue without the lock.

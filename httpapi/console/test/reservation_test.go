@@ -45,3 +45,18 @@ func TestReservationShowsItsEndAndIsNeverLate(t *testing.T) {
 	p.click("Close the session")
 	p.waitMatch("dialog", `The client may still be running\. A reservation`)
 }
+
+func TestReservationIsLostWhenTheConsoleClosesItsSession(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	ticket := c.MustRun(t, "acquire", "staging", "--ttl", "1h", "--owner", "pipeline", "--timeout", "1m")
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/lock/staging"), "status of 410")
+	p.click("pipeline")
+	p.click("Close the session")
+	p.waitMatch("dialog", "Its client loses everything")
+	p.click("Close the session")
+	p.wait("This session has ended")
+	if r := c.Run(t, "release", "--ticket", ticket, "--timeout", "1m"); !strings.Contains(r.Err, "session closed by another client") {
+		t.Errorf("release --ticket: %+v; want the loss and its reason", r)
+	}
+}

@@ -1,6 +1,6 @@
 // A session: its client, and everything that it holds or waits for.
 import { useState } from '../vendor/hooks.js'
-import { get, pathOf, request } from '../api.js'
+import { forceClose, get, pathOf } from '../api.js'
 import { count, duration, number, seconds } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Clock, Heading, html, labelsRow, Loading, LockLink, Rows, Table } from '../parts.js'
@@ -21,7 +21,7 @@ export function Session({ name: id }) {
   const ended = loaded.error?.code === 'session_lost'
   const notices = service.use().notices.filter(n => n.session === id)
   const close = async () => {
-    await request('DELETE', pathOf('sessions', id))
+    await forceClose(id)
     await loaded.reload()
     return `The session ${id} was closed. Its holds and waits have ended.`
   }

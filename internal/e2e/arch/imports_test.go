@@ -16,7 +16,7 @@ var allowedImports = map[string][]string{
 	"cmd/lockkeeper": {
 		"internal/redact", "internal/version", "server", "httpapi", "sidecar", "sdk", "notice", "internal/memberhttp", "internal/share",
 		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkimport/zkverify", "internal/smallfile",
-		"internal/damage", "internal/lifetime", "lease", cli + "atomicfile", cli + "zoocfg", cli + "manual", module,
+		"internal/damage", "internal/lifetime", "lease", cli + "atomicfile", cli + "zoocfg", cli + "manual", module, "internal/forcedclose",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
 	},
 	cli + "atomicfile": {"server"},
@@ -49,7 +49,7 @@ var allowedImports = map[string][]string{
 		"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode",
 		"barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share",
 		"internal/suggest", "internal/stall", "internal/job", "internal/behind", "internal/clock",
-		"internal/usage", "internal/job/jobindex", "internal/stored", "internal/health",
+		"internal/usage", "internal/job/jobindex", "internal/stored", "internal/health", "internal/forcedclose",
 	},
 	"httpapi/console": {},
 	"httpapi/wire":    {},
@@ -69,7 +69,7 @@ var allowedImports = map[string][]string{
 	"election":  {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock", "internal/sorted"},
 	"lock": {
 		"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lease", "lock/deadlock", "notice", "store", "znode",
-		"internal/clock", "internal/lifetime", "internal/sorted", "internal/usage", "lease/deadline",
+		"internal/clock", "internal/lifetime", "internal/sorted", "internal/usage", "lease/deadline", "internal/forcedclose",
 	},
 	"internal/stored":  {"access", "data", "internal/barrierdata", "internal/job", "internal/job/jobindex", "lease", "lock", "store", "znode"},
 	"lock/deadlock":    {"znode"},
@@ -77,7 +77,7 @@ var allowedImports = map[string][]string{
 	"internal/attempt": {"znode", "internal/rule"},
 	"barrier":          {"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lock", "lease", "store", "znode"},
 	"data":             {"access", "lock", "lease", "store", "znode"},
-	"lease":            {"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule"},
+	"lease":            {"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule", "internal/forcedclose"},
 	"store": {
 		"access", "lease/deadline", "notice", "store/record", "store/replication", "znode", "quorum", "internal/clock", "internal/rule",
 		"internal/behind", "internal/health",
@@ -89,7 +89,7 @@ var allowedImports = map[string][]string{
 	"quorum": {
 		"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/memberhttp", "internal/pemfile", "internal/health",
 	},
-	"znode":         {"internal/barrierdata", "internal/sorted", "internal/rule"}, // the rules that the simulation can disable
+	"znode":         {"internal/barrierdata", "internal/forcedclose", "internal/sorted", "internal/rule"}, // the rules that the simulation can disable
 	"access":        {"internal/redact", "znode"},
 	"access/issuer": {"access"},
 
@@ -113,6 +113,7 @@ var allowedImports = map[string][]string{
 	"internal/behind":          {},
 	"internal/damage":          {},
 	"internal/defaults":        {},
+	"internal/forcedclose":     {},
 	"internal/usage":           {"znode"},
 	"internal/version":         {},
 	"internal/idleconn":        {},
