@@ -24,7 +24,7 @@ type appMonitor struct {
 	reason       string        // why the application is or was last absent
 	logged       string        // the last reason in the log, without its digits
 	absenceCount int           // how often the application has disappeared
-	lastEnd      int           // absenceCount when the application was last known to be gone; any other absence is only a doubt
+	lastDoubt    int           // absenceCount after the last absence that does not prove the application's end
 	checked      bool          // the first check has its result
 	changed      chan struct{} // closed at the next change of present or checked
 	connections  int           // open connections to GET /app
@@ -54,11 +54,12 @@ func (m *appMonitor) absences() int {
 	return m.absenceCount
 }
 
-// hasEndedSince reports whether the application is known to have ended since absences returned that count.
+// hasEndedSince reports whether the application is known to have ended since absences returned that count. After a
+// doubt, an end proves nothing: it may be that of another process.
 func (m *appMonitor) hasEndedSince(absences int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.lastEnd > absences
+	return m.absenceCount > absences && m.lastDoubt <= absences
 }
 
 // await waits until done returns true after a change of the status. It returns false if ctx ends first.
@@ -98,6 +99,7 @@ func (m *appMonitor) setLocked(present bool, reason string) {
 	}
 	if m.present && !present {
 		m.absenceCount++
+		m.lastDoubt = m.absenceCount
 	}
 	if m.present != present || !m.checked {
 		m.present, m.checked = present, true
@@ -108,8 +110,9 @@ func (m *appMonitor) setLocked(present bool, reason string) {
 
 // setEndedLocked records that the application is known to be gone.
 func (m *appMonitor) setEndedLocked(reason string) {
+	lastDoubt := m.lastDoubt
 	m.setLocked(false, reason)
-	m.lastEnd = m.absenceCount
+	m.lastDoubt = lastDoubt
 }
 
 // logReasonLocked logs why the application is absent, if the reason has changed. A change of its numbers, such as the count

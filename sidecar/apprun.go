@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -29,6 +30,7 @@ type appRun struct {
 
 	repeating sync.Map // has the releases that repeatRelease repeats
 	unsettled unsettledAcquires
+	enqueued  atomic.Bool // the application may have got a waiter's ticket
 
 	holds       *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg          sync.WaitGroup // counts the run's requests

@@ -86,9 +86,11 @@ const (
 // A claim is a configured [Claim] with its current hold.
 type claim struct {
 	Claim
-	sidecar *sidecar
-	demoted chan struct{}            // closed when demoteAfterRestart has finished
-	held    atomic.Pointer[sdk.Hold] // set from the event Gained until the loss or the start of the release
+	sidecar    *sidecar
+	demoted    chan struct{}            // closed when the first demoteAfterRestart has finished
+	checkAgain bool                     // that call has failed
+	confirmed  atomic.Int64             // the last token for which a keepalive has given the application a safe time
+	held       atomic.Pointer[sdk.Hold] // set from the event Gained until the loss or the start of the release
 }
 
 // currentHold returns the claim's hold. It returns nil if there is none, or if the sidecar cannot prove at
@@ -134,6 +136,10 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 	s, err := run.openSession(run.ctx)
 	if err != nil {
 		return grant{}, err
+	}
+	if c.checkAgain { // the session proves that the cluster answers now
+		c.checkAgain = false
+		c.demoteAfterRestart(run.ctx)
 	}
 	options := []sdk.LockOption{sdk.WithReason(c.Reason), sdk.OnState(skipFirstHeld(c.onState))}
 	if c.CompatAll {
@@ -218,11 +224,11 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 	return true
 }
 
-// stepDown runs the on-loss hook, and then releases the grant. But if the hook fails during a drain, the application may
-// still work. Then stepDown reports a loss and returns false, and the hold expires with the session.
+// stepDown runs the on-loss hook, and then releases the grant. But during a drain, the application may still work if the hook
+// fails, or if there is none and it has a safe time. Then stepDown reports a loss and returns false, and the hold expires.
 func (c *claim) stepDown(run *appRun, g grant, successor sdk.Contender, reason string) (released bool) {
 	lost := c.newEvent(Lost, g.hold, reason)
-	demoted := c.runLossHook(lost)
+	demoted := c.runLossHook(lost) && (c.OnLoss.isSet() || c.confirmed.Load() != lost.Token)
 	switch draining := run.ctx.Err() != nil && !run.isAppGone(); {
 	case draining && !demoted:
 		run.holds.unwatched.Store(true)

@@ -213,7 +213,9 @@ func TestLeaderHandsOverToAHigherPriority(t *testing.T) {
 func TestRequestsCannotReleaseTheSidecarsClaims(t *testing.T) {
 	t.Parallel()
 	l, e, free := testName(t, "l"), testName(t, "e"), testName(t, "free")
-	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: l}, Claim{Kind: Election, Name: e, Value: "first"}))
+	r := startSidecar(t, withClaims(Claim{Kind: Lock, Name: l}, Claim{Kind: Election, Name: e, Value: "first"}), func(c *Config) {
+		c.Limits.StopTimeout = time.Second // the stop waits for the safe time of the keepalive
+	})
 	token, term := waitUntilHeld(t, r.statusURL+"/held"), waitUntilHeld(t, r.statusURL+"/leader")
 	for path, body := range map[string]string{
 		"/v1/locks/" + l + "/release":      "",

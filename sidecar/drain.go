@@ -60,13 +60,16 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	case <-appLives.Done():
 		return true, false
 	}
+	leaving, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	if run.enqueued.Load() && run.withdrawTickets(leaving, session.ID().String(), holds) {
+		run.holds.unwatched.Store(true)
+	}
 	if !run.holds.mayBeInUse(holds) && session.Err() == nil {
 		run.holds.awaitEnd(ctx, holds)
 		return true, false
 	}
 
-	leaving, cancel := context.WithTimeout(ctx, releaseTimeout)
-	defer cancel()
 	session.Orphan(leaving)
 	if !errors.Is(session.Err(), sdk.ErrReleased) {
 		return false, true // the session is lost, so its holds have ended without a release
@@ -75,6 +78,9 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 		"session", session.ID(), "within", session.TTL())
 	unexpired, cancel := context.WithTimeout(ctx, session.TTL())
 	defer cancel()
+	for _, t := range holds {
+		wg.Go(func() { run.releaseAtLimit(unexpired, t) })
+	}
 	run.holds.awaitEnd(unexpired, holds)
 	if run.holds.mayBeInUse(holds) {
 		<-unexpired.Done()

@@ -28,7 +28,7 @@ func startDoubtingSidecar(t *testing.T, ttl time.Duration, tweaks ...func(*Confi
 	t.Cleanup(health.Close)
 	return startSidecar(t, append([]func(*Config){func(c *Config) {
 		c.App.Watch, c.App.HealthURL, c.App.HealthTimeout = WatchHealth, health.URL, testTimeout
-		c.TTL, c.Limits.StartTimeout, c.Limits.StopTimeout = ttl, testTimeout, time.Millisecond
+		c.TTL, c.Limits.StartTimeout, c.Limits.StopTimeout = ttl, testTimeout, time.Second
 	}}, tweaks...)...), busy
 }
 
@@ -75,15 +75,25 @@ func TestDrainRefusesRequestsUntilTheLastRelease(t *testing.T) {
 	acquire(lock + "/acquire")
 }
 
-func TestDrainEndsWithTheReleaseOfAHoldThatWasTakenAway(t *testing.T) {
+func TestDrainEndsWithEachEndOfItsHolds(t *testing.T) {
 	t.Parallel()
 	r, busy := startDoubtingSidecar(t, time.Hour)
 	name := testName(t, "l")
 	lock := r.appURL + "/v1/locks/" + name
 	token := requestOK(t, post, lock+"/acquire", "").token()
+	requestOK(t, post, lock+"/forced/acquire", "")
+	requestOK(t, post, member+"/v1/locks/"+name+"/taken/acquire?ttl=1h", "")
+	request(t, post, lock+"/taken/enqueue", "")
+	limited := requestOK(t, post, lock+"/limited/acquire?max_hold=3s", "").token()
 	busy.Store(true)
 	waitUntilOrphaned(t, r)
 	busy.Store(false)
+	if queueLength(t, name+"/taken") != 1 {
+		t.Error("a ticket still waits in the expiring session")
+	}
+	waitUntilFree(t, name+"/limited")
+	checkProblem(t, request(t, post, fmt.Sprint(lock, "/limited/release?token=", limited), ""), http.StatusGone, "hold_lost")
+	requestOK(t, post, lock+"/forced/release?force=true", "")
 	forceRelease(t, name)
 	checkProblem(t, request(t, post, fmt.Sprint(lock, "/release?token=", token), ""), http.StatusGone, "hold_lost")
 	requestOK(t, post, lock+"/acquire", "")
@@ -110,6 +120,11 @@ func TestExitLeavesEachHoldThatTheApplicationMayUse(t *testing.T) {
 			for _, action := range []string{"/watched/acquire", "/acquire", "/watched/release"} {
 				requestOK(t, post, lock+action, "")
 			}
+		},
+		"ticket": func(t *testing.T, lock string) {
+			token := requestOK(t, post, lock+"/acquire", "").token()
+			request(t, post, lock+"/enqueue", "")
+			requestOK(t, post, fmt.Sprint(lock, "/release?token=", token), "")
 		},
 		"read": func(t *testing.T, lock string) {
 			request(t, post, lock+"/acquire?request_id=mine", "", "Accept", "nothing")
@@ -173,6 +188,18 @@ func TestClaimInDoubtIsReleasedOnlyAfterItsHookHasSucceeded(t *testing.T) {
 	}
 }
 
+func TestClaimWithoutAHookKeepsTheSafeTimeOfAKeepAlive(t *testing.T) {
+	t.Parallel()
+	name := testName(t, "l")
+	r, _ := startDoubtingSidecar(t, time.Hour, withClaims(Claim{Kind: Lock, Name: name}))
+	events, token := openStream(t, r.appURL+"/events"), waitUntilHeld(t, r.appURL+"/held")
+	requestOK(t, post, r.appURL+"/v1/locks/"+name+"/keepalive", "")
+	stopInBackground(t, r)()
+	if events.next(t, Lost, name, Released); holderToken(t, name) != token {
+		t.Error("the lock is free after the stop")
+	}
+}
+
 func TestConnectionThatTheSidecarHasClosedProvesNoEnd(t *testing.T) {
 	t.Parallel()
 	m := newAppMonitor(App{Watch: WatchConnection}, slog.New(slog.DiscardHandler))
@@ -183,5 +210,8 @@ func TestConnectionThatTheSidecarHasClosedProvesNoEnd(t *testing.T) {
 		if got, want := m.hasEndedSince(absences), bySidecar == [2]bool{}; got != want || m.absences() != absences+1 {
 			t.Errorf("closed by the sidecar: %v; known to be gone: %t; want %t, and one absence", bySidecar, got, want)
 		}
+	}
+	if m.hasEndedSince(0) {
+		t.Error("the close of a later connection has ended a doubt")
 	}
 }

@@ -39,7 +39,14 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 	var watched []*trackedHold
 	for _, r := range reports {
 		kind := run.holds.kindOfHold(p, &r)
-		if r.State != "held" || kind != Semaphore && run.sidecar.isClaimed(r.Name) { // a claim watches its own hold
+		if r.State != "held" {
+			run.enqueued.CompareAndSwap(false, r.State == "waiting")
+			continue
+		}
+		if c := run.sidecar.findClaim(r.Name); c != nil && kind != Semaphore { // a claim watches its own hold
+			if p.changesNothing() {
+				c.confirmed.Store(r.Token)
+			}
 			continue
 		}
 		var t *trackedHold

@@ -37,6 +37,8 @@ type trackedHold struct {
 	maxHold  time.Duration
 }
 
+func (t *trackedHold) key() holdKey { return holdKey{t.hold.Name(), int64(t.hold.Token())} }
+
 func (t *trackedHold) event(event, why string) Event {
 	return Event{Event: event, Kind: t.kind, Name: t.hold.Name(), Token: int64(t.hold.Token()), Why: why}
 }
@@ -46,7 +48,7 @@ func (t *trackedHold) event(event, why string) Event {
 type requestHolds struct {
 	sidecar   *sidecar
 	ledger    atomic.Pointer[ledger] // of the latest session; nil before the first
-	unwatched atomic.Bool            // the application may use a hold beyond Limits.MaxHolds, or a claim whose on-loss hook has failed
+	unwatched atomic.Bool            // the application may use a hold beyond Limits.MaxHolds; a drain adds claims and tickets
 
 	mu         sync.Mutex
 	tracked    map[holdKey]*trackedHold

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -123,7 +124,7 @@ func (l holdLimit) lower(hold *params, arrived time.Time) {
 
 // limit ends a hold after maxHold, unless it has a limit already. deliver restarts that time.
 func (h *requestHolds) limit(t *trackedHold, maxHold time.Duration) {
-	key := holdKey{t.hold.Name(), int64(t.hold.Token())}
+	key := t.key()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if t.limit != nil || h.tracked[key] != t {
@@ -134,7 +135,7 @@ func (h *requestHolds) limit(t *trackedHold, maxHold time.Duration) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if h.tracked[key] != t || t.hold.Err() != nil {
-			return // onState handles its end
+			return // onState or releaseAtLimit handles its end
 		}
 		if time.Now().Before(t.limitEnd) {
 			return // deliver has restarted the timer
@@ -146,4 +147,24 @@ func (h *requestHolds) limit(t *trackedHold, maxHold time.Duration) {
 		t.revoked = true
 		_ = t.hold.Release() // by its token, in the background; an error means that it is lost already
 	})
+}
+
+// releaseAtLimit ends a hold of an orphaned session at its max_hold, if it has one. The SDK client can no longer do that.
+func (run *appRun) releaseAtLimit(ctx context.Context, t *trackedHold) {
+	h := run.holds
+	h.mu.Lock()
+	end := t.limitEnd
+	h.mu.Unlock()
+	if end.IsZero() {
+		return
+	}
+	select {
+	case <-t.ended:
+	case <-ctx.Done():
+	case <-time.After(time.Until(end)):
+		h.mu.Lock()
+		h.overdue.add(t.key(), h.sidecar.cfg.Limits.MaxHolds)
+		h.mu.Unlock()
+		run.exchangeRelease(ctx, newTokenRelease(t.hold.Session().ID().String(), t.key(), t.hold.Permits())) // after an error, it expires
+	}
 }

@@ -92,7 +92,7 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest) {
 	s, lifetime := run.sidecar, run.ctx
 	if id := p.namedSession(); p.route.effect.givesUp() || p.isKeepAlive() && id != "" && !run.hasSession(id) {
-		lifetime = run.releasing // a drain does not concern the application's own sessions
+		lifetime = run.releasing // an application that has recovered must be able to renew its own sessions
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
@@ -152,8 +152,14 @@ func (s *sidecar) warnOfReleaseByName(p *proxyRequest) {
 }
 
 // isClaimed reports whether the sidecar itself holds or waits for a lock or an election of that name.
-func (s *sidecar) isClaimed(name string) bool {
-	return slices.ContainsFunc(s.claims, func(c *claim) bool { return c.Name == name })
+func (s *sidecar) isClaimed(name string) bool { return s.findClaim(name) != nil }
+
+// findClaim returns the claim with that name, or nil.
+func (s *sidecar) findClaim(name string) *claim {
+	if i := slices.IndexFunc(s.claims, func(c *claim) bool { return c.Name == name }); i >= 0 {
+		return s.claims[i]
+	}
+	return nil
 }
 
 // openSession returns the run's session. It waits for a member for up to --retry-timeout.

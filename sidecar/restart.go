@@ -39,35 +39,36 @@ func (s *sidecar) demoteAfterRestart(ctx context.Context) {
 	for _, c := range s.claims {
 		wg.Go(func() {
 			defer close(c.demoted)
-			if s.cfg.Listen == Off { // such sidecars of one host have the same identity
-				return
-			}
-			if err := c.demoteAfterRestart(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("cannot check whether the sidecar had this lock or leadership before its start", "name", c.Name, "err", err)
+			if s.cfg.Listen != Off { // or all sidecars of this host have the same identity
+				c.checkAgain = !c.demoteAfterRestart(ctx)
 			}
 		})
 	}
 }
 
-func (c *claim) demoteAfterRestart(ctx context.Context) error {
+// demoteAfterRestart returns false if it cannot read the holder. The sidecar must not have campaigned yet.
+func (c *claim) demoteAfterRestart(ctx context.Context) (checked bool) {
 	s := c.sidecar
-	if _, err := s.waitForClient(ctx); err != nil {
-		return err
-	}
 	var queue struct{ Holder holdReport }
-	lock := newRead(readablePath("/v1/locks/"+c.Name), "consistency=linearizable")
-	if err := s.readJSON(ctx, lock, &queue); err != nil || queue.Holder.Session == "" {
-		return err
-	}
 	var session sessionRecord
-	if err := s.readJSON(ctx, newSessionRead(queue.Holder.Session), &session); err != nil || !session.isOf(s.identity) {
-		return err
+	if _, err := s.waitForClient(ctx); err != nil {
+		return false
+	}
+	err := s.readJSON(ctx, newRead(readablePath("/v1/locks/"+c.Name), "consistency=linearizable"), &queue)
+	if queue.Holder.Session != "" {
+		err = s.readJSON(ctx, newSessionRead(queue.Holder.Session), &session)
+	}
+	if err != nil && ctx.Err() == nil {
+		s.log.Warn("cannot check whether the sidecar had this lock or leadership before its start", "name", c.Name, "err", err)
+	}
+	if !session.isOf(s.identity) {
+		return err == nil
 	}
 	lost := Event{Event: Lost, Kind: c.Kind, Name: c.Name, Token: queue.Holder.Token, Why: "the sidecar has restarted", Time: time.Now().UTC()}
 	process := session.Labels[processLabel]
 	s.notifier.deliver(lost, process != "" && s.monitor.isWatching(ctx, process))
 	c.runLossHook(lost)
-	return nil
+	return true
 }
 
 // readJSON decodes the response to a read. It leaves value as it is if the object is missing, or hidden from the account.

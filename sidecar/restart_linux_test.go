@@ -4,16 +4,19 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -111,6 +114,30 @@ func TestFailedReadOfTheHolderDoesNotBlockTheCampaign(t *testing.T) {
 	})
 	r := startSidecar(t, failing, withClaims(Claim{Kind: Election, Name: name}), func(c *Config) { c.Limits.RetryTimeout = time.Second })
 	waitUntilHeld(t, r.statusURL+"/leader")
+}
+
+func TestRestartedSidecarDemotesAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	name, listen := testName(t, "l"), fmt.Sprint("127.0.0.1:", freeport.Ports(t, 1)[0])
+	before := must(sdk.Dial(t.Context(), []string{member}, sdk.WithProgram(identityAt(listen))))
+	defer before.Close(t.Context())
+	must(before.Mutex(name).Lock(t.Context()))
+	var failed atomic.Bool
+	outage := behind(t, name, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if failed.Load() {
+			member.ServeHTTP(w, r)
+		} else {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})
+	log := slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		failed.CompareAndSwap(false, strings.HasPrefix(a.Value.String(), "cannot check"))
+		return a
+	}})
+	r := startSidecar(t, outage, withClaims(Claim{Kind: Lock, Name: name}), func(c *Config) {
+		c.Listen, c.App.Watch, c.Limits.RetryTimeout, c.Logger = listen, WatchConnection, 3*time.Second, slog.New(log)
+	})
+	openStream(t, r.appURL+"/app").next(t, Lost, name)
 }
 
 func TestStopSignalsALeaderWithoutAHook(t *testing.T) {

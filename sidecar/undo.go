@@ -180,12 +180,13 @@ func (run *appRun) release(p *proxyRequest) forwardResult {
 // exchangeRelease is exchange for a request that ends holds, and records their end.
 func (run *appRun) exchangeRelease(ctx context.Context, p *proxyRequest) forwardResult {
 	result := run.sidecar.exchange(ctx, p)
-	switch {
-	case result.succeeded():
+	if result.succeeded() {
 		run.holds.noteRelease(p, result.resp.reports())
-	case result.err == nil && result.resp.status == http.StatusGone && run.ctx.Err() != nil:
-		lost := result.resp.reports()[0] // during a drain, the stream reports no losses
-		run.holds.untrack(holdKey{lost.Name, lost.Token}, "its release has found it lost")
+	}
+	isLoss := result.succeeded() && p.isForced() || result.err == nil && result.resp.status == http.StatusGone
+	if isLoss && run.ctx.Err() != nil { // during a drain, the stream reports no losses
+		lost := result.resp.reports()[0]
+		run.holds.untrack(holdKey{lost.Name, lost.Token}, "the hold was taken away")
 	}
 	return result
 }
