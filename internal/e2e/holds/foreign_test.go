@@ -53,6 +53,7 @@ var foreignEndActions = []action{
 	{"DELETE /v1/tickets/{ticket}", queues, 3, about(seen(queues), useTicket)},
 	{"GET /v1/tickets/{ticket}", queues, 2, about(seen(queues), useTicket)},
 	{"DELETE /v1/sessions/{id}", allRecipes, 1, about(seen(allRecipes), closeSessionOverREST)},
+	{"close a session by force", allRecipes, 1, about(seen(allRecipes), closeSessionByForce)},
 	{"ZooKeeper delete", allRecipes, 3, about(seen(allRecipes), deleteZnode)},
 }
 
@@ -324,6 +325,25 @@ func useTicket(s *sequence, e entry) {
 func closeSessionOverREST(s *sequence, e entry) {
 	s.disturbAll()
 	s.sendOnly(e, nil)
+}
+
+// closeSessionByForce closes a session as an operator does, so its holds count as lost. The member may be down.
+func closeSessionByForce(s *sequence, e entry) {
+	s.disturbAll()
+	url := oneOf(s, s.cluster.Endpoints()...) + "/v1/sessions/" + e.Session
+	s.launch(e.String(), nil, time.Hour, func(ctx context.Context) error {
+		request, err := http.NewRequestWithContext(ctx, http.MethodDelete, url, nil)
+		if err != nil {
+			return err
+		}
+		request.Header.Set("Lockkeeper-Force-Close", "true")
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return err
+		}
+		s.trace.add("        the forced close of %s returns %d", e.Session, response.StatusCode)
+		return response.Body.Close()
+	})
 }
 
 func (s *sequence) disturbAll() {
