@@ -79,8 +79,8 @@ func TestSessionForgetsTheNamesOfAGrantThatItCannotReturn(t *testing.T) {
 				if r.Kind != wire.AcquireAll {
 					return true
 				}
-				holder := wire.Contender{Token: int64(y.Token())}
-				answer := &wire.Frame{Kind: wire.OK, ID: r.ID, State: wire.Held, Names: []string{"x", "y"}, Contenders: []wire.Contender{holder, holder}}
+				holders := []wire.Contender{{Token: int64(y.Token())}, {Token: int64(y.Token())}}
+				answer := &wire.Frame{Kind: wire.OK, ID: r.ID, State: wire.Held, Names: []string{"x", "y"}, Contenders: holders}
 				grant = func() { s.sendLocked(answer) }
 				return false
 			}

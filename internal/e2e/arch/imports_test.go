@@ -77,7 +77,9 @@ var allowedImports = map[string][]string{
 	"internal/attempt": {"znode", "internal/rule"},
 	"barrier":          {"internal/barrierdata", "access", "internal/acquire", "internal/attempt", "lock", "lease", "store", "znode"},
 	"data":             {"access", "lock", "lease", "store", "znode"},
-	"lease":            {"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule", "internal/forcedclose"},
+	"lease": {
+		"access", "lease/deadline", "store", "store/record", "znode", "internal/clock", "internal/rule", "internal/forcedclose",
+	},
 	"store": {
 		"access", "lease/deadline", "notice", "store/record", "store/replication", "znode", "quorum", "internal/clock", "internal/rule",
 		"internal/behind", "internal/health",
@@ -89,7 +91,10 @@ var allowedImports = map[string][]string{
 	"quorum": {
 		"quorum/founding", "internal/clock", "internal/damage", "internal/logqueue", "internal/memberhttp", "internal/pemfile", "internal/health",
 	},
-	"znode":         {"internal/barrierdata", "internal/forcedclose", "internal/sorted", "internal/rule"}, // the rules that the simulation can disable
+	"znode": {
+		"internal/barrierdata", "internal/forcedclose", "internal/sorted",
+		"internal/rule", // the rules that the simulation can disable
+	},
 	"access":        {"internal/redact", "znode"},
 	"access/issuer": {"access"},
 

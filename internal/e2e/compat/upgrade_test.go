@@ -58,10 +58,10 @@ func testRollingUpgrade(t *testing.T, r *buildtest.Version) {
 var (
 	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth}
 	firstAndLast   = []string{buildtest.First, buildtest.Last}
-	newestFormat   = []string{buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth}
-	withJobs       = []string{buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth} // these have the command once
-	withClients    = []string{buildtest.Fourth, buildtest.Fifth, buildtest.Sixth}                  // these have clients for Python, TypeScript and Java
-	earlierFormats = []string{buildtest.First, buildtest.Second}                                   // these cannot read the newest storage format
+	newestFormat   = allReleases[2:]
+	withJobs       = allReleases[2:] // these have the command once
+	withClients    = allReleases[3:] // these have clients for Python, TypeScript and Java
+	earlierFormats = allReleases[:2] // these cannot read the newest storage format
 )
 
 // forReleases runs a test with each of the released versions, in parallel.
