@@ -72,7 +72,8 @@ var releases = []release{
 	{"0.2.0", buildtest.Second},
 	{"0.3.0", buildtest.Third},
 	{"0.4.0", buildtest.Fourth},
-	{"0.5.0", buildtest.Fifth}, {"0.6.0", buildtest.Sixth},
+	{"0.5.0", buildtest.Fifth},
+	{"0.6.0", buildtest.Sixth},
 }
 
 // A fault is one fault of one member.
