@@ -54,22 +54,24 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 		exit()
 	})()
 
-	holds := run.holds.revoke(context.Cause(run.ctx).Error())
+	why := context.Cause(run.ctx).Error()
+	holds := run.holds.revoke(why)
+	if run.enqueued.Load() {
+		run.withdrawTickets(ctx, session)
+		holds = append(holds, run.holds.revoke(why)...)
+	}
 	select {
 	case <-run.claimsEnded: // hooks have their own timeouts
 	case <-appLives.Done():
 		return true, false
-	}
-	leaving, cancel := context.WithTimeout(ctx, releaseTimeout)
-	defer cancel()
-	if run.enqueued.Load() && run.withdrawTickets(leaving, session.ID().String(), holds) {
-		run.holds.unwatched.Store(true)
 	}
 	if !run.holds.mayBeInUse(holds) && session.Err() == nil {
 		run.holds.awaitEnd(ctx, holds)
 		return true, false
 	}
 
+	leaving, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
 	session.Orphan(leaving)
 	if !errors.Is(session.Err(), sdk.ErrReleased) {
 		return false, true // the session is lost, so its holds have ended without a release

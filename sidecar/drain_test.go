@@ -84,6 +84,10 @@ func TestDrainEndsWithEachEndOfItsHolds(t *testing.T) {
 	requestOK(t, post, lock+"/forced/acquire", "")
 	requestOK(t, post, member+"/v1/locks/"+name+"/taken/acquire?ttl=1h", "")
 	request(t, post, lock+"/taken/enqueue", "")
+	first := requestOK(t, post, lock+"/granted/acquire", "").string("ticket")
+	granted := request(t, post, lock+"/granted/enqueue", "").string("ticket")
+	requestOK(t, del, r.appURL+"/v1/tickets/"+first, "")
+	events := openStream(t, r.appURL+"/events")
 	limited := requestOK(t, post, lock+"/limited/acquire?max_hold=3s", "").token()
 	busy.Store(true)
 	waitUntilOrphaned(t, r)
@@ -91,6 +95,8 @@ func TestDrainEndsWithEachEndOfItsHolds(t *testing.T) {
 	if queueLength(t, name+"/taken") != 1 {
 		t.Error("a ticket still waits in the expiring session")
 	}
+	events.next(t, Lost, name+"/granted")
+	requestOK(t, del, r.appURL+"/v1/tickets/"+granted, "")
 	waitUntilFree(t, name+"/limited")
 	checkProblem(t, request(t, post, fmt.Sprint(lock, "/limited/release?token=", limited), ""), http.StatusGone, "hold_lost")
 	requestOK(t, post, lock+"/forced/release?force=true", "")
@@ -169,8 +175,11 @@ func TestClaimInDoubtIsReleasedOnlyAfterItsHookHasSucceeded(t *testing.T) {
 	}
 	eventually(t, "the sidecar waits", func() bool { return queueLength(t, waits) == 2 })
 	events := openStream(t, r.appURL+"/events")
+	requestOK(t, post, member+"/v1/locks/"+waits+"/ticket/acquire?ttl=1h", "")
+	request(t, post, r.appURL+"/v1/locks/"+waits+"/ticket/enqueue", "")
 	busy.Store(true)
 	<-running
+	eventually(t, "the ticket leaves during the hook", func() bool { return queueLength(t, waits+"/ticket") == 1 })
 	events.next(t, Lost, fails, Released)
 	waitUntilFree(t, plain)
 	if got := request(t, get, r.appURL+"/held?lock="+slow, ""); got.status != http.StatusServiceUnavailable || holderToken(t, slow) == 0 {

@@ -21,10 +21,10 @@ type safeFields struct {
 
 // safeTimes returns the safe time by each field, for a request that was sent at a time.
 func (f safeFields) safeTimes(sent time.Time) map[string]time.Time {
-	const perMS = 999 * time.Microsecond // the manual's allowance for clock drift
+	const unit = 999 * time.Microsecond // the manual's allowance for clock drift
 	return map[string]time.Time{
-		"deadline_after_ms": sent.Add(time.Duration(f.DeadlineAfterMS) * perMS),
-		"ttl_ms":            sent.Add(time.Duration(f.TTLMS) * perMS),
+		"deadline_after_ms": sent.Add(time.Duration(f.DeadlineAfterMS) * unit),
+		"ttl_ms":            sent.Add(time.Duration(f.TTLMS) * unit),
 		"deadline":          f.Deadline,
 	}
 }
