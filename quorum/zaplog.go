@@ -231,6 +231,7 @@ func (c *zapCore) writeMismatch(e zapcore.Entry, fields []zapcore.Field) error {
 		return nil
 	}
 	r := slog.NewRecord(e.Time, slog.LevelError, "a member of another cluster uses an address of this cluster; stop it, or correct --initial-cluster", e.Caller.PC)
+	r.AddAttrs(slog.String("after-a-restore", "restore all members with the same file, --initial-cluster, --wait and --restored-before"))
 	for _, f := range fields {
 		switch f.Key {
 		case "local-member-cluster-id":

@@ -2,13 +2,11 @@ package server
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	enc "encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/damage"
@@ -97,28 +95,4 @@ func countLocks(t *znode.Tree) int {
 	l := lock.New(lock.Config{})
 	l.Rebuilt(t, 0)
 	return l.Len()
-}
-
-// RestoreSnapshot creates the data directory of the member that cfg describes from a snapshot. [Run] then
-// starts the member. restoresSince is how often the cluster was restored after the snapshot was taken. If
-// ctx ends, RestoreSnapshot returns early and removes what it has created.
-func RestoreSnapshot(ctx context.Context, cfg Config, file string, restoresSince int) (SnapshotInfo, error) {
-	if err := cfg.Validate(); err != nil {
-		return SnapshotInfo{}, err
-	}
-	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	info, s, err := summarize(ctx, file)
-	if err != nil {
-		return info, err
-	}
-	// Raise the revision and the epoch by one step for each earlier restore, and by one for this restore.
-	from := quorum.RestoreOptions{Snapshot: file, Bumps: int64(restoresSince) + 1}
-	if from.Ops, info.RestoredEpoch, err = s.RestoreOps(from.Bumps); err != nil {
-		return info, err
-	}
-	to := cfg.quorumConfig()
-	to.Logger = cfg.Logger
-	info.DataDir = cfg.DataDir
-	info.RestoredRevision, err = quorum.Restore(ctx, to, from)
-	return info, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/record"
@@ -68,6 +69,27 @@ func (s *SnapshotSummary) RestoreOps(times int64) (ops []quorum.Op, epoch uint64
 		ops = append(ops, quorum.Op{Key: record.RegistrationKey(member), Delete: true})
 	}
 	return ops, epoch, nil
+}
+
+// ExpireSessions changes the result of RestoreOps, so that the sessions with at most that TTL have expired. No client can
+// continue them, and the first leader releases their locks, or starts their lock-delays.
+func (s *SnapshotSummary) ExpireSessions(ops []quorum.Op, ttl time.Duration) []quorum.Op {
+	var expired []quorum.Op
+	replaced := map[string]bool{}
+	for session := range s.Tree.AllSessions() {
+		if closing, _ := session.Closing(); !closing && session.TTL <= ttl {
+			op := quorum.Op{Key: record.SessionKey(session.ID), Value: record.AppendSession(nil, session.AsExpired())}
+			expired, replaced[op.Key] = append(expired, op), true
+		}
+	}
+	return append(slices.DeleteFunc(ops, func(op quorum.Op) bool { return replaced[op.Key] }), expired...)
+}
+
+// IsImport reports whether an import from ZooKeeper has written the snapshot: it has an epoch, but neither from a leader nor
+// from a restore.
+func (s *SnapshotSummary) IsImport() bool {
+	at := s.replica.Position()
+	return at.EpochRev != 0 && at.Epoch.Member == 0 && s.Revision < quorum.RevisionBump
 }
 
 func (s *SnapshotSummary) hasImportedSession() (found bool) {

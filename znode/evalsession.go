@@ -178,6 +178,13 @@ const (
 // closed because it has expired.
 func (s *Session) Closing() (closing, expired bool) { return s.TTL < 0, s.TTL == expiredTTL }
 
+// AsExpired returns a copy of the record that is closing, because the session has expired.
+func (s *Session) AsExpired() *Session {
+	expired := *s
+	expired.TTL = expiredTTL
+	return &expired
+}
+
 // sessionRecord returns a session's record, even if the session is closing.
 func (t *Tree) sessionRecord(id SessionID) (*Session, bool) {
 	entry := t.sessionEntries[id]

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
@@ -85,58 +83,9 @@ func newSnapshotVerify(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return printSnapshot(a.stdout, &info, asJSON)
+			return printSnapshot(a.stdout, &info, "", asJSON)
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	return cmd
-}
-
-// restoreFlags are the settings of serve that restore uses or checks. Its help shows only these.
-var restoreFlags = []string{
-	"config", "name", "data-dir", "client-listen", "peer-listen", "advertise-client", "advertise-peer", "initial-cluster",
-	"insecure-client-listen", "tls-dir", "tls-cert-file", "tls-key-file", "tls-ca-file",
-}
-
-func newSnapshotRestore(a *app) *cobra.Command {
-	cfg, before, asJSON := newServeConfig(), 0, false
-	cmd := &cobra.Command{
-		Use:   "restore FILE",
-		Short: "Create a data directory for a new cluster from a snapshot",
-		Long: "Restore creates the data directory of one member of a new cluster. It accepts the settings of 'lockkeeper\n" +
-			"serve' as flags, variables and file. Start the member with the same settings. For several members, run\n" +
-			"restore once for each, with the same FILE and --initial-cluster.\n\n" +
-			"Make sure that no member of the old cluster runs any more. Then stop all holders, or wait for their longest\n" +
-			"TTL, before you start the new cluster: it grants a lock that was acquired after the snapshot again at once.\n\n" +
-			"The new cluster has the snapshot's locks and sessions; sessions whose clients do not return expire.\n" +
-			"Its epoch is 1,024 higher and its revision more than 10^12 higher, so that new tokens are greater than all\n" +
-			"old ones, unless the old cluster's epoch has grown by more than 1,000 since the snapshot. In that case, as\n" +
-			"after any restore since the snapshot, also give --restored-before.\n\n" + stdinHelp,
-		Example: "  lockkeeper snapshot restore locks.snapshot --data-dir /var/lib/lockkeeper",
-		Args:    oneArg("name the file", "locks.snapshot"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := cfg.load(cmd.Flags(), a.environ); err != nil {
-				return &exit.UsageError{Err: err}
-			}
-			switch {
-			case before < 0 || before > 1000:
-				return &exit.UsageError{Err: errors.New("--restored-before: must be from 0 to 1000")}
-			case cfg.Join != "":
-				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; restore one member, then let the others join it with empty data directories")}
-			}
-			cfg.Logger = a.newLogger(cfg.log)
-			info, err := readSnapshot(cmd, args[0], func(file string) (server.SnapshotInfo, error) {
-				return server.RestoreSnapshot(cmd.Context(), cfg.Config, file, before)
-			})
-			if err != nil {
-				return err
-			}
-			return printSnapshot(a.stdout, &info, asJSON)
-		},
-	}
-	cfg.bind(cmd.Flags())
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = !slices.Contains(restoreFlags, f.Name) })
-	cmd.Flags().IntVar(&before, "restored-before", 0, "`number`: the epoch's growth since the snapshot, divided by 1,000; at least the restores since then (default: 0)")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
 }
@@ -172,8 +121,8 @@ func readSnapshot(cmd *cobra.Command, file string, read func(file string) (serve
 	return info, err
 }
 
-// printSnapshot prints the contents of a snapshot and, after a restore, the new data directory.
-func printSnapshot(w io.Writer, info *server.SnapshotInfo, asJSON bool) error {
+// printSnapshot prints the contents of a snapshot and, after a restore, the new data directory and the warning.
+func printSnapshot(w io.Writer, info *server.SnapshotInfo, warning string, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(w, info)
 	}
@@ -191,7 +140,7 @@ func printSnapshot(w io.Writer, info *server.SnapshotInfo, asJSON bool) error {
 		fmt.Fprintf(table, "restored to:\t%s\n", info.DataDir)
 		fmt.Fprintf(table, "new epoch:\t%d\n", info.RestoredEpoch)
 		fmt.Fprintf(table, "new revision:\t%d\n", info.RestoredRevision)
-		fmt.Fprintln(table, "warning:\tlocks acquired after the snapshot are free. If there are any, stop their holders or wait for their TTL before you start")
+		fmt.Fprintf(table, "warning:\t%s\n", warning)
 	}
 	return table.Flush()
 }

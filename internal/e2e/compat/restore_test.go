@@ -68,8 +68,11 @@ func restoreWithBoth(t *testing.T, r *buildtest.Version, snapshot string) *clust
 	founders := fmt.Sprintf("old=http://%s,now=http://%s", old.Peer, now.Peer)
 	for m, binary := range map[*clustertest.Member]string{old: r.Binary, now: clustertest.Binary(t)} {
 		m.SetBinary(binary)
-		result := c.RunBinary(t, binary, "snapshot", "restore", snapshot,
-			"--name", m.Name, "--data-dir", m.DataDir, "--peer-listen", m.Peer, "--initial-cluster", founders)
+		args := []string{"snapshot", "restore", snapshot, "--name", m.Name, "--data-dir", m.DataDir}
+		if m == now && filepath.Base(snapshot) != "imported" {
+			args = append(args, "--wait=0")
+		}
+		result := c.RunBinary(t, binary, append(args, "--peer-listen", m.Peer, "--initial-cluster", founders)...)
 		if result.Code != 0 {
 			t.Fatalf("restore the member %q: %s%s", m.Name, result.Out, result.Err)
 		}

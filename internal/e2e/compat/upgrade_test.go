@@ -107,7 +107,8 @@ func testReleasedDataOpens(t *testing.T, r *buildtest.Version) {
 	stored.checkUsable(t, c)
 
 	restored := clustertest.NewMember(t, "restored", longSessions...)
-	c.MustRun(t, "snapshot", "restore", snapshot, "--name", restored.Name, "--data-dir", restored.DataDir, "--peer-listen", restored.Peer)
+	c.MustRun(t, "snapshot", "restore", snapshot, "--wait=0",
+		"--name", restored.Name, "--data-dir", restored.DataDir, "--peer-listen", restored.Peer)
 	restored.Restart(t)
 	c = clustertest.NewCluster(restored)
 	c.WaitReady(t, restored)
@@ -165,7 +166,8 @@ func testReturnToTheRelease(t *testing.T, r *buildtest.Version) {
 	}
 
 	restored := clustertest.NewMember(t, "restored", longSessions...)
-	c.MustRun(t, "snapshot", "restore", snapshot, "--name", restored.Name, "--data-dir", restored.DataDir, "--peer-listen", restored.Peer)
+	c.MustRun(t, "snapshot", "restore", snapshot, "--wait=0",
+		"--name", restored.Name, "--data-dir", restored.DataDir, "--peer-listen", restored.Peer)
 	restored.SetBinary(r.Binary)
 	restored.Restart(t)
 	c = clustertest.NewCluster(restored)

@@ -52,7 +52,7 @@ func TestImportedSessionKeepsItsLock(t *testing.T) {
 	m, dir := c.Members[0], t.TempDir()
 	imported, backup := filepath.Join(dir, "imported"), filepath.Join(dir, "backup")
 	c.MustRun(t, "import", "zookeeper", zooKeeperFiles, "--out", imported)
-	c.Restore(t, imported)
+	c.Restore(t, imported, "--wait=1h") // an import neither waits nor ends sessions
 
 	if _, err := zktest.Dial(m.ZooKeeper, time.Minute, session, importedZxid+1); !errors.Is(err, zktest.ErrClosed) {
 		t.Errorf("a client that has seen a later zxid gets %v; want a closed connection", err)
@@ -73,7 +73,7 @@ func TestImportedSessionKeepsItsLock(t *testing.T) {
 	m.Kill(t)
 
 	c = clustertest.NewCluster(clustertest.NewMember(t, "r1"))
-	c.Restore(t, backup)
+	c.Restore(t, backup, "--wait=0")
 	holder := resume(c.Members[0], seen)
 	if r := c.Run(t, "lock", "lock", "--try", "--", "true"); r.Code != 112 {
 		t.Errorf("another client's acquire = %+v; want the lock to be held", r)

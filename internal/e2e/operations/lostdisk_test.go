@@ -73,7 +73,7 @@ func TestDisksLostAfterRestore(t *testing.T) {
 		founders = append(founders, m.Name+"=http://"+m.Peer)
 	}
 	for _, m := range c.Members {
-		c.MustRun(t, "snapshot", "restore", file, "--name", m.Name, "--data-dir", m.DataDir,
+		c.MustRun(t, "snapshot", "restore", file, "--wait=0", "--name", m.Name, "--data-dir", m.DataDir,
 			"--peer-listen", m.Peer, "--initial-cluster", strings.Join(founders, ","))
 		m.Restart(t)
 	}

@@ -8,8 +8,11 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
 )
 
 func TestMain(m *testing.M) {
-	clustertest.Main(m)
+	if !drivertest.RunGo() {
+		clustertest.Main(m)
+	}
 }

@@ -91,7 +91,7 @@ func TestSnapshotRestoresAnotherCluster(t *testing.T) {
 	}
 	createServiceDirectory(t, members[0].DataDir)
 	for _, m := range members {
-		out := c.MustRun(t, "snapshot", "restore", file, "--name", m.Name, "--data-dir", m.DataDir,
+		out := c.MustRun(t, "snapshot", "restore", file, "--wait=0", "--name", m.Name, "--data-dir", m.DataDir,
 			"--peer-listen", m.Peer, "--initial-cluster", strings.Join(founders, ","))
 		if !strings.Contains(out, "restored to:") || !strings.Contains(out, "stop their holders") {
 			t.Errorf("snapshot restore prints %s; want the line restored to, and the warning about holders", out)

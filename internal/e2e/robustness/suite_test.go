@@ -160,7 +160,7 @@ func (s *suite) restore(t *testing.T, from release) {
 		founders = append(founders, m.Name+"=http://"+m.Peer)
 	}
 	for _, m := range s.cluster.Members {
-		s.cluster.MustRun(t, "snapshot", "restore", s.snapshot, "--name", m.Name, "--data-dir", m.DataDir,
+		s.cluster.MustRun(t, "snapshot", "restore", s.snapshot, "--wait=0", "--name", m.Name, "--data-dir", m.DataDir,
 			"--client-listen", m.Client, "--peer-listen", m.Peer, "--initial-cluster", strings.Join(founders, ","), "--insecure-client-listen")
 		if m.SetBinary(s.binary(m)); from != (release{}) {
 			m.SetBinary(buildtest.ReleaseAt(t, from.commit).Binary)

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/server"
+)
+
+// restoreFlags are the settings of serve that restore uses or checks. Its help shows only these.
+var restoreFlags = []string{
+	"config", "name", "data-dir", "client-listen", "peer-listen", "advertise-client", "advertise-peer", "initial-cluster",
+	"insecure-client-listen", "tls-dir", "tls-cert-file", "tls-key-file", "tls-ca-file",
+}
+
+func newSnapshotRestore(a *app) *cobra.Command {
+	cfg, before, asJSON := newServeConfig(), 0, false
+	var wait *time.Duration // nil: the default
+	cmd := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Create a data directory for a new cluster from a snapshot",
+		Long: "Restore creates the data directory of one member of a new cluster. It accepts the settings of 'lockkeeper\n" +
+			"serve' as flags, variables and file. Start the member with the same settings. For several members, run\n" +
+			"restore once for each, with the same FILE, --initial-cluster and --wait.\n\n" +
+			"First stop all members of the old cluster. The new one does not know the locks that were acquired after the\n" +
+			"snapshot. So restore waits for --wait and a second, until their holders have stopped, and ends the sessions\n" +
+			"with at most that TTL. Stop holders with a longer TTL or a lock-delay yourself, or raise --wait.\n" +
+			"With --wait 0, all sessions and locks continue: use it only if no lock has changed since the snapshot.\n" +
+			"An import from ZooKeeper never waits.\n\n" +
+			"The epoch is 1,024 higher and the revision more than 10^12 higher, so that new tokens are greater than all\n" +
+			"old ones, unless the old cluster's epoch has grown by more than 1,000 since the snapshot. In that case, as\n" +
+			"after any restore since the snapshot, also give --restored-before.\n\n" + stdinHelp,
+		Example: "  lockkeeper snapshot restore locks.snapshot --data-dir /var/lib/lockkeeper",
+		Args:    oneArg("name the file", "locks.snapshot"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if _, err := cfg.load(cmd.Flags(), a.environ); err != nil {
+				return &exit.UsageError{Err: err}
+			}
+			switch {
+			case before < 0 || before > 1000:
+				return &exit.UsageError{Err: errors.New("--restored-before: must be from 0 to 1000")}
+			case cfg.Join != "":
+				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; restore one member, then let the others join it with empty data directories")}
+			}
+			cfg.Logger = a.newLogger(cfg.log)
+			report := waitReport{out: a.stderr, onTerminal: terminal.IsTerminal(a.stderr)}
+			info, err := readSnapshot(cmd, args[0], func(file string) (server.SnapshotInfo, error) {
+				return server.RestoreSnapshotAfter(cmd.Context(), cfg.Config, file, before, wait, report.show)
+			})
+			report.end()
+			if errors.Is(err, server.ErrRestoreWait) {
+				return &exit.UsageError{Err: fmt.Errorf("--wait: %w", err)}
+			}
+			if err != nil {
+				return err
+			}
+			return printSnapshot(a.stdout, &info, report.warning(), asJSON)
+		},
+	}
+	cfg.bind(cmd.Flags())
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = !slices.Contains(restoreFlags, f.Name) })
+	cmd.Flags().IntVar(&before, "restored-before", 0, "`number`: the epoch's growth since the snapshot, divided by 1,000; at least the restores since then (default: 0)")
+	const waitHelp = "`duration`: the longest TTL of the old cluster's holders (default: 1m, or the snapshot's longest ZooKeeper timeout)"
+	cmd.Flags().Func("wait", waitHelp, func(text string) error {
+		d, err := settings.ParseDuration(text)
+		if err != nil || d < 0 {
+			return errors.New("give a duration such as 2m, or 0")
+		}
+		wait = &d
+		return nil
+	})
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return cmd
+}
+
+// A waitReport explains the wait of a restore, and shows the remaining time on a terminal.
+type waitReport struct {
+	out        io.Writer
+	onTerminal bool
+	ttl        time.Duration // 0: the restore has not waited
+}
+
+func (r *waitReport) show(w server.RestoreWait) {
+	left := w.Left.Round(time.Second)
+	if r.ttl == 0 {
+		r.ttl = w.TTL
+		fmt.Fprintf(r.out, "waiting %v, until the old cluster's holders with a TTL of up to %v have stopped\n", left, w.TTL)
+		if w.LongestTTL > w.TTL {
+			fmt.Fprintf(r.out, "the snapshot has TTLs of up to %v: stop these clients, or restore all members with --wait %[1]v\n", w.LongestTTL)
+		}
+	}
+	if r.onTerminal {
+		fmt.Fprintf(r.out, "\r%-20s", fmt.Sprint(left, " left"))
+	}
+}
+
+// end ends the line with the remaining time.
+func (r *waitReport) end() {
+	if r.onTerminal && r.ttl != 0 {
+		fmt.Fprintln(r.out)
+	}
+}
+
+// warning names the holders that the restore has not waited for.
+func (r *waitReport) warning() string {
+	const free = "locks acquired after the snapshot are free. "
+	if r.ttl == 0 {
+		return free + "If there are any, stop their holders before you start"
+	}
+	return fmt.Sprintf(free+"If any has a lock-delay or a TTL above %v, stop its holder or wait that long before you start", r.ttl)
+}
