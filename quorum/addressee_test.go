@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -159,4 +160,31 @@ func TestOnlyTheListeningMemberIsFitIfTwoAdvertiseItsAddress(t *testing.T) {
 		}
 		return fit != ""
 	})
+}
+
+// The connection breaks between the ping and the request, and the member's name then leads to another address.
+func TestResponseFromAnotherAddressIsRejected(t *testing.T) {
+	t.Parallel()
+	cfg := quorumtest.Configs(t, 1)[0]
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	for next, want := range map[string]error{cfg.PeerURL: nil, other.URL: quorum.ErrOtherMember} {
+		var dials atomic.Int32
+		via := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			if dials.Add(1) > 1 {
+				address = strings.TrimPrefix(next, "http://")
+			}
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}}
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, cfg.PeerURL+"/version", nil)
+		resp, err := quorum.LinkTo(m, cfg.PeerURL, via).RoundTrip(req)
+		if err == nil {
+			resp.Body.Close()
+		}
+		if !errors.Is(err, want) {
+			t.Errorf("a request that %s has answered = %v; want %v", next, err, want)
+		}
+	}
 }

@@ -62,3 +62,8 @@ func StartWithLateTakeOver(ctx context.Context, cfg Config, meanwhile func()) (*
 	m.takeOverLinks()
 	return m, nil
 }
+
+// LinkTo returns a link from m to its own peer listener.
+func LinkTo(m *Member, peerURL string, via http.RoundTripper) http.RoundTripper {
+	return peerLink{from: m, to: &MemberInfo{ID: m.ID(), PeerURLs: []string{peerURL}}, via: via}
+}

@@ -110,7 +110,8 @@ func TestReplaceAMember(t *testing.T) {
 	}
 
 	// Removing the leader transfers leadership first.
-	if err := m.TransferLeadershipTo(ctx, m.ID()); err != nil {
+	lead := func(ctx context.Context) error { return m.TransferLeadershipTo(ctx, m.ID()) }
+	if err := whenAllAnswer(t, quorum.ErrCannotLead, lead); err != nil {
 		t.Fatal(err)
 	}
 	if err := removeWhenAllAnswer(t, leader, m.ID()); err != nil {
