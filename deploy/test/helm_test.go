@@ -105,6 +105,17 @@ func TestChartRendersTheRestoreComponent(t *testing.T) {
 	}
 }
 
+func TestChartPassesTheWaitOfARestore(t *testing.T) {
+	t.Parallel()
+	for _, wait := range []string{"0", "2m"} {
+		m := renderValues(t, "restore: {enabled: true, wait: "+wait+"}")
+		member := getObject[*appsv1.StatefulSet](t, m, "StatefulSet/lockkeeper").Spec.Template.Spec.Containers[0]
+		if got := flagValue(t, member.Args, "--wait"); got != wait {
+			t.Errorf("--wait is %q; want %q", got, wait)
+		}
+	}
+}
+
 // A public issuer must not get the token of the members' service account.
 func TestChartSendsNoTokenToAPublicIssuer(t *testing.T) {
 	t.Parallel()

@@ -100,6 +100,9 @@ spec:
             - restore
             - "-"
             - --restored-before={{ int .Values.restore.restoredBefore }}
+            {{- with get .Values.restore "wait" | toString }}
+            - {{ print "--wait=" . | quote }}
+            {{- end }}
             {{- else }}
             - serve
             {{- end }}
