@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -177,6 +178,21 @@ func TestRestoreIntoNewVolume(t *testing.T) {
 	}
 	if _, err := os.Stat(lost); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestRestoreRefusesASnapshotThatIsReplacedDuringItsWait(t *testing.T) {
+	t.Parallel()
+	m, cfg := quorumtest.StartOne(t), quorumtest.Config(t, "restored")
+	file := saveSnapshot(t, m)
+	put(t, m, "later", "1")
+	cfg.DataDir = filepath.Join(t.TempDir(), "data")
+	from := quorum.RestoreOptions{Snapshot: file, Wait: func() error { return os.Rename(saveSnapshot(t, m), file) }}
+	if _, err := quorum.Restore(t.Context(), cfg, from); err == nil || !strings.Contains(err.Error(), "was replaced") {
+		t.Errorf("Restore = %v; want an error about the file", err)
+	}
+	if _, err := os.Stat(cfg.DataDir); err == nil {
+		t.Error("the data directory exists")
 	}
 }
 

@@ -63,13 +63,16 @@ func newSnapshotRestore(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if wait != nil && *wait != report.ttl {
+				fmt.Fprintln(a.stderr, "--wait has no effect: the file is an import from ZooKeeper, whose sessions continue")
+			}
 			return printSnapshot(a.stdout, &info, report.warning(), asJSON)
 		},
 	}
 	cfg.bind(cmd.Flags())
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = !slices.Contains(restoreFlags, f.Name) })
 	cmd.Flags().IntVar(&before, "restored-before", 0, "`number`: the epoch's growth since the snapshot, divided by 1,000; at least the restores since then (default: 0)")
-	const waitHelp = "`duration`: the longest TTL of the old cluster's holders (default: 1m, or the snapshot's longest ZooKeeper timeout)"
+	const waitHelp = "`duration`: the longest TTL of the old cluster's holders (default: 1m, or a longer ZooKeeper timeout in FILE)"
 	cmd.Flags().Func("wait", waitHelp, func(text string) error {
 		d, err := settings.ParseDuration(text)
 		if err != nil || d < 0 {
