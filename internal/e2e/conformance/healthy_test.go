@@ -5,6 +5,7 @@ package conformance
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -113,7 +114,7 @@ func (s *scene) startSidecar(flags ...string) *scene {
 	s.t.Helper()
 	address := fmt.Sprint("127.0.0.1:", freeport.Ports(s.t, 1)[0])
 	commandLine := []string{"sh", "-c", `exec "$@" >/dev/null`, "sh", clustertest.Binary(s.t), "sidecar", "--listen", address}
-	commandLine = append(commandLine, "--app-always", "--log-level", "warn", "--ttl", longTTL.String())
+	commandLine = append(commandLine, "--app-pid", fmt.Sprint(os.Getpid()), "--log-level", "warn", "--ttl", longTTL.String())
 	s.launchHealthy(client{name: "sidecar", command: append(commandLine, flags...)})
 	rest := clustertest.NewClient(clustertest.ClientOptions{Endpoints: []string{"http://" + address}})
 	s.t.Cleanup(rest.Close)
