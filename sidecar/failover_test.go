@@ -158,6 +158,7 @@ func TestSlowMemberGetsNoHarmfulOrNeedlessCopy(t *testing.T) {
 				clock.Sleep(r.Context(), quickAnswerTimeout+2*checkInterval)
 				member.ServeHTTP(w, r)
 			}, func(c *Config) { c.Limits.RetryTimeout = tt.retryTimeout })
+			eventually(t, "the session is open", func() bool { return request(t, post, app+"/v1/sessions", "").status == http.StatusOK })
 			path, query := "/v1/"+tt.route+"/"+testName(t, "l")+"/", ""
 			if tt.held {
 				requestOK(t, http.MethodPost, member+path+"acquire?ttl=10m", "")

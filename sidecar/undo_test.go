@@ -51,7 +51,8 @@ func TestFailedRequestIsUndone(t *testing.T) {
 				default:
 					member.ServeHTTP(response, r)
 					w.WriteHeader(response.Code)
-					if undos == 2 {
+					_, _ = response.Body.WriteTo(w)
+					if len(undone) == 0 && r.Context().Err() == nil { // else the sidecar has given up this slow copy
 						undone <- response.Code
 					}
 				}
