@@ -1,4 +1,4 @@
-"""The commands "connect", "lock" and "release" of the conformance drivers, for kazoo with its default timeout."""
+"""The commands "connect", "lock" and "release" of the conformance drivers, for kazoo."""
 
 import json
 import sys
@@ -6,7 +6,7 @@ import sys
 from kazoo.client import KazooClient, KazooState
 
 
-def emit(event):
+def emit(event: str) -> None:
     print(json.dumps({"event": event}), flush=True)
 
 
