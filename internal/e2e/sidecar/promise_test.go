@@ -16,23 +16,23 @@ const (
 	endless     = 5 * time.Minute  // longer than a test waits
 )
 
-// A fate describes how a name passes on to its successor.
-type fate struct {
+// An ending describes how a name passes on to its successor.
+type ending struct {
 	passes  bool     // false: the pod keeps the name, and gets no report of a loss
 	expires bool     // the successor starts after the application's last safe time
 	after   []string // the events that come before the successor; signalled only if the detector knows the process
 }
 
-func stays() fate                         { return fate{} }
-func releasedAfter(events ...string) fate { return fate{passes: true, after: events} }
-func expiresAfter(events ...string) fate  { return fate{passes: true, expires: true, after: events} }
+func stays() ending                         { return ending{} }
+func releasedAfter(events ...string) ending { return ending{passes: true, after: events} }
+func expiresAfter(events ...string) ending  { return ending{passes: true, expires: true, after: events} }
 
 // A promise is an incident in a pod, and its outcome with some detectors.
 type promise struct {
 	incident       string
 	detectors      []detector
 	steps          []step
-	lock, election fate // of the request's hold, and of the configured election
+	lock, election ending // of the request's hold, and of the configured election
 
 	doubts      bool // health checks and heartbeats fail within seconds; false: they outlast the incident
 	hookFails   bool
@@ -161,20 +161,20 @@ func (p promise) check(t *testing.T, subject *pod, d detector) {
 	for _, take := range p.steps {
 		take(subject)
 	}
-	fates := map[string]fate{subject.Lock: p.lock, subject.election: p.election}
-	for name, f := range fates {
+	endings := map[string]ending{subject.Lock: p.lock, subject.election: p.election}
+	for name, f := range endings {
 		if f.passes {
 			subject.Journal.await(t, succeeded, name)
 		} else {
 			clustertest.Sleep(t, time.Until(expiry))
 		}
 	}
-	for name, f := range fates {
+	for name, f := range endings {
 		f.check(t, subject.Journal.read(t), name, d)
 	}
 }
 
-func (f fate) check(t *testing.T, h history, name string, d detector) {
+func (f ending) check(t *testing.T, h history, name string, d detector) {
 	if !f.passes {
 		for _, event := range []string{succeeded, lost, signalled, demoted} {
 			if h.has(event, name) {
