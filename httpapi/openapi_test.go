@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -24,7 +25,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
-// loadSpec parses the OpenAPI description.
+// loadSpec parses the OpenAPI description, and makes its responses strict.
 var loadSpec = sync.OnceValues(func() (*openapi3.T, error) {
 	text := func(body io.Reader, _ http.Header, _ *openapi3.SchemaRef, _ openapi3filter.EncodingFn) (any, error) {
 		b, err := io.ReadAll(body)
@@ -35,8 +36,65 @@ var loadSpec = sync.OnceValues(func() (*openapi3.T, error) {
 	if err != nil {
 		return nil, err
 	}
-	return doc, nil
+	return doc, tightenResponses(doc)
 })
+
+// tightenResponses adds the rules that would hinder a generated client: a response has only the described fields, and
+// matches its x-constraints.
+func tightenResponses(doc *openapi3.T) error {
+	for _, schema := range doc.Components.Schemas {
+		forbidUnknownFields(schema.Value)
+	}
+	for name, response := range doc.Components.Responses {
+		for _, media := range response.Value.Content {
+			forbidUnknownFields(media.Schema.Value)
+			constraints, ok := media.Extensions["x-constraints"]
+			if !ok {
+				continue
+			}
+			var extra openapi3.Schema
+			text, err := json.Marshal(constraints)
+			if err := errors.Join(err, json.Unmarshal(text, &extra)); err != nil {
+				return fmt.Errorf("read x-constraints of %s: %w", name, err)
+			}
+			media.Schema = openapi3.NewAllOfSchema(media.Schema.Value, &extra).NewRef()
+		}
+	}
+	return nil
+}
+
+func forbidUnknownFields(s *openapi3.Schema) {
+	for object := range objectsIn(s) {
+		if object.AdditionalProperties.Has == nil {
+			object.WithoutAdditionalProperties()
+		}
+	}
+}
+
+// objectsIn returns the schemas with fields, among s and its parts.
+func objectsIn(s *openapi3.Schema) map[*openapi3.Schema]bool {
+	if s.Items != nil {
+		return objectsIn(s.Items.Value)
+	}
+	found := map[*openapi3.Schema]bool{}
+	for _, property := range s.Properties {
+		found[s] = true
+		maps.Copy(found, objectsIn(property.Value))
+	}
+	return found
+}
+
+func TestResponsesAreCheckedStrictly(t *testing.T) {
+	route, _ := findOperation(t, http.MethodPost, "/v1/locks/a/acquire")
+	schema := route.Operation.Responses.Status(http.StatusLocked).Value.Content.Get("application/problem+json").Schema.Value
+	for field, valid := range map[string]bool{"detail": true, "code": false, "undescribed": false} {
+		problem := map[string]any{"type": problemURN + "lock_held", "title": "", "status": 423.0, "code": "lock_held", "detail": ""}
+		problem[field] = "internal"
+		if err := schema.VisitJSON(problem, openapi3.EnableJSONSchema2020()); (err == nil) != valid {
+			t.Errorf("%v with status 423: error %v; want valid = %v", problem, err, valid)
+		}
+	}
+}
 
 func TestSpecIsValid(t *testing.T) {
 	doc, err := loadSpec()
@@ -172,7 +230,7 @@ func checkResponse(t testing.TB, req *http.Request, body string, status int, hea
 	}
 	in := &openapi3filter.RequestValidationInput{
 		Request: again, PathParams: params, Route: route,
-		Options: &openapi3filter.Options{IncludeResponseStatus: true},
+		Options: &openapi3filter.Options{IncludeResponseStatus: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
 	}
 	switch status {
 	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusRequestTimeout:

@@ -158,7 +158,7 @@
                 grace: {$ref: "#/components/schemas/Duration", description: "How long the earlier secrets stay valid. The default is 24h."}
                 expires: {$ref: "#/components/schemas/Duration", description: "How long the new secret is valid. The default is for ever."}
       responses:
-        "200": {$ref: "#/components/responses/NewSecret"}
+        "200": {$ref: "#/components/responses/CreatedSecret"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}

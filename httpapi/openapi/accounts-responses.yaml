@@ -9,7 +9,7 @@
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
         Set-Cookie: {description: Removes the login., schema: {type: string}}
-      content: {application/json: {schema: {type: object, required: [state, revision], additionalProperties: false, properties: {state: {enum: [logged_out]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
+      content: {application/json: {schema: {type: object, required: [state, revision], properties: {state: {type: string, enum: [logged_out]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     Client:
       description: The client.
       headers:
@@ -20,38 +20,38 @@
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Account"}}}
-    NewSecret:
+    CreatedSecret:
       description: The new secret.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/NewSecret"}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/CreatedSecret"}}}
     Accounts:
       description: The accounts.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {type: object, required: [accounts, revision], additionalProperties: false, properties: {accounts: {type: array, items: {$ref: "#/components/schemas/Account"}}, revision: {$ref: "#/components/schemas/Revision"}}}}}
+      content: {application/json: {schema: {type: object, required: [accounts, revision], properties: {accounts: {type: array, items: {$ref: "#/components/schemas/Account"}}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     AccountRemoved:
       description: The account is removed.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {type: object, required: [account, state, revision], additionalProperties: false, properties: {account: {type: string}, state: {enum: [removed]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
+      content: {application/json: {schema: {type: object, required: [account, state, revision], properties: {account: {type: string}, state: {type: string, enum: [removed]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     Unauthenticated:
       description: The client has not proven its account.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [unauthenticated]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [unauthenticated]}}}}}
     NoAccount:
       description: There is no such account.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [no_account, unknown_route]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_account, unknown_route]}}}}}
     AccountChanged:
       description: The condition in If-Match or If-None-Match does not hold.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [bad_version]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [bad_version]}}}}}
     OldMembers:
       description: Not all members support this operation.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [old_members]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [old_members]}}}}}

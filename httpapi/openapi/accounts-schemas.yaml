@@ -1,17 +1,17 @@
     Role:
+      type: string
       enum: [none, viewer, user, operator, admin]
     Secret:
       type: object
       required: [id, created]
-      additionalProperties: false
       properties:
         id: {type: string, description: Tells the secrets of an account apart.}
         created: {$ref: "#/components/schemas/Time"}
         expires: {$ref: "#/components/schemas/Time"}
     AccountFields:
       type: object
-      required: [role]
       additionalProperties: false
+      required: [role]
       properties:
         role: {$ref: "#/components/schemas/Role"}
         names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. `*` stands for all."}
@@ -23,7 +23,6 @@
     Account:
       type: object
       required: [account, role]
-      additionalProperties: false
       properties:
         account: {type: string, description: Name of the account.}
         secrets: {type: array, items: {$ref: "#/components/schemas/Secret"}}
@@ -32,14 +31,13 @@
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
         claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
         required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
-        version: {type: integer, description: "Grows with each change. The header ETag has it, too."}
+        version: {type: integer, format: int64, description: "Grows with each change. The header ETag has it, too."}
         warning: {type: string, description: The account may admit more clients than intended.}
         secret: {type: string, description: Only after new_secret.}
         note: {type: string}
-    NewSecret:
+    CreatedSecret:
       type: object
       required: [secret, account, role]
-      additionalProperties: false
       properties:
         secret: {type: string, description: The text to send after "Authorization:" and "Bearer".}
         account: {type: string, description: Name of the account.}
@@ -49,25 +47,23 @@
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
         claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
         required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
-        version: {type: integer, description: "Grows with each change. The header ETag has it, too."}
+        version: {type: integer, format: int64, description: "Grows with each change. The header ETag has it, too."}
         warning: {type: string, description: The account may admit more clients than intended.}
         note: {type: string}
     Client:
       type: object
       required: [accounts, proof, role]
-      additionalProperties: false
       properties:
         accounts:
           type: array
           items:
             type: object
             required: [account, role]
-            additionalProperties: false
             properties:
               account: {type: string}
               role: {$ref: "#/components/schemas/Role"}
               names: {type: array, items: {type: string}}
-        proof: {enum: [none, secret, certificate, jwt, socket], description: How the client has proven its accounts.}
+        proof: {type: string, enum: [none, secret, certificate, jwt, socket], description: How the client has proven its accounts.}
         role: {$ref: "#/components/schemas/Role", description: The highest role for any name.}
         open: {type: boolean, description: "The listener requires no account, and serves every client."}
         names: {type: array, items: {type: string}, description: Names that the role of a client without an account applies to.}

@@ -37,9 +37,9 @@
       description: The raw data.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-        Lockkeeper-Version: {description: Number of changes since the creation., schema: {type: integer, minimum: 0}}
-        Lockkeeper-Czxid: {description: zxid of the creation., schema: {type: integer, minimum: 0}}
-        Lockkeeper-Mzxid: {description: zxid of the last change., schema: {type: integer, minimum: 0}}
+        Lockkeeper-Version: {description: Number of changes since the creation., schema: {type: integer, format: int64, minimum: 0}}
+        Lockkeeper-Czxid: {description: zxid of the creation., schema: {type: integer, format: int64, minimum: 0}}
+        Lockkeeper-Mzxid: {description: zxid of the last change., schema: {type: integer, format: int64, minimum: 0}}
         Lockkeeper-Created: {schema: {type: string, format: date-time}}
         Lockkeeper-Modified: {schema: {type: string, format: date-time}}
       content: {application/octet-stream: {schema: {type: string, format: binary}}}
@@ -47,24 +47,24 @@
       description: The wait ended before the barrier opened.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [barrier_closed]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [barrier_closed]}}}}}
     BarrierConflict:
       description: The request does not match the state of the barrier.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [not_a_barrier, barrier_count, session_moved, request_ended]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_a_barrier, barrier_count, session_moved, request_ended]}}}}}
     NoValue:
       description: The znode does not exist.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [no_value]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_value]}}}}}
     ValueConflict:
       description: "The token does not hold the lock, or the path cannot store data."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [not_holder, not_a_value]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_holder, not_a_value]}}}}}
     BadVersion:
       description: The data has another version.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [bad_version]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [bad_version]}}}}}

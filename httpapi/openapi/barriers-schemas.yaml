@@ -3,10 +3,9 @@
     Barrier:
       type: object
       required: [name, state, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        state: {enum: [open, closed]}
+        state: {type: string, enum: [open, closed]}
         owner: {type: string, description: The owner given when the barrier was closed.}
         since: {$ref: "#/components/schemas/Time"}
         repeated: {type: boolean, description: The barrier already had this state.}
@@ -14,42 +13,39 @@
     DoubleBarrier:
       type: object
       required: [name, state, total, participants, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        state: {enum: [open, closed]}
-        count: {type: integer, minimum: 1, description: "Number of participants that open it. Absent if unknown."}
-        total: {type: integer, minimum: 0, description: Number of participants.}
+        state: {type: string, enum: [open, closed]}
+        count: {type: integer, format: int64, minimum: 1, description: "Number of participants that open it. Absent if unknown."}
+        total: {type: integer, format: int64, minimum: 0, description: Number of participants.}
         participants:
           type: array
           items:
             type: object
             required: [id]
-            additionalProperties: false
             properties:
               id: {type: string}
               session: {$ref: "#/components/schemas/SessionID"}
-              count: {type: integer, minimum: 1}
+              count: {type: integer, format: int64, minimum: 1}
               owner: {type: string}
-              protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
-              door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
+              protocol: {type: string, enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+              door: {type: string, enum: [rest, stream, zookeeper], description: The same as `protocol`.}
               since: {$ref: "#/components/schemas/Time"}
         revision: {$ref: "#/components/schemas/Revision"}
     Place:
       description: A participant of a double barrier.
       type: object
       required: [name, id, state, participants, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         id: {type: string, description: "Id of the participant. Leave requires it."}
-        state: {enum: [entered, left]}
+        state: {type: string, enum: [entered, left]}
         token: {$ref: "#/components/schemas/Token", description: "Identifies the participant in this round. Send it with leave."}
         session: {$ref: "#/components/schemas/SessionID"}
-        count: {type: integer, minimum: 1}
-        participants: {type: integer, minimum: 0, description: Current number of participants.}
+        count: {type: integer, format: int64, minimum: 1}
+        participants: {type: integer, format: int64, minimum: 0, description: Current number of participants.}
         ttl: {$ref: "#/components/schemas/Duration"}
-        ttl_ms: {type: integer, description: The ttl in milliseconds.}
+        ttl_ms: {type: integer, format: int64, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
         deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
@@ -59,20 +55,18 @@
     Written:
       type: object
       required: [name, version, czxid, mzxid, created, modified, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        version: {type: integer, minimum: 0}
-        czxid: {type: integer, minimum: 1}
-        mzxid: {type: integer, minimum: 1}
+        version: {type: integer, format: int64, minimum: 0}
+        czxid: {type: integer, format: int64, minimum: 1}
+        mzxid: {type: integer, format: int64, minimum: 1}
         created: {$ref: "#/components/schemas/Time"}
         modified: {$ref: "#/components/schemas/Time"}
         revision: {$ref: "#/components/schemas/Revision"}
     Deleted:
       type: object
       required: [name, state, revision]
-      additionalProperties: false
       properties:
         name: {type: string}
-        state: {const: deleted}
+        state: {type: string, enum: [deleted]}
         revision: {$ref: "#/components/schemas/Revision"}

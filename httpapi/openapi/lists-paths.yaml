@@ -9,7 +9,7 @@
         The list is sorted by name, and has only names that the client may read.
       parameters:
         - {name: name, in: query, description: Only this name. Not with `prefix`., schema: {$ref: "#/components/schemas/Name"}}
-        - {name: include, in: query, description: "Also list scheduled jobs, with the kind `job`.", schema: {enum: [jobs]}}
+        - {name: include, in: query, description: "Also list scheduled jobs, with the kind `job`.", schema: {type: string, enum: [jobs]}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"

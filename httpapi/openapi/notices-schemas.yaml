@@ -1,7 +1,6 @@
     Notice:
       type: object
       required: [kind, member, since, text, fix]
-      additionalProperties: false
       properties:
         kind:
           type: string
@@ -20,8 +19,7 @@
     Notices:
       type: object
       required: [notices, revision]
-      additionalProperties: false
       properties:
         notices: {type: array, items: {$ref: "#/components/schemas/Notice"}, description: "Active notices come first, the most serious at the top."}
-        omitted: {type: integer, minimum: 1, description: Number of further notices. Each member reports at most 32.}
+        omitted: {type: integer, format: int64, minimum: 1, description: Number of further notices. Each member reports at most 32.}
         revision: {$ref: "#/components/schemas/Revision"}

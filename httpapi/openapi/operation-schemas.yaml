@@ -1,7 +1,6 @@
     Member:
       type: object
       required: [name, id, leader, learner, online]
-      additionalProperties: false
       properties:
         name: {type: string, description: Empty until the member has started once.}
         id: {type: string}
@@ -13,28 +12,25 @@
     Membership:
       type: object
       required: [voters, quorum, members, revision]
-      additionalProperties: false
       properties:
         member: {type: string, description: "Id of the member that was added, promoted, removed or made the leader."}
-        voters: {type: integer, minimum: 0}
-        quorum: {type: integer, minimum: 0, description: Number of voters that must be running.}
+        voters: {type: integer, format: int64, minimum: 0}
+        quorum: {type: integer, format: int64, minimum: 0, description: Number of voters that must be running.}
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         revision: {$ref: "#/components/schemas/Revision"}
     Defragmented:
       type: object
       required: [member, leader, bytes_before, bytes_after, took, revision]
-      additionalProperties: false
       properties:
         member: {type: string}
         leader: {type: boolean, description: "The member is the leader, so the whole cluster was blocked."}
-        bytes_before: {type: integer, minimum: 0}
-        bytes_after: {type: integer, minimum: 0}
+        bytes_before: {type: integer, format: int64, minimum: 0}
+        bytes_after: {type: integer, format: int64, minimum: 0}
         took: {$ref: "#/components/schemas/Duration"}
         revision: {$ref: "#/components/schemas/Revision"}
     Diagnosis:
       type: object
       required: [member, member_id, version, time, heartbeat, election, fsync_median, fsync_worst, free_disk, min_free_disk, database_bytes, database_in_use, data_bytes, max_database_bytes, unprotected_listeners, lag, peers, revision]
-      additionalProperties: false
       properties:
         member: {type: string}
         member_id: {type: string}
@@ -45,23 +41,22 @@
         election: {$ref: "#/components/schemas/Duration"}
         fsync_median: {$ref: "#/components/schemas/Duration"}
         fsync_worst: {$ref: "#/components/schemas/Duration"}
-        free_disk: {type: integer, minimum: -1, description: "In bytes. -1 means unknown."}
-        min_free_disk: {type: integer, minimum: 0}
-        database_bytes: {type: integer, minimum: 0, description: Size of the file.}
-        database_in_use: {type: integer, minimum: 0}
-        data_bytes: {type: integer, description: "Size of the znodes, sessions and fences, without their history."}
-        max_database_bytes: {type: integer, minimum: 0, description: Limit for data_bytes.}
+        free_disk: {type: integer, format: int64, minimum: -1, description: "In bytes. -1 means unknown."}
+        min_free_disk: {type: integer, format: int64, minimum: 0}
+        database_bytes: {type: integer, format: int64, minimum: 0, description: Size of the file.}
+        database_in_use: {type: integer, format: int64, minimum: 0}
+        data_bytes: {type: integer, format: int64, description: "Size of the znodes, sessions and fences, without their history."}
+        max_database_bytes: {type: integer, format: int64, minimum: 0, description: Limit for data_bytes.}
         unprotected_listeners:
           type: array
           description: Listeners for clients that other machines can reach, and that serve every client with every right.
           items: {type: string, enum: [http, zookeeper]}
-        lag: {type: integer, minimum: 0, description: Number of known revisions that are not applied yet.}
+        lag: {type: integer, format: int64, minimum: 0, description: Number of known revisions that are not applied yet.}
         peers:
           type: array
           items:
             type: object
             required: [name, id, learner, answers]
-            additionalProperties: false
             properties:
               name: {type: string}
               id: {type: string}

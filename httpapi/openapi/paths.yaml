@@ -7,7 +7,7 @@ info:
     Named exclusive locks with fencing tokens, semaphores, leader elections and barriers. Sessions
     keep locks alive. Fences reject stale tokens. A stream reports the events of locks.
 
-    A lock's name is its znode path without the leading slash. Slashes in a name are not encoded:
+    A lock's name is its znode path without the leading slash. Slashes in a name need no encoding:
     {name} in the paths below stands for one or more path segments. If the last segment is an action
     of the collection, it is not part of the name. To read a name that ends like an action, add a
     slash: GET /v1/locks/a/acquire/ returns the lock "a/acquire".
@@ -22,6 +22,10 @@ info:
     HEAD works wherever GET does. /healthz and /readyz also answer OPTIONS like GET.
 
     Errors are RFC 9457 problems. The meaning of a code never changes. x-errors explains each code.
+
+    Later versions can add fields to a response. x-constraints is a second schema that the response also
+    matches, such as the codes of an error status. It is separate so that code generators make one type
+    for all problems, one for holds and one for sessions.
 
     Links in the descriptions lead to pages of the manual, in the directory docs.
 servers:

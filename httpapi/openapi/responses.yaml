@@ -19,8 +19,8 @@
     Consistency:
       name: consistency
       in: query
-      description: "`linearizable` returns every write that was answered before the read."
-      schema: {enum: [local, linearizable], default: local}
+      description: "`linearizable` returns every write that was answered before the read. The default is `local`."
+      schema: {type: string, enum: [local, linearizable]}
     MinRevision:
       name: min_revision
       in: query
@@ -29,8 +29,8 @@
     Limit:
       name: limit
       in: query
-      description: "Maximum number of entries. The member lowers it to its --page-limit, by default 1000."
-      schema: {type: integer, minimum: 1, default: 100}
+      description: "Maximum number of entries, by default 100. The member lowers it to its --page-limit, by default 1000."
+      schema: {type: integer, format: int64, minimum: 1}
     Prefix:
       name: prefix
       in: query
@@ -115,7 +115,7 @@
     QueryReentrant:
       name: reentrant
       in: query
-      schema: {type: boolean, default: false}
+      schema: {type: boolean}
     QueryDeadlock:
       name: deadlock
       in: query
@@ -431,19 +431,19 @@
     RetryAfter:
       description: Seconds to wait before repeating the request.
       required: true
-      schema: {type: integer, minimum: 1}
+      schema: {type: integer, format: int64, minimum: 1}
 
   responses:
     SessionAlive:
       description: The session is alive.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/SessionAlive"}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Session"}, x-constraints: {required: [deadline, revision]}}}
     Session:
       description: The session.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/SessionRead"}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Session"}, x-constraints: {required: [revision]}}}
     Sessions:
       description: A page of sessions.
       headers:
@@ -468,12 +468,12 @@
       description: The caller holds the lock.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/Held"}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Hold"}, x-constraints: {properties: {state: {enum: [held]}}}}}
     Waiting202:
       description: The caller waits in the queue.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/Waiting"}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Hold"}, x-constraints: {properties: {state: {enum: [waiting]}}}}}
     Released:
       description: "The lock is released, or the session has left the queue."
       headers:
@@ -548,7 +548,7 @@
       description: No candidate with this token is waiting.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [no_candidate]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_candidate]}}}}}
     Fences:
       description: A page of fences.
       headers:
@@ -579,7 +579,7 @@
       description: The process is alive.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {type: object, required: [status, revision], additionalProperties: false, properties: {status: {const: alive}, revision: {$ref: "#/components/schemas/Revision"}}}}}
+      content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string, enum: [alive]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     Events:
       description: The stream.
       headers:
@@ -622,82 +622,82 @@
       description: "The request is invalid. field names the invalid input, and fix says how to correct it."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [bad_request]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [bad_request]}}}}}
     Forbidden:
       description: This client is not allowed to do this.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [cross_origin, not_permitted]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [cross_origin, not_permitted]}}}}}
     NoTicket:
       description: The ticket no longer has a place in the queue.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [no_ticket]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_ticket]}}}}}
     WrongMethod:
       description: The last segment is an action that requires another method.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
         Allow: {schema: {type: string}, description: Methods of the action.}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [method_not_allowed]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [method_not_allowed]}}}}}
     BodyTimeout:
       description: The body did not arrive in time.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [body_timeout]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [body_timeout]}}}}}
     Conflict:
       description: The state of the lock or session does not allow the request.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [not_held, session_moved, not_a_lock, too_many_entries, request_ended, no_limit, limit_differs, too_many_permits, deadlock]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_held, session_moved, not_a_lock, too_many_entries, request_ended, no_limit, limit_differs, too_many_permits, deadlock]}}}}}
     Gone:
       description: The session or the hold has ended. cause has the reason.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [session_lost, hold_lost]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [session_lost, hold_lost]}}}}}
     StaleToken:
       description: The fence has seen a higher token.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [stale_token]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [stale_token]}}}}}
     TooLarge:
       description: The request is too large.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [body_too_large]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [body_too_large]}}}}}
     UnsupportedMediaType:
       description: The body must be JSON.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [unsupported_media_type]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [unsupported_media_type]}}}}}
     UpgradeRequired:
       description: This path requires a WebSocket connection.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [upgrade_required]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [upgrade_required]}}}}}
     Held:
       description: "The lock is held or too few permits are free, and the wait has ended."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [lock_held, no_permits]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [lock_held, no_permits]}}}}}
     TooMany:
       description: A limit is reached.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [too_many_requests, too_many_waits, too_many_waiters, too_many_sessions, too_many_streams, too_many_participants]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [too_many_requests, too_many_waits, too_many_waiters, too_many_sessions, too_many_streams, too_many_participants]}}}}}
     Internal:
       description: Internal error.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [internal]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [internal]}}}}}
     Unavailable:
       description: "The member cannot serve the request now. With the code uncertain, the request may have been done. With the other codes, it was not."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [uncertain, unavailable, shutting_down, too_many_connections]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [uncertain, unavailable, shutting_down, too_many_connections]}}}}}
     Full:
       description: There is too little storage for the request. Releases still work.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [storage_full, quota_exceeded]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [storage_full, quota_exceeded]}}}}}

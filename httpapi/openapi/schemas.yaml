@@ -1,10 +1,14 @@
+security: [{}, {account: []}]
 components:
+  securitySchemes:
+    account: {type: http, scheme: bearer, description: "An account's secret, or a JWT. A member without accounts needs neither."}
   schemas:
-    Revision: {type: integer, minimum: 0, maximum: 9007199254740991, description: Revision of the quorum's log.}
-    Token: {type: integer, minimum: 1, maximum: 9007199254740991, description: A fencing token. It increases with every grant.}
+    Revision: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: Revision of the quorum's log.}
+    Token: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: A fencing token. It increases with every grant.}
     SessionID: {type: string, pattern: "^[0-9a-f]{16}$"}
     Generation:
       type: integer
+      format: int64
       minimum: 1
       maximum: 9007199254740991
       description: >-
@@ -14,9 +18,8 @@ components:
     Wait:
       type: string
       pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$|^forever$"
-      default: "0"
       description: >-
-        How long the request waits. `"0"` tries once, and `"forever"` waits for the member's `--max-wait`.
+        How long the request waits. The default `"0"` tries once, and `"forever"` waits for the member's `--max-wait`.
     Name: {type: string, minLength: 1, maxLength: 1024, description: "A znode path without the leading slash."}
     RequestID:
       type: string
@@ -39,7 +42,7 @@ components:
     Mode: {type: string, enum: ["", read, write], description: "`read` shares the lock with other readers. `write` is exclusive, and can be downgraded to read. The default is exclusive, too."}
     LockDelay: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Lock-delay: how long nobody can get the lock after its holder's session has expired. After a reader, other readers still can. The default is none."}
     Names: {type: array, items: {$ref: "#/components/schemas/Name"}, minItems: 1, maxItems: 100, uniqueItems: true}
-    Count: {type: integer, minimum: 1, description: Number of releases that a reentrant hold needs.}
+    Count: {type: integer, format: int64, minimum: 1, description: Number of releases that a reentrant hold needs.}
     DeadlockMode:
       type: string
       enum: ["", refuse, report]
@@ -49,7 +52,7 @@ components:
     Expected: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Expected wait, estimated from the lock's recent holds. Absent if there are none, during a lock-delay, and once the holder has exceeded the usual time."}
     ElectionCompat: {type: string, enum: ["", all, latch], description: "With `all`, the request creates the aliases for kazoo clients at once. `latch` is compatible with Curator's LeaderLatch instead of its LeaderSelector."}
     Value: {type: string, description: Value that the leader publishes.}
-    Priority: {type: integer, minimum: 0, maximum: 1000000, default: 0, description: A leader with a lower priority is asked to hand over.}
+    Priority: {type: integer, minimum: 0, maximum: 1000000, description: A leader with a lower priority is asked to hand over. The default is 0.}
     Warning: {type: string, description: "The requested ttl is outside the limits. A new session gets the nearest allowed one."}
     Strings: {type: object, additionalProperties: {type: string}}
     Time: {type: string, format: date-time}
@@ -66,16 +69,16 @@ components:
     Session:
       type: object
       required: [session, ttl]
-      additionalProperties: false
       properties:
         session: {$ref: "#/components/schemas/SessionID"}
         ttl: {$ref: "#/components/schemas/Duration"}
-        ttl_ms: {type: integer, description: The ttl in milliseconds.}
+        ttl_ms: {type: integer, format: int64, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         labels: {$ref: "#/components/schemas/Strings"}
         one_shot: {type: boolean, description: "The session was opened for one hold, or one place in a double barrier, and is closed with it."}
         account: {type: string, description: Account of the client that opened the session.}
         protocol:
+          type: string
           enum: [rest, stream, zookeeper]
           description: >-
             Protocol of the client that opened the session. Only `GET` returns it, like `address`, `client` and the
@@ -91,6 +94,7 @@ components:
             The first 200 bytes of the `User-Agent`, or of a stream's `client`. ZooKeeper clients send none.
         keepalive_age_ms:
           type: integer
+          format: int64
           minimum: 0
           description: >-
             Time since the leader received the last keepalive. Opening the session, and each change in it, count as one.
@@ -101,36 +105,28 @@ components:
             has received none since it took over.
         silent_ms:
           type: integer
+          format: int64
           minimum: 0
           description: >-
             Time since the leader took over, if it has received no keepalive since. The last keepalive is older than
             that.
-        expires_in_ms: {type: integer, minimum: 0, description: "The rest of the TTL. Without a keepalive, the session expires up to 1.5 s later."}
+        expires_in_ms: {type: integer, format: int64, minimum: 0, description: "The rest of the TTL. Without a keepalive, the session expires up to 1.5 s later."}
         opened: {$ref: "#/components/schemas/Time"}
         generation: {$ref: "#/components/schemas/Generation"}
         member: {type: string, pattern: "^[0-9a-f]{16}$", description: Id of the member to which the session is attached.}
         deadline: {$ref: "#/components/schemas/Deadline"}
         deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
         revision: {$ref: "#/components/schemas/Revision"}
-    SessionAlive:
-      description: A session with its deadline.
-      required: [deadline, revision]
-      $ref: "#/components/schemas/Session"
-    SessionRead:
-      required: [revision]
-      $ref: "#/components/schemas/Session"
     SessionClosed:
       type: object
       required: [session, state, revision]
-      additionalProperties: false
       properties:
         session: {$ref: "#/components/schemas/SessionID"}
-        state: {const: closed}
+        state: {type: string, enum: [closed]}
         revision: {$ref: "#/components/schemas/Revision"}
     Sessions:
       type: object
       required: [sessions, revision]
-      additionalProperties: false
       properties:
         sessions: {type: array, items: {$ref: "#/components/schemas/Session"}}
         next: {$ref: "#/components/schemas/SessionID", description: Value of `after` for the next page. Absent on the last page.}
@@ -139,59 +135,49 @@ components:
     Hold:
       type: object
       required: [name, session, token, state, ttl, position, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         session: {$ref: "#/components/schemas/SessionID"}
         token: {$ref: "#/components/schemas/Token"}
-        state: {enum: [held, waiting]}
+        state: {type: string, enum: [held, waiting]}
         permits: {$ref: "#/components/schemas/Permits"}
         ttl: {$ref: "#/components/schemas/Duration"}
-        ttl_ms: {type: integer, description: The ttl in milliseconds.}
+        ttl_ms: {type: integer, format: int64, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
         deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
-        position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
-        ahead: {type: integer, minimum: 1, description: "The same as `position`. Only for waiters."}
+        position: {type: integer, format: int64, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
+        ahead: {type: integer, format: int64, minimum: 1, description: "The same as `position`. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         ticket: {type: string, description: Identifies this place in the queue.}
         owner: {$ref: "#/components/schemas/Text"}
         reason: {$ref: "#/components/schemas/Text"}
         metadata: {$ref: "#/components/schemas/Strings"}
         since: {type: string, format: date-time, description: Time of the grant.}
-        mode: {enum: [read, write]}
+        mode: {type: string, enum: [read, write]}
         count: {$ref: "#/components/schemas/Count"}
         one_shot: {type: boolean, description: "An acquire has opened the session. The release of this hold closes it, and ends all its holds."}
         repeated: {type: boolean, description: The request had already been done. This is its result.}
         revision: {$ref: "#/components/schemas/Revision"}
-    Held:
-      properties: {state: {const: held}}
-      $ref: "#/components/schemas/Hold"
-    Waiting:
-      properties: {state: {const: waiting}}
-      $ref: "#/components/schemas/Hold"
     Released:
       type: object
       required: [name, state, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         token: {$ref: "#/components/schemas/Token", description: "Token of the released hold or waiter. For a handover, that of the new term."}
-        state: {enum: [released, held], description: "`held` if a reentrant hold needs more releases."}
+        state: {type: string, enum: [released, held], description: "`held` if a reentrant hold needs more releases."}
         count: {$ref: "#/components/schemas/Count"}
         repeated: {type: boolean, description: The lock had already been released.}
         revision: {$ref: "#/components/schemas/Revision"}
     HeldAll:
       type: object
       required: [holds, revision]
-      additionalProperties: false
       properties:
-        holds: {type: array, items: {$ref: "#/components/schemas/Held"}, description: "Sorted by name. Fence each resource with its own lock's token: after a repeated request, the tokens can differ."}
+        holds: {type: array, items: {$ref: "#/components/schemas/Hold"}, description: "Sorted by name. Fence each resource with its own lock's token: after a repeated request, the tokens can differ."}
         revision: {$ref: "#/components/schemas/Revision"}
     ReleasedAll:
       type: object
       required: [released, revision]
-      additionalProperties: false
       properties:
         released: {type: array, items: {$ref: "#/components/schemas/Released"}, description: Sorted by name.}
         revision: {$ref: "#/components/schemas/Revision"}
@@ -199,27 +185,27 @@ components:
       description: "A holder or waiter in a lock's queue, of any protocol."
       type: object
       required: [token, position]
-      additionalProperties: false
       properties:
         token: {$ref: "#/components/schemas/Token"}
         session: {$ref: "#/components/schemas/SessionID"}
-        state: {enum: [held, waiting, resting]}
+        state: {type: string, enum: [held, waiting, resting]}
         permits: {$ref: "#/components/schemas/Permits"}
-        position: {type: integer, minimum: 0}
-        mode: {enum: [read, write]}
+        position: {type: integer, format: int64, minimum: 0}
+        mode: {type: string, enum: [read, write]}
         rests_until: {type: string, format: date-time, description: "End of the lock-delay after the session of the holder has expired."}
-        ahead: {type: integer, minimum: 1, description: "The same as `position`. Only for waiters."}
+        ahead: {type: integer, format: int64, minimum: 1, description: "The same as `position`. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         owner: {type: string}
         value: {$ref: "#/components/schemas/Value", description: "Value of an election's candidate. Absent for ZooKeeper clients."}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
         protocol:
+          type: string
           enum: [rest, stream, zookeeper]
           description: >-
             Protocol that the client uses. A candidate with [only a value](zookeeper-compatibility.md#elections) has
             none: read its session.
-        door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
+        door: {type: string, enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
@@ -234,22 +220,21 @@ components:
       description: "A lock, an election or permits that a session holds or waits for."
       type: object
       required: [name, kind, token, state, position]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        kind: {enum: [lock, semaphore], description: "An election is a lock, too."}
+        kind: {type: string, enum: [lock, semaphore], description: "An election is a lock, too."}
         token: {$ref: "#/components/schemas/Token"}
         session: {$ref: "#/components/schemas/SessionID"}
-        state: {enum: [held, waiting]}
+        state: {type: string, enum: [held, waiting]}
         permits: {$ref: "#/components/schemas/Permits"}
-        position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
-        mode: {enum: [read, write]}
-        ahead: {type: integer, minimum: 1, description: "The same as `position`. Only for waiters."}
+        position: {type: integer, format: int64, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
+        mode: {type: string, enum: [read, write]}
+        ahead: {type: integer, format: int64, minimum: 1, description: "The same as `position`. Only for waiters."}
         owner: {type: string}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
-        protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
-        door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
+        protocol: {type: string, enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        door: {type: string, enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
@@ -257,36 +242,33 @@ components:
     SessionHolds:
       type: object
       required: [session, holds, total, revision]
-      additionalProperties: false
       properties:
         session: {$ref: "#/components/schemas/SessionID"}
         holds: {type: array, items: {$ref: "#/components/schemas/SessionHold"}, description: "At most `limit` entries."}
-        total: {type: integer, minimum: 0, description: "Number of all holds and waits."}
+        total: {type: integer, format: int64, minimum: 0, description: "Number of all holds and waits."}
         revision: {$ref: "#/components/schemas/Revision"}
     LockRow:
       type: object
       required: [name, state, contenders]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        state: {enum: [held, free, resting]}
+        state: {type: string, enum: [held, free, resting]}
         holder: {$ref: "#/components/schemas/Contender", description: "The holder, or the first of several readers."}
         holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "Not used in lists."}
-        contenders: {type: integer, minimum: 0, description: "Number of holders and waiters."}
-        waiting: {type: integer, minimum: 0, description: "Number of waiters."}
+        contenders: {type: integer, format: int64, minimum: 0, description: "Number of holders and waiters."}
+        waiting: {type: integer, format: int64, minimum: 0, description: "Number of waiters."}
         match: {$ref: "#/components/schemas/Match"}
         first_waiter: {$ref: "#/components/schemas/Contender", description: "The next holder. Only in lists with `order`."}
     Lock:
       type: object
       required: [name, state, contenders, waiters, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        state: {enum: [held, free, resting]}
+        state: {type: string, enum: [held, free, resting]}
         holder: {$ref: "#/components/schemas/Contender"}
         holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "All readers, if there are several. At most `limit` entries."}
-        contenders: {type: integer, minimum: 0}
-        waiting: {type: integer, minimum: 0}
+        contenders: {type: integer, format: int64, minimum: 0}
+        waiting: {type: integer, format: int64, minimum: 0}
         waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In order. With the holders, at most `limit` entries."}
         job: {$ref: "#/components/schemas/Job"}
         revision: {$ref: "#/components/schemas/Revision"}
@@ -294,20 +276,18 @@ components:
       description: The last run of the scheduled job that has the lock's name.
       type: object
       required: [summary, result]
-      additionalProperties: false
       properties:
         summary: {type: string, description: "All other fields as one line of text. For people."}
-        result: {enum: [succeeded, failed, hung, lost, not_started, running, died, unknown]}
+        result: {type: string, enum: [succeeded, failed, hung, lost, not_started, running, died, unknown]}
         host: {type: string}
         started: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
-        exit_code: {type: integer, description: Absent if it is 0 or the job is no command.}
+        exit_code: {type: integer, format: int64, description: Absent if it is 0 or the job is no command.}
         last_success: {$ref: "#/components/schemas/Time"}
         not_before: {$ref: "#/components/schemas/Time", description: The end of the gap.}
     Locks:
       type: object
       required: [locks, revision]
-      additionalProperties: false
       properties:
         locks: {type: array, items: {$ref: "#/components/schemas/LockRow"}}
         next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
@@ -316,20 +296,18 @@ components:
     Semaphore:
       type: object
       required: [name, limit, in_use, holding, waiting, holders, waiters, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         limit: {type: integer, minimum: 0, maximum: 2147483647, description: "Number of permits of the semaphore. 0 if it is not set."}
-        in_use: {type: integer, minimum: 0, description: "Permits in use. Permits for which Curator clients still wait are included, so the number can exceed the limit."}
-        holding: {type: integer, minimum: 0, description: Total number of holders.}
-        waiting: {type: integer, minimum: 0, description: Total number of waiters.}
+        in_use: {type: integer, format: int64, minimum: 0, description: "Permits in use. Permits for which Curator clients still wait are included, so the number can exceed the limit."}
+        holding: {type: integer, format: int64, minimum: 0, description: Total number of holders.}
+        waiting: {type: integer, format: int64, minimum: 0, description: Total number of waiters.}
         holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In the order of their grants. At most `limit` entries."}
         waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In order. At most `limit` entries."}
         revision: {$ref: "#/components/schemas/Revision"}
     LimitSet:
       type: object
       required: [name, limit, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         limit: {$ref: "#/components/schemas/PermitLimit"}
@@ -338,29 +316,26 @@ components:
       description: A lock that a session holds or waits for.
       type: object
       required: [name, token, state]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         token: {$ref: "#/components/schemas/Token"}
-        state: {enum: [held, waiting, resting]}
+        state: {type: string, enum: [held, waiting, resting]}
         since: {$ref: "#/components/schemas/Time"}
     Link:
       description: A session or owner in a chain of waits. The previous one in the chain waits for it.
       type: object
-      additionalProperties: false
       properties:
         session: {$ref: "#/components/schemas/SessionID"}
         owner: {type: string}
-        protocol: {enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
-        door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
+        protocol: {type: string, enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
+        door: {type: string, enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         holds: {$ref: "#/components/schemas/Stand", description: "The lock for which the previous one in the chain waits. If the state is waiting, this one does not hold the lock, but is ahead in its queue."}
         waits: {$ref: "#/components/schemas/Stand", description: The lock for which this one waits.}
     Links: {type: array, items: {$ref: "#/components/schemas/Link"}}
-    SearchLimit: {type: integer, minimum: 1, description: "Present if the search stopped after this number of holders and waiters. There may be more results."}
+    SearchLimit: {type: integer, format: int64, minimum: 1, description: "Present if the search stopped after this number of holders and waiters. There may be more results."}
     Blockers:
       type: object
       required: [name, chain, cycle, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         chain: {$ref: "#/components/schemas/Links"}
@@ -370,37 +345,34 @@ components:
     Deadlocks:
       type: object
       required: [deadlocks, total, revision]
-      additionalProperties: false
       properties:
         deadlocks:
           type: array
           items:
             type: object
             required: [cycle, actors]
-            additionalProperties: false
             properties:
               cycle: {$ref: "#/components/schemas/Links"}
-              actors: {type: integer, minimum: 2, description: Number of sessions and owners that wait for each other. The cycle contains some of them.}
+              actors: {type: integer, format: int64, minimum: 2, description: Number of sessions and owners that wait for each other. The cycle contains some of them.}
               since: {type: string, format: date-time, description: Start of the latest wait in the cycle.}
-        total: {type: integer, minimum: 0, description: Total number of deadlocks. At most `limit` are listed.}
+        total: {type: integer, format: int64, minimum: 0, description: Total number of deadlocks. At most `limit` are listed.}
         search_limit: {$ref: "#/components/schemas/SearchLimit"}
         revision: {$ref: "#/components/schemas/Revision"}
     Term:
       type: object
       required: [name, session, token, state, ttl, position, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         session: {$ref: "#/components/schemas/SessionID"}
         token: {$ref: "#/components/schemas/Token"}
-        state: {enum: [held, waiting]}
+        state: {type: string, enum: [held, waiting]}
         ttl: {$ref: "#/components/schemas/Duration"}
-        ttl_ms: {type: integer, description: The ttl in milliseconds.}
+        ttl_ms: {type: integer, format: int64, description: The ttl in milliseconds.}
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
         deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
-        position: {type: integer, minimum: 0, description: "0 for a holder. n for a waiter behind n others."}
-        ahead: {type: integer, minimum: 1, description: "Number of holders and waiters ahead. Only for waiters."}
+        position: {type: integer, format: int64, minimum: 0, description: "0 for a holder. n for a waiter behind n others."}
+        ahead: {type: integer, format: int64, minimum: 1, description: "Number of holders and waiters ahead. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         ticket: {type: string, description: Identifies this place in the queue.}
         owner: {$ref: "#/components/schemas/Text"}
@@ -416,13 +388,12 @@ components:
       description: "The leader or a candidate of an election, of any protocol."
       type: object
       required: [token, position]
-      additionalProperties: false
       properties:
         token: {$ref: "#/components/schemas/Token"}
         session: {$ref: "#/components/schemas/SessionID"}
-        state: {enum: [held, waiting, resting]}
-        position: {type: integer, minimum: 0}
-        mode: {enum: [read, write]}
+        state: {type: string, enum: [held, waiting, resting]}
+        position: {type: integer, format: int64, minimum: 0}
+        mode: {type: string, enum: [read, write]}
         reservation: {type: boolean, description: "The holder sends no keepalives: its session has the label `lifetime=reservation`."}
         reserved_until:
           type: string
@@ -431,17 +402,18 @@ components:
             The end of the reservation's TTL, in `GET /v1/locks/{name}` and in the lists of locks and names. A renewal
             or a change of leader moves it. Absent if the leader does not answer within a second.
         rests_until: {$ref: "#/components/schemas/Time"}
-        ahead: {type: integer, minimum: 1, description: "Number of holders and waiters ahead. Only for waiters."}
+        ahead: {type: integer, format: int64, minimum: 1, description: "Number of holders and waiters ahead. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         owner: {type: string}
         reason: {type: string}
         metadata: {$ref: "#/components/schemas/Strings"}
         protocol:
+          type: string
           enum: [rest, stream, zookeeper]
           description: >-
             Protocol that the client uses. A candidate with [only a value](zookeeper-compatibility.md#elections) has
             none: read its session.
-        door: {enum: [rest, stream, zookeeper], description: The same as `protocol`.}
+        door: {type: string, enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
         znode: {type: string, description: Path of the znode.}
@@ -450,44 +422,39 @@ components:
     Proclaimed:
       type: object
       required: [name, token, state, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         token: {$ref: "#/components/schemas/Token"}
-        state: {const: held}
+        state: {type: string, enum: [held]}
         revision: {$ref: "#/components/schemas/Revision"}
     Election:
       type: object
       required: [name, state, total, candidates, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        state: {enum: [leader, none]}
+        state: {type: string, enum: [leader, none]}
         leader: {$ref: "#/components/schemas/Candidate"}
-        total: {type: integer, minimum: 0, description: Number of the leader and the candidates.}
+        total: {type: integer, format: int64, minimum: 0, description: Number of the leader and the candidates.}
         candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "In order. With the leader, at most `limit` entries."}
         revision: {$ref: "#/components/schemas/Revision"}
     Observation:
       type: object
       required: [name, state, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        state: {enum: [leader, none, unknown], description: "`unknown` means that this member does not know the leader."}
+        state: {type: string, enum: [leader, none, unknown], description: "`unknown` means that this member does not know the leader."}
         leader: {$ref: "#/components/schemas/Candidate"}
         asked: {$ref: "#/components/schemas/Candidate", description: A candidate with a higher priority that asks for leadership.}
         revision: {$ref: "#/components/schemas/Revision"}
     Fences:
       type: object
       required: [fences, revision]
-      additionalProperties: false
       properties:
         fences:
           type: array
           items:
             type: object
             required: [name, highest]
-            additionalProperties: false
             properties:
               name: {$ref: "#/components/schemas/Name"}
               highest: {$ref: "#/components/schemas/Token"}
@@ -496,32 +463,29 @@ components:
     Fence:
       type: object
       required: [name, highest, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        highest: {type: integer, minimum: 0, maximum: 9007199254740991, description: "The highest token that the fence has seen. 0 if there was none."}
+        highest: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: "The highest token that the fence has seen. 0 if there was none."}
         revision: {$ref: "#/components/schemas/Revision"}
     Event:
       type: object
       required: [kind, name, token, revision]
-      additionalProperties: false
       properties:
         id: {type: string, pattern: "^[0-9]+-[0-9]+$", description: "Only in a history. In a stream, it is the id of the server-sent event."}
-        kind: {enum: [acquired, released, lost, waiting, left, deadlock]}
+        kind: {type: string, enum: [acquired, released, lost, waiting, left, deadlock]}
         name: {$ref: "#/components/schemas/Name"}
         token: {$ref: "#/components/schemas/Token"}
         session: {$ref: "#/components/schemas/SessionID"}
         permits: {$ref: "#/components/schemas/Permits"}
         owner: {type: string}
         account: {type: string, description: "Account of the client that opened the session."}
-        cause: {enum: [expired, forced, deleted, refused, reported], description: "Cause of a loss. For a deadlock, whether the request was refused or only reported."}
+        cause: {type: string, enum: [expired, forced, deleted, refused, reported], description: "Cause of a loss. For a deadlock, whether the request was refused or only reported."}
         reason: {type: string, description: "Reason of a forced release. For a deadlock, the cycle."}
         time: {$ref: "#/components/schemas/Time"}
         revision: {$ref: "#/components/schemas/Revision"}
     History:
       type: object
       required: [name, events, complete, revision]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/Name"}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}, description: "The newest first. At most `limit` entries."}
@@ -530,25 +494,23 @@ components:
     Gap:
       type: object
       required: [kind, after, fix]
-      additionalProperties: false
       properties:
-        kind: {const: gap}
+        kind: {type: string, enum: [gap]}
         after: {type: string, pattern: "^[0-9]+-[0-9]+$"}
         fix: {type: string}
     Health:
       type: object
       required: [status, quorum, caught_up, storage_full, lag, revision]
-      additionalProperties: false
       properties:
-        status: {enum: [ready, degraded, unavailable]}
-        reason: {enum: [stalled, no_quorum, leader_unreachable, not_caught_up, storage_full, slow_disk, shutting_down]}
+        status: {type: string, enum: [ready, degraded, unavailable]}
+        reason: {type: string, enum: [stalled, no_quorum, leader_unreachable, not_caught_up, storage_full, slow_disk, shutting_down]}
         quorum: {type: boolean}
         caught_up: {type: boolean}
         storage_full: {type: boolean}
         member: {type: string}
         leader: {type: string}
         cluster: {type: string, description: "Id of the cluster, the same at all members."}
-        lag: {type: integer, minimum: 0, description: Number of known revisions that are not applied yet.}
+        lag: {type: integer, format: int64, minimum: 0, description: Number of known revisions that are not applied yet.}
         waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
         fix: {type: string, description: Advice if the member waits for others.}
         revision: {$ref: "#/components/schemas/Revision"}
@@ -556,7 +518,6 @@ components:
       type: object
       description: A member for which a member without data waits before it founds or joins a cluster.
       required: [address, problem]
-      additionalProperties: false
       properties:
         name: {type: string, description: Absent for a member of the cluster to join.}
         address: {type: string, description: Address at which the member is contacted.}
@@ -564,16 +525,15 @@ components:
     Status:
       type: object
       required: [member, member_id, epoch, revision, sessions, locks, members]
-      additionalProperties: false
       properties:
         member: {type: string}
         member_id: {type: string}
         version: {type: string}
         leader: {type: string}
-        epoch: {type: integer, minimum: 0}
+        epoch: {type: integer, format: int64, minimum: 0}
         revision: {$ref: "#/components/schemas/Revision"}
-        sessions: {type: integer, minimum: 0}
-        locks: {type: integer, minimum: 0}
+        sessions: {type: integer, format: int64, minimum: 0}
+        locks: {type: integer, format: int64, minimum: 0}
         members:
           type: array
           items: {$ref: "#/components/schemas/Member"}
