@@ -40,8 +40,8 @@ func checkRequest(r *lock.Request) error {
 	if p := r.Candidacy.Priority; p < 0 || p > MaxPriority {
 		return &lease.InputError{Field: "priority", Problem: fmt.Sprintf("%d is not between 0 and %d", p, MaxPriority), Fix: "use a number in this range, or leave it out for 0"}
 	}
-	if r.LockDelay != 0 {
-		return &lease.InputError{Field: "lock_delay", Problem: "applies to locks, not to elections", Fix: "leave it out: the next candidate leads immediately"}
+	if r.LockDelay != 0 && r.Compat == lock.CompatLatch { // a latch's znode is no queue entry without its session; see docs/adr/0057
+		return &lease.InputError{Field: "lock_delay", Problem: `does not work with compat "latch"`, Fix: "leave one of them out"}
 	}
 	switch r.Compat {
 	case lock.CompatCurator, lock.CompatAll, lock.CompatLatch:

@@ -125,7 +125,8 @@ func TestCampaignRejectsBadRequests(t *testing.T) {
 		{"compat", func(r *lock.Request) { r.Compat = "some" }},
 		{"value", func(r *lock.Request) { r.Candidacy.Value = "\xff" }},
 		{"mode", func(r *lock.Request) { r.Mode = lock.ModeRead }},
-		{"lock_delay", func(r *lock.Request) { r.LockDelay = time.Second }},
+		{"lock_delay", func(r *lock.Request) { r.LockDelay = time.Hour }},
+		{"lock_delay", func(r *lock.Request) { r.LockDelay, r.Compat = time.Second, lock.CompatLatch }},
 		{"name", func(r *lock.Request) { r.Name = "/a" }},
 	} {
 		r := candidate("n", s, "v", 0)

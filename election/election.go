@@ -8,6 +8,7 @@
 //   - At most one session leads a name at any revision of the quorum's log.
 //   - Each term has a greater fencing token than every earlier term of that name.
 //   - A term ends at the latest when the leader's session ends.
+//   - If that session expires, no candidate leads during the term's lock-delay.
 //   - Candidates lead in the order of their arrival, unless a leader hands over to a candidate of its choice.
 //
 // Elections add three things to locks:
@@ -106,6 +107,17 @@ func (e *Elections) Close() {
 	e.cancel()
 	e.mu.Unlock()
 	e.wg.Wait()
+}
+
+// findLeader returns the leader of the election at dir. During a lock-delay there is none, although the znode of the
+// expired leader is still the first in the queue.
+func findLeader(t *znode.Tree, dir string) (*znode.Node, bool) {
+	d, ok := t.Get(dir)
+	if !ok {
+		return nil, false
+	}
+	n := d.QueueHead()
+	return n, n != nil && n.Kind() != znode.TTL
 }
 
 // findCandidate returns the candidate with the given token and session in the queue at dir, whether it leads

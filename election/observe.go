@@ -161,13 +161,9 @@ func (o *Observer) Current() (now Observation, validFor time.Duration) {
 	now = Observation{State: NoLeader, Name: o.dir[1:]}
 	e.store.View(func(t *znode.Tree, revision int64) {
 		now.Revision = revision
-		d, ok := t.Get(o.dir)
+		n, ok := findLeader(t, o.dir)
 		if !ok {
 			return
-		}
-		n := d.QueueHead()
-		if n == nil || n.Owner() == 0 && n.Kind() == znode.TTL {
-			return // no candidates, or a lock-delay: the znode of the expired holder is still the first in the queue
 		}
 		now.State, now.Leader = HasLeader, e.locks.DescribeHolder(t, n)
 		e.mu.Lock()

@@ -156,12 +156,8 @@ func (e *Elections) Rebuilt(t *znode.Tree, _ int64) {
 // candidate has a higher priority than the leader.
 func (e *Elections) handOverRequestLocked(t *znode.Tree, dir string) (r HandOverRequest, ok bool) {
 	q := e.priorities[dir]
-	d, exists := t.Get(dir)
+	leader, exists := findLeader(t, dir)
 	if q == nil || !exists {
-		return HandOverRequest{}, false
-	}
-	leader := d.QueueHead()
-	if leader == nil {
 		return HandOverRequest{}, false
 	}
 	best, waits := entry{}, false // the first entry that is not the leader

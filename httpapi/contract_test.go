@@ -69,8 +69,8 @@ var contract = []struct {
 	{"PutValue", "PUT /v1/data/a?if_token=9&lock=l&version=3", "bytes", wire.Frame{Kind: wire.PutValue, Data: []byte("bytes"), Token: 9, Lock: "l", DataVersion: 3}},
 	{"DeleteValue", "DELETE /v1/data/a?if_token=9&lock=l", "", wire.Frame{Kind: wire.DeleteValue, Token: 9, Lock: "l", DataVersion: -1}},
 	{
-		"Campaign", "POST /v1/elections/a/campaign", `{"session":"7","generation":3,"value":"v","priority":2,"wait":"2s"}`,
-		wire.Frame{Kind: wire.Campaign, Value: "v", Priority: 2, WaitMS: 2000},
+		"Campaign", "POST /v1/elections/a/campaign", `{"session":"7","generation":3,"value":"v","priority":2,"wait":"2s","lock_delay":"3s"}`,
+		wire.Frame{Kind: wire.Campaign, Value: "v", Priority: 2, WaitMS: 2000, LockDelayMS: 3000},
 	},
 	{"EnqueueCandidate", "POST /v1/elections/a/enqueue", `{"session":"7"}`, wire.Frame{}},
 	{"Candidates", "GET /v1/elections/a?consistency=linearizable", "", wire.Frame{Kind: wire.Candidates, Limit: 9}},

@@ -52,7 +52,7 @@ var (
 	queueFields    = fields("session", "generation", "ttl", "owner", "reason", "request_id", "attempt", "labels", "metadata", "max_queue", "last_token")
 	acquireFields  = queueFields | fields("compat", "deadlock", "mode", "lock_delay", "reentrant")
 	permitFields   = queueFields | fields("permits", "limit")
-	campaignFields = queueFields | fields("compat", "deadlock", "value", "priority")
+	campaignFields = queueFields | fields("compat", "deadlock", "value", "priority", "lock_delay")
 )
 
 // oneShotFields are accepted by the requests that open a session if they name none.

@@ -20,7 +20,7 @@ type Election struct {
 
 // Election returns the election called name. Its terms will belong to the client's default session (see
 // [Client.Session]). Election sends no request. It accepts [WithPriority], [WithCompatLatch], [WithoutHandOver]
-// and the options of a [Mutex], but not [WithReentrant] and [WithLockDelay].
+// and the options of a [Mutex], but not [WithReentrant]. [WithLockDelay] gives a leader that is cut off time to stop.
 func (c *Client) Election(name string, opts ...LockOption) *Election {
 	return &Election{newMutex(c, nil, name, electionRecipe, opts)}
 }
@@ -98,7 +98,8 @@ func (e *Election) Leader(ctx context.Context) (Contender, error) {
 	return leader, nil
 }
 
-// Candidates returns the leader and the waiting candidates, in their order, at most [QueueLimit] of them.
+// Candidates returns the leader and the waiting candidates, in their order, at most [QueueLimit] of them. During a
+// lock-delay, the first entry is the former leader, whose Holds is false.
 func (e *Election) Candidates(ctx context.Context) (Queue, error) {
 	return e.queryCandidates(ctx, QueueLimit)
 }

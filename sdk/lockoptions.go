@@ -109,7 +109,10 @@ func WithReentrant() LockOption {
 // WithLockDelay keeps the lock from all waiters for d if its holder's session expires, because the holder may
 // still be working, or its last requests may still be on their way. If the holder was a reader, only writers are held
 // back. If the hold ends in any other way, the next waiter gets the lock at once. The default, 0, is no delay. The
-// service limits d, by default to one minute. [Mutex], [RWMutex] and [MultiLock] support this option.
+// service limits d, by default to one minute. [Mutex], [RWMutex], [MultiLock] and [Election] support this option.
+//
+// A campaign with a delay fails with an [*InputError] if it has [WithCompatLatch], or if the member has version 0.6.0 or
+// earlier.
 func WithLockDelay(d time.Duration) LockOption {
 	return func(c *lockConfig) {
 		if d != 0 { // every recipe accepts the default
@@ -196,7 +199,7 @@ var (
 	rwMutexRecipe   = &recipe{"an RWMutex", mutexRecipe.supports}
 	multiLockRecipe = &recipe{"a MultiLock", mutexRecipe.supports &^ reentrantOption}
 	semaphoreRecipe = &recipe{"a Semaphore", limitOption}
-	electionRecipe  = &recipe{"an Election", compatAllOption | compatLatchOption | deadlockOption | priorityOption | handOverOption}
+	electionRecipe  = &recipe{"an Election", lockDelayOption | compatAllOption | compatLatchOption | deadlockOption | priorityOption | handOverOption}
 )
 
 // restrictedOptions contains the names of the options in an optionSet, for error messages.

@@ -45,7 +45,7 @@ func TestRecipesRejectUnsupportedOptions(t *testing.T) {
 			{"Semaphore, enqueue", []string{"WithLimit"}, func(o LockOption) error { _, err := c.Semaphore("x", o).Enqueue(ctx, 1); return err }},
 			{
 				"Election",
-				[]string{"WithCompatAll", "WithCompatLatch", "WithDeadlock", "WithPriority", "WithoutHandOver"},
+				[]string{"WithLockDelay", "WithCompatAll", "WithCompatLatch", "WithDeadlock", "WithPriority", "WithoutHandOver"},
 				func(o LockOption) error { _, err := s.Election("x", o).TryCampaign(ctx, ""); return err },
 			},
 		} {

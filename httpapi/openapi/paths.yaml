@@ -664,6 +664,7 @@ paths:
         - $ref: "#/components/parameters/QueryDeadlock"
         - $ref: "#/components/parameters/QueryValue"
         - $ref: "#/components/parameters/QueryPriority"
+        - $ref: "#/components/parameters/QueryLockDelay"
         - $ref: "#/components/parameters/QueryWait"
       requestBody: {$ref: "#/components/requestBodies/Campaign"}
       responses:
@@ -697,6 +698,7 @@ paths:
         - $ref: "#/components/parameters/QueryDeadlock"
         - $ref: "#/components/parameters/QueryValue"
         - $ref: "#/components/parameters/QueryPriority"
+        - $ref: "#/components/parameters/QueryLockDelay"
       requestBody: {$ref: "#/components/requestBodies/EnqueueCandidate"}
       responses:
         "200": {$ref: "#/components/responses/Term200"}

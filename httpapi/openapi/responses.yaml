@@ -386,6 +386,7 @@
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
               value: {$ref: "#/components/schemas/Value"}
               priority: {$ref: "#/components/schemas/Priority"}
+              lock_delay: {$ref: "#/components/schemas/LockDelay"}
               wait: {$ref: "#/components/schemas/Wait"}
     EnqueueCandidate:
       content:
@@ -401,6 +402,7 @@
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
               value: {$ref: "#/components/schemas/Value"}
               priority: {$ref: "#/components/schemas/Priority"}
+              lock_delay: {$ref: "#/components/schemas/LockDelay"}
     Proclaim:
       content:
         application/json:

@@ -435,7 +435,7 @@ components:
         state: {type: string, enum: [leader, none]}
         leader: {$ref: "#/components/schemas/Candidate"}
         total: {type: integer, format: int64, minimum: 0, description: Number of the leader and the candidates.}
-        candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "In order. With the leader, at most `limit` entries."}
+        candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "In order. With the leader, at most `limit` entries. During a lock-delay, the former leader is first."}
         revision: {$ref: "#/components/schemas/Revision"}
     Observation:
       type: object

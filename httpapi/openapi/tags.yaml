@@ -36,7 +36,7 @@ tags:
   - name: elections
     description: |
       An [election](elections.md) is a lock whose candidates have a `value` (up to 8 KiB) and a `priority`. It has no
-      `mode`, `lock_delay` or `reentrant`; `compat` can also be `"latch"`.
+      `mode` or `reentrant`. `compat` can also be `"latch"`, which excludes a [`lock_delay`](elections.md#time-to-stop).
   - name: barriers
     description: |
       Clients wait at a closed barrier until any client opens it. It stays closed even if the client that closed it is

@@ -16,7 +16,8 @@ export function Election({ name }) {
   const [election, history] = loaded.data || []
   const leader = election?.leader
   useAnnounced(election && (leader?.token || 0), () => leader ? `${nameOf(leader)} leads ${name} now.` : `${name} has no leader.`)
-  const waiting = election ? election.total - (leader ? 1 : 0) : 0
+  const former = election?.candidates.find(c => c.state === 'resting') // the expired leader, during its lock-delay
+  const waiting = election ? election.total - (leader || former ? 1 : 0) : 0
   return html`
     <${NameHeading} name=${name} kind="election">
       ${election && html`<${Action} kind="danger" off=${!leader && 'It has no leader'} onClick=${() => setReleasing(leader)}>End the term…<//>`}
@@ -24,10 +25,11 @@ export function Election({ name }) {
     <${Loading} ...${loaded} />
     ${election && html`
       <p class="summary">${leader ? html`<span class="badge">leader</span> <${Who} inSentence client=${leader} /> has led for <strong><${Age} since=${leader.since} /></strong>.` : html`<span class="badge warn">no leader</span>`}
+        ${former && html`${' '}The session of <${Who} inSentence client=${former} /> expired. Nobody leads during its lock-delay.`}
         ${' '}<strong>${count(waiting, 'candidate waits', 'candidates wait')}</strong>.</p>
       ${leader && html`<${Folded} title="Leader"><${Client} client=${leader} /><//>`}
       <section><h2>Candidates</h2>
-        <${Table} total=${waiting} noun="waiting candidate" items=${election.candidates} keyOf=${c => c.token} empty="No candidate waits."
+        <${Table} total=${waiting} noun="waiting candidate" items=${election.candidates.filter(c => c !== former)} keyOf=${c => c.token} empty="No candidate waits."
           head=${[['Candidate'], ['Waits for', 'time wide'], ['Priority', 'time'], ['']]}
           row=${c => [html`<${Listed} client=${c} />${valueOf(c)}`, html`<${Age} since=${c.enqueued} />`, c.priority || 0,
             html`<${Action} label=${`Remove ${nameOf(c)} from the queue`} onClick=${() => setReleasing(c)}>Remove…<//>`]} />
