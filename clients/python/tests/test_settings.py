@@ -94,6 +94,7 @@ async def async_generator(hold):
         (lambda c: c.once("a", lambda: None, gap=1), TypeError, "work must take the hold"),
         (lambda c: c.once("a", None, gap=1), TypeError, "work is None"),
         (lambda c: c.lock("a", max_hold=0), ValueError, "max_hold is 0"),
+        (lambda c: c.lock("a", lock_delay=-1), ValueError, "lock_delay is -1"),
         (lambda c: c.lock_all("ab"), TypeError, "names is 'ab'; pass a list"),
         (lambda c: c.lock_all([]), ValueError, "names is empty"),
         (lambda c: c.lock_all(["a", 1]), TypeError, "a name is 1"),

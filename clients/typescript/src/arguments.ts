@@ -29,11 +29,11 @@ function oneOf(...choices: unknown[]): Rule {
     choices.includes(value) ? undefined : choices.map((choice) => JSON.stringify(choice)).join(" or ");
 }
 
-function count(max: number): Rule {
+function count(max: number, min = 1): Rule {
   return (value) =>
-    Number.isInteger(value) && (value as number) >= 1 && (value as number) <= max
+    Number.isInteger(value) && (value as number) >= min && (value as number) <= max
       ? undefined
-      : `a whole number from 1 to ${max}`;
+      : `a whole number from ${min} to ${max}`;
 }
 
 function timeout(min: number): Rule {
@@ -45,6 +45,7 @@ function timeout(min: number): Rule {
 
 const hold = { owner: text, reason: text, maxHoldMs: duration };
 const compat = oneOf("all");
+const lockDelayMs = count(MAX_DURATION_MS, 0);
 const wait = { ...hold, ifAvailable: flag, timeoutMs: timeout(0), signal };
 
 const rules = {
@@ -58,9 +59,9 @@ const rules = {
     secretFile: text,
     logger,
   },
-  lock: { ...wait, compat, mode: oneOf("exclusive", "shared", "write") },
+  lock: { ...wait, compat, mode: oneOf("exclusive", "shared", "write"), lockDelayMs },
   semaphore: { ...wait, limit: count(2 ** 31 - 1), permits: count(2 ** 31 - 1) },
-  lead: { ...hold, compat: oneOf("all", "latch"), value: text, signal },
+  lead: { ...hold, compat: oneOf("all", "latch"), value: text, signal, lockDelayMs },
   once: { ...hold, compat, gapMs: count(10 ** 15), retryFailed: flag, expectMs: count(MAX_DURATION_MS), forget: flag },
   observe: { signal },
 };

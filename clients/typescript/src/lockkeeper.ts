@@ -246,11 +246,12 @@ export class Lockkeeper implements AsyncDisposable {
   }
 
   // acquire yields null only with ifAvailable.
-  #acquire(request: Request, options: WaitOptions, client = this.#client): Promise<Holder | null> {
+  #acquire(request: Request, options: LockOptions, client = this.#client): Promise<Holder | null> {
     const { ifAvailable, timeoutMs, signal, maxHoldMs } = options;
     request.owner = options.owner ?? this.#owner;
     request.reason = options.reason;
     request.compat = options.compat;
+    request.lockDelayMs = options.lockDelayMs;
     return acquire(client, request, { timeoutMs: ifAvailable ? 0 : timeoutMs, signal, maxHoldMs }).catch(
       (error: unknown) => {
         if (ifAvailable && error instanceof HeldError) return null;

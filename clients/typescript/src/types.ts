@@ -117,6 +117,9 @@ export interface WaitOptions extends HoldOptions {
 export interface LockOptions extends WaitOptions {
   /** Default: "exclusive". "write" is exclusive too, and Curator's InterProcessReadWriteLock also waits for it. */
   mode?: "exclusive" | "shared" | "write" | undefined;
+
+  /** If the session expires, others wait this much longer for the lock, which gives the work time to stop. Default: 0. */
+  lockDelayMs?: number | undefined;
 }
 
 export interface SemaphoreOptions extends WaitOptions {
@@ -133,6 +136,9 @@ export interface SemaphoreOptions extends WaitOptions {
 export interface LeadOptions extends HoldOptions {
   /** Text that other clients can read while this one leads, such as its address. */
   value?: string | undefined;
+
+  /** If the session expires, nobody leads for this long. Members of 0.6.0 or earlier refuse it. Default: 0. */
+  lockDelayMs?: number | undefined;
 
   /** Ends the campaign. It also aborts the signal of the current term, which lasts until the work has returned. */
   signal?: AbortSignal | undefined;

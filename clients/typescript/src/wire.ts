@@ -92,6 +92,7 @@ export const frameFields = {
   compat: [31, "text"],
   mode: [32, "text"],
   names: [33, "texts"],
+  lockDelayMs: [35, "int"],
   deadlock: [36, "text"],
   permits: [37, "int"],
   permitLimit: [38, "int"],

@@ -47,8 +47,9 @@ function work(id) {
     });
 }
 
-function waitOptions({ id, timeout_ms, owner, reason, max_hold_ms }) {
-  return { timeoutMs: timeout_ms, owner, reason, maxHoldMs: max_hold_ms, signal: begin(id) };
+function waitOptions({ id, timeout_ms, owner, reason, max_hold_ms, lock_delay_ms }) {
+  const times = { timeoutMs: timeout_ms, maxHoldMs: max_hold_ms, lockDelayMs: lock_delay_ms };
+  return { ...times, owner, reason, signal: begin(id) };
 }
 
 function describe(leader) {
@@ -79,8 +80,9 @@ const commands = {
     report(id, await client.semaphore(name, { ...waitOptions(command), limit, permits, compat }));
     return null;
   },
-  async lead({ id, name, value, owner, max_hold_ms }) {
-    await client.lead(name, { value, owner, maxHoldMs: max_hold_ms, signal: begin(id) }, work(id));
+  async lead({ id, name, value, owner, max_hold_ms, lock_delay_ms }) {
+    const options = { value, owner, maxHoldMs: max_hold_ms, lockDelayMs: lock_delay_ms, signal: begin(id) };
+    await client.lead(name, options, work(id));
   },
   async once({ id, name, gap_ms, retry_failed, expect_ms, forget, owner, max_hold_ms }) {
     begin(id);

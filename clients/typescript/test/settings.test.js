@@ -121,6 +121,7 @@ test("calls reject invalid arguments", async (t) => {
     [locks.semaphore("a", { limit: 0 }), /limit must be a whole number from 1/],
     [locks.semaphore("a", { compat: "all" }), /compat does not apply to semaphores/],
     [locks.lock("a", { maxHoldMs: 0 }), /maxHoldMs must be milliseconds above 0/],
+    [locks.lock("a", { lockDelayMs: -1 }), /lockDelayMs must be a whole number from 0/],
     [locks.lockAll("a"), /names must be an array/],
     [locks.lockAll([]), /names must be an array/],
     [locks.lockAll(["a", 1]), /name must be a string/],

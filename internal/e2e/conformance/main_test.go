@@ -92,6 +92,8 @@ func TestScenarios(t *testing.T) {
 		{"69 a slow stream ends between the next HELLO and its attach", eachClient(replacedStream)},
 		{"70 the timeout doubles after a timeout", eachClient(doubledTimeout)},
 		{"71 a session that opens too late is replaced", eachClient(lateOpen)},
+		{"72 only an expiry starts a lock-delay", eachClient(lockDelays)},
+		{"73 an older member's refusal of a lock-delay is reported", refusedLockDelay},
 	})
 }
 
@@ -102,6 +104,7 @@ func TestTimedScenarios(t *testing.T) {
 		{"a waiter keeps its place during a brief break", eachClient(briefBreak)},
 		{"a refused address does not keep the program alive", eachClient(refusedAddress)},
 		{"the timeout doubles only once, until a keepalive is timely", eachClient(resetTimeout)},
+		{"a leader that is cut off has its lock-delay to stop", eachClient(cutOffLeader)},
 	})
 }
 

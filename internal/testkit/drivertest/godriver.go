@@ -156,6 +156,7 @@ func (d *goDriver) run(ctx context.Context, c Command, k *goCall) error {
 	if c.ExpectMS != 0 {
 		options = append(options, sdk.WithExpect(time.Duration(c.ExpectMS)*time.Millisecond))
 	}
+	options = append(options, sdk.WithLockDelay(time.Duration(c.LockDelayMS)*time.Millisecond))
 	if c.MaxHoldMS > 0 {
 		options = append(options, sdk.WithMaxHold(time.Duration(c.MaxHoldMS)*time.Millisecond))
 	}

@@ -24,8 +24,9 @@ type Command struct {
 	Compat    string `json:"compat,omitempty"`
 	Stop      bool   `json:"stop,omitempty"`
 
-	Names     []string `json:"names,omitempty"` // of lock_all; Name is then one of them, for rivals, and is not sent
-	MaxHoldMS int64    `json:"max_hold_ms,omitempty"`
+	Names       []string `json:"names,omitempty"` // of lock_all; Name is then one of them, for rivals, and is not sent
+	MaxHoldMS   int64    `json:"max_hold_ms,omitempty"`
+	LockDelayMS int64    `json:"lock_delay_ms,omitempty"`
 
 	Metadata map[string]string `json:"metadata,omitempty"`
 

@@ -156,13 +156,14 @@ class AsyncClient(BaseClient):
         write: bool = False,
         timeout: Duration | None = None,
         max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
         compat: Compat = None,
     ) -> PendingHold:
         """Acquire a lock, as `Client.lock` does. Use the result in `async with`, or await it."""
-        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold, lock_delay)
         return PendingHold(_acquire(request.lock(name, shared, write, timeout), cancel))
 
     def lock_all(
@@ -173,13 +174,14 @@ class AsyncClient(BaseClient):
         write: bool = False,
         timeout: Duration | None = None,
         max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
         compat: Compat = None,
     ) -> PendingHold:
         """Acquire several locks, as `Client.lock_all` does. Use the result in `async with`, or await it."""
-        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold, lock_delay)
         return PendingHold(_acquire(request.lock_all(names, shared, write, timeout), cancel))
 
     def semaphore(
@@ -207,6 +209,7 @@ class AsyncClient(BaseClient):
         *,
         value: str = "",
         max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
@@ -214,7 +217,7 @@ class AsyncClient(BaseClient):
     ) -> T:
         """Await `work(hold)` while this program leads an election, as `Client.lead` does."""
         _arguments.callback("work", work, may_be_async=True)
-        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold, lock_delay)
         while True:
             contender = request.campaign(name, value)
             try:

@@ -34,9 +34,11 @@ class Request:
         reason: str,
         compat: ElectionCompat,
         max_hold: Duration | None,
+        lock_delay: Duration = 0,
     ) -> None:
         self._core, self._origin = core, origin
         self._max_hold = math.inf if max_hold is None else _arguments.seconds("max_hold", max_hold)
+        self._lock_delay_ms = math.ceil(_arguments.seconds("lock_delay", lock_delay, least=0) * 1000)
         self._owner = core.default_owner() if owner is None else _arguments.text("owner", owner)
         self._reason = _arguments.text("reason", reason)
         self._compat = "" if compat is None else _arguments.text("compat", compat)
@@ -88,6 +90,7 @@ class Request:
             owner=self._owner,
             reason=self._reason,
             compat=self._compat,
+            lock_delay_ms=self._lock_delay_ms,
             # The threads of a process share their owner, so the member would see a deadlock where none is.
             deadlock="report",
         )

@@ -140,6 +140,7 @@ class Client(BaseClient):
         write: bool = False,
         timeout: Duration | None = None,
         max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
@@ -150,8 +151,10 @@ class Client(BaseClient):
         `shared` holds exclude only exclusive ones. A `write` hold is exclusive, like the default, and
         Curator's InterProcessReadWriteLock waits for it too. After `timeout` the call raises `Held`, or
         `Unavailable` if no member answers. 0 does not wait for the holder, and None waits without limit.
+
+        If the session expires, others wait for `lock_delay` longer, which gives the work time to stop.
         """
-        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold, lock_delay)
         return _acquire(request.lock(name, shared, write, timeout), on_lost, in_with=_called_by_with())
 
     def lock_all(
@@ -162,6 +165,7 @@ class Client(BaseClient):
         write: bool = False,
         timeout: Duration | None = None,
         max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
@@ -172,7 +176,7 @@ class Client(BaseClient):
         Calls with the same names in another order do not deadlock. The hold is lost as soon as one of its
         locks is; its release then frees the others.
         """
-        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold, lock_delay)
         return _acquire(request.lock_all(names, shared, write, timeout), on_lost, in_with=_called_by_with())
 
     def semaphore(
@@ -205,6 +209,7 @@ class Client(BaseClient):
         value: str = "",
         stop: None = None,
         max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
@@ -220,6 +225,7 @@ class Client(BaseClient):
         value: str = "",
         stop: threading.Event | None,
         max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
@@ -234,6 +240,7 @@ class Client(BaseClient):
         value: str = "",
         stop: threading.Event | None = None,
         max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
@@ -242,14 +249,15 @@ class Client(BaseClient):
         """Wait until this program leads an election, call `work(hold)`, resign, and return its result.
 
         `work` must end when the hold is lost. `lead` then campaigns again, whatever `work` has returned or
-        raised. Other programs can read `value`, such as the leader's address.
+        raised. Other programs can read `value`, such as the leader's address. `lock_delay` works as in
+        `lock`, but members of version 0.6.0 or earlier refuse it.
 
         Once `stop` is set, `lead` returns None instead of campaigning. Running `work` must watch it itself.
         """
         _arguments.callback("work", work, may_be_async=False)
         if stop is not None and not callable(getattr(stop, "is_set", None)):
             raise TypeError(f"stop is {stop!r}; pass a threading.Event")
-        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold)
+        request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold, lock_delay)
         while not (stop and stop.is_set()):
             contender = request.campaign(name, value)
             try:

@@ -76,6 +76,7 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
         "compat": (31, "string"),
         "mode": (32, "string"),
         "names": (33, "repeated string"),
+        "lock_delay_ms": (35, "int64"),
         "deadlock": (36, "string"),
         "permits": (37, "int64"),
         "permit_limit": (38, "int64"),
@@ -148,6 +149,7 @@ class Frame(_Message):
     compat: str = ""
     mode: str = ""
     names: Sequence[str] = ()
+    lock_delay_ms: int = 0
     deadlock: str = ""
     permits: int = 0
     permit_limit: int = 0

@@ -1,0 +1,81 @@
+//go:build linux
+
+package conformance
+
+import (
+	"strings"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+func (c command) delayed(by time.Duration) command {
+	c.LockDelayMS = by.Milliseconds()
+	return c
+}
+
+// cutOffLeader measures the time between a leader's notice of its loss and the start of its successor.
+func cutOffLeader(s *scene, c client) {
+	const delay = 5 * time.Second
+	d, other, e := s.start(c, shortTTL), s.start(c, longTTL), election().delayed(delay)
+	leader := d.hold(e)
+	successor := other.send(e)
+	s.await(e, 1, 1)
+	d.proxy.silence(everything)
+	leader.next("lost")
+	noticed := time.Now()
+	successor.held()
+	took := time.Since(noticed)
+	s.t.Logf("the successor leads %v after the notice", took)
+	if took < delay {
+		s.t.Errorf("want at least %v", delay)
+	}
+}
+
+// lockDelays checks that a release starts no lock-delay, and that an expiry does.
+func lockDelays(s *scene, c client) {
+	d, other, e := s.start(c, shortTTL), s.start(c, longTTL), election()
+	e.Owner = "host-7"
+	commands := []command{lock(), several(), e}
+	var last *call
+	for _, l := range commands {
+		d.hold(l.delayed(time.Minute)).release()
+		s.eventually(l.Name+" is released", func() bool { return len(s.queue(l).holders) == 0 || s.isResting(l) })
+		if s.isResting(l) {
+			s.t.Fatalf("the release of %s has started a lock-delay", l)
+		}
+		last = d.hold(l.delayed(time.Minute))
+	}
+	watch, next := other.send(observation(e)), s.rival(e)
+	watch.sees("known", reported{Token: last.token, Owner: e.Owner, Value: e.Value})
+	d.proxy.silence(everything)
+	watch.sees("none", reported{})
+	if got := other.send(command{Do: "leader", Name: e.Name}).done().Leader; got != (reported{}) {
+		s.t.Errorf("%s reports the leader %+v during the lock-delay", c.name, got)
+	}
+	for _, l := range commands {
+		if !s.isResting(l) {
+			s.t.Errorf("%s has no lock-delay: %+v", l, s.queue(l))
+		}
+	}
+	s.force(e, last.token)
+	watch.sees("known", reported{Token: next.held(), Owner: rivalOwner})
+}
+
+func (s *scene) isResting(c command) bool {
+	holders := s.queue(c).holders
+	return len(holders) > 0 && holders[0].State == "resting"
+}
+
+// refusedLockDelay uses a member of 0.6.0, which has a lock-delay only for locks.
+func refusedLockDelay(s *scene) {
+	eachClient(func(s *scene, c client) {
+		d, e := s.start(c, longTTL), election()
+		if got := d.send(e.delayed(time.Second)).fails("other"); !strings.Contains(got.Message, "lock_delay") {
+			s.t.Errorf("%s reports %s; want the refusal of lock_delay", c.name, got)
+		}
+		d.hold(e)
+		d.hold(lock().delayed(time.Second))
+	})(s.withOwnCluster(1, clustertest.Options{Binary: buildtest.ReleaseAt(s.t, buildtest.Sixth).Binary}))
+}
