@@ -58,6 +58,9 @@ func (run *appRun) isActive() bool {
 // isAppGone reports whether the application of this run is known to be gone.
 func (run *appRun) isAppGone() bool { return run.sidecar.monitor.hasEndedSince(run.absences) }
 
+// isDraining reports whether the run has ended while its application may still work.
+func (run *appRun) isDraining() bool { return run.ctx.Err() != nil && !run.isAppGone() }
+
 // lastSession returns the latest session, which may have ended, or nil. It does not change after run.ctx has ended.
 func (run *appRun) lastSession() *sdk.Session {
 	run.mu.Lock()

@@ -39,6 +39,9 @@ type Claim struct {
 	OnGain      Hook   // runs before the event Gained; if it fails, the claim is released and retried
 	OnLoss      Hook   // runs before a release, unless the application is known to be gone; also after a loss or a restart of the sidecar
 
+	// LockDelay is the time for which no other client gets the name after the sidecar's session has expired. 0 means none.
+	LockDelay time.Duration
+
 	// Deprecated: Use CompatLatch.
 	Latch bool
 	// Deprecated: Use CompatAll.
@@ -59,6 +62,10 @@ func (c *Claim) validate() error {
 		return invalid("priority", "give a number from 0 to 1000000", "%d for %q is out of range", c.Priority, c.Name)
 	case c.CompatLatch && c.CompatAll:
 		return invalid("compat", "choose one of them", "%q has both all and latch", c.Name)
+	case c.LockDelay < 0:
+		return invalid("lock-delay", "give a duration such as 10s, or leave it out", "%v for %q is negative", c.LockDelay, c.Name)
+	case c.LockDelay > 0 && c.CompatLatch:
+		return invalid("lock-delay", "choose one of them", "%q has both a lock-delay and a latch", c.Name)
 	}
 	if err := c.OnGain.validate("on-gain", c.Name); err != nil {
 		return err
@@ -87,9 +94,10 @@ const (
 type claim struct {
 	Claim
 	sidecar    *sidecar
-	demoted    chan struct{}            // closed when the first demoteAfterRestart has finished
-	checkAgain bool                     // that call has failed
-	confirmed  atomic.Int64             // the last token for which a keepalive has given the application a safe time
+	demoted    chan struct{} // closed when the first demoteAfterRestart has finished
+	checkAgain bool          // that call has failed
+	confirmed  confirmedTime
+	delay      delaySupport
 	held       atomic.Pointer[sdk.Hold] // set from the event Gained until the loss or the start of the release
 }
 
@@ -115,9 +123,11 @@ func (c *claim) maintain(run *appRun) {
 	case <-c.demoted:
 	case <-run.ctx.Done():
 	}
+	defer c.delay.noteAcquire(nil)
 	backoff := minBackoff
 	for run.ctx.Err() == nil {
 		g, err := c.acquire(run)
+		c.delay.noteAcquire(err)
 		if err == nil {
 			if c.holdUntilEnd(run, g) {
 				backoff = minBackoff
@@ -142,6 +152,9 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 		c.demoteAfterRestart(run.ctx)
 	}
 	options := []sdk.LockOption{sdk.WithReason(c.Reason), sdk.OnState(skipFirstHeld(c.onState))}
+	if c.LockDelay > 0 {
+		options = append(options, sdk.WithLockDelay(c.LockDelay), sdk.OnWait(func(sdk.Wait) { c.delay.noteAcquire(nil) }))
+	}
 	if c.CompatAll {
 		options = append(options, sdk.WithCompatAll())
 	}
@@ -180,9 +193,10 @@ func (c *claim) onState(h *sdk.Hold, s sdk.State) {
 
 // holdUntilEnd runs the hooks, and keeps the grant until it is lost, a candidate of higher priority requests it, or
 // the application's run ends. Then it releases the grant, unless that has already ended. If the on-gain hook
-// fails, holdUntilEnd releases the grant at once and returns false.
+// fails, holdUntilEnd steps down and returns false.
 func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 	h := g.hold
+	defer c.confirmed.end(int64(h.Token())) // the next hold must not inherit the time of a lost one
 	if err := c.runGainHook(run, h); err != nil {
 		c.publish(HookFailed, h, "on-gain: "+err.Error())
 		c.stepDown(run, g, sdk.Contender{}, "the on-gain hook failed")
@@ -224,21 +238,42 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 	return true
 }
 
-// stepDown runs the on-loss hook, and then releases the grant. But during a drain, the application may still work if the hook
-// fails, or if there is none and it has a safe time. Then stepDown reports a loss and returns false, and the hold expires.
+// stepDown runs the on-loss hook, and then releases the grant. Unless a hook has succeeded, the application may still work:
+//   - During a drain, the hold expires if the hook has failed, or if the hold has a safe time or a lock-delay.
+//   - Otherwise the session continues, so the release waits until the safe time has passed.
+//
+// In both cases, stepDown first reports a loss, and returns false.
 func (c *claim) stepDown(run *appRun, g grant, successor sdk.Contender, reason string) (released bool) {
 	lost := c.newEvent(Lost, g.hold, reason)
-	demoted := c.runLossHook(lost) && (c.OnLoss.isSet() || c.confirmed.Load() != lost.Token)
-	switch draining := run.ctx.Err() != nil && !run.isAppGone(); {
-	case draining && !demoted:
-		run.holds.unwatched.Store(true)
+	hookFailed := !c.runLossHook(lost)
+	safeTime := c.confirmed.end(lost.Token)
+	switch {
+	case c.OnLoss.isSet() && !hookFailed, run.isAppGone():
+	case run.isDraining() && (hookFailed || !safeTime.IsZero() || c.LockDelay > 0), time.Now().Before(safeTime):
 		c.sidecar.notifier.publish(lost)
+		c.releaseAfter(run, safeTime, g, successor)
 		return false
-	case draining && !c.OnLoss.isSet() && c.sidecar.cfg.Notify.Signal != 0: // the signal may be its only notice
+	case run.isDraining() && c.sidecar.cfg.Notify.Signal != 0: // the signal may be its only notice
 		c.sidecar.notifier.signalLoss(lost)
 	}
 	c.release(g, successor)
 	return true
+}
+
+// releaseAfter releases the grant when the safe time has passed or the application is gone. If a drain begins before then,
+// or has begun, the hold expires instead.
+func (c *claim) releaseAfter(run *appRun, safeTime time.Time, g grant, successor sdk.Contender) {
+	select {
+	case <-time.After(time.Until(safeTime)):
+	case <-run.ctx.Done():
+	case <-g.hold.Lost():
+		return
+	}
+	if run.isDraining() {
+		run.holds.unwatched.Store(true)
+		return
+	}
+	c.release(g, successor)
 }
 
 // runGainHook runs the on-gain hook. It stops the hook if the hold is lost or the application's run ends.

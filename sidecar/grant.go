@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -13,7 +15,36 @@ import (
 var (
 	errSessionLost = errors.New("the sidecar has lost the session of this request")
 	errHoldLost    = errors.New("the hold has ended before the sidecar could watch it")
+	errSteppedDown = errors.New("the sidecar is giving up this lock or leadership")
 )
+
+// A confirmedTime is the safe time that keepalives have given the application for a claim's current hold.
+type confirmedTime struct {
+	mu    sync.Mutex
+	until time.Time // zero: the application has sent no keepalive
+	ended int64     // the token of the last hold that has ended
+}
+
+// extend records the safe time of a keepalive. It returns false if the hold has ended.
+func (c *confirmedTime) extend(token int64, until time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if token == c.ended {
+		return false
+	}
+	if until.After(c.until) {
+		c.until = until
+	}
+	return true
+}
+
+// end makes further keepalives of the hold fail, and returns its safe time.
+func (c *confirmedTime) end(token int64) (until time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	until, c.until, c.ended = c.until, time.Time{}, token
+	return until
+}
 
 // approveGrant decides whether a member's successful response may reach the application. It sees each response that can
 // report a hold, a waiter or a participant. ctx ends when the caller leaves.
@@ -44,8 +75,9 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 			continue
 		}
 		if c := run.sidecar.findClaim(r.Name); c != nil && kind != Semaphore { // a claim watches its own hold
-			if p.changesNothing() {
-				c.confirmed.Store(r.Token)
+			ttl := max(session.TTL(), time.Duration(r.TTLMS)*time.Millisecond) // a keepalive can raise it
+			if p.changesNothing() && !c.confirmed.extend(r.Token, time.Now().Add(ttl)) {
+				return cmp.Or(context.Cause(run.ctx), errSteppedDown)
 			}
 			continue
 		}

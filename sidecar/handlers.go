@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -79,9 +80,18 @@ func (s *sidecar) commonRoutes() *http.ServeMux {
 	return mux
 }
 
-// serveReady reports whether the sidecar can forward requests now.
-func (s *sidecar) serveReady(w http.ResponseWriter, _ *http.Request) {
-	probe.Ready(w, s.stopping.Load(), s.connectedMember() != "")
+// serveReady reports whether the sidecar can forward requests now, and its member accepts the claims' lock-delays.
+func (s *sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
+	stopping, connected := s.stopping.Load(), s.connectedMember() != ""
+	if connected && !stopping {
+		err := s.checkLockDelays(r.Context())
+		if errors.Is(err, errDelayRefused) {
+			probe.Refused(w, err.Error())
+			return
+		}
+		connected = err == nil
+	}
+	probe.Ready(w, stopping, connected)
 }
 
 // claimHandler returns a handler that answers 200 while the sidecar provably holds a claim (a configured lock

@@ -73,6 +73,7 @@ type holdReport struct {
 	Token    int64        `json:"token"`
 	State    string       `json:"state"`
 	Ticket   ticket       `json:"ticket"`
+	TTLMS    int64        `json:"ttl_ms"`
 	Permits  int          `json:"permits"`
 	Count    int          `json:"count"` // of the acquires of a reentrant hold
 	Repeated bool         `json:"repeated"`

@@ -300,7 +300,7 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 		refuseField(w, input.Field, input.Problem, input.Fix)
 		return
 	}
-	holdLost := errors.Is(err, errHoldLost) || errors.Is(err, errMaxHold)
+	holdLost := errors.Is(err, errHoldLost) || errors.Is(err, errMaxHold) || errors.Is(err, errSteppedDown)
 	if !errors.Is(err, errSessionLost) && !holdLost {
 		w.Header().Set("Retry-After", "1")
 	}

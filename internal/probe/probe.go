@@ -31,6 +31,11 @@ func Ready(w http.ResponseWriter, stopping, connected bool) {
 	}
 }
 
+// Refused answers GET /readyz while a member refuses the sidecar's settings.
+func Refused(w http.ResponseWriter, reason string) {
+	write(w, http.StatusServiceUnavailable, map[string]any{"status": "refused", "reason": reason})
+}
+
 // A Hold is the state of a lock or an election.
 type Hold struct {
 	Kind     string // "lock" or "election"
