@@ -38,7 +38,7 @@ func (c *gateConfig) bind(fs *pflag.FlagSet) {
 // flags of sidecar do not work in gate mode.
 var (
 	gateFlags   = []string{"wait", "grace", "reason", "again", "keep", "signal-main-only", "on-lost", "events", "timeout"}
-	sharedFlags = append([]string{"ttl", "ttl-max", "owner", "elect", "value", "priority", "lock", "status-listen"}, memberFlags...)
+	sharedFlags = append([]string{"ttl", "ttl-max", "owner", "elect", "value", "priority", "lock", "lock-delay", "status-listen"}, memberFlags...)
 )
 
 // rejectGateFlags returns an error if a flag is set that needs a command after --.
@@ -69,7 +69,7 @@ func (c *gateConfig) load(cmd *cobra.Command, sidecar *sidecarConfig, args, envi
 		return errors.New("--lock and --elect: the command after -- needs exactly one of them, with one name")
 	}
 	c.Command, c.IsApplication, c.EndDescendants, c.Owner = args, true, true, sidecar.Owner
-	c.TTL, c.TTLMax = sidecar.TTL, sidecar.TTLMax
+	c.TTL, c.TTLMax, c.LockDelay = sidecar.TTL, sidecar.TTLMax, sidecar.lockDelay
 	if address := sidecar.StatusListen; address != "off" {
 		if _, _, err := net.SplitHostPort(address); err != nil {
 			return fmt.Errorf("--status-listen: %q is not an address; write host:port or off", address)

@@ -32,7 +32,7 @@ func (c *candidate) who() string {
 type electionView struct {
 	Name       string      `json:"name"`
 	Leader     *candidate  `json:"leader"`
-	Candidates []candidate `json:"candidates"` // waiting, in order
+	Candidates []candidate `json:"candidates"` // waiting, in order; during a lock-delay, the former leader is first
 	Total      int         `json:"total"`      // leader and candidates; Candidates may be truncated
 }
 
@@ -77,9 +77,14 @@ func newLeader(a *app) *cobra.Command {
 func printElection(w io.Writer, e *electionView, now time.Time) error {
 	table := terminal.NewTable(w)
 	fmt.Fprintf(table, "election:\t%s\n", terminal.Printable(e.Name))
-	if l := e.Leader; l == nil {
+	waiting := e.Candidates
+	switch l := e.Leader; {
+	case l == nil && len(waiting) > 0 && waiting[0].State == "resting":
+		fmt.Fprintf(table, "state:\tnobody leads during the lock-delay of %s, whose session has expired\n", waiting[0].who())
+		waiting = waiting[1:]
+	case l == nil:
 		fmt.Fprintf(table, "state:\tnobody leads\n")
-	} else {
+	default:
 		fmt.Fprintf(table, "leader:\t%s\n", l.who())
 		fmt.Fprintf(table, "value:\t%s\n", terminal.Printable(l.Value))
 		fmt.Fprintf(table, "priority:\t%d\n", l.Priority)
@@ -93,13 +98,13 @@ func printElection(w io.Writer, e *electionView, now time.Time) error {
 			l.client.printLiveness(table)
 		}
 	}
-	if err := table.Flush(); err != nil || len(e.Candidates) == 0 {
+	if err := table.Flush(); err != nil || len(waiting) == 0 {
 		return err
 	}
 	fmt.Fprintln(table)
 	fmt.Fprintln(table, "POSITION\tCANDIDATE\tPRIORITY\tFOR\tTOKEN\tPROTOCOL\tREASON")
-	for i := range e.Candidates {
-		c := &e.Candidates[i]
+	for i := range waiting {
+		c := &waiting[i]
 		fmt.Fprintf(table, "%d\t%s\t%d\t%s\t%d\t%s\t%s\n", c.Position, c.who(), c.Priority, terminal.Ago(now, c.Enqueued), c.Token, terminal.Printable(c.Protocol), terminal.Printable(c.Reason))
 	}
 	hidden := e.Total - len(e.Candidates)

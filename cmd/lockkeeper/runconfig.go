@@ -100,6 +100,7 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 	case c.Barrier != nil, c.Once != nil: // have none of these flags
 	case c.Elect != nil:
 		bindElection(fs, c.Elect, &c.Again)
+		fs.DurationVar(&c.LockDelay, "lock-delay", 0, "time that nobody leads after the session has expired (default: none)")
 		fs.StringVar(&c.Compat, "compat", "",
 			"`latch`: share the election with Curator's LeaderLatch instead of its LeaderSelector; all: as for lock")
 	default:
@@ -180,6 +181,8 @@ func (c *runConfig) complete(fs *pflag.FlagSet, environ []string) error {
 		return fmt.Errorf("--mode: %.20q is not valid; use read or write", c.Mode)
 	case c.LockDelay < 0:
 		return errors.New("--lock-delay: must not be negative")
+	case c.LockDelay > 0 && c.Compat == "latch":
+		return errors.New("--lock-delay and --compat latch: use only one of them")
 	case c.Permits > 0 && (c.Mode != "" || c.LockDelay != 0 || len(c.Also) > 0):
 		return errors.New("--mode, --lock-delay and --also: are not for semaphores; leave them or --permits out")
 	case len(c.Also) > 0 && c.Mode != "":

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -37,6 +38,8 @@ type sidecarConfig struct {
 	connection bool     // --app-connection
 	always     bool     // --app-always
 	signal     string   // --notify-signal
+
+	lockDelay time.Duration // --lock-delay; applies to each name of --elect and --lock
 
 	origins     map[string]string // the source of each setting that was set: a flag, a variable or the file
 	fileKeys    map[string]any    // those of the file, with its locks and elections
@@ -78,6 +81,7 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.value, "value", "", "with --elect: "+valueUsage)
 	fs.IntVar(&c.priority, "priority", 0, "with --elect: "+priorityUsage)
 	fs.StringArrayVar(&c.locks, "lock", nil, "`name` of a lock to hold; repeatable")
+	fs.DurationVar(&c.lockDelay, "lock-delay", 0, "with --elect or --lock: time that nobody gets the name after the session has expired (default: none)")
 
 	n := &c.Notify
 	fs.StringVar(&n.Webhook, "notify-webhook", "", "`URL` that gets a POST for each event")
@@ -144,11 +148,14 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 	if (c.value != "" || c.priority != 0) && len(c.elections) == 0 {
 		return errors.New("--value and --priority: need --elect; in the file, set them for each election")
 	}
+	if c.lockDelay != 0 && len(c.elections)+len(c.locks) == 0 {
+		return errors.New("--lock-delay: needs --elect or --lock; in the file, set it for each election and lock")
+	}
 	for _, name := range c.elections {
-		c.Claims = append(c.Claims, sidecar.Claim{Kind: sidecar.Election, Name: lockName(name), Value: c.value, Priority: c.priority})
+		c.Claims = append(c.Claims, sidecar.Claim{Kind: sidecar.Election, Name: lockName(name), Value: c.value, Priority: c.priority, LockDelay: c.lockDelay})
 	}
 	for _, name := range c.locks {
-		c.Claims = append(c.Claims, sidecar.Claim{Kind: sidecar.Lock, Name: lockName(name)})
+		c.Claims = append(c.Claims, sidecar.Claim{Kind: sidecar.Lock, Name: lockName(name), LockDelay: c.lockDelay})
 	}
 	c.Claims = append(c.Claims, fileClaims...)
 	var err error
@@ -211,14 +218,15 @@ func (c *sidecarConfig) chooseWatch() error {
 // A claimEntry is an item of the list "locks" or "elections" in the configuration file. It describes a claim: a lock to
 // hold, or an election to campaign in, while the application is alive.
 type claimEntry struct {
-	Name     string     `json:"name"`
-	Reason   string     `json:"reason"`
-	Value    string     `json:"value"`
-	Priority string     `json:"priority"`
-	Compat   string     `json:"compat"` // "all", "latch" or empty
-	Mode     string     `json:"mode"`   // "write" or empty
-	OnGain   *hookEntry `json:"on-gain"`
-	OnLoss   *hookEntry `json:"on-loss"`
+	Name      string     `json:"name"`
+	Reason    string     `json:"reason"`
+	Value     string     `json:"value"`
+	Priority  string     `json:"priority"`
+	Compat    string     `json:"compat"`     // "all", "latch" or empty
+	Mode      string     `json:"mode"`       // "write" or empty
+	LockDelay string     `json:"lock-delay"` // such as "10s"; empty: none
+	OnGain    *hookEntry `json:"on-gain"`
+	OnLoss    *hookEntry `json:"on-loss"`
 }
 
 // A hookEntry is a hook in the configuration file: a command to run or a URL to call.
@@ -267,7 +275,7 @@ func claimProblem(err error) string {
 	switch {
 	case !ok:
 		return strings.Replace(err.Error(), "json: unknown field", "unknown key", 1) +
-			"; an entry has name, reason, value, priority, compat, mode, on-gain and on-loss, and a hook has command, url and timeout"
+			"; an entry has name, reason, value, priority, compat, mode, lock-delay, on-gain and on-loss, and a hook has command, url and timeout"
 	case wrong.Type.Kind() == reflect.String:
 		return wrong.Field + ": needs a single value; put it in quotation marks"
 	case wrong.Type == reflect.TypeFor[[]string]():
@@ -287,6 +295,11 @@ func (f *claimEntry) claim(kind sidecar.Kind) (c sidecar.Claim, err error) {
 	if f.Priority != "" {
 		if c.Priority, err = strconv.Atoi(settings.PlainNumber(f.Priority)); err != nil {
 			return c, fmt.Errorf("priority: %q is not a whole number", f.Priority)
+		}
+	}
+	if f.LockDelay != "" {
+		if c.LockDelay, err = settings.ParseDuration(f.LockDelay); err != nil {
+			return c, fmt.Errorf("lock-delay: %q is not a duration; write 10s, for example", f.LockDelay)
 		}
 	}
 	switch f.Compat {

@@ -88,9 +88,13 @@ func (p *pod) writeConfig(cluster *clustertest.Cluster, d detector, row promise)
 	// The hook is slow, so that a release which does not wait for it comes first.
 	script := fmt.Sprintf(`sleep 1; echo '{"event":%q}' >> "$0"; %t`, demoted, !row.hookFails)
 	hook := map[string]any{"command": []string{"sh", "-c", script, string(p.Journal)}, "timeout": endless.String()}
+	election := map[string]any{"name": p.election, "lock-delay": row.lockDelay.String()}
+	if !row.noHook {
+		election["on-loss"] = hook
+	}
 	config := map[string]any{
 		"endpoints": cluster.Endpoints(), "listen": p.Sidecar, "ttl": row.ttl().String(), "notify-file": p.Journal,
-		"elections": []map[string]any{{"name": p.election, "on-loss": hook}},
+		"elections": []map[string]any{election},
 		"app-every": "500ms", "app-failures": "100000", "app-heartbeat-age": endless.String(), "stop-timeout": endless.String(),
 	}
 	config[string(d)] = map[detector]string{

@@ -36,6 +36,8 @@ type promise struct {
 
 	doubts      bool // health checks and heartbeats fail within seconds; false: they outlast the incident
 	hookFails   bool
+	noHook      bool
+	lockDelay   time.Duration // of the election
 	maxHold     time.Duration
 	stopTimeout time.Duration // 0: endless
 }
@@ -128,6 +130,27 @@ var promises = []promise{
 		lock:  releasedAfter(lost, workEnded), election: releasedAfter(demoted),
 	},
 	{
+		incident: "the application is busy and has a lock-delay but no hook", detectors: []detector{health}, doubts: true,
+		lockDelay: lockDelay, noHook: true,
+		steps: []step{freezeApp},
+		lock:  expiresAfter(lost), election: expiresAfter(lost),
+	},
+	{
+		incident: "the sidecar stops and has a lock-delay but no hook", detectors: []detector{pidFile}, lockDelay: lockDelay, noHook: true,
+		steps: []step{stopSidecar},
+		lock:  expiresAfter(lost, signalled), election: expiresAfter(lost, signalled),
+	},
+	{
+		incident: "the sidecar stops and has a lock-delay and a hook", detectors: blind, lockDelay: lockDelay,
+		steps: []step{stopSidecar, awaitHook, finishWork},
+		lock:  releasedAfter(lost, workEnded), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the application crashes and has a lock-delay but no hook", detectors: []detector{pidFile}, lockDelay: lockDelay, noHook: true,
+		steps: []step{crashApp},
+		lock:  releasedAfter(workEnded), election: releasedAfter(workEnded),
+	},
+	{
 		incident: "the sidecar is killed and restarts", detectors: allDetectors,
 		steps: []step{crashSidecar},
 		lock:  expiresAfter(), election: expiresAfter(lost, signalled, demoted),
@@ -171,6 +194,11 @@ func (p promise) check(t *testing.T, subject *pod, d detector) {
 	}
 	for name, f := range endings {
 		f.check(t, subject.Journal.read(t), name, d)
+	}
+	if h := subject.Journal.read(t); p.election.expires {
+		if took := h[h.index(succeeded, subject.election)].Time.Sub(h.safeTime()); took < p.lockDelay {
+			t.Errorf("the successor leads %v after the safe time; want the lock-delay of %v", took, p.lockDelay)
+		}
 	}
 }
 

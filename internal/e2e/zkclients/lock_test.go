@@ -185,7 +185,7 @@ func TestLockDelay(t *testing.T) {
 		checkWaiting, waitGranted func(t *testing.T)
 	}
 	withDelay := func(req request) request {
-		req.ttl, req.lockDelay = 6*time.Second, delay // the holders must survive the start of two JVMs
+		req.ttl, req.lockDelay = 6*time.Second, delay // the holders must survive the start of three JVMs
 		return req
 	}
 	var waiters []*waiter
@@ -199,11 +199,16 @@ func TestLockDelay(t *testing.T) {
 		{"kazoo", request{}, kazoo("Lock")},
 		{"kazoo-pattern", request{}, kazoo("PatternLock")},
 		{"kazoo-all", request{compat: "all"}, kazoo("Lock")},
+		{"curator-election", request{value: "first"}, curator("selector")},
+		{"kazoo-election", request{value: "first"}, kazoo("election")},
 	} {
-		name := "delayed/" + w.name
+		name, granted := "delayed/"+w.name, "held"
+		if w.request.value != "" {
+			granted = "leads"
+		}
 		hold := native.acquire(ctx, t, name, withDelay(w.request))
 		client := startClient(t, cluster, w.recipe, "/"+name)
-		waiters = append(waiters, &waiter{name, hold, client.checkWaiting, func(t *testing.T) { client.expect(t, "held") }})
+		waiters = append(waiters, &waiter{name, hold, client.checkWaiting, func(t *testing.T) { client.expect(t, granted) }})
 	}
 	hold := native.acquire(ctx, t, "delayed/go", withDelay(request{}))
 	goClient := startGoLock(dial(t, cluster.Members[0]), "/delayed/go")

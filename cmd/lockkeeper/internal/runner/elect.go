@@ -16,7 +16,7 @@ import (
 
 func (r *runner) campaign(ctx context.Context, options []sdk.LockOption) (*sdk.Hold, error) {
 	c := r.cfg.Elect
-	options = append(options, sdk.WithPriority(c.Priority))
+	options = append(options, sdk.WithPriority(c.Priority), sdk.WithLockDelay(r.cfg.LockDelay))
 	if r.cfg.Owner != "" { // elections ignore the client's owner
 		options = append(options, sdk.WithLockOwner(r.cfg.Owner))
 	} else if c.Value == "" && r.cfg.Reason != "" { // with a reason, lists do not take the value for the owner
