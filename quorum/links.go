@@ -46,8 +46,8 @@ func (m *Member) withDialer(original *http.Transport) *http.Transport {
 }
 
 // withTimeout is like withDialer, and the copy closes silent connections. TCP doubles the pause between its retransmissions,
-// so after an outage an old connection can stay silent for as long again. Etcd has such a timeout for its streams, but sets
-// it in Transport.Dial, which net/http ignores beside DialContext. An idle stream carries three heartbeats in that time.
+// so after an outage an old connection can stay silent for as long again. Etcd's own timeout covers only its streams, and
+// is a part of the dialer that withDialer replaces. An idle stream carries three heartbeats in that time.
 func (m *Member) withTimeout(original *http.Transport) *http.Transport {
 	transport := m.withDialer(original)
 	dial, timeout := transport.DialContext, max(rafthttp.ConnReadTimeout, m.cfg.Election)
