@@ -165,7 +165,7 @@ func (m *Member) membersToAsk(ctx context.Context, transport *http.Transport, me
 			continue
 		}
 		wg.Go(func() {
-			err := pingPeer(ctx, transport, info.PeerURLs[0], 0)
+			err := pingPeer(ctx, transport, info.PeerURLs[0])
 			mu.Lock()
 			defer mu.Unlock()
 			switch {

@@ -39,7 +39,7 @@ func (m *Member) refuses(ctx context.Context, address string) bool {
 	}
 	defer transport.CloseIdleConnections()
 	for {
-		err := pingPeer(ctx, transport, address, 0)
+		err := pingPeer(ctx, transport, address)
 		if refused := errors.Is(err, syscall.ECONNREFUSED); refused || err == nil || !clock.Sleep(ctx, probeInterval) {
 			return refused
 		}

@@ -41,14 +41,12 @@ type founderReply struct {
 	answer  founding.Answer         // the founder has no data
 	cluster *membership.RaftCluster // the founder runs this cluster
 	problem string                  // why there is no answer, or why the founders cannot agree
-	source  string                  // see hangUpError; askAll replaces it by a problem
 }
 
 // serve answers other founders on the peer listener until stop is called. It verifies certificates
 // as etcd does later.
 func (f *founder) serve() (stop func(), err error) {
 	info := f.PeerTLS.transportInfo()
-	info.HandshakeFailure = logRejectedSources(f.Logger)
 	l, err := transport.NewListenerWithOpts(f.peerListen.Host, f.peerListen.Scheme, transport.WithTLSInfo(&info))
 	if err != nil {
 		return nil, fmt.Errorf("--peer-listen: %w", err)
@@ -141,17 +139,6 @@ func (f *founder) askAll(ctx context.Context, transport *http.Transport, q found
 		})
 	}
 	wg.Wait()
-	var sources []string
-	for _, reply := range replies {
-		if reply.source != "" {
-			sources = append(sources, reply.source)
-		}
-	}
-	for name, reply := range replies {
-		if reply.source != "" {
-			replies[name] = founderReply{problem: f.sourceProblem(sources)} // one command for all addresses
-		}
-	}
 	return replies
 }
 
@@ -168,9 +155,6 @@ func (f *founder) askFounder(ctx context.Context, transport *http.Transport, m *
 		return founderReply{problem: err.Error()}
 	}
 	resp, err := sendToPeer(transport, req)
-	if hangUp, ok := errors.AsType[*hangUpError](err); ok {
-		return founderReply{source: hangUp.source}
-	}
 	if err != nil {
 		return founderReply{problem: "it cannot be reached: " + err.Error()}
 	}

@@ -44,7 +44,6 @@ type joinRequest struct {
 // A joinReply lists the cluster's members, including one that was just added.
 type joinReply struct {
 	Members []joinMember `json:"members"`
-	Source  string       `json:"source,omitempty"` // the IP address from which the request came; only from membersMethod
 }
 
 type joinMember struct {
@@ -103,10 +102,8 @@ func (m *Member) handleJoin(ctx context.Context, body []byte) (*joinReply, error
 	return m.addOrReadmit(ctx, req, urls)
 }
 
-func (m *Member) handleMembers(ctx context.Context, _ []byte) (*joinReply, error) {
-	reply := newJoinReply(m.server.Cluster().Members())
-	reply.Source = callerIP(ctx)
-	return reply, nil
+func (m *Member) handleMembers(context.Context, []byte) (*joinReply, error) {
+	return newJoinReply(m.server.Cluster().Members()), nil
 }
 
 // addOrReadmit adds the sender as a learner, a member without a vote. It does not add the sender a

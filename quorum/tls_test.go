@@ -21,7 +21,6 @@ import (
 	"google.golang.org/grpc/credentials"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
@@ -71,36 +70,6 @@ func TestTLS(t *testing.T) {
 		t.Error("health without a certificate succeeded; want an error")
 	}
 	quorumtest.Close(t, first)
-}
-
-// A member closes a connection whose source address is not in the certificate. The other member explains that.
-func TestFounderReportsThatItsCertificateLacksItsSourceAddress(t *testing.T) {
-	t.Parallel()
-	ca, configs := certtest.NewCA(t, "members"), quorumtest.Configs(t, 2)
-	for i, address := range []string{"127.0.0.1", "192.0.2.2"} {
-		cfg, dir := &configs[i], t.TempDir()
-		files := quorum.TLS{CertFile: filepath.Join(dir, "cert"), KeyFile: filepath.Join(dir, "key"), CAFile: filepath.Join(dir, "ca")}
-		cert, key := ca.Issue(t, cfg.Name, func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = nil, []net.IP{net.ParseIP(address)} })
-		certtest.Write(t, files.CertFile, cert)
-		certtest.Write(t, files.KeyFile, key)
-		certtest.Write(t, files.CAFile, ca.PEM())
-		cfg.PeerTLS, cfg.PeerURL = files, strings.Replace(cfg.PeerURL, "http:", "https:", 1)
-		cfg.InitialCluster[cfg.Name] = cfg.PeerURL // the members share this map
-	}
-	first, _ := startWaiting(t, configs[0])
-	second, awaited := startWaiting(t, configs[1])
-	for !strings.Contains(awaited[0].Problem, "connects from 127.0.0.1, which its certificate does not list") {
-		select {
-		case awaited = <-second.awaited:
-			if awaited == nil {
-				t.Fatal("the member has stopped waiting without naming its source address")
-			}
-		case err := <-second.result:
-			t.Fatalf("Start = %v after reporting %+v; want the source address in the report", err, awaited)
-		}
-	}
-	second.stop(t)
-	first.stop(t)
 }
 
 // certificate creates a self-signed certificate for 127.0.0.1.

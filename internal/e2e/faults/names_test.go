@@ -33,6 +33,25 @@ func TestRunningMembersNeedNoNameServer(t *testing.T) {
 	}
 }
 
+// The certificates list none of the members' addresses, and the outage is so long that the members close all connections.
+func TestMembersWithTLSReconnectWithoutANameServer(t *testing.T) {
+	runParallel(t, lightLoad)
+	network, certs := clustertest.NewNetwork(t, 3), t.TempDir()
+	names := network.UseNames(t, clustertest.NameOptions{Servers: 1})
+	for _, name := range []string{"m1", "m2", "m3"} {
+		clustertest.NewCluster().MustRun(t, "cert", "create", certs, "--member", name+"="+name+"."+clustertest.Domain)
+	}
+	w := startWard(t, network, clustertest.Options{Certs: certs})
+	clustertest.Eventually(t, poll.Timeout, "each member has reached the others", func() bool {
+		return strings.Count(w.Run(t, "doctor").Out, "reaches all 3 voters") == 3
+	})
+	names.SilenceFirst()
+	w.cutOffFor(t, 7*time.Second, w.Members)
+	for _, m := range w.Members {
+		must(clientOf(t, w.Cluster, m).Acquire(limited(t), m.Name, clustertest.Acquire{}))(t)
+	}
+}
+
 // A lookup then takes 5 s, and etcd gives up a connection after 2 s.
 func TestMemberReturnsWhileTheFirstNameServerIsDown(t *testing.T) {
 	runParallel(t, lightLoad)
