@@ -47,7 +47,7 @@ func (m *Member) campaignInTurns(ctx context.Context, leader, term uint64) {
 		if turn%voters == own && raftCaughtUp(status) && m.raft.Campaign(ctx) != nil {
 			return
 		}
-		pause = m.cfg.Heartbeat / 2 // a message takes less, if the heartbeat is as long as a round trip
+		pause = m.cfg.Heartbeat // twice the time of a message, if the heartbeat is as long as a round trip
 	}
 }
 

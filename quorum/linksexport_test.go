@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/raft/v3"
 )
 
 // ErrOtherMember means that a ping has reached the wrong member.
@@ -28,6 +29,19 @@ func FitVoters(ctx context.Context, m *Member) (names []string) {
 		names = append(names, result.member.Name)
 	}
 	return names
+}
+
+// CountSuspicions returns how many other followers confirm a suspicion of the leader.
+func CountSuspicions(ctx context.Context, m *Member, leader uint64) (n int64) {
+	for range m.testVoters(ctx, fitnessTest{Suspect: leader}) {
+		n++
+	}
+	return n
+}
+
+// CampaignWith makes a copy of m, which has another raft node, campaign in term 0 until ctx ends.
+func CampaignWith(ctx context.Context, m *Member, node raft.Node, leader uint64) {
+	(&Member{cfg: m.cfg, server: m.server, raft: node}).campaignInTurns(ctx, leader, 0)
 }
 
 // RaftPing returns a request with a raft message from m to another member.

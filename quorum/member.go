@@ -33,6 +33,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/raft/v3"
+	"golang.org/x/sync/singleflight"
 	"google.golang.org/grpc"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -89,6 +90,7 @@ type Member struct {
 
 	presenceLinks atomic.Pointer[http.Transport]    // the connections that presenceLoop keeps open; nil: none
 	packetLoss    atomic.Pointer[health.PacketLoss] // see ReadPacketLoss
+	probes        singleflight.Group                // see ProbeLeader
 
 	// See health.Disk.
 	searches, handOvers atomic.Uint64

@@ -53,12 +53,17 @@ func (m *Member) majoritySuspects(ctx context.Context, leader uint64) bool {
 
 // ProbeLeader reports whether that member leads, and large packets to it are lost. [Member.ReadPacketLoss] then has the loss, and
 // the verdict on this member's health begins a VoteOut. So call it only after a follower has long waited for the leader.
+//
+// Concurrent calls share one probe, which has the context of the first.
 func (m *Member) ProbeLeader(ctx context.Context, leader uint64) (lost bool) {
-	lost = m.Leader() == leader && m.LosesLargePackets(ctx, leader)
-	if lost {
-		m.packetLoss.Store(&health.PacketLoss{Leader: leader, At: clock.Boot()})
-	}
-	return lost
+	result, _, _ := m.probes.Do(hexID(leader), func() (any, error) {
+		lost := m.Leader() == leader && m.LosesLargePackets(ctx, leader)
+		if lost {
+			m.packetLoss.Store(&health.PacketLoss{Leader: leader, At: clock.Boot()})
+		}
+		return lost, nil
+	})
+	return result.(bool)
 }
 
 // ReadPacketLoss returns the last loss that [Member.ProbeLeader] has found. It never blocks.
