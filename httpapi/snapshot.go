@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"time"
@@ -15,7 +16,7 @@ const maxSnapshots = 2
 
 // snapshot streams the database, followed by its checksum. An error before the first byte gets a normal
 // error response. After a later error the connection is closed, so that the client notices the incomplete
-// snapshot.
+// snapshot. [API.Disconnect] ends only the wait for the first byte, because the transfer needs no other member.
 func (c *call) snapshot() error {
 	_, consistency, err := c.readParams()
 	switch {
@@ -36,8 +37,13 @@ func (c *call) snapshot() error {
 		return nil
 	}
 	c.clearDeadlines()
-	w := &snapshotWriter{call: c, revision: revision}
-	if err := c.api.cfg.Snapshot(c.contextUntilShutdown(c.r.Context(), func() {}), consistency, w); err != nil {
+	ctx, fail := context.WithCancelCause(c.r.Context())
+	abort := func() { fail(store.ErrClosed) }
+	c.ctx, c.cancel = ctx, func() { fail(nil) }
+	defer context.AfterFunc(c.api.shutdown, abort)()
+	w := &snapshotWriter{call: c, revision: revision, stopWaiting: context.AfterFunc(c.api.waits.Load().ctx, abort)}
+	defer w.stopWaiting()
+	if err := c.api.cfg.Snapshot(ctx, consistency, w); err != nil {
 		if c.sentStatus == 0 {
 			return err
 		}
@@ -50,13 +56,15 @@ func (c *call) snapshot() error {
 // A snapshotWriter writes to the response. The first write starts the response, and each write has
 // WriteTimeout to complete.
 type snapshotWriter struct {
-	call     *call
-	revision int64
+	call        *call
+	revision    int64
+	stopWaiting func() bool // exempts the call from Disconnect
 }
 
 func (w *snapshotWriter) Write(p []byte) (int, error) {
 	c := w.call
 	if c.sentStatus == 0 {
+		w.stopWaiting()
 		c.out.reset()
 		c.send(http.StatusOK, bytesType, w.revision)
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -50,6 +51,39 @@ func TestFailedSnapshotBreaksTheConnection(t *testing.T) {
 	defer resp.Body.Close()
 	if _, err := io.Copy(io.Discard, resp.Body); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("reading an incomplete snapshot = %v; want an unexpected EOF", err)
+	}
+}
+
+func TestDisconnectEndsASnapshotOnlyBeforeItsFirstByte(t *testing.T) {
+	for _, row := range []struct {
+		name  string
+		begun bool
+		event func(*API)
+		want  error
+	}{
+		{"a disconnect before the first byte", false, (*API).Disconnect, store.ErrClosed},
+		{"a disconnect after the first byte", true, (*API).Disconnect, nil},
+		{"a shutdown after the first byte", true, func(a *API) { a.startShutdown() }, store.ErrClosed},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var a *API
+			got := errors.New("no snapshot was taken")
+			b := newFixture()
+			b.Snapshot = func(ctx context.Context, _ lock.Read, w io.Writer) error {
+				if row.begun {
+					io.WriteString(w, "snapshot")
+				}
+				go row.event(a)
+				synctest.Wait()
+				got = context.Cause(ctx)
+				return nil
+			}
+			a = b.start(t)
+			a.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/snapshot", http.NoBody))
+			if !errors.Is(got, row.want) {
+				t.Errorf("%s ends the snapshot with %v; want %v", row.name, got, row.want)
+			}
+		})
 	}
 }
 

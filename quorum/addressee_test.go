@@ -67,7 +67,7 @@ func TestMemberDoesNotAnswerForTheFormerOwnerOfItsAddress(t *testing.T) {
 		}
 	}
 	quorumtest.Eventually(t, "the heir's hash arrives", func() bool {
-		n, _ := quorum.ComparableHashes(asker, 0)
+		n, _ := quorum.ComparableHashes(asker, 0, false)
 		if n > 1 {
 			t.Errorf("one member's hash counts %d times", n)
 		}

@@ -39,8 +39,8 @@ var (
 // or at least two members have it and no other hash is as frequent. The only voter compares nothing.
 //
 // If a majority has other data, the member stops, and CompareData returns [ErrDataDiffers]. Otherwise it tries until
-// ctx ends or the member closes. Each member that it asks reads its whole database, and applies nothing meanwhile.
-// So it asks a minority at a time, followers first, until one has other data.
+// ctx ends or the member closes. Each member that it asks reads its whole database, and one up to version 0.6.0
+// applies nothing meanwhile. So it asks a minority at a time, followers first, until one has other data.
 func (m *Member) CompareData(ctx context.Context) error {
 	if err := m.beginCall(); err != nil {
 		return err
@@ -83,8 +83,8 @@ func (m *Member) logUnconfirmed(err error) {
 		"run 'lockkeeper member remove' for this one and serve with an empty --data-dir", "err", err)
 }
 
-// compareOnce is one round of CompareData. Without askLeader, it does not delay the cluster's writes. With allAtOnce, it
-// does: a member whose data differs needs several answers, and the next compaction would make later ones incomparable.
+// compareOnce is one round of CompareData. Without askLeader, it spares the leader. With allAtOnce, it spares no
+// member: one whose data differs needs several answers, and the next compaction would make later ones incomparable.
 func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) error {
 	transport, err := m.cfg.peerTransport()
 	if err != nil {
@@ -112,11 +112,12 @@ func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) err
 		atOnce = len(members)
 	}
 	for group := range slices.Chunk(asked, atOnce) {
-		// Each member has further time to hash: one that is given up goes on hashing, beside the next one. The minimum
+		// Each member has further time to hash: an older one that is given up continues beside the next one. The minimum
 		// lets a member that stays behind give its last answer, so that it does not count as late.
 		groupCtx, cancel := context.WithTimeout(ctx, timeout+max(damage.HashTime(m.SizeInUse()), followerTimeout))
-		answers := m.collectHashes(groupCtx, transport, group, own, timeout)
-		late = late || len(answers) < len(group) && groupCtx.Err() != nil
+		deadline, _ := groupCtx.Deadline() // the asked member can notice it before groupCtx does
+		answers := m.collectHashes(groupCtx, peerLink.viewHash, transport, group, rangeOf(own), timeout)
+		late = late || len(answers) < len(group) && (groupCtx.Err() != nil || time.Now().After(deadline))
 		cancel()
 		if len(others) == 0 && len(answers) > 0 {
 			if own, err = view.hash(ctx); err != nil {

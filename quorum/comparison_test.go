@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
-	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,7 +19,6 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
@@ -91,11 +88,14 @@ func TestLeaderThatHasBecomeReadyDoesNotGiveWay(t *testing.T) {
 			}
 		})
 		cfg.InitialCluster[cfg.Name] = cfg.AdvertisePeerURL
-		cfg.AdvertiseClientURL = "http://" + relaytest.StartFunc(t, func(ctx context.Context) (net.Conn, error) {
+		cfg.AdvertiseClientURL = startClientProxy(t, cfg.ClientURL, func(r *http.Request) {
+			if r.URL.Path == quorum.HashPath {
+				<-pinged.Done()
+				return
+			}
 			sendHashes()
 			<-ready.Done()
-			return new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(cfg.ClientURL, "http://"))
-		}).Address
+		})
 	}
 	members := quorumtest.StartAll(t, configs...)
 	quorumtest.WaitReady(t, members...)
@@ -215,16 +215,21 @@ func TestMemberThatSkipsEntriesDoesNotBecomeReady(t *testing.T) {
 // The two pings of a round are on time, and its requests for hashes are not.
 func TestLateHashIsNoDifference(t *testing.T) {
 	t.Parallel()
-	members := quorumtest.StartThree(t)
-	quorumtest.Eventually(t, "a round reports the time-out", func() bool { // a round asks no follower whose ping is late
-		leader := quorumtest.WaitLeader(t, members[:]...)
-		var requests atomic.Int32
-		delay := &httptrace.ClientTrace{GetConn: func(string) {
-			if requests.Add(1) > 2 {
-				time.Sleep(3 * time.Second)
+	var slow atomic.Bool
+	configs := quorumtest.Configs(t, 3)
+	for i := range configs {
+		configs[i].AdvertiseClientURL = startClientProxy(t, configs[i].ClientURL, func(r *http.Request) {
+			if r.URL.Path == quorum.HashPath && slow.Load() {
+				<-r.Context().Done()
 			}
-		}}
-		err := quorum.CompareOnce(httptrace.WithClientTrace(t.Context(), delay), leader)
+		})
+	}
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	slow.Store(true)
+	quorumtest.Eventually(t, "a round reports the time-out", func() bool { // a round asks no follower whose ping is late
+		leader := quorumtest.WaitLeader(t, members...)
+		err := quorum.CompareOnce(t.Context(), leader)
 		if err == nil || leader.Differences() > 0 {
 			t.Fatalf("the comparison returns %v, and has found %d differences; want a time-out", err, leader.Differences())
 		}

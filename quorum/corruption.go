@@ -52,7 +52,7 @@ func (m *Member) compareLoop() {
 		if !ok || h.Revision <= checked {
 			continue
 		}
-		others, err := m.fetchHashes(h, compareTimeout)
+		others, err := m.fetchHashes(peerLink.viewHash, h, compareTimeout)
 		if err != nil {
 			m.log.Warn("cannot compare data with the other members", "err", err)
 			continue
@@ -81,7 +81,7 @@ func (m *Member) hashToCompare() (h mvcc.KeyValueHash, ok bool) {
 
 // fetchHashes collects all other members' hashes for h's compaction, without waiting for a member that is behind. It reads
 // the certificates each time, because they may have been replaced, and returns an error only if it cannot read them.
-func (m *Member) fetchHashes(h mvcc.KeyValueHash, timeout time.Duration) ([]peerHash, error) {
+func (m *Member) fetchHashes(request hashRequest, h mvcc.KeyValueHash, timeout time.Duration) ([]peerHash, error) {
 	transport, err := m.cfg.peerTransport()
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func (m *Member) fetchHashes(h mvcc.KeyValueHash, timeout time.Duration) ([]peer
 	defer transport.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(m.ctx, timeout)
 	defer cancel()
-	return m.collectHashes(ctx, transport, m.Members(), h, 0), nil
+	return m.collectHashes(ctx, request, transport, m.Members(), rangeOf(h), 0), nil
 }
 
 // evaluateHashes compares this member's hash with the others. If a majority agrees on a different hash, it creates

@@ -37,12 +37,17 @@ func (r *resolvedConfig) call(ctx context.Context, addr *url.URL, to addressee, 
 		return err
 	}
 	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second+r.Election) // the cluster may have to elect a leader first
+	defer cancel()
+	return invoke(ctx, conn, method, req, reply)
+}
+
+// invoke calls a method of joinService.
+func invoke(ctx context.Context, conn *grpc.ClientConn, method string, req, reply any) error {
 	body, err := json.Marshal(req)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second+r.Election) // the cluster may have to elect a leader first
-	defer cancel()
 	out := new(wrapperspb.BytesValue)
 	if err := conn.Invoke(ctx, "/"+joinService+"/"+method, wrapperspb.Bytes(body), out); err != nil {
 		return err

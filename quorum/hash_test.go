@@ -1,15 +1,22 @@
 package quorum_test
 
 import (
+	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/etcdserver"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -46,8 +53,14 @@ func TestViewHasTheHashOfEtcd(t *testing.T) {
 			}
 		}
 		for step := range steps {
-			if etcd, view, err := quorum.BothHashes(t.Context(), m, change); err != nil || view != etcd {
+			etcd, view, err := quorum.BothHashes(t.Context(), m, change)
+			if err != nil || view != etcd {
 				t.Fatalf("seed %d, step %d: the view has %+v, %v; etcd has %+v", seed, step, view, err, etcd)
+			}
+			asked, err := quorum.AskForHash(t.Context(), m, etcd) // for a revision of the past
+			compacted := m.CompactedRevision() > max(etcd.CompactRevision, 0)
+			if err != nil || (asked == nil) != compacted || asked != nil && *asked != etcd.Hash {
+				t.Fatalf("seed %d, step %d: the member responds with %v, %v; etcd had %+v", seed, step, asked, err, etcd)
 			}
 		}
 	}
@@ -67,13 +80,100 @@ func TestViewHasTheHashOfEtcd(t *testing.T) {
 func TestHashesOfDifferentCompactionsAreNotCompared(t *testing.T) {
 	t.Parallel()
 	m := quorumtest.StartThree(t)[0]
-	quorumtest.Eventually(t, "the others have hashes of the same compaction", func() bool {
-		n, err := quorum.ComparableHashes(m, 0)
-		return n == 2 && err == nil
-	})
-	if n, err := quorum.ComparableHashes(m, 1); n != 0 || err != nil {
-		t.Errorf("%d hashes of another compaction are compared, error %v; want none", n, err)
+	for _, ofEtcd := range []bool{false, true} {
+		quorumtest.Eventually(t, "the others have hashes of the same compaction", func() bool {
+			n, err := quorum.ComparableHashes(m, 0, ofEtcd)
+			return n == 2 && err == nil
+		})
+		if n, err := quorum.ComparableHashes(m, 1, ofEtcd); n != 0 || err != nil {
+			t.Errorf("%d hashes of another compaction are compared, error %v; want none", n, err)
+		}
 	}
+}
+
+// A writingContext commits a write whenever the hash checks whether it should stop.
+type writingContext struct {
+	context.Context
+	write func()
+}
+
+func (c writingContext) Err() error {
+	c.write()
+	return c.Context.Err()
+}
+
+func TestMemberCommitsWhileItHashesAView(t *testing.T) {
+	t.Parallel()
+	m := quorumtest.StartOne(t)
+	before := put(t, m, "a", "1")
+	ctx := writingContext{t.Context(), func() {
+		put(t, m, "a", "2")
+		quorum.Commit(m)
+	}}
+	if etcd, view, err := quorum.BothHashes(ctx, m, func() {}); err != nil || view != etcd || m.Revision() == before {
+		t.Errorf("after %d writes, the view has %+v, %v; want some writes, and %+v", m.Revision()-before, view, err, etcd)
+	}
+}
+
+func TestMemberStopsHashingWhenTheAskerLeaves(t *testing.T) {
+	t.Parallel()
+	m := quorumtest.StartOne(t)
+	asked := mvcc.KeyValueHash{Revision: put(t, m, "a", "1"), CompactRevision: -1}
+	ctx, leave := context.WithCancel(t.Context())
+	leave()
+	if _, err := quorum.AskForHash(ctx, m, asked); !errors.Is(err, context.Canceled) {
+		t.Errorf("the hash ends with %v; want context.Canceled", err)
+	}
+	if _, _, err := m.Defrag(t.Context()); err != nil {
+		t.Errorf("Defrag = %v; want that the view is closed", err)
+	}
+}
+
+// Etcd's request would stall the member.
+func TestComparisonSendsNoRequestOfEtcdToAMemberThatServes(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int64
+	configs := quorumtest.Configs(t, 3)
+	for i := range configs {
+		c := &configs[i]
+		c.AdvertisePeerURL = startPeerProxy(t, c.PeerURL, func(r *http.Request) {
+			if r.URL.Path == etcdserver.PeerHashKVPath {
+				requests.Add(1)
+			}
+		})
+		c.InitialCluster[c.Name] = c.AdvertisePeerURL
+	}
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	closeMembers(t, members[2])
+	put(t, quorumtest.WaitLeader(t, members[:2]...), "a", "1")
+	requests.Store(0)
+	members[2] = quorumtest.Start(t, configs[2])
+	quorumtest.WaitReady(t, members[2])
+	for _, m := range members {
+		if err := m.CompareData(t.Context()); err != nil || requests.Load() > 0 {
+			t.Fatalf("CompareData at %s = %v, after %d of etcd's requests; want none", m.Name(), err, requests.Load())
+		}
+	}
+}
+
+// startClientProxy is startPeerProxy for a client listener.
+func startClientProxy(t *testing.T, target string, onRequest func(*http.Request)) string {
+	t.Helper()
+	var protocols http.Protocols
+	protocols.SetUnencryptedHTTP2(true)
+	server := httptest.NewUnstartedServer(&httputil.ReverseProxy{
+		Transport: &http.Transport{Protocols: &protocols, DisableKeepAlives: true},
+		ErrorLog:  slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
+		Rewrite: func(r *httputil.ProxyRequest) {
+			onRequest(r.In)
+			r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(target, "://")
+		},
+	})
+	server.Config.Protocols = &protocols
+	server.Start()
+	t.Cleanup(server.Close)
+	return server.URL
 }
 
 func TestComparisonAsksOneOfThreeMembersAtATime(t *testing.T) {
@@ -83,8 +183,8 @@ func TestComparisonAsksOneOfThreeMembersAtATime(t *testing.T) {
 	configs := quorumtest.Configs(t, 3)
 	for i := range configs {
 		c := &configs[i]
-		c.AdvertisePeerURL = startPeerProxy(t, c.PeerURL, func(r *http.Request) {
-			if r.URL.Path != etcdserver.PeerHashKVPath {
+		c.AdvertiseClientURL = startClientProxy(t, c.ClientURL, func(r *http.Request) {
+			if r.URL.Path != quorum.HashPath {
 				return
 			}
 			if asked.Add(1) > 1 {
@@ -96,7 +196,6 @@ func TestComparisonAsksOneOfThreeMembersAtATime(t *testing.T) {
 			case <-r.Context().Done():
 			}
 		})
-		c.InitialCluster[c.Name] = c.AdvertisePeerURL
 	}
 	members := quorumtest.StartAll(t, configs...)
 	quorumtest.WaitReady(t, members...)

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"encoding/json"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
@@ -30,14 +31,31 @@ func BothHashes(ctx context.Context, m *Member, meanwhile func()) (etcd, view mv
 
 // ComparableHashes returns how many other members have a hash that m would compare with its current one, if its last
 // compaction were later by this number of revisions.
-func ComparableHashes(m *Member, later int64) (int, error) {
+func ComparableHashes(m *Member, later int64, ofEtcd bool) (int, error) {
 	own, _, err := m.server.KV().HashStorage().HashByRev(m.Revision())
 	if err != nil {
 		return 0, err
 	}
 	own.CompactRevision += later
-	others, err := m.fetchHashes(own, compareTimeout)
+	request := peerLink.viewHash
+	if ofEtcd {
+		request = peerLink.etcdHash
+	}
+	others, err := m.fetchHashes(request, own, compareTimeout)
 	return len(others), err
+}
+
+// HashPath is the path of a request for the hash of a view.
+const HashPath = "/" + joinService + "/" + hashMethod
+
+// AskForHash returns m's response to a request for the range of h, or nil if m does not have that range.
+func AskForHash(ctx context.Context, m *Member, h mvcc.KeyValueHash) (*uint32, error) {
+	body, err := json.Marshal(rangeOf(h))
+	if err != nil {
+		return nil, err
+	}
+	reply, err := m.handleHash(ctx, body)
+	return reply.Hash, err
 }
 
 // CompareOnce is the first round of CompareData, but asks all followers at once.

@@ -29,6 +29,7 @@ const (
 	membersMethod = "Members" // returns a joinReply and adds no member; its request is empty
 	goodbyeMethod = "Goodbye" // announces that the member with the request's name stops
 	fitnessMethod = "Fitness" // see fitnessTest
+	hashMethod    = "Hash"    // see hashRange
 )
 
 // A joinRequest asks a member to add the sender to its cluster. Members of older versions send and read
@@ -61,6 +62,7 @@ var joinDesc = grpc.ServiceDesc{
 		joinHandler(membersMethod, (*Member).handleMembers),
 		joinHandler(goodbyeMethod, (*Member).handleGoodbye),
 		joinHandler(fitnessMethod, (*Member).handleFitnessTest),
+		joinHandler(hashMethod, (*Member).handleHash),
 	},
 }
 

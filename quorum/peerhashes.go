@@ -2,16 +2,10 @@ package quorum
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
-
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/client/pkg/v3/types"
-	"go.etcd.io/etcd/server/v3/etcdserver"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
@@ -23,10 +17,10 @@ type peerHash struct {
 	reached int64 // the member's current revision
 }
 
-// collectHashes asks members, all at once, for their hashes of the revisions that like covers. It asks a member that is
+// collectHashes asks members, all at once, for their hashes of a range of revisions. It asks a member that is
 // behind again, for at most catchUp. It omits members that have not answered when ctx ends, or have hashed other revisions.
 func (m *Member) collectHashes(
-	ctx context.Context, via http.RoundTripper, ask []MemberInfo, like mvcc.KeyValueHash, catchUp time.Duration,
+	ctx context.Context, request hashRequest, via http.RoundTripper, ask []MemberInfo, want hashRange, catchUp time.Duration,
 ) []peerHash {
 	reachBy := time.Now().Add(catchUp)
 	answers := make([]peerHash, len(ask))
@@ -36,13 +30,12 @@ func (m *Member) collectHashes(
 			continue
 		}
 		wg.Go(func() {
-			client := &http.Client{Transport: peerLink{m, &info, via}}
 			for {
-				r, err := etcdserver.HashByRev(ctx, types.ID(m.ClusterID()), client, info.PeerURLs[0], like.Revision)
-				if err == nil && r.CompactRevision == like.CompactRevision && r.HashRevision == like.Revision {
-					answers[i] = peerHash{info.ID, r.Hash, r.GetHeader().GetRevision()}
+				reply, err := request(peerLink{m, &info, via}, ctx, want)
+				if err == nil && reply.Hash != nil {
+					answers[i] = peerHash{info.ID, *reply.Hash, reply.Reached}
 				}
-				if !errors.Is(err, rpctypes.ErrFutureRev) || time.Now().After(reachBy) || !clock.Sleep(ctx, minComparePause) {
+				if !reply.Behind || time.Now().After(reachBy) || !clock.Sleep(ctx, minComparePause) {
 					return
 				}
 			}

@@ -17,7 +17,7 @@ const storedHashTimeout = 3 * time.Second
 
 // mayShareData returns nil if this member may send its database to a member that is far behind. A copy of damaged data
 // would confirm the original, so the member must be ready, and no member may dispute its hash of a recent compaction. To
-// hash the whole database again would pause the cluster's writes.
+// hash the whole database again would delay each transfer.
 //
 // But the member cannot become ready if the cluster has no quorum without the receiver. If that is so after
 // unconfirmedAfter, it is enough that no member disputes its current hash.
@@ -53,8 +53,9 @@ func (m *Member) mayShareData() error {
 }
 
 // checkUndisputed returns nil unless another hash is at least as frequent as own among the members that answer.
+// It uses etcd's request, because a member that waits for the database or for a quorum answers no other.
 func (m *Member) checkUndisputed(own mvcc.KeyValueHash, timeout time.Duration) error {
-	others, err := m.fetchHashes(own, timeout)
+	others, err := m.fetchHashes(peerLink.etcdHash, own, timeout)
 	if err != nil {
 		return err
 	}

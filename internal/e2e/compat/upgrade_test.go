@@ -54,6 +54,27 @@ func testRollingUpgrade(t *testing.T, r *buildtest.Version) {
 	stored.checkUsable(t, c)
 }
 
+// TestTimedRollingUpgradeAndBack returns upgraded members to the last release one by one, while the same clients work.
+func TestTimedRollingUpgradeAndBack(t *testing.T) {
+	release := buildtest.ReleaseAt(t, buildtest.Last).Binary
+	c := clustertest.Start(t, 3, clustertest.Options{Binary: release, Flags: longSessions})
+	zookeeper := dialZooKeeper(t, c)
+	stored := storeData(t, c, zookeeper)
+	load := clienttest.Start(t, c)
+	for _, binary := range []string{clustertest.Binary(t), release} {
+		for _, m := range c.Members {
+			m.Stop(t)
+			m.SetBinary(binary)
+			m.Restart(t)
+			c.WaitReady(t, m)
+			load.WaitProgress(t)
+		}
+	}
+	load.Finish(t)
+	stored.checkUnchanged(t, c, zookeeper)
+	stored.checkUsable(t, c)
+}
+
 // The commits of the releases that a test runs with.
 var (
 	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth}

@@ -1,0 +1,96 @@
+package quorum
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/client/pkg/v3/types"
+	"go.etcd.io/etcd/server/v3/etcdserver"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// A hashRange is the request of hashMethod. Equal data has equal hashes only for the same range.
+type hashRange struct {
+	Revision  int64 `json:"revision"`
+	Compacted int64 `json:"compacted"` // -1: never
+}
+
+func rangeOf(h mvcc.KeyValueHash) hashRange { return hashRange{h.Revision, h.CompactRevision} }
+
+// A hashReply is the response to a hashRange.
+type hashReply struct {
+	Hash    *uint32 `json:"hash"`    // nil: the member does not have that range
+	Behind  bool    `json:"behind"`  // it may have the range later
+	Reached int64   `json:"reached"` // its current revision
+}
+
+// A hashRequest is a way to ask a member for a hash.
+type hashRequest func(peerLink, context.Context, hashRange) (hashReply, error)
+
+// viewHash asks the member to hash a view, which does not disturb it. It falls back to etcdHash for members up to version
+// 0.6.0, and if the client listener cannot be reached: etcd serves that only after its first contact with a quorum.
+func (l peerLink) viewHash(ctx context.Context, want hashRange) (reply hashReply, err error) {
+	conn, err := l.from.Dial(l.to.ID)
+	if err != nil {
+		return l.etcdHash(ctx, want)
+	}
+	defer func() { _ = conn.Close() }() // the call has ended
+	err = invoke(ctx, conn, hashMethod, want, &reply)
+	if code := status.Code(err); code == codes.Unimplemented || code == codes.Unavailable {
+		return l.etcdHash(ctx, want)
+	}
+	return reply, err
+}
+
+// etcdHash sends etcd's request to the peer listener. Unless a compaction has stored the hash, the member applies nothing
+// until it has read its whole database, even if ctx ends.
+func (l peerLink) etcdHash(ctx context.Context, want hashRange) (hashReply, error) {
+	r, err := etcdserver.HashByRev(ctx, types.ID(l.from.ClusterID()), &http.Client{Transport: l}, l.to.PeerURLs[0], want.Revision)
+	switch {
+	case errors.Is(err, rpctypes.ErrFutureRev):
+		return hashReply{Behind: true}, nil
+	case err != nil, want != hashRange{r.HashRevision, r.CompactRevision}:
+		return hashReply{}, err
+	}
+	return hashReply{Hash: &r.Hash, Reached: r.GetHeader().GetRevision()}, nil
+}
+
+// handleHash serves viewHash. It stops when the asking member leaves.
+func (m *Member) handleHash(ctx context.Context, body []byte) (hashReply, error) {
+	var want hashRange
+	if err := json.Unmarshal(body, &want); err != nil {
+		return hashReply{}, status.Errorf(codes.InvalidArgument, "request for a hash: %v", err)
+	}
+	if err := m.beginCall(); err != nil {
+		return hashReply{}, err
+	}
+	defer m.endCall()
+	ctx, cancel := m.callContext(ctx)
+	defer cancel()
+	for _, stored := range m.server.KV().HashStorage().Hashes() {
+		if rangeOf(stored) == want {
+			return hashReply{Hash: &stored.Hash, Reached: m.Revision()}, nil
+		}
+	}
+	// Each view costs a commit of the database, and a member that is behind is asked again and again.
+	if revision, compacted := m.revisions(); revision < want.Revision || compacted < want.Compacted {
+		return hashReply{Behind: true}, nil
+	}
+	view, release, err := m.openView()
+	if err != nil {
+		return hashReply{}, err
+	}
+	defer release()
+	if view.compacted != want.Compacted || view.compacted > want.Revision {
+		return hashReply{}, nil
+	}
+	reached := view.revision
+	view.revision = want.Revision
+	h, err := view.hash(ctx)
+	return hashReply{Hash: &h.Hash, Reached: reached}, err
+}
