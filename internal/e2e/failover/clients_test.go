@@ -49,16 +49,6 @@ const (
 	observer role = "observer" // has no session, and must notice an election's new leader
 )
 
-// nice lowers a client's priority below that of members and proxies, which would have machines of their own. Newcomers come
-// before the other clients: they have the least time, and would spend it waiting for a core while all others reconnect.
-func (r role) nice(command []string) []string {
-	niceness := "15"
-	if r == newcomer {
-		niceness = "5"
-	}
-	return append([]string{"nice", "-n", niceness}, command...)
-}
-
 // A contender is a client with its own connection, and one role.
 type contender struct {
 	row       *row

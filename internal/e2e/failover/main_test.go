@@ -39,6 +39,7 @@ func TestTimedFailover(t *testing.T) {
 	skiptest.RequirePrograms(t, "nft", "nginx", "haproxy", "strace")
 	clustertest.Binary(t)
 	clients, slots := installClients(t), make(chan struct{}, rowsAtOnce)
+	raisePriority(t)
 	var busy sync.Mutex
 	var rows []*row
 	var running sync.WaitGroup

@@ -91,7 +91,7 @@ func (r *row) run(t *testing.T, clients []client, busy *sync.Mutex) {
 	if r.ordinary {
 		calm() // no client has to move
 	}
-	time.AfterFunc(movingTime, calm)
+	time.AfterFunc(movingTime+r.lookupTime(), calm)
 	r.watchHolders()
 	r.judgeHolders()
 	if r.ordinary {
