@@ -10,14 +10,13 @@ import (
 )
 
 // ErrTooManyNames is returned by the methods of a [Local] for a new fence if the Local already has
-// [LocalConfig].MaxNames fences. A Local never removes a fence to make room, because stale tokens would then
-// pass.
+// [LocalConfig].MaxNames fences. A Local with a [Store] and without MaxNames never returns it.
 var ErrTooManyNames = errors.New("too many fences")
 
 const defaultMaxNames = 1 << 16
 
-// A Store saves the tokens of a [Local], so that they survive a restart. Calls for different names may run
-// concurrently. Calls for the same name run one at a time.
+// A Store saves the tokens of a [Local], so that they survive a restart, and need not all stay in memory. Calls for
+// different names may run concurrently. Calls for the same name run one at a time.
 type Store interface {
 	// Load returns the highest token that was saved for name, or 0 if there is none.
 	Load(ctx context.Context, name string) (sdk.Token, error)
@@ -31,7 +30,10 @@ type LocalConfig struct {
 	// newer one arrives.
 	Store Store
 	// MaxNames limits the number of fences. When it is reached, a check with a new name returns an error that
-	// matches [ErrTooManyNames]. 0 means 65,536.
+	// matches [ErrTooManyNames]. With 0 and no Store, the limit is 65,536.
+	//
+	// With 0 and a Store, there is no limit. Beyond 65,536 fences, the Local evicts the least recently used idle
+	// one from memory, and loads its token again at its next check.
 	MaxNames int
 }
 
@@ -43,19 +45,17 @@ type LocalConfig struct {
 // others have seen, even if all of them share a Store. Check the tokens in the database that the processes
 // share, or use [Cluster].
 type Local struct {
-	store    Store
-	maxNames int
-
-	mu     sync.Mutex
-	fences map[string]*localFence
+	store  Store
+	fences fenceTable
 }
 
 // NewLocal returns a Local.
 func NewLocal(cfg LocalConfig) *Local {
+	evicts := cfg.Store != nil && cfg.MaxNames <= 0
 	if cfg.MaxNames <= 0 {
 		cfg.MaxNames = defaultMaxNames
 	}
-	return &Local{store: cfg.Store, maxNames: cfg.MaxNames, fences: map[string]*localFence{}}
+	return &Local{store: cfg.Store, fences: fenceTable{limit: cfg.MaxNames, evicts: evicts, byName: map[string]*localFence{}}}
 }
 
 // Check implements [Checker]. Unlike Enter, it does not wait until work with lower tokens has ended.
@@ -64,7 +64,7 @@ func (l *Local) Check(ctx context.Context, name string, token sdk.Token) error {
 	if err != nil {
 		return fmt.Errorf("check fence %q: %w", name, err)
 	}
-	f.leave(token)
+	l.leave(f, token)
 	return nil
 }
 
@@ -75,18 +75,16 @@ func (l *Local) Enter(ctx context.Context, name string, token sdk.Token) (leave 
 		return nil, fmt.Errorf("enter fence %q: %w", name, err)
 	}
 	if err := f.waitForOlder(ctx, name, token); err != nil {
-		f.leave(token)
+		l.leave(f, token)
 		return nil, fmt.Errorf("enter fence %q: %w", name, err)
 	}
-	return sync.OnceFunc(func() { f.leave(token) }), nil
+	return sync.OnceFunc(func() { l.leave(f, token) }), nil
 }
 
-// Highest returns the highest token that the fence called name has seen. It returns 0 if the fence was not used
-// since NewLocal, even if the Store has a token for it.
+// Highest returns the highest token that the fence called name has seen. It never reads the Store, so it returns 0
+// if the fence was not used since NewLocal, or was evicted since its last use: see [LocalConfig].MaxNames.
 func (l *Local) Highest(name string) sdk.Token {
-	l.mu.Lock()
-	f := l.fences[name]
-	l.mu.Unlock()
+	f := l.fences.find(name)
 	if f == nil {
 		return 0
 	}
@@ -96,51 +94,51 @@ func (l *Local) Highest(name string) sdk.Token {
 }
 
 // admit checks a token and counts it as active, that is, as used by work that has not ended. If there is no
-// error, the caller must call leave on the returned fence.
+// error, the caller must call l.leave with the returned fence.
 func (l *Local) admit(ctx context.Context, name string, token sdk.Token) (*localFence, error) {
 	if err := checkArguments(name, token); err != nil {
 		return nil, err
 	}
-	f, err := l.fenceFor(name)
+	f, err := l.fences.pin(name)
 	if err != nil {
 		return nil, err
 	}
+	if err := l.pass(ctx, f, name, token); err != nil {
+		l.fences.unpin(f)
+		return nil, err
+	}
+	return f, nil
+}
+
+func (l *Local) leave(f *localFence, token sdk.Token) {
+	f.leave(token)
+	l.fences.unpin(f)
+}
+
+// pass is admit for a pinned fence.
+func (l *Local) pass(ctx context.Context, f *localFence, name string, token sdk.Token) error {
 	select {
 	case f.updating <- struct{}{}:
 		defer func() { <-f.updating }()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: waiting for another check: %w", sdk.ErrUncertain, context.Cause(ctx))
+		return fmt.Errorf("%w: waiting for another check: %w", sdk.ErrUncertain, context.Cause(ctx))
 	}
 	if l.store != nil && !f.loaded {
 		saved, err := l.store.Load(ctx, name)
 		if err != nil {
-			return nil, fmt.Errorf("%w: load the highest token: %w", sdk.ErrUncertain, err)
+			return fmt.Errorf("%w: load the highest token: %w", sdk.ErrUncertain, err)
 		}
 		f.setSaved(saved)
 	}
 	if passed, err := f.enterIfHighest(name, token); passed || err != nil {
-		return f, err
+		return err
 	}
 	// The token is higher than all earlier ones. It must be saved before any work with it begins.
 	if l.store != nil {
 		if err := l.store.Save(ctx, name, token); err != nil {
-			return nil, fmt.Errorf("%w: save the highest token: %w", sdk.ErrUncertain, err)
+			return fmt.Errorf("%w: save the highest token: %w", sdk.ErrUncertain, err)
 		}
 	}
 	f.raise(token)
-	return f, nil
-}
-
-func (l *Local) fenceFor(name string) (*localFence, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	f := l.fences[name]
-	if f == nil {
-		if len(l.fences) >= l.maxNames {
-			return nil, fmt.Errorf("%w: the limit is %d; raise LocalConfig.MaxNames, or reject unknown names", ErrTooManyNames, len(l.fences))
-		}
-		f = &localFence{updating: make(chan struct{}, 1), active: map[sdk.Token]int{}, activeChanged: make(chan struct{})}
-		l.fences[name] = f
-	}
-	return f, nil
+	return nil
 }

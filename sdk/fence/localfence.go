@@ -1,6 +1,7 @@
 package fence
 
 import (
+	"container/list"
 	"context"
 	"fmt"
 	"sync"
@@ -10,6 +11,10 @@ import (
 
 // A localFence is one fence of a Local.
 type localFence struct {
+	pins int           // running checks, and callers that have entered and not left; guarded by fenceTable.mu
+	idle *list.Element // its element of fenceTable.idle, or nil; guarded by fenceTable.mu
+	name string
+
 	updating chan struct{} // a lock with one slot: the goroutine that fills it may load, save and raise the token
 	loaded   bool          // the token was loaded from the store; guarded by updating
 

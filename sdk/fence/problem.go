@@ -74,7 +74,7 @@ func tooManyFencesProblem(name string, token sdk.Token) *problem {
 	return &problem{
 		Status: http.StatusInsufficientStorage, Code: "too_many_fences", Title: "The service has no room for another fence",
 		Detail: fmt.Sprintf("the service cannot check tokens for the new fence %q; the request was not processed", name),
-		Fix:    "raise LocalConfig.MaxNames in the service, and let Config.Name reject unknown resources", Name: name, Token: token,
+		Fix:    "in the service, set LocalConfig.Store without MaxNames, or raise LocalConfig.MaxNames", Name: name, Token: token,
 	}
 }
 
