@@ -340,7 +340,41 @@ tests:
               summary: "Lockkeeper reports disk_slow. Run lockkeeper doctor to see the notice and its fix."
               runbook: docs/runbook.md#lockkeepernotice
               manual: lockkeeper manual runbook#lockkeepernotice
-  # Notices that need action are warnings.
+  # The data grows from 79 % to 80 % and 93 % of the lowest limit, and then shrinks. The cluster gets one alert.
+  - interval: 1m
+    input_series:
+      - series: 'lockkeeper_store_data_bytes{job="lockkeeper",instance="a"}'
+        values: '790x9 800x9 930x9 500x5'
+      - series: 'lockkeeper_server_max_database_bytes{job="lockkeeper",instance="a"}'
+        values: '1000x35'
+      - series: 'lockkeeper_store_data_bytes{job="lockkeeper",instance="b"}'
+        values: '790x9 800x9 930x9 500x5'
+      - series: 'lockkeeper_server_max_database_bytes{job="lockkeeper",instance="b"}'
+        values: '1100x35'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: LockkeeperDatabaseFills
+      - eval_time: 12m
+        alertname: LockkeeperDatabaseFills
+      - eval_time: 16m
+        alertname: LockkeeperDatabaseFills
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning}
+            exp_annotations:
+              summary: "The data has reached 80% of --max-database-bytes. At the limit, new locks fail: delete unused names, or raise it."
+              runbook: docs/runbook.md#lockkeeperdatabasefills
+              manual: lockkeeper manual runbook#lockkeeperdatabasefills
+      - eval_time: 28m
+        alertname: LockkeeperDatabaseFills
+        exp_alerts:
+          - exp_labels: {job: lockkeeper, severity: warning}
+            exp_annotations:
+              summary: "The data has reached 93% of --max-database-bytes. At the limit, new locks fail: delete unused names, or raise it."
+              runbook: docs/runbook.md#lockkeeperdatabasefills
+              manual: lockkeeper manual runbook#lockkeeperdatabasefills
+      - eval_time: 31m
+        alertname: LockkeeperDatabaseFills
+  # A notice that needs action is a warning, unless another alert warns of its cause.
   - interval: 1m
     input_series:
       - series: 'lockkeeper_notice_active{job="lockkeeper",instance="a",kind="job_failed"}'
@@ -353,12 +387,12 @@ tests:
       - eval_time: 3m
         alertname: LockkeeperNotice
         exp_alerts:
-          - exp_labels: {job: lockkeeper, severity: warning, kind: job_failed}
+          - exp_labels: {job: lockkeeper, severity: info, kind: job_failed}
             exp_annotations:
               summary: "Lockkeeper reports job_failed. Run lockkeeper doctor to see the notice and its fix."
               runbook: docs/runbook.md#lockkeepernotice
               manual: lockkeeper manual runbook#lockkeepernotice
-          - exp_labels: {job: lockkeeper, severity: warning, kind: job_overdue}
+          - exp_labels: {job: lockkeeper, severity: info, kind: job_overdue}
             exp_annotations:
               summary: "Lockkeeper reports job_overdue. Run lockkeeper doctor to see the notice and its fix."
               runbook: docs/runbook.md#lockkeepernotice

@@ -136,6 +136,16 @@ groups:
           summary: "The disk of {{ $labels.instance }} will be full within a day. Free space, or enlarge the disk."
           runbook: docs/runbook.md#lockkeeperdiskfills
           manual: lockkeeper manual runbook#lockkeeperdiskfills
+      # All members have the same data, and the one with the lowest limit can become the leader.
+      - alert: LockkeeperDatabaseFills
+        expr: max by (job) (lockkeeper_store_data_bytes{job="lockkeeper"} / lockkeeper_server_max_database_bytes{job="lockkeeper"}) >= 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The data has reached {{ $value | humanizePercentage }} of --max-database-bytes. At the limit, new locks fail: delete unused names, or raise it."
+          runbook: docs/runbook.md#lockkeeperdatabasefills
+          manual: lockkeeper manual runbook#lockkeeperdatabasefills
       # A member without a leader has old data, in which jobs become overdue.
       - alert: LockkeeperJobTroubled
         expr: max by (job, trouble, id, name) (lockkeeper_jobs_troubled_by_job{job="lockkeeper",id!="(other)"} unless on (instance) etcd_server_has_leader{job="lockkeeper"} == 0) > 0
@@ -156,9 +166,9 @@ groups:
           summary: "The number of {{ $labels.trouble }} jobs is {{ $value }}, and not each has an alert of its own. Run lockkeeper jobs to list them."
           runbook: docs/runbook.md#lockkeeperjobstroubled
           manual: lockkeeper manual runbook#lockkeeperjobstroubled
-      # Common settings of Alertmanager suppress the severity info, and these notices need action.
+      # Common settings of Alertmanager suppress the severity info, and this notice needs action. Jobs have the warnings above.
       - alert: LockkeeperNotice
-        expr: sum by (job, kind) (lockkeeper_notice_active{job="lockkeeper",kind=~"job_failed|job_overdue|recipe_mismatch"}) > 0
+        expr: sum by (job, kind) (lockkeeper_notice_active{job="lockkeeper",kind="recipe_mismatch"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -167,7 +177,7 @@ groups:
           runbook: docs/runbook.md#lockkeepernotice
           manual: lockkeeper manual runbook#lockkeepernotice
       - alert: LockkeeperNotice
-        expr: sum by (job, kind) (lockkeeper_notice_active{job="lockkeeper",kind!~"job_failed|job_overdue|recipe_mismatch"}) > 0
+        expr: sum by (job, kind) (lockkeeper_notice_active{job="lockkeeper",kind!="recipe_mismatch"}) > 0
         for: 1m
         labels:
           severity: info
