@@ -12,6 +12,9 @@ LEFT_OUT_TESTS += ^TestKafka ^TestGoZooKeeperItself
 LEFT_OUT_TESTS += ^TestCache$$ ^TestConsumer$$ ^TestForcedReleaseKeepsTheOrder$$ ^TestMigration$$
 LEFT_OUT_TESTS += ^TestObjectStore$$ ^TestLargeObject$$ ^TestDeniedReadNamesThePermissions$$
 
+# The clients that generators make from the OpenAPI description. The gate checks the description for known causes of faults.
+LEFT_OUT_TESTS += ^TestClientsFromOpenAPI$$
+
 # The tests of the benchmarks.
 LEFT_OUT_MODULES += bench
 
