@@ -1,0 +1,56 @@
+// Command gocron is one of several replicas that schedule the same job.
+package main
+
+import (
+	"context"
+	"flag"
+	"log"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/go-co-op/gocron/v2"
+
+	"github.com/lockkeeper/lockkeeper/sdk"
+)
+
+func main() {
+	schedule := flag.String("schedule", "0 * * * * *", "cron expression, with seconds")
+	gap := flag.Duration("gap", 30*time.Second, "least time between the starts of two runs")
+	flag.Parse()
+	if err := run(*schedule, *gap); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(schedule string, gap time.Duration) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	c, err := sdk.Dial(ctx, strings.Split(os.Getenv("LOCKKEEPER_ENDPOINTS"), ","))
+	if err != nil {
+		return err
+	}
+	defer c.Close(context.WithoutCancel(ctx))
+	scheduler, err := gocron.NewScheduler()
+	if err != nil {
+		return err
+	}
+	_, err = scheduler.NewJob(gocron.CronJob(schedule, true), gocron.NewTask(func(ctx context.Context) {
+		ran, err := c.Once(ctx, "report", gap, writeReport)
+		log.Printf("report: ran=%v, error=%v", ran, err)
+	}))
+	if err != nil {
+		return err
+	}
+	scheduler.Start()
+	<-ctx.Done()
+	return scheduler.Shutdown() // cancels a running task and waits for it, before the client closes
+}
+
+// writeReport is the job. Its context ends if the lock is lost.
+func writeReport(ctx context.Context, token sdk.Token) error {
+	log.Print("writing the report with token ", token)
+	return ctx.Err()
+}
