@@ -12,6 +12,10 @@ import (
 // Finish records the end of the run. Call it once, after all work has ended and before Unlock, also if the hold is
 // lost. exitCode is that of the job's program, or 0.
 //
+// Pass [RunUnknown] if the caller cannot learn the result, as in a scheduler's Locker. It never satisfies [WithExpect], but an
+// earlier run's failure no longer counts. If the hold is lost, Finish records [RunLost] instead of RunUnknown or
+// [RunSucceeded], or [RunHung] after [ErrMaxHold] or [ErrNoProgress]. The program's own release changes no result.
+//
 // Finish also ends the gap if result is [RunNotStarted], or if it is [RunFailed] or [RunHung] with [WithRetryFailed]. That
 // needs the hold. RunNotStarted is recorded as [RunLost] if the gap remains.
 //
@@ -21,7 +25,11 @@ import (
 func (r *Run) Finish(ctx context.Context, result RunResult, exitCode int) error {
 	endsGap := false
 	switch result {
-	case RunSucceeded, RunLost:
+	case RunSucceeded, RunUnknown:
+		if err := r.hold.Err(); err != nil && isLoss(err) {
+			result = resultOf(r.hold, false)
+		}
+	case RunLost:
 	case RunNotStarted:
 		endsGap = true
 	case RunFailed, RunHung:

@@ -14,17 +14,17 @@ import (
 // A RunResult says what became of a run of a scheduled job.
 type RunResult string
 
-// The results. Only [Client.LastRun] reports the last three.
+// The results. Only [Client.LastRun] reports the last two.
 const (
 	RunSucceeded  RunResult = job.Succeeded
 	RunFailed     RunResult = job.Failed
 	RunHung       RunResult = job.Hung       // a time limit or a progress check has ended it
 	RunLost       RunResult = job.Lost       // it has lost its lock
 	RunNotStarted RunResult = job.NotStarted // its work never began, so it does not count
+	RunUnknown    RunResult = job.Unknown    // its scheduler reports no result, or it has no record, as with [Mutex.TryLockOnce]
 
 	RunRunning RunResult = job.Running // it still holds its lock
 	RunDied    RunResult = job.Died    // it has recorded no end: its process or machine died, or it was cut off
-	RunUnknown RunResult = job.Unknown // ShedLock has run it, or it has no record, as with [Mutex.TryLockOnce]
 )
 
 // A Run is a run of a scheduled job that [Mutex.StartRun] has allowed.

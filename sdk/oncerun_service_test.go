@@ -152,6 +152,44 @@ func TestAFailedStartIsAFailureButACancelledOneIsNot(t *testing.T) {
 	startRun(t, c, name)
 }
 
+func TestFinishRecordsALossButNoRelease(t *testing.T) {
+	c := client("host")
+	defer c.Close(testContext(t))
+	keep := func(*sdk.Hold, context.Context) error { return nil }
+	force := func(h *sdk.Hold, ctx context.Context) error {
+		err := c.ForceRelease(ctx, h.Name(), h.Token(), "test")
+		if err == nil {
+			<-h.Lost()
+		}
+		return err
+	}
+	for _, test := range []struct {
+		name         string
+		before       func(*sdk.Hold, context.Context) error
+		result, want sdk.RunResult
+	}{
+		{"a healthy run needs no result", keep, sdk.RunUnknown, sdk.RunUnknown},
+		{"a loss overrides a success", force, sdk.RunSucceeded, sdk.RunLost},
+		{"a loss overrides an unknown result", force, sdk.RunUnknown, sdk.RunLost},
+		{"a loss leaves a failure", force, sdk.RunFailed, sdk.RunFailed},
+		{"a release leaves a success", (*sdk.Hold).Unlock, sdk.RunSucceeded, sdk.RunSucceeded},
+		{"a release leaves an unknown result", (*sdk.Hold).Unlock, sdk.RunUnknown, sdk.RunUnknown},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			ctx, name := testContext(t), newJobName()
+			run := startRun(t, c, name)
+			if err := errors.Join(test.before(run.Hold(), ctx), run.Finish(ctx, test.result, 0)); err != nil {
+				t.Fatal(err)
+			}
+			run.Hold().Release()
+			last := wantLastRun(t, c, name, test.want)
+			if last.Ended.IsZero() || last.NotBefore.IsZero() || last.LastSuccess.IsZero() == (test.want == sdk.RunSucceeded) {
+				t.Errorf("LastRun = %+v; want an end, a gap, and a last success only after a success", last)
+			}
+		})
+	}
+}
+
 func TestALateFinishLeavesTheNextRunAlone(t *testing.T) {
 	ctx, name := testContext(t), newJobName()
 	c := client("host")

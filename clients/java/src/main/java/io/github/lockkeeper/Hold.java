@@ -169,6 +169,13 @@ public final class Hold implements AutoCloseable {
         }
     }
 
+    /** Returns whether the hold has ended in another way than by its release. */
+    boolean isLost() {
+        synchronized (monitor) {
+            return !isHeld() && end != Reason.RELEASED;
+        }
+    }
+
     private void whenLost(Runnable action) {
         synchronized (monitor) {
             if (isHeld()) {

@@ -170,7 +170,8 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider, Aut
             warning.cancel(false);
             try (hold) {
                 if (holds.remove(hold)) {
-                    lastRun.recordEnd("unknown"); // ShedLock reports no result, and a run without one counts as dead
+                    // ShedLock reports no result, and a run without one counts as dead.
+                    lastRun.recordEnd(hold.isLost() ? "lost" : "unknown");
                 }
             } finally {
                 running.end();

@@ -179,6 +179,20 @@ class ShedLockTest extends Fixture {
         assertEquals(before.field("last_success"), after.field("last_success"));
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRunRecordsALossButNoRelease(boolean lost) throws Exception {
+        SimpleLock lock = provider().lock(job(name, HOUR)).orElseThrow();
+        if (lost) {
+            member().post("locks/" + name + "/release?force=true").ok();
+            lossOf(LockkeeperLockProvider.currentHold()).get();
+        } else {
+            LockkeeperLockProvider.currentHold().close();
+        }
+        lock.unlock();
+        assertEquals(lost ? "lost" : "unknown", status().field("result"));
+    }
+
     @Test
     void theEndOfALostRunLeavesTheNextRecord() throws Exception {
         SimpleLock lost = provider().lock(job(name, Duration.ZERO)).orElseThrow();
