@@ -34,7 +34,7 @@ func TestMain(m *testing.M) { clustertest.Main(m) }
 const cycle = "held, 64 bits, 423 lock_held by ann, held, released\n"
 
 var languages = []struct{ name, build, run string }{
-	{"go", "go mod init orders && go build -o orders .", "./orders"},
+	{"go", "go mod init example.com/orders && go build -o orders .", "./orders"},
 	{
 		"java",
 		"mvn --batch-mode --quiet -f lockkeeper-java compile " +

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"os"
 
-	"orders/lockkeeper"
+	"example.com/orders/lockkeeper"
 )
 
 func main() {
