@@ -65,7 +65,8 @@ func TestOnlyAnExpiryStartsTheLockDelayOfATerm(t *testing.T) {
 		t.Errorf("a campaign during the delay: %v; want ErrHeld", err)
 	}
 	former := candidates(t, m, "e")[0]
-	_, err = m.Elections.HandOver(patient(t), election.HandOver{Name: "e", Session: urgent.Session, Token: former.Token, Candidate: urgent.Token})
+	skip := election.HandOver{Name: "e", Session: urgent.Session, Token: former.Token, Candidate: urgent.Token}
+	_, err = m.Elections.HandOver(patient(t), skip)
 	if err == nil || former.State != lock.Delayed || len(requests) > 0 {
 		t.Fatalf("during the delay of %+v: %d requests to hand over, and a hand-over returns %v", former, len(requests), err)
 	}

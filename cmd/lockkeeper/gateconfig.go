@@ -38,7 +38,9 @@ func (c *gateConfig) bind(fs *pflag.FlagSet) {
 // flags of sidecar do not work in gate mode.
 var (
 	gateFlags   = []string{"wait", "grace", "reason", "again", "keep", "signal-main-only", "on-lost", "events", "timeout"}
-	sharedFlags = append([]string{"ttl", "ttl-max", "owner", "elect", "value", "priority", "lock", "lock-delay", "status-listen"}, memberFlags...)
+	sharedFlags = append([]string{
+		"ttl", "ttl-max", "owner", "elect", "value", "priority", "lock", "lock-delay", "status-listen",
+	}, memberFlags...)
 )
 
 // rejectGateFlags returns an error if a flag is set that needs a command after --.

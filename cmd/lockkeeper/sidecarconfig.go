@@ -152,7 +152,9 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 		return errors.New("--lock-delay: needs --elect or --lock; in the file, set it for each election and lock")
 	}
 	for _, name := range c.elections {
-		c.Claims = append(c.Claims, sidecar.Claim{Kind: sidecar.Election, Name: lockName(name), Value: c.value, Priority: c.priority, LockDelay: c.lockDelay})
+		c.Claims = append(c.Claims, sidecar.Claim{
+			Kind: sidecar.Election, Name: lockName(name), Value: c.value, Priority: c.priority, LockDelay: c.lockDelay,
+		})
 	}
 	for _, name := range c.locks {
 		c.Claims = append(c.Claims, sidecar.Claim{Kind: sidecar.Lock, Name: lockName(name), LockDelay: c.lockDelay})

@@ -81,7 +81,8 @@ func (w *watcher) releaseOrHandOver(ctx context.Context) error {
 // if the hand-over succeeded or the leader resigned.
 func (w *watcher) handedOverError(err error) error {
 	if err != nil {
-		w.printf("the hand-over of %s is not confirmed: %v; another candidate can lead after at most %v", w.cfg.subject(), err, w.hold.Session().TTL())
+		w.printf("the hand-over of %s is not confirmed: %v; another candidate can lead after at most %v",
+			w.cfg.subject(), err, w.hold.Session().TTL()+w.cfg.LockDelay)
 	}
 	return exit.With(exit.Lost, fmt.Errorf("a candidate of higher priority, %s, asked for %s, %s", terminal.Printable(w.successor.Who()), w.cfg.subject(), w.endText()))
 }

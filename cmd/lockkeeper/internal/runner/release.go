@@ -85,7 +85,8 @@ func (w *watcher) release(ctx context.Context, runErr error) error {
 		w.reportLoss(err)
 		return exit.With(exit.Lost, fmt.Errorf("%s was lost while the command ran: %s; the command has ended (exit code %d), but others may have held the lock meanwhile", w.cfg.subject(), lossCause(err), w.code))
 	case err != nil:
-		w.printf("the release of %s is not confirmed: %v; it is free after at most %v", w.cfg.subject(), err, w.hold.Session().TTL())
+		w.printf("the release of %s is not confirmed: %v; it is free after at most %v",
+			w.cfg.subject(), err, w.hold.Session().TTL()+w.cfg.LockDelay)
 		return w.unconfirmedResult()
 	}
 	return w.commandResult()
