@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"hash/crc32"
+	"iter"
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -14,6 +15,7 @@ type databaseView struct {
 	file      databaseReader
 	revision  int64
 	compacted int64 // -1: never, as in etcd's hashes
+	purged    int64 // the revision of the last finished compaction; up to it, the file has at most one change of each key
 }
 
 // openView returns the current database. Until release is called, the database cannot reuse the view's pages, and
@@ -22,63 +24,75 @@ func (m *Member) openView() (v databaseView, release func(), err error) {
 	if err := m.defragLock.beginSnapshot(); err != nil {
 		return v, nil, err
 	}
-	v = databaseView{revision: m.Revision(), compacted: -1}
+	v = databaseView{revision: m.Revision()}
 	if v.file, err = m.readDatabase(); err != nil {
 		m.defragLock.endSnapshot()
 		return v, nil, err
 	}
-	if stored := v.file.Bucket(schema.Meta.Name()).Get(schema.ScheduledCompactKeyName); stored != nil {
-		v.compacted = mvcc.BytesToRev(stored).Main
-	}
+	v.compacted, v.purged = v.storedRevision(schema.ScheduledCompactKeyName), v.storedRevision(schema.FinishedCompactKeyName)
 	return v, func() {
 		_ = v.file.Close() // it was only read
 		m.defragLock.endSnapshot()
 	}, nil
 }
 
-// hash reads the view twice, and returns the checksum of its changes. It omits the compacted changes that are not a key's
-// current value, because members remove those at different times.
-func (v databaseView) hash(ctx context.Context) (mvcc.KeyValueHash, error) {
-	current := map[string]int{} // for each key that exists, the number of its last change
-	var outdated []bool         // by the number of a change
-	err := v.eachChange(ctx, func(key, value []byte) {
-		name, _, _ := splitKeyValue(value) // a damaged value changes the hash
-		if previous, ok := current[string(name)]; ok {
-			outdated[previous] = true
-		}
-		deleted := mvcc.IsTombstone(key)
-		if deleted {
-			delete(current, string(name))
-		} else {
-			current[string(name)] = len(outdated)
-		}
-		outdated = append(outdated, deleted)
-	})
-	if err != nil {
-		return mvcc.KeyValueHash{}, err
+// storedRevision returns a revision from etcd's metadata, or -1.
+func (v databaseView) storedRevision(name []byte) int64 {
+	if stored := v.file.Bucket(schema.Meta.Name()).Get(name); stored != nil {
+		return mvcc.BytesToRev(stored).Main
 	}
-	sum, number, empty := crc32.New(crc32.MakeTable(crc32.Castagnoli)), 0, len(current) == 0
+	return -1
+}
+
+// hash returns the checksum of the view's changes. It omits the compacted changes that are not a key's current value, because
+// members remove those at different times.
+func (v databaseView) hash(ctx context.Context) (mvcc.KeyValueHash, error) {
+	omits := v.omissions(ctx)
+	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	sum.Write(schema.Key.Name())
-	err = v.eachChange(ctx, func(key, value []byte) {
-		at := mvcc.BytesToBucketKey(key).Main
-		omitted := at <= v.compacted && outdated[number] && !empty || at == v.compacted && mvcc.IsTombstone(key)
-		if !omitted {
+	for key, value := range v.changes(ctx, 0) {
+		if !omits(key, value) {
 			sum.Write(key)
 			sum.Write(value)
 		}
-		number++
-	})
-	return mvcc.KeyValueHash{Hash: sum.Sum32(), CompactRevision: v.compacted, Revision: v.revision}, err
+	}
+	return mvcc.KeyValueHash{Hash: sum.Sum32(), CompactRevision: v.compacted, Revision: v.revision}, context.Cause(ctx)
 }
 
-// eachChange passes the view's entries of the database to fn, oldest first, until ctx ends.
-func (v databaseView) eachChange(ctx context.Context, fn func(key, value []byte)) error {
-	cursor := v.file.Bucket(schema.Key.Name()).Cursor()
-	for key, value := cursor.First(); key != nil && mvcc.BytesToBucketKey(key).Main <= v.revision; key, value = cursor.Next() {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		fn(key, value)
+// omissions returns a function that reports whether the hash omits a change. It remembers only recently changed keys. A table
+// of all keys would start the garbage collector, which can stall a member with millions of znodes.
+func (v databaseView) omissions(ctx context.Context) func(key, value []byte) bool {
+	if v.compacted < 0 {
+		return func(_, _ []byte) bool { return false }
 	}
-	return nil
+	lastChange := map[string]mvcc.Revision{}
+	for key, value := range v.changes(ctx, v.purged+1) {
+		name, _, _ := splitKeyValue(value) // a damaged value changes the hash
+		lastChange[string(name)] = mvcc.BytesToRev(key)
+	}
+	outdated := func(key, value []byte) bool {
+		name, _, _ := splitKeyValue(value)
+		return mvcc.IsTombstone(key) || lastChange[string(name)].GreaterThan(mvcc.BytesToRev(key))
+	}
+	hasKeys := false // without any, etcd hashes outdated changes too
+	for key, value := range v.changes(ctx, 0) {
+		if hasKeys = !outdated(key, value); hasKeys {
+			break
+		}
+	}
+	return func(key, value []byte) bool {
+		at := mvcc.BytesToRev(key).Main
+		return at <= v.compacted && hasKeys && outdated(key, value) || at == v.compacted && mvcc.IsTombstone(key)
+	}
+}
+
+// changes iterates over the view's entries of the database from a revision on, until ctx ends.
+func (v databaseView) changes(ctx context.Context, from int64) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		cursor := v.file.Bucket(schema.Key.Name()).Cursor()
+		key, value := cursor.Seek(mvcc.RevToBytes(mvcc.Revision{Main: from}, mvcc.NewRevBytes()))
+		for key != nil && mvcc.BytesToRev(key).Main <= v.revision && ctx.Err() == nil && yield(key, value) {
+			key, value = cursor.Next()
+		}
+	}
 }

@@ -76,6 +76,49 @@ func TestViewHasTheHashOfEtcd(t *testing.T) {
 	check(m, 10)
 }
 
+func TestUnfinishedCompactionDoesNotChangeTheHash(t *testing.T) {
+	t.Parallel()
+	m, random := quorumtest.StartOne(t), rand.New(rand.NewPCG(*hashSeed, 0))
+	for step := range 30 {
+		for range 6 {
+			op := quorum.Op{Key: fmt.Sprint(random.IntN(5)), Value: fmt.Append(nil, step), Delete: random.IntN(3) == 0}
+			if _, err := m.Txn(t.Context(), quorum.Txn{Ops: []quorum.Op{op, {Key: "guard"}}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		revision := m.Revision() - 1 - random.Int64N(4)
+		during, err := quorum.HashDuringCompaction(t.Context(), m, revision)
+		if err := errors.Join(err, quorum.Compact(t.Context(), m, revision)); err != nil {
+			t.Fatal(err)
+		}
+		if after, _, err := quorum.BothHashes(t.Context(), m, func() {}); err != nil || after != during {
+			t.Fatalf("step %d: etcd has %+v, %v after the compaction; the view had %+v during it", step, after, err, during)
+		}
+	}
+}
+
+func TestNoRaceHashAllocatesNothingForOldKeys(t *testing.T) {
+	m, ops := quorumtest.StartOne(t), make([]quorum.Op, 10_000)
+	for i := range ops {
+		ops[i].Key = fmt.Sprint("key", i)
+	}
+	if _, err := m.Txn(t.Context(), quorum.Txn{Ops: ops}); err != nil {
+		t.Fatal(err)
+	}
+	asked := mvcc.KeyValueHash{CompactRevision: put(t, m, "a", "1"), Revision: put(t, m, "a", "2")}
+	if err := quorum.Compact(t.Context(), m, asked.CompactRevision); err != nil {
+		t.Fatal(err)
+	}
+	allocations := testing.AllocsPerRun(5, func() {
+		if hash, err := quorum.AskForHash(t.Context(), m, asked); hash == nil || err != nil {
+			t.Fatalf("the member responds with %v, %v; want a hash", hash, err)
+		}
+	})
+	if int(allocations) > len(ops)/4 {
+		t.Errorf("the hash of %d keys needs %.0f allocations", len(ops), allocations)
+	}
+}
+
 // Equal data has another hash after each compaction, so a comparison would stop a sound member.
 func TestHashesOfDifferentCompactionsAreNotCompared(t *testing.T) {
 	t.Parallel()

@@ -29,6 +29,17 @@ func BothHashes(ctx context.Context, m *Member, meanwhile func()) (etcd, view mv
 	return etcd, view, err
 }
 
+// HashDuringCompaction returns the hash that m would have if a compaction had just begun, and had removed nothing yet.
+func HashDuringCompaction(ctx context.Context, m *Member, revision int64) (mvcc.KeyValueHash, error) {
+	v, release, err := m.openView()
+	if err != nil {
+		return mvcc.KeyValueHash{}, err
+	}
+	defer release()
+	v.compacted = revision
+	return v.hash(ctx)
+}
+
 // ComparableHashes returns how many other members have a hash that m would compare with its current one, if its last
 // compaction were later by this number of revisions.
 func ComparableHashes(m *Member, later int64, ofEtcd bool) (int, error) {

@@ -69,7 +69,7 @@ type noiseFilter struct {
 // isNoise reports whether the warning e tells an operator nothing new.
 func (f *noiseFilter) isNoise(e *zapcore.Entry, fields []zapcore.Field) bool {
 	switch {
-	case replacedMessages[e.Message], fromRemovedMember(fields):
+	case replacedMessages[e.Message], fromRemovedMember(fields), e.Message == "request stats" && aboutHash(fields):
 		return true
 	case strings.Contains(e.Message, "Raft message since sending buffer is full"):
 		return receiverIsDown(fields) || f.repeats(e)
@@ -87,6 +87,11 @@ func fromRemovedMember(fields []zapcore.Field) bool {
 		err, ok := f.Interface.(error)
 		return ok && err.Error() == "cannot process message from removed member"
 	})
+}
+
+// aboutHash reports whether a warning of a slow call is about a hash, which takes long in a large database.
+func aboutHash(fields []zapcore.Field) bool {
+	return slices.ContainsFunc(fields, func(f zapcore.Field) bool { return f.String == "/"+joinService+"/"+hashMethod })
 }
 
 func receiverIsDown(fields []zapcore.Field) bool {
