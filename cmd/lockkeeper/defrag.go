@@ -9,8 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // A defragResult is the response of POST /v1/defrag.
@@ -44,6 +46,9 @@ func newDefrag(a *app) *cobra.Command {
 		}
 		var all []defragResult
 		for _, endpoint := range order {
+			if err := awaitOthersReady(ctx, a, c, endpoint); err != nil {
+				return err
+			}
 			var d defragResult
 			if err := c.Only(endpoint).Do(ctx, http.MethodPost, "/v1/defrag", nil, nil, &d); err != nil {
 				return err
@@ -64,6 +69,23 @@ func newDefrag(a *app) *cobra.Command {
 		}
 		return nil
 	})
+}
+
+// awaitOthersReady waits until the other endpoints can take over the clients and the leadership of next. After its own turn, a
+// member with a large database needs minutes to catch up.
+func awaitOthersReady(ctx context.Context, a *app, c *restclient.Client, next string) error {
+	for _, other := range c.Endpoints {
+		for waited := 0; other != next && !c.Probe(ctx, other, "/readyz").OK; waited++ {
+			if waited == 1 {
+				fmt.Fprintf(a.stderr, "waiting until %s is ready\n", other)
+			}
+			if !clock.Sleep(ctx, time.Second) {
+				return exit.With(exit.Unavailable, fmt.Errorf("%s is not defragmented, because %s is not ready; "+
+					"raise --timeout, or leave that member out of --endpoints: %w", next, other, context.Cause(ctx)))
+			}
+		}
+	}
+	return nil
 }
 
 // leaderLast returns the endpoints with the quorum's leader last, so that leadership moves only once. It fails if a
