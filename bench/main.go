@@ -16,6 +16,9 @@
 //	             1 minute for each of the six cases in -floods
 //	sessions     sessions that stay alive, come and go, or expire; 9 minutes
 //	holders      a member's CPU time for 10,000 idle sessions with a lock each; 2 minutes
+//	idle         CPU time and traffic of three members with no holder and with 1,000, compared with etcd; a sidecar with
+//	             1,000 holds, compared with -others; 2 minutes
+//	tls          the scenario three with TLS and accounts, compared with neither; 2 minutes
 //	three        the scenarios locks and hot, with three members each; 3 minutes
 //	zones        three members with a delay between them, and crashes of the leader, compared with etcd and ZooKeeper;
 //	             about 5 minutes for each of -round-trips
@@ -91,6 +94,8 @@ var scenarios = []struct {
 	{"overload", (*bench).overload},
 	{"sessions", (*bench).sessions},
 	{"holders", (*bench).holders},
+	{"idle", (*bench).idle},
+	{"tls", (*bench).tls},
 	{"three", (*bench).three},
 	{"zones", (*bench).zones},
 	{"http", (*bench).http},
@@ -120,7 +125,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.StringVar(&b.dir, "dir", "out", "directory for data, which is removed at the end; must be on a real disk")
 	flags.StringVar(&b.profile, "profile", "", "directory for CPU and allocation profiles; empty: no profiles")
 	flags.StringVar(&b.binary, "lockkeeper", "", "lockkeeper binary to measure; empty: build it from the checkout. growth and sessions ignore it")
-	flags.StringVar(&b.others, "others", "", "for the scenarios builds, http and http-zones: other lockkeeper binaries, separated by commas")
+	flags.StringVar(&b.others, "others", "", "for the scenarios builds, idle, http and http-zones: other lockkeeper binaries, separated by commas")
 	flags.StringVar(&floods, "floods", "all", "for the scenario overload: protocols with cluster sizes, such as stream-1,rest-3,zookeeper-3, or all")
 	flags.StringVar(&roundTrips, "round-trips", "2ms,20ms", "for the scenarios zones and http-zones: round trips between the members, separated by commas")
 	flags.StringVar(&child, "child", "", "internal: run as a server process with this JSON configuration")

@@ -46,21 +46,27 @@ func toDuration(ns float64) time.Duration { return time.Duration(ns) }
 // startProfiles starts profiles of this process and of the system's servers, if -profile is set. Servers that
 // are not child processes have none. stop writes the files.
 func (p *system) startProfiles(b *bench, name string) (stop func() error, err error) {
-	if b.profile == "" {
-		return func() error { return nil }, nil
-	}
-	name = strings.ReplaceAll(name+"-"+p.name, " ", "-")
-	own, err := b.startProfile(name)
+	own, err := b.startProfile(p.profileName(name))
 	if err != nil {
 		return nil, err
 	}
-	stops := []func() error{own}
+	servers, err := p.startServerProfiles(b, name)
+	return func() error { return errors.Join(own(), servers()) }, err
+}
+
+func (p *system) profileName(scenario string) string {
+	return strings.ReplaceAll(scenario+"-"+p.name, " ", "-")
+}
+
+// startServerProfiles is startProfiles without this process.
+func (p *system) startServerProfiles(b *bench, name string) (stop func() error, err error) {
+	var stops []func() error
 	for i, s := range p.servers {
 		child, ok := s.(*childProcess)
-		if !ok {
+		if !ok || b.profile == "" {
 			continue
 		}
-		stop, err := child.profile(b.profile, filepath.Base(fmt.Sprintf("%s-server%d", name, i+1)))
+		stop, err := child.profile(b.profile, filepath.Base(fmt.Sprintf("%s-server%d", p.profileName(name), i+1)))
 		if err != nil {
 			return nil, err
 		}

@@ -62,6 +62,18 @@ func TestOverloadReportsTheFloodAndTheBystanders(t *testing.T) {
 	}
 }
 
+func TestIdleReportsCPUAndTraffic(t *testing.T) {
+	report := runScaledScenario(t, "idle", "0.05")
+	checkFigures(t, report, "Lockkeeper, no holder #% # GB")
+	checkFigures(t, report, `idle: traffic with the holders \| # GB \| # GB etcd \| #`)
+}
+
+func TestTLSRates(t *testing.T) {
+	report := runScaledScenario(t, "tls", "0.1")
+	checkRatio(t, report, "tls, locks: cycles", "without TLS")
+	checkRatio(t, report, "tls, hot: hand-overs", "without TLS")
+}
+
 func TestFootprintReportsMemoryAndDisk(t *testing.T) {
 	report := runScaledScenario(t, "footprint", "0.01")
 	after := checkFigures(t, report, "after the cycles # MiB # MiB # MiB")

@@ -24,6 +24,9 @@ type system struct {
 	closers []func() error // close the clients; called in reverse order
 	client  *sdk.Client    // client of the last member, if the system is Lockkeeper
 
+	addresses   []string // of all servers
+	memberPorts []int    // at which the servers listen for each other
+
 	// mutexes returns a mutex for each name, each for a different worker. Names may repeat.
 	mutexes func(ctx context.Context, names []string) ([]mutex, error)
 
@@ -97,6 +100,12 @@ func (p *system) start(ctx context.Context, configs []childConfig, one starter) 
 	for _, s := range servers {
 		if s != nil {
 			p.servers = append(p.servers, s)
+		}
+	}
+	p.addresses = addresses
+	for _, cfg := range configs {
+		if p.memberPorts = append(p.memberPorts, cfg.Ports.Peer); cfg.Kind == "member" {
+			p.memberPorts = append(p.memberPorts, cfg.Ports.Client) // etcd has its clients there
 		}
 	}
 	return addresses, errors.Join(context.Cause(ctx), errors.Join(errs...))
