@@ -23,7 +23,7 @@ func (h *Hold) notifyState() { wake(h.stateChanged) }
 // WithMaxHold, and runs the checks of WithProgress.
 func (h *Hold) watch() {
 	c := h.session.client
-	tick := time.Tick(clockInterval) // nothing calls notifyState for some changes, such as from Held to Jeopardy
+	defer h.session.setAlarm(h)()
 	var limit <-chan time.Time
 	if h.maxHoldEnd != 0 {
 		limit = time.After(h.cfg.maxHold)
@@ -49,6 +49,10 @@ func (h *Hold) watch() {
 		}
 		if closing {
 			return
+		}
+		var tick <-chan time.Time
+		if reported == Jeopardy || h.maxHoldEnd != 0 { // a renewal notifies no hold, and limit does not count suspended time
+			tick = time.After(clockInterval)
 		}
 		select {
 		case <-tick:

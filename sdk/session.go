@@ -12,6 +12,7 @@ import (
 // safe for concurrent use.
 type Session struct {
 	lifetime
+	alarm  alarm
 	client *Client
 	cfg    sessionConfig
 	number uint64 // number within the client, in the order of creation
