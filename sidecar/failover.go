@@ -2,11 +2,9 @@ package sidecar
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -22,8 +20,6 @@ import (
 
 const (
 	checkInterval      = 250 * time.Millisecond // between two checks of a request without an answer
-	maxQuestionTime    = 2 * time.Second        // between two questions about one waiter, and for the answer to one
-	maxOpenQuestions   = 4                      // about one waiter
 	quickAnswerTimeout = time.Second            // for a request that does not wait; it doubles with each repetition
 	slowAnswerFactor   = 3                      // between a recent answer's time and that timeout
 	endedWaitFactor    = 4                      // between that timeout and the one after a wait, whose repetition would wait again
@@ -42,6 +38,7 @@ var (
 // onConnect is called for each new stream of the SDK client.
 func (s *sidecar) onConnect(string) {
 	s.memberClient.CloseIdleConnections() // they may lead to the member that has failed
+	s.questionClient.CloseIdleConnections()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.reconnected != nil {
@@ -69,6 +66,9 @@ func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *pro
 		result.resp, result.err = s.sendToCluster(sendCtx, endpoint, &request)
 		if result.err == nil {
 			s.noteAnswerTime(&request, time.Since(began))
+			if result.resp.status == http.StatusOK {
+				s.lines.noteGrant(&request)
+			}
 		}
 	}()
 	go func() { gaveUp <- s.watchAttempt(sendCtx, endpoint, &request, reconnected, answered) }() // ends with sendCtx
@@ -116,6 +116,9 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 	q := &questions{next: checkInterval << max(p.overdue-quickRepetitions, 0), answers: make(chan waitState)}
 	ctx, cancel := context.WithCancel(ctx) // the attempt may linger, but its questions end
 	defer cancel()
+	if p.route.ask == byKeepAlive {
+		defer s.lines.join(p)()
+	}
 	firstCheck := checkInterval
 	if s.connectedMember() != endpoint { // the first check would probably cancel the request, so allow time for an answer
 		firstCheck = max(quickAnswerTimeout, s.cfg.Limits.RetryTimeout/2)
@@ -139,6 +142,7 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 		case state := <-q.answers:
 			age := time.Since(began)
 			if state.stopped && answered != nil && age < p.wait() && clock.Sleep(ctx, state.grace) { // later, it has ended anyway
+				s.lines.noteFailure(p)
 				return fmt.Errorf("%s: %w", endpoint, errOverdue)
 			}
 			age = age.Truncate(checkInterval) // so that a check does not just miss q.next
@@ -154,7 +158,7 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 			return fmt.Errorf("%s: %w", endpoint, errFailover)
 		default:
 			lastConnected = time.Now()
-			if answered != nil && s.isOverdue(ctx, endpoint, p, time.Since(began), q) {
+			if answered != nil && s.isOverdue(ctx, endpoint, p, began, q) {
 				return fmt.Errorf("%s: %w", endpoint, errOverdue)
 			}
 		}
@@ -162,10 +166,11 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 	}
 }
 
-// isOverdue reports whether an attempt of this age seems to have reached a failed member, although the stream works. If
+// isOverdue reports whether an attempt seems to have reached a failed member, although the stream works. If
 // only a member can know that, it returns false and asks in the background.
-func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, age time.Duration, q *questions) bool {
-	if memberhttp.Chances(len(s.cfg.Endpoints)) == 1 || age < q.next { // a long list names single members
+func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, began time.Time, q *questions) bool {
+	age := time.Since(began)
+	if memberhttp.Chances(len(s.cfg.Endpoints)) == 1 { // a long list names single members
 		return false
 	}
 	wait, slow := p.wait(), time.Duration(s.slowAnswer.Load())
@@ -178,71 +183,10 @@ func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyReques
 		return age >= patience
 	case age > wait-checkInterval: // the wait ends, so a question would prove nothing
 		return age >= wait+endedWaitFactor*patience
-	case q.open.Load() < maxOpenQuestions:
-		q.open.Add(1)
-		go s.askAboutWait(ctx, endpoint, p, q) // ends with ctx
+	case s.lines.doubt(p, began, patience):
+		return true
+	case age >= q.next:
+		s.startQuestion(ctx, endpoint, p, q)
 	}
 	return false
-}
-
-// questions is the state of the questions about one attempt. A question can reach the failed member too. So each check asks
-// again until a member answers, and the earlier questions stay open, because their members may only be slow.
-type questions struct {
-	next    time.Duration // the age of the attempt from which a question is due
-	open    atomic.Int32
-	answers chan waitState
-}
-
-// A waitState is a member's answer to a question.
-type waitState struct {
-	stopped bool          // see hasStoppedWaiting
-	grace   time.Duration // for which a healthy member's response to the request may still be on its way
-}
-
-// askAboutWait asks one question, and sends its answer, if any, to q.answers.
-func (s *sidecar) askAboutWait(ctx context.Context, endpoint string, p *proxyRequest, q *questions) {
-	defer q.open.Add(-1)
-	ask, cancel := context.WithTimeout(ctx, maxQuestionTime)
-	defer cancel()
-	began := time.Now()
-	stopped, err := s.hasStoppedWaiting(ask, endpoint, p)
-	if err != nil {
-		<-ask.Done() // members that reject questions get no more of them than silent ones
-		return
-	}
-	slow := max(time.Since(began), time.Duration(s.slowAnswer.Load()))
-	select {
-	case q.answers <- waitState{stopped, min(max(checkInterval, slowAnswerFactor*slow), maxQuestionTime)}:
-	case <-ctx.Done():
-	}
-}
-
-// hasStoppedWaiting reports whether a member says that the request is not waiting: it has not arrived, or has its
-// result. The question needs no commit. The result is false for requests that have no such question.
-func (s *sidecar) hasStoppedWaiting(ctx context.Context, endpoint string, p *proxyRequest) (bool, error) {
-	question := &proxyRequest{method: p.method, path: p.path, session: p.session}
-	switch {
-	case p.route.ask == withoutWait:
-	case p.route.ask == byKeepAlive && p.namedSession() == p.session:
-		question.path = p.withAction("keepalive")
-		question.add("session", p.session)
-	default:
-		return false, nil
-	}
-	resp, err := s.send(ctx, endpoint, question)
-	if err != nil {
-		return false, err
-	}
-	if isTemporary(resp) { // a member without a quorum does not know
-		return false, errNoMember
-	}
-	var answer struct {
-		holdReport
-		Code string `json:"code"`
-	}
-	_ = json.Unmarshal(resp.body, &answer) // a load balancer may answer without JSON
-	if run := s.currentAppRun(); run != nil && question.query != "" && run.holds.isDelivered(holdKey{answer.Name, answer.Token}) {
-		return false, nil // the hold of another request, for which this one waits
-	}
-	return resp.status == http.StatusOK || answer.Code == "not_held" || answer.Code == "no_ticket" || answer.Code == "session_lost", nil
 }

@@ -126,7 +126,7 @@ func TestOutageIsNoAnswerToAQuestion(t *testing.T) {
 	for status, body := range map[int]string{http.StatusServiceUnavailable: `{"code":"unavailable"}`, http.StatusBadGateway: "<html>"} {
 		failed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, status) }))
 		t.Cleanup(failed.Close)
-		s := &sidecar{memberClient: failed.Client()}
+		s := &sidecar{questionClient: failed.Client()}
 		s.cfg.Limits.MaxResponseBytes = 1 << 10
 		wait := newRequest(post, &url.URL{Path: "/v1/barriers/b/wait"})
 		if stopped, err := s.hasStoppedWaiting(t.Context(), failed.URL, wait); !errors.Is(err, errNoMember) {

@@ -143,7 +143,7 @@ func (s *sidecar) sendToCluster(ctx context.Context, endpoint string, p *proxyRe
 	checkErr := s.checkCluster(ctx, endpoint)
 	err = checkErr
 	if checkErr == nil {
-		resp, err = s.send(ctx, endpoint, p)
+		resp, err = s.send(ctx, s.memberClient, endpoint, p)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -162,7 +162,7 @@ func (s *sidecar) checkCluster(ctx context.Context, endpoint string) error {
 	if c == nil || c.Endpoint() == endpoint || c.ClusterID() == "" {
 		return nil
 	}
-	resp, err := s.send(ctx, endpoint, newRead("/readyz", ""))
+	resp, err := s.send(ctx, s.memberClient, endpoint, newRead("/readyz", ""))
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func isNotSent(err error) bool {
 }
 
 // send sends a request to one member.
-func (s *sidecar) send(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
+func (s *sidecar) send(ctx context.Context, via *http.Client, endpoint string, p *proxyRequest) (*memberResponse, error) {
 	url := memberhttp.URL(endpoint) + p.path
 	if p.query != "" {
 		url += "?" + p.query
@@ -215,7 +215,7 @@ func (s *sidecar) send(ctx context.Context, endpoint string, p *proxyRequest) (*
 	if p.session != "" {
 		req.Header.Set("User-Agent", memberhttp.SidecarAgent+p.session)
 	}
-	resp, err := s.memberClient.Do(req)
+	resp, err := via.Do(req)
 	if err != nil {
 		return nil, err
 	}

@@ -24,6 +24,7 @@ func newMemberClient(cfg *Config, dialer *memberhttp.Dialer) (*http.Client, erro
 	transport := newTransport()
 	// Each running request has a connection. With a smaller pool, a busy sidecar would dial for most requests.
 	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = cfg.Limits.MaxRequests, cfg.Limits.MaxRequests
+	transport.TLSHandshakeTimeout = answerTimeout // a handshake with a frozen member would outlast its request
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()

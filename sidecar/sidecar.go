@@ -43,7 +43,11 @@ type sidecar struct {
 	warnedOfName  sync.Once // see warnOfReleaseByName
 	warnedOfWatch sync.Once // see warnOfUnlimitedHold
 
-	slowAnswer atomic.Int64 // how long members have recently taken to answer; see noteAnswerTime
+	running        context.Context // ends when all locks are released, before Run returns
+	questionClient *http.Client    // see askAboutWait
+	questionSlots  chan struct{}   // one slot for each open question
+	lines          lineTable
+	slowAnswer     atomic.Int64 // how long members have recently taken to answer; see noteAnswerTime
 
 	mu          sync.Mutex
 	run         *appRun       // the application's current run, from its detection until the end of its drain; nil: none
@@ -70,9 +74,14 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 	if err != nil {
 		return err
 	}
+	questionClient, err := newMemberClient(&cfg, dialer)
+	if err != nil {
+		return err
+	}
 	s := &sidecar{
 		cfg: cfg, log: cfg.logger(), guard: supervise.GuardOf(ctx), monitor: newAppMonitor(cfg.App, cfg.logger()),
 		memberClient: memberClient, hookClient: newHTTPClient(),
+		questionClient: questionClient, questionSlots: make(chan struct{}, maxAllQuestions),
 		requestSlots: make(chan struct{}, cfg.Limits.MaxRequests), releaseSlots: make(chan struct{}, cfg.Limits.MaxRequests),
 		connected: make(chan struct{}), runChanged: make(chan struct{}),
 	}
@@ -92,6 +101,7 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	// When ctx ends, the client and requests must still work until all locks are released.
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
+	s.running = running
 	defer context.AfterFunc(ctx, func() { s.stopping.Store(true) })()
 	servers, addrs, err := s.openListeners(running, fail)
 	if err != nil {
@@ -120,6 +130,7 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 		err = errors.Join(err, srv.close(closing))
 	}
 	s.memberClient.CloseIdleConnections()
+	s.questionClient.CloseIdleConnections()
 	s.hookClient.CloseIdleConnections()
 	if cause := context.Cause(ctx); errors.Is(cause, errListenerFailed) {
 		err = errors.Join(cause, err)
