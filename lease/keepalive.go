@@ -158,6 +158,10 @@ func (s *Sessions) Confirmed(id ID, sent time.Duration) {
 type Attachment struct {
 	ID         ID
 	Generation int64
+
+	// Pause is the time since the connection's previous keepalive. If it shows a routine renewal, KeepAliveAll can take 100 ms
+	// longer, and costs less. 0: the client waits for the result.
+	Pause time.Duration
 }
 
 // KeepAliveAll sends keepalives for many sessions and waits until all are confirmed. It returns the
@@ -201,6 +205,7 @@ type keepAliveAllCall struct {
 	waiter   *keepAliveWaiter // shared by all sessions
 	pending  map[ID]struct{}  // neither confirmed nor ended
 	lost     []LostError
+	urgent   bool // one of the keepalives is not routine
 }
 
 func (k *keepAliveAllCall) addWaiters(list []Attachment) {
@@ -217,7 +222,7 @@ func (k *keepAliveAllCall) addWaiters(list []Attachment) {
 }
 
 // findChanged returns the sessions that are not in the tree, and those that are attached to another
-// connection.
+// connection. It also sets k.urgent.
 func (k *keepAliveAllCall) findChanged(list []Attachment) (missing, moved []ID) {
 	k.sessions.store.View(func(t *znode.Tree, _ int64) {
 		for _, a := range list {
@@ -227,6 +232,8 @@ func (k *keepAliveAllCall) findChanged(list []Attachment) (missing, moved []ID) 
 				missing = append(missing, a.ID)
 			case a.Generation != anyGeneration && a.Generation != record.Owner.Generation:
 				moved = append(moved, a.ID)
+			case !isRoutine(a.Pause, record.TTL):
+				k.urgent = true
 			}
 		}
 	})
@@ -268,13 +275,13 @@ func (k *keepAliveAllCall) handle(a keepAliveOutcome) {
 	}
 }
 
-// send sends keepalives for all pending sessions together: store.KeepAlive collects them, and its last call sends
-// them all.
+// send sends keepalives for all pending sessions together: store.KeepAlive collects them, and its last call or
+// the next regular round sends them all.
 func (k *keepAliveAllCall) send() {
 	n := len(k.pending)
 	for id := range k.pending {
 		n--
-		k.sessions.store.KeepAlive(id, n == 0)
+		k.sessions.store.KeepAlive(id, k.urgent && n == 0)
 	}
 }
 

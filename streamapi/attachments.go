@@ -3,6 +3,7 @@ package streamapi
 import (
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -20,6 +21,8 @@ type attachment struct {
 type streamSession struct {
 	generation int64 // see attachment
 	closing    bool  // the client is closing the session, and needs no notification of its end
+
+	lastKeepAlive time.Duration // its arrival, since the stream has started; 0: none yet
 }
 
 // attach records that a session is attached to s, and detaches it from its previous stream. It returns false

@@ -1,7 +1,9 @@
 package streamapi
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -213,6 +215,8 @@ func (s *stream) keepAlive(j *job) error {
 		if err := s.server.cfg.Service.Sessions.RaiseTTL(j, list[0], millis(ttl)); err != nil {
 			return err
 		}
+	} else {
+		s.setPauses(list)
 	}
 	lost, err := s.server.cfg.Service.Sessions.KeepAliveAll(j, list)
 	if err != nil {
@@ -230,6 +234,20 @@ func (s *stream) keepAlive(j *job) error {
 		}
 	}
 	return nil
+}
+
+// setPauses records a keepalive of these sessions, and sets the time since the previous one. That stays 0 for a session's first.
+func (s *stream) setPauses(list []lease.Attachment) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Since(s.started)
+	for i, a := range list {
+		if session, ok := s.sessions[a.ID]; ok {
+			list[i].Pause = now - cmp.Or(session.lastKeepAlive, now)
+			session.lastKeepAlive = now
+			s.sessions[a.ID] = session
+		}
+	}
 }
 
 // keepAliveList returns the attachments of the sessions with these ids or, without ids, of all sessions of the
