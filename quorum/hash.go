@@ -46,7 +46,8 @@ func (v databaseView) storedRevision(name []byte) int64 {
 
 // hash returns the checksum of the view's changes. It omits the compacted changes that are not a key's current value, because
 // members remove those at different times.
-func (v databaseView) hash(ctx context.Context) (mvcc.KeyValueHash, error) {
+func (v databaseView) hash(ctx context.Context) (_ mvcc.KeyValueHash, err error) {
+	defer recoverAsError(&err) // a damaged key or page causes a panic
 	omits := v.omissions(ctx)
 	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	sum.Write(schema.Key.Name())

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -19,6 +20,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
@@ -158,7 +160,7 @@ func TestMemberCommitsWhileItHashesAView(t *testing.T) {
 	}
 }
 
-func TestMemberStopsHashingWhenTheAskerLeaves(t *testing.T) {
+func TestHashEndsWithItsCallAndClosesItsView(t *testing.T) {
 	t.Parallel()
 	m := quorumtest.StartOne(t)
 	asked := mvcc.KeyValueHash{Revision: put(t, m, "a", "1"), CompactRevision: -1}
@@ -172,10 +174,21 @@ func TestMemberStopsHashingWhenTheAskerLeaves(t *testing.T) {
 	}
 }
 
-// Etcd's request would stall the member.
+func TestDamagedKeyDoesNotCrashTheAskedMember(t *testing.T) {
+	t.Parallel()
+	m := quorumtest.StartOne(t)
+	asked := mvcc.KeyValueHash{Revision: put(t, m, "a", "1"), CompactRevision: -1}
+	quorum.AddMalformedKey(m)
+	if _, err := quorum.AskForHash(t.Context(), m, asked); err == nil {
+		t.Error("the member has hashed a malformed key")
+	}
+}
+
+// Etcd's request would stall the member. The first request to each fails, as after a pause.
 func TestComparisonSendsNoRequestOfEtcdToAMemberThatServes(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64
+	var fail [3]atomic.Bool
 	configs := quorumtest.Configs(t, 3)
 	for i := range configs {
 		c := &configs[i]
@@ -185,12 +198,21 @@ func TestComparisonSendsNoRequestOfEtcdToAMemberThatServes(t *testing.T) {
 			}
 		})
 		c.InitialCluster[c.Name] = c.AdvertisePeerURL
+		c.AdvertiseClientURL = "http://" + relaytest.StartFunc(t, func(ctx context.Context) (net.Conn, error) {
+			if fail[i].Swap(false) {
+				return nil, net.ErrClosed
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(c.ClientURL, "http://"))
+		}).Address
 	}
 	members := quorumtest.StartAll(t, configs...)
 	quorumtest.WaitReady(t, members...)
 	closeMembers(t, members[2])
 	put(t, quorumtest.WaitLeader(t, members[:2]...), "a", "1")
 	requests.Store(0)
+	for i := range fail {
+		fail[i].Store(true)
+	}
 	members[2] = quorumtest.Start(t, configs[2])
 	quorumtest.WaitReady(t, members[2])
 	for _, m := range members {

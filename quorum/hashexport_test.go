@@ -1,11 +1,13 @@
 package quorum
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/schema"
 )
 
 // Compact removes the revisions before the given one. It returns when they have left the database.
@@ -38,6 +40,14 @@ func HashDuringCompaction(ctx context.Context, m *Member, revision int64) (mvcc.
 	defer release()
 	v.compacted = revision
 	return v.hash(ctx)
+}
+
+// AddMalformedKey stores a key in m's database that etcd cannot decode.
+func AddMalformedKey(m *Member) {
+	tx := m.server.Backend().BatchTx()
+	tx.LockOutsideApply()
+	defer tx.Unlock()
+	tx.UnsafePut(schema.Key, bytes.ReplaceAll(mvcc.RevToBytes(mvcc.Revision{Main: 1}, mvcc.NewRevBytes()), []byte("_"), []byte("^")), nil)
 }
 
 // ComparableHashes returns how many other members have a hash that m would compare with its current one, if its last

@@ -33,17 +33,27 @@ type hashReply struct {
 type hashRequest func(peerLink, context.Context, hashRange) (hashReply, error)
 
 // viewHash asks the member to hash a view, which does not disturb it. It falls back to etcdHash for members up to version
-// 0.6.0, and if the client listener cannot be reached: etcd serves that only after its first contact with a quorum.
-func (l peerLink) viewHash(ctx context.Context, want hashRange) (reply hashReply, err error) {
+// 0.6.0, and if only the peer listener answers: etcd serves the client listener only after its first contact with a quorum.
+func (l peerLink) viewHash(ctx context.Context, want hashRange) (hashReply, error) {
+	reply, err := l.callHash(ctx, want)
+	if status.Code(err) == codes.Unavailable { // a pause or a broken connection is no reason to stall the member
+		if _, err = l.identify(ctx, 0); err == nil {
+			reply, err = l.callHash(ctx, want)
+		}
+	}
+	if code := status.Code(err); code == codes.Unimplemented || code == codes.Unavailable || errors.Is(err, ErrNoMember) {
+		return l.etcdHash(ctx, want)
+	}
+	return reply, err
+}
+
+func (l peerLink) callHash(ctx context.Context, want hashRange) (reply hashReply, err error) {
 	conn, err := l.from.Dial(l.to.ID)
 	if err != nil {
-		return l.etcdHash(ctx, want)
+		return reply, err
 	}
 	defer func() { _ = conn.Close() }() // the call has ended
 	err = invoke(ctx, conn, hashMethod, want, &reply)
-	if code := status.Code(err); code == codes.Unimplemented || code == codes.Unavailable {
-		return l.etcdHash(ctx, want)
-	}
 	return reply, err
 }
 
@@ -82,6 +92,9 @@ func (m *Member) handleHash(ctx context.Context, body []byte) (hashReply, error)
 		return hashReply{Behind: true}, nil
 	}
 	view, release, err := m.openView()
+	if errors.Is(err, ErrDefragRunning) {
+		return hashReply{Behind: true}, nil
+	}
 	if err != nil {
 		return hashReply{}, err
 	}
@@ -92,5 +105,8 @@ func (m *Member) handleHash(ctx context.Context, body []byte) (hashReply, error)
 	reached := view.revision
 	view.revision = want.Revision
 	h, err := view.hash(ctx)
+	if err != nil && ctx.Err() == nil {
+		m.log.Error("cannot read the database; restart this member, so that it checks its files", "err", err)
+	}
 	return hashReply{Hash: &h.Hash, Reached: reached}, err
 }

@@ -4,8 +4,10 @@ package failover
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"strconv"
 	"syscall"
 	"testing"
@@ -29,7 +31,13 @@ func raiseSession(t *testing.T) error {
 	if !grouped {
 		return nil
 	}
-	t.Cleanup(func() { os.WriteFile(file, before, 0) })
+	// The end of its input also comes if the test is interrupted.
+	restore := exec.CommandContext(context.Background(), "sh", "-c", `trap "" INT TERM; read -r _; printf %s "$0" >`+file, string(before))
+	input, err := restore.StdinPipe()
+	if err = errors.Join(err, restore.Start()); err != nil {
+		return err
+	}
+	t.Cleanup(func() { input.Close(); restore.Wait() })
 	return os.WriteFile(file, []byte(strconv.Itoa(highest)), 0)
 }
 
