@@ -92,9 +92,9 @@ const tokenMadePersistent = 1
 // keepDirectory makes a container persistent after a ZooKeeper client has created a child in it. kazoo's
 // recipes check only once whether their directory exists, and fail for ever if the leader deletes it later. In
 // ZooKeeper, kazoo's directories are persistent too, so no more znodes remain here than there. The znode stays a
-// container if a client has created it as such, or if the child's name shows that its client copes with containers.
+// container if a client has created it as such, or if the child shows that its client copes with containers.
 func (b *Batch) keepDirectory(dir, child *batchNode) {
-	if dir.Kind != Container || dir.TTL == ClientContainerTTL || dir.keepsKind() || isCuratorName(child.name()) {
+	if dir.Kind != Container || dir.TTL == ClientContainerTTL || dir.keepsKind() || recreatesDirectory(child) {
 		return
 	}
 	if dir.name() == limitName {
@@ -110,6 +110,13 @@ func (b *Batch) keepDirectory(dir, child *batchNode) {
 	c := b.addNodeChange(ACLSet, dir)
 	c.Token, c.SideEffect = tokenMadePersistent, true
 	b.size += keySize + len(dir.path) + len(dir.Data) + 2*aclSize(dir.ACL)
+}
+
+// recreatesDirectory reports whether the client that has created a child creates a missing directory again. The Java library
+// does. Unlike kazoo, it creates containers and aliases.
+func recreatesDirectory(child *batchNode) bool {
+	stem, _ := cutSequence(child.name())
+	return child.Kind == Container || isAliasName(stem) || isCuratorName(child.name())
 }
 
 // isCuratorName reports whether a name begins like those of Curator's recipes or of go-zookeeper's

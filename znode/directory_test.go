@@ -71,6 +71,17 @@ func TestSharedSetDataRejectsADirectory(t *testing.T) {
 	w.must(op)             // a container with data is not a directory
 }
 
+func TestDirectoryWithAClientsContainerStaysAContainer(t *testing.T) {
+	w := newTestTree(t)
+	w.open(1)
+	w.must(Op{Kind: OpOpenSession, Session: Session{ID: 2, Labels: map[string]string{"door": "zookeeper"}}})
+	createNested(w, "/d/x")
+	w.mustAs(2, container("/d/y"))
+	if n, _ := w.tree.Get("/d"); n.Kind() != Container {
+		t.Errorf("the directory is %v; want a container", n.Kind())
+	}
+}
+
 // kazoo checks only once whether its directory exists, so the reaper must not delete it.
 func TestDirectoryUsedByKazooBecomesPersistent(t *testing.T) {
 	kazoo := strings.Repeat("0123456789abcdef", 2) + "__lock__"
@@ -85,6 +96,7 @@ func TestDirectoryUsedByKazooBecomesPersistent(t *testing.T) {
 		{"kazoo in a container that it created", true, func(w testTree) { w.must(container("/d")) }, kazoo, Container},
 		{"Curator", true, func(w testTree) { createNested(w, "/d/x") }, "_c_" + someID + "-lock-", Container},
 		{"Curator's double barrier", true, func(w testTree) { createNested(w, "/d/x") }, someID, Container},
+		{"the Java library's alias", true, func(w testTree) { createNested(w, "/d/x") }, "k" + kazoo, Container},
 		{"a session that is not from ZooKeeper", false, func(w testTree) { createNested(w, "/d/x") }, kazoo, Container},
 	} {
 		t.Run(test.name, func(t *testing.T) {
