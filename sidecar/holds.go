@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -146,7 +147,25 @@ func (h *requestHolds) kindOfHold(p *proxyRequest, r *holdReport) Kind {
 	if kind == Election && r.Ticket != "" {
 		h.candidates[r.Ticket] = holdKey{r.Name, r.Token}
 	}
+	if len(h.candidates) > max(maxCandidates, h.sidecar.cfg.Limits.MaxHolds) {
+		h.forgetOldestCandidateLocked()
+	}
 	return kind
+}
+
+// maxCandidates limits the remembered tickets of elections, unless Limits.MaxHolds is higher. The sidecar does not see the end
+// of a waiter that is removed by force or at a member. If a forgotten candidate leads, its events have the kind of a lock.
+const maxCandidates = 4096
+
+func (h *requestHolds) forgetOldestCandidateLocked() {
+	var oldest ticket
+	lowest := int64(math.MaxInt64)
+	for t, key := range h.candidates {
+		if key.token < lowest {
+			oldest, lowest = t, key.token
+		}
+	}
+	delete(h.candidates, oldest)
 }
 
 // forgetCandidates forgets the candidates of a session that has ended.

@@ -519,3 +519,17 @@ func TestReleaseByNameIsLoggedOnce(t *testing.T) {
 		}
 	}
 }
+
+// The sidecar does not see the end of a candidate that is removed by force or at a member.
+func TestOnlyTheNewestCandidatesAreRemembered(t *testing.T) {
+	t.Parallel()
+	h := newRequestHolds(&sidecar{})
+	for token := range int64(maxCandidates + 2) {
+		h.kindOfHold(&proxyRequest{route: route{kind: Election}}, &holdReport{Name: "e", Token: token, Ticket: ticket(fmt.Sprint(token, ".e"))})
+	}
+	for ticket, want := range map[ticket]bool{"0.e": false, "1.e": false, "2.e": true} {
+		if _, known := h.candidates[ticket]; known != want {
+			t.Errorf("the ticket %s is remembered: %v; want %v", ticket, known, want)
+		}
+	}
+}
