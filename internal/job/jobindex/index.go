@@ -113,6 +113,7 @@ func (x *Index) Rebuilt(t *znode.Tree, _ int64) {
 
 // update reads the job at path again, after a change at the time now.
 func (x *Index) update(t *znode.Tree, path string, now int64) {
+	path = strings.Clone(path) // the path of a change may keep its whole batch in memory
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	before, _ := x.all.Get(path[1:])
