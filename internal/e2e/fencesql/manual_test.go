@@ -50,6 +50,22 @@ func TestManual(t *testing.T) {
 	}
 }
 
+// The manual's Store keeps the tokens of a Local, which the program creates again for each token.
+func TestManualStore(t *testing.T) {
+	template, err := os.ReadFile("testdata/store.go.txt")
+	must(t, err)
+	program := strings.Replace(string(template), "THE_BLOCK", blockAfter(t, "### Saving the tokens"), 1)
+	source := filepath.Join(t.TempDir(), "main.go")
+	must(t, os.WriteFile(source, []byte(program), 0o600))
+	_, url := newOrders(t)
+	const want = `<nil>
+<nil>
+check fence "orders/42": token 9999999999 is stale: fence "orders/42" has seen 10000000000`
+	if got := output(t, "go", "run", source, url); got != want {
+		t.Errorf("the program printed %q; want %q", got, want)
+	}
+}
+
 func checkProgram(t *testing.T, command []string) {
 	const highest = 1<<53 - 1
 	writes := []struct {
