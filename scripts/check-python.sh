@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 
 python=$(scripts/python-env.sh)
 ruff=(--no-cache --config clients/python/pyproject.toml clients/python examples/apscheduler examples/languages/lock.py bench/testdata/cycles.py)
-ruff+=(internal/e2e/operations/testdata)
+ruff+=(internal/e2e/operations/testdata internal/e2e/churn/testdata)
 "$python" -m ruff check "${ruff[@]}"
 "$python" -m ruff format --diff "${ruff[@]}"
 cd clients/python

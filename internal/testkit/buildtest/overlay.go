@@ -4,6 +4,7 @@ package buildtest
 
 import (
 	"encoding/json"
+	"net/url"
 	"os"
 	"path/filepath"
 	"testing"
@@ -20,7 +21,7 @@ func Overlay(tb testing.TB, tree string, files map[string]string) string {
 	dir := tb.TempDir()
 	replace := map[string]string{}
 	for path, content := range files {
-		file := filepath.Join(dir, filepath.Base(path))
+		file := filepath.Join(dir, url.PathEscape(path))
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			tb.Fatal(err)
 		}
