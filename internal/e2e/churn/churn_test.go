@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// Long names make a short test enough: a program that keeps one name of each round exceeds its margin.
+	// Long names make a short test enough: a client that keeps one name of each round exceeds its margin.
 	nameBytes = 3000
 
 	margin       = 256 << 10
 	nodeMargin   = 512 << 10 // V8 adds about 270 KiB while it warms up
-	memberMargin = 2 << 20   // it sees the rounds of all six programs, and the tail of its log varies
+	memberMargin = 2 << 20   // it sees the rounds of all six programs
 )
 
 // After a warm-up, each program does ten times as many rounds. Its live heap must return to the size after the warm-up.

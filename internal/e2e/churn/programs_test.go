@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -59,7 +60,7 @@ func startPrograms(t *testing.T) (member api, programs []program) {
 	n := start("node", "--expose-gc", "--no-opt", "--no-sparkplug", "--no-flush-bytecode", "testdata/driver.mjs", m.URL())
 	j := start(append(java, m.ZooKeeper)...)
 	return member, []program{
-		{"member", memberMargin, restRound(member, member), probe(t, m.PID(), "member")},
+		{"member", memberMargin, restRound(member, member), memberHeap(t, member, m.PID())},
 		{"sidecar", margin, restRound(sidecar, member), probe(t, sidecarPID, "sidecar")},
 		{"go", margin, g.round, probe(t, g.child.Cmd.Process.Pid, "go")},
 		{"python", margin, p.round, p.heap},
@@ -85,6 +86,22 @@ func probe(t *testing.T, pid int, name string) func() int {
 			t.Fatal(err)
 		}
 		return number(t, find(t, path, `(\d+)`))
+	}
+}
+
+// memberHeap is probe for a member. Etcd trims its log in memory every 100 entries, so small writes first replace the large ones.
+func memberHeap(t *testing.T, member api, pid int) func() int {
+	t.Helper()
+	heap := probe(t, pid, "member")
+	return func() int {
+		s := script{api: member, ctx: t.Context()}
+		for range 120 {
+			s.do(http.MethodPut, "data/filler", nil)
+		}
+		if s.err != nil {
+			t.Fatal(s.err)
+		}
+		return heap()
 	}
 }
 
