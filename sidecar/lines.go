@@ -19,7 +19,7 @@ type lineTable struct {
 type line struct {
 	attempts int
 	failed   time.Time // when one of them last turned out to have reached a failed member
-	served   time.Time // the arrival of the newest request that has got its hold in the order of the queue
+	served   time.Time // the arrival of the newest request that has got its hold
 }
 
 func (l *lineTable) update(p *proxyRequest, change func(*line)) {
@@ -45,10 +45,11 @@ func (l *lineTable) noteFailure(p *proxyRequest) {
 	l.update(p, func(entry *line) { entry.failed = time.Now() })
 }
 
-// noteGrant ignores a request that may pass others, or continue the wait of an earlier one.
+// noteGrant also counts a request that has rightly passed others, as by a hand-over. They keep their places, and their patience
+// doubles with each repetition.
 func (l *lineTable) noteGrant(p *proxyRequest) {
 	l.update(p, func(entry *line) {
-		if entry.attempts > 0 && p.received.After(entry.served) && p.sharedUUID() == "" && !p.has("priority") {
+		if p.received.After(entry.served) {
 			entry.served = p.received
 		}
 	})

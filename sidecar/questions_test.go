@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net/http"
@@ -62,6 +63,15 @@ func TestManyWaitersShareFewConnectionsForTheirQuestions(t *testing.T) {
 // The session always has a hold or a waiter, so no question shows that the first wait is missing.
 func TestLostWaitDoesNotStarveBehindOtherThreads(t *testing.T) {
 	t.Parallel()
+	for _, reentrant := range []bool{false, true} {
+		t.Run(fmt.Sprint(reentrant), func(t *testing.T) {
+			t.Parallel()
+			testLostWait(t, func() string { return fmt.Sprint("/acquire?wait=10m&reentrant=", reentrant, "&owner=", rand.Text()) })
+		})
+	}
+}
+
+func testLostWait(t *testing.T, acquire func() string) {
 	var lose atomic.Bool
 	name := testName(t, "l")
 	lock := startSidecarBehind(t, "acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
@@ -72,12 +82,12 @@ func TestLostWaitDoesNotStarveBehindOtherThreads(t *testing.T) {
 		}
 		member.ServeHTTP(w, r)
 	}) + "/v1/locks/" + name
-	holder := requestOK(t, post, lock+"/acquire?wait=10m", "")
+	holder := requestOK(t, post, lock+acquire(), "")
 	lose.Store(true)
-	lost := acquireInBackground(t, lock+"/acquire?wait=10m", "")
+	lost := acquireInBackground(t, lock+acquire(), "")
 	eventually(t, "the wait is lost", func() bool { return !lose.Load() })
 	for {
-		next := acquireInBackground(t, lock+"/acquire?wait=10m", "")
+		next := acquireInBackground(t, lock+acquire(), "")
 		eventually(t, "a thread waits", func() bool { return queueLength(t, name) > 1 })
 		time.Sleep(checkInterval) // the holder's work
 		requestOK(t, post, fmt.Sprint(lock, "/release?token=", holder.token()), "")
