@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/crc32"
 	"iter"
+	"runtime/debug"
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -47,6 +48,7 @@ func (v databaseView) storedRevision(name []byte) int64 {
 // hash returns the checksum of the view's changes. It omits the compacted changes that are not a key's current value, because
 // members remove those at different times.
 func (v databaseView) hash(ctx context.Context) (_ mvcc.KeyValueHash, err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer recoverAsError(&err) // a damaged key or page causes a panic
 	omits := v.omissions(ctx)
 	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
