@@ -69,7 +69,7 @@ func (c *claim) checkLockDelay(ctx context.Context) error {
 	if json.Unmarshal(result.resp.body, &problem) == nil && problem.Field == lockDelayField {
 		return c.delayRefusedError(problem.Detail)
 	}
-	c.delay.checked.Store(true)
+	c.delay.checked.Store(problem.Field == "deadlock") // another refusal, such as that of the account, shows nothing
 	return nil
 }
 

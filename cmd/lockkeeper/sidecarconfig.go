@@ -151,6 +151,11 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 	if c.lockDelay != 0 && len(c.elections)+len(c.locks) == 0 {
 		return errors.New("--lock-delay: needs --elect or --lock; in the file, set it for each election and lock")
 	}
+	for _, claim := range fileClaims {
+		if c.lockDelay != 0 && claim.LockDelay == 0 {
+			return fmt.Errorf("--lock-delay: does not apply to the file's entry %q; set lock-delay in each entry that needs it", claim.Name)
+		}
+	}
 	for _, name := range c.elections {
 		c.Claims = append(c.Claims, sidecar.Claim{
 			Kind: sidecar.Election, Name: lockName(name), Value: c.value, Priority: c.priority, LockDelay: c.lockDelay,

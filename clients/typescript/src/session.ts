@@ -81,6 +81,7 @@ export class Session {
   #renewAt = Infinity; // Infinity while a renewal is unanswered
   #idleSince?: number; // when a tick first found no participants
   #end?: End;
+  #hasLockDelay = false; // one of its requests has had one
 
   readonly holds = new Holds();
   readonly departures = new Departures();
@@ -126,6 +127,7 @@ export class Session {
     this.departures.end(participant);
     if (!this.#participants.delete(participant) || this.#participants.size > 0) return;
     this.#timer.unref();
+    if (this.#hasLockDelay) return; // only an expiry starts the delay
     // After an outage, the service gives the session a whole TTL again. Its entries would block the queues that long.
     if (this.#end?.cause === "expired" && !this.#end.reported) void this.#closeAtService();
   }
@@ -337,6 +339,7 @@ export class Session {
       if (!connection.hasRoom) return;
       this.#unsent.delete(call);
       call.attempts++;
+      if (call.request.lockDelayMs) this.#hasLockDelay = true;
       call.request.session = this.#id;
       call.id = connection.send(call.request, (answer) => {
         if (this.ended()) return;

@@ -3,9 +3,11 @@
 package conformance
 
 import (
+	"net/http"
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
@@ -54,6 +56,10 @@ func lockDelays(s *scene, c client) {
 	if got := other.send(command{Do: "leader", Name: e.Name}).done().Leader; got != (reported{}) {
 		s.t.Errorf("%s reports the leader %+v during the lock-delay", c.name, got)
 	}
+	var list struct{ Elections []struct{ Name string } }
+	if s.request(http.MethodGet, "/v1/elections?prefix="+e.Name, nil, &list); len(list.Elections) == 0 {
+		s.t.Error("the election is not listed during its lock-delay")
+	}
 	for _, l := range commands {
 		if !s.isResting(l) {
 			s.t.Errorf("%s has no lock-delay: %+v", l, s.queue(l))
@@ -61,6 +67,22 @@ func lockDelays(s *scene, c client) {
 	}
 	s.force(e, last.token)
 	watch.sees("known", reported{Token: next.held(), Owner: rivalOwner})
+}
+
+// recoveredLeader campaigns again while the member still has its lost session, because only the answers were lost.
+func recoveredLeader(s *scene, c client) {
+	d, e := s.start(c, shortTTL), election().delayed(time.Minute)
+	leader := d.hold(e)
+	heal := d.proxy.silence(answerTo(frames(wire.Touch, wire.Attach)))
+	leader.next("lost")
+	heal()
+	leader.release()
+	s.eventually("the lock-delay begins", func() bool {
+		if holders := s.queue(e).holders; len(holders) == 0 || holders[0].Token != leader.token {
+			s.t.Fatalf("%s has freed the election without its lock-delay", c.name)
+		}
+		return s.isResting(e)
+	})
 }
 
 func (s *scene) isResting(c command) bool {

@@ -34,6 +34,7 @@ func TestTimedCutOffLeaderHasItsLockDelayToStop(t *testing.T) {
 	var cells sync.WaitGroup
 	for name, c := range map[string]struct{ line, began string }{
 		"elect":    {"elect %s --events %s -- sleep 600", "acquired"},
+		"recovery": {"elect %s --events %s --again -- sleep 600", "acquired"},
 		"gate":     {"sidecar --elect %s --events %s -- sleep 600", "acquired"},
 		"election": {"sidecar --elect %s --notify-file %s --app-always --listen off", gained},
 		"lock":     {"sidecar --lock %s --notify-file %s --app-always --listen off", gained},
@@ -44,7 +45,14 @@ func TestTimedCutOffLeaderHasItsLockDelayToStop(t *testing.T) {
 				startCommand(t, fmt.Sprintf(c.line, fmt.Sprintf("%s --ttl 5s --lock-delay %v --endpoints %s", name, lockDelay, relay.Address), events))
 				events.await(t, c.began, name)
 				relay.SilenceAll()
-				if _, err := client.Acquire(t.Context(), name, clustertest.Acquire{TTL: endless, Wait: clustertest.WaitTimeout}); err != nil {
+				if name == "recovery" { // the command reaches the member again before its session expires, and is its own successor
+					events.await(t, lost, name)
+					relay.Heal()
+					clustertest.Eventually(t, clustertest.WaitTimeout, "the next term begins", func() bool {
+						h := events.read(t)
+						return h[h.index(lost, name):].has(c.began, name)
+					})
+				} else if _, err := client.Acquire(t.Context(), name, clustertest.Acquire{TTL: endless, Wait: clustertest.WaitTimeout}); err != nil {
 					t.Fatal(err)
 				}
 				h := events.read(t)

@@ -185,7 +185,7 @@ func TestLockDelay(t *testing.T) {
 		checkWaiting, waitGranted func(t *testing.T)
 	}
 	withDelay := func(req request) request {
-		req.ttl, req.lockDelay = 6*time.Second, delay // the holders must survive the start of three JVMs
+		req.ttl, req.lockDelay = 9*time.Second, delay // the holders must survive the start of three JVMs
 		return req
 	}
 	var waiters []*waiter

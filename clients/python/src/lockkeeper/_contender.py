@@ -257,6 +257,7 @@ class Contender:
 
     def _hold(self, session: Session, tokens: dict[str, int]) -> None:
         self.tokens, self.token = tokens, tokens[self.name]
+        session.has_lock_delay |= self._request.lock_delay_ms > 0
         session.add_hold(self, is_lock=self._request.kind not in _SEMAPHORE)
         if self._max_hold < math.inf:
             self._hold_until = _clock.now() + self._max_hold

@@ -146,6 +146,8 @@ class Engine:
 
     def _close_if_unused(self, session: Session) -> None:
         """Close an expired session, which the members may still have, once no work depends on it."""
+        if session.has_lock_delay:
+            return  # only an expiry starts the delay
         if session.id and session.cause == "expired" and not session.contenders and not self.closing:
             session.close(self.calls)
 

@@ -54,6 +54,7 @@ class Session:
         self.attached = False  # to the current stream
         self.attachment = ""
         self.late_attaches = 0  # requests without an answer that may still attach the session
+        self.has_lock_delay = False  # one of its holds has had one
         self.contenders: dict[Participant, None] = {}  # in order of arrival
         self.holds: dict[tuple[str, int], Participant] = {}  # by name and token
         self.held_by: dict[tuple[Hashable, str], set[Participant]] = {}  # locks, by caller and name

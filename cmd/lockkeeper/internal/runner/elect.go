@@ -65,6 +65,10 @@ func (w *watcher) onHandOverRequest(by sdk.Contender) {
 
 // releaseOrHandOver releases the lock, or hands leadership over to the successor.
 func (w *watcher) releaseOrHandOver(ctx context.Context) error {
+	if err := w.hold.Err(); w.lost && w.cfg.LockDelay > 0 && (err == nil || hasExpired(err)) {
+		w.hold.Session().Orphan(ctx) // a member may answer again, but only an expiry starts the delay
+		return sdk.ErrLost
+	}
 	if w.successor.Token == 0 || w.lost {
 		return w.hold.Unlock(ctx)
 	}
