@@ -125,7 +125,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.StringVar(&b.dir, "dir", "out", "directory for data, which is removed at the end; must be on a real disk")
 	flags.StringVar(&b.profile, "profile", "", "directory for CPU and allocation profiles; empty: no profiles")
 	flags.StringVar(&b.binary, "lockkeeper", "", "lockkeeper binary to measure; empty: build it from the checkout. growth and sessions ignore it")
-	flags.StringVar(&b.others, "others", "", "for the scenarios builds, idle, http and http-zones: other lockkeeper binaries, separated by commas")
+	flags.StringVar(&b.others, "others", "",
+		"for the scenarios builds, idle, http and http-zones: other lockkeeper binaries, separated by commas")
 	flags.StringVar(&floods, "floods", "all", "for the scenario overload: protocols with cluster sizes, such as stream-1,rest-3,zookeeper-3, or all")
 	flags.StringVar(&roundTrips, "round-trips", "2ms,20ms", "for the scenarios zones and http-zones: round trips between the members, separated by commas")
 	flags.StringVar(&child, "child", "", "internal: run as a server process with this JSON configuration")

@@ -69,7 +69,7 @@ func TestIdleReportsCPUAndTraffic(t *testing.T) {
 }
 
 func TestTLSRates(t *testing.T) {
-	report := runScaledScenario(t, "tls", "0.1")
+	report := runScaledScenario(t, "tls", "0.3")
 	checkRatio(t, report, "tls, locks: cycles", "without TLS")
 	checkRatio(t, report, "tls, hot: hand-overs", "without TLS")
 }

@@ -45,7 +45,8 @@ func (p *system) startWithTLS(ctx context.Context, b *bench) error {
 	certs, secret := filepath.Join(dir, "certs"), filepath.Join(dir, "secret")
 	for i := range configs {
 		cfg := &configs[i]
-		if text, err := exec.CommandContext(ctx, b.binary, "cert", "create", certs, "--member", cfg.Name+"=127.0.0.1").CombinedOutput(); err != nil {
+		create := exec.CommandContext(ctx, b.binary, "cert", "create", certs, "--member", cfg.Name+"=127.0.0.1")
+		if text, err := create.CombinedOutput(); err != nil {
 			return fmt.Errorf("cert create: %w: %s", err, text)
 		}
 		cfg.Args, cfg.Cluster = []string{"--tls-dir", filepath.Join(certs, cfg.Name)}, strings.ReplaceAll(cfg.Cluster, "http:", "https:")

@@ -199,7 +199,7 @@ var (
 	rwMutexRecipe   = &recipe{"an RWMutex", mutexRecipe.supports}
 	multiLockRecipe = &recipe{"a MultiLock", mutexRecipe.supports &^ reentrantOption}
 	semaphoreRecipe = &recipe{"a Semaphore", limitOption}
-	electionRecipe  = &recipe{"an Election", lockDelayOption | compatAllOption | compatLatchOption | deadlockOption | priorityOption | handOverOption}
+	electionRecipe  = &recipe{"an Election", multiLockRecipe.supports | compatLatchOption | priorityOption | handOverOption}
 )
 
 // restrictedOptions contains the names of the options in an optionSet, for error messages.

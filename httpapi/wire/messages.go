@@ -37,7 +37,7 @@ type Frame struct {
 	Mode            string   // ACQUIRE, ENQUEUE, ACQUIRE_ALL and their answers: "read" is shared, "write" and "" are exclusive
 	Names           []string // ACQUIRE_ALL, RELEASE_ALL; in the answer to ATTACH the names of the contenders' locks
 	Reentrant       bool     // ACQUIRE, ENQUEUE: this session and owner can acquire the lock again, and must release it as often
-	LockDelayMS     int64    // ACQUIRE, ENQUEUE, ACQUIRE_ALL, CAMPAIGN: how long nobody can get the lock after its holder's session has expired
+	LockDelayMS     int64    // ACQUIRE, ENQUEUE, ACQUIRE_ALL, CAMPAIGN: how long the lock stays blocked after its holder's session expires
 	MaxQueue        int64    // ACQUIRE, ENQUEUE, ACQUIRE_ALL, ACQUIRE_PERMITS, ENQUEUE_PERMITS: fail with too_many_waiters if the queue already has this many holders and waiters; 0: no such limit
 	LastToken       int64    // for the same requests: fail with bad_request unless the cluster's new tokens are above this one; 0: not checked
 	PausedMS        int64    // TOUCH: how long the client's process was paused since its last answered TOUCH; 0: it was not
