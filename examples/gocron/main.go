@@ -32,7 +32,7 @@ func run(schedule string, gap time.Duration) error {
 	if err != nil {
 		return err
 	}
-	defer c.Close(context.WithoutCancel(ctx))
+	defer func() { _ = c.Close(context.WithoutCancel(ctx)) }() // otherwise the session expires
 	scheduler, err := gocron.NewScheduler()
 	if err != nil {
 		return err
