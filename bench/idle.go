@@ -95,24 +95,24 @@ func (b *bench) startIdleSidecars(ctx context.Context) ([]*idleSystem, error) {
 // measureIdle gives the systems n holders each, and measures the rounds.
 func (b *bench) measureIdle(ctx context.Context, systems []*idleSystem, n int) error {
 	span := b.scaleTime(sdk.DefaultTTL)
-	starts := time.Tick(span / time.Duration(n)) // independent programs do not renew at the same moment
-	for i := range n {
-		<-starts
-		for k, s := range systems {
-			if s.hold == nil {
-				continue
-			}
-			lost, err := s.hold(ctx, s.addresses[i%len(s.addresses)], fmt.Sprintf("bench/idle/%d/%d", k, i))
-			if err != nil {
-				return fmt.Errorf("%s: %w", s.name, err)
-			}
-			s.lost = append(s.lost, lost)
+	began := time.Now()
+	_, err := runOps(ctx, len(systems), len(systems)*n, ownCPU, func(_ context.Context, k, i int) error {
+		s := systems[k]
+		if s.hold == nil {
+			return nil
 		}
+		time.Sleep(span*time.Duration(i)/time.Duration(n) - time.Since(began)) // independent programs do not renew at the same moment
+		lost, err := s.hold(ctx, s.addresses[i%len(s.addresses)], fmt.Sprintf("bench/idle/%d/%d", k, i))
+		s.lost = append(s.lost, lost)
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	if err := sleep(ctx, span); err != nil { // lets the members finish the background work of the acquires
 		return err
 	}
-	_, err := runOps(ctx, len(systems), len(systems)*b.rounds, ownCPU, func(ctx context.Context, k, _ int) error {
+	_, err = runOps(ctx, len(systems), len(systems)*b.rounds, ownCPU, func(ctx context.Context, k, _ int) error {
 		return systems[k].measureRound(ctx, b, span)
 	})
 	return err
