@@ -50,21 +50,22 @@ func newAccount(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "account",
 		Short: "Create, list, change and remove accounts",
-		Long: "Accounts say what clients may do at members that run with --http-cert-file or --require-account. A client\n" +
-			"identifies its account with a secret or a JWT, in the file of --secret-file, or with a certificate.\n\n" +
-			"These commands need the role admin. For the first account, use the socket in a member's data directory:\n" +
-			"--endpoints unix:/var/lib/lockkeeper/admin.sock",
+		Long: "An account defines what a client may do on members that run with --http-cert-file or --require-account. A\n" +
+			"client authenticates with a certificate, or with a secret or a JWT that it reads from --secret-file.\n\n" +
+			"These commands need the role admin. To create the first account, use the socket in a member's data\n" +
+			"directory:\n" +
+			"  --endpoints unix:/var/lib/lockkeeper/admin.sock",
 	}
 	return parentCommand(cmd, newAccountCreate(a), newAccountList(a), newAccountSet(a), newAccountRotate(a), newAccountRemove(a))
 }
 
 func (f *accountFields) bind(fs *pflag.FlagSet) {
-	fs.StringVar(&f.Role, "role", "", "viewer, user, operator or admin")
-	fs.StringSliceVar(&f.Names, "names", nil, "`names` that the role applies to, with all names below them, separated by commas; * for all")
+	fs.StringVar(&f.Role, "role", "", "the account's role: viewer, user, operator or admin")
+	fs.StringSliceVar(&f.Names, "names", nil, "comma-separated `names` that the role applies to, including all names below them; * means all names")
 	fs.StringArrayVar(&f.Certificates, "certificate", nil, "`subject` or URI of a certificate that identifies the account, such as CN=billing,O=acme (repeatable)")
-	fs.StringArrayVar(&f.Claims, "claim", nil, "`claim` of a JWT that identifies the account, such as sub=system:serviceaccount:billing:worker (repeatable; each is enough alone)")
-	fs.StringArrayVar(&f.RequiredClaims, "required-claim", nil, "like --claim, but a JWT needs each `claim` (repeatable)")
-	fs.StringVar(&f.Note, "note", "", "`text` for operators")
+	fs.StringArrayVar(&f.Claims, "claim", nil, "`claim` of a JWT that identifies the account, such as sub=system:serviceaccount:billing:worker (repeatable; any one of them is enough)")
+	fs.StringArrayVar(&f.RequiredClaims, "required-claim", nil, "like --claim, but a JWT must have every `claim` that you pass with this flag (repeatable)")
+	fs.StringVar(&f.Note, "note", "", "free-form `text` about the account, for operators")
 }
 
 func accountPath(name string) string { return "/v1/accounts/" + url.PathEscape(name) }
@@ -83,7 +84,7 @@ func newAccountCreate(a *app) *cobra.Command {
 		Args: oneArg("name the account", "billing --role user --names orders"),
 	}
 	f.bind(cmd.Flags())
-	cmd.Flags().BoolVar(&noSecret, "no-secret", false, "create no secret, because clients have certificates or JWTs")
+	cmd.Flags().BoolVar(&noSecret, "no-secret", false, "do not create a secret; for clients that authenticate with certificates or JWTs")
 	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
 		if f.Role == "" {
 			return &exit.UsageError{Err: errors.New("--role: is missing; use viewer, user, operator or admin")}
@@ -197,7 +198,7 @@ func newAccountSet(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "set NAME",
 		Short:   "Change an account",
-		Long:    "Only what the flags name is changed. The change applies to the next request of each client.",
+		Long:    "Set changes only the fields whose flags you pass. The change applies to each client's next request.",
 		Example: "  lockkeeper account set billing --role operator",
 		Args:    oneArg("name the account", "billing --role operator"),
 	}
@@ -237,8 +238,8 @@ func newAccountRotate(a *app) *cobra.Command {
 		Example: "  umask 077\n  lockkeeper account rotate billing --grace 1h > billing.secret",
 		Args:    oneArg("name the account", "billing"),
 	}
-	cmd.Flags().DurationVar(&grace, "grace", 24*time.Hour, "time for which the old secrets stay valid")
-	cmd.Flags().DurationVar(&expires, "expires", 0, "time for which the new secret is valid; 0: no limit")
+	cmd.Flags().DurationVar(&grace, "grace", 24*time.Hour, "how long the old secrets stay valid")
+	cmd.Flags().DurationVar(&expires, "expires", 0, "how long the new secret is valid; 0 means no limit")
 	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
 		return addSecret(ctx, a, c, args[0], map[string]any{"grace": grace.String(), "expires": expires.String()})
 	})
@@ -248,8 +249,9 @@ func newAccountRemove(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Remove an account",
-		Long:  "Members refuse its clients from then on. Its sessions expire, and so release their locks.",
-		Args:  oneArg("name the account", "billing"),
+		Long: "Members reject the account's clients from then on. The account's sessions expire, which releases their\n" +
+			"locks.",
+		Args: oneArg("name the account", "billing"),
 	}
 	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
 		return c.Do(ctx, http.MethodDelete, accountPath(args[0]), nil, nil, &struct{}{})

@@ -32,11 +32,11 @@ const (
 )
 
 const acquireExitHelp = `Exit codes: 0 if the lock is held, 128 + n if signal n ended the wait, or
-  112  not acquired: others held the lock after --wait, or with --try
+  112  not acquired: another client held the lock, and --wait ran out or --try was set
   113  the lock was lost before the ticket was printed
-  114  the outcome is unknown: the lock may be held, and the message says for how long
+  114  the outcome is unknown: you may hold the lock, and the message says for how long
   115  no member was reachable, or there was no quorum
-  125  wrong flag or argument, --ttl is above the members' --max-ttl, or another error`
+  125  invalid flag or argument, --ttl is above the members' --max-ttl, or another error`
 
 // An acquisition is one run of 'lockkeeper acquire'.
 type acquisition struct {
@@ -54,16 +54,18 @@ func newAcquire(a *app) *cobra.Command {
 	q := &acquisition{app: a}
 	cmd := &cobra.Command{
 		Use:   "acquire NAME --ttl TIME",
-		Short: "Take a lock for several steps, and print its ticket",
-		Long: "Acquire waits for the lock NAME, prints a ticket, and exits. The lock stays held until 'lockkeeper release\n" +
-			"--ticket' releases it, or until --ttl has passed. 'lockkeeper renew' starts that time again, and prints the\n" +
-			"fencing token. Inspect, the lists and the console show the hold as a reservation, with its end. With --json,\n" +
-			"acquire and renew print name, state, ticket, token, session, ttl and deadline.\n\n" +
+		Short: "Reserve a lock across several commands, and print its ticket",
+		Long: "Acquire waits for the lock NAME, prints a ticket, and exits. The lock stays held until you release it with\n" +
+			"'lockkeeper release --ticket', or until --ttl has passed. 'lockkeeper renew' restarts the TTL, and prints\n" +
+			"the fencing token.\n\n" +
+			"Nothing stops your work when the TTL runs out: the next client gets the lock. For a single command, use\n" +
+			"'lockkeeper lock', which terminates the command in time.\n\n" +
 			"A change of the cluster's leader also restarts the TTL, so an abandoned lock can stay held for longer.\n\n" +
-			"Acquire waits in short requests, so it keeps its place in the queue behind a proxy. It leaves the queue after\n" +
-			"--wait, SIGINT or SIGTERM. It retries a proxy's 404 or 429 for --timeout, and during its whole wait.\n\n" +
-			"Nothing stops your work when the TTL ends: the next client gets the lock. For a single command, use\n" +
-			"'lockkeeper lock', which ends the command in time.\n\n" + acquireExitHelp,
+			"'lockkeeper inspect', the list commands and the web console show the hold as a reservation, with its expiry\n" +
+			"time. With --json, acquire and renew print name, state, ticket, token, session, ttl and deadline.\n\n" +
+			"Acquire waits in a series of short requests, so it keeps its place in the queue even behind a proxy. It\n" +
+			"leaves the queue when --wait runs out, or on SIGINT or SIGTERM. If a proxy responds with 404 or 429, acquire\n" +
+			"retries for up to --timeout. While it waits in the queue, it retries for the whole wait.\n\n" + acquireExitHelp,
 		Example: "  ticket=$(lockkeeper acquire staging --ttl 1h --wait 30m --reason 'release 42') || exit\n" +
 			"  ./deploy.sh && ./smoke-test.sh\n" +
 			"  lockkeeper release --ticket \"$ticket\"",
@@ -72,12 +74,12 @@ func newAcquire(a *app) *cobra.Command {
 	fs := cmd.Flags()
 	fs.DurationVar(&q.ttl, "ttl", 0, "time after which the lock is free again, unless you renew it (required)")
 	fs.DurationVar(&q.wait, "wait", 0, "maximum time to wait for the lock (default: no limit)")
-	fs.BoolVar(&q.try, "try", false, "do not wait")
-	fs.IntVar(&q.conflictCode, "conflict-exit-code", exit.NotAcquired, "exit `code` if others hold the lock, with --try or after --wait")
+	fs.BoolVar(&q.try, "try", false, "do not wait if the lock is held")
+	fs.IntVar(&q.conflictCode, "conflict-exit-code", exit.NotAcquired, "exit `code` if another client holds the lock, with --try or after --wait")
 	fs.StringVar(&q.owner, "owner", "", "`text` that shows others who you are (default: user@host)")
 	fs.StringVar(&q.reason, "reason", "", "`text` that shows others why you need the lock")
 	q.members.bind(fs)
-	fs.Lookup("timeout").Usage = "time limit for each step except the wait (variable LOCKKEEPER_TIMEOUT)"
+	fs.Lookup("timeout").Usage = "time limit for each step except the wait (environment variable LOCKKEEPER_TIMEOUT)"
 	usage := func(cmd *cobra.Command, err error) error {
 		return exit.With(exit.RunFailure, &exit.UsageError{Command: cmd.CommandPath(), Err: err})
 	}

@@ -31,9 +31,9 @@ func newBarrier(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "barrier",
 		Short: "Close, open and wait at barriers; start commands together",
-		Long: "Programs wait at a closed barrier until it is open: 'barrier set' closes it, 'barrier remove' opens it.\n" +
-			"A barrier belongs to no session, so it stays closed when the program that closed it has ended.\n\n" +
-			"Double barriers let several participants start together, and continue when all have finished: see\n" +
+		Long: "Programs wait at a closed barrier until it opens: 'barrier set' closes it, and 'barrier remove' opens it. A\n" +
+			"barrier belongs to no session, so it stays closed after the program that closed it has exited.\n\n" +
+			"A double barrier lets several participants start together, and continue when all of them have finished: see\n" +
 			"'barrier enter'.",
 	}
 	return parentCommand(cmd, newBarrierSet(a), newBarrierRemove(a), newBarrierWait(a), newBarrierList(a), newBarrierEnter(a))
@@ -47,7 +47,7 @@ func newBarrierSet(a *app) *cobra.Command {
 		Example: "  lockkeeper barrier set deploys --owner ann",
 		Args:    oneArg("name the barrier", "deploys"),
 	}
-	cmd.Flags().StringVar(&owner, "owner", "", "`text` that says who closed the barrier, for the REST API and the web console")
+	cmd.Flags().StringVar(&owner, "owner", "", "`text` that says who closed the barrier; the REST API and the web console show it")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		query := url.Values{}
 		if owner != "" {
@@ -91,14 +91,15 @@ func newBarrierWait(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "wait NAME",
 		Short: "Wait until a barrier is open",
-		Long: "Wait returns when the barrier is open. If the Lockkeeper member that it is connected to fails, wait\n" +
-			"continues at another member.\n" +
-			"Exit code 4: the barrier is still closed after --wait. Exit code 5: it may be open, but there is no quorum.",
+		Long: "Wait returns when the barrier is open. If the member that it is connected to fails, it fails over to another\n" +
+			"member.\n\n" +
+			"Exit code 4: the barrier is still closed after --wait.\n" +
+			"Exit code 5: the barrier may be open, but there is no quorum.",
 		Example: "  lockkeeper barrier wait deploys --wait 10m && ./deploy",
 		Args:    oneArg("name the barrier", "deploys"),
 	}
 	cfg.bindConnect(cmd.Flags())
-	cmd.Flags().DurationVar(&wait, "wait", 0, "time to wait (default: no limit)")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "maximum time to wait (default: no limit)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cfg.load(cmd.Flags(), a.environ); err != nil {
 			return &exit.UsageError{Err: err}
@@ -147,14 +148,14 @@ func newEnterConfig() *runConfig {
 	return &runConfig{Config: runner.Config{Barrier: &runner.Barrier{}}}
 }
 
-const enterExitHelp = `Exit codes: that of the command, 128 + n if signal n ended the command or a wait, or
-  112  too few participants came within --wait; the command was not run
-  113  the session was lost or could not be renewed while the command ran, so the command was ended
+const enterExitHelp = `Exit codes: the command's own, 128 + n if signal n terminated the command or interrupted a wait, or
+  112  too few participants arrived within --wait; the command was not run
+  113  the session was lost or could not be renewed while the command ran, so the command was terminated
   114  the outcome is unknown: the participant may have entered the barrier, but the command was not run;
        or the command returned 0, but the others may not have left
   115  no member was reachable, or there was no quorum; the command was not run
-  116  the command returned 0, but others were still there after --leave-wait (never with 0s)
-  125  wrong flag or argument, --count differs from that of the other participants, or an internal error
+  116  the command returned 0, but other participants had not left after --leave-wait (never with 0s)
+  125  invalid flag or argument, --count differs from that of the other participants, or an internal error
   126  the command cannot be run
   127  the command does not exist`
 
@@ -162,11 +163,11 @@ func newBarrierEnter(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "enter NAME --count N [flags] -- COMMAND [ARG...]",
 		Short: "Start a command together with others, and wait until all have finished",
-		Long: "Enter waits at the double barrier NAME for N participants, runs COMMAND, leaves the barrier, and waits\n" +
-			"until the others have left. If the participants only have to wait for each other, use 'true' as COMMAND.\n" +
-			"If a participant's machine dies, it counts as gone after its --ttl.\n\n" +
-			"Like 'lockkeeper lock', enter ends the command if its session is lost, because the others then count\n" +
-			"it as gone. The command gets the barrier's name in LOCKKEEPER_BARRIER.\n\n" + enterExitHelp,
+		Long: "Enter waits at the double barrier NAME until N participants have arrived. It then runs COMMAND, leaves the\n" +
+			"barrier, and waits until the others have left. If the participants only have to wait for each other, use\n" +
+			"'true' as COMMAND. COMMAND gets the barrier's name in the environment variable LOCKKEEPER_BARRIER.\n\n" +
+			"If a participant's machine dies, the others count that participant as gone after its --ttl. So, like\n" +
+			"'lockkeeper lock', enter terminates COMMAND if its session is lost.\n\n" + enterExitHelp,
 		Example: "  lockkeeper barrier enter load-test --count 3 -- ./generate-load.sh\n" +
 			"  lockkeeper barrier enter nodes-up --count 5 --wait 10m --leave-wait 0s -- true && ./start.sh",
 	}
@@ -174,8 +175,8 @@ func newBarrierEnter(a *app) *cobra.Command {
 }
 
 func bindBarrier(fs *pflag.FlagSet, c *runner.Barrier) {
-	fs.IntVar(&c.Count, "count", 0, "`number` of participants, the same for all (required)")
-	fs.DurationVar(&c.LeaveWait, "leave-wait", 0, "time to wait until the others have left; 0s does not wait (default: no limit)")
+	fs.IntVar(&c.Count, "count", 0, "`number` of participants; all of them must pass the same number (required)")
+	fs.DurationVar(&c.LeaveWait, "leave-wait", 0, "maximum time to wait until the others have left; 0s does not wait (default: no limit)")
 }
 
 // validateBarrier checks the flags, and sets LeaveWait to -1 if --leave-wait is not given.

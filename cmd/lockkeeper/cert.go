@@ -19,8 +19,9 @@ func newCert(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cert",
 		Short: "Create, renew and show certificates",
-		Long: "Members use TLS certificates between each other, and for their clients. These commands create them in a\n" +
-			"directory on any machine, and need no member. Other tools can create them, too.",
+		Long: "Members use TLS certificates for connections to each other, and for connections from clients. These commands\n" +
+			"create the certificates in a directory. They run on any machine, and need no running member. You can also\n" +
+			"use certificates from other tools.",
 	}
 	return parentCommand(cmd, newCertCreate(a), newCertRenew(a), newCertShow(a))
 }
@@ -31,11 +32,12 @@ func newCertCreate(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create DIR",
 		Short: "Create certificates for members and clients",
-		Long: "Create writes two CAs to DIR: members-ca.crt for connections between members, and http-ca.crt for\n" +
-			"clients. For each member and client it creates a directory, which has everything to copy to the machine.\n\n" +
+		Long: "Create writes two certificate authorities (CAs) to DIR: members-ca.crt for connections between members, and\n" +
+			"http-ca.crt for clients. It also creates a directory for each member and each client, with all the files to\n" +
+			"copy to that machine.\n\n" +
 			"To add a member later, run create again. Existing files do not change.\n\n" +
-			"Keep members-ca.key and http-ca.key secret, and off the members' machines: they create certificates that\n" +
-			"every member accepts.",
+			"Keep members-ca.key and http-ca.key secret, and off the members' machines: anyone who has them can issue\n" +
+			"certificates that every member accepts.",
 		Example: "  lockkeeper cert create tls --member a=192.0.2.1 --member b=lock2.example.com,192.0.2.2\n" +
 			"  lockkeeper cert create tls --client billing",
 		Args: oneArg("name the directory to write to", "tls --member a=192.0.2.1"),
@@ -69,21 +71,21 @@ func newCertRenew(a *app) *cobra.Command {
 	o := certs.RenewOptions{}
 	cmd := &cobra.Command{
 		Use:   "renew DIR",
-		Short: "Renew certificates, or replace the CAs",
+		Short: "Renew certificates, or rotate the CAs",
 		Long: "Renew replaces the certificates in DIR that expire soon, and their keys. The names stay the same. Copy the\n" +
-			"new files to the machines. Members use them for the next connections, without a restart.\n\n" +
-			"To replace the CAs, for example because a key was stolen, run renew three times. Clients can work meanwhile:\n\n" +
-			"  --new-ca add   members and clients trust a new CA too. Copy the files, and restart one member after the\n" +
-			"                 other\n" +
-			"  --new-ca use   all certificates come from the new CA. Copy the files\n" +
-			"  --new-ca only  the old CA is no longer trusted. Copy the files, and restart one member after the other",
+			"new files to the machines. Members use them for new connections, without a restart.\n\n" +
+			"To rotate the CAs, for example because a key was stolen, run renew three times. Clients keep working during\n" +
+			"the rotation:\n\n" +
+			"  --new-ca add   members and clients also trust a new CA. Copy the files, and restart the members one by one\n" +
+			"  --new-ca use   the new CA issues all certificates. Copy the files\n" +
+			"  --new-ca only  the old CA is no longer trusted. Copy the files, and restart the members one by one",
 		Example: "  lockkeeper cert renew tls",
 		Args:    oneArg("name the directory of 'cert create'", "tls"),
 	}
 	fs := cmd.Flags()
 	fs.IntVar(&o.WithinDays, "within-days", 30, "renew certificates that expire within this `number` of days")
 	fs.BoolVar(&o.All, "all", false, "renew all certificates")
-	fs.StringVar(&o.NewCA, "new-ca", "", "`step` of the replacement of the CAs: add, use or only (default: keep the CAs)")
+	fs.StringVar(&o.NewCA, "new-ca", "", "`step` of the CA rotation: add, use or only (default: keep the CAs)")
 	bindLifetimes(cmd, &o.Days, &o.CADays)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		err := checkLifetimes(o.Days, o.CADays)
@@ -139,8 +141,9 @@ func newCertShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show FILE|DIR|HOST:PORT",
 		Short: "Show certificates and their problems",
-		Long: "Show prints the names, issuer, uses and expiry of the certificates in a file, in a directory, or of a\n" +
-			"running server. It reports what 'lockkeeper serve' would refuse, and then exits with 1.",
+		Long: "Show prints the names, issuer, key usages and expiry of certificates. It reads them from a file, a directory\n" +
+			"or a running server. If it finds a problem that would make 'lockkeeper serve' reject them, it reports the\n" +
+			"problem and exits with 1.",
 		Example: "  lockkeeper cert show tls\n  lockkeeper cert show 192.0.2.1:7070",
 		Args:    oneArg("name a file, a directory or an address", "tls"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -32,11 +32,11 @@ var memberFlags = []string{"endpoints", "ca-file", "cert-file", "key-file", "sec
 
 // bindMembers declares the flags of all commands that connect to members.
 func (c *clientConfig) bindMembers(fs *pflag.FlagSet) {
-	fs.StringSliceVar(&c.endpoints, "endpoints", []string{"http://127.0.0.1:7070"}, "`URLs` of members or unix:PATH, separated by commas (variable LOCKKEEPER_ENDPOINTS)")
-	fs.StringVar(&c.files.CA, "ca-file", "", "PEM `file` with the authorities that sign the members' certificates (variable LOCKKEEPER_CA_FILE) (default: those of the system)")
-	fs.StringVar(&c.files.Cert, "cert-file", "", "PEM `file` with the certificate of your account (variable LOCKKEEPER_CERT_FILE)")
-	fs.StringVar(&c.files.Key, "key-file", "", "PEM `file` with the key of --cert-file (variable LOCKKEEPER_KEY_FILE)")
-	fs.StringVar(&c.files.Secret, "secret-file", "", "`file` with a secret or a JWT of your account (variable LOCKKEEPER_SECRET_FILE)")
+	fs.StringSliceVar(&c.endpoints, "endpoints", []string{"http://127.0.0.1:7070"}, "comma-separated `URLs` of members, or unix:PATH (environment variable LOCKKEEPER_ENDPOINTS)")
+	fs.StringVar(&c.files.CA, "ca-file", "", "PEM `file` with the CA certificates for verifying members (environment variable LOCKKEEPER_CA_FILE) (default: the system's CA certificates)")
+	fs.StringVar(&c.files.Cert, "cert-file", "", "PEM `file` with the certificate of your account (environment variable LOCKKEEPER_CERT_FILE)")
+	fs.StringVar(&c.files.Key, "key-file", "", "PEM `file` with the private key for --cert-file (environment variable LOCKKEEPER_KEY_FILE)")
+	fs.StringVar(&c.files.Secret, "secret-file", "", "`file` with a secret or a JWT of your account (environment variable LOCKKEEPER_SECRET_FILE)")
 }
 
 // bindConnect declares the flags of bindMembers, and a --timeout that limits only the time to connect.
@@ -48,7 +48,7 @@ func (c *clientConfig) bindConnect(fs *pflag.FlagSet) {
 // bind declares the flags of bindMembers, --json, and a --timeout for the whole command.
 func (c *clientConfig) bind(fs *pflag.FlagSet) {
 	c.bindMembers(fs)
-	fs.DurationVar(&c.timeout, "timeout", 5*time.Second, "time limit for the whole command (variable LOCKKEEPER_TIMEOUT)")
+	fs.DurationVar(&c.timeout, "timeout", 5*time.Second, "time limit for the whole command (environment variable LOCKKEEPER_TIMEOUT)")
 	fs.BoolVar(&c.json, "json", false, "print JSON")
 }
 
@@ -142,7 +142,7 @@ func longClientCommand(a *app, cmd *cobra.Command, run clientRun) *cobra.Command
 // reader slow.
 func pagedCommand(a *app, cmd *cobra.Command, run clientRun) *cobra.Command {
 	longClientCommand(a, cmd, run)
-	cmd.Flag("timeout").Usage = "time limit for each page of the list (variable LOCKKEEPER_TIMEOUT)"
+	cmd.Flag("timeout").Usage = "time limit for each page of the list (environment variable LOCKKEEPER_TIMEOUT)"
 	return cmd
 }
 

@@ -66,8 +66,9 @@ func newDeadlocks(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "deadlocks",
 		Short: "List sessions that wait for each other",
-		Long: "Deadlocks lists the cycles of sessions that wait for each other, the oldest first.\n" +
-			"Exit code 7: there are deadlocks. Exit code 6: none was found, but the search was incomplete.",
+		Long: "Deadlocks lists the cycles of sessions that wait for each other, the oldest first.\n\n" +
+			"Exit code 7: there are deadlocks.\n" +
+			"Exit code 6: no deadlock was found, but the search was incomplete.",
 		Example: "  lockkeeper deadlocks\n  lockkeeper deadlocks --json",
 		Args:    noArgs,
 	}

@@ -31,11 +31,12 @@ func newDefrag(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "defrag",
 		Short: "Shrink the members' database files",
-		Long: "Defrag rewrites the databases of the members of --endpoints in turn, the leader's last, and returns\n" +
-			"unused space to the disk. Members reuse free space by themselves, so this is needed only if a database\n" +
-			"was much larger before.\n\n" +
-			"Meanwhile the member answers no requests. The leader first hands leadership to another member, so the\n" +
-			"others keep granting locks. If the cluster has only one voter, locks cannot be acquired or released.",
+		Long: "Defrag rewrites the database of each member in --endpoints, and returns unused space to the file system. It\n" +
+			"does one member at a time, and the leader last. Members reuse free space automatically, so you need defrag\n" +
+			"only if a database used to be much larger.\n\n" +
+			"A member serves no requests while its database is rewritten. The leader first transfers leadership to\n" +
+			"another member, so the others keep granting locks. If the cluster has only one voter, clients cannot acquire\n" +
+			"or release locks during the rewrite.",
 		Example: "  lockkeeper defrag --endpoints m1.example.com:7070,m2.example.com:7070,m3.example.com:7070",
 		Args:    noArgs,
 	}

@@ -20,11 +20,12 @@ import (
 func newDoctor(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find problems of the members, with their remedies",
-		Long: "Doctor asks the members of --endpoints to measure themselves, and compares the results: clocks, disk\n" +
-			"latency, free disk, size of the database, connections, versions, time-outs against round trips, and\n" +
-			"listeners without protection. It also shows the trouble that members have noticed in the last ten minutes.\n" +
-			"For each problem it prints a remedy. Exit code 1: there are problems.",
+		Short: "Diagnose the members' problems, and suggest fixes",
+		Long: "Doctor collects measurements from each member in --endpoints, and compares them. It checks clocks, disk\n" +
+			"latency, free disk space, database size, connections and versions. It also checks that the timeouts suit the\n" +
+			"round-trip times, and looks for listeners that give other machines full access without authentication.\n\n" +
+			"Doctor also shows the members' notices of the last ten minutes. It prints a remedy for each problem.\n\n" +
+			"Exit code 1: there are problems.",
 		Example: "  lockkeeper doctor --endpoints m1.example.com:7070,m2.example.com:7070,m3.example.com:7070",
 		Args:    noArgs,
 	}

@@ -17,11 +17,12 @@ func newElect(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "elect NAME [flags] -- COMMAND [ARG...]",
 		Short: "Run a command while leading an election",
-		Long: "Elect campaigns in the election NAME, runs COMMAND while it leads, and resigns after COMMAND and all\n" +
-			"processes of its group have ended. COMMAND gets the election's name in LOCKKEEPER_ELECTION_NAME and the\n" +
-			"term's token in LOCKKEEPER_TOKEN. In all other respects, elect works like 'lockkeeper lock'.\n\n" +
-			"If a candidate of higher priority waits, elect ends COMMAND and hands leadership over, unless --keep is\n" +
-			"given.\n\n" + electExitHelp,
+		Long: "Elect campaigns in the election NAME, and runs COMMAND while it is the leader. It resigns after COMMAND and\n" +
+			"all processes in its process group have exited. COMMAND gets the election's name in the environment variable\n" +
+			"LOCKKEEPER_ELECTION_NAME, and the term's fencing token in LOCKKEEPER_TOKEN. In all other respects, elect\n" +
+			"works like 'lockkeeper lock'.\n\n" +
+			"If a candidate with a higher priority is waiting, elect terminates COMMAND and hands leadership over, unless\n" +
+			"you pass --keep.\n\n" + electExitHelp,
 		Example: "  lockkeeper elect scheduler --value \"$HOSTNAME:8080\" --again -- ./scheduler\n" +
 			"  lockkeeper elect db/primary --priority 10 -- ./promote.sh",
 		ValidArgsFunction: completeLockCommand(a),
@@ -29,14 +30,14 @@ func newElect(a *app) *cobra.Command {
 	return setUpRun(a, cmd, newElectConfig())
 }
 
-const electExitHelp = `Exit codes: that of the command, 128 + n if signal n ended the command or the wait, or
-  112  not elected: another candidate led after --wait, or with --try; the command was not run
+const electExitHelp = `Exit codes: the command's own, 128 + n if signal n terminated the command or interrupted the wait, or
+  112  not elected: another candidate led, and --wait ran out or --try was set; the command was not run
   113  leadership was lost, could not be renewed, or was handed over to a candidate of higher priority
-       while the command ran, so the command was ended
+       while the command ran, so the command was terminated
   114  the outcome is unknown: the election may have been won, but the command was not run; or the
-       command returned 0, but the term may have ended before that
+       command returned 0, but the term may have ended while the command ran
   115  no member was reachable, or there was no quorum; the command was not run
-  125  wrong flag or argument, or an internal error
+  125  invalid flag or argument, or an internal error
   126  the command cannot be run
   127  the command does not exist`
 

@@ -41,16 +41,17 @@ func newEvents(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "events [PREFIX]",
 		Short: "Follow the events of locks, semaphores and elections",
-		Long: "Events prints a line for each new holder, release, loss, waiter and deadlock: of all names, or of those\n" +
-			"that begin with PREFIX. It ends with Ctrl-C. If the member fails, events continues at another one. A line\n" +
-			"of the kind gap reports that events may be missing, because the member no longer has them.",
+		Long: "Events prints a line for each new holder, release, loss, waiter and deadlock, until you press Ctrl-C. With\n" +
+			"PREFIX, it shows only the names that begin with PREFIX.\n\n" +
+			"If the member fails, the command fails over to another one. A line of the kind 'gap' means that events may\n" +
+			"be missing, because the member no longer has them.",
 		Example: "  lockkeeper events orders/\n" +
 			"  lockkeeper events --json | jq -r 'select(.kind == \"lost\") | .name'",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeLocks(a),
 	}
 	cfg.bindConnect(cmd.Flags())
-	cmd.Flags().BoolVar(&cfg.json, "json", false, "print a JSON object in each line")
+	cmd.Flags().BoolVar(&cfg.json, "json", false, "print one JSON object per line")
 	cmd.Flags().StringVar(&since, "since", "", "begin after the event with this `id`, which --json prints (default: begin now)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cfg.load(cmd.Flags(), a.environ); err != nil {

@@ -34,8 +34,8 @@ func newFence(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "fence",
 		Short: "List and delete fences",
-		Long: "A fence stores the highest token that was checked against it, and rejects lower ones. It takes storage\n" +
-			"until it is deleted.",
+		Long: "A fence stores the highest fencing token that was checked against it, and rejects lower ones. It uses\n" +
+			"storage until you delete it.",
 	}
 	return parentCommand(cmd, newFenceList(a), newFenceDelete(a))
 }
@@ -111,7 +111,7 @@ func newFenceDelete(a *app) *cobra.Command {
 		Example: "  lockkeeper fence delete orders/42\n  lockkeeper fence delete orders/42 --token 4294967301",
 		Args:    oneArg("name the fence", "orders/42"),
 	}
-	cmd.Flags().Int64Var(&token, "token", 0, "delete the fence only if it has seen no higher `token`")
+	cmd.Flags().Int64Var(&token, "token", 0, "delete the fence only if it has not seen a token above this `token`")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		query := url.Values{}
 		if cmd.Flags().Changed("token") {

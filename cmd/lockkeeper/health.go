@@ -17,10 +17,11 @@ func newHealth(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "health",
 		Short: "Check that members are alive, or ready for clients",
-		Long: "Health checks that every member of --endpoints is alive. A member without a quorum is alive: a restart\n" +
-			"would not help. With --ready, members must also be able to serve clients, which needs a quorum.\n" +
-			"Exit code 5: a member is not alive, or not ready.\n\n" +
-			"Use this command as the health check of a container without a shell or curl.",
+		Long: "Health checks that every member in --endpoints is alive. A member without a quorum counts as alive, because\n" +
+			"a restart would not help it. With --ready, each member must also be able to serve clients, which needs a\n" +
+			"quorum.\n\n" +
+			"Use this command as the health check of a container that has no shell or curl.\n\n" +
+			"Exit code 5: a member is not alive, or not ready.",
 		Example: "  lockkeeper health\n" +
 			"  lockkeeper health --ready --endpoints m1.example.com:7070,m2.example.com:7070",
 		Args: noArgs,

@@ -27,9 +27,10 @@ const shownZnodes = 20
 func newImport(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import",
-		Short: "Move from Apache ZooKeeper with data, sessions and locks",
-		Long: "An import turns the files of stopped ZooKeeper servers into a snapshot. If members that are restored from it\n" +
-			"start at ZooKeeper's addresses within the session timeout, clients keep their sessions and locks.",
+		Short: "Migrate data, sessions and locks from Apache ZooKeeper",
+		Long: "An import converts the files of stopped ZooKeeper servers into a snapshot, from which you restore the\n" +
+			"Lockkeeper members. Clients keep their sessions and locks if the members start on ZooKeeper's addresses\n" +
+			"within the session timeout.",
 	}
 	return parentCommand(cmd, newImportZooKeeper(a), newImportVerify(a))
 }
@@ -48,14 +49,15 @@ func newImportZooKeeper(a *app) *cobra.Command {
 	cfg := importConfig{recordBytes: zkimport.DefaultMaxRecordBytes}
 	cmd := &cobra.Command{
 		Use:   "zookeeper DIR...",
-		Short: "Turn ZooKeeper's files into a snapshot",
+		Short: "Convert ZooKeeper's files into a snapshot",
 		Long: "Each DIR is the dataDir of a ZooKeeper server, or its subdirectory version-2. Stop all servers first, and\n" +
-			"give the directories of all. The import uses the most advanced one, and fails unless a majority has usable\n" +
-			"files. It keeps znodes, sequence counters, sessions and ephemerals, and never changes ZooKeeper's files.\n\n" +
-			"The snapshot appears only when it is complete. Existing files are not overwritten. Continue with\n" +
+			"pass the directory of every server. The import uses the most up-to-date directory, and fails unless a\n" +
+			"majority of the servers have usable files. It keeps znodes, sequence counters, sessions and ephemeral\n" +
+			"znodes. It never changes ZooKeeper's files.\n\n" +
+			"The snapshot file appears only when it is complete, and never overwrites an existing file. The next step is\n" +
 			"'lockkeeper snapshot restore'.\n\n" +
-			"--check writes nothing, and exits with 1 if a part of the data will not work. The command prints the\n" +
-			"shortest session timeout: the whole switch must take less.",
+			"--check is a dry run: it writes nothing, and exits with 1 if some of the data will not work on Lockkeeper.\n\n" +
+			"The command prints the shortest session timeout. The whole cutover must take less time than that.",
 		Example: "  lockkeeper import zookeeper --check zk1/version-2 zk2/version-2 zk3/version-2 --zoo-cfg zoo.cfg\n" +
 			"  lockkeeper import zookeeper zk1/version-2 zk2/version-2 zk3/version-2 --out locks.snapshot",
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -68,9 +70,9 @@ func newImportZooKeeper(a *app) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&cfg.out, "out", "", "the snapshot `file` to write")
-	flags.BoolVar(&cfg.check, "check", false, "write nothing, and report what will not work")
-	flags.BoolVar(&cfg.AcceptDataLoss, "accept-data-loss", false, "import from a minority of the servers, or a tree that fails its check; a lock may get a second holder")
-	flags.StringArrayVar(&cfg.logDirs, "data-log-dir", nil, "ZooKeeper's dataLogDir; give one `directory` for each DIR, in the same order (default: DIR)")
+	flags.BoolVar(&cfg.check, "check", false, "dry run: write nothing, and report the data that will not work")
+	flags.BoolVar(&cfg.AcceptDataLoss, "accept-data-loss", false, "import even from a minority of the servers, or if the data fails its check; a lock may get a second holder")
+	flags.StringArrayVar(&cfg.logDirs, "data-log-dir", nil, "ZooKeeper's dataLogDir; pass one `directory` for each DIR, in the same order (default: DIR)")
 	flags.Var(&cfg.recordBytes, "max-record-bytes", "maximum `size` of a transaction or a znode in the files")
 	cfg.members.bind(flags)
 	flags.BoolVar(&cfg.asJSON, "json", false, "print JSON")

@@ -26,12 +26,12 @@ func (m *importMembers) bind(flags *pflag.FlagSet) {
 	m.serve, m.serveFlags = newServeConfig(), pflag.NewFlagSet("", pflag.ContinueOnError)
 	m.serve.bind(m.serveFlags)
 	z := &m.serve.ZooKeeper
-	flags.StringVar(&m.zooCfgFile, "zoo-cfg", "", "ZooKeeper's configuration `file`: print the matching settings for the members, check the data against them, and require a majority of its servers")
-	flags.DurationVar(&z.MinSessionTimeout, "zookeeper-min-session-timeout", z.MinSessionTimeout, "the members' setting, which must not be above the maximum")
-	flags.DurationVar(&z.MaxSessionTimeout, "zookeeper-max-session-timeout", z.MaxSessionTimeout, "the members' setting, to report sessions above it")
-	flags.IntVar(&z.MaxBufferBytes, "zookeeper-max-buffer-bytes", z.MaxBufferBytes, "the members' setting in `bytes`, to report znodes above it")
-	flags.Var((*settings.Size)(&m.serve.Limits.MaxDatabaseBytes), "max-database-bytes", "the members' setting, to report data above this `size`")
-	flags.StringVar(&m.caFile, "http-ca-file", "", "the members' `file`, which is not read; without one, ACLs of the scheme x509 are reported")
+	flags.StringVar(&m.zooCfgFile, "zoo-cfg", "", "ZooKeeper's configuration `file`. The import prints the equivalent settings for the members, checks the data against them, and requires a majority of the servers in the file")
+	flags.DurationVar(&z.MinSessionTimeout, "zookeeper-min-session-timeout", z.MinSessionTimeout, "the value that the members will use; it must not exceed --zookeeper-max-session-timeout")
+	flags.DurationVar(&z.MaxSessionTimeout, "zookeeper-max-session-timeout", z.MaxSessionTimeout, "the value that the members will use; the import reports sessions with a longer timeout")
+	flags.IntVar(&z.MaxBufferBytes, "zookeeper-max-buffer-bytes", z.MaxBufferBytes, "the value that the members will use, in `bytes`; the import reports larger znodes")
+	flags.Var((*settings.Size)(&m.serve.Limits.MaxDatabaseBytes), "max-database-bytes", "the `size` that the members will use; the import reports if the data is larger")
+	flags.StringVar(&m.caFile, "http-ca-file", "", "the `file` that the members will use. The import does not read it, but reports x509 ACLs if there is none")
 }
 
 // load applies the settings of zoo.cfg, except those that are in flags. It then validates them as serve does, and

@@ -33,9 +33,10 @@ func newImportVerify(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Compare an imported snapshot with a running ZooKeeper or Lockkeeper",
-		Long: "Verify reads each znode of the snapshot from the server, and compares data, ACL and Stat. It exits with 1\n" +
-			"if a znode differs, is missing on one side, or is not readable.\n\n" +
-			"Changes that clients have made on Lockkeeper since the restore are counted, but are no differences.",
+		Long: "Verify reads each znode of the snapshot from the server, and compares its data, ACL and Stat. It exits with\n" +
+			"1 if a znode differs, is missing on one side, or is not readable.\n\n" +
+			"Verify counts the changes that clients have made on Lockkeeper since the restore, but does not treat them as\n" +
+			"differences.",
 		Example: "  lockkeeper import verify locks.snapshot --zookeeper 127.0.0.1:2181",
 		Args:    oneArg("name the snapshot", "locks.snapshot --zookeeper 127.0.0.1:2181"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,13 +57,13 @@ func newImportVerify(a *app) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&cfg.Address, "zookeeper", "", "`host:port` at which the server accepts ZooKeeper clients")
-	flags.StringVar(&cfg.digestFile, "digest-file", "", "`file` with a login user:password on each line, for znodes that ACLs protect")
+	flags.StringVar(&cfg.digestFile, "digest-file", "", "`file` with one user:password per line, for reading znodes that ACLs protect")
 	flags.BoolVar(&cfg.useTLS, "tls", false, "connect with TLS; --ca-file and --cert-file imply it")
-	flags.StringVar(&cfg.files.CA, "ca-file", "", "PEM `file` with the authorities that sign the server's certificate (default: those of the system)")
+	flags.StringVar(&cfg.files.CA, "ca-file", "", "PEM `file` with the CA certificates for verifying the server (default: the system's CA certificates)")
 	flags.StringVar(&cfg.files.Cert, "cert-file", "", "PEM `file` with the client's certificate")
-	flags.StringVar(&cfg.files.Key, "key-file", "", "PEM `file` with the key of --cert-file")
-	flags.DurationVar(&cfg.Timeout, "timeout", 15*time.Second, "give up on a server that sends no reply for this long")
-	flags.Var(&cfg.recordBytes, "max-record-bytes", "maximum `size` of a reply")
+	flags.StringVar(&cfg.files.Key, "key-file", "", "PEM `file` with the private key for --cert-file")
+	flags.DurationVar(&cfg.Timeout, "timeout", 15*time.Second, "give up on a server that does not respond for this long")
+	flags.Var(&cfg.recordBytes, "max-record-bytes", "maximum `size` of a response")
 	flags.BoolVar(&cfg.asJSON, "json", false, "print JSON")
 	return cmd
 }

@@ -114,20 +114,22 @@ func newInspect(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "inspect NAME",
 		Short: "Show a lock, semaphore, election or barrier, with its holders and waiters",
-		Long: "Inspect shows who holds a lock, since when and why, and who waits for it, with the expected wait.\n" +
-			"For a job of 'lockkeeper once', it also shows the last run.\n" +
-			"If the lock is free, it shows the semaphore, barrier or double barrier NAME, if there is one. Further\n" +
-			"uses of the name follow, such as its fence. Exit code 3: there is no holder, closed barrier or participant.\n\n" +
-			"--semaphore always shows the semaphore, and --blockers the lock, without further uses. Of several readers,\n" +
-			"permit holders or participants, inspect shows up to 100. With --json, their sessions are in holder_sessions,\n" +
-			"and that of a single holder is in holder_session.\n\n" +
-			"Without a quorum, it exits with 5, and shows one member's state, which may be outdated, on standard error.",
+		Long: "Inspect shows who holds the lock NAME, since when and why. It lists the waiters with their expected waits.\n" +
+			"For a job of 'lockkeeper once', it also shows the last run.\n\n" +
+			"If the lock is free, inspect shows the semaphore, barrier or double barrier NAME instead, if there is one.\n" +
+			"It then lists other uses of the name, such as a fence. With --semaphore it shows only the semaphore, and\n" +
+			"with --blockers only the lock.\n\n" +
+			"Inspect shows up to 100 readers, permit holders or participants. With --json, their sessions are in\n" +
+			"holder_sessions. The session of a single holder is in holder_session.\n\n" +
+			"Exit code 3: there is no holder, closed barrier or participant.\n" +
+			"Exit code 5: there is no quorum. Inspect then prints one member's state, which may be stale, on standard\n" +
+			"error.",
 		Example: "  lockkeeper inspect orders/42\n" +
 			"  lockkeeper inspect orders/42 --json | jq -r .holder.owner",
 		Args:              oneArg("name the lock", "orders/42"),
 		ValidArgsFunction: completeLocks(a),
 	}
-	cmd.Flags().BoolVar(&blockers, "blockers", false, "also show what the holder itself waits for, who holds that, and so on")
+	cmd.Flags().BoolVar(&blockers, "blockers", false, "also show the chain of waits: the lock that the holder itself waits for, the holder of that lock, and so on")
 	cmd.Flags().BoolVar(&asSemaphore, "semaphore", false, "show the semaphore NAME, even if there is a lock of that name")
 	inspectHolders := func(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, name string) error {
 		if asSemaphore {

@@ -24,7 +24,8 @@ func newJobs(a *app) *cobra.Command {
 	cmd := listCommand(a, &cobra.Command{
 		Use:   "jobs [PREFIX]",
 		Short: "List scheduled jobs with their last results",
-		Long: "Jobs lists the jobs of 'lockkeeper once' and of the clients. Those that have failed or are overdue come first.\n\n" +
+		Long: "Jobs lists the scheduled jobs of 'lockkeeper once' and of the client libraries in two groups: first those\n" +
+			"that have failed or are overdue, then the others.\n\n" +
 			strings.Replace(listHelp, "The list is", "Each group is", 1),
 		Example: "  lockkeeper jobs\n  lockkeeper jobs billing/ --json",
 	}, func() *nameList {
@@ -35,7 +36,7 @@ func newJobs(a *app) *cobra.Command {
 			return j.row(), err
 		}}
 	})
-	cmd.Flags().Lookup("owner").Usage = "list only jobs whose last run was on a host that contains this `text`, in any case"
+	cmd.Flags().Lookup("owner").Usage = "list only jobs whose last run was on a host whose name contains this `text` (case-insensitive)"
 	return cmd
 }
 

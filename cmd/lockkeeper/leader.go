@@ -41,7 +41,8 @@ func newLeader(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leader NAME",
 		Short: "Show the leader and the candidates of an election",
-		Long: "Leader shows who leads an election, the leader's value and last keepalive, and the waiting candidates in order.\n" +
+		Long: "Leader shows the leader of an election, with its value and its last keepalive. It also lists the waiting\n" +
+			"candidates in order.\n\n" +
 			"Exit code 3: there is no leader.",
 		Example:           "  lockkeeper leader scheduler\n  curl \"http://$(lockkeeper leader scheduler --value)/jobs\"",
 		Args:              oneArg("name the election", "scheduler"),

@@ -2,14 +2,14 @@ package main
 
 import "github.com/spf13/cobra"
 
-const lockExitHelp = `Exit codes: that of the command, 128 + n if signal n ended the command or the wait, or
-  112  not acquired: others held the lock after --wait, or with --try; the command was not run
-  113  the lock was lost or could not be renewed while the command ran, so the command was ended
+const lockExitHelp = `Exit codes: the command's own, 128 + n if signal n terminated the command or interrupted the wait, or
+  112  not acquired: the lock was held, and --wait ran out or --try was set; the command was not run
+  113  the lock was lost or could not be renewed while the command ran, so the command was terminated
   114  the outcome is unknown: the lock may have been acquired, but the command was not run; or the
-       command returned 0, but the lock may have been lost before that
+       command returned 0, but the lock may have been lost while the command ran
   115  no member was reachable, or there was no quorum; the command was not run
-  117  the command ran for longer than --max-hold, and was ended
-  125  wrong flag or argument, or an internal error
+  117  the command ran for longer than --max-hold, and was terminated
+  125  invalid flag or argument, or an internal error
   126  the command cannot be run
   127  the command does not exist`
 
@@ -17,13 +17,15 @@ func newLock(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lock NAME [flags] -- COMMAND [ARG...]",
 		Short: "Run a command while holding a lock",
-		Long: "Lock waits for the lock NAME, runs COMMAND while it holds the lock, and releases it after COMMAND and\n" +
-			"all processes of its group have ended. COMMAND runs without a shell. It gets the lock's name in\n" +
-			"LOCKKEEPER_LOCK and the fencing token in LOCKKEEPER_TOKEN. It inherits standard input, output and error,\n" +
-			"and signals are forwarded to it.\n\n" +
-			"If the lock is lost or cannot be renewed, COMMAND and all its descendants get SIGTERM, and SIGKILL\n" +
-			"after --grace, before another client can get the lock. After a forced release, two holders may work for\n" +
-			"a while. docs/run-under-a-lock-reference.md has the details and the limits.\n\n" + lockExitHelp,
+		Long: "Lock waits for the lock NAME, and runs COMMAND while it holds the lock. It releases the lock after COMMAND\n" +
+			"and all processes in its process group have exited.\n\n" +
+			"COMMAND runs without a shell. It gets the lock's name in the environment variable LOCKKEEPER_LOCK, and the\n" +
+			"fencing token in LOCKKEEPER_TOKEN. It inherits standard input, output and error, and signals are forwarded\n" +
+			"to it.\n\n" +
+			"If the lock is lost or cannot be renewed, COMMAND and all its descendants get SIGTERM, and then SIGKILL\n" +
+			"after --grace. This happens before another client can get the lock. A forced release is the exception: two\n" +
+			"holders may then run simultaneously for a while. docs/run-under-a-lock-reference.md has the details and the\n" +
+			"limits.\n\n" + lockExitHelp,
 		Example: "  lockkeeper lock nightly-report -- ./report.sh --all\n" +
 			"  lockkeeper lock deploy/web --try --reason 'release 42' -- make deploy\n" +
 			"  lockkeeper lock orders/42 --wait 30s -- sh -c 'flush && push \"$LOCKKEEPER_TOKEN\"'\n" +

@@ -27,9 +27,9 @@ type lockPage struct {
 }
 
 const (
-	listHelp = "The list is sorted by name. It has all names, or those that begin with PREFIX. Without a quorum, the\n" +
-		"command lists what one member knows, which may be outdated, and exits with 5."
-	containsUsage = "list only names that contain this `text`, in any case"
+	listHelp = "The list is sorted by name. With PREFIX, it has only the names that begin with PREFIX. Without a quorum,\n" +
+		"the command lists one member's state, which may be stale, and exits with 5."
+	containsUsage = "list only names that contain this `text` (case-insensitive)"
 )
 
 func newLocks(a *app) *cobra.Command {
@@ -52,7 +52,7 @@ func newLocks(a *app) *cobra.Command {
 // listCommand lets cmd print the list that choose returns, and adds the flags of all lists.
 func listCommand(a *app, cmd *cobra.Command, choose func() *nameList) *cobra.Command {
 	contains := cmd.Flags().String("contains", "", containsUsage)
-	owner := cmd.Flags().String("owner", "", "list only names with a holder, waiter or participant whose owner or host contains this `text`, in any case")
+	owner := cmd.Flags().String("owner", "", "list only names with a holder, waiter or participant whose owner or host contains this `text` (case-insensitive)")
 	return pagedList(a, cmd, func() (*nameList, error) {
 		if *owner == "" && cmd.Flags().Changed("owner") { // a script with an unset variable must not get all names
 			return nil, errors.New("--owner: is empty; give a part of an owner or a host, or leave it out")

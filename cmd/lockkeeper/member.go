@@ -23,9 +23,9 @@ type membership httpapi.Membership
 func newMember(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "member",
-		Short: "List, add, promote and remove members; move leadership",
-		Long: "Members are changed one at a time, through any member that has a quorum. A change that would lose the\n" +
-			"quorum is refused with exit code 8. MEMBER is a name or an id.\n\n" +
+		Short: "List, add, promote and remove members; transfer leadership",
+		Long: "Change the membership one member at a time, through any member that has a quorum. The cluster refuses a\n" +
+			"change that would cost it the quorum, and the command then exits with 8. MEMBER is a member's name or id.\n\n" +
 			"To replace a dead member, remove it. Then start a new one with an empty data directory and\n" +
 			"'lockkeeper serve --join'.",
 	}
@@ -50,9 +50,9 @@ func newMemberList(a *app) *cobra.Command {
 func newMemberAdd(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add PEER-ADDRESS",
-		Short: "Add a learner before it is started",
-		Long: "Add registers the member whose --peer-listen or --advertise-peer is PEER-ADDRESS. Start it with\n" +
-			"'lockkeeper serve --join': it catches up as a learner, without a vote, and then gets its vote.\n\n" +
+		Short: "Register a new member before you start it",
+		Long: "Add registers the member whose --peer-listen or --advertise-peer is PEER-ADDRESS. Start that member with\n" +
+			"'lockkeeper serve --join'. It first catches up as a learner, which has no vote, and then becomes a voter.\n\n" +
 			"This step is optional: 'lockkeeper serve --join' also registers the member.",
 		Example: "  lockkeeper member add m4.example.com:2380",
 		Args:    oneArg("give the address of its --peer-listen", "m4.example.com:2380"),
@@ -66,8 +66,8 @@ func newMemberPromote(a *app) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "promote MEMBER",
-		Short: "Give a vote to a learner that has caught up",
-		Long:  "Members that were started with --join get their vote by themselves.",
+		Short: "Make a learner a voter after it has caught up",
+		Long:  "You rarely need this command: a member that was started with --join becomes a voter automatically.",
 		Args:  oneArg("name the member", "m3"),
 	}
 	bindForce(cmd, &force)
@@ -80,12 +80,13 @@ func newMemberRemove(a *app) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "remove MEMBER",
-		Short: "Remove a member for good",
-		Long: "Remove takes a member out of the cluster. If it leads, leadership moves first; if it runs, it stops.\n" +
-			"Its data directory is unusable afterwards.\n\n" +
-			"The removal is refused if too few other voters answer for a quorum. With --force it is done anyway, and\n" +
-			"locks cannot be acquired or released until enough voters are back.\n\n" +
-			"If the answer was lost, repeat the command: exit code 3 (no_member) then means that the member is removed.",
+		Short: "Remove a member permanently",
+		Long: "Remove takes a member out of the cluster. If the member is the leader, leadership moves to another member\n" +
+			"first. If the member is running, it stops. Its data directory is unusable afterwards.\n\n" +
+			"The cluster refuses the removal if too few of the other voters respond to form a quorum. --force removes the\n" +
+			"member anyway. Clients then cannot acquire or release locks until enough voters are back.\n\n" +
+			"If the response was lost, retry the command. Exit code 3 (no_member) then means that the member has been\n" +
+			"removed.",
 		Example: "  lockkeeper member remove m3",
 		Args:    oneArg("name the member", "m3"),
 	}

@@ -93,7 +93,7 @@ func useList(route, kind string) *nameList {
 func newNames(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "names [PREFIX]",
-		Short:   "List everything in use, or everything of one owner",
+		Short:   "List all names in use, or those of one owner",
 		Long:    "Names lists the locks, elections, semaphores, barriers and fences in use.\n\n" + listHelp,
 		Example: "  lockkeeper names --owner worker-7\n  lockkeeper names --contains invoice",
 	}
@@ -121,7 +121,7 @@ func newElections(a *app) *cobra.Command {
 		Use:   "elections [PREFIX]",
 		Short: "List elections with their leaders",
 		Long: "Elections lists the elections that have a leader. If the leader is a ZooKeeper client other than Curator's\n" +
-			"LeaderLatch, the election looks like a lock: see 'lockkeeper locks'.\n\n" + listHelp,
+			"LeaderLatch, the election looks like a lock, and 'lockkeeper locks' lists it instead.\n\n" + listHelp,
 		Example: "  lockkeeper elections\n  lockkeeper elections --owner worker-7",
 	}, func() *nameList { return useList("elections", "election") })
 }
@@ -130,10 +130,10 @@ func newBarrierList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list [PREFIX]",
 		Short:   "List closed barriers, or double barriers",
-		Long:    "List lists the barriers that Lockkeeper clients have closed.\n\n" + listHelp,
+		Long:    "This command lists the barriers that Lockkeeper clients have closed.\n\n" + listHelp,
 		Example: "  lockkeeper barrier list\n  lockkeeper barrier list --double",
 	}
-	double := cmd.Flags().Bool("double", false, "list the double barriers that have participants instead")
+	double := cmd.Flags().Bool("double", false, "instead of closed barriers, list the double barriers that have participants")
 	return listCommand(a, cmd, func() *nameList {
 		if *double {
 			return useList("double-barriers", "double_barrier")

@@ -19,13 +19,16 @@ func newOnce(a *app) *cobra.Command {
 		Use:   "once NAME --gap DURATION [flags] -- COMMAND [ARG...]",
 		Short: "Run a scheduled command on only one of several machines",
 		Long: "Once is for a job that is in the crontab of several machines. It runs COMMAND under the lock NAME, like\n" +
-			"'lockkeeper lock --try'. It skips COMMAND, says why and exits with 0 if the lock is held, or if a run of NAME\n" +
-			"began less than its --gap ago. A run counts even if this process is killed and, without --retry-failed, if\n" +
-			"COMMAND fails. 'lockkeeper inspect NAME' shows the host and the result of the last run.\n\n" +
-			"For a schedule by the clock, such as cron's, choose half of its shortest interval as --gap, and at most 2h,\n" +
-			"unless the machines' time zones or delays differ by more. Choose nine tenths if each machine counts the\n" +
-			"interval from its own start. --expect must exceed the longest interval plus the longest run.\n\n" +
-			"Put pipes and redirections inside sh -c '...'. Outside, a skipped run empties the file.\n\n" + onceExitHelp,
+			"'lockkeeper lock --try'. 'lockkeeper inspect NAME' shows the host and the result of the last run.\n\n" +
+			"Once skips COMMAND if the lock is held, or if the last run of NAME began less than that run's --gap ago. It\n" +
+			"then prints the reason, and exits with 0. A run counts even if this process is killed. It also counts if\n" +
+			"COMMAND fails, unless you pass --retry-failed.\n\n" +
+			"If the schedule follows the wall clock, as in cron, set --gap to half of the shortest interval, and to at\n" +
+			"most 2h. The gap must be longer if the machines start the job further apart than that, because of time zones\n" +
+			"or delays. If each machine counts the interval from its own start, set --gap to 90% of the interval.\n" +
+			"--expect must exceed the longest interval plus the longest run.\n\n" +
+			"Put pipes and redirections inside sh -c '...'. Otherwise your shell truncates the output file even if the\n" +
+			"run is skipped.\n\n" + onceExitHelp,
 		Example: "  lockkeeper once nightly-report --gap 2h --expect 28h --timeout 30s --max-hold 2h -- ./report.sh --all\n" +
 			"  lockkeeper once nightly-dump --gap 2h -- sh -c 'pg_dump shop >shop.sql'\n" +
 			"  lockkeeper once every-minute --gap 30s --quiet -- ./poll.sh\n" +
@@ -45,22 +48,22 @@ func newOnce(a *app) *cobra.Command {
 	return cmd
 }
 
-const onceExitHelp = `Exit codes: that of the command, 128 + n if signal n ended it, 0 or --skip-exit-code if it was skipped, or
-  113  the lock was lost or could not be renewed while the command ran, so the command was ended
+const onceExitHelp = `Exit codes: the command's own, 128 + n if signal n terminated it, 0 or --skip-exit-code if it was skipped, or
+  113  the lock was lost or could not be renewed while the command ran, so the command was terminated
   114  the outcome is unknown: the run may count, but the command was not run; or the command
-       returned 0, but the lock may have been lost before that
+       returned 0, but the lock may have been lost while the command ran
   115  no member was reachable, or there was no quorum; the command was not run
-  117  the command ran for longer than --max-hold, and was ended
-  125  wrong flag or argument, or an internal error
+  117  the command ran for longer than --max-hold, and was terminated
+  125  invalid flag or argument, or an internal error
   126  the command cannot be run
   127  the command does not exist`
 
 func bindOnce(fs *pflag.FlagSet, c *runner.Config) {
-	fs.DurationVar(&c.Once.Gap, "gap", 0, "time after the start of a run in which other runs are skipped (required)")
-	fs.BoolVar(&c.Once.RetryFailed, "retry-failed", false, "if COMMAND fails or hangs, end the gap, so that any machine may run it again")
-	fs.DurationVar(&c.Once.Expect, "expect", 0, "the cluster raises a notice if no run has succeeded for this long")
-	fs.BoolVar(&c.Once.Forget, "forget", false, "the cluster deletes the job's values ten minutes after the gap; for a new NAME for each key")
-	fs.BoolVar(&c.Once.Reset, "reset", false, "end the gap of the last run now; give no COMMAND")
+	fs.DurationVar(&c.Once.Gap, "gap", 0, "skip other runs for this long after a run starts (required)")
+	fs.BoolVar(&c.Once.RetryFailed, "retry-failed", false, "if COMMAND fails or hangs, end the gap, so that any machine can retry the job")
+	fs.DurationVar(&c.Once.Expect, "expect", 0, "have the cluster raise a notice if no run has succeeded for this long")
+	fs.BoolVar(&c.Once.Forget, "forget", false, "have the cluster delete the job ten minutes after its gap ends; for one-off names, such as one NAME per order")
+	fs.BoolVar(&c.Once.Reset, "reset", false, "end the gap of the last run now; takes no COMMAND")
 	fs.BoolVar(&c.Quiet, "quiet", false, "print nothing if the run is skipped")
 	fs.IntVar(&c.Once.SkipCode, "skip-exit-code", 0, "exit `code` if the run is skipped")
 	fs.StringVar(&c.Reason, "reason", "", reasonUsage)

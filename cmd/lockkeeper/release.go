@@ -44,35 +44,41 @@ func newRelease(a *app) *cobra.Command {
 	r := &releaseOptions{}
 	cmd := &cobra.Command{
 		Use:   "release {--ticket TICKET | NAME --force}",
-		Short: "Release a lock of 'lockkeeper acquire', or take a lock or permits from their holder",
-		Long: "With --ticket, release frees your own lock from 'lockkeeper acquire'. It exits with 3 if that lock has expired\n" +
-			"or was taken from you, and with 5 or 6 if no member answers. If one attempt gets no answer and the next gets\n" +
-			"401 or 403, it exits with 6. It retries a proxy's 404 or 429 for --timeout, and then exits with 1. A repeated\n" +
-			"release exits with 0, or with 3 if the member has forgotten the first one, as after a restart.\n\n" +
-			"With --force, it takes a lock from its holder and gives it to the next waiter. The holder is notified, but its\n" +
-			"process may continue to work: make sure that it is dead, or that its writes are fenced. 'lockkeeper inspect NAME'\n" +
-			"shows its last keepalive. Release warns if that is unknown or younger than half of the TTL. It always warns about\n" +
-			"a one-shot session, such as a reservation of 'lockkeeper acquire'. It still takes the lock.\n\n" +
-			"A ZooKeeper client does not notice the release, and continues as the holder. It does notice the end of its\n" +
-			"session: --close-session also closes the holder's session, with all its other locks and ephemeral znodes.\n\n" +
-			"Release affects only the hold that it has read. If the lock changes hands meanwhile, the new holder\n" +
-			"keeps it.\n\n" +
-			"If several readers hold the lock, release takes only the first one's hold, and the others keep theirs.\n" +
-			"--token selects another reader, or a waiter; 'lockkeeper inspect NAME' shows the tokens.\n\n" +
-			"With --semaphore, it takes all permits of one hold of the semaphore NAME. If there are several holds,\n" +
-			"--token selects one; 'lockkeeper inspect NAME --semaphore' shows the tokens.",
+		Short: "Release a lock by ticket or by force",
+		Long: "With --ticket, release frees a lock that you took with 'lockkeeper acquire'. If a proxy responds with 404 or\n" +
+			"429, release retries for up to --timeout. Its exit codes are:\n" +
+			"  0  the lock is released, by this call or by an earlier one\n" +
+			"  1  a proxy still responded with 404 or 429 after --timeout\n" +
+			"  3  the lock has expired or was taken from you; or an earlier call released it, and the member no longer\n" +
+			"     remembers that call, for example after a restart\n" +
+			"  5  no member responded\n" +
+			"  6  the outcome is unknown: an attempt got no response, and the retries got none either, or got 401 or 403\n\n" +
+			"With --force, release takes a lock from its holder and gives it to the next waiter. The holder is notified,\n" +
+			"but its process may keep working: make sure that it is dead, or that its writes are fenced.\n" +
+			"'lockkeeper inspect NAME' shows the holder's last keepalive. Release prints a warning if that keepalive is\n" +
+			"unknown, or more recent than half of the TTL. It always warns about a one-shot session, such as a\n" +
+			"reservation made with 'lockkeeper acquire'. A warning does not stop the release.\n\n" +
+			"A ZooKeeper client does not notice a forced release, and keeps acting as the holder. It does notice when its\n" +
+			"session is closed, so pass --close-session. That also removes the session's other locks and ephemeral\n" +
+			"znodes.\n\n" +
+			"Release first reads the current hold, and then releases only that hold. If the lock changes hands in\n" +
+			"between, the new holder keeps it.\n\n" +
+			"If several readers hold the lock, release takes only the first reader's hold. --token selects another\n" +
+			"reader, or a waiter; 'lockkeeper inspect NAME' shows the tokens.\n\n" +
+			"With --semaphore, release takes all permits of one hold of the semaphore NAME. If there are several holds,\n" +
+			"select one with --token; 'lockkeeper inspect NAME --semaphore' shows the tokens.",
 		Example: "  lockkeeper release --ticket \"$ticket\"\n" +
 			"  lockkeeper release orders/42 --force --reason 'host-7 is gone'\n" +
 			"  lockkeeper release encoders --semaphore --token 4294967311 --force",
 		Args:              releaseArgs,
 		ValidArgsFunction: completeLocks(a),
 	}
-	cmd.Flags().BoolVar(&r.force, "force", false, "take the lock although its holder may still be working (required with NAME)")
+	cmd.Flags().BoolVar(&r.force, "force", false, "take the lock even though its holder may still be working (required with NAME)")
 	cmd.Flags().BoolVar(&r.closeSession, "close-session", false, "also close the holder's session, so that a ZooKeeper client notices")
-	cmd.Flags().StringVar(&r.reason, "reason", "", "`text` that the old holder gets")
+	cmd.Flags().StringVar(&r.reason, "reason", "", "`text` that tells the former holder why it lost the lock")
 	cmd.Flags().BoolVar(&r.semaphore, "semaphore", false, "take permits of the semaphore NAME, not the lock")
-	cmd.Flags().Int64Var(&r.token, "token", 0, "take only the hold or the place in the queue with this `token` (default: the holder's; of several readers, the first one's)")
-	ticket := cmd.Flags().String("ticket", "", "release the lock for which 'lockkeeper acquire' has printed this `ticket`")
+	cmd.Flags().Int64Var(&r.token, "token", 0, "take only the hold or the place in the queue with this `token` (default: the token of the holder, or of the first reader)")
+	ticket := cmd.Flags().String("ticket", "", "release your own lock, with the `ticket` that 'lockkeeper acquire' printed")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		switch {
 		case cmd.Flags().Changed("ticket"):

@@ -21,8 +21,8 @@ const (
 	waitUsage     = "maximum time to wait until COMMAND can start (default: no limit)"
 	reasonUsage   = "`text` that shows others why you need the lock or leadership"
 	ownerUsage    = "`text` that shows others who you are (default: user@host:pid)"
-	ttlUsage      = "time after which the session expires if this machine dies or is cut off"
-	ttlMaxUsage   = "raise the TTL up to this time when renewals are late (default: same as --ttl)"
+	ttlUsage      = "time after which the session expires if this machine dies or cannot reach the cluster"
+	ttlMaxUsage   = "raise the TTL up to this limit when keepalives are late (default: same as --ttl)"
 	graceUsage    = "time between SIGTERM and SIGKILL (default: a third of --ttl, or a sixth of it with --ttl-max; at most 5s)"
 	onLostUsage   = "`command` to run when the lock, leadership or session is lost; for a shell, write sh -c '…'"
 	eventsUsage   = "`file` to append events to, as JSON lines; - is standard error, /dev/fd/3 is file descriptor 3"
@@ -30,8 +30,8 @@ const (
 	priorityUsage = "`number` from 0 (default) to 1000000; leaders of lower priority are asked to hand over"
 	againUsage    = "after a loss or a hand-over, wait again and restart COMMAND"
 	keepLeadUsage = "do not hand over to candidates of higher priority"
-	mainOnlyUsage = "forward signals only to COMMAND itself, so that it can stop its children; a loss still ends them all"
-	connectUsage  = "time limit to reach a member at the start (variable LOCKKEEPER_TIMEOUT)"
+	mainOnlyUsage = "forward signals only to COMMAND itself, so that it can stop its children; a lost lock still terminates all of them"
+	connectUsage  = "time limit to reach a member at the start (environment variable LOCKKEEPER_TIMEOUT)"
 )
 
 // A runConfig has the flags and arguments of the commands that run another command: lock, once, elect,
@@ -83,9 +83,9 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 		fs.DurationVar(&c.Wait, "wait", 0, waitUsage)
 	}
 	if c.Barrier == nil && c.Once == nil {
-		fs.BoolVar(&c.Try, "try", false, "do not wait")
-		fs.BoolVar(&c.Quiet, "quiet", false, "print nothing if others hold the lock or lead")
-		fs.IntVar(&c.ConflictCode, "conflict-exit-code", exit.NotAcquired, "exit `code` if others hold the lock or lead, with --try or after --wait")
+		fs.BoolVar(&c.Try, "try", false, "do not wait if another client is the holder or leader")
+		fs.BoolVar(&c.Quiet, "quiet", false, "print nothing if another client is the holder or leader")
+		fs.IntVar(&c.ConflictCode, "conflict-exit-code", exit.NotAcquired, "exit `code` if another client is the holder or leader, with --try or after --wait")
 		fs.StringVar(&c.Reason, "reason", "", reasonUsage)
 	}
 	fs.StringVar(&c.Owner, "owner", "", ownerUsage)
@@ -100,20 +100,20 @@ func (c *runConfig) bind(fs *pflag.FlagSet) {
 	case c.Barrier != nil, c.Once != nil: // have none of these flags
 	case c.Elect != nil:
 		bindElection(fs, c.Elect, &c.Again)
-		fs.DurationVar(&c.LockDelay, "lock-delay", 0, "time that nobody leads after the session has expired (default: none)")
+		fs.DurationVar(&c.LockDelay, "lock-delay", 0, "if the session expires, keep the election without a leader for this long (default: none)")
 		fs.StringVar(&c.Compat, "compat", "",
-			"`latch`: share the election with Curator's LeaderLatch instead of its LeaderSelector; all: as for lock")
+			"`latch`: share the election with Curator's LeaderLatch instead of its LeaderSelector; all: as in 'lockkeeper lock'")
 	default:
-		fs.StringVar(&c.Compat, "compat", "", "`all`: for kazoo during an upgrade (docs/upgrading-older.md)")
-		fs.StringArrayVar(&c.Also, "also", nil, "`name` of another lock to take together with NAME, all or none; repeatable")
+		fs.StringVar(&c.Compat, "compat", "", "`all`: for a lock that you share with kazoo, while you upgrade an old cluster (docs/upgrading-older.md)")
+		fs.StringArrayVar(&c.Also, "also", nil, "`name` of another lock to acquire together with NAME: the command gets all locks or none (repeatable)")
 		fs.StringVar(&c.Mode, "mode", "", "`read`: share the lock with other readers; write: exclude all others. Required to work with Curator's InterProcessReadWriteLock; omit it for InterProcessMutex (default: exclusive)")
-		fs.DurationVar(&c.LockDelay, "lock-delay", 0, "time that nobody gets the lock after the session has expired (default: none)")
-		fs.DurationVar(&c.KeepFor, "keep", 0, "minimum time to hold the lock, from the start of the command (default: until the command ends)")
+		fs.DurationVar(&c.LockDelay, "lock-delay", 0, "if the session expires, grant the lock to no other client for this long (default: none)")
+		fs.DurationVar(&c.KeepFor, "keep", 0, "minimum time to hold the lock, counted from the start of the command (default: until the command exits)")
 		fs.IntVar(&c.Permits, "permits", 0, "take this `number` of permits of the semaphore NAME instead of the lock")
-		fs.IntVar(&c.Limit, "limit", 0, "with --permits: total `number` of permits; required until a command has set it (default: the current limit)")
+		fs.IntVar(&c.Limit, "limit", 0, "with --permits: the semaphore's total `number` of permits; required if the semaphore has no limit yet (default: the current limit)")
 	}
 	if c.Barrier == nil && c.Elect == nil {
-		fs.DurationVar(&c.MaxHold, "max-hold", 0, "end the command and its descendants after this time, and exit with 117 (default: no limit)")
+		fs.DurationVar(&c.MaxHold, "max-hold", 0, "terminate the command and its descendants after this time, and exit with 117 (default: no limit)")
 	}
 	if c.Barrier == nil {
 		fs.BoolVar(&c.SignalMainOnly, "signal-main-only", false, mainOnlyUsage)

@@ -31,17 +31,18 @@ func newServe(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a member",
-		Long: "Serve runs a member of the lock service. Without flags, the member is a cluster of its own, for\n" +
-			"this machine only, with its data in ./lockkeeper-data. When it is ready, it prints its addresses\n" +
-			"on standard output. It logs to standard error.\n\n" +
-			"Each setting is a flag (--http-listen), a variable (LOCKKEEPER_HTTP_LISTEN) and a key in the file\n" +
-			"of --config (http-listen). Flags take precedence over variables, variables over the file. Unknown\n" +
-			"variables and keys are errors.\n\n" +
+		Long: "Serve runs a member of the lock service. Without flags, the member is a single-node cluster that only this\n" +
+			"machine can reach, with its data in ./lockkeeper-data. When it is ready, it prints its addresses on standard\n" +
+			"output. It logs to standard error.\n\n" +
+			"Each setting is a flag (--http-listen), an environment variable (LOCKKEEPER_HTTP_LISTEN) and a key in the\n" +
+			"--config file (http-listen). Flags override environment variables, which override the file. Unknown\n" +
+			"environment variables and keys are errors.\n\n" +
 			"Signals:\n" +
-			"  SIGTERM, SIGINT  shut down: hand over leadership, drain clients, close. A second signal does not\n" +
-			"                   wait for clients, a third ends the process at once\n" +
-			"  SIGHUP           reload the settings and the files of --http-cert-file, and open --audit-file again. The log\n" +
-			"                   level changes at once; the log lists other changes, which need a restart",
+			"  SIGTERM, SIGINT  shut down gracefully: hand over leadership, drain clients, and exit. A second signal skips\n" +
+			"                   the wait for clients, and a third terminates the process immediately\n" +
+			"  SIGHUP           reload the settings and the certificate files for clients (--http-cert-file), and reopen\n" +
+			"                   --audit-file. A new log level applies immediately. Other changed settings need a restart,\n" +
+			"                   and the log lists them",
 		Example: "  lockkeeper serve\n" +
 			"  lockkeeper serve --http-listen 127.0.0.1:8080 --data-dir /var/lib/lockkeeper\n" +
 			"  lockkeeper serve --config lockkeeper.yaml --print-config",

@@ -34,8 +34,9 @@ func newSessionsList(a *app, use, short string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   use,
 		Short: short,
-		Long: "Sessions lists the sessions with their clients' addresses and the age of their last keepalives. With accounts,\n" +
-			"it needs the role operator. Without a leader, it lists what one member knows, without keepalives.",
+		Long: "Sessions lists each session with its client's address and the age of its last keepalive. If the cluster uses\n" +
+			"accounts, you need the role operator. Without a leader, the command lists one member's state, without the\n" +
+			"keepalives.",
 		Example: "  lockkeeper sessions\n  lockkeeper sessions show " + exampleSession,
 		Args:    noArgs,
 	}
@@ -140,8 +141,9 @@ func newSessionsShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show ID",
 		Short: "Show a session's client, last keepalive, holds and waits",
-		Long: "Show shows where a session's client runs, whether it is alive, and its holds and waits.\n" +
-			"ID may begin with 0x, as in the logs of ZooKeeper clients. Exit code 3: the session has ended.",
+		Long: "This command shows where a session's client runs, whether the client is alive, and the session's holds and\n" +
+			"waits. ID may begin with 0x, as in the logs of ZooKeeper clients.\n\n" +
+			"Exit code 3: the session has ended.",
 		Example: "  lockkeeper sessions show " + exampleSession,
 		Args:    sessionArg,
 	}
@@ -191,13 +193,13 @@ func newSessionsClose(a *app) *cobra.Command {
 	force := false
 	cmd := &cobra.Command{
 		Use:   "close ID --force",
-		Short: "Close a session and release all that it holds",
-		Long: "Close closes a session. Its locks and permits go to the next waiters at once, without a lock-delay. Its client\n" +
-			"may continue to work: make sure that it is dead, or that its writes are fenced.",
+		Short: "Close a session and release all its holds",
+		Long: "This command closes a session. The session's locks and permits go to the next waiters immediately, without a\n" +
+			"lock-delay. Its client may keep working: make sure that it is dead, or that its writes are fenced.",
 		Example: "  lockkeeper sessions close " + exampleSession + " --force",
 		Args:    sessionArg,
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "close the session although its client may still be working (required)")
+	cmd.Flags().BoolVar(&force, "force", false, "close the session even though its client may still be working (required)")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		if !force {
 			return &exit.UsageError{Err: errors.New("close takes all locks from a client that may still be working; confirm with --force")}

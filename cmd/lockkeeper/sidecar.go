@@ -22,19 +22,21 @@ func newSidecar(a *app) *cobra.Command {
 	cfg := newSidecarConfig()
 	cmd := &cobra.Command{
 		Use:   "sidecar [flags] [-- COMMAND [ARG...]]",
-		Short: "Hold locks and lead elections for an application beside it",
-		Long: "Sidecar runs beside an application, on its machine or in its pod, and serves the REST API to it at\n" +
-			"--listen. While the application is alive, sidecar keeps a session alive, holds the locks of --lock,\n" +
-			"campaigns in the elections of --elect, and reports lost locks and lost leadership to the application.\n" +
-			"When the application's process or connection ends, sidecar releases everything at once. After failed\n" +
-			"health checks, a missed heartbeat or SIGTERM, the locks of requests stay until their release or expiry.\n\n" +
-			"Choose how to detect the application: give one of the --app-… flags, or set it in the file of --config.\n" +
-			"The locks and elections in that file can have hooks: commands to run, or URLs to call, after a gain or\n" +
-			"a loss. docs/sidecar.md has the details and the limits.\n\n" +
-			"With a command after --, sidecar runs in gate mode, as the entry point of a container. It runs the\n" +
-			"command while it holds the lock of --lock, or leads the election of --elect, and ends the command after\n" +
-			"a loss. With --again, it then waits to run the command again. Exit codes are those of 'lockkeeper lock'.\n" +
-			"Gate mode needs no --app-… flag and listens only on --status-listen. As pid 1, it reaps orphans.",
+		Short: "Hold locks and lead elections on behalf of a local application",
+		Long: "The sidecar runs next to an application, on the same machine or in the same pod, and serves it the REST API\n" +
+			"at --listen. While the application is alive, the sidecar keeps a session alive, holds the locks of --lock,\n" +
+			"and campaigns in the elections of --elect. It notifies the application of lost locks and lost leadership.\n\n" +
+			"Choose how the sidecar detects that the application is alive: pass one of the --app-… flags, or set it in\n" +
+			"the --config file. When the application's process exits or its connection closes, the sidecar releases\n" +
+			"everything immediately. After failed health checks, a missed heartbeat or SIGTERM, the application may still\n" +
+			"be working. So the locks that it acquired through the API stay held until it releases them or they expire.\n\n" +
+			"The locks and elections in the --config file can have hooks: commands to run, or URLs to call, when a lock\n" +
+			"or leadership is gained or lost. docs/sidecar.md has the details and the limits.\n\n" +
+			"With a command after --, the sidecar runs in gate mode, as the entry point of a container. It runs the\n" +
+			"command while it holds the lock of --lock or leads the election of --elect, and terminates the command after\n" +
+			"a loss. With --again, it then waits for the lock or leadership again, and restarts the command. The exit\n" +
+			"codes are those of 'lockkeeper lock'. Gate mode needs no --app-… flag, and listens only on --status-listen.\n" +
+			"As PID 1, it reaps orphaned processes.",
 		Example: "  lockkeeper sidecar --app-pid-file /run/app.pid --elect orders/leader --value \"$HOSTNAME\"\n" +
 			"  lockkeeper sidecar --app-connection --listen unix:/run/lockkeeper.sock\n" +
 			"  lockkeeper sidecar --config sidecar.yaml\n" +

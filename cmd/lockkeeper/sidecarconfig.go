@@ -53,13 +53,13 @@ func newSidecarConfig() *sidecarConfig {
 // bind declares the flags. The values in c are the defaults.
 func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.SortFlags = false
-	fs.StringVar(&c.file, "config", "", "YAML `file` with settings, locks and elections; flags take precedence")
+	fs.StringVar(&c.file, "config", "", "YAML `file` with settings, locks and elections; flags override it")
 	fs.BoolVar(&c.print, "print-config", false, "print the settings in effect as a YAML file, and exit")
 	c.gate.members.bindMembers(fs)
 	fs.StringVar(&c.Listen, "listen", c.Listen, "`address` for the application: host:port, unix:PATH or off")
 	fs.Var((*settings.Mode)(&c.SocketMode), "socket-mode", "`permissions` of a unix socket")
-	fs.StringVar(&c.StatusListen, "status-listen", c.StatusListen, "`address` of probes and metrics only, which other machines may reach, or off")
-	fs.BoolVar(&c.InsecureListen, "insecure-listen", false, "allow other machines to reach --listen; every client acts as the application")
+	fs.StringVar(&c.StatusListen, "status-listen", c.StatusListen, "`address` that serves only probes and metrics, or off; other machines may reach it")
+	fs.BoolVar(&c.InsecureListen, "insecure-listen", false, "allow other machines to reach --listen; any client that connects can then act as the application")
 	fs.DurationVar(&c.TTL, "ttl", c.TTL, ttlUsage)
 	fs.DurationVar(&c.TTLMax, "ttl-max", 0, ttlMaxUsage)
 	fs.StringVar(&c.Owner, "owner", "", ownerUsage)
@@ -67,28 +67,28 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 
 	a := &c.App
 	fs.BoolVar(&c.connection, "app-connection", false, "the application is alive while it keeps GET /app open")
-	fs.StringVar(&a.HealthURL, "app-health", "", "the application is alive while this `URL` answers 2xx")
+	fs.StringVar(&a.HealthURL, "app-health", "", "the application is alive while this `URL` responds with 2xx")
 	fs.IntVar(&a.PID, "app-pid", 0, "the application is alive while the process with this `PID` runs")
 	fs.StringVar(&a.PIDFile, "app-pid-file", "", "like --app-pid, with the PID in this `file`")
 	fs.StringVar(&a.HeartbeatFile, "app-heartbeat", "", "the application is alive while it keeps updating this `file`")
 	fs.BoolVar(&c.always, "app-always", false, "the application counts as alive while the sidecar runs")
-	fs.DurationVar(&a.CheckInterval, "app-every", a.CheckInterval, "time between two checks of the application")
-	fs.DurationVar(&a.HealthTimeout, "app-timeout", a.HealthTimeout, "time limit for an answer of --app-health")
-	fs.IntVar(&a.MaxFailures, "app-failures", a.MaxFailures, "`number` of failed --app-health checks in a row after which the application loses its locks")
+	fs.DurationVar(&a.CheckInterval, "app-every", a.CheckInterval, "time between checks of the application")
+	fs.DurationVar(&a.HealthTimeout, "app-timeout", a.HealthTimeout, "time limit for a response from --app-health")
+	fs.IntVar(&a.MaxFailures, "app-failures", a.MaxFailures, "`number` of consecutive failed --app-health checks after which the application loses its locks")
 	fs.DurationVar(&a.HeartbeatAge, "app-heartbeat-age", a.HeartbeatAge, "time without an update of --app-heartbeat after which the application loses its locks")
 
-	fs.StringArrayVar(&c.elections, "elect", nil, "`name` of an election to campaign in; repeatable")
+	fs.StringArrayVar(&c.elections, "elect", nil, "`name` of an election to campaign in (repeatable)")
 	fs.StringVar(&c.value, "value", "", "with --elect: "+valueUsage)
 	fs.IntVar(&c.priority, "priority", 0, "with --elect: "+priorityUsage)
-	fs.StringArrayVar(&c.locks, "lock", nil, "`name` of a lock to hold; repeatable")
-	fs.DurationVar(&c.lockDelay, "lock-delay", 0, "with --elect or --lock: time that nobody gets the name after the session has expired (default: none)")
+	fs.StringArrayVar(&c.locks, "lock", nil, "`name` of a lock to hold (repeatable)")
+	fs.DurationVar(&c.lockDelay, "lock-delay", 0, "with --elect or --lock: if the session expires, grant the lock or leadership to no other client for this long (default: none)")
 
 	n := &c.Notify
 	fs.StringVar(&n.Webhook, "notify-webhook", "", "`URL` that gets a POST for each event")
 	fs.DurationVar(&n.Timeout, "notify-timeout", n.Timeout, "time limit for one attempt to POST an event")
 	fs.IntVar(&n.Attempts, "notify-attempts", n.Attempts, "`number` of attempts to POST an event")
 	fs.StringVar(&n.File, "notify-file", "", "`file` to append events to, as JSON lines")
-	fs.StringVar(&c.signal, "notify-signal", "", "`signal` for the application's process when a lock or leadership is lost, such as USR1")
+	fs.StringVar(&c.signal, "notify-signal", "", "`signal` to send to the application's process when a lock or leadership is lost, such as USR1")
 
 	l := &c.Limits
 	fs.IntVar(&l.MaxConns, "max-conns", l.MaxConns, "maximum `number` of open connections to --listen, and to --status-listen")
@@ -97,9 +97,9 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.IntVar(&l.MaxListeners, "max-listeners", l.MaxListeners, "maximum `number` of open event streams")
 	fs.IntVar(&l.MaxBodyBytes, "max-body-bytes", l.MaxBodyBytes, "maximum `bytes` in the body of a request")
 	fs.IntVar(&l.MaxResponseBytes, "max-answer-bytes", l.MaxResponseBytes, "maximum `bytes` of a member's response")
-	fs.DurationVar(&l.RetryTimeout, "retry-timeout", l.RetryTimeout, "time limit to find a member that answers a request")
+	fs.DurationVar(&l.RetryTimeout, "retry-timeout", l.RetryTimeout, "time limit to find a member that responds to a request")
 	fs.DurationVar(&l.StartTimeout, "start-timeout", l.StartTimeout, "maximum time that a request waits for the application to be detected, and for its lost holds to end")
-	fs.DurationVar(&l.StopTimeout, "stop-timeout", l.StopTimeout, "during shutdown, time limit for the application to release its locks, and again for the remaining events and requests")
+	fs.DurationVar(&l.StopTimeout, "stop-timeout", l.StopTimeout, "during shutdown, time limit for the application to release its locks; the same limit then applies to the remaining events and requests")
 
 	c.gate.bind(fs)
 

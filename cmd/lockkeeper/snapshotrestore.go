@@ -28,17 +28,19 @@ func newSnapshotRestore(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Create a data directory for a new cluster from a snapshot",
-		Long: "Restore creates the data directory of one member of a new cluster. It accepts the settings of 'lockkeeper\n" +
-			"serve' as flags, variables and file. Start the member with the same settings. For several members, run\n" +
-			"restore once for each, with the same FILE, --initial-cluster and --wait.\n\n" +
-			"First stop all members of the old cluster. The new one does not know the locks that were acquired after the\n" +
-			"snapshot. So restore waits for --wait and a second, until their holders have stopped, and ends the sessions\n" +
-			"with at most that TTL. Stop holders with a longer TTL or a lock-delay yourself, or raise --wait.\n" +
+		Long: "Restore creates the data directory for one member of a new cluster, for disaster recovery or a migration. It\n" +
+			"accepts the settings of 'lockkeeper serve' as flags, environment variables or a --config file. Start the\n" +
+			"member with the same settings. For a cluster of several members, run restore once for each member, with the\n" +
+			"same FILE, --initial-cluster and --wait.\n\n" +
+			"First stop all members of the old cluster. The new cluster does not know about locks that were acquired\n" +
+			"after the snapshot, and would grant them again. So restore waits for --wait plus one second, until their\n" +
+			"holders have stopped. It also expires the snapshot's sessions whose TTL is at most --wait. If a holder has a\n" +
+			"longer TTL or a lock-delay, stop it yourself, or raise --wait.\n\n" +
 			"With --wait 0, all sessions and locks continue: use it only if no lock has changed since the snapshot.\n" +
-			"An import from ZooKeeper never waits.\n\n" +
-			"The epoch is 1,024 higher and the revision more than 10^12 higher, so that new tokens are greater than all\n" +
-			"old ones, unless the old cluster's epoch has grown by more than 1,000 since the snapshot. In that case, as\n" +
-			"after any restore since the snapshot, also give --restored-before.\n\n" + stdinHelp,
+			"Restore never waits for a snapshot that was imported from ZooKeeper.\n\n" +
+			"Restore raises the epoch by 1,024 and the revision by more than 10^12, so that new tokens are greater than\n" +
+			"all old ones. That is not enough if the old cluster's epoch has grown by more than 1,000 since the snapshot,\n" +
+			"which any other restore since the snapshot causes. In that case, also pass --restored-before.\n\n" + stdinHelp,
 		Example: "  lockkeeper snapshot restore locks.snapshot --data-dir /var/lib/lockkeeper",
 		Args:    oneArg("name the file", "locks.snapshot"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -71,8 +73,8 @@ func newSnapshotRestore(a *app) *cobra.Command {
 	}
 	cfg.bind(cmd.Flags())
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = !slices.Contains(restoreFlags, f.Name) })
-	cmd.Flags().IntVar(&before, "restored-before", 0, "`number`: the epoch's growth since the snapshot, divided by 1,000; at least the restores since then (default: 0)")
-	const waitHelp = "`duration`: the longest TTL of the old cluster's holders (default: 1m, or a longer ZooKeeper timeout in FILE)"
+	cmd.Flags().IntVar(&before, "restored-before", 0, "how far the old cluster's epoch has grown since the snapshot, as a `number` of thousands; at least the number of restores since the snapshot (default: 0)")
+	const waitHelp = "`duration` to wait for the old cluster's holders to stop; use their longest TTL (default: 1m, or the longest ZooKeeper session timeout in FILE if that is more)"
 	cmd.Flags().Func("wait", waitHelp, func(text string) error {
 		d, err := settings.ParseDuration(text)
 		if err != nil || d < 0 {

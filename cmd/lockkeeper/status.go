@@ -26,8 +26,8 @@ func newStatus(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the members and the leader",
-		Long: "Status shows the cluster as the first member that answers sees it.\n" +
-			"Exit code 5: that member knows no leader, so locks cannot be acquired or released.",
+		Long: "Status shows the cluster as seen by the first member that responds.\n\n" +
+			"Exit code 5: that member knows of no leader, so clients cannot acquire or release locks.",
 		Args: noArgs,
 	}
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {

@@ -39,16 +39,17 @@ func (s *storedName) row() string {
 func newStored(a *app) *cobra.Command {
 	return parentCommand(&cobra.Command{
 		Use:   "stored",
-		Short: "List, delete and prune the names that stay after their clients are gone",
+		Short: "List, delete and prune persistent data",
 	}, newStoredList(a), newStoredDelete(a), newStoredPrune(a))
 }
 
 func newStoredList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [PREFIX]",
-		Short: "List values, jobs' values, semaphores' limits, closed barriers and other znodes",
-		Long: "List lists the znodes that no session owns, or those whose names begin with PREFIX. Each name comes before\n" +
-			"the names below it. Without a quorum, the list may be outdated, and the exit code is 5.",
+		Short: "List values, job records, semaphore limits, closed barriers and other persistent znodes",
+		Long: "This command lists the persistent znodes: those that no session owns. With PREFIX, it lists only the names\n" +
+			"that begin with PREFIX. Each name comes before the names below it. Without a quorum, the list may be stale,\n" +
+			"and the command exits with 5.",
 		Example: "  lockkeeper stored list invoices/",
 	}
 	return pagedList(a, cmd, func() (*nameList, error) {
@@ -70,11 +71,12 @@ func newStoredDelete(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a job, a semaphore or a stored name that is not in use",
-		Long: "Delete deletes a name of 'lockkeeper stored list'. The names below it stay. It exits with 4 if the name is in\n" +
-			"use, or if it is the end of a job's gap that is not over.\n\n" +
-			"With the name of a job, it deletes the job with its --expect, unless it runs or its gap is not over. With the\n" +
-			"name of an idle semaphore, it deletes the limit. If the list has NAME itself, it deletes only that entry.\n\n" +
-			"Deleting a closed barrier opens it. A running kazoo client fails if its lock's directory is deleted.",
+		Long: "This command deletes a name that 'lockkeeper stored list' shows. The names below it stay. The command exits\n" +
+			"with 4 if the name is in use, or if it stores the end of a job's gap and that gap is not over.\n\n" +
+			"If NAME is a job, the command deletes the whole job, including its --expect, unless the job is running or\n" +
+			"its gap is not over. If NAME is an idle semaphore, it deletes the semaphore's limit. But if NAME itself is\n" +
+			"also an entry of the list, the command deletes only that entry; run it again to delete the job or semaphore.\n\n" +
+			"Deleting a closed barrier opens it. A running kazoo client fails if you delete its lock's directory.",
 		Example: "  lockkeeper stored delete billing/nightly\n  lockkeeper stored delete encoders/limit",
 		Args:    oneArg("give a job, a semaphore or a name of 'lockkeeper stored list'", "encoders/limit"),
 	}
@@ -106,11 +108,11 @@ func newStoredPrune(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune PREFIX --unchanged-for TIME",
 		Short: "Delete old jobs and idle semaphores",
-		Long: "Prune shows the jobs and idle semaphores whose names begin with PREFIX, and that have been unchanged for the\n" +
-			"given time. With --force, it deletes them. The PREFIX / selects all names.\n\n" +
-			"It spares a name that is in use or changes meanwhile, and a job whose gap is not over. A job with --expect\n" +
-			"stays until it has been overdue for the given time. Prune deletes no other values, no barriers, and no limit in\n" +
-			"a directory of a ZooKeeper client. After an error, run it again.",
+		Long: "Prune shows the jobs and idle semaphores whose names begin with PREFIX, and that have not changed for\n" +
+			"--unchanged-for. With --force, it deletes them. The PREFIX / selects all names.\n\n" +
+			"Prune skips a name that is in use or that changes while prune runs, and a job whose gap is not over. A job\n" +
+			"with --expect stays until it has been overdue for --unchanged-for. Prune never deletes other values,\n" +
+			"barriers, or a semaphore's limit in a directory of a ZooKeeper client. If prune fails, run it again.",
 		Example: "  lockkeeper stored prune invoices/ --unchanged-for 30d\n  lockkeeper stored prune invoices/ --unchanged-for 30d --force",
 		Args:    oneArg("give a prefix, or / for all names", "invoices/ --unchanged-for 30d"),
 	}

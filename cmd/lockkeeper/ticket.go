@@ -43,14 +43,16 @@ func (h *ticketHold) print(a *app, asJSON bool, value any) error {
 func newRenew(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "renew --ticket TICKET",
-		Short: "Keep a lock of 'lockkeeper acquire' for another TTL, and print its fencing token",
-		Long: "Renew starts the TTL of a lock from 'lockkeeper acquire' again, and prints the fencing token. If the lock has\n" +
-			"expired or was released, it exits with 3: stop the work, because another client may hold the lock.\n\n" +
-			"It exits with 5 if no member answers. It retries a proxy's 404 or 429 for --timeout, and then exits with 1.",
+		Short: "Renew a lock from 'lockkeeper acquire', and print its fencing token",
+		Long: "Renew restarts the TTL of a lock that you took with 'lockkeeper acquire', and prints the fencing token. If\n" +
+			"the lock has expired or was released, renew exits with 3. Stop the work then, because another client may\n" +
+			"hold the lock.\n\n" +
+			"Renew exits with 5 if no member responds. If a proxy responds with 404 or 429, renew retries for up to\n" +
+			"--timeout, and then exits with 1.",
 		Example: "  token=$(lockkeeper renew --ticket \"$ticket\") && ./deploy.sh \"$token\"",
 		Args:    noArgs,
 	}
-	ticket := cmd.Flags().String("ticket", "", "the `ticket` that 'lockkeeper acquire' has printed (required)")
+	ticket := cmd.Flags().String("ticket", "", "the `ticket` that 'lockkeeper acquire' printed (required)")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, _ []string) error {
 		if strings.TrimSpace(*ticket) == "" {
 			return noTicketError()

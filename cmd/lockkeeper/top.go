@@ -26,11 +26,12 @@ func newTop(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Watch notices, long waits and holds, deadlocks and members",
-		Long: "Top shows what may need your attention: the notices of the members, the clients that have waited\n" +
-			"longest, the locks that have been held longest, deadlocks, and the members. On a terminal it updates them\n" +
-			"until you press q or Ctrl-C. If no member answers, it shows the last data with their age.\n\n" +
-			"With --once or --json, or if the output is not a terminal, it prints them once. Exit code 5: there is no\n" +
-			"leader, or no member answers.",
+		Long: "Top shows the things that may need your attention: the members' notices, the clients that have waited\n" +
+			"longest, the locks that have been held longest, deadlocks, and the members. On a terminal, it refreshes\n" +
+			"these tables until you press q or Ctrl-C. If no member responds, it keeps showing the last data, with its\n" +
+			"age.\n\n" +
+			"With --once or --json, or if the output is not a terminal, top prints the tables once.\n\n" +
+			"Exit code 5: there is no leader, or no member responds.",
 		Example: "  lockkeeper top --endpoints m1.example.com:7070,m2.example.com:7070\n" +
 			"  lockkeeper top --json | jq -r '.longest_waits.locks[].name'",
 		Args: noArgs,
@@ -60,7 +61,7 @@ func newTop(a *app) *cobra.Command {
 		}
 		return err
 	})
-	cmd.Flag("timeout").Usage = "time limit for each update (variable LOCKKEEPER_TIMEOUT)"
+	cmd.Flag("timeout").Usage = "time limit for each update (environment variable LOCKKEEPER_TIMEOUT)"
 	return cmd
 }
 
