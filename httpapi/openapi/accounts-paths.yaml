@@ -18,9 +18,9 @@
       tags: [accounts]
       summary: Log in with a browser
       description: |
-        Sets the cookie __Host-lockkeeper-ID, with the cluster's id, which identifies the account at every
-        member for 12 hours, or until the secret is not valid any more. Browsers store it only over TLS or from localhost. If
-        the listener requires no account, there is no cookie, because none is needed.
+        Sets the cookie __Host-lockkeeper-ID, where ID is the cluster's id. The cookie authenticates the account at
+        every member for 12 hours, or until the secret is no longer valid. Browsers store it only over TLS or from
+        localhost. A listener that requires no account sets no cookie.
       requestBody:
         content:
           application/json:
@@ -64,7 +64,7 @@
       tags: [accounts]
       summary: List the accounts
       description: |
-        The response does not have the secrets' text.
+        The response does not include the secrets themselves.
       responses:
         "200": {$ref: "#/components/responses/Accounts"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -97,8 +97,8 @@
       tags: [accounts]
       summary: Create or replace an account
       description: |
-        Creates an account, or replaces everything but its secrets. With `"new_secret": true`, the same commit replaces
-        the secrets with a new one, which the response has in `secret`.
+        Creates an account, or replaces all its fields except its secrets. With `"new_secret": true`, the request also
+        replaces all secrets with a new one, atomically. The response returns the new secret in `secret`.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
@@ -124,7 +124,7 @@
       tags: [accounts]
       summary: Remove an account
       description: |
-        Members refuse its clients from then on. Its sessions expire after their TTL.
+        Members reject the account's clients from then on. The account's sessions expire after their TTL.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
       responses:
@@ -145,7 +145,7 @@
       operationId: addSecret
       tags: [accounts]
       summary: Create a secret
-      description: The response is the only place where the secret can be read.
+      description: Only this response contains the secret. You cannot read it again later.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
       requestBody:
@@ -156,7 +156,7 @@
               additionalProperties: false
               properties:
                 grace: {$ref: "#/components/schemas/Duration", description: "How long the earlier secrets stay valid. The default is 24h."}
-                expires: {$ref: "#/components/schemas/Duration", description: "How long the new secret is valid. The default is for ever."}
+                expires: {$ref: "#/components/schemas/Duration", description: "How long the new secret is valid. By default, it never expires."}
       responses:
         "200": {$ref: "#/components/responses/CreatedSecret"}
         "400": {$ref: "#/components/responses/BadRequest"}

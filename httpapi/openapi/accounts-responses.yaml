@@ -2,13 +2,13 @@
       description: The client.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-        Set-Cookie: {description: The login., schema: {type: string}}
+        Set-Cookie: {description: The login cookie., schema: {type: string}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Client"}}}
     LoggedOut:
-      description: The browser has no login any more.
+      description: The browser is logged out.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-        Set-Cookie: {description: Removes the login., schema: {type: string}}
+        Set-Cookie: {description: Removes the login cookie., schema: {type: string}}
       content: {application/json: {schema: {type: object, required: [state, revision], properties: {state: {type: string, enum: [logged_out]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     Client:
       description: The client.
@@ -36,7 +36,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/json: {schema: {type: object, required: [account, state, revision], properties: {account: {type: string}, state: {type: string, enum: [removed]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     Unauthenticated:
-      description: The client has not proven its account.
+      description: The client is not authenticated.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [unauthenticated]}}}}}
@@ -46,7 +46,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_account, unknown_route]}}}}}
     AccountChanged:
-      description: The condition in If-Match or If-None-Match does not hold.
+      description: The precondition in If-Match or If-None-Match failed.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [bad_version]}}}}}

@@ -5,7 +5,7 @@
       type: object
       required: [id, created]
       properties:
-        id: {type: string, description: Tells the secrets of an account apart.}
+        id: {type: string, description: Identifies the secret within its account.}
         created: {$ref: "#/components/schemas/Time"}
         expires: {$ref: "#/components/schemas/Time"}
     AccountFields:
@@ -14,9 +14,9 @@
       required: [role]
       properties:
         role: {$ref: "#/components/schemas/Role"}
-        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. `*` stands for all."}
+        names: {type: array, items: {type: string}, description: "Names that the role applies to, including all names below them. `*` means all names."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
-        claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
+        claims: {type: array, items: {type: string}, description: JWT claims. Any one of them identifies the account.}
         required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
         new_secret: {type: boolean, description: "Replace all secrets with a new one, in the same commit."}
         note: {type: string}
@@ -27,28 +27,28 @@
         account: {type: string, description: Name of the account.}
         secrets: {type: array, items: {$ref: "#/components/schemas/Secret"}}
         role: {$ref: "#/components/schemas/Role"}
-        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. `*` stands for all."}
+        names: {type: array, items: {type: string}, description: "Names that the role applies to, including all names below them. `*` means all names."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
-        claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
+        claims: {type: array, items: {type: string}, description: JWT claims. Any one of them identifies the account.}
         required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
-        version: {type: integer, format: int64, description: "Grows with each change. The header ETag has it, too."}
-        warning: {type: string, description: The account may admit more clients than intended.}
-        secret: {type: string, description: Only after new_secret.}
+        version: {type: integer, format: int64, description: "Increases with each change. The ETag header has the same value."}
+        warning: {type: string, description: Present if the account may match more clients than intended.}
+        secret: {type: string, description: The new secret. Present only if the request set new_secret.}
         note: {type: string}
     CreatedSecret:
       type: object
       required: [secret, account, role]
       properties:
-        secret: {type: string, description: The text to send after "Authorization:" and "Bearer".}
+        secret: {type: string, description: The bearer token to send in the Authorization header.}
         account: {type: string, description: Name of the account.}
         secrets: {type: array, items: {$ref: "#/components/schemas/Secret"}}
         role: {$ref: "#/components/schemas/Role"}
-        names: {type: array, items: {type: string}, description: "Names that the role applies to, with all names below them. `*` stands for all."}
+        names: {type: array, items: {type: string}, description: "Names that the role applies to, including all names below them. `*` means all names."}
         certificates: {type: array, items: {type: string}, description: "Subjects and URIs of certificates that identify the account."}
-        claims: {type: array, items: {type: string}, description: Claims of JWTs. Each of them identifies the account.}
+        claims: {type: array, items: {type: string}, description: JWT claims. Any one of them identifies the account.}
         required_claims: {type: array, items: {type: string}, description: Claims that identify the account if a JWT has all of them.}
-        version: {type: integer, format: int64, description: "Grows with each change. The header ETag has it, too."}
-        warning: {type: string, description: The account may admit more clients than intended.}
+        version: {type: integer, format: int64, description: "Increases with each change. The ETag header has the same value."}
+        warning: {type: string, description: Present if the account may match more clients than intended.}
         note: {type: string}
     Client:
       type: object
@@ -63,8 +63,8 @@
               account: {type: string}
               role: {$ref: "#/components/schemas/Role"}
               names: {type: array, items: {type: string}}
-        proof: {type: string, enum: [none, secret, certificate, jwt, socket], description: How the client has proven its accounts.}
-        role: {$ref: "#/components/schemas/Role", description: The highest role for any name.}
+        proof: {type: string, enum: [none, secret, certificate, jwt, socket], description: How the client authenticated.}
+        role: {$ref: "#/components/schemas/Role", description: The client's highest role for any name.}
         open: {type: boolean, description: "The listener requires no account, and serves every client."}
         names: {type: array, items: {type: string}, description: Names that the role of a client without an account applies to.}
-        expires: {$ref: "#/components/schemas/Time", description: End of the new login.}
+        expires: {$ref: "#/components/schemas/Time", description: When the new login expires.}

@@ -77,8 +77,7 @@
       tags: [barriers]
       summary: Wait at a barrier
       description: |
-        The request blocks until the barrier is open or the wait ends. In the second case, the response is 423
-        `barrier_closed`.
+        The request blocks until the barrier is open. If the wait times out first, the response is 423 `barrier_closed`.
       parameters:
         - $ref: "#/components/parameters/QueryWait"
       requestBody:
@@ -130,12 +129,12 @@
       tags: [barriers]
       summary: Enter a double barrier
       description: |
-        Waits for `count` participants; all must give the same `count`. If the `wait` ends first (423 `barrier_closed`)
-        or the connection closes, the participant is removed. With a `request_id` or the participant's `id`, the request
-        is repeatable at any member.
+        Waits for `count` participants; all of them must send the same `count`. If the `wait` times out first (423
+        `barrier_closed`) or the connection closes, the participant is removed. With a `request_id` or the participant's
+        `id`, the request is idempotent, and you can retry it at any member.
 
-        Without `session`, enter opens one and keeps it alive while it waits. Then keep it alive yourself, until leave
-        closes it.
+        Without `session`, the member opens a session, and keeps it alive while the request waits. After the response,
+        send keepalives yourself. The leave request closes the session.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -186,8 +185,9 @@
       tags: [barriers]
       summary: Leave a double barrier
       description: |
-        Needs enter's `session` and `id`, and takes its `token`. It returns 200 when all have left, or 202 when the
-        `wait` ends. The participant with the lowest id is removed after its wait, any other at once.
+        Send the `session` and `id` that enter returned, and optionally its `token`. The response is 200 when all
+        participants have left, or 202 if the `wait` times out first. The participant with the lowest id stays in the
+        barrier until its wait is over, as in Curator. Any other participant is removed immediately.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -229,7 +229,7 @@
       tags: [data]
       summary: Read a znode
       description: |
-        The body is the raw data of the znode `/{name}`. Headers have its metadata.
+        The body is the raw data of the znode `/{name}`. The response headers contain its metadata.
       parameters:
         - $ref: "#/components/parameters/Consistency"
         - $ref: "#/components/parameters/MinRevision"
@@ -275,7 +275,8 @@
       tags: [data]
       summary: Delete data
       description: |
-        The znode stays while there are names below it; its own ACL must then let you write.
+        If there are names below the znode, only its data is deleted, and the znode stays. In that case, the znode's own
+        ACL must allow you to write.
       parameters:
         - $ref: "#/components/parameters/QueryIfToken"
         - $ref: "#/components/parameters/QueryGuardLock"

@@ -37,14 +37,14 @@
       description: The raw data.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-        Lockkeeper-Version: {description: Number of changes since the creation., schema: {type: integer, format: int64, minimum: 0}}
-        Lockkeeper-Czxid: {description: zxid of the creation., schema: {type: integer, format: int64, minimum: 0}}
-        Lockkeeper-Mzxid: {description: zxid of the last change., schema: {type: integer, format: int64, minimum: 0}}
+        Lockkeeper-Version: {description: Number of changes since the znode was created., schema: {type: integer, format: int64, minimum: 0}}
+        Lockkeeper-Czxid: {description: The zxid that created the znode., schema: {type: integer, format: int64, minimum: 0}}
+        Lockkeeper-Mzxid: {description: The zxid of the last change., schema: {type: integer, format: int64, minimum: 0}}
         Lockkeeper-Created: {schema: {type: string, format: date-time}}
         Lockkeeper-Modified: {schema: {type: string, format: date-time}}
       content: {application/octet-stream: {schema: {type: string, format: binary}}}
     BarrierClosed:
-      description: The wait ended before the barrier opened.
+      description: The wait timed out before the barrier opened.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [barrier_closed]}}}}}
@@ -64,7 +64,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_holder, not_a_value]}}}}}
     BadVersion:
-      description: The data has another version.
+      description: The data has a different version.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [bad_version]}}}}}

@@ -1,5 +1,5 @@
     ParticipantCount: {type: integer, minimum: 1, maximum: 2147483647, description: Number of participants that open a double barrier.}
-    ParticipantID: {type: string, maxLength: 128, description: "Makes the request repeatable. Leave requires it."}
+    ParticipantID: {type: string, maxLength: 128, description: "Id of the participant. It makes the request idempotent, and leave requires it."}
     Barrier:
       type: object
       required: [name, state, revision]
@@ -50,7 +50,7 @@
         deadline: {$ref: "#/components/schemas/Deadline"}
         deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
         one_shot: {type: boolean, description: The session was opened for this participant and is closed when it leaves.}
-        repeated: {type: boolean, description: The request had already been done.}
+        repeated: {type: boolean, description: The request is a retry of one that had already succeeded.}
         revision: {$ref: "#/components/schemas/Revision"}
     Written:
       type: object

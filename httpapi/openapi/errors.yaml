@@ -3,7 +3,7 @@ x-errors:
   bad_request:
     status: 400
     exit: 2
-    meaning: "`field` is wrong; `fix` corrects it"
+    meaning: "`field` names the invalid input, and `fix` says how to correct it"
     remedy: "Fix the client"
   cross_origin:
     status: 403
@@ -17,7 +17,7 @@ x-errors:
   unauthenticated:
     status: 401
     exit: 1
-    meaning: "the listener asks for an [account](#accounts); see `fix`"
+    meaning: "the listener requires an [account](#accounts); see `fix`"
     remedy: >-
       Give the client a valid secret. `lockkeeper account rotate NAME` creates one, but the account's other secrets then
       expire after 24 hours
@@ -50,7 +50,7 @@ x-errors:
     status: 404
     exit: 3
     meaning: "no such member"
-    remedy: "Use a name or id from the list. If you repeated `member remove`, the first attempt succeeded"
+    remedy: "Use a name or id from the list. If you retried `member remove`, the first attempt succeeded"
   no_account:
     status: 404
     exit: 3
@@ -70,14 +70,14 @@ x-errors:
     status: 409
     exit: 1
     meaning: >-
-      accounts cannot be created, or fences deleted, yet: a member is down, or
+      the cluster cannot create accounts or delete fences yet, because a member is down or
       [too old](../CHANGELOG.md#until-the-cluster-uses-format-3)
     remedy: "Start and [upgrade](upgrading.md) all members, and wait a minute"
   not_held:
     status: 409
     exit: 3
     meaning: "the session neither holds nor waits for the lock; with `force`: no session does"
-    remedy: "After a release, nothing. Otherwise stop working"
+    remedy: "If the request was a release, do nothing. Otherwise stop working"
   deadlock:
     status: 409
     exit: 7
@@ -86,7 +86,7 @@ x-errors:
   session_moved:
     status: 409
     exit: 1
-    meaning: "the session has another `generation`"
+    meaning: "the session has a different `generation`"
     remedy: "Give each process its own session"
   not_a_lock:
     status: 409
@@ -96,8 +96,8 @@ x-errors:
   not_holder:
     status: 409
     exit: 1
-    meaning: "`token` does not hold the lock; `holder` does, if any"
-    remedy: "Stop working. Do not repeat the [guarded write](fencing.md#guarded-writes) without its token"
+    meaning: "`token` does not hold the lock; `holder` is the current holder, if there is one"
+    remedy: "Stop working. Do not retry the [guarded write](fencing.md#guarded-writes) without its token"
   not_a_value:
     status: 409
     exit: 1
@@ -122,29 +122,30 @@ x-errors:
     status: 409
     exit: 1
     meaning: "a member has this address"
-    remedy: "First `lockkeeper member remove` the old one at that address"
+    remedy: "First remove the old member at that address with `lockkeeper member remove`"
   learner_exists:
     status: 409
     exit: 1
     meaning: "another learner is catching up"
-    remedy: "Wait until it votes. If it never will, `lockkeeper member remove` it"
+    remedy: "Wait until it becomes a voter. If it never will, remove it with `lockkeeper member remove`"
   learner_behind:
     status: 409
     exit: 1
     meaning: "the learner is behind, not running, or cannot read the storage format"
-    remedy: "Start the learner, with the version of the others, and wait. `--force` does not help"
+    remedy: "Start the learner with the same version as the other members, and wait. `--force` does not help"
   not_a_learner:
     status: 409
     exit: 1
-    meaning: "the member already votes"
+    meaning: "the member is already a voter"
     remedy: "Nothing"
   cannot_lead:
     status: 409
     exit: 1
     meaning: "the member is a learner, does not respond, or cannot read the storage format"
     remedy: >-
-      Choose a voter that answers, and [upgrade it](runbook.md#a-members-version-is-too-old) if needed. After `defrag`,
-      no other voter took over from the cluster's leader: wait until they have caught up, and repeat it
+      Choose a voter that responds, and [upgrade it](runbook.md#a-members-version-is-too-old) if needed. From `defrag`,
+      this code means that no other voter took over from the cluster's leader: wait until the voters have caught up, and
+      retry
   defrag_running:
     status: 409
     exit: 1
@@ -163,7 +164,7 @@ x-errors:
   limit_differs:
     status: 409
     exit: 1
-    meaning: "the semaphore has another `limit`"
+    meaning: "the semaphore has a different `limit`"
     remedy: "Use one limit in all programs"
   too_many_permits:
     status: 409
@@ -200,8 +201,8 @@ x-errors:
   bad_version:
     status: 412
     exit: 1
-    meaning: "the value or account has another `version`, does not exist, or exists already"
-    remedy: "Read again"
+    meaning: "the value or account has a different `version`, does not exist, or already exists"
+    remedy: "Read it again, and then retry"
   body_too_large:
     status: 413
     exit: 2
@@ -230,13 +231,13 @@ x-errors:
   in_use:
     status: 423
     exit: 4
-    meaning: "the [stored name](#stored-names) is in use, has just changed, or is the end of a gap that is not over"
+    meaning: "the [stored name](#stored-names) is in use, has just changed, or stores the end of a job's gap that is not over"
     remedy: "Leave the name, or delete it when its clients are done"
   upgrade_required:
     status: 426
     exit: 1
     meaning: "the path needs a [WebSocket](stream.md)"
-    remedy: "Let WebSockets through the [proxy](proxy.md) that drops `Upgrade`"
+    remedy: "A [proxy](proxy.md) drops the `Upgrade` header: configure it to allow WebSockets"
   too_many_waiters:
     status: 429
     exit: 1
@@ -255,43 +256,43 @@ x-errors:
   too_many_requests:
     status: 429
     exit: 1
-    meaning: "[too many in progress](capacity.md#overload) for a second; nothing was done. Keepalives never get it"
+    meaning: "[too many requests were in progress](capacity.md#overload) for a whole second; the request had no effect. Keepalives never get this error"
     remedy: "[Is the disk slow?](runbook.md#the-disk-is-slow)"
   too_many_waits:
     status: 429
     exit: 1
     meaning: "the request would have to wait, but this member's `--max-waiting`, or the account's share of it, is reached"
-    remedy: "Ask another member, or raise the limit"
+    remedy: "Try another member, or raise the limit"
   too_many_streams:
     status: 429
     exit: 1
     meaning: "this member has too many streams"
-    remedy: "Ask another member. Use one stream per process, or raise `--max-streams` or `--max-event-streams`"
+    remedy: "Try another member. Use one stream per process, or raise `--max-streams` or `--max-event-streams`"
   internal:
     status: 500
     exit: 1
-    meaning: "a fault in the member"
+    meaning: "an internal error in the member"
     remedy: "Report it, with the member's ERROR log lines"
   uncertain:
     status: 503
     exit: 6
     meaning: "the outcome is unknown"
-    remedy: "After a command, check the result before you repeat it. Repeat an HTTP request with the same `request_id`"
+    remedy: "With the CLI, check the result before you run the command again. Over HTTP, retry with the same `request_id`"
   unavailable:
     status: 503
     exit: 5
     meaning: >-
       no quorum or leader in time, the member has not reached `min_revision`, or a JWT needs a key that its
-      [issuer](security.md#jwts-and-kubernetes-service-accounts) does not provide; nothing was done
+      [issuer](security.md#jwts-and-kubernetes-service-accounts) does not provide; the request had no effect
     remedy: >-
-      If it lasts, check [the quorum](runbook.md#the-quorum-is-lost) and
+      If the error persists, check [the quorum](runbook.md#the-quorum-is-lost) and
       [the member](runbook.md#lockkeepermemberstalled). Check that `min_revision` is from this cluster. For a JWT, read
       the members' logs
   shutting_down:
     status: 503
     exit: 5
-    meaning: "the member is stopping; nothing was done"
-    remedy: "List every member in `--endpoints`, or give a name with all their addresses"
+    meaning: "the member is stopping; the request had no effect"
+    remedy: "List every member in `--endpoints`, or use a DNS name that resolves to all of them"
   too_many_connections:
     status: 503
     exit: 5
@@ -303,7 +304,7 @@ x-errors:
     meaning: >-
       the [storage](capacity.md#storage-limits) is full, and `detail` names the limit; deletes, releases, closes and
       keepalives still work
-    remedy: "[Make room](runbook.md#the-disk-runs-full)"
+    remedy: "[Free up space](runbook.md#the-disk-runs-full)"
   quota_exceeded:
     status: 507
     exit: 1

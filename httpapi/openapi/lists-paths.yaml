@@ -4,11 +4,11 @@
       tags: [locks]
       summary: List the names of all kinds
       description: |
-        Lists every use of a name, with its kind. One name can have several entries, such as a lock and
-        its fence. The parameter `limit` counts names.
-        The list is sorted by name, and has only names that the client may read.
+        Lists every use of a name, with its kind. One name can have several entries, such as a lock and its fence. The
+        parameter `limit` counts names rather than entries. The list is sorted by name, and contains only names that the
+        client may read.
       parameters:
-        - {name: name, in: query, description: Only this name. Not with `prefix`., schema: {$ref: "#/components/schemas/Name"}}
+        - {name: name, in: query, description: "List only this name. Cannot be combined with `prefix`.", schema: {$ref: "#/components/schemas/Name"}}
         - {name: include, in: query, description: "Also list scheduled jobs, with the kind `job`.", schema: {type: string, enum: [jobs]}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
@@ -31,9 +31,9 @@
       summary: List the scheduled jobs
       description: |
         Lists the jobs that the client may read: first the troubled ones, then the others, each sorted by name. The
-        parameter `owner` selects by the host of the last run. [Jobs](jobs.md) explains the results.
+        parameter `owner` filters by the host of the last run. [Jobs](jobs.md) explains the results.
       parameters:
-        - {name: name, in: query, description: Only this name. Not with `prefix`., schema: {$ref: "#/components/schemas/Name"}}
+        - {name: name, in: query, description: "List only this name. Cannot be combined with `prefix`.", schema: {$ref: "#/components/schemas/Name"}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"
@@ -54,9 +54,8 @@
       tags: [elections]
       summary: List the elections
       description: |
-        Lists the elections whose leader is a Lockkeeper client or Curator's LeaderLatch. Other elections
-        of ZooKeeper clients appear as locks.
-        The list is sorted by name, and has only names that the client may read.
+        Lists the elections whose leader is a Lockkeeper client or Curator's LeaderLatch. Other elections of ZooKeeper
+        clients appear as locks. The list is sorted by name, and contains only names that the client may read.
       parameters:
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
@@ -78,12 +77,12 @@
       tags: [semaphores]
       summary: List the semaphores
       description: |
-        Lists the semaphores that have a limit or permits in use.
-        The list is sorted by name, and has only names that the client may read.
+        Lists the semaphores that have a limit or permits in use. The list is sorted by name, and contains only names
+        that the client may read.
       parameters:
         - name: order
           in: query
-          description: "`waiting`: only semaphores with waiters, the longest wait first. Leaves out those whose holders all have the metadata `lifetime=application`. Cannot be combined with `after`."
+          description: "`waiting`: only semaphores with waiters, the longest wait first. Omits semaphores whose holders all have the metadata `lifetime=application`. Cannot be combined with `after`."
           schema: {type: string, enum: [waiting]}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
@@ -105,9 +104,9 @@
       tags: [barriers]
       summary: List the closed barriers
       description: |
-        Lists the barriers that Lockkeeper clients have closed. The list is sorted by name, and has only names that the
-        client may read. ZooKeeper's recipes do not mark their znodes. A barrier that a ZooKeeper client has closed is
-        in no list; `GET /v1/barriers/{name}` shows it.
+        Lists the barriers that Lockkeeper clients have closed. The list is sorted by name, and contains only names that
+        the client may read. A barrier that a ZooKeeper client has closed is not listed, because ZooKeeper's recipes do
+        not mark their znodes as barriers. `GET /v1/barriers/{name}` still shows it.
       parameters:
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
@@ -129,8 +128,8 @@
       tags: [barriers]
       summary: List the double barriers
       description: |
-        Lists the double barriers that have participants.
-        The list is sorted by name, and has only names that the client may read.
+        Lists the double barriers that have participants. The list is sorted by name, and contains only names that the
+        client may read.
       parameters:
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
@@ -158,8 +157,8 @@
       tags: [data]
       summary: List the stored names
       description: |
-        Lists the [stored names](capacity.md#stored-names): the znodes that no session owns. The list has only the names
-        that your account may read, below znodes whose ACL lets you list them.
+        Lists the [stored names](capacity.md#stored-names): the znodes that no session owns. A name appears only if your
+        account may read it, and the ACLs of the znodes above it allow you to list their children.
       responses:
         "200": {$ref: "#/components/responses/StoredPage"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -176,8 +175,9 @@
       tags: [data]
       summary: Delete a stored name that is not in use
       description: |
-        The names below it stay. If the name is only their directory, the request deletes the job and the idle semaphore
-        of that name. Needs the role `operator`. It returns 423 `in_use` for a name in use.
+        The names below the deleted name stay. If the name is not stored itself, but is only a directory, the request
+        deletes the job and the idle semaphore of that name. If the name is in use, the response is 423 `in_use`. Needs
+        the role `operator`.
       responses:
         "200": {$ref: "#/components/responses/Deleted"}
         "404": {$ref: "#/components/responses/NoValue"}
@@ -214,9 +214,9 @@
       tags: [data]
       summary: Delete old jobs and idle semaphores
       description: |
-        Deletes one page of them, and lists those that it has deleted. It spares names that are in use or
-        change meanwhile, and jobs whose gap is not over. A job with an expectation stays until it has been
-        overdue for unchanged_for. Needs the role `operator`.
+        Deletes one page of old jobs and idle semaphores, and returns the deleted ones. It skips names that are in use
+        or that change during the request, and jobs whose gap is not over. A job with an expectation stays until it has
+        been overdue for unchanged_for. Needs the role `operator`.
       responses:
         "200": {$ref: "#/components/responses/PrunePage"}
         "400": {$ref: "#/components/responses/BadRequest"}

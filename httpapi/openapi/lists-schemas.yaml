@@ -7,7 +7,7 @@
         state: {type: string, enum: [leader, none]}
         leader: {$ref: "#/components/schemas/Candidate"}
         total: {type: integer, format: int64, minimum: 1, description: "Number of all candidates, including the leader."}
-        candidates: {type: array, maxItems: 0, items: {$ref: "#/components/schemas/Candidate"}, description: Empty in a list.}
+        candidates: {type: array, maxItems: 0, items: {$ref: "#/components/schemas/Candidate"}, description: Always empty in a list.}
         match: {$ref: "#/components/schemas/Match"}
     SemaphoreRow:
       type: object
@@ -56,16 +56,16 @@
       required: [name, summary, result, overdue, troubled, forget]
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        summary: {type: string, description: "The last run as one line of text. For people."}
+        summary: {type: string, description: "A human-readable line about the last run."}
         result: {type: string, enum: [succeeded, failed, hung, lost, not_started, running, died, unknown]}
         host: {type: string}
         started: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
-        exit_code: {type: integer, format: int64, description: Absent if it is 0 or the job is no command.}
+        exit_code: {type: integer, format: int64, description: "Exit code of the last run. Absent if it is 0, or if the job is not a command."}
         last_success: {$ref: "#/components/schemas/Time"}
         not_before: {$ref: "#/components/schemas/Time", description: The end of the gap.}
         expect_ms: {type: integer, format: int64, minimum: 1, description: The longest expected time from one success to the next.}
-        failure: {type: string, enum: [failed, hung, died, lost], description: "The result of the failed run that still counts. It need not be the last run."}
+        failure: {type: string, enum: [failed, hung, died, lost], description: "The result of the failed run that makes the job troubled. That is not always the last run."}
         overdue: {type: boolean, description: The job has recorded no success within expect_ms.}
         troubled: {type: boolean, description: The job has a failure or is overdue.}
         forget: {type: boolean, description: The leader deletes the job ten minutes after its gap.}
@@ -90,7 +90,7 @@
       required: [semaphores, revision]
       properties:
         semaphores: {type: array, items: {$ref: "#/components/schemas/SemaphoreRow"}}
-        more: {type: boolean, description: "Only in lists with `order`, which have no next page: the limit has cut the list."}
+        more: {type: boolean, description: "The list was truncated at `limit`. Only in lists with `order`, which have no next page."}
         next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
         revision: {$ref: "#/components/schemas/Revision"}
     BarrierPage:

@@ -5,8 +5,8 @@
       summary: List the notices of all members
       description: |
         A notice reports trouble before it becomes a failure: for example, a client that has stopped sending keepalives.
-        Notices that have ended stay in the list for ten minutes. An account sees those about locks only if it may read
-        all locks that they name, and those about other accounts only if it may read all names.
+        Notices that have ended stay in the list for ten minutes. An account sees a notice about locks only if it may
+        read every lock that the notice names. It sees a notice about another account only if it may read all names.
         [Monitoring](monitoring.md#notices) explains each kind.
       responses:
         "200": {$ref: "#/components/responses/Notices"}

@@ -52,7 +52,7 @@
       tags: [operation]
       summary: Remove a member
       description: |
-        The removal is permanent, and the data directory of the member is no longer usable. If the member is the leader,
+        The removal is permanent, and the member's data directory is no longer usable. If the member is the leader,
         leadership moves first. The request is rejected if too few of the other voters respond to form a quorum. `force`
         skips the [quorum check](members.md#the-quorum-check).
       parameters:
@@ -137,9 +137,10 @@
       tags: [operation]
       summary: Get a snapshot
       description: |
-        Returns the current database of this member, followed by its SHA-256. It contains all data
-        of the cluster, including data protected by ACLs and the secret for the sessions' passwords.
-        Restore it with `lockkeeper snapshot restore`: with etcd's own tools, tokens would repeat.
+        Returns the current database of this member, followed by its SHA-256. It contains all data of the cluster,
+        including data protected by ACLs and the secret for the sessions' passwords. Restore it only with
+        `lockkeeper snapshot restore`. After a restore with etcd's own tools, the cluster would issue the same tokens
+        again.
       parameters:
         - $ref: "#/components/parameters/Consistency"
         - $ref: "#/components/parameters/MinRevision"
@@ -158,9 +159,9 @@
       tags: [operation]
       summary: Defragment this member's database
       description: |
-        Rewrites the database without its unused space. Meanwhile this member applies no changes. A leader first hands
-        leadership to another voter; without one, the whole cluster is blocked. Run it on one member at a time. See
-        [Defragmenting](capacity.md#defragmenting).
+        Rewrites the database without its unused space. This member applies no changes during the rewrite. A leader
+        first transfers leadership to another voter. If there is no other voter, the whole cluster is blocked. Run it on
+        one member at a time. See [Defragmenting](capacity.md#defragmenting).
       responses:
         "200": {$ref: "#/components/responses/Defragmented"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -179,8 +180,8 @@
       tags: [operation]
       summary: Measure this member
       description: |
-        Measures the clock, the latency of the disk, the round trips to the other members, and the
-        use of the limits. It takes a second or two. Only one can run at a time.
+        Measures this member's clock, its disk latency, its round-trip times to the other members, and how close it is
+        to its limits. That takes a second or two. Only one measurement can run at a time.
       responses:
         "200": {$ref: "#/components/responses/Diagnosis"}
         "400": {$ref: "#/components/responses/BadRequest"}

@@ -14,7 +14,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [loses_quorum, member_exists, learner_exists, learner_behind, not_a_learner, cannot_lead]}}}}}
     Snapshot:
-      description: The snapshot. Discard it if the connection breaks before its end.
+      description: The snapshot. Discard it if the connection breaks before the download is complete.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/octet-stream: {schema: {type: string, format: binary}}}

@@ -35,21 +35,21 @@
         member: {type: string}
         member_id: {type: string}
         version: {type: string}
-        time: {$ref: "#/components/schemas/Time", description: Time of this member's clock.}
+        time: {$ref: "#/components/schemas/Time", description: This member's wall-clock time.}
         leader: {type: string}
         heartbeat: {$ref: "#/components/schemas/Duration"}
         election: {$ref: "#/components/schemas/Duration"}
         fsync_median: {$ref: "#/components/schemas/Duration"}
         fsync_worst: {$ref: "#/components/schemas/Duration"}
-        free_disk: {type: integer, format: int64, minimum: -1, description: "In bytes. -1 means unknown."}
+        free_disk: {type: integer, format: int64, minimum: -1, description: "Free disk space in bytes. -1 means unknown."}
         min_free_disk: {type: integer, format: int64, minimum: 0}
-        database_bytes: {type: integer, format: int64, minimum: 0, description: Size of the file.}
+        database_bytes: {type: integer, format: int64, minimum: 0, description: Size of the database file.}
         database_in_use: {type: integer, format: int64, minimum: 0}
         data_bytes: {type: integer, format: int64, description: "Size of the znodes, sessions and fences, without their history."}
         max_database_bytes: {type: integer, format: int64, minimum: 0, description: Limit for data_bytes.}
         unprotected_listeners:
           type: array
-          description: Listeners for clients that other machines can reach, and that serve every client with every right.
+          description: Client listeners that other machines can reach, and that give every client full access.
           items: {type: string, enum: [http, zookeeper]}
         lag: {type: integer, format: int64, minimum: 0, description: Number of known revisions that are not applied yet.}
         peers:
@@ -63,5 +63,5 @@
               learner: {type: boolean}
               answers: {type: boolean}
               round_trip: {$ref: "#/components/schemas/Duration"}
-              link_problem: {type: string, description: "What is wrong with the link to the member's peer listener, which carries raft's messages. Absent if it works."}
+              link_problem: {type: string, description: "The problem with the connection to the member's peer listener, which carries raft's messages. Absent if the connection works."}
         revision: {$ref: "#/components/schemas/Revision"}

@@ -7,21 +7,21 @@ info:
     Named exclusive locks with fencing tokens, semaphores, leader elections and barriers. Sessions
     keep locks alive. Fences reject stale tokens. A stream reports the events of locks.
 
-    A lock's name is its znode path without the leading slash. Slashes in a name need no encoding:
-    {name} in the paths below stands for one or more path segments. If the last segment is an action
-    of the collection, it is not part of the name. To read a name that ends like an action, add a
-    slash: GET /v1/locks/a/acquire/ returns the lock "a/acquire".
+    A lock's name is its znode path without the leading slash. Slashes in a name need no encoding: {name} in the paths
+    below stands for one or more path segments. If the last segment is an action, such as acquire, it is not part of the
+    name. To read a name that ends in such a word, add a trailing slash: GET /v1/locks/a/acquire/ returns the lock
+    "a/acquire".
 
     Durations are strings with a unit, such as "30s". Times are RFC 3339 in UTC. Session ids are
     strings. Tokens and revisions are numbers below 2^53.
 
-    A request with a JSON body can have its scalar fields in the query instead, except those of
-    accounts. A request with both is rejected. The bodies `{}`, `[]` and `null` count as no body,
-    except as data, and in an acquire whose query has neither ttl nor session.
+    You can send the scalar fields of a JSON body as query parameters instead, except on the routes for accounts. A
+    request with both a body and such parameters is rejected. The bodies `{}`, `[]` and `null` count as no body. There
+    are two exceptions: a write of data, and an acquire whose query has neither ttl nor session.
 
-    HEAD works wherever GET does. /healthz and /readyz also answer OPTIONS like GET.
+    HEAD works wherever GET does. /healthz and /readyz also respond to OPTIONS as they do to GET.
 
-    Errors are RFC 9457 problems. The meaning of a code never changes. x-errors explains each code.
+    Errors are RFC 9457 problem details. The meaning of a code never changes. x-errors explains each code.
 
     Later versions can add fields to a response. x-constraints is a second schema that the response also
     matches, such as the codes of an error status. It is separate so that code generators make one type
@@ -37,9 +37,9 @@ paths:
       tags: [sessions]
       summary: Open a session
       description: |
-        With a request_id the request is repeatable: the same id returns the same session as long as that is open. The
-        default `ttl` is `"15s"`. A `ttl` outside `--min-ttl` and `--max-ttl` is changed to that limit, with a
-        `warning`.
+        With a request_id, the request is idempotent: a retry with the same id returns the same session, as long as that
+        session is open. The default `ttl` is `"15s"`. The member clamps `ttl` to the range from `--min-ttl` to
+        `--max-ttl`, and adds a `warning` if it had to change the value.
       parameters:
         - $ref: "#/components/parameters/QueryTTL"
         - $ref: "#/components/parameters/QueryRequestID"
@@ -95,8 +95,9 @@ paths:
       tags: [sessions]
       summary: Close a session
       description: |
-        The session releases everything that it holds and leaves every queue. A close by another account, or with the
-        header below, is [forced](http-api.md#sessions): the holds count as lost.
+        The session releases everything that it holds and leaves every queue. The close is
+        [forced](http-api.md#sessions) if it comes from another account, or has the header below. The session's holds
+        then count as lost.
       parameters:
         - $ref: "#/components/parameters/ForceClose"
       responses:
@@ -119,7 +120,7 @@ paths:
       tags: [sessions]
       summary: List what a session holds and waits for
       description: |
-        Lists the locks, elections and semaphores.
+        Lists the locks, elections and semaphores that the session holds or waits for.
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"
@@ -141,11 +142,11 @@ paths:
       summary: Keep a session alive
       description: |
         The response is sent after the quorum has confirmed the keepalive. The session then stays open for at least its
-        TTL, counted from the time when this request was sent. A lock that was released by force is not reported: only
-        the keepalive of the lock does that.
+        TTL, counted from the time when this request was sent. This route does not report that a lock was released by
+        force: only the lock's own keepalive route does.
 
-        With `ttl`, the session gets a longer TTL. A shorter one has no effect. The response has the granted TTL. The
-        TTL of a ZooKeeper session cannot be raised.
+        With `ttl`, the session gets a longer TTL. A shorter one has no effect. The response contains the granted TTL.
+        The TTL of a ZooKeeper session cannot be raised.
       parameters:
         - $ref: "#/components/parameters/QueryGeneration"
         - $ref: "#/components/parameters/QueryTTL"
@@ -171,12 +172,12 @@ paths:
       description: |
         Lists the locks and elections that are held or in their lock-delay, sorted by name.
 
-        With `order`, it returns those with the longest waits, holds or queues instead, the longest first. The first two
-        orders leave out holds that are meant to be long, which would hide a lock that is stuck. Such a list has no next
-        page. It has `more` if it is cut.
+        With `order`, it returns the locks with the longest waits, holds or queues instead, the longest first. The
+        orders `waiting` and `held` omit holds that are meant to be long, because those would hide a stuck lock. A list
+        with `order` has no next page. If it was truncated, the response has `more`.
       parameters:
         - $ref: "#/components/parameters/LockOrder"
-        - {name: include, in: query, description: "`all`: the orders `waiting` and `held` leave out no elections and holds.", schema: {type: string, enum: [all]}}
+        - {name: include, in: query, description: "With `all`, the orders `waiting` and `held` also include elections, and holds that are meant to be long.", schema: {type: string, enum: [all]}}
         - $ref: "#/components/parameters/Prefix"
         - $ref: "#/components/parameters/Contains"
         - $ref: "#/components/parameters/OwnerPart"
@@ -244,8 +245,8 @@ paths:
       summary: List the deadlocks
       description: |
         Lists cycles of waits between sessions, and between owners within a session, across all protocols. If several
-        cycles are connected, so that all their sessions wait for each other, only one of them is listed. The oldest
-        cycle comes first. [Deadlocks](deadlocks.md) explains the search.
+        cycles are connected, so that all their sessions wait for each other, the list has only one of these cycles. The
+        oldest cycle comes first. [Deadlocks](deadlocks.md) explains the search.
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"
@@ -265,9 +266,10 @@ paths:
       tags: [locks]
       summary: Acquire a lock
       description: |
-        Without a session, the server opens one. The release of this hold closes it, which also ends later holds in that
-        session. With a wait, the request blocks until the lock is held or the wait ends. A client that closes the
-        connection leaves the queue. [The guide](http-api.md#acquire) explains how a wait ends.
+        Without `session`, the member opens a one-shot session. Releasing this hold closes that session, which also ends
+        any holds that the session has acquired since. With `wait`, the request blocks until the lock is granted or the
+        wait times out. A client that closes the connection leaves the queue. [The guide](http-api.md#acquire) explains
+        how a wait ends.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryWait"
@@ -300,8 +302,8 @@ paths:
       tags: [locks]
       summary: Join a lock's queue
       description: |
-        This is the first of two steps. Then wait with the returned ticket at
-        /v1/tickets/{ticket}, and keep the session alive.
+        Joins the queue without waiting, and returns a ticket. Then wait with that ticket at /v1/tickets/{ticket}, and
+        keep the session alive.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryCompat"
@@ -333,10 +335,10 @@ paths:
       tags: [locks]
       summary: Release a lock
       description: |
-        To repeat a release safely, send the request_id of the acquire or, unless the hold is reentrant, its token. With
-        force, the request takes the lock from its holder, who receives the reason. With a token or request_id, it takes
-        only that hold, so that a repeated request leaves the next holder alone. [The guide](http-api.md#release)
-        explains which hold ends.
+        To make a release safe to retry, send the request_id of the acquire. The hold's token works too, unless the hold
+        is reentrant. With `force`, the request takes the lock from its holder, who receives the `reason`. If a forced
+        release has a token or request_id, it takes only that hold, so a retry cannot affect the next holder.
+        [The guide](http-api.md#release) explains which hold ends.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -367,8 +369,8 @@ paths:
       summary: Keep a hold alive
       description: |
         Keeps the session alive and reports whether it still holds the lock or waits for it. The token selects the hold.
-        Without it, the response can describe another hold of the session. That can be the hold of another thread. If
-        the hold has ended, the response is an error.
+        Without a token, the response can describe a different hold of the same session, such as that of another thread.
+        If the hold has ended, the response is an error.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -397,8 +399,8 @@ paths:
       summary: Change a hold from write to read
       description: |
         Turns the `session`'s write lock into a read lock, and keeps the `token`. The response has a new `ticket`.
-        Earlier tickets of the hold then get `no_ticket`, and do not release it. There is no upgrade. The lock stays
-        held during the change.
+        Earlier tickets of the hold then get `no_ticket`, and do not release it. The lock stays held during the change.
+        A read lock cannot be upgraded.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -423,13 +425,13 @@ paths:
       tags: [locks]
       summary: Acquire several locks
       description: |
-        Acquires all locks or none. One commit joins all queues, so such requests cannot deadlock with each other if
-        their sessions hold no other locks. Without a session, the server opens one, and the release of one lock
-        releases all.
+        Acquires all locks or none. The request joins all queues atomically, so such requests cannot deadlock with each
+        other if their sessions hold no other locks. Without `session`, the member opens a one-shot session, and
+        releasing one of the locks releases all of them.
 
         The response's `holds` are sorted by name. Fence each resource with its own lock's `token`. The tokens are
-        equal, unless a repeated request has acquired a lost lock again. If they differ, release by the `request_id`, or
-        release each lock with its own token.
+        equal, unless a retry has acquired a lost lock again. If they differ, release by the `request_id`, or release
+        each lock with its own token.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryWait"
@@ -460,8 +462,9 @@ paths:
       summary: Release several locks
       description: |
         Releases the locks in one commit if possible, otherwise one by one. If the session neither holds nor waits for
-        one of them, the others are released, and the response is an error. An error that asks for a retry takes
-        precedence over that one. So after `hold_lost` or `not_held`, none of the selected holds is left.
+        one of them, the others are released, and the response is an error. If another lock fails with a retryable
+        error, the response has that error instead. So after `hold_lost` or `not_held`, none of the selected holds is
+        left.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -489,9 +492,10 @@ paths:
       tags: [locks]
       summary: Wait with a ticket
       description: |
-        Can be repeated. If the wait ends first, the status is 202 and the place in the queue remains. If the ticket
-        holds the lock, the request also renews its session. The ticket may also come from a `keepalive`: after the
-        wait's answer, the place or hold stays even if its acquire is cancelled or times out.
+        Waits until the ticket holds the lock. If the wait times out first, the status is 202: the ticket keeps its
+        place in the queue, and you can send the request again. If the ticket holds the lock, the request also renews
+        its session. You can also use a ticket that `keepalive` returned while an acquire is still waiting. Once this
+        route has responded for that ticket, its place or hold stays, even if the acquire is cancelled or times out.
       parameters:
         - $ref: "#/components/parameters/QueryWait"
       responses:
@@ -509,9 +513,9 @@ paths:
       tags: [locks]
       summary: Delete a ticket
       description: |
-        Leaves the queue, or releases the lock if the ticket already holds it. It can be repeated. Each `reentrant`
-        acquire has its own ticket, which undoes only that acquire. `keepalive` and `downgrade` return the latest
-        ticket.
+        Leaves the queue, or releases the lock if the ticket already holds it. The request is safe to retry. Each
+        `reentrant` acquire has its own ticket, which undoes only that acquire. `keepalive` and `downgrade` return the
+        latest ticket.
       responses:
         "200": {$ref: "#/components/responses/Released"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -569,9 +573,8 @@ paths:
       tags: [fences]
       summary: Delete a fence
       description: |
-        Deletes the fence, which then accepts any token again. Returns the token that it had, or 0 if
-        there was no such fence. With `token`, it fails if the fence has seen a higher one. Needs the
-        role `operator`.
+        Deletes the fence, which then accepts any token again. Returns the fence's highest token, or 0 if there was no
+        such fence. With `token`, the request fails if the fence has seen a higher one. Needs the role `operator`.
       parameters:
         - $ref: "#/components/parameters/QueryToken"
       responses:
@@ -656,8 +659,8 @@ paths:
       tags: [elections]
       summary: Become the leader
       description: |
-        Works like acquire. Without a session, the server opens one for this term. With a wait, the
-        request blocks until the candidate leads or the wait ends.
+        Works like acquire. Without `session`, the member opens a one-shot session for this term. With `wait`, the
+        request blocks until the candidate is the leader or the wait times out.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryElectionCompat"
@@ -690,8 +693,8 @@ paths:
       tags: [elections]
       summary: Join the candidates
       description: |
-        This is the first of two steps. Then wait with the returned ticket at
-        /v1/tickets/{ticket}, and keep the session alive.
+        Joins the queue without waiting, and returns a ticket. Then wait with that ticket at /v1/tickets/{ticket}, and
+        keep the session alive.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryElectionCompat"
@@ -723,7 +726,8 @@ paths:
       tags: [elections]
       summary: Change the leader's value
       description: |
-        The request succeeds only while the session leads with the token. A `reentrant` lock has no value.
+        The request succeeds only while the session is the leader, and `token` is the token of its current term. A
+        `reentrant` lock has no value.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"
@@ -782,8 +786,8 @@ paths:
       tags: [elections]
       summary: Hand leadership over to a candidate
       description: |
-        The candidate becomes the leader in one step, ahead of all other candidates. The response has the token of the
-        candidate's term. All waiters get new tokens; `resign` and `keepalive` accept their old ones
+        The candidate becomes the leader in one step, ahead of all other candidates. The response contains the token of
+        the candidate's term. All waiters get new tokens. `resign` and `keepalive` still accept their old tokens,
         [as for a semaphore](#semaphores). See [Handing over](elections.md#handing-over).
       parameters:
         - $ref: "#/components/parameters/QuerySession"
@@ -848,10 +852,10 @@ paths:
         list the locks.
 
         An idle event stream sends a comment every 15 s. [Envoy and Google Cloud](http-api.md#behind-a-load-balancer)
-        still end it. The member ends it if you leave an event unread for 15 s.
+        close it despite these comments. The member closes the stream if you leave an event unread for 15 s.
       parameters:
         - $ref: "#/components/parameters/EventPrefix"
-        - {name: interval, in: query, description: "How long the member collects events before it sends them together, at most 5s. By default, it sends each at once.", schema: {$ref: "#/components/schemas/Duration"}}
+        - {name: interval, in: query, description: "How long the member collects events before it sends them together, at most 5s. By default, it sends each event immediately.", schema: {$ref: "#/components/schemas/Duration"}}
         - $ref: "#/components/parameters/LastEventIDQuery"
         - $ref: "#/components/parameters/LastEventID"
       responses:
@@ -871,7 +875,7 @@ paths:
       description: |
         Lists the events of a lock, an election or a semaphore, the newest first. Each member keeps the last 16,384
         events of all names, and has none from before its start. If `complete` is `false`, other members may have older
-        ones.
+        events.
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Consistency"
@@ -919,7 +923,7 @@ paths:
       tags: [operation]
       summary: Check that the process is alive
       description: |
-        This route and `/readyz` answer HEAD and OPTIONS too, for the health checks of [proxies](proxy.md).
+        This route and `/readyz` also respond to HEAD and OPTIONS, for the health checks of [proxies](proxy.md).
       responses:
         "200": {$ref: "#/components/responses/Alive"}
         default: {$ref: "#/components/responses/Problem"}
@@ -929,11 +933,11 @@ paths:
       tags: [operation]
       summary: Check that the member can serve clients
       description: |
-        Returns 200 if the member can serve clients, with `"status": "degraded"` if its disk or database is full
-        (`storage_full`), or it has handed over and [its disk is still slow](runbook.md#the-disk-is-slow) (`slow_disk`).
-        Otherwise it returns 503 with a `reason`: [`stalled`](runbook.md#lockkeepermemberstalled), `no_quorum`,
-        `leader_unreachable`, `not_caught_up` or `shutting_down`. All members that a client uses must return the same
-        `cluster` id.
+        Returns 200 if the member can serve clients. The response has `"status": "degraded"` in two cases: the member's
+        disk or database is full (`storage_full`), or the member has handed over leadership and
+        [its disk is still slow](runbook.md#the-disk-is-slow) (`slow_disk`). A member that cannot serve clients returns
+        503 with a `reason`: [`stalled`](runbook.md#lockkeepermemberstalled), `no_quorum`, `leader_unreachable`,
+        `not_caught_up` or `shutting_down`. All members that a client uses must return the same `cluster` id.
       responses:
         "200": {$ref: "#/components/responses/Ready"}
         "503": {$ref: "#/components/responses/NotReady"}

@@ -32,7 +32,7 @@
         allow: {type: string}
         owner: {type: string, description: The owner given when the barrier was closed.}
         since: {$ref: "#/components/schemas/Time"}
-        count: {type: integer, format: int64, minimum: 1, description: "Number of participants that open the double barrier. For barrier_count, the number that the others gave."}
+        count: {type: integer, format: int64, minimum: 1, description: "Number of participants that open the double barrier. For barrier_count, the number that the other participants sent."}
         participants: {type: integer, format: int64, minimum: 0, description: Number of participants at the double barrier.}
         version: {type: integer, format: int64, minimum: 0, description: The current version of the data.}
         voters: {type: integer, format: int64, minimum: 0, description: Number of voters after the change.}

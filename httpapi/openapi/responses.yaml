@@ -19,37 +19,37 @@
     Consistency:
       name: consistency
       in: query
-      description: "`linearizable` returns every write that was answered before the read. The default is `local`."
+      description: "A `linearizable` read includes every write that was acknowledged before the read began. The default is `local`."
       schema: {type: string, enum: [local, linearizable]}
     MinRevision:
       name: min_revision
       in: query
-      description: "Wait until this member has applied this revision, for example that of an earlier response. If it has not within its --request-timeout, the code is `unavailable`."
+      description: "Wait until this member has applied this revision, for example that of an earlier response. If the member does not reach it within its --request-timeout, the request fails with `unavailable`."
       schema: {$ref: "#/components/schemas/Revision"}
     Limit:
       name: limit
       in: query
-      description: "Maximum number of entries, by default 100. The member lowers it to its --page-limit, by default 1000."
+      description: "Maximum number of entries, by default 100. The member caps it at its --page-limit, by default 1000."
       schema: {type: integer, format: int64, minimum: 1}
     Prefix:
       name: prefix
       in: query
-      description: "The beginning of the names. It can end within a path segment."
+      description: "Only names that begin with this prefix. The prefix can end within a path segment."
       schema: {type: string, maxLength: 1024}
     Contains:
       name: contains
       in: query
-      description: Only names with this part, in any case.
+      description: Only names that contain this text (case-insensitive).
       schema: {type: string, maxLength: 1024}
     OwnerPart:
       name: owner
       in: query
-      description: "Only names with a holder, waiter or participant whose owner, or whose session's address or label `host`, has this part, in any case. For a barrier, the owner that closed it. Not with `order`."
+      description: "Only names with a holder, waiter or participant that matches this text. The member searches the owner, the session's address and the session's label `host` for it (case-insensitive). For a barrier, it searches the owner that closed the barrier. Cannot be combined with `order`."
       schema: {type: string, maxLength: 1024}
     LockOrder:
       name: order
       in: query
-      description: "`waiting`: the locks whose first waiter has waited longest. `held`: those held longest. Both leave out elections, and holds with the metadata `lifetime=application`. `queue`: those with the most waiters. Cannot be combined with `after`."
+      description: "`waiting`: the locks whose first waiter has waited longest. `held`: those held longest. Both omit elections, and holds with the metadata `lifetime=application`. `queue`: those with the most waiters. Cannot be combined with `after`."
       schema: {type: string, enum: [waiting, held, queue]}
     AfterName:
       name: after
@@ -64,7 +64,7 @@
     EventPrefix:
       name: prefix
       in: query
-      description: "The beginning of the names to follow."
+      description: "Follow only names that begin with this prefix."
       schema: {type: string, maxLength: 1024}
     LastEventIDQuery:
       name: last_event_id
@@ -187,12 +187,12 @@
     ForceClose:
       name: Lockkeeper-Force-Close
       in: header
-      description: "Send `true` if the session is another client's. That client's releases then get `hold_lost`."
+      description: "Send `true` if the session belongs to another client. That client's releases then get `hold_lost`."
       schema: {type: boolean}
     IfMatch:
       name: If-Match
       in: header
-      description: "The change succeeds only if the account has this ETag or, with `*`, exists."
+      description: "The change succeeds only if the account has this ETag. With `*`, it succeeds only if the account exists."
       schema: {type: string}
     IfNoneMatch:
       name: If-None-Match
@@ -233,7 +233,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Cannot be combined with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
               mode: {$ref: "#/components/schemas/Mode"}
@@ -242,8 +242,8 @@
                 type: boolean
                 default: false
                 description: >-
-                  `true` lets the same `session` (required) and `owner` take the lock again. Each acquire must set it,
-                  and needs its own release.
+                  `true` lets the same `session` (required) and `owner` take the lock again. Every such acquire must set
+                  `reentrant`, and needs its own release.
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
               wait: {$ref: "#/components/schemas/Wait"}
     Enqueue:
@@ -254,7 +254,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Cannot be combined with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
               mode: {$ref: "#/components/schemas/Mode"}
@@ -263,8 +263,8 @@
                 type: boolean
                 default: false
                 description: >-
-                  `true` lets the same `session` (required) and `owner` take the lock again. Each acquire must set it,
-                  and needs its own release.
+                  `true` lets the same `session` (required) and `owner` take the lock again. Every such acquire must set
+                  `reentrant`, and needs its own release.
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
     Release:
       content:
@@ -310,7 +310,7 @@
             properties:
               # include queue-fields as properties
               names: {$ref: "#/components/schemas/Names"}
-              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Cannot be combined with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/Compat"}
               mode: {$ref: "#/components/schemas/Mode"}
@@ -347,7 +347,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Cannot be combined with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               permits: {type: integer, minimum: 1, maximum: 2147483647, default: 1}
               limit: {$ref: "#/components/schemas/PermitLimit"}
@@ -360,7 +360,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Cannot be combined with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               permits: {type: integer, minimum: 1, maximum: 2147483647, default: 1}
               limit: {$ref: "#/components/schemas/PermitLimit"}
@@ -380,7 +380,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Cannot be combined with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/ElectionCompat"}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
@@ -396,7 +396,7 @@
             additionalProperties: false
             properties:
               # include queue-fields as properties
-              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Not with `session`."}
+              labels: {$ref: "#/components/schemas/Strings", description: "Labels of a new session. Cannot be combined with `session`."}
               metadata: {$ref: "#/components/schemas/Strings"}
               compat: {$ref: "#/components/schemas/ElectionCompat"}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
@@ -431,7 +431,7 @@
       description: "The revision of the response, for min_revision."
       schema: {$ref: "#/components/schemas/Revision"}
     RetryAfter:
-      description: Seconds to wait before repeating the request.
+      description: Seconds to wait before retrying the request.
       required: true
       schema: {type: integer, format: int64, minimum: 1}
 
@@ -621,7 +621,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     BadRequest:
-      description: "The request is invalid. field names the invalid input, and fix says how to correct it."
+      description: "The request is invalid. `field` names the invalid input, and `fix` says how to correct it."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [bad_request]}}}}}
@@ -652,7 +652,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_held, session_moved, not_a_lock, too_many_entries, request_ended, no_limit, limit_differs, too_many_permits, deadlock]}}}}}
     Gone:
-      description: The session or the hold has ended. cause has the reason.
+      description: The session or the hold has ended. `cause` says why.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [session_lost, hold_lost]}}}}}
@@ -677,7 +677,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [upgrade_required]}}}}}
     Held:
-      description: "The lock is held or too few permits are free, and the wait has ended."
+      description: "The lock is held or too few permits are free, and the wait has timed out."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [lock_held, no_permits]}}}}}
@@ -693,7 +693,7 @@
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [internal]}}}}}
     Unavailable:
-      description: "The member cannot serve the request now. With the code uncertain, the request may have been done. With the other codes, it was not."
+      description: "The member cannot serve the request now. With the code uncertain, the request may have taken effect. With the other codes, it has not."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
         Retry-After: {$ref: "#/components/headers/RetryAfter"}

@@ -12,24 +12,26 @@ components:
       minimum: 1
       maximum: 9007199254740991
       description: >-
-        Grows whenever a connection, such as a stream, attaches the session. A request with another `generation` fails
-        with `session_moved`.
+        Increases whenever a connection, such as a stream, attaches to the session. A request with a different
+        `generation` fails with `session_moved`.
     Duration: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", examples: ["30s", "1m30s"]}
     Wait:
       type: string
       pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$|^forever$"
       description: >-
-        How long the request waits. The default `"0"` tries once, and `"forever"` waits for the member's `--max-wait`.
+        How long the request waits. The default `"0"` tries once without waiting. `"forever"` waits for as long as the
+        member's `--max-wait` allows.
     Name: {type: string, minLength: 1, maxLength: 1024, description: "A znode path without the leading slash."}
     RequestID:
       type: string
       maxLength: 128
       description: >-
-        [Makes the request repeatable](retries.md): while its hold, place in the queue or session exists, the same id
-        returns it. Use a random one. Without `session`, clients of one account share these ids, as do all clients
-        without accounts. If two requests with one id give different `owner`s, the second gets `bad_request`. In a
-        release, it is the `request_id` of the acquire.
-    Attempt: {type: integer, minimum: 1, maximum: 2147483647, description: "1 when a request_id is sent for the first time, then 2, 3 and so on. An attempt that arrives after its request has ended fails with request_ended."}
+        An idempotency key, which makes the request [safe to retry](retries.md). A retry with the same id returns the
+        same hold, place in the queue or session, as long as that still exists. Use a random id: without `session`, all
+        clients of one account share one namespace of ids, and so do all clients without an account. If two requests
+        have the same id but different `owner`s, the second gets `bad_request`. In a release, send the `request_id` of
+        the acquire.
+    Attempt: {type: integer, minimum: 1, maximum: 2147483647, description: "The number of this attempt: 1 when you first send a request_id, then 2, 3 and so on for the retries. An attempt that arrives after its request has ended fails with request_ended."}
     Text: {type: string, maxLength: 1024}
     Permits: {type: integer, minimum: 1, maximum: 2147483647, description: "Permits held or requested. Absent for a lock."}
     PermitLimit: {type: integer, minimum: 1, maximum: 2147483647, description: Number of permits of the semaphore.}
@@ -37,10 +39,10 @@ components:
       type: string
       enum: ["", all]
       description: >-
-        `"all"` [creates the aliases for kazoo at once](zookeeper-compatibility.md#kazoo-and-compatall). It is seldom
-        needed.
+        `"all"` [creates the aliases for kazoo immediately](zookeeper-compatibility.md#kazoo-and-compatall). It is
+        seldom needed.
     Mode: {type: string, enum: ["", read, write], description: "`read` shares the lock with other readers. `write` is exclusive, and can be downgraded to read. The default is exclusive, too."}
-    LockDelay: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Lock-delay: how long nobody can get the lock after its holder's session has expired. After a reader, other readers still can. The default is none."}
+    LockDelay: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Lock-delay: how long the lock is not granted after its holder's session has expired. If the holder was a reader, other readers can still get the lock. The default is none."}
     Names: {type: array, items: {$ref: "#/components/schemas/Name"}, minItems: 1, maxItems: 100, uniqueItems: true}
     Count: {type: integer, format: int64, minimum: 1, description: Number of releases that a reentrant hold needs.}
     DeadlockMode:
@@ -48,9 +50,9 @@ components:
       enum: ["", refuse, report]
       description: >-
         Whether the member [refuses or reports](deadlocks.md#refuse-or-report) a wait that would close a cycle. The
-        default is a setting of the member.
-    Expected: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Expected wait, estimated from the lock's recent holds. Absent if there are none, during a lock-delay, and once the holder has exceeded the usual time."}
-    ElectionCompat: {type: string, enum: ["", all, latch], description: "With `all`, the request creates the aliases for kazoo clients at once. `latch` is compatible with Curator's LeaderLatch instead of its LeaderSelector."}
+        default is the member's `--deadlocks` setting.
+    Expected: {type: string, pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$|^0$", description: "Expected wait, estimated from the lock's recent holds. Absent if there are no recent holds, during a lock-delay, and once the holder has exceeded the usual time."}
+    ElectionCompat: {type: string, enum: ["", all, latch], description: "With `all`, the request creates the aliases for kazoo clients immediately. `latch` is compatible with Curator's LeaderLatch instead of its LeaderSelector."}
     Value: {type: string, description: Value that the leader publishes.}
     Priority: {type: integer, minimum: 0, maximum: 1000000, description: A leader with a lower priority is asked to hand over. The default is 0.}
     Warning: {type: string, description: "The requested ttl is outside the limits. A new session gets the nearest allowed one."}
@@ -62,9 +64,10 @@ components:
       format: int64
       minimum: 1
       description: |
-        The milliseconds from the arrival of this request to `deadline`, rounded down. They include the wait. The
-        client may rely on the session until it sent this attempt, plus 0.999 times this value. If the field is
-        missing, or less than a third of the TTL remains, send a keepalive before you start to work.
+        The milliseconds from the arrival of this request to `deadline`, rounded down. They include the time that the
+        request waited. The client may rely on the session for 0.999 times this value, counted from when it sent this
+        attempt. If the field is missing, or less than a third of the TTL remains, send a keepalive before you start to
+        work.
 
     Session:
       type: object
@@ -81,13 +84,14 @@ components:
           type: string
           enum: [rest, stream, zookeeper]
           description: >-
-            Protocol of the client that opened the session. Only `GET` returns it, like `address`, `client` and the
+            Protocol of the client that opened the session. Only `GET` returns this field, `address`, `client` and the
             fields about keepalives.
         address:
           type: string
           description: >-
-            The address of the client's connection, such as `"192.0.2.7:51234"`; behind a proxy, the proxy's. It follows
-            a stream or ZooKeeper client that reconnects. For REST, it is that of the request that opened the session.
+            The address of the client's connection, such as `"192.0.2.7:51234"`. Behind a proxy, this is the proxy's
+            address. It is updated when a stream or ZooKeeper client reconnects. For REST, it is the address of the
+            request that opened the session.
         client:
           type: string
           description: >-
@@ -97,20 +101,21 @@ components:
           format: int64
           minimum: 0
           description: >-
-            Time since the leader received the last keepalive. Opening the session, and each change in it, count as one.
+            Time since the leader received the last keepalive. Opening the session counts as a keepalive, and so does
+            each change that the session makes.
         keepalive_unknown:
           type: string
           description: >-
-            Why `keepalive_age_ms` is absent, for people: there is no leader, it does not answer within a second, or it
-            has received none since it took over.
+            A human-readable reason why `keepalive_age_ms` is absent: there is no leader, the leader did not respond
+            within a second, or the leader has received no keepalive since it took over.
         silent_ms:
           type: integer
           format: int64
           minimum: 0
           description: >-
-            Time since the leader took over, if it has received no keepalive since. The last keepalive is older than
-            that.
-        expires_in_ms: {type: integer, format: int64, minimum: 0, description: "The rest of the TTL. Without a keepalive, the session expires up to 1.5 s later."}
+            Time since the leader took over, if it has received no keepalive for this session since then. The session's
+            last keepalive is older than this value.
+        expires_in_ms: {type: integer, format: int64, minimum: 0, description: "The remaining TTL. Without a keepalive, the session expires at most 1.5 s after this time has run out."}
         opened: {$ref: "#/components/schemas/Time"}
         generation: {$ref: "#/components/schemas/Generation"}
         member: {type: string, pattern: "^[0-9a-f]{16}$", description: Id of the member to which the session is attached.}
@@ -146,7 +151,7 @@ components:
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
         deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
-        position: {type: integer, format: int64, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
+        position: {type: integer, format: int64, minimum: 0, description: "0 for a holder, and n for a waiter behind n others. For a semaphore, n means the n-th waiter."}
         ahead: {type: integer, format: int64, minimum: 1, description: "The same as `position`. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
         ticket: {type: string, description: Identifies this place in the queue.}
@@ -156,15 +161,15 @@ components:
         since: {type: string, format: date-time, description: Time of the grant.}
         mode: {type: string, enum: [read, write]}
         count: {$ref: "#/components/schemas/Count"}
-        one_shot: {type: boolean, description: "An acquire has opened the session. The release of this hold closes it, and ends all its holds."}
-        repeated: {type: boolean, description: The request had already been done. This is its result.}
+        one_shot: {type: boolean, description: "The acquire opened the session. Releasing this hold closes the session, and ends all its holds."}
+        repeated: {type: boolean, description: "The request is a retry, and this is the result of the earlier attempt."}
         revision: {$ref: "#/components/schemas/Revision"}
     Released:
       type: object
       required: [name, state, revision]
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        token: {$ref: "#/components/schemas/Token", description: "Token of the released hold or waiter. For a handover, that of the new term."}
+        token: {$ref: "#/components/schemas/Token", description: "Token of the released hold or waiter. For a hand-over, the token of the new term."}
         state: {type: string, enum: [released, held], description: "`held` if a reentrant hold needs more releases."}
         count: {$ref: "#/components/schemas/Count"}
         repeated: {type: boolean, description: The lock had already been released.}
@@ -173,7 +178,7 @@ components:
       type: object
       required: [holds, revision]
       properties:
-        holds: {type: array, items: {$ref: "#/components/schemas/Hold"}, description: "Sorted by name. Fence each resource with its own lock's token: after a repeated request, the tokens can differ."}
+        holds: {type: array, items: {$ref: "#/components/schemas/Hold"}, description: "Sorted by name. Fence each resource with its own lock's token: after a retry, the tokens can differ."}
         revision: {$ref: "#/components/schemas/Revision"}
     ReleasedAll:
       type: object
@@ -203,8 +208,9 @@ components:
           type: string
           enum: [rest, stream, zookeeper]
           description: >-
-            Protocol that the client uses. A candidate with [only a value](zookeeper-compatibility.md#elections) has
-            none: read its session.
+            Protocol that the client uses. Absent for a candidate whose znode holds
+            [only a value](zookeeper-compatibility.md#elections): read the protocol from the candidate's session
+            instead.
         door: {type: string, enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
@@ -214,8 +220,9 @@ components:
           type: string
           format: date-time
           description: >-
-            The end of the reservation's TTL, in `GET /v1/locks/{name}` and in the lists of locks and names. A renewal
-            or a change of leader moves it. Absent if the leader does not answer within a second.
+            When the reservation's TTL runs out. The time moves later whenever the
+            [TTL restarts](concepts.md#choose-a-ttl), for example after a renewal. Only in `GET /v1/locks/{name}` and in
+            the lists of locks and names. Absent if the leader does not respond within a second.
     SessionHold:
       description: "A lock, an election or permits that a session holds or waits for."
       type: object
@@ -227,7 +234,7 @@ components:
         session: {$ref: "#/components/schemas/SessionID"}
         state: {type: string, enum: [held, waiting]}
         permits: {$ref: "#/components/schemas/Permits"}
-        position: {type: integer, format: int64, minimum: 0, description: "0 for a holder. n for a waiter behind n others, or for the n-th waiter for permits."}
+        position: {type: integer, format: int64, minimum: 0, description: "0 for a holder, and n for a waiter behind n others. For a semaphore, n means the n-th waiter."}
         mode: {type: string, enum: [read, write]}
         ahead: {type: integer, format: int64, minimum: 1, description: "The same as `position`. Only for waiters."}
         owner: {type: string}
@@ -269,7 +276,7 @@ components:
         holders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "All readers, if there are several. At most `limit` entries."}
         contenders: {type: integer, format: int64, minimum: 0}
         waiting: {type: integer, format: int64, minimum: 0}
-        waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In order. With the holders, at most `limit` entries."}
+        waiters: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: "In queue order. Holders and waiters together are at most `limit` entries."}
         job: {$ref: "#/components/schemas/Job"}
         revision: {$ref: "#/components/schemas/Revision"}
     Job:
@@ -277,12 +284,12 @@ components:
       type: object
       required: [summary, result]
       properties:
-        summary: {type: string, description: "All other fields as one line of text. For people."}
+        summary: {type: string, description: "All other fields as one human-readable line."}
         result: {type: string, enum: [succeeded, failed, hung, lost, not_started, running, died, unknown]}
         host: {type: string}
         started: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
-        exit_code: {type: integer, format: int64, description: Absent if it is 0 or the job is no command.}
+        exit_code: {type: integer, format: int64, description: "Exit code of the last run. Absent if it is 0, or if the job is not a command."}
         last_success: {$ref: "#/components/schemas/Time"}
         not_before: {$ref: "#/components/schemas/Time", description: The end of the gap.}
     Locks:
@@ -291,7 +298,7 @@ components:
       properties:
         locks: {type: array, items: {$ref: "#/components/schemas/LockRow"}}
         next: {type: string, description: Value of `after` for the next page. Absent on the last page.}
-        more: {type: boolean, description: "Only in lists with `order`, which have no next page: the limit has cut the list."}
+        more: {type: boolean, description: "The list was truncated at `limit`. Only in lists with `order`, which have no next page."}
         revision: {$ref: "#/components/schemas/Revision"}
     Semaphore:
       type: object
@@ -322,15 +329,15 @@ components:
         state: {type: string, enum: [held, waiting, resting]}
         since: {$ref: "#/components/schemas/Time"}
     Link:
-      description: A session or owner in a chain of waits. The previous one in the chain waits for it.
+      description: A session or owner in a chain of waits. The previous link of the chain waits for this one.
       type: object
       properties:
         session: {$ref: "#/components/schemas/SessionID"}
         owner: {type: string}
         protocol: {type: string, enum: [rest, stream, zookeeper], description: Protocol that the client uses.}
         door: {type: string, enum: [rest, stream, zookeeper], description: The same as `protocol`.}
-        holds: {$ref: "#/components/schemas/Stand", description: "The lock for which the previous one in the chain waits. If the state is waiting, this one does not hold the lock, but is ahead in its queue."}
-        waits: {$ref: "#/components/schemas/Stand", description: The lock for which this one waits.}
+        holds: {$ref: "#/components/schemas/Stand", description: "The lock for which the previous link waits. If the state is `waiting`, this link does not hold the lock, but is ahead in its queue."}
+        waits: {$ref: "#/components/schemas/Stand", description: The lock for which this link waits.}
     Links: {type: array, items: {$ref: "#/components/schemas/Link"}}
     SearchLimit: {type: integer, format: int64, minimum: 1, description: "Present if the search stopped after this number of holders and waiters. There may be more results."}
     Blockers:
@@ -339,7 +346,7 @@ components:
       properties:
         name: {$ref: "#/components/schemas/Name"}
         chain: {$ref: "#/components/schemas/Links"}
-        cycle: {type: boolean, description: The last one in the chain is also an earlier one.}
+        cycle: {type: boolean, description: The chain is a cycle. Its last link also appears earlier in the chain.}
         search_limit: {$ref: "#/components/schemas/SearchLimit"}
         revision: {$ref: "#/components/schemas/Revision"}
     Deadlocks:
@@ -379,8 +386,8 @@ components:
         reason: {$ref: "#/components/schemas/Text"}
         metadata: {$ref: "#/components/schemas/Strings"}
         since: {type: string, format: date-time, description: Time of the grant.}
-        one_shot: {type: boolean, description: "An acquire has opened the session. The release of this hold closes it, and ends all its holds."}
-        repeated: {type: boolean, description: The request had already been done. This is its result.}
+        one_shot: {type: boolean, description: "The acquire opened the session. Releasing this hold closes the session, and ends all its holds."}
+        repeated: {type: boolean, description: "The request is a retry, and this is the result of the earlier attempt."}
         value: {$ref: "#/components/schemas/Value"}
         priority: {$ref: "#/components/schemas/Priority"}
         revision: {$ref: "#/components/schemas/Revision"}
@@ -399,8 +406,9 @@ components:
           type: string
           format: date-time
           description: >-
-            The end of the reservation's TTL, in `GET /v1/locks/{name}` and in the lists of locks and names. A renewal
-            or a change of leader moves it. Absent if the leader does not answer within a second.
+            When the reservation's TTL runs out. The time moves later whenever the
+            [TTL restarts](concepts.md#choose-a-ttl), for example after a renewal. Only in `GET /v1/locks/{name}` and in
+            the lists of locks and names. Absent if the leader does not respond within a second.
         rests_until: {$ref: "#/components/schemas/Time"}
         ahead: {type: integer, format: int64, minimum: 1, description: "Number of holders and waiters ahead. Only for waiters."}
         expected_wait: {$ref: "#/components/schemas/Expected"}
@@ -411,8 +419,9 @@ components:
           type: string
           enum: [rest, stream, zookeeper]
           description: >-
-            Protocol that the client uses. A candidate with [only a value](zookeeper-compatibility.md#elections) has
-            none: read its session.
+            Protocol that the client uses. Absent for a candidate whose znode holds
+            [only a value](zookeeper-compatibility.md#elections): read the protocol from the candidate's session
+            instead.
         door: {type: string, enum: [rest, stream, zookeeper], description: The same as `protocol`.}
         enqueued: {$ref: "#/components/schemas/Time"}
         since: {type: string, format: date-time, description: Time of the grant.}
@@ -434,8 +443,8 @@ components:
         name: {$ref: "#/components/schemas/Name"}
         state: {type: string, enum: [leader, none]}
         leader: {$ref: "#/components/schemas/Candidate"}
-        total: {type: integer, format: int64, minimum: 0, description: Number of the leader and the candidates.}
-        candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "In order. With the leader, at most `limit` entries. During a lock-delay, the former leader is first."}
+        total: {type: integer, format: int64, minimum: 0, description: "Number of candidates, including the leader."}
+        candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "In queue order. The leader and the candidates together are at most `limit` entries. During a lock-delay, the former leader is first."}
         revision: {$ref: "#/components/schemas/Revision"}
     Observation:
       type: object
@@ -512,14 +521,14 @@ components:
         cluster: {type: string, description: "Id of the cluster, the same at all members."}
         lag: {type: integer, format: int64, minimum: 0, description: Number of known revisions that are not applied yet.}
         waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
-        fix: {type: string, description: Advice if the member waits for others.}
+        fix: {type: string, description: "Advice for the operator, if the member is waiting for other members."}
         revision: {$ref: "#/components/schemas/Revision"}
     Awaited:
       type: object
-      description: A member for which a member without data waits before it founds or joins a cluster.
+      description: Another member that this member is waiting for. A member without data waits for others before it bootstraps or joins a cluster.
       required: [address, problem]
       properties:
-        name: {type: string, description: Absent for a member of the cluster to join.}
+        name: {type: string, description: Absent if this member is joining an existing cluster.}
         address: {type: string, description: Address at which the member is contacted.}
         problem: {type: string, description: "Response of the member, or the reason why there is none."}
     Status:
@@ -539,4 +548,4 @@ components:
           items: {$ref: "#/components/schemas/Member"}
         cluster: {type: string, description: "Id of the cluster, the same at all members."}
         waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
-        fix: {type: string, description: Advice if the member waits for others.}
+        fix: {type: string, description: "Advice for the operator, if the member is waiting for other members."}

@@ -24,8 +24,8 @@
       tags: [semaphores]
       summary: Set the number of permits
       description: |
-        A higher limit grants permits to waiters immediately. A lower one takes no permits back, but grants none until
-        enough are released. It [can block the queue](guarantees.md#what-is-not-promised).
+        A higher limit grants permits to waiters immediately. A lower one revokes no permits, but the semaphore grants
+        none until enough are released. A lower limit [can block the queue](guarantees.md#what-is-not-promised).
       parameters:
         - {$ref: "#/components/parameters/QueryPermitLimit"}
       requestBody: {$ref: "#/components/requestBodies/SetLimit"}
@@ -51,9 +51,9 @@
       tags: [semaphores]
       summary: Acquire permits
       description: |
-        Acquires all requested permits or none. Requests are served in order: a small one does not
-        overtake a large one. The first acquire with a limit sets it. Later acquires must have the
-        same limit or none.
+        Acquires all requested permits or none. Requests are served in FIFO order: a small one does not overtake a large
+        one. The first acquire with a `limit` sets the semaphore's limit. Later acquires must have the same limit or
+        none.
       parameters:
         # include queue-fields as parameters
         - {$ref: "#/components/parameters/QueryWait"}
@@ -83,9 +83,8 @@
       tags: [semaphores]
       summary: Join a semaphore's queue
       description: |
-        This is the first of two steps. Then wait with the returned ticket, and keep the session
-        alive. A hold gets a new token when it is granted; a waiter's token only identifies its
-        place in the queue.
+        Joins the queue without waiting, and returns a ticket. Then wait with that ticket, and keep the session alive. A
+        hold gets a new token when it is granted; a waiter's token only identifies its place in the queue.
       parameters:
         # include queue-fields as parameters
         - {$ref: "#/components/parameters/QueryPermits"}
@@ -114,8 +113,8 @@
       tags: [semaphores]
       summary: Release permits
       description: |
-        Releases all permits of one hold: that of the token or request_id, or else the session's
-        oldest. A repeated release succeeds, too, unless it is forced. A forced release needs a token.
+        Releases all permits of one hold. The token or request_id selects the hold; the default is the session's oldest.
+        A retried release also succeeds, unless it is forced. A forced release needs a token.
       parameters:
         - {$ref: "#/components/parameters/QuerySession"}
         - {$ref: "#/components/parameters/QueryGeneration"}
