@@ -46,12 +46,12 @@ func newRelease(a *app) *cobra.Command {
 		Use:   "release {--ticket TICKET | NAME --force}",
 		Short: "Release a lock by ticket or by force",
 		Long: "With --ticket, release frees a lock that you took with 'lockkeeper acquire'. If a proxy responds with 404 or\n" +
-			"429, release retries for up to --timeout. Its exit codes are:\n" +
+			"429, release retries for up to --timeout. The usual exit codes are:\n" +
 			"  0  the lock is released, by this call or by an earlier one\n" +
 			"  1  a proxy still responded with 404 or 429 after --timeout\n" +
 			"  3  the lock has expired or was taken from you; or an earlier call released it, and the member no longer\n" +
 			"     remembers that call, for example after a restart\n" +
-			"  5  no member responded\n" +
+			"  5  no member responded, or there is no quorum\n" +
 			"  6  the outcome is unknown: an attempt got no response, and the retries got none either, or got 401 or 403\n\n" +
 			"With --force, release takes a lock from its holder and gives it to the next waiter. The holder is notified,\n" +
 			"but its process may keep working: make sure that it is dead, or that its writes are fenced.\n" +
