@@ -137,6 +137,23 @@ func TestEachRouteRefusesClientsWithoutTheRight(t *testing.T) {
 	}
 }
 
+func TestRefusalAdvisesNoPromotionToAdmin(t *testing.T) {
+	s, _ := newAccountServer(t)
+	user := s.newAccount("billing", `{"role":"user","names":["orders"]}`)
+	for request, want := range map[string]string{
+		"GET /v1/snapshot": "use the secret or certificate of an account with the role admin",
+		"POST /v1/defrag":  "use the secret or certificate of an account with the role admin",
+		"GET /v1/accounts": "use the secret or certificate of an account with the role admin",
+		"GET /v1/sessions": "lockkeeper account set billing --role operator",
+	} {
+		method, path, _ := strings.Cut(request, " ")
+		_, body := s.send(user, method, path, "")
+		if fix, _ := body["fix"].(string); !strings.HasPrefix(fix, want) {
+			t.Errorf("%s: the fix is %q; want %q", request, fix, want)
+		}
+	}
+}
+
 func TestAccountReplacesAZnodeThatIsNone(t *testing.T) {
 	s, m := newAccountServer(t)
 	create := func() {

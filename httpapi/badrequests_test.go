@@ -87,11 +87,25 @@ func TestErrorsSuggestAPathOrNameALimit(t *testing.T) {
 	a := newFixture().start(t)
 	for _, tc := range []struct{ path, body, fix string }{
 		{"/v1/locks/orders/42/acquir", "", `did you mean "acquire" instead of "acquir"?`},
+		{"/v1/locks/orders/42/renew", "", `did you mean "keepalive" instead of "renew"?`},
+		{"/v1/semaphores/a/extend", "", `did you mean "keepalive" instead of "extend"?`},
+		{"/v1/sessions/3f0a6c1b52e9d705/renew", "", `did you mean "keepalive" instead of "renew"?`},
+		{"/v1/locks/a/unlock", "", `did you mean "release" instead of "unlock"?`},
+		{"/v1/elections/a/release", "", `did you mean "resign" instead of "release"?`},
 		{"/v1/lock/orders/42/acquire", "", `did you mean "locks" instead of "lock"?`},
 		{"/v1/locks/a/acquire", strings.Repeat(" ", a.limits.MaxBodyBytes+1), "raise --max-body-bytes"},
 	} {
 		if fix, _ := decodeJSON(t, do(t, a, http.MethodPost, tc.path, tc.body))["fix"].(string); !strings.Contains(fix, tc.fix) {
 			t.Errorf("%s: the fix is %q; want %q", tc.path, fix, tc.fix)
+		}
+	}
+}
+
+func TestErrorsSuggestNoActionThatTheCollectionLacks(t *testing.T) {
+	a := newFixture().start(t)
+	for _, path := range []string{"/v1/fences/a/renew", "/v1/fences/a/acquire", "/v1/locks/renew", "/renew"} {
+		if fix := decodeJSON(t, do(t, a, http.MethodPost, path, ""))["fix"]; fix != nil {
+			t.Errorf("%s: the fix is %q; want none", path, fix)
 		}
 	}
 }

@@ -75,22 +75,39 @@ func (r *route) splitPattern() (start, action string, ok bool) {
 
 func wrongMethod(*call) error { return errWrongMethod }
 
-// unknownRoute returns the error for a path without a route. It suggests a path if one segment seems to be mistyped.
+// actionSynonyms maps the words of other tools, of the CLI and of other collections to the actions that they may mean.
+var actionSynonyms = map[string]string{
+	"renew": "keepalive", "refresh": "keepalive", "extend": "keepalive", "heartbeat": "keepalive",
+	"lock": "acquire", "acquire": "campaign", "elect": "campaign",
+	"unlock": "release", "release": "resign",
+}
+
+// unknownRoute returns the error for a path without a route. It suggests a path if the action is a synonym of one that
+// the collection has, or if one segment seems to be mistyped.
 func unknownRoute(c *call) error {
+	segments := strings.Split(c.r.URL.Path, "/")
+	action := segments[len(segments)-1]
 	var words []string
 	for _, r := range routes() {
-		words = append(words, strings.Split(r.pattern, "/")...)
+		pattern := strings.Split(r.pattern, "/") // "", "v1", the collection, the name, the action
+		if len(pattern) == 5 && len(segments) >= 5 && pattern[2] == segments[2] && pattern[4] == actionSynonyms[action] {
+			return mistypedRoute(action, pattern[4])
+		}
+		words = append(words, pattern...)
 	}
-	segments := strings.Split(c.r.URL.Path, "/")
 	for _, i := range []int{2, len(segments) - 1} { // the collection, and the action; a name is between them
 		if i >= len(segments) || segments[i] == "" || slices.Contains(words, segments[i]) {
 			continue
 		}
 		if near := suggest.Nearest(segments[i], words); near != "" {
-			return &fixError{kind: errUnknownRoute, text: errUnknownRoute.Error(), fix: fmt.Sprintf("did you mean %q instead of %q?", near, segments[i])}
+			return mistypedRoute(segments[i], near)
 		}
 	}
 	return errUnknownRoute
+}
+
+func mistypedRoute(typed, meant string) error {
+	return &fixError{kind: errUnknownRoute, text: errUnknownRoute.Error(), fix: fmt.Sprintf("did you mean %q instead of %q?", meant, typed)}
 }
 
 // A collection has the routes below one path, such as /v1/locks/. Its outer key is the action after the name, for

@@ -151,7 +151,7 @@ func (c *Config) logger() *slog.Logger {
 	if c.Logger == nil {
 		return slog.New(slog.DiscardHandler)
 	}
-	return c.Logger
+	return slog.New(withoutEmpty{c.Logger.Handler()})
 }
 
 // Validate returns an [*InputError] for the first invalid setting.
