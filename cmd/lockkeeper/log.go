@@ -22,7 +22,7 @@ func defaultLogConfig() logConfig { return logConfig{format: "text", level: "inf
 // bind declares the flags. The values in c are the defaults.
 func (c *logConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.format, "log-format", c.format, "`format` of the log on standard error: text or json")
-	fs.StringVar(&c.level, "log-level", c.level, "lowest `level` to log: debug, info, warn or error")
+	fs.StringVar(&c.level, "log-level", c.level, "minimum `level` to log: debug, info, warn or error")
 }
 
 func (c *logConfig) validate() error {

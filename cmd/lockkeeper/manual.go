@@ -30,15 +30,32 @@ func newManual(a *app) *cobra.Command {
 		Use:   "manual [PAGE[#SECTION]]",
 		Short: "Read the manual, with the runbook for alerts and notices",
 		Long: "Manual lists the pages of this version's manual, or prints a page or a section as Markdown. It needs no\n" +
-			"member, and reads no settings.\n\n" +
+			"running member and no configuration.\n\n" +
 			"PAGE is a name from the list, or a path from a message, an alert or a link. SECTION is a heading or its\n" +
-			"anchor, in any case, and may also follow after a space. It needs no PAGE if the runbook or only one page\n" +
-			"has it. For other words, such as an error code, manual suggests sections, and exits with 3.",
+			"anchor, in upper or lower case, after '#' or a space. You can omit PAGE for a section of the runbook, and\n" +
+			"for most headings that occur on only one page. For any other word, such as a subject or an error code,\n" +
+			"manual suggests pages and sections, and exits with 3.\n\n" +
+			"On a terminal, manual wraps the text and shows it in a pager: the program in the environment variable\n" +
+			"PAGER, or less if PAGER is not set. PAGER may include arguments, and runs without a shell. Set PAGER to an\n" +
+			"empty value to turn paging off. Output to a pipe or a file is neither wrapped nor paged.",
 		Example:           manualExamples,
 		ValidArgsFunction: completeTopic,
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			text, err := manualText(args, sections, terminal.Columns(a.stdout))
+			if err != nil {
+				return err
+			}
+			if terminal.IsTerminal(a.stdout) {
+				paged, err := terminal.Page(cmd.Context(), text, a.environ, a.stdout, a.stderr)
+				if paged {
+					return nil
+				}
+				if err != nil {
+					defer cmd.PrintErrln("lockkeeper: warning:", err) // after the text, where it stays visible
+				}
+			}
 			signal.Ignore(syscall.SIGPIPE) // a reader such as head may stop early, which is no failure
-			if err := printManual(a.stdout, args, sections); !errors.Is(err, syscall.EPIPE) {
+			if _, err := io.WriteString(a.stdout, text); !errors.Is(err, syscall.EPIPE) {
 				return err
 			}
 			return nil
@@ -48,47 +65,74 @@ func newManual(a *app) *cobra.Command {
 	return cmd
 }
 
-func printManual(w io.Writer, args []string, sections bool) error {
+// manualText returns the output of the command for a terminal of the given width. With 0 columns, it wraps nothing.
+func manualText(args []string, sections bool, columns int) (string, error) {
 	m, err := manual.Read(lockkeeper.Manual())
 	switch {
 	case err != nil:
-		return err
+		return "", err
 	case len(args) == 0 && sections:
-		return &exit.UsageError{Err: errors.New("name the page: lockkeeper manual runbook --sections")}
+		return "", &exit.UsageError{Err: errors.New("name the page: lockkeeper manual runbook --sections")}
 	case len(args) == 0:
-		return printPages(w, m)
+		return wrapMarkdown(pageList(m), columns) + manualExamples + "\n", nil
 	}
 	topic := strings.Join(args, " ")
 	if len(args) > 1 && m.Page(args[0]) != nil {
 		topic = args[0] + "#" + strings.Join(args[1:], " ")
 	}
 	page, section, err := m.Find(topic)
-	switch {
-	case err != nil:
-		return exit.With(exit.NotFound, err)
-	case sections:
-		_, err = io.WriteString(w, outline(page))
-	case section != nil:
-		_, err = io.WriteString(w, section.Text)
-	default:
-		_, err = io.WriteString(w, page.Text)
+	if err != nil {
+		return "", exit.With(exit.NotFound, err)
 	}
-	return err
+	text := page.Text
+	switch {
+	case sections:
+		text = outline(page)
+	case section != nil:
+		text = section.Text
+	}
+	if page.Name == "cli-reference" && columns > 0 {
+		text = wrapHelpBlocks(text, columns)
+	}
+	return wrapMarkdown(text, columns), nil
 }
 
-func printPages(w io.Writer, m *manual.Manual) error {
-	table := terminal.NewTable(w)
+// wrapMarkdown wraps all lines but those of code blocks, which users copy. With 0 columns, it returns text.
+func wrapMarkdown(text string, columns int) string {
+	var wrapped strings.Builder
+	for line := range manual.Lines(text) {
+		if columns > 0 && !line.Code {
+			line.Text = terminal.WrapLine(line.Text, columns)
+		}
+		wrapped.WriteString(line.Text)
+	}
+	return wrapped.String()
+}
+
+// wrapHelpBlocks wraps the code blocks of the command reference, which are help texts.
+func wrapHelpBlocks(text string, columns int) string {
+	const start, end = "```text\n", "```\n"
+	parts := strings.Split(text, start)
+	for i := 1; i < len(parts); i++ {
+		if help, rest, ok := strings.Cut(parts[i], end); ok {
+			parts[i] = terminal.WrapHelp(help, columns) + end + rest
+		}
+	}
+	return strings.Join(parts, start)
+}
+
+// pageList returns a table of the pages, and the line that introduces the examples.
+func pageList(m *manual.Manual) string {
+	var text strings.Builder
+	table := terminal.NewTable(&text)
 	fmt.Fprintln(table, "PAGE\tTITLE")
 	for _, p := range m.Pages {
 		if !p.IsDecision() {
 			fmt.Fprintf(table, "%s\t%s\n", p.Name, p.Title)
 		}
 	}
-	if err := table.Flush(); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(w, "\nThe page index describes the others. Examples:\n%s\n", manualExamples)
-	return err
+	_ = table.Flush() // a strings.Builder returns no errors
+	return text.String() + "\nThe page index describes the others. Examples:\n"
 }
 
 // outline returns a line for each section with all its names, indented by its level.

@@ -10,9 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lockkeeper/lockkeeper"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/doctor"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/manual"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/notice"
 )
 
@@ -35,13 +38,20 @@ func namedTopics(t *testing.T, tree string) map[string]string {
 		file    = regexp.MustCompile(`(?:(?:/usr/share/doc/lockkeeper|\bdocs)/[\w/-]+|CHANGELOG)\.md(?:#[\w-]+)?`)
 		heading = regexp.MustCompile(`"([^"\n]+)" in (docs/[\w/-]+\.md)`)
 		name    = regexp.MustCompile(`(?:lockkeeper manual|- alert:) (\w[\w/#.-]*)`)
+		kind    = regexp.MustCompile(`\bKind += "(\w+)"`)
 	)
 	topics := map[string]string{}
 	for _, source := range sourceFiles(t, tree) {
 		if omitted.MatchString(source) || tree != sourceTree && path.Ext(source) == ".md" {
 			continue // the links of a release's README lead to that release's pages
 		}
-		for line := range strings.Lines(readSource(t, tree, source)) {
+		text := readSource(t, tree, source)
+		if path.Dir(source) == "notice" { // the log, doctor and top refer to the runbook by a notice's kind
+			for _, m := range kind.FindAllStringSubmatch(text, -1) {
+				topics["runbook#"+m[1]] = source
+			}
+		}
+		for line := range strings.Lines(text) {
 			if !strings.Contains(line, ".md") && !strings.Contains(line, " manual ") && !strings.Contains(line, "alert:") {
 				continue // much faster than the expressions
 			}
@@ -120,6 +130,72 @@ func TestManualHasEachPage(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestPipedManualIsNeitherWrappedNorPaged(t *testing.T) {
+	cmd := exec.Command("lockkeeper", "manual", "runbook")
+	cmd.Env = append(os.Environ(), "PAGER=echo", "COLUMNS=40")
+	if got, err := cmd.CombinedOutput(); err != nil || string(got) != readManual(t).Page("runbook").Text {
+		t.Errorf("the output differs from the page, or the command has failed: %v", err)
+	}
+}
+
+// checkWrapped checks that wrapped has the words of text, and that only single words and the lines that mayExceed are too wide.
+func checkWrapped(t *testing.T, name, text, wrapped string, columns int, mayExceed func(manual.Line) bool) {
+	t.Helper()
+	if !slices.Equal(strings.Fields(text), strings.Fields(wrapped)) {
+		t.Errorf("%s has other words after wrapping", name)
+	}
+	for line := range manual.Lines(wrapped) {
+		words := strings.Fields(strings.TrimLeft(line.Text, " -*>|.0123456789"))
+		if terminal.TextWidth(strings.TrimSuffix(line.Text, "\n")) > columns && len(words) > 1 && !mayExceed(line) {
+			t.Errorf("%s has a line of more than %d columns: %s", name, columns, line.Text)
+		}
+	}
+}
+
+func TestEachPageFitsATerminal(t *testing.T) {
+	for _, page := range readManual(t).Pages {
+		wrapped := wrapMarkdown(page.Text, 80)
+		checkWrapped(t, page.Name, page.Text, wrapped, 80, func(line manual.Line) bool { return line.Code })
+		for line := range manual.Lines(page.Text) {
+			if line.Code && !strings.Contains(wrapped, line.Text) {
+				t.Errorf("%s loses a line of code: %s", page.Name, line.Text)
+			}
+		}
+	}
+	reference, err := manualText([]string{"cli-reference"}, false, 80)
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkWrapped(t, "the command reference", readManual(t).Page("cli-reference").Text, reference, 80, isExample)
+}
+
+// isExample reports whether a line of a help text is an indented command.
+func isExample(line manual.Line) bool {
+	return regexp.MustCompile(`^(\t|  (\S+ )*\S*lockkeeper )`).MatchString(line.Text)
+}
+
+func TestEachHelpFitsATerminal(t *testing.T) {
+	var check func(cmd *cobra.Command)
+	check = func(cmd *cobra.Command) {
+		var help strings.Builder
+		cmd.SetOut(&help)
+		if err := cmd.Help(); err != nil {
+			t.Fatal(err)
+		}
+		for _, columns := range []int{60, 80} {
+			wrapped := terminal.WrapHelp(help.String(), columns)
+			checkWrapped(t, cmd.CommandPath(), help.String(), wrapped, columns, isExample)
+			if !strings.Contains(wrapped, cmd.Example) {
+				t.Errorf("wrapping changes the examples of %s:\n%s", cmd.CommandPath(), wrapped)
+			}
+		}
+		for _, sub := range cmd.Commands() {
+			check(sub)
+		}
+	}
+	check(newRoot(&app{}))
 }
 
 func TestManualEndsQuietlyAtAClosedPipe(t *testing.T) {

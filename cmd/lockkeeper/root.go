@@ -19,10 +19,10 @@ func newRoot(a *app) *cobra.Command {
 		Use:   "lockkeeper",
 		Short: "A distributed lock service in one binary",
 		Long: "Lockkeeper is a distributed lock service in one binary.\n\n" +
-			"  lockkeeper serve                             # run a member on this machine\n" +
-			"  lockkeeper lock nightly -- ./report.sh       # run a command while holding a lock\n" +
-			"  lockkeeper inspect nightly                   # show who holds the lock, and who waits\n" +
-			"  lockkeeper manual                            # list the pages of the manual",
+			"  lockkeeper serve                        # run a member on this machine\n" +
+			"  lockkeeper lock nightly -- ./report.sh  # run a command under a lock\n" +
+			"  lockkeeper inspect nightly              # show its holder and waiters\n" +
+			"  lockkeeper manual                       # list the pages of the manual",
 		SilenceErrors:    true, // main prints them
 		SilenceUsage:     true,
 		Version:          readBuild().String(),
@@ -32,6 +32,7 @@ func newRoot(a *app) *cobra.Command {
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetHelpTemplate(root.HelpTemplate() + "{{if not .HasParent}}\n" + exit.Help + "\n{{end}}")
+	root.SetHelpFunc(wrappedHelp(root.HelpFunc()))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		// An unknown command with flags: report the command, not its first flag.
 		depth := len(strings.Fields(cmd.CommandPath())) - 1 // number of arguments that name cmd

@@ -20,8 +20,8 @@ func newSnapshot(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "snapshot",
 		Short: "Save, verify and restore snapshots",
-		Long: "A snapshot has all data of a cluster at one revision: locks, sessions, znodes. It is saved from a running\n" +
-			"member and restored into a new cluster.",
+		Long: "A snapshot is a backup of all data of a cluster at one revision: locks, sessions and znodes. You save it\n" +
+			"from a running member. For disaster recovery, you restore it into a new cluster.",
 	}
 	return parentCommand(cmd, newSnapshotSave(a), newSnapshotVerify(a), newSnapshotRestore(a))
 }
@@ -31,16 +31,18 @@ func newSnapshotSave(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Save a snapshot of a running member",
-		Long: "Save downloads the data of a member, including every change that was confirmed before the command\n" +
-			"started. Clients continue to work. FILE appears only when it is complete and matches its checksum.\n" +
-			"Existing files are not overwritten. FILE '-' is standard output; the summary then goes to standard error.\n\n" +
-			"Without --local, the member first compares its data with the others'. The time for that grows with the\n" +
-			"size of the database, and is added to --timeout.\n\n" +
-			"FILE contains data that ACLs protect, and the secret of session passwords. Store it safely.",
+		Long: "Save downloads a member's data to FILE, while the member continues to serve clients. The snapshot includes\n" +
+			"every change that was acknowledged before the command started. FILE appears only when it is complete and\n" +
+			"matches its checksum. Save never overwrites an existing file. If FILE is '-', save writes the snapshot to\n" +
+			"standard output, and the summary to standard error.\n\n" +
+			"Without --local, the member first compares its data with that of the other members. The comparison takes\n" +
+			"longer for a larger database, so save allows time for it in addition to --timeout.\n\n" +
+			"If the cluster uses accounts, save needs the role admin. FILE contains data that ACLs protect, and the\n" +
+			"secret from which session passwords are derived. Store it securely.",
 		Example: "  lockkeeper snapshot save /backup/locks-$(date +%F).snapshot",
 		Args:    oneArg("name the file to write", "locks.snapshot"),
 	}
-	cmd.Flags().BoolVar(&local, "local", false, "accept a member without a quorum, whose data may be outdated")
+	cmd.Flags().BoolVar(&local, "local", false, "accept a member without a quorum, whose data may be stale")
 	longClientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		var saved *restclient.SavedSnapshot
 		var err error
@@ -73,8 +75,8 @@ func newSnapshotVerify(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check a snapshot and show its contents",
-		Long: "Verify checks that the file matches its checksum, that its database is sound, and that the whole tree in\n" +
-			"it can be read. It needs no member.\n\n" + stdinHelp,
+		Long: "Verify checks that FILE matches its checksum, that its database is not corrupt, and that all its znodes are\n" +
+			"readable. It needs no running member.\n\n" + stdinHelp,
 		Args: oneArg("name the file", "locks.snapshot"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			info, err := readSnapshot(cmd, args[0], func(file string) (server.SnapshotInfo, error) {
@@ -90,7 +92,7 @@ func newSnapshotVerify(a *app) *cobra.Command {
 	return cmd
 }
 
-const stdinHelp = "FILE '-' is standard input, which is copied to a temporary file in $TMPDIR."
+const stdinHelp = "If FILE is '-', the command copies standard input to a temporary file in $TMPDIR, and reads that file."
 
 // readSnapshot calls read with a file's name. For "-", that is a temporary copy of standard input, because a database
 // cannot be read from a pipe.

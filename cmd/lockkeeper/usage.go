@@ -33,6 +33,22 @@ var commandSynonyms = map[string]string{
 	"cert new": "cert create", "cert add": "cert create", "cert list": "cert show", "cert verify": "cert show",
 }
 
+// wrappedHelp returns a help function that wraps the output of help on a terminal.
+func wrappedHelp(help func(*cobra.Command, []string)) func(*cobra.Command, []string) {
+	return func(cmd *cobra.Command, args []string) {
+		out := cmd.OutOrStdout()
+		if !terminal.IsTerminal(out) {
+			help(cmd, args)
+			return
+		}
+		var text strings.Builder
+		cmd.SetOut(&text)
+		help(cmd, args)
+		cmd.SetOut(out)
+		fmt.Fprint(out, terminal.WrapHelp(text.String(), terminal.Columns(out)))
+	}
+}
+
 // noArgs rejects arguments. If cmd has subcommands, it suggests the one that the first argument may mean.
 func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {

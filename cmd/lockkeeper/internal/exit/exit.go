@@ -46,11 +46,11 @@ const Overtime = 117
 const Help = `Exit codes:
   0  success
   1  any other error
-  2  wrong flag, argument, environment variable or configuration
+  2  invalid flag, argument, environment variable or configuration
   3  not found, not held, or the session has ended
-  4  held by another, or a barrier is still closed
-  5  no member answered in time, or there is no quorum
-  6  the outcome is unknown: check it before you repeat the command
+  4  held by another client, or a barrier is still closed
+  5  no member responded in time, or there is no quorum
+  6  the outcome is unknown: check it before you retry the command
   7  deadlock
   8  refused: the cluster would lose its quorum
   9  serve: the data directory is unusable`

@@ -10,8 +10,12 @@ import (
 	"strings"
 )
 
-// runbook is the name of the page with a section for each alert and notice.
-const runbook = "runbook"
+// The names of the pages with a special role.
+const (
+	runbook   = "runbook"   // has a section for each alert and notice
+	index     = "index"     // has tables that describe the other pages
+	changelog = "changelog" // has headings such as "REST", which are about old versions
+)
 
 // A Manual is a set of pages.
 type Manual struct {
@@ -46,7 +50,7 @@ func pageName(file string) string {
 	if i := strings.LastIndex(name+"/", "/docs/"); i >= 0 {
 		name = name[i+len("/docs"):]
 		if name == "" || name == "/readme" {
-			return "index"
+			return index
 		}
 	}
 	return strings.TrimSuffix(strings.TrimPrefix(name, "/"), "/readme")
@@ -82,7 +86,7 @@ func decisionNumber(name string) int {
 }
 
 // Find returns the page that a topic names, and its section, which is nil for a whole page. A topic is "PAGE",
-// "PAGE#SECTION", or only a section if the runbook or a single page has it. The error suggests other topics.
+// "PAGE#SECTION", or only a section: see [Manual.pageOf]. The error suggests other topics.
 func (m *Manual) Find(topic string) (*Page, *Section, error) {
 	name, section, hasSection := strings.Cut(withoutPunctuation(topic), "#")
 	page := m.Page(name)
@@ -99,11 +103,29 @@ func (m *Manual) Find(topic string) (*Page, *Section, error) {
 	case !hasSection:
 		section = name
 	}
-	pages := m.pagesWith(section)
-	if len(pages) == 1 || len(pages) > 1 && pages[0].Name == runbook {
-		return pages[0], pages[0].Section(section), nil
+	if page := m.pageOf(section); page != nil {
+		return page, page.Section(section), nil
 	}
 	return nil, nil, m.noTopic(section)
+}
+
+// pageOf returns the page that a section's name alone refers to, or nil. It is the runbook, or else the only page with
+// that section. That page does not count if only other pages are about the name: "upgrade" does not mean kubernetes#upgrade.
+func (m *Manual) pageOf(section string) *Page {
+	pages := m.pagesWith(section)
+	if len(pages) > 0 && pages[0].Name == runbook {
+		return pages[0]
+	}
+	if !strings.ContainsAny(section, "0123456789") { // only a version identifies a section of the changelog
+		pages = slices.DeleteFunc(pages, func(p *Page) bool { return p.Name == changelog })
+	}
+	if len(pages) != 1 {
+		return nil
+	}
+	if about := m.pagesAbout(section); len(about) > 0 && !slices.Contains(about, pages[0].Name) {
+		return nil
+	}
+	return pages[0]
 }
 
 // withoutPunctuation removes the characters that users copy with a path: the rest of a sentence or of a link.
@@ -120,11 +142,14 @@ func (m *Manual) pagesWith(section string) []*Page {
 	return slices.DeleteFunc(m.searchOrder(), func(p *Page) bool { return p.Section(section) == nil })
 }
 
-// searchOrder returns the runbook, then the other pages for users, and then those for maintainers.
+// searchOrder returns the runbook, the other pages for users, those for maintainers, and the changelog.
 func (m *Manual) searchOrder() []*Page {
 	rank := func(p *Page) int {
-		if p.Name == runbook {
+		switch p.Name {
+		case runbook:
 			return -1
+		case changelog:
+			return len(m.Pages)
 		}
 		return strings.Count(p.Name, "/")
 	}

@@ -106,6 +106,47 @@ func TestErrorsSuggestTopics(t *testing.T) {
 	}
 }
 
+func TestSubjectsLeadToTheirPages(t *testing.T) {
+	files := fstest.MapFS{}
+	for file, text := range map[string]string{
+		"docs/README.md": "# Manual\nStart with [TLS](kubernetes.md).\n| upgrade a pod | [Upgrade](kubernetes.md#upgrade) |\n" +
+			"| [Changelog](../CHANGELOG.md) | upgrade notes |\n| [Clients](clients.md) | rules for Go |\n" +
+			"| [Go](sdk.md), [Python](python.md) | calls |\n| [HTTP API](http-api.md) | locks over REST |\n| [Retries](retries.md) | safety |\n" +
+			"| [Upgrading](upgrading.md) | the procedure |\n| [Security](security.md) | TLS, restores and accounts |\n",
+		"CHANGELOG.md":       "# Changelog\n## REST\nOld.\n## Accounts\nOld.\n## Helm\nOld.\n",
+		"docs/clients.md":    "# Clients",
+		"docs/sdk.md":        "# The SDK",
+		"docs/python.md":     "# Python",
+		"docs/http-api.md":   "# The HTTP API",
+		"docs/retries.md":    "# Retrying over REST",
+		"docs/upgrading.md":  "# Upgrading",
+		"docs/security.md":   "# Security\n## Accounts\nCreate one.\n",
+		"docs/kubernetes.md": "# Kubernetes\n## Upgrade\nSo.\n## TLS\nSo.\n## Install with Helm\nSo.\n",
+	} {
+		files[file] = &fstest.MapFile{Data: []byte(text)}
+	}
+	m, err := Read(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for word, want := range map[string]string{
+		"REST":    "http-api retries changelog#rest",
+		"upgrade": "upgrading kubernetes#upgrade changelog",
+		"go":      "sdk clients",
+		"tls":     "security kubernetes#tls",
+		"retry":   "retries",
+		"helm":    "kubernetes#install-with-helm changelog#helm",
+	} {
+		want = "try: " + want
+		if _, _, err := m.Find(word); err == nil || !strings.HasSuffix(strings.ReplaceAll(err.Error(), "\n  lockkeeper manual", ""), want) {
+			t.Errorf("Find(%q): %v; want %s", word, err, want)
+		}
+	}
+	if page, section, err := m.Find("accounts"); err != nil || page.Name != "security" || section == nil {
+		t.Errorf(`Find("accounts") = %v, %v, %v; want the section of the page about accounts`, page, section, err)
+	}
+}
+
 func TestComplete(t *testing.T) {
 	m := sample(t)
 	for typed, want := range map[string][]string{

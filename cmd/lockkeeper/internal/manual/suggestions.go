@@ -36,17 +36,37 @@ func (m *Manual) noSection(page *Page, section string) error {
 	return notFound(fmt.Sprintf("the page %s has no section %q", page.Name, section), topics, hint)
 }
 
-// noTopic returns the error for a word that names no page, and no section or several.
+// noTopic returns the error for a word that names neither a page nor one section. It lists the pages about the word first.
 func (m *Manual) noTopic(word string) error {
-	if topics := m.equalSections(word); len(topics) > 0 {
-		return notFound(fmt.Sprintf("several pages have a section %q", word), topics, listHint)
+	topics := m.pagesAbout(word)
+	sections := m.equalSections(word)
+	problem := fmt.Sprintf("the manual has no page %q", word)
+	switch {
+	case len(sections) == 0:
+		problem = fmt.Sprintf("the manual has no page or section %q", word)
+	case len(sections) > 1 && len(topics) == 0:
+		problem = fmt.Sprintf("several pages have a section %q", word)
 	}
-	pages := m.searchOrder()
-	topics := append(m.similarPages(pageName(word)), similarSections(pages, word)...)
-	if len(topics) == 0 {
-		topics = mentions(pages, word)
+	if !slices.ContainsFunc(sections, func(topic string) bool { return !inChangelog(topic) }) {
+		pages := m.searchOrder()
+		sections = append(m.similarPages(pageName(word)), similarSections(pages, word)...)
+		if len(topics)+len(sections) == 0 {
+			sections = mentions(pages, word)
+		}
 	}
-	return notFound(fmt.Sprintf("the manual has no page or section %q", word), topics, listHint)
+	for _, topic := range sections {
+		if !slices.Contains(topics, topic) {
+			topics = append(topics, topic)
+		}
+	}
+	last := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return !inChangelog(topic) })
+	topics = slices.DeleteFunc(topics, inChangelog)
+	return notFound(problem, append(topics, last...), listHint)
+}
+
+func inChangelog(topic string) bool {
+	page, _, _ := strings.Cut(topic, "#")
+	return page == changelog
 }
 
 // notFound returns an error with a command for each topic, or with hint if there is none.

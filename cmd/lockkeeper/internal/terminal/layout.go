@@ -110,8 +110,13 @@ func wrap(text string, width int) []string {
 	if TextWidth(text) <= width {
 		return []string{text}
 	}
+	return fill(strings.Fields(text), width)
+}
+
+// fill joins words to lines of at most width columns. A longer word is a line of its own.
+func fill(words []string, width int) []string {
 	var lines []string
-	for word := range strings.FieldsSeq(text) {
+	for _, word := range words {
 		if last := len(lines) - 1; last >= 0 && TextWidth(lines[last])+1+TextWidth(word) <= width {
 			lines[last] += " " + word
 		} else {

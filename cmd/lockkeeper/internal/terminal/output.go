@@ -40,6 +40,19 @@ func IsTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
+// Columns returns the width of the terminal w: 80 if it does not know its size, and 0 if w is no terminal.
+func Columns(w io.Writer) int {
+	f, ok := w.(*os.File)
+	if !ok || !IsTerminal(f) {
+		return 0
+	}
+	columns, _, err := term.GetSize(int(f.Fd()))
+	if err != nil || columns <= 0 {
+		return 80
+	}
+	return columns
+}
+
 // Printable returns a client's text for a table or a message: at most 80 characters, and "-" for an empty text.
 // See [Escaped].
 func Printable(text string) string {
