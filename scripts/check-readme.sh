@@ -5,7 +5,7 @@
 # The blocks run in order and must succeed. A block's fence says how it runs:
 #
 #   sh                   to its end
-#   sh background        until the text says "press Ctrl-C", or to the end; the script waits until its members are ready
+#   sh background        until the text says "press Ctrl-C", or to the end; the script waits until its members or sidecars are ready
 #   sh holder            in the background, until a later block kills it; the script waits until it prints
 #   sh waiter            in the background; it must wait until the next block has run, and then print a higher token
 #   go, python, ts, java as a program that prints its token; scripts/readme has the code around the fragments
@@ -72,7 +72,7 @@ await() {
 }
 
 members=0
-members_are_ready() { [ "$(grep -c '^lockkeeper ready' "$work"/members.log)" -ge $members ]; }
+members_are_ready() { [ "$(grep -cE '^lockkeeper (sidecar )?ready' "$work"/members.log)" -ge $members ]; }
 waiter_waits() { bin/lockkeeper inspect report --json | jq -e '.waiters | length == 1' >/dev/null; }
 token_of() { grep -soP 'token \K[0-9]+' "$work/$1.log"; }
 
@@ -108,7 +108,7 @@ run_block() { # run_block FENCE TEXT
 		*'&'*) eval "$2" >>"$work"/members.log 2>&1 ;;
 		*) eval "$2" >>"$work"/members.log 2>&1 & ;;
 		esac
-		members=$((members + $(grep -c -e 'lockkeeper serve' -e '^make run' <<<"$2")))
+		members=$((members + $(grep -c -e 'lockkeeper serve' -e 'lockkeeper sidecar' -e '^make run' <<<"$2")))
 		await 'the members' members_are_ready
 		;;
 	'sh holder')

@@ -28,7 +28,7 @@ func examples() []example {
 		{"README.md", "first job", "report", waits, []edit{command, {`&\n`, "& wait $$!\n"}}},
 		{"README.md", "second job", "report", waits, []edit{command}},
 		{"README.md", "/acquire", "orders/42", givesUp, []edit{echo}},
-		{"README.md", "/release", "orders/42", givesUp, []edit{echo, {":7070", ":7071"}, {"ttl=1m&", ""}}}, // as described for the sidecar
+		{"README.md", "max_hold", "orders/42", givesUp, []edit{echo, {`max_hold=\w+`, "max_hold=10m"}, {`--max-time \d+`, "--max-time 600"}}},
 		{"README.md", "client.Do", "orders/42", waits, []edit{{`fmt.Println.*\s+return nil`, "return ship()"}}},
 		{"README.md", "client.lock", "orders/42", waits, []edit{{`print\(`, "ship("}}},
 		{"README.md", ".request(", "orders/42", waits, []edit{{`console.log`, "await ship"}}},
