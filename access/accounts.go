@@ -273,12 +273,15 @@ func (e *DeniedError) Fix() string {
 		return "use the socket admin.sock in the member's data directory, or, if this listener asks for accounts, one with this role"
 	case e.Account == "":
 		return "use an account with this role"
+	case e.Needs == znode.Admin: // the account is usually an application's, which must not get every right for all names
+		return "use the secret or certificate of an account with the role admin (--secret-file), " +
+			"or the socket admin.sock in the member's data directory"
 	}
 	command := "lockkeeper account set " + e.Account
 	if e.role < e.Needs {
 		command += " --role " + e.Needs.String()
 	}
-	if len(e.names) > 0 && e.Needs != znode.Admin { // an admin has the role for all names
+	if len(e.names) > 0 {
 		command += " --names " + quoteList(e.names)
 	}
 	return command

@@ -45,6 +45,8 @@ func TestCertificateIsValidAsLongAsItsAccountsListIt(t *testing.T) {
 }
 
 func TestFixKeepsRoleAndNames(t *testing.T) {
+	const useAnAdmin = "use the secret or certificate of an account with the role admin (--secret-file), " +
+		"or the socket admin.sock in the member's data directory"
 	tree := newTree(t,
 		"ops", `{"role":"operator","names":["orders","it's, so"]}`,
 		"worker", `{"role":"user","names":["orders"]}`,
@@ -61,9 +63,9 @@ func TestFixKeepsRoleAndNames(t *testing.T) {
 		{[]string{"worker"}, znode.Operator, "orders/42", "lockkeeper account set worker --role operator"},
 		{[]string{"worker"}, znode.Operator, "stock", "lockkeeper account set worker --role operator --names 'orders,stock'"},
 		{[]string{"worker"}, znode.Viewer, access.AllNames, "lockkeeper account set worker --names '*'"},
-		{[]string{"worker"}, znode.Admin, access.AllNames, "lockkeeper account set worker --role admin"},
+		{[]string{"worker"}, znode.Admin, access.AllNames, useAnAdmin},
 		{[]string{"worker"}, znode.Operator, "", "lockkeeper account set worker --role operator"},
-		{[]string{"worker", "ops"}, znode.Admin, "", "lockkeeper account set ops --role admin"},
+		{[]string{"worker", "ops"}, znode.Admin, "", useAnAdmin},
 	} {
 		client := &access.Client{Accounts: tc.accounts}
 		for _, name := range tc.accounts {

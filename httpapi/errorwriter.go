@@ -14,7 +14,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // problemURN is the prefix of a problem's type. The code follows it.
@@ -82,15 +81,6 @@ func (c *call) writeError(err error) {
 	c.send(p.status, problemType, revision)
 }
 
-// deniedFix returns the advice for a client that lacks a role. It never advises making an account an admin: the account
-// is usually an application's, which would then have every right for all names.
-func deniedFix(e *access.DeniedError) string {
-	if e.Account != "" && e.Needs == znode.Admin {
-		return "use the secret or certificate of an account with the role admin (--secret-file), or the socket admin.sock in the member's data directory"
-	}
-	return e.Fix()
-}
-
 // errorFields writes the additional data of typed errors. It returns the revision of an error that has one,
 // else 0.
 func (o *jsonWriter) errorFields(err error) (revision int64) {
@@ -107,7 +97,7 @@ func (o *jsonWriter) errorFields(err error) (revision int64) {
 	if e, ok := errors.AsType[*access.DeniedError](err); ok {
 		o.optStr("account", e.Account)
 		o.str("needs", e.Needs.String())
-		o.str("fix", redact.Text(deniedFix(e)))
+		o.str("fix", redact.Text(e.Fix()))
 	}
 	if e, ok := errors.AsType[*access.AuthError](err); ok {
 		o.str("fix", redact.Text(e.Fix))
