@@ -22,6 +22,7 @@ import (
 func TestMain(m *testing.M) { clustertest.Main(m) }
 
 // machine runs cron with its own host name and clock, and the files in the directory $1 as /etc/cron.d.
+// The binary $4 is installed in /usr/local/bin, which is not in cron's default PATH.
 const machine = `
 	set -e
 	hostname "$2"
@@ -31,6 +32,8 @@ const machine = `
 	mkdir /var/spool/cron/crontabs
 	mount --bind "$1" /etc/cron.d
 	mount --bind /dev/null /etc/crontab
+	mount -t tmpfs tmpfs /usr/local/bin
+	ln -s "$4" /usr/local/bin/lockkeeper
 	exec faketime -f "@$3" cron -f`
 
 func requireCron(t *testing.T) {
@@ -50,12 +53,13 @@ func installCrontab(t *testing.T, crontab string) (start func(name, clock string
 	}
 	return func(name, clock string) *exampletest.Process {
 		return exampletest.Start(t, name, exampletest.Command("unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc",
-			"sh", "-c", machine, "sh", dir, name, clock))
+			"sh", "-c", machine, "sh", dir, name, clock, clustertest.Binary(t)))
 	}
 }
 
 // TestCron starts cron on three machines, whose clocks differ by up to four seconds. The job runs on one of them,
 // although it takes only milliseconds. That machine dies, and on the next day, the job runs on another.
+// The example's command stays as it is, so cron must find lockkeeper through the example's PATH.
 func TestCron(t *testing.T) {
 	requireCron(t)
 	cluster := clustertest.Start(t, 1, clustertest.Options{})
@@ -65,7 +69,7 @@ func TestCron(t *testing.T) {
 		t.Fatal(err)
 	}
 	crontab := strings.NewReplacer(
-		"127.0.0.1:7070", cluster.Members[0].HTTP, " lockkeeper once", " "+clustertest.Binary(t)+" once", "/var/log/report.log", log,
+		"127.0.0.1:7070", cluster.Members[0].HTTP, "/var/log/report.log", log,
 	).Replace(strings.TrimSpace(string(text)))
 	crontab += fmt.Sprintf("; echo \"$(hostname) exits with $?\" >> %s\n", log)
 	start := installCrontab(t, crontab)
@@ -183,7 +187,7 @@ func TestNotices(t *testing.T) {
 	}
 	text = append(text, "* * * * * root lockkeeper once backup --gap 12h --timeout 30s -- false\n"...)
 	start := installCrontab(t, strings.NewReplacer(
-		"127.0.0.1:7070", cluster.Members[0].HTTP, " lockkeeper once", " "+clustertest.Binary(t)+" once", "/var/log/report.log", os.DevNull,
+		"127.0.0.1:7070", cluster.Members[0].HTTP, "/var/log/report.log", os.DevNull,
 		"0 3 * * *", "* * * * *", "--gap 2h --expect 28h", "--gap 1s --expect 5s", // the member's clock does not jump to the next day
 	).Replace(string(text)))
 	machines := []*exampletest.Process{start("alpha", "2026-03-04 02:59:57"), start("beta", "2026-03-04 02:59:57")}
@@ -212,7 +216,7 @@ func TestSystemdUnits(t *testing.T) {
 	skiptest.RequirePrograms(t, "systemd-analyze")
 	cluster := clustertest.Start(t, 1, clustertest.Options{})
 	dir := t.TempDir()
-	paths := strings.NewReplacer("/usr/bin/lockkeeper", clustertest.Binary(t), "/usr/local/bin/report.sh", "false")
+	paths := strings.NewReplacer("ExecStart=lockkeeper", "ExecStart="+clustertest.Binary(t), "/usr/local/bin/report.sh", "false")
 	var units string
 	for _, name := range []string{"report.service", "report.timer"} {
 		text, err := os.ReadFile(name)
