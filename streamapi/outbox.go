@@ -129,19 +129,26 @@ func (o *outbox) next() (message []byte) {
 // writeLoop sends the stream's messages and runs checkTimeouts. It returns when it has closed the connection,
 // or after readLoop, all workers and all subscriptions have returned.
 func (s *stream) writeLoop() {
-	tick := time.Tick(tickInterval)
+	tick := time.NewTimer(untilNextTick(time.Now()))
 	for {
 		select {
 		case <-s.wake:
 			if !s.flush() {
 				return
 			}
-		case <-tick:
+		case <-tick.C:
+			tick.Reset(untilNextTick(time.Now()))
 			s.checkTimeouts()
 		case <-s.workDone:
 			return
 		}
 	}
+}
+
+// untilNextTick returns at most tickInterval, so that the next tick falls on a multiple of tickAlignment. Otherwise each idle
+// stream would wake the process at its own time, which costs more than its keepalives.
+func untilNextTick(now time.Time) time.Duration {
+	return tickInterval - now.Sub(now.Truncate(tickAlignment))
 }
 
 // flush sends all queued messages, and then closes the connection if that was requested. It reports whether

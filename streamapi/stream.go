@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	tickInterval          = time.Second     // between two runs of checkTimeouts
-	closeHandshakeTimeout = 2 * time.Second // for the client to confirm a close
+	tickInterval          = time.Second       // between two runs of checkTimeouts
+	tickAlignment         = tickInterval / 10 // see untilNextTick; with one group, thousands of streams would delay requests
+	closeHandshakeTimeout = 2 * time.Second   // for the client to confirm a close
 )
 
 // A stream is one client's connection.
