@@ -66,7 +66,7 @@ func newSnapshotSave(a *app) *cobra.Command {
 		return err
 	})
 	setDefaultTimeout(cmd, 15*time.Second)
-	cmd.Flag("timeout").Usage = "give up on a member that sends no data for this long (variable LOCKKEEPER_TIMEOUT)"
+	cmd.Flag("timeout").Usage = "give up on a member that sends no data for this long (environment variable LOCKKEEPER_TIMEOUT)"
 	return cmd
 }
 
