@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -151,7 +150,7 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 		c.checkAgain = false
 		c.demoteAfterRestart(run.ctx)
 	}
-	options := []sdk.LockOption{sdk.WithReason(c.Reason), sdk.OnState(skipFirstHeld(c.onState))}
+	options := []sdk.LockOption{sdk.WithReason(c.Reason), sdk.WithMetadata(c.metadata()), sdk.OnState(skipFirstHeld(c.onState))}
 	if c.LockDelay > 0 {
 		options = append(options, sdk.WithLockDelay(c.LockDelay), sdk.OnWait(func(sdk.Wait) { c.delay.noteAcquire(nil) }))
 	}
@@ -159,7 +158,6 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 		options = append(options, sdk.WithCompatAll())
 	}
 	if c.Kind == Lock {
-		options = append(options, sdk.WithMetadata(lifetime.Application()))
 		lock := s.Mutex(c.Name, options...).Lock
 		if c.Write {
 			lock = s.RWMutex(c.Name, options...).Lock

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 )
 
 // A sidecar that is killed reports no loss, so its application may still act as the leader. The next sidecar finds that
@@ -31,8 +33,28 @@ func (s *sidecar) sessionLabels() map[string]string {
 	return labels
 }
 
-// demoteAfterRestart reports the loss of each claim that a session from before the sidecar's start still holds. It does not
-// wait for the application, which may be too busy to be detected.
+// identityKey is the entry of a hold's metadata with the sidecar's identity.
+const identityKey = "sidecar"
+
+// metadata returns the metadata of the claim's next hold. With a lock-delay, the hold outlasts its session, so it needs its own
+// record of the sidecar and the process.
+func (c *claim) metadata() map[string]string {
+	metadata := map[string]string{}
+	if c.Kind == Lock {
+		metadata = lifetime.Application()
+	}
+	if c.LockDelay == 0 {
+		return metadata
+	}
+	metadata[identityKey] = c.sidecar.identity
+	if process := c.sidecar.monitor.processName(); process != "" {
+		metadata[processLabel] = process
+	}
+	return metadata
+}
+
+// demoteAfterRestart reports the loss of each claim that a session from before the sidecar's start still holds, or that is in
+// its lock-delay. It does not wait for the application, which may be too busy to be detected.
 func (s *sidecar) demoteAfterRestart(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -49,7 +71,13 @@ func (s *sidecar) demoteAfterRestart(ctx context.Context) {
 // demoteAfterRestart returns false if it cannot read the holder. The sidecar must not have campaigned yet.
 func (c *claim) demoteAfterRestart(ctx context.Context) (checked bool) {
 	s := c.sidecar
-	var queue struct{ Holder holdReport }
+	var queue struct {
+		Holder struct {
+			Session  string // empty during a lock-delay
+			Token    int64
+			Metadata map[string]string
+		}
+	}
 	var session sessionRecord
 	if _, err := s.waitForClient(ctx); err != nil {
 		return false
@@ -61,11 +89,11 @@ func (c *claim) demoteAfterRestart(ctx context.Context) (checked bool) {
 	if err != nil && ctx.Err() == nil {
 		s.log.Warn("cannot check whether the sidecar had this lock or leadership before its start", "name", c.Name, "err", err)
 	}
-	if !session.isOf(s.identity) {
+	if !session.isOf(s.identity) && queue.Holder.Metadata[identityKey] != s.identity {
 		return err == nil
 	}
 	lost := Event{Event: Lost, Kind: c.Kind, Name: c.Name, Token: queue.Holder.Token, Why: "the sidecar has restarted", Time: time.Now().UTC()}
-	process := session.Labels[processLabel]
+	process := cmp.Or(session.Labels[processLabel], queue.Holder.Metadata[processLabel])
 	s.notifier.deliver(lost, process != "" && s.monitor.isWatching(ctx, process))
 	c.runLossHook(lost)
 	return true

@@ -106,6 +106,40 @@ func TestRestartedSidecarDemotesOnlyItsOwnApplication(t *testing.T) {
 	}
 }
 
+// The first sidecar lets its session expire, as a killed one does. The session is then gone, and only the hold names it.
+func TestRestartedSidecarDemotesDuringItsLockDelay(t *testing.T) {
+	t.Parallel()
+	for kind, path := range map[Kind]string{Election: "/leader", Lock: "/held"} {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			demoted, app, name := filepath.Join(t.TempDir(), "demoted"), startSleep(t), testName(t, "d")
+			listen := fmt.Sprint("127.0.0.1:", freeport.Ports(t, 1)[0])
+			start := func(onLoss string, signal syscall.Signal) *testSidecar {
+				claim := Claim{Kind: kind, Name: name, LockDelay: time.Minute, OnLoss: Hook{Command: []string{"sh", "-c", onLoss, demoted}}}
+				return startSidecar(t, withClaims(claim), func(c *Config) {
+					c.App.Watch, c.App.PID, c.Listen, c.Notify.Signal = WatchPID, app.Process.Pid, listen, signal
+					c.TTL, c.Limits.StopTimeout = 5*time.Second, 100*time.Millisecond
+				})
+			}
+			first := start("false", 0)
+			token := waitUntilHeld(t, first.statusURL+path)
+			stopInBackground(t, first)()
+			eventually(t, "the lock-delay runs", func() bool {
+				return requestOK(t, get, member+"/v1/locks/"+name, "").string("state") == "resting"
+			})
+
+			start(`printf %s "$LOCKKEEPER_TOKEN" >"$0"`, syscall.SIGTERM)
+			eventually(t, "on-loss gets the former token", func() bool {
+				got, _ := os.ReadFile(demoted)
+				return string(got) == fmt.Sprint(token)
+			})
+			if err := app.Wait(); !strings.Contains(fmt.Sprint(err), "terminated") {
+				t.Errorf("the application has ended with %v; want the signal", err)
+			}
+		})
+	}
+}
+
 func TestFailedReadOfTheHolderDoesNotBlockTheCampaign(t *testing.T) {
 	t.Parallel()
 	name := testName(t, "e")

@@ -33,11 +33,13 @@ func TestTimedCutOffLeaderHasItsLockDelayToStop(t *testing.T) {
 	defer client.Close()
 	var cells sync.WaitGroup
 	for name, c := range map[string]struct{ line, began string }{
-		"elect":    {"elect %s --events %s -- sleep 600", "acquired"},
-		"recovery": {"elect %s --events %s --again -- sleep 600", "acquired"},
-		"gate":     {"sidecar --elect %s --events %s -- sleep 600", "acquired"},
-		"election": {"sidecar --elect %s --notify-file %s --app-always --listen off", gained},
-		"lock":     {"sidecar --lock %s --notify-file %s --app-always --listen off", gained},
+		"elect":                 {"elect %s --events %s -- sleep 600", "acquired"},
+		"recovery":              {"elect %s --events %s --again -- sleep 600", "acquired"},
+		"gate":                  {"sidecar --elect %s --events %s -- sleep 600", "acquired"},
+		"election":              {"sidecar --elect %s --notify-file %s --app-always --listen off", gained},
+		"recovery-of-a-sidecar": {"sidecar --elect %s --notify-file %s --app-always --listen off", gained},
+		"recovery-of-a-gate":    {"sidecar --lock %s --events %s --again -- sleep 600", "acquired"},
+		"lock":                  {"sidecar --lock %s --notify-file %s --app-always --listen off", gained},
 	} {
 		cells.Go(func() {
 			t.Run(name, func(t *testing.T) {
@@ -45,7 +47,7 @@ func TestTimedCutOffLeaderHasItsLockDelayToStop(t *testing.T) {
 				startCommand(t, fmt.Sprintf(c.line, fmt.Sprintf("%s --ttl 5s --lock-delay %v --endpoints %s", name, lockDelay, relay.Address), events))
 				events.await(t, c.began, name)
 				relay.SilenceAll()
-				if name == "recovery" { // the command reaches the member again before its session expires, and is its own successor
+				if strings.HasPrefix(name, "recovery") { // it reaches the member again before its session expires, and is its own successor
 					events.await(t, lost, name)
 					relay.Heal()
 					clustertest.Eventually(t, clustertest.WaitTimeout, "the next term begins", func() bool {
