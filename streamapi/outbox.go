@@ -129,7 +129,7 @@ func (o *outbox) next() (message []byte) {
 // writeLoop sends the stream's messages and runs checkTimeouts. It returns when it has closed the connection,
 // or after readLoop, all workers and all subscriptions have returned.
 func (s *stream) writeLoop() {
-	tick := time.NewTimer(untilNextTick(time.Now()))
+	tick := time.NewTimer(s.untilNextTick(time.Now()))
 	for {
 		select {
 		case <-s.wake:
@@ -137,7 +137,7 @@ func (s *stream) writeLoop() {
 				return
 			}
 		case <-tick.C:
-			tick.Reset(untilNextTick(time.Now()))
+			tick.Reset(s.untilNextTick(time.Now()))
 			s.checkTimeouts()
 		case <-s.workDone:
 			return
@@ -145,10 +145,11 @@ func (s *stream) writeLoop() {
 	}
 }
 
-// untilNextTick returns at most tickInterval, so that the next tick falls on a multiple of tickAlignment. Otherwise each idle
-// stream would wake the process at its own time, which costs more than its keepalives.
-func untilNextTick(now time.Time) time.Duration {
-	return tickInterval - now.Sub(now.Truncate(tickAlignment))
+// untilNextTick counts the ticks from the last multiple of tickAlignment before the stream's start. Otherwise each idle stream
+// would wake the process at its own time, which costs more than its keepalives.
+func (s *stream) untilNextTick(now time.Time) time.Duration {
+	offset := s.started.Sub(s.started.Truncate(tickAlignment))
+	return tickInterval - (now.Sub(s.started)+offset)%tickInterval
 }
 
 // flush sends all queued messages, and then closes the connection if that was requested. It reports whether
