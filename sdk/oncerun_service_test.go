@@ -190,6 +190,19 @@ func TestFinishRecordsALossButNoRelease(t *testing.T) {
 	}
 }
 
+func TestFinishRecordsARunAtItsTimeLimitAsHung(t *testing.T) {
+	ctx, name := testContext(t), newJobName()
+	c := client("host")
+	defer c.Close(ctx)
+	run := startRun(t, c, name, sdk.WithMaxHold(3*time.Second))
+	<-run.Hold().Context().Done()
+	if err := run.Finish(ctx, sdk.RunSucceeded, 0); err != nil {
+		t.Fatal(err)
+	}
+	run.Hold().Release()
+	wantLastRun(t, c, name, sdk.RunHung)
+}
+
 func TestALateFinishLeavesTheNextRunAlone(t *testing.T) {
 	ctx, name := testContext(t), newJobName()
 	c := client("host")
