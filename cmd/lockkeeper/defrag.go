@@ -82,7 +82,7 @@ func awaitOthersReady(ctx context.Context, a *app, c *restclient.Client, next st
 			}
 			if !clock.Sleep(ctx, time.Second) {
 				return exit.With(exit.Unavailable, fmt.Errorf("%s is not defragmented, because %s is not ready; "+
-					"raise --timeout, or leave that member out of --endpoints: %w", next, other, context.Cause(ctx)))
+					"raise --timeout, or, only if that member is down, leave it out of --endpoints: %w", next, other, context.Cause(ctx)))
 			}
 		}
 	}

@@ -117,8 +117,8 @@ func newInspect(a *app) *cobra.Command {
 		Long: "Inspect shows who holds the lock NAME, since when and why. It lists the waiters with their expected waits.\n" +
 			"For a job of 'lockkeeper once', it also shows the last run.\n\n" +
 			"If the lock is free, inspect shows the semaphore, barrier or double barrier NAME instead, if there is one.\n" +
-			"It then lists other uses of the name, such as a fence. With --semaphore it shows only the semaphore, and\n" +
-			"with --blockers only the lock.\n\n" +
+			"In either case, it also lists other uses of the name, such as a fence. With --semaphore it shows only the\n" +
+			"semaphore, and with --blockers only the lock.\n\n" +
 			"Inspect shows up to 100 readers, permit holders or participants. With --json, their sessions are in\n" +
 			"holder_sessions. The session of a single holder is in holder_session.\n\n" +
 			"Exit code 3: there is no holder, closed barrier or participant.\n" +

@@ -74,7 +74,7 @@ func manualText(args []string, sections bool, columns int) (string, error) {
 	case len(args) == 0 && sections:
 		return "", &exit.UsageError{Err: errors.New("name the page: lockkeeper manual runbook --sections")}
 	case len(args) == 0:
-		return wrapMarkdown(pageList(m), columns) + manualExamples + "\n", nil
+		return pageList(m) + manualExamples + "\n", nil
 	}
 	topic := strings.Join(args, " ")
 	if len(args) > 1 && m.Page(args[0]) != nil {

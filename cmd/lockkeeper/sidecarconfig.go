@@ -81,7 +81,7 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.value, "value", "", "with --elect: "+valueUsage)
 	fs.IntVar(&c.priority, "priority", 0, "with --elect: "+priorityUsage)
 	fs.StringArrayVar(&c.locks, "lock", nil, "`name` of a lock to hold (repeatable)")
-	fs.DurationVar(&c.lockDelay, "lock-delay", 0, "with --elect or --lock: if the session expires, grant the lock or leadership to no other client for this long (default: none)")
+	fs.DurationVar(&c.lockDelay, "lock-delay", 0, "with --elect or --lock: if the session expires, do not grant the lock or leadership for this long (default: none)")
 
 	n := &c.Notify
 	fs.StringVar(&n.Webhook, "notify-webhook", "", "`URL` that gets a POST for each event")

@@ -12,9 +12,10 @@ import (
 
 // The names of the pages with a special role.
 const (
-	runbook   = "runbook"   // has a section for each alert and notice
-	index     = "index"     // has tables that describe the other pages
-	changelog = "changelog" // has headings such as "REST", which are about old versions
+	runbook   = "runbook"       // has a section for each alert and notice
+	index     = "index"         // has tables that describe the other pages
+	commands  = "cli-reference" // has a section for each command
+	changelog = "changelog"     // has headings such as "REST", which are about old versions
 )
 
 // A Manual is a set of pages.
@@ -110,7 +111,8 @@ func (m *Manual) Find(topic string) (*Page, *Section, error) {
 }
 
 // pageOf returns the page that a section's name alone refers to, or nil. It is the runbook, or else the only page with
-// that section. That page does not count if only other pages are about the name: "upgrade" does not mean kubernetes#upgrade.
+// that section. Unless the name is a command, that page does not count if only other pages are about the name: "upgrade"
+// does not mean kubernetes#upgrade.
 func (m *Manual) pageOf(section string) *Page {
 	pages := m.pagesWith(section)
 	if len(pages) > 0 && pages[0].Name == runbook {
@@ -122,7 +124,7 @@ func (m *Manual) pageOf(section string) *Page {
 	if len(pages) != 1 {
 		return nil
 	}
-	if about := m.pagesAbout(section); len(about) > 0 && !slices.Contains(about, pages[0].Name) {
+	if about := m.pagesAbout(section); pages[0].Name != commands && len(about) > 0 && !slices.Contains(about, pages[0].Name) {
 		return nil
 	}
 	return pages[0]

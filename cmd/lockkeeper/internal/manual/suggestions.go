@@ -47,11 +47,11 @@ func (m *Manual) noTopic(word string) error {
 	case len(sections) > 1 && len(topics) == 0:
 		problem = fmt.Sprintf("several pages have a section %q", word)
 	}
-	if !slices.ContainsFunc(sections, func(topic string) bool { return !inChangelog(topic) }) {
+	if onlyChangelog(sections) {
 		pages := m.searchOrder()
 		sections = append(m.similarPages(pageName(word)), similarSections(pages, word)...)
-		if len(topics)+len(sections) == 0 {
-			sections = mentions(pages, word)
+		if len(topics) == 0 && onlyChangelog(sections) {
+			sections = append(sections, mentions(pages, word)...)
 		}
 	}
 	for _, topic := range sections {
@@ -67,6 +67,11 @@ func (m *Manual) noTopic(word string) error {
 func inChangelog(topic string) bool {
 	page, _, _ := strings.Cut(topic, "#")
 	return page == changelog
+}
+
+// onlyChangelog reports whether no topic is outside the changelog.
+func onlyChangelog(topics []string) bool {
+	return !slices.ContainsFunc(topics, func(topic string) bool { return !inChangelog(topic) })
 }
 
 // notFound returns an error with a command for each topic, or with hint if there is none.
@@ -111,9 +116,9 @@ func similarSections(pages []*Page, section string) (topics []string) {
 	return topics
 }
 
-// similar reports whether typed is a part of name, or name with a typing error.
+// similar reports whether typed is a part of name, or name with another ending or a typing error.
 func similar(typed, name string) bool {
-	return typed != "" && (strings.Contains(name, typed) || suggest.Nearest(typed, []string{name}) != "")
+	return typed != "" && (strings.Contains(name, typed) || stems(name) == stems(typed) || suggest.Nearest(typed, []string{name}) != "")
 }
 
 // mentions returns the sections whose own text contains words, such as an error code or a log message.
