@@ -101,7 +101,10 @@ func (b *bench) measureIdle(ctx context.Context, systems []*idleSystem, n int) e
 		if s.hold == nil {
 			return nil
 		}
-		time.Sleep(span*time.Duration(i)/time.Duration(n) - time.Since(began)) // independent programs do not renew at the same moment
+		turn := span*time.Duration(i)/time.Duration(n) - time.Since(began) // independent programs do not renew at the same moment
+		if err := sleep(ctx, turn); err != nil {
+			return err
+		}
 		lost, err := s.hold(ctx, s.addresses[i%len(s.addresses)], fmt.Sprintf("bench/idle/%d/%d", k, i))
 		s.lost = append(s.lost, lost)
 		return err
