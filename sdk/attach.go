@@ -99,7 +99,7 @@ func (c *Client) handleAttachLocked(st *stream, s *Session, k *call, answer *wir
 		}
 		s.id.Store(answer.Session)
 		c.byID[s.ID()] = s
-		close(s.opened)
+		defer close(s.opened) // OpenSession returns without the mutex, and its caller may read the TTL and the deadline
 	}
 	if ttl < s.TTL() { // for example after a restore: the snapshot can have an earlier, shorter TTL
 		s.lastRenewal.Store(int64(sent))

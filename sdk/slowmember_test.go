@@ -3,6 +3,7 @@ package sdk
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -134,6 +135,32 @@ func TestOpenSessionOutlastsAMemberThatIsFrozenForItsTTL(t *testing.T) {
 		}
 		if left := time.Until(s.Deadline()); left < fakeTTL/2 {
 			t.Errorf("the new session has %v left", left)
+		}
+	})
+}
+
+// The warning about another TTL is logged while the client applies the response.
+func TestOpenSessionReturnsOnlyWhenItsDeadlineIsSet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c *Client
+		checked := 0
+		check := func(_ []string, a slog.Attr) slog.Attr {
+			if a.Key != "granted" {
+				return a
+			}
+			for _, s := range c.sessions {
+				checked++
+				select {
+				case <-s.opened:
+					t.Error("OpenSession can return before the session has its deadline")
+				default:
+				}
+			}
+			return a
+		}
+		c = newSlowMember(wire.Touch).client(t, WithLogger(slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: check}))))
+		if _, err := c.OpenSession(t.Context(), WithSessionTTL(2*fakeTTL)); err != nil || checked != 1 {
+			t.Errorf("OpenSession = %v after %d checks; want one", err, checked)
 		}
 	})
 }
