@@ -19,8 +19,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"google.golang.org/grpc/test/bufconn"
-
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
@@ -88,6 +86,30 @@ func TestWriteDoesNotStartAgain(t *testing.T) {
 	}
 }
 
+// A pipeListener accepts connections in memory. gRPC's bufconn does not fit: a deadline that an HTTP server has cleared can
+// still fire there, and cancel the next request.
+type pipeListener chan net.Conn
+
+func (l pipeListener) dial(context.Context, string, string) (net.Conn, error) {
+	client, server := net.Pipe()
+	l <- server
+	return client, nil
+}
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	if conn, open := <-l; open {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (l pipeListener) Close() error {
+	close(l)
+	return nil
+}
+
+func (pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+
 func TestOnlyTheComparisonGetsTimeForTheSizeOfTheDatabase(t *testing.T) {
 	const large = "# TYPE " + sizeMetric + " gauge\n" + sizeMetric + " 6.5e+08\n"
 	for _, tc := range []struct {
@@ -107,19 +129,20 @@ func TestOnlyTheComparisonGetsTimeForTheSizeOfTheDatabase(t *testing.T) {
 			member := http.NewServeMux()
 			member.HandleFunc("/metrics", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, tc.metrics) })
 			member.HandleFunc("/v1/snapshot", func(w http.ResponseWriter, r *http.Request) {
-				clock.Sleep(r.Context(), tc.first)
+				if !clock.Sleep(r.Context(), tc.first) {
+					return
+				}
 				w.Write(emptySum()[:1])
 				http.NewResponseController(w).Flush()
-				clock.Sleep(r.Context(), tc.rest)
-				w.Write(emptySum()[1:])
+				if clock.Sleep(r.Context(), tc.rest) {
+					w.Write(emptySum()[1:])
+				}
 			})
-			server, listener := &http.Server{Handler: member}, bufconn.Listen(4096)
+			server, listener := &http.Server{Handler: member}, make(pipeListener)
 			go server.Serve(listener)
 			defer server.Close()
 			c := newTestClient(t, "http://127.0.0.1:1")
-			c.http.Transport = &http.Transport{
-				DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return listener.DialContext(ctx) },
-			}
+			c.http.Transport = &http.Transport{DialContext: listener.dial}
 			_, err := WriteSnapshot(t.Context(), c, 15*time.Second, io.Discard, tc.local)
 			if (err == nil) != tc.saved || err != nil && !strings.Contains(err.Error(), errStalled.Error()) {
 				t.Errorf("%s: WriteSnapshot = %v; want a snapshot: %v", tc.name, err, tc.saved)
