@@ -34,6 +34,29 @@ func TestUnreportedLossEndsTheHoldWithinOneTTL(t *testing.T) {
 	}
 }
 
+// The sidecar's holds are adopted, and their releases go over REST.
+func TestAdoptedHoldWarnsOnlyOfAReportedLoss(t *testing.T) {
+	for _, reported := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(fakeTTL)
+			var log strings.Builder
+			h := lock(t, f.client(t, WithLogger(slog.New(slog.NewTextHandler(&log, nil)))).Mutex("x"))
+			h.Orphan()
+			adopted, err := h.Session().Adopt(t.Context(), "x", h.Token(), 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			f.forceRelease("x", reported)
+			time.Sleep(fakeTTL)
+			synctest.Wait()
+			wantState(t, adopted, Lost)
+			if strings.Contains(log.String(), "lock=x") != reported {
+				t.Errorf("the loss is reported: %t, but the log is %q", reported, &log)
+			}
+		})
+	}
+}
+
 func TestKeepAlivesConfirmManyHoldsInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)

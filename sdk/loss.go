@@ -1,6 +1,9 @@
 package sdk
 
 import (
+	"context"
+	"errors"
+	"log/slog"
 	"slices"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -42,7 +45,11 @@ func (c *Client) handleLossLocked(s *Session, lost *LostError) {
 func (c *Client) endHoldLocked(h *Hold, cause error) {
 	c.forgetHoldLocked(h)
 	if h.end(cause) {
-		c.cfg.log.Warn("lock lost", "lock", h.name, "token", int64(h.token), "session", h.session.ID(), "err", cause)
+		level := slog.LevelWarn
+		if lost, ok := errors.AsType[*LostError](cause); ok && lost.Cause == CauseUnknown && h.adopted {
+			level = slog.LevelDebug // the program may have released it over REST, which members do not report
+		}
+		c.cfg.log.Log(context.Background(), level, "lock lost", "lock", h.name, "token", int64(h.token), "session", h.session.ID(), "err", cause)
 	}
 	h.notifyState()
 }
