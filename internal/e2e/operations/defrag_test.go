@@ -18,9 +18,10 @@ import (
 func TestDefragWaitsUntilThePreviousMemberIsReady(t *testing.T) {
 	t.Parallel()
 	c := clustertest.Start(t, 3, clustertest.Options{})
-	var unready [2]atomic.Int64
+	c.WaitLeader(t)
+	var unready [3]atomic.Int64
 	var endpoints []string
-	for i, m := range c.Others(c.WaitLeader(t)) {
+	for i, m := range c.Members {
 		target, _ := url.Parse(m.URL())
 		member := httputil.NewSingleHostReverseProxy(target)
 		member.Transport = &http.Transport{DisableKeepAlives: true}
@@ -30,8 +31,8 @@ func TestDefragWaitsUntilThePreviousMemberIsReady(t *testing.T) {
 				return
 			}
 			if r.URL.Path == "/v1/defrag" {
-				if unready[i].Store(2); unready[1-i].Load() > 0 {
-					t.Errorf("%s is defragmented while the other follower is not ready", m.Name)
+				if unready[i].Store(2); unready[(i+1)%3].Load() > 0 || unready[(i+2)%3].Load() > 0 {
+					t.Errorf("%s is defragmented while another member is not ready", m.Name)
 				}
 			}
 			member.ServeHTTP(w, r)
@@ -40,7 +41,7 @@ func TestDefragWaitsUntilThePreviousMemberIsReady(t *testing.T) {
 		endpoints = append(endpoints, proxy.URL)
 	}
 	result := c.Run(t, "defrag", "--endpoints", strings.Join(endpoints, ","))
-	if result.Code != 0 || strings.Count(result.Out, " bytes in ") != 2 || !strings.Contains(result.Err, "waiting until") {
+	if result.Code != 0 || strings.Count(result.Out, " bytes in ") != 3 || !strings.Contains(result.Err, "waiting until") {
 		t.Errorf("defrag exits with %d:\n%s%s", result.Code, result.Out, result.Err)
 	}
 }

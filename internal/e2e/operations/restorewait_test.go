@@ -117,8 +117,10 @@ func TestRestoreLeavesNoFormerHolder(t *testing.T) {
 	}
 	m.Restart(t)
 	c.WaitReady(t, m)
+	for name := range holders { // a session that the restore has revived would outlast this wait
+		c.MustRun(t, "acquire", "released/"+name, "--ttl", "1m", "--wait", (sdk.DefaultTTL * 2 / 3).String())
+	}
 	for name, p := range holders {
-		c.MustRun(t, "acquire", "released/"+name, "--ttl", "1m", "--wait", "1m")
 		clustertest.Eventually(t, clustertest.WaitTimeout, name+" reports its loss", func() bool { return p.count("lost") > 0 })
 	}
 	if r := c.Run(t, "lock", "long", "--try", "--", "true"); r.Code != 112 {
