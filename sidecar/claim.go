@@ -38,7 +38,7 @@ type Claim struct {
 	OnGain      Hook   // runs before the event Gained; if it fails, the claim is released and retried
 	OnLoss      Hook   // runs before a release, unless the application is known to be gone; also after a loss or a restart of the sidecar
 
-	// LockDelay is the time for which no other client gets the name after the sidecar's session has expired. 0 means none.
+	// LockDelay is the time for which the name is not granted after the sidecar's session has expired. 0 means none.
 	LockDelay time.Duration
 
 	// Deprecated: Use CompatLatch.
