@@ -56,31 +56,41 @@ func (h *History) check(timeout time.Duration) error {
 }
 
 // operations converts the calls for porcupine. A call without an answer can take effect at any time after its
-// start, so its Return is the greatest possible time.
+// start, so its Return is the greatest possible time. But an acquire has no effect after its owner's Release, so it returns
+// with that at the latest. Otherwise each such acquire would double the orders that porcupine tries.
 func (h *History) operations() ([]porcupine.Operation, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	released := map[string]bool{}
+	released := map[string]int64{} // the latest Return of each owner's releases
 	for _, c := range h.calls {
 		if c.input.op == release {
-			released[c.input.owner] = true
+			released[c.input.owner] = max(released[c.input.owner], c.returnTime())
 		}
 	}
 	var ops []porcupine.Operation
 	for _, c := range h.calls {
-		op := porcupine.Operation{Input: c.input, Output: c.output, Call: int64(c.start), Return: int64(c.end)}
-		if c.end == 0 {
-			op.Return = math.MaxInt64
-		}
+		op := porcupine.Operation{Input: c.input, Output: c.output, Call: int64(c.start), Return: c.returnTime()}
 		switch {
 		case !c.output.answered && c.input.op == readHolders:
 			continue // it has no effect and proves nothing
-		case !c.output.answered && c.input.op == acquire && !released[c.input.owner]:
-			return nil, fmt.Errorf("%w: %s", ErrUnfinished, c.input.owner)
+		case !c.output.answered && c.input.op == acquire:
+			end, ok := released[c.input.owner]
+			if !ok {
+				return nil, fmt.Errorf("%w: %s", ErrUnfinished, c.input.owner)
+			}
+			op.Return = min(op.Return, max(end, op.Call))
 		}
 		ops = append(ops, op)
 	}
 	return ops, nil
+}
+
+// returnTime returns the call's end, or the greatest possible time if it has not been finished.
+func (c *Call) returnTime() int64 {
+	if c.end == 0 {
+		return math.MaxInt64
+	}
+	return int64(c.end)
 }
 
 // porcupineModel returns the model that porcupine runs for this history.
