@@ -77,7 +77,9 @@ func TestTimedRollingUpgradeAndBack(t *testing.T) {
 
 // The commits of the releases that a test runs with.
 var (
-	allReleases    = []string{buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth}
+	allReleases = []string{
+		buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth, buildtest.Seventh,
+	}
 	firstAndLast   = []string{buildtest.First, buildtest.Last}
 	newestFormat   = allReleases[2:]
 	withJobs       = allReleases[2:] // these have the command once

@@ -74,6 +74,7 @@ var releases = []release{
 	{"0.4.0", buildtest.Fourth},
 	{"0.5.0", buildtest.Fifth},
 	{"0.6.0", buildtest.Sixth},
+	{"0.7.0", buildtest.Seventh},
 }
 
 // A fault is one fault of one member.
