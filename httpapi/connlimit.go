@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -39,9 +40,25 @@ type Listener struct {
 // of its own, so that its clients cannot lock out another listener's clients, such as a local administrator.
 type limitedListener struct {
 	Listener
-	server *Server
-	open   atomic.Int64 // number of open connections
-	idle   idleconn.Set
+	server  *Server
+	open    atomic.Int64 // number of open connections
+	idle    idleconn.Set
+	crowded atomic.Bool // the last connection above the limit was rejected
+}
+
+// listenerKey is the context key of a request's *limitedListener.
+type listenerKey struct{}
+
+// takeTurns returns a handler that calls h. While the request's listener rejects new connections, it closes the connection
+// after the response. Otherwise clients that are never idle would keep out a holder's keepalives and its release.
+func takeTurns(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		l := r.Context().Value(listenerKey{}).(*limitedListener)
+		if l.crowded.Load() && l.open.Load() >= int64(l.server.api.limits.MaxConns) {
+			w.Header().Set("Connection", "close")
+		}
+		h.ServeHTTP(w, r)
+	})
 }
 
 // An openConn is the state of an open connection.
@@ -81,6 +98,7 @@ func (l *limitedListener) admit() bool {
 		return true
 	}
 	evicted := l.idle.CloseOldest()
+	l.crowded.Store(!evicted)
 	if evicted {
 		l.server.api.metrics.evictedConns.Inc()
 	} else {

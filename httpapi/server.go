@@ -40,7 +40,7 @@ func NewServer(a *API) *Server {
 	l := &a.limits
 	s := &Server{api: a, rejectionSlots: make(chan struct{}, maxRejections)}
 	s.http = &http.Server{
-		Handler:           a.Handler(),
+		Handler:           takeTurns(a.Handler()),
 		ReadHeaderTimeout: l.HeaderTimeout,
 		ReadTimeout:       l.ReadTimeout,
 		// net/http counts this time from the request's header. So a response has at least Limits.WriteTimeout,
@@ -49,7 +49,7 @@ func NewServer(a *API) *Server {
 		IdleTimeout:    l.IdleTimeout,
 		MaxHeaderBytes: maxHeaderBytes,
 		BaseContext: func(l net.Listener) context.Context {
-			return access.WithPolicy(context.Background(), l.(*limitedListener).Policy)
+			return access.WithPolicy(context.WithValue(context.Background(), listenerKey{}, l), l.(*limitedListener).Policy)
 		},
 		ConnState: s.connState,
 		ErrorLog:  slog.NewLogLogger(a.log.Handler(), slog.LevelDebug), // all of these errors are caused by clients

@@ -237,6 +237,25 @@ func TestIdleConnectionIsClosedForANewOne(t *testing.T) {
 	}
 }
 
+func TestConnectionsTakeTurnsAtTheLimit(t *testing.T) {
+	b := newFixture()
+	b.Limits.MaxConns = 1
+	s, addr := serve(t, b)
+	const start, end = "GET /healthz HTTP/1.1\r\n", "Host: a\r\n\r\n"
+	busy := dial(t, addr)
+	fmt.Fprint(busy, start+end)
+	if _, closes := readStatus(t, busy); closes {
+		t.Fatal("the connection is closed, although no other client needs it")
+	}
+	fmt.Fprint(busy, start)
+	dial(t, addr)
+	eventually(t, "a second connection is rejected", func() bool { return testutil.ToFloat64(s.api.metrics.rejectedConns) == 1 })
+	fmt.Fprint(busy, end)
+	if code, closes := readStatus(t, busy); code != http.StatusOK || !closes {
+		t.Errorf("status %d, closed %v; want 200 and a closed connection", code, closes)
+	}
+}
+
 func TestMalformedRequestsAreRejected(t *testing.T) {
 	_, addr := serve(t, newFixture())
 	for _, garbage := range []string{

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
+	"github.com/lockkeeper/lockkeeper/internal/probe"
 )
 
 // An AwaitedMember is a member for which this member waits. A member without data waits for the others before it
@@ -26,14 +27,10 @@ const waitingFix = "solve the reported problems, or start the other members (wit
 // waiting returns the missing members, and must be safe for concurrent use. page is the console, and may be nil.
 func StartingHandler(member, version string, page *console.Files, waiting func() []AwaitedMember) http.Handler {
 	mux := http.NewServeMux()
-	probe := func(path string, handler http.HandlerFunc) {
-		mux.Handle("GET "+path, handler)
-		mux.Handle("OPTIONS "+path, handler)
-	}
-	probe("/healthz", func(w http.ResponseWriter, _ *http.Request) {
+	probe.Route(mux, "/healthz", func(w http.ResponseWriter, _ *http.Request) {
 		writeStarting(w, http.StatusOK, "application/json", map[string]any{"status": "alive", "revision": 0})
 	})
-	probe("/readyz", func(w http.ResponseWriter, _ *http.Request) {
+	probe.Route(mux, "/readyz", func(w http.ResponseWriter, _ *http.Request) {
 		writeStarting(w, http.StatusServiceUnavailable, "application/json", map[string]any{
 			"status": "unavailable", "reason": "no_quorum", "quorum": false, "caught_up": false, "storage_full": false,
 			"member": member, "lag": 0, "revision": 0, "waiting_for": waiting(), "fix": waitingFix,
@@ -57,7 +54,7 @@ func StartingHandler(member, version string, page *console.Files, waiting func()
 			"detail": "this member has no data yet and waits for " + strings.Join(names, ", "), "fix": waitingFix,
 		})
 	})
-	return mux
+	return probe.WithoutRedirects(mux)
 }
 
 func writeStarting(w http.ResponseWriter, status int, contentType string, body any) {

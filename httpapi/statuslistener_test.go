@@ -57,14 +57,16 @@ func TestProbesAnswerHeadAndOptionsLikeGet(t *testing.T) {
 	status := "http://" + serveAlso(t, s, Listener{Policy: access.Policy{StatusOnly: true}})
 	for probe, want := range map[string]int{
 		url + "/healthz": http.StatusOK, url + "/readyz": http.StatusOK, status + "/healthz": http.StatusOK, status + "/readyz": http.StatusOK,
-		starting.URL + "/healthz": http.StatusOK, starting.URL + "/readyz": http.StatusServiceUnavailable,
+		starting.URL + "//healthz": http.StatusOK, starting.URL + "//readyz": http.StatusServiceUnavailable,
+		starting.URL + "/v1/locks/a//b": http.StatusServiceUnavailable,
+		starting.URL + "/healthz":       http.StatusOK, starting.URL + "/readyz": http.StatusServiceUnavailable,
 	} {
 		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodOptions} {
 			req, err := http.NewRequestWithContext(t.Context(), method, probe, http.NoBody)
 			if err != nil {
 				t.Fatal(err)
 			}
-			resp, err := http.DefaultClient.Do(req)
+			resp, err := http.DefaultTransport.RoundTrip(req) // follows no redirect
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -53,9 +53,9 @@ type Config struct {
 }
 
 // Limits are the maximums of what a sidecar handles at a time, and its timeouts. Every field that is not deprecated must be
-// above 0.
+// above 0, except MaxConns.
 type Limits struct {
-	MaxConns         int           // open connections of each listener
+	MaxConns         int           // open connections of each listener; 0: enough for MaxRequests and MaxListeners, and at least 256
 	MaxRequests      int           // concurrent requests of the application to /v1/…
 	MaxHolds         int           // holds that the application has acquired and the sidecar watches; the loss of further ones is not reported
 	MaxListeners     int           // open event streams
@@ -85,7 +85,7 @@ func DefaultConfig() Config {
 		App:    App{HeartbeatAge: 10 * time.Second, CheckInterval: time.Second, HealthTimeout: time.Second, MaxFailures: 3},
 		Notify: Notify{Timeout: 5 * time.Second, Attempts: 3},
 		Limits: Limits{
-			MaxConns: 256, MaxRequests: 128, MaxHolds: 1024, MaxListeners: 32, MaxBodyBytes: 1 << 20, MaxResponseBytes: 16 << 20,
+			MaxRequests: 128, MaxHolds: 1024, MaxListeners: 32, MaxBodyBytes: 1 << 20, MaxResponseBytes: 16 << 20,
 			RetryTimeout: 10 * time.Second, StartTimeout: 5 * time.Second, StopTimeout: 20 * time.Second,
 		},
 	}
@@ -275,7 +275,7 @@ func (l *Limits) validate() error {
 		name  string
 		value int64
 	}{
-		{"max-conns", int64(l.MaxConns)},
+		{"max-conns", int64(l.maxConns())},
 		{"max-requests", int64(l.MaxRequests)},
 		{"max-holds", int64(l.MaxHolds)},
 		{"max-listeners", int64(l.MaxListeners)},

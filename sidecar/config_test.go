@@ -78,7 +78,7 @@ func TestValidateRejectsEachInvalidSetting(t *testing.T) {
 		{"on-gain", with(func(k *Claim) { k.OnGain = Hook{URL: "x"} })},
 		{"on-loss", with(func(k *Claim) { k.OnLoss = Hook{Command: []string{"/no/such/program"}} })},
 		{"on-loss", with(func(k *Claim) { k.OnLoss = Hook{URL: "http://x", Timeout: -1} })},
-		{"max-conns", func(c *Config) { c.Limits.MaxConns = 0 }},
+		{"max-conns", func(c *Config) { c.Limits.MaxConns = -1 }},
 		{"max-requests", func(c *Config) { c.Limits.MaxRequests = 0 }},
 		{"max-holds", func(c *Config) { c.Limits.MaxHolds = -1 }},
 		{"max-listeners", func(c *Config) { c.Limits.MaxListeners = 0 }},

@@ -38,13 +38,14 @@ func (s *sidecar) appHandler() http.Handler {
 	// Web pages must not act as the application.
 	origin := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r, isAPI := normalizePath(r)
 		site := r.Header.Get("Sec-Fetch-Site")
 		// origin accepts every GET, but GET /app can make the application count as alive.
 		opensApp := r.URL.Path == "/app" && site != "" && site != "same-origin" && site != "none"
 		switch err := origin.Check(r); {
 		case err != nil || opensApp || s.isUnknownHost(r.Host):
 			refuse(w, http.StatusForbidden, "cross_origin", "the request seems to come from a web page of another origin", "send it from a program, to localhost or an IP address")
-		case strings.HasPrefix(r.URL.Path, "/v1/"):
+		case isAPI:
 			s.serveV1(w, r) // without mux, which would clean paths that a member must reject
 		default:
 			mux.ServeHTTP(w, r)

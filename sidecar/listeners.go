@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/probe"
 )
 
 // Addresses are the addresses of a running sidecar, with the actual ports. An address is empty if its
@@ -43,6 +45,7 @@ func (s *sidecar) openListeners(ctx context.Context, fail context.CancelCauseFun
 		if err != nil {
 			return servers, addrs, fmt.Errorf("listen: %w", err)
 		}
+		s.warnOfFewConns()
 		addrs.Listen = l.Addr().String()
 		if socket != "" {
 			addrs.Listen = unixPrefix + socket
@@ -55,7 +58,7 @@ func (s *sidecar) openListeners(ctx context.Context, fail context.CancelCauseFun
 			return servers, addrs, fmt.Errorf("status-listen: %w", err)
 		}
 		addrs.StatusListen = l.Addr().String()
-		servers = append(servers, s.startServer(ctx, l, s.commonRoutes(), fail))
+		servers = append(servers, s.startServer(ctx, l, probe.WithoutRedirects(s.commonRoutes()), fail))
 	}
 	return servers, addrs, nil
 }
@@ -85,9 +88,10 @@ func (s *sidecar) listenForApp() (l net.Listener, socket string, err error) {
 }
 
 func (s *sidecar) startServer(ctx context.Context, l net.Listener, h http.Handler, fail context.CancelCauseFunc) *listenerServer {
-	limited := idleconn.Limit(l, s.cfg.Limits.MaxConns)
+	limited := idleconn.Limit(l, s.cfg.Limits.maxConns())
 	srv := &listenerServer{server: &http.Server{
-		Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		Handler:           limited.TakeTurns(h),
+		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		BaseContext: func(net.Listener) context.Context { return ctx },
 		ConnState:   limited.ConnState,
 		ErrorLog:    slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
@@ -98,6 +102,37 @@ func (s *sidecar) startServer(ctx context.Context, l net.Listener, h http.Handle
 		}
 	})
 	return srv
+}
+
+// minDefaultConns is the lowest default of [Limits.MaxConns].
+const minDefaultConns = 256
+
+func (l *Limits) maxConns() int { return cmp.Or(l.MaxConns, l.defaultConns()) }
+
+// defaultConns leaves room for releases. Each waiting request and each event stream occupies a connection.
+func (l *Limits) defaultConns() int {
+	return max(minDefaultConns, 2*l.MaxRequests, l.MaxRequests+2*l.MaxListeners)
+}
+
+func (s *sidecar) warnOfFewConns() {
+	if l := &s.cfg.Limits; l.maxConns()-l.MaxRequests <= l.MaxListeners {
+		s.log.Warn("waiting requests and event streams can use all connections, and block releases; leave out --max-conns, or raise it",
+			"max_conns", l.maxConns(), "recommended", l.defaultConns())
+	}
+}
+
+// normalizePath returns r with a path that needs no redirect, and reports whether it belongs to the REST API. Such a path
+// loses only its extra leading slashes, because cleaning the rest could change a name.
+func normalizePath(r *http.Request) (_ *http.Request, isAPI bool) {
+	rest := strings.TrimLeft(r.URL.Path, "/")
+	if !strings.HasPrefix(rest, "v1/") {
+		return probe.CleanPath(r), false
+	}
+	if strings.HasPrefix(r.URL.Path, "//") {
+		r = r.Clone(r.Context())
+		r.URL.Path, r.URL.RawPath = "/"+rest, "/"+strings.TrimLeft(r.URL.EscapedPath(), "/")
+	}
+	return r, true
 }
 
 // close closes the listener and waits until all requests are answered. When ctx ends, it aborts them.

@@ -91,7 +91,7 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.signal, "notify-signal", "", "`signal` to send to the application's process when a lock or leadership is lost, such as USR1")
 
 	l := &c.Limits
-	fs.IntVar(&l.MaxConns, "max-conns", l.MaxConns, "maximum `number` of open connections to --listen, and to --status-listen")
+	fs.IntVar(&l.MaxConns, "max-conns", l.MaxConns, "maximum `number` of open connections to --listen, and to --status-listen (default: at least 256, and at least twice --max-requests)")
 	fs.IntVar(&l.MaxRequests, "max-requests", l.MaxRequests, "maximum `number` of requests in progress")
 	fs.IntVar(&l.MaxHolds, "max-holds", l.MaxHolds, "maximum `number` of the application's locks that the sidecar watches for a loss")
 	fs.IntVar(&l.MaxListeners, "max-listeners", l.MaxListeners, "maximum `number` of open event streams")

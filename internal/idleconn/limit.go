@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 )
 
@@ -12,6 +13,7 @@ type LimitedListener struct {
 	net.Listener
 	slots  chan struct{} // has an element for each open connection
 	idle   Set
+	queued atomic.Bool     // a new connection waits for a slot
 	closed context.Context // ends with Close
 	cancel context.CancelFunc
 }
@@ -28,9 +30,10 @@ func (l *LimitedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer l.queued.Store(false)
 	for {
 		if len(l.slots) == cap(l.slots) {
-			l.idle.CloseOldest()
+			l.queued.Store(!l.idle.CloseOldest())
 		}
 		select {
 		case l.slots <- struct{}{}:
@@ -41,6 +44,17 @@ func (l *LimitedListener) Accept() (net.Conn, error) {
 			return nil, net.ErrClosed
 		}
 	}
+}
+
+// TakeTurns returns a handler that calls h. While a new connection waits, it closes each connection after its response.
+// Otherwise clients that are never idle would keep the new one out for ever.
+func (l *LimitedListener) TakeTurns(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if l.queued.Load() {
+			w.Header().Set("Connection", "close")
+		}
+		h.ServeHTTP(w, r)
+	})
 }
 
 // Close closes the listener, and ends a wait in Accept.

@@ -49,7 +49,7 @@ var allowedImports = map[string][]string{
 	"httpapi": {
 		"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode",
 		"barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share",
-		"internal/suggest", "internal/stall", "internal/job", "internal/behind", "internal/clock",
+		"internal/suggest", "internal/stall", "internal/job", "internal/behind", "internal/clock", "internal/probe",
 		"internal/usage", "internal/job/jobindex", "internal/stored", "internal/health", "internal/forcedclose",
 	},
 	"httpapi/console": {},

@@ -40,7 +40,7 @@ func (s *status) listen(ctx context.Context, cfg *Config) (stop func(), err erro
 	}
 	limited := idleconn.Limit(l, maxStatusConns)
 	server := &http.Server{
-		Handler: s.routes(cfg), ConnState: limited.ConnState, MaxHeaderBytes: 64 << 10,
+		Handler: limited.TakeTurns(s.routes(cfg)), ConnState: limited.ConnState, MaxHeaderBytes: 64 << 10,
 		ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
 		ErrorLog: log.New(io.Discard, "", 0), // standard error may block
 	}
@@ -62,7 +62,7 @@ func (s *status) routes(cfg *Config) http.Handler {
 	}
 	probe.Route(mux, path, s.holdHandler(cfg, false))
 	probe.Route(mux, path+"/token", s.holdHandler(cfg, true))
-	return mux
+	return probe.WithoutRedirects(mux)
 }
 
 func (s *status) serveReady(w http.ResponseWriter, _ *http.Request) {
