@@ -345,6 +345,14 @@ func TestSpecHasEveryField(t *testing.T) {
 					query = append(query, p.Value.Name)
 				}
 			}
+			// Only a sidecar accepts max_hold. It is the last parameter, because generated clients pass them by position.
+			hasMaxHold := strings.HasSuffix(path, "/acquire") || strings.HasSuffix(path, "/campaign")
+			if hasMaxHold {
+				if last := query[len(query)-1]; last != "max_hold" {
+					t.Errorf("the last parameter of %s is %s; want max_hold", path, last)
+				}
+				query = query[:len(query)-1]
+			}
 			slices.Sort(query)
 			if got := accepted(method, target+"?nothing=1", ""); !slices.Equal(got, query) {
 				t.Errorf("%s %s accepts the parameters %q; the description has %q", method, path, got, query)
@@ -353,7 +361,12 @@ func TestSpecHasEveryField(t *testing.T) {
 				continue
 			}
 			body = slices.Sorted(maps.Keys(op.RequestBody.Value.Content.Get("application/json").Schema.Value.Properties))
-			if got := accepted(method, target, `{"nothing":1}`); !slices.Equal(got, body) {
+			got := accepted(method, target, `{"nothing":1}`)
+			if hasMaxHold {
+				got = append(got, "max_hold")
+				slices.Sort(got)
+			}
+			if !slices.Equal(got, body) {
 				t.Errorf("%s %s accepts the fields %q; the description has %q", method, path, got, body)
 			}
 		}

@@ -278,6 +278,7 @@ paths:
         - $ref: "#/components/parameters/QueryLockDelay"
         - $ref: "#/components/parameters/QueryReentrant"
         - $ref: "#/components/parameters/QueryDeadlock"
+        - $ref: "#/components/parameters/QueryMaxHold"
       requestBody: {$ref: "#/components/requestBodies/Acquire"}
       responses:
         "200": {$ref: "#/components/responses/Held200"}
@@ -439,6 +440,7 @@ paths:
         - $ref: "#/components/parameters/QueryMode"
         - $ref: "#/components/parameters/QueryLockDelay"
         - $ref: "#/components/parameters/QueryDeadlock"
+        - $ref: "#/components/parameters/QueryMaxHold"
       requestBody: {$ref: "#/components/requestBodies/AcquireAll"}
       responses:
         "200": {$ref: "#/components/responses/HeldAll"}
@@ -669,6 +671,7 @@ paths:
         - $ref: "#/components/parameters/QueryPriority"
         - $ref: "#/components/parameters/QueryLockDelay"
         - $ref: "#/components/parameters/QueryWait"
+        - $ref: "#/components/parameters/QueryMaxHold"
       requestBody: {$ref: "#/components/requestBodies/Campaign"}
       responses:
         "200": {$ref: "#/components/responses/Term200"}

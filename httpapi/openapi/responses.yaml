@@ -92,6 +92,10 @@
       name: wait
       in: query
       schema: {$ref: "#/components/schemas/Wait"}
+    QueryMaxHold:
+      name: max_hold
+      in: query
+      schema: {$ref: "#/components/schemas/MaxHold"}
     QueryOwner:
       name: owner
       in: query
@@ -246,6 +250,7 @@
                   `reentrant`, and needs its own release.
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
               wait: {$ref: "#/components/schemas/Wait"}
+              max_hold: {$ref: "#/components/schemas/MaxHold"}
     Enqueue:
       content:
         application/json:
@@ -317,6 +322,7 @@
               lock_delay: {$ref: "#/components/schemas/LockDelay"}
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
               wait: {$ref: "#/components/schemas/Wait"}
+              max_hold: {$ref: "#/components/schemas/MaxHold"}
     ReleaseAll:
       required: true
       content:
@@ -352,6 +358,7 @@
               permits: {type: integer, minimum: 1, maximum: 2147483647, default: 1}
               limit: {$ref: "#/components/schemas/PermitLimit"}
               wait: {$ref: "#/components/schemas/Wait"}
+              max_hold: {$ref: "#/components/schemas/MaxHold"}
     EnqueuePermits:
       content:
         application/json:
@@ -388,6 +395,7 @@
               priority: {$ref: "#/components/schemas/Priority"}
               lock_delay: {$ref: "#/components/schemas/LockDelay"}
               wait: {$ref: "#/components/schemas/Wait"}
+              max_hold: {$ref: "#/components/schemas/MaxHold"}
     EnqueueCandidate:
       content:
         application/json:

@@ -21,6 +21,11 @@ components:
       description: >-
         How long the request waits. The default `"0"` tries once without waiting. `"forever"` waits for as long as the
         member's `--max-wait` allows.
+    MaxHold:
+      type: string
+      pattern: "^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|ms|s|m|h))+$"
+      description: >-
+        Sidecar only: a member rejects it. [The sidecar](sidecar.md) releases the hold after this time, such as `"30s"`.
     Name: {type: string, minLength: 1, maxLength: 1024, description: "A znode path without the leading slash."}
     RequestID:
       type: string

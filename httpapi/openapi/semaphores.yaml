@@ -59,6 +59,7 @@
         - {$ref: "#/components/parameters/QueryWait"}
         - {$ref: "#/components/parameters/QueryPermits"}
         - {$ref: "#/components/parameters/QueryPermitLimit"}
+        - {$ref: "#/components/parameters/QueryMaxHold"}
       requestBody: {$ref: "#/components/requestBodies/AcquirePermits"}
       responses:
         "200": {$ref: "#/components/responses/Held200"}
