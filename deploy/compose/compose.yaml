@@ -83,6 +83,7 @@ services:
         client() {
           echo "$$1 asks member $$2 for the lock demo"
           hold=$$(post "$$2" "acquire?owner=$$1&ttl=30s&wait=1m")
+          [ "$$(field token)" ] || { echo "the response has no token" >&2; exit 1; }
           echo "$$1 holds the lock, with token $$(field token)"
           sleep 2
           echo "$$1 releases the lock"

@@ -4,6 +4,7 @@
 #
 # The application is a shell script. It keeps GET /app open at its sidecar, and prints every two seconds whether
 # it leads, and its fencing token. If you stop the leader's application or its sidecar, the other copy leads.
+# With "-Y off", wget ignores http_proxy.
 # For trials only: the applications share the members' network, so they could change all data.
 x-sidecar: &sidecar
   image: ${LOCKKEEPER_IMAGE:-lockkeeper:latest}
@@ -27,10 +28,11 @@ x-app: &app
     - sh
     - -c
     - |
+      command -v wget > /dev/null || { echo "this image needs wget" >&2; exit 1; }
       # The connection closes when this container ends. The loop opens it again if the sidecar has closed it.
-      while :; do wget -q -O /dev/null http://127.0.0.1:7071/app; sleep 1; done &
+      while :; do wget -q -Y off -O /dev/null http://127.0.0.1:7071/app; sleep 1; done &
       while sleep 2; do
-        if token=$$(wget -q -O - http://127.0.0.1:7071/leader/token); then
+        if token=$$(wget -q -Y off -O - http://127.0.0.1:7071/leader/token) && [ "$$token" ]; then
           echo "leading, with token $$token"
         else
           echo following

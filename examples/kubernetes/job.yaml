@@ -75,8 +75,13 @@ spec:
             # Waits until this pod holds the lock, and then becomes the program, with the same process id.
             - |
               rm -f /pid/token
+              command -v wget > /dev/null || { echo "this image needs wget" >&2; exit 1; }
+              # The PID file makes the sidecar contend, so reach the sidecar first. "-Y off" ignores http_proxy.
+              until wget -q -Y off -O /dev/null http://127.0.0.1:7071/healthz; do echo "waiting for the sidecar" >&2; sleep 1; done
               echo $$$$ > /pid/app # Kubernetes turns this into two dollar signs
-              until LOCK_TOKEN=$(wget -q -O - http://127.0.0.1:7071/held/token 2> /dev/null); do sleep 1; done
+              until LOCK_TOKEN=$(wget -q -Y off -O - http://127.0.0.1:7071/held/token 2> /dev/null) && [ "$LOCK_TOKEN" ]; do
+                sleep 1
+              done
               export LOCK_TOKEN
               echo "$LOCK_TOKEN" > /pid/token
               exec "$@"
@@ -90,7 +95,7 @@ spec:
               command:
                 - sh
                 - -c
-                - '[ ! -e /pid/token ] || [ "$(wget -q -O - http://127.0.0.1:7071/held/token)" = "$(cat /pid/token)" ]'
+                - '[ ! -e /pid/token ] || [ "$(wget -q -Y off -O - http://127.0.0.1:7071/held/token)" = "$(cat /pid/token)" ]'
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 1

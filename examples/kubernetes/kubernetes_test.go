@@ -57,11 +57,12 @@ func newPod(t *testing.T, name string, endpoint string, namespace *clustertest.N
 			sidecar.Args[i] = "--endpoints=" + endpoint
 		}
 	}
+	busybox := []string{"env", "http_proxy=http://127.0.0.1:1", "no_proxy=", "busybox"} // the pod must bypass its proxy
 	p := &pod{
 		name:    name,
 		sidecar: slices.Concat(namespace.Exec(), []string{clustertest.Binary(t)}, sidecar.Args),
-		app:     slices.Concat(namespace.Exec(), []string{"busybox"}, app.Command, app.Args),
-		probe:   slices.Concat(namespace.Exec(), []string{"busybox"}, app.LivenessProbe.Exec.Command),
+		app:     slices.Concat(namespace.Exec(), busybox, app.Command, app.Args),
+		probe:   slices.Concat(namespace.Exec(), busybox, app.LivenessProbe.Exec.Command),
 	}
 	p.running = []*exampletest.Process{exampletest.Start(t, name+"'s sidecar", exampletest.Command(p.sidecar[0], p.sidecar[1:]...)), nil}
 	p.startApp(t)
@@ -92,7 +93,7 @@ func TestKubernetes(t *testing.T) {
 	if strings.Contains(beta.running[1].Output(), "working") {
 		leader, standby = beta, alpha
 	}
-	if output := standby.running[1].Output(); output != "" {
+	if output := standby.running[1].Output(); strings.Contains(output, "working") {
 		t.Errorf("the application of the standby runs: %s", output)
 	}
 

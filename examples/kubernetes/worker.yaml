@@ -80,8 +80,13 @@ spec:
             # Waits until this pod leads, and then becomes the application, with the same process id.
             - |
               rm -f /pid/token
+              command -v wget > /dev/null || { echo "this image needs wget" >&2; exit 1; }
+              # The PID file makes the sidecar contend, so reach the sidecar first. "-Y off" ignores http_proxy.
+              until wget -q -Y off -O /dev/null http://127.0.0.1:7071/healthz; do echo "waiting for the sidecar" >&2; sleep 1; done
               echo $$$$ > /pid/app # Kubernetes turns this into two dollar signs
-              until LEADER_TOKEN=$(wget -q -O - http://127.0.0.1:7071/leader/token 2> /dev/null); do sleep 1; done
+              until LEADER_TOKEN=$(wget -q -Y off -O - http://127.0.0.1:7071/leader/token 2> /dev/null) && [ "$LEADER_TOKEN" ]; do
+                sleep 1
+              done
               export LEADER_TOKEN
               echo "$LEADER_TOKEN" > /pid/token
               exec "$@"
@@ -95,7 +100,7 @@ spec:
               command:
                 - sh
                 - -c
-                - '[ ! -e /pid/token ] || [ "$(wget -q -O - http://127.0.0.1:7071/leader/token)" = "$(cat /pid/token)" ]'
+                - '[ ! -e /pid/token ] || [ "$(wget -q -Y off -O - http://127.0.0.1:7071/leader/token)" = "$(cat /pid/token)" ]'
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 1
