@@ -20,6 +20,7 @@ import (
 //	LOCKKEEPER_ENDPOINTS, ZOOKEEPER, SIDECAR  addresses
 //	WORK                                      the URL that the work requests
 //	WAIT, PATIENCE                            the seconds that it waits for the lock, and for a member
+//	TTL_MS                                    the TTL that a script asks for
 type program struct {
 	name    string
 	command []string
@@ -64,6 +65,7 @@ func shellPrograms(t *testing.T, text string, isScript bool) []program {
 		edit{`[\w.]+:7070`, "$${LOCKKEEPER_ENDPOINTS}"},
 		edit{`[\w.]+:7071`, "$${SIDECAR}"},
 		edit{`(wait=|--wait )\w+`, "${1}$${WAIT}s"},
+		edit{`ttl_ms=\d+`, "ttl_ms=$${TTL_MS}"},
 		edit{`--timeout \w+`, "--timeout $${PATIENCE}s"},
 	)
 	sidecar, script := strings.Contains(text, "SIDECAR"), writeSource(t, "script.sh", text)

@@ -36,6 +36,8 @@ type run struct {
 
 	// A situation may change these before start.
 	endpoint, zooKeeper string
+	sidecar             string // empty: start one, if the program needs it
+	ttl                 time.Duration
 	wait, patience      time.Duration
 	work                func() (succeeded bool)
 
@@ -49,7 +51,7 @@ func newRun(t *testing.T, cluster *clustertest.Cluster, p program) *run {
 	client, member := cluster.Client(clustertest.ClientOptions{}), cluster.Members[0]
 	t.Cleanup(client.Close)
 	return &run{
-		t: t, program: p, client: client, lock: rand.Text(), done: make(chan struct{}),
+		t: t, program: p, client: client, lock: rand.Text(), done: make(chan struct{}), ttl: time.Minute,
 		endpoint: member.HTTP, zooKeeper: member.ZooKeeper, wait: poll.Timeout, patience: poll.Timeout, work: func() bool { return true },
 	}
 }
@@ -65,9 +67,10 @@ func (r *run) start() {
 		"PATH=" + dir + ":" + testdata + ":" + os.Getenv("PATH"), "LOCK=" + r.lock, "WORK=" + work.URL, "ZOOKEEPER=" + r.zooKeeper,
 		"LOCKKEEPER_ENDPOINTS=" + r.endpoint, fmt.Sprint("WAIT=", r.wait.Seconds()), fmt.Sprint("PATIENCE=", r.patience.Seconds()),
 	}
-	if r.program.sidecar {
-		env = append(env, "SIDECAR="+r.startSidecar(env))
+	if r.program.sidecar && r.sidecar == "" {
+		r.sidecar = r.startSidecar(env)
 	}
+	env = append(env, "SIDECAR="+r.sidecar, fmt.Sprint("TTL_MS=", r.ttl.Milliseconds()))
 
 	r.cmd = exec.Command(r.program.command[0], r.program.command[1:]...)
 	r.cmd.Dir, r.cmd.Env, r.cmd.Stdout, r.cmd.Stderr = dir, env, &r.output, &r.output

@@ -53,6 +53,7 @@ type situation struct {
 }
 
 func situations(b block, ifTaken reaction) []situation {
+	usesCurl := b.isScript() && strings.Contains(b.text, "curl")
 	return []situation{
 		{"the lock is free", ifTaken != waits, func(r *run) {
 			r.start()
@@ -72,6 +73,14 @@ func situations(b block, ifTaken reaction) []situation {
 		{"no member runs", true, func(r *run) {
 			r.endpoint, r.zooKeeper = freeAddress(r.t), freeAddress(r.t)
 			r.wait, r.patience = shortTime, shortTime
+			r.start()
+			r.want(outcome{})
+		}},
+		{"a proxy redirects without a body", usesCurl, answerWith(http.StatusFound, "")},
+		{"a proxy redirects with a page", usesCurl, answerWith(http.StatusMovedPermanently, "<html>Moved</html>")},
+		{"another service responds", usesCurl, answerWith(http.StatusOK, "{}")},
+		{"the member lowers the ttl", usesCurl && strings.Contains(b.text, "ttl="), func(r *run) {
+			r.ttl = 6 * time.Hour
 			r.start()
 			r.want(outcome{})
 		}},
@@ -95,6 +104,22 @@ func situations(b block, ifTaken reaction) []situation {
 		}},
 		{"SIGTERM arrives during the work", b.isScript(), terminateDuringWork},
 		{"the member fails during the wait", b.isScript() && ifTaken == waits, failMemberDuringWait},
+	}
+}
+
+// answerWith puts a server without locks in the place of the member or the sidecar.
+func answerWith(status int, body string) func(*run) {
+	return func(r *run) {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+			w.Header().Set("Location", "https://"+request.Host+request.RequestURI)
+			w.WriteHeader(status)
+			w.Write([]byte(body))
+		}))
+		r.t.Cleanup(server.Close)
+		r.endpoint = server.Listener.Addr().String()
+		r.sidecar = r.endpoint
+		r.start()
+		r.want(outcome{})
 	}
 }
 
