@@ -15,6 +15,9 @@ LEFT_OUT_TESTS += ^TestObjectStore$$ ^TestLargeObject$$ ^TestDeniedReadNamesTheP
 # The clients that generators make from the OpenAPI description. The gate checks the description for known causes of faults.
 LEFT_OUT_TESTS += ^TestClientsFromOpenAPI$$
 
+# gunicorn and PHP-FPM behind a sidecar.
+LEFT_OUT_TESTS += ^TestTimedApplicationServers$$
+
 # The tests of the benchmarks.
 LEFT_OUT_MODULES += bench
 

@@ -21,6 +21,8 @@ need openssl openssl                 # checks the certificates of "lockkeeper ce
 need chromium chromium               # opens web pages that attack a member
 need nginx nginx                     # the reverse proxy in docs/proxy.md
 need haproxy haproxy                 # the other proxy in docs/proxy.md
+need gunicorn gunicorn               # internal/e2e/appservers
+need cgi-fcgi libfcgi-bin            # sends that suite's requests to PHP-FPM
 need nft nftables                    # lost packets, and the balancer in internal/e2e/failover
 need strace strace                   # slow fsyncs
 need gcc gcc                         # the race detector
@@ -33,6 +35,7 @@ need redis-server redis-server       # for comparison in bench/, which starts it
 need javac default-jdk-headless      # compiles clients/java, and other clients that use Apache Curator
 need mvn maven                       # builds clients/java, and downloads Apache Kafka, which Debian does not package
 command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for internal/e2e/fencesql, which starts its own server
+compgen -G '/usr/sbin/php-fpm*' >/dev/null || missing+=(php-fpm) # internal/e2e/appservers
 [ -e /usr/share/java/postgresql.jar ] || missing+=(libpostgresql-jdbc-java) # the Java code in docs/fencing.md
 [ -e /usr/lib/rabbitmq/bin/rabbitmq-server ] || missing+=(rabbitmq-server) # examples/consumer
 [ -e /usr/share/java/curator-recipes.jar ] || missing+=(libcurator-recipes-java)
