@@ -1,6 +1,7 @@
 package deadlock
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -37,6 +38,7 @@ type cycleSearch struct {
 func (s *cycleSearch) run(n *znode.Node) []Link {
 	s.self = s.actorOf(n)
 	s.seen, s.covered = map[actor]struct{}{}, map[*znode.Node]*znode.Node{}
+	s.sessions, s.waiters = nil, nil // the waiters that this run follows must count towards the limit
 	s.links = append(s.links[:0], Link{Waits: n, previous: -1})
 	for i := 0; i < len(s.links) && s.complete(); i++ {
 		if last := s.expand(i); last != nil {
@@ -55,13 +57,14 @@ func (s *cycleSearch) expand(i int) (last *znode.Node) {
 	// queued between these contenders and n may wait for them, and so close a cycle. So this step must also follow
 	// the waits in n's queue, which the other steps need not follow.
 	first := i == 0 && s.only != nil
-	if before := s.covered[dir]; before != nil && !before.IsAheadOf(n) {
+	before := s.covered[dir]
+	if before != nil && !before.IsAheadOf(n) {
 		return nil
 	}
 	if !n.Shared() && !first {
 		s.covered[dir] = n
 	}
-	for b := range dir.Blockers(n) {
+	for b := range blockersFrom(before, n) {
 		if !s.examine() {
 			return nil
 		}
@@ -89,6 +92,19 @@ func (s *cycleSearch) expand(i int) (last *znode.Node) {
 		})
 	}
 	return nil
+}
+
+// blockersFrom yields the blockers of n. It may leave out those ahead of start, which is nil or ahead of n.
+func blockersFrom(start, n *znode.Node) iter.Seq[*znode.Node] {
+	dir := n.Parent()
+	if start == nil || n.Shared() {
+		return dir.Blockers(n)
+	}
+	return func(yield func(*znode.Node) bool) {
+		for b := start; b != n && yield(b); {
+			b = dir.NextInQueue(b)
+		}
+	}
 }
 
 func (s *cycleSearch) ignores(n *znode.Node) bool { return s.only != nil && !s.only[n] }

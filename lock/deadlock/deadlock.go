@@ -38,6 +38,8 @@ type actor struct {
 type walk struct {
 	Search
 	examined int
+	sessions map[znode.SessionID]bool // those that eachWaiter has read
+	waiters  map[actor][]*znode.Node  // of these sessions
 }
 
 // examine counts one more contender. It returns false if that exceeds the limit.
@@ -72,13 +74,29 @@ func (w *walk) eachWaiter(a actor, do func(*znode.Node)) {
 		do(a.standby)
 		return
 	}
-	state := w.Index[a.session]
+	if !w.sessions[a.session] {
+		w.readSession(a.session)
+	}
+	for _, n := range w.waiters[a] {
+		do(n)
+	}
+}
+
+// readSession groups a session's waiters by actor. Each thread of a program can be an actor, so a read for each actor
+// would reach the limit with only its square root of threads.
+func (w *walk) readSession(session znode.SessionID) {
+	if w.sessions == nil {
+		w.sessions, w.waiters = map[znode.SessionID]bool{}, map[actor][]*znode.Node{}
+	}
+	w.sessions[session] = true
+	state := w.Index[session]
 	for n := range state.Each {
 		if !w.examine() {
 			return
 		}
-		if w.owns(a, n) && n.IsWaiting() {
-			do(n)
+		if n.IsWaiting() {
+			a := w.actorOf(n)
+			w.waiters[a] = append(w.waiters[a], n)
 		}
 	}
 }
