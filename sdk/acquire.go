@@ -44,7 +44,7 @@ func (m *Mutex) request(ctx context.Context, f wire.Frame) (*call, error) {
 
 // newTicket returns the ticket that the answer to a request contains.
 func (m *Mutex) newTicket(k *call) *Ticket {
-	t := &Ticket{mutex: m, session: k.session, text: k.answer.Ticket, token: Token(k.answer.Token)}
+	t := &Ticket{mutex: m, session: k.session, text: k.answer.Ticket, token: Token(k.answer.Token), waiter: k.waiterIn(k.answer)}
 	k.session.hasTickets.Store(true)
 	t.position.Store(k.answer.Position)
 	t.expected.Store(k.answer.ExpectedMS * int64(time.Millisecond))

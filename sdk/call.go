@@ -13,7 +13,7 @@ import (
 
 // A call is one request to the service. It survives reconnects: the client sends it again until it has an
 // answer. Until then it is in flight on the stream, or it waits: for a stream, for its session to be attached,
-// for its next retry (delayed), or for room in a full stream (backlog). If its session is being closed,
+// for its next retry (delayed), or for room in a full stream (backlog, overflow). If its session is being closed,
 // it may be in none of these states, and ends with the session. The creator sets the fields down to done.
 // Client.mu guards the others until the call is finished. Times are those of the client's clock.
 type call struct {
@@ -48,6 +48,7 @@ type call struct {
 	answered  bool          // has had an answer since it was last sent
 	step      step          // of a call that keeps its place in the queue
 	place     string        // its ticket, in the step awaiting
+	waiter    waiterID      // the waiter that it awaits or removes
 	ended     []holdKey     // holds that have ended since it began; see forgetHoldLocked
 	maybeDone bool          // an earlier attempt may have taken effect
 	sends     int           // how often it was sent, over all streams
@@ -131,7 +132,7 @@ func (c *Client) submitLocked(k *call) error {
 // startLocked registers and sends a call without the checks of submit.
 func (c *Client) startLocked(k *call) {
 	c.registerLocked(k)
-	c.routeLocked(k)
+	c.routeNewLocked(k)
 }
 
 // startAfterLocked is startLocked after a delay.

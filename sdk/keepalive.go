@@ -60,6 +60,7 @@ func (c *Client) runDueLocked(now time.Duration) time.Duration {
 	default:
 		c.sendKeepAliveLocked(now, shortest > 0, &next)
 		c.resumeLocked(now, &next)
+		c.retryOverflowsLocked(now, &next)
 		c.checkCallsLocked(now, shortest > 0, &next)
 		c.checkOverdueLocked(now, &next)
 	}

@@ -56,8 +56,8 @@ func (k *call) queueOn(st *stream) (size int) {
 }
 
 // handleEnqueuedLocked continues a call whose ENQUEUE has made it a waiter.
-func (c *Client) handleEnqueuedLocked(k *call, ticket string) {
-	k.place = ticket
+func (c *Client) handleEnqueuedLocked(k *call, answer *wire.Frame) {
+	k.place, k.waiter = answer.Ticket, k.waiterIn(answer)
 	if k.frame.Kind == wire.Acquire && k.frame.Deadlock == string(DeadlockRefuse) && c.mayBlockItselfLocked(k) {
 		// ENQUEUE has refused any cycle through other owners. A member refuses an owner that blocks itself only after a
 		// while, and only in an ACQUIRE. That costs a commit. From storage format 3 on, it keeps the place, too.
@@ -71,7 +71,7 @@ func (c *Client) handleEnqueuedLocked(k *call, ticket string) {
 func (c *Client) continueLocked(k *call, next step) {
 	k.step = next
 	c.clearInFlightLocked(k)
-	c.routeLocked(k)
+	c.routeNewLocked(k)
 }
 
 // mayBlockItselfLocked reports whether the session and owner of k may have another hold or waiter of k's lock.

@@ -107,6 +107,7 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 		}
 	}
 	if f.Kind == wire.OK {
+		c.advanceOverflowLocked(k)
 		c.handleOKLocked(k, f)
 		return
 	}
@@ -134,7 +135,7 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 		}
 		c.retryLaterLocked(k, retryDelay(f, k))
 	case k.outlastsLimit(err, f.Field):
-		c.retryAtLimitLocked(k, f.Code, err)
+		c.retryAtLimitLocked(k, f, err)
 	case errors.Is(err, ErrInternal) && k.releases() && k.session != nil: // the keepalives would keep the lock for ever
 		k.maybeDone = true
 		c.retryLaterLocked(k, releaseRetryDelay)
@@ -159,20 +160,29 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 	}
 }
 
+// streamWaitLimit is the field of the error too_many_waits if the limit is the stream's own.
+const streamWaitLimit = "max-stream-waiting"
+
 // outlastsLimit reports whether the client repeats a call that has met the member's limit of waits or subscriptions.
 // These limits reject new calls. When a member fails, its calls in progress must not fail because the next one is full.
 // At the limit of its own stream, a new call waits too: the client's other waits will make room.
 func (k *call) outlastsLimit(err error, limit string) bool {
-	return (k.accepted || limit == "max-stream-waiting") && !k.abandoned && matchesAny(err, ErrTooManyWaits, ErrTooManyStreams)
+	return (k.accepted || limit == streamWaitLimit) && !k.abandoned && matchesAny(err, ErrTooManyWaits, ErrTooManyStreams)
 }
 
-func (c *Client) retryAtLimitLocked(k *call, code string, err error) {
-	if now := c.cfg.clock(); now >= c.limitWarnAt[code] {
-		c.limitWarnAt[code] = now + limitWarnInterval
+func (c *Client) retryAtLimitLocked(k *call, answer *wire.Frame, err error) {
+	if now := c.cfg.clock(); now >= c.limitWarnAt[answer.Code] {
+		c.limitWarnAt[answer.Code] = now + limitWarnInterval
 		c.cfg.waitLog.Warn("the member has no room for a call in progress, retrying", "name", k.names()[0], "err", err)
 	}
-	c.retryLaterLocked(k, limitRetryDelay/2+rand.N(limitRetryDelay/2))
+	if k.kind() == wire.Await {
+		c.overflowLocked(k, answer.Field)
+	} else {
+		c.retryLaterLocked(k, limitRetryPause())
+	}
 }
+
+func limitRetryPause() time.Duration { return limitRetryDelay/2 + rand.N(limitRetryDelay/2) }
 
 // drainTimeout is the longest time that the client waits for a stopping member to answer pending requests. It
 // waits less if a session has a short TTL.
@@ -219,7 +229,7 @@ func (c *Client) handleOKLocked(k *call, f *wire.Frame) {
 	case k.withdraws:
 		c.handleWithdrawnLocked(k.session, f)
 	case k.step == enqueuing && f.State != wire.Held:
-		c.handleEnqueuedLocked(k, f.Ticket)
+		c.handleEnqueuedLocked(k, f)
 		return
 	case !k.abandoned && k.cfg != nil && f.State == wire.Held && !k.enqueues():
 		c.handleGrantLocked(k, f)

@@ -42,6 +42,8 @@ type stream struct {
 	draining         bool          // the member has sent GOING, because it is stopping or no longer accepts the credentials; no new requests are sent
 	drainDeadline    time.Duration // when the client stops waiting for the answers of a stopping member
 
+	overflows map[queueKey]*overflow // guarded by Client.mu
+
 	// Also guarded by Client.mu; see checkOverdueLocked.
 	overdue     bool               // an answer is overdue
 	lastOverdue time.Duration      // when that was last true
@@ -53,6 +55,7 @@ func newStream(t transport, endpoint string, hello *wire.Frame) *stream {
 	return &stream{
 		transport: t, endpoint: endpoint, flow: newFlow(int(hello.MaxInFlight)), maxMessageBytes: int(hello.MaxFrame),
 		wakeWriter: make(chan struct{}, 1), startSearch: make(chan struct{}, 1), broken: make(chan struct{}), endSearch: func() {},
+		overflows: map[queueKey]*overflow{},
 	}
 }
 

@@ -18,6 +18,7 @@ type Ticket struct {
 	session  *Session
 	text     string // the service's id for this place in the queue
 	token    Token
+	waiter   waiterID
 	position atomic.Int64
 	expected atomic.Int64 // a time.Duration
 
@@ -65,7 +66,7 @@ func (t *Ticket) wait(ctx context.Context) (*Hold, error) {
 	}
 	// The name is for the hold. The service needs only the ticket.
 	k := newCall(t.session, wire.Frame{Kind: wire.Await, Name: t.mutex.name, Ticket: t.text, WaitMS: -1})
-	k.cfg, k.ticket = t.mutex.cfg, t
+	k.cfg, k.ticket, k.waiter = t.mutex.cfg, t, t.waiter
 	if err := c.requestHold(ctx, k); err != nil {
 		return nil, err
 	}
@@ -114,7 +115,7 @@ func (t *Ticket) Leave(ctx context.Context) error {
 
 func (c *Client) leaveQueue(ctx context.Context, t *Ticket) error {
 	k := newCall(t.session, wire.Frame{Kind: wire.Leave, Name: t.mutex.name, Ticket: t.text})
-	k.withdraws = true
+	k.withdraws, k.waiter = true, t.waiter
 	if err := c.submit(k); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ import { clearTimeout, setTimeout } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { HeldError, type LockkeeperError, LostError, memberError } from "./errors.js";
 import { Holder } from "./hold.js";
+import type { Place } from "./overflow.js";
 import { nameOf, sendRelease } from "./request.js";
 import type { Call, Participant, Session } from "./session.js";
 import { onAbort } from "./signal.js";
@@ -10,6 +11,9 @@ import { type Frame, Kind, type Request, State } from "./wire.js";
 
 // After these errors, an attempt to acquire has changed nothing.
 const NOT_BEGUN_CODES = new Set(["lock_held", "no_permits", "not_permitted", "too_many_waiters"]);
+
+// The field of too_many_waits, if the limit is the stream's own.
+const STREAM_LIMIT = "max-stream-waiting";
 
 /** The parts of a client that a waiter needs. */
 export interface Client {
@@ -101,6 +105,7 @@ class Waiter implements Participant {
   #repeated = false; // an earlier call has sent the request, too
   #queued = false; // a member has made the request wait
   #blocker?: string;
+  #token = 0; // of its place in the queue
 
   /** Gives the request an id, and sends it. */
   constructor(session: Session, request: Request, wait: Wait) {
@@ -164,9 +169,9 @@ class Waiter implements Participant {
     if ((answer.code === "no_ticket" || answer.code === "not_held") && (transient || waitMs)) {
       this.#queued = false; // the member has withdrawn the waiter
       this.#repeat(this.#request);
-    } else if (answer.code === "too_many_waits" && (wait.accepted || answer.field === "max-stream-waiting")) {
+    } else if (answer.code === "too_many_waits" && (wait.accepted || answer.field === STREAM_LIMIT)) {
       this.#queued = true;
-      this.#repeat(this.#call.request, this.#session.retryDelayMs(answer));
+      this.#waitLater(answer);
       wait.cluster.warnOfLimit(
         `${JSON.stringify(nameOf(this.#request))}: the member has no room for the wait (too_many_waits); the client keeps trying`,
       );
@@ -177,6 +182,7 @@ class Waiter implements Participant {
       this.#queued = true;
       this.#blocker = answer.contenders?.[0]?.owner;
     } else if (answer.state === State.HELD || kind === Kind.ACQUIRE_ALL) {
+      if (this.#call.request.kind === Kind.AWAIT) this.#session.overflows.granted(this.#request);
       const holder = new Holder(this.#session, this.#request, answer, wait.maxHoldMs);
       this.#session.leave(this);
       this.#takeWait()?.granted(holder);
@@ -184,8 +190,23 @@ class Waiter implements Participant {
       // With a ticket, the place in the queue outlives the connection, if the next one follows soon.
       const ticket = answer.ticket ?? this.#call.request.ticket;
       this.#queued = true;
-      this.#call = this.#send({ kind: Kind.AWAIT, ticket, waitMs: -1, transient: 1, requestId });
+      this.#token = answer.token ?? 0;
+      const place = this.#prepare({ kind: Kind.AWAIT, ticket, waitMs: -1, transient: 1, requestId });
+      this.#session.overflows.submit(this.#request, place);
     }
+  }
+
+  // prepare makes an AWAIT the current call, without sending it.
+  #prepare(request: Frame): Place {
+    const call = this.#session.blockedCall(request, (answer) => this.#handle(answer));
+    this.#call = call;
+    return { token: this.#token, send: () => this.#session.unblock(call) };
+  }
+
+  #waitLater(answer: Frame): void {
+    const { request } = this.#call;
+    if (request.kind !== Kind.AWAIT) return this.#repeat(request, this.#session.retryDelayMs(answer));
+    this.#session.overflows.rejected(this.#request, this.#prepare(request), answer.field === STREAM_LIMIT);
   }
 
   #repeat(request: Frame, delayMs?: number): void {

@@ -6,6 +6,7 @@ import type { Connection, Listener } from "./connection.js";
 import { Departures } from "./departures.js";
 import { type LockkeeperError, memberError } from "./errors.js";
 import { holdKey, Holds, listedLocks } from "./holds.js";
+import { Overflows } from "./overflow.js";
 import { Patience } from "./patience.js";
 import { type Frame, Kind } from "./wire.js";
 
@@ -55,7 +56,7 @@ export interface Call {
   attempts: number;
   /** The request's id while it is unanswered on the current connection; otherwise 0. */
   id: number;
-  /** The call waits for the promise of callAfter, also on a new connection. */
+  /** The call waits for unblock, also on a new connection. */
   blocked?: boolean;
   /** Set by withdraw. */
   onSettled?: () => void;
@@ -85,6 +86,7 @@ export class Session {
 
   readonly holds = new Holds();
   readonly departures = new Departures();
+  readonly overflows = new Overflows();
 
   constructor(cluster: Cluster, ttlMs: number) {
     this.#cluster = cluster;
@@ -151,13 +153,23 @@ export class Session {
 
   /** Like call, but sends the request only when ready has resolved. */
   callAfter(ready: Promise<unknown>, request: Frame, listener: Listener): Call {
+    const call = this.blockedCall(request, listener);
+    void ready.then(() => this.unblock(call));
+    return call;
+  }
+
+  /** Like call, but only unblock sends the request. */
+  blockedCall(request: Frame, listener: Listener): Call {
     const call = { request, listener, attempts: 0, id: 0, blocked: true };
     this.#calls.add(call);
-    void ready.then(() => {
-      call.blocked = false;
-      this.#resume(call);
-    });
     return call;
+  }
+
+  /** Sends a blocked call. It returns false if the call is withdrawn, or the session has ended. */
+  unblock(call: Call): boolean {
+    call.blocked = false;
+    this.#resume(call);
+    return this.#calls.has(call);
   }
 
   /** Returns the pause before a request is repeated after this error. */

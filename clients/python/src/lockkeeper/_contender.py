@@ -11,6 +11,7 @@ from ._core import Core
 from ._errors import Error, Held, Lost, frame_error
 from ._latch import Latch
 from ._origin import Origin
+from ._overflow import Place
 from ._session import RETRY_PAUSE, Session
 from ._wire import HELD, WAITS, Frame, Kind
 
@@ -18,6 +19,7 @@ _SEMAPHORE = (Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS)
 _WITHOUT_TICKET = (Kind.CAMPAIGN, Kind.ACQUIRE_ALL)  # the request itself waits
 _ACQUIRES = (Kind.ACQUIRE, Kind.ENQUEUE, *_SEMAPHORE, *_WITHOUT_TICKET)
 
+_STREAM_LIMIT = "max-stream-waiting"  # the field of too_many_waits, if the limit is the stream's own
 _NOT_BEGUN = ("not_permitted", "too_many_waiters")  # this attempt of an acquire has changed nothing
 _NOTHING_HELD = ("not_held", "hold_lost", "bad_request", "body_too_large")  # the last two: an invalid name
 
@@ -46,6 +48,8 @@ class Contender:
         self._engine = core.engine()
         self._request, self._timeout = request, timeout
         self._names = request.names or [request.name]
+        self._queue = (self.name, request.kind in _SEMAPHORE)
+        self._place: Place | None = None  # of its AWAIT
         self._max_hold, self._hold_until = max_hold, math.inf
         self._session: Session | None = None
         self._call: Call | None = None
@@ -231,26 +235,35 @@ class Contender:
             self._submit(self._request, self._on_acquire)
         elif answer.code in ("hold_lost", "not_held", "request_ended"):  # the last: one of several is lost
             self.lose(answer.cause, answer.reason, answer.code)
-        elif answer.code == "too_many_waits" and (self._has_waited or answer.field == "max-stream-waiting"):
+        elif answer.code == "too_many_waits" and (self._has_waited or answer.field == _STREAM_LIMIT):
             self._wait_later(call, answer)
         elif answer.kind == Kind.ERROR:
             self.fail(frame_error(str(self), answer))
         elif answer.state == HELD:
+            if call.request.kind == Kind.AWAIT:
+                self._engine.overflows.granted(self._queue)
             self._hold(self._session, self._tokens_in(answer))
             self._granted(answer)
         else:
-            request_id = self._request.request_id
-            wait = Frame(
-                kind=Kind.AWAIT, ticket=answer.ticket, wait_ms=-1, transient=True, request_id=request_id
-            )
-            self._submit(wait, self._on_acquire)
+            self._await(answer)
+
+    def _await(self, answer: Frame) -> None:
+        request_id, overflows = self._request.request_id, self._engine.overflows
+        wait = Frame(kind=Kind.AWAIT, ticket=answer.ticket, wait_ms=-1, transient=True, request_id=request_id)
+        self._call = Call(wait, self._on_acquire, self._on_waiting)
+        self._place = overflows.new_place(answer.token)
+        overflows.submit(self._queue, self._place, self._call)
 
     def _wait_later(self, call: Call, answer: Frame) -> None:
         """Repeat a wait in progress that has met a limit, or a new one that has met its stream's limit."""
         self._engine.warn_of_limit(f"{frame_error(str(self), answer)}; the wait continues")
         self._call = call
         call.in_doubt = True
-        self._engine.calls.delay(call, _clock.now() + (answer.retry_ms / 1000 or RETRY_PAUSE))
+        if self._place and call.request.kind == Kind.AWAIT:
+            stream_full = answer.field == _STREAM_LIMIT
+            self._engine.overflows.rejected(self._queue, self._place, call, stream_full=stream_full)
+        else:
+            self._engine.calls.delay(call, _clock.now() + (answer.retry_ms / 1000 or RETRY_PAUSE))
 
     def _tokens_in(self, grant: Frame) -> dict[str, int]:
         return {self.name: grant.token}
@@ -349,6 +362,7 @@ class Contender:
             return
         if answer.kind == Kind.ERROR and not (answer.code == "not_held" and call.in_doubt):
             self._record_release_error(answer)
+        self._engine.overflows.released(self._queue)
         self._release_answered(answer)
 
     def _release_answered(self, answer: Frame) -> None:

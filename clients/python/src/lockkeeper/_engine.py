@@ -24,6 +24,7 @@ from ._connector import Cluster, Connector
 from ._errors import Error, frame_error
 from ._latch import Latch
 from ._log import log_in_background
+from ._overflow import Overflows
 from ._patience import Patience
 from ._session import Participant, Session
 from ._stream import Stream, forget_streams
@@ -58,6 +59,7 @@ class Engine:
 
     def __init__(self, cluster: Cluster, ttl: float, request_timeout: float, siblings: Engines) -> None:
         self.calls = Calls()
+        self.overflows = Overflows(self.calls)
         self.connector = Connector(cluster, self.post, self._connected, self._reject_all)
         self.session: Session | None = None
         self.readers: dict[Reader, None] = {}
@@ -262,6 +264,7 @@ class Engine:
             self._ping_at = now + PING_INTERVAL
             stream.ping()
         if not session or session.attached:
+            self.overflows.retry(now)
             self.calls.send_backlog(session.id if session else 0, now, stream.hello)
         self._check_overdue(stream)
         was_blocked = bool(stream.unsent)
@@ -389,6 +392,7 @@ class Engine:
             return
         session.cause = session.cause or cause or "unknown"
         self.calls.drop_session_calls()
+        self.overflows.clear()
         if self._renewal:
             self._renewal = None
             session.late_attaches += 1

@@ -1,0 +1,87 @@
+"""The AWAITs for which the member has no room.
+
+Their waiters keep their places, but do not learn of a grant. So the first one of a queue must get the next
+free slot, or the lock would be idle until a retry. Each grant and each release sends that call. After a
+second without a grant, all are sent: other calls may have made room, or a wait may have ended out of turn.
+"""
+
+import heapq
+import itertools
+from collections import OrderedDict
+from collections.abc import Hashable
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from . import _clock
+from ._calls import Call, Calls
+
+RETRY_AFTER = 1.0
+
+
+class Place(NamedTuple):
+    """Sorts the waiters of a queue."""
+
+    token: int  # grows along the queue
+    number: int  # unique, so that the heap never compares calls
+
+
+@dataclass(slots=True)
+class _Overflow:
+    retry_at: float
+    stream_full: bool = False  # the limit is the stream's own, which fails no new wait
+    heap: list[tuple[Place, Call]] = field(default_factory=list)  # some calls may be dropped
+
+
+class Overflows:
+    """Keeps such calls for each lock and semaphore. Only the engine's thread may use it."""
+
+    def __init__(self, calls: Calls) -> None:
+        self._calls = calls
+        self._queues: OrderedDict[Hashable, _Overflow] = OrderedDict()  # sorted by retry_at
+        self._numbers = itertools.count()
+
+    def new_place(self, token: int) -> Place:
+        return Place(token, next(self._numbers))
+
+    def submit(self, queue: Hashable, place: Place, call: Call) -> None:
+        """Send a new AWAIT, unless it would overtake others."""
+        overflow = self._queues.get(queue)
+        if overflow and overflow.stream_full and overflow.heap and overflow.heap[0][0] < place:
+            heapq.heappush(overflow.heap, (place, call))
+        else:
+            self._calls.submit(call)
+
+    def rejected(self, queue: Hashable, place: Place, call: Call, *, stream_full: bool) -> None:
+        """Keep an AWAIT that has met a limit."""
+        overflow = self._queues.setdefault(queue, _Overflow(_clock.now() + RETRY_AFTER))
+        overflow.stream_full = stream_full
+        heapq.heappush(overflow.heap, (place, call))
+
+    def granted(self, queue: Hashable) -> None:
+        """Pass on the slot of an AWAIT that has succeeded."""
+        if overflow := self._queues.get(queue):
+            overflow.retry_at = _clock.now() + RETRY_AFTER
+            self._queues.move_to_end(queue)
+            self._send_first(overflow)
+
+    def released(self, queue: Hashable) -> None:
+        """Send the first AWAIT: its waiter may hold now, and then needs no slot."""
+        if overflow := self._queues.get(queue):
+            self._send_first(overflow)
+
+    def retry(self, now: float) -> None:
+        """Send all calls of the queues that have had no recent grant."""
+        while self._queues and next(iter(self._queues.values())).retry_at <= now:
+            _, overflow = self._queues.popitem(last=False)
+            while overflow.heap:
+                self._send_first(overflow)
+
+    def clear(self) -> None:
+        self._queues.clear()
+
+    def _send_first(self, overflow: _Overflow) -> None:
+        while overflow.heap:
+            _, call = heapq.heappop(overflow.heap)
+            if not call.dropped:
+                self._calls.submit(call)
+                return

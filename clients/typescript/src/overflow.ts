@@ -1,0 +1,90 @@
+import { jitter, setTimeout } from "./clock.js";
+import type { Request } from "./wire.js";
+
+const RETRY_AFTER_MS = 1000;
+
+/** A Place is an AWAIT that is not sent yet. */
+export interface Place {
+  /** Grows along the member's queue. */
+  readonly token: number;
+  /** Returns false if the wait has ended. */
+  send(): boolean;
+}
+
+interface Overflow {
+  /** Sorted by their token. */
+  readonly places: Place[];
+  readonly retry: NodeJS.Timeout;
+  /** The limit is the stream's own, which fails no new wait. */
+  streamFull: boolean;
+}
+
+type Queue = Pick<Request, "name" | "permits">;
+
+/**
+ * Overflows has the AWAITs for which the member has no room. Their waiters keep their places, but do not learn of a
+ * grant. So the first one of a queue must get the next free slot, or the lock would be idle until a retry. Each grant and
+ * each release sends that call. After a second without a grant, all are sent: other calls may have made room, or a wait
+ * may have ended out of turn.
+ */
+export class Overflows {
+  readonly #queues = new Map<string, Overflow>();
+
+  /** Sends a new AWAIT, unless it would overtake others. */
+  submit(queue: Queue, place: Place): void {
+    const overflow = this.#find(queue);
+    if (overflow?.streamFull && (overflow.places[0]?.token ?? Infinity) < place.token) insert(overflow, place);
+    else place.send();
+  }
+
+  /** Keeps an AWAIT that has met a limit. */
+  rejected(queue: Queue, place: Place, streamFull: boolean): void {
+    const overflow = this.#find(queue) ?? this.#create(keyOf(queue));
+    overflow.streamFull = streamFull;
+    insert(overflow, place);
+  }
+
+  /** Passes on the slot of an AWAIT that has succeeded. */
+  granted(queue: Queue): void {
+    this.#find(queue)?.retry.refresh();
+    this.sendFirst(queue);
+  }
+
+  /** Sends the first AWAIT. After a release, its waiter may hold, and then needs no slot. */
+  sendFirst(queue: Queue): void {
+    const places = this.#find(queue)?.places;
+    while (places?.length) {
+      if (places.shift()?.send()) return;
+    }
+  }
+
+  #find(queue: Queue): Overflow | undefined {
+    return this.#queues.size > 0 ? this.#queues.get(keyOf(queue)) : undefined;
+  }
+
+  #create(key: string): Overflow {
+    const places: Place[] = [];
+    const sendAll = () => {
+      this.#queues.delete(key);
+      for (const place of places) place.send();
+    };
+    const overflow = { places, retry: setTimeout(sendAll, jitter(RETRY_AFTER_MS)).unref(), streamFull: false };
+    this.#queues.set(key, overflow);
+    return overflow;
+  }
+}
+
+// A lock and a semaphore may have the same name.
+function keyOf({ name, permits }: Queue): string {
+  return `${permits ? "semaphore" : "lock"} ${name}`;
+}
+
+function insert({ places }: Overflow, place: Place): void {
+  let [low, high] = [0, places.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((places[middle]?.token ?? Infinity) < place.token) low = middle + 1;
+    else high = middle;
+  }
+  places.splice(low, 0, place);
+}

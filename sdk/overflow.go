@@ -1,0 +1,118 @@
+package sdk
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+)
+
+// An overflow has the AWAITs of one lock or semaphore for which the member has no room. Their waiters keep their places, but
+// do not learn of a grant. So the first of them must get the next free slot, or the lock would be idle until a retry.
+//
+// Each grant and each release sends the first call. Without a grant until retryAt, the client sends all: other calls may have
+// made room, or a wait may have ended out of turn. Client.mu guards an overflow, and it ends with its stream.
+type overflow struct {
+	calls      []*call // in the order of the member's queue; some may be finished
+	retryAt    time.Duration
+	streamFull bool // the limit is the stream's own, which fails no new wait
+}
+
+// A queueKey identifies a queue. A lock and a semaphore may have the same name.
+type queueKey struct {
+	name    string
+	permits bool
+}
+
+// A waiterID identifies a waiter. Tokens grow along a queue.
+type waiterID struct {
+	queue queueKey
+	token int64
+}
+
+// waiterIn returns the waiter in the answer to k's ENQUEUE or ENQUEUE_PERMITS.
+func (k *call) waiterIn(answer *wire.Frame) waiterID {
+	return waiterID{queueKey{k.frame.Name, k.kind() == wire.EnqueuePermits}, answer.Token}
+}
+
+func byQueueOrder(a, b *call) int { return cmp.Compare(a.waiter.token, b.waiter.token) }
+
+func (o *overflow) insert(k *call) {
+	i, _ := slices.BinarySearchFunc(o.calls, k, byQueueOrder)
+	o.calls = slices.Insert(o.calls, i, k)
+}
+
+// overflowLocked keeps an AWAIT that the member has rejected at a limit.
+func (c *Client) overflowLocked(k *call, limit string) {
+	c.clearInFlightLocked(k)
+	o := c.stream.overflows[k.waiter.queue]
+	if o == nil {
+		o = &overflow{retryAt: c.cfg.clock() + limitRetryPause()}
+		c.stream.overflows[k.waiter.queue] = o
+		c.wakeKeepAliveLoop()
+	}
+	o.streamFull = limit == streamWaitLimit
+	o.insert(k)
+}
+
+// routeNewLocked is routeLocked for a call's first attempt at a step. A new AWAIT does not overtake those of an overflow.
+func (c *Client) routeNewLocked(k *call) {
+	if k.kind() == wire.Await && c.stream != nil {
+		if o := c.stream.overflows[k.waiter.queue]; o != nil && o.streamFull && len(o.calls) > 0 && byQueueOrder(o.calls[0], k) < 0 {
+			o.insert(k)
+			return
+		}
+	}
+	c.routeLocked(k)
+}
+
+// advanceOverflowLocked sends the AWAITs that can succeed now that k has.
+func (c *Client) advanceOverflowLocked(k *call) {
+	overflows := c.stream.overflows
+	switch kind := k.kind(); kind {
+	case wire.Await:
+		if o := overflows[k.waiter.queue]; o != nil {
+			o.retryAt = c.cfg.clock() + limitRetryPause()
+			c.sendFirstLocked(o)
+		}
+	case wire.Release, wire.ReleasePermits: // the first waiter may hold now, and then needs no slot
+		if o := overflows[queueKey{k.frame.Name, kind == wire.ReleasePermits}]; o != nil {
+			c.sendFirstLocked(o)
+		}
+	case wire.Leave:
+		if o := overflows[k.waiter.queue]; o != nil {
+			o.calls = slices.DeleteFunc(o.calls, func(wait *call) bool {
+				hasLeft := wait.frame.Ticket == k.frame.Ticket
+				if hasLeft {
+					c.routeLocked(wait)
+				}
+				return hasLeft
+			})
+		}
+	}
+}
+
+func (c *Client) sendFirstLocked(o *overflow) {
+	for len(o.calls) > 0 {
+		first := o.calls[0]
+		o.calls[0], o.calls = nil, o.calls[1:]
+		if !first.finished {
+			c.routeLocked(first)
+			return
+		}
+	}
+}
+
+func (c *Client) retryOverflowsLocked(now time.Duration, next *time.Duration) {
+	for key, o := range c.stream.overflows {
+		if now < o.retryAt {
+			*next = min(*next, o.retryAt-now)
+			continue
+		}
+		delete(c.stream.overflows, key)
+		for _, k := range o.calls {
+			c.routeLocked(k)
+		}
+	}
+}
