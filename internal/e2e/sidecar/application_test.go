@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 	"time"
@@ -38,6 +39,11 @@ type application struct {
 	Journal            journal
 	Lock               string        // empty: it takes none
 	MaxHold            time.Duration // 0: no limit
+	Election           string
+	LeaderURL          string // it polls this URL, and relies on each deadline; empty: it does not poll
+	ExitsOnSignal      bool   // lossSignal ends it
+	HasWorker          bool   // a child process takes the lock and polls, and outlives it
+	IsWorker           bool
 }
 
 // runApplication is the main function of an application. Its goroutines end with the process.
@@ -52,10 +58,21 @@ func runApplication(settings string) error {
 	defer finish()
 	losses := make(chan os.Signal, 1)
 	signal.Notify(losses, lossSignal)
-	if err := a.showLife(serving); err != nil {
-		return err
+	if !a.IsWorker {
+		if err := a.showLife(serving); err != nil {
+			return err
+		}
 	}
 	result := make(chan error)
+	if a.HasWorker {
+		worker := a
+		worker.HasWorker, worker.IsWorker = false, true
+		a.Lock, a.LeaderURL = "", ""
+		go func() { result <- worker.runAsChild() }()
+	}
+	if a.LeaderURL != "" {
+		go func() { result <- a.pollLeader() }()
+	}
 	if a.Lock != "" {
 		go func() { result <- a.work(working) }()
 	}
@@ -64,9 +81,35 @@ func runApplication(settings string) error {
 		case err := <-result:
 			return err
 		case <-losses:
-			if err := a.Journal.add(record{Event: signalled}); err != nil {
+			if err := a.Journal.add(record{Event: signalled}); err != nil || a.ExitsOnSignal {
 				return err
 			}
+		}
+	}
+}
+
+func (a *application) runAsChild() error {
+	settings, err := json.Marshal(a)
+	if err != nil {
+		return err
+	}
+	return exec.Command(os.Args[0], applicationCommand, string(settings)).Run()
+}
+
+// pollLeader records each deadline of /leader.
+func (a *application) pollLeader() error {
+	for ; ; time.Sleep(applicationInterval) {
+		response, err := http.Get(a.LeaderURL)
+		if err != nil {
+			continue
+		}
+		var leader struct{ Deadline time.Time }
+		err = errors.Join(json.NewDecoder(response.Body).Decode(&leader), response.Body.Close())
+		if err != nil || response.StatusCode != http.StatusOK {
+			continue
+		}
+		if err := a.Journal.add(record{Event: confirmed, Name: a.Election, SafeTime: leader.Deadline}); err != nil {
+			return err
 		}
 	}
 }

@@ -77,10 +77,10 @@ func (h history) index(event, name string) int {
 
 func (h history) has(event, name string) bool { return h.index(event, name) >= 0 }
 
-// safeTime returns the safe time of the application's last response.
-func (h history) safeTime() (last time.Time) {
+// safeTime returns the safe time of the application's last response about a name, or the zero time.
+func (h history) safeTime(name string) (last time.Time) {
 	for _, r := range h {
-		if r.Event == confirmed {
+		if r.Event == confirmed && r.Name == name {
 			last = r.SafeTime
 		}
 	}

@@ -5,6 +5,7 @@ package sidecar
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,32 +37,50 @@ func (d detector) canSignal() bool { return d == pid || d == pidFile }
 type pod struct {
 	application
 	t            *testing.T
-	election     string
+	cluster      *clustertest.Cluster
+	status       string // the address of --status-listen
 	config       string // the sidecar's file
 	log          *os.File
 	app, sidecar *exec.Cmd
+	workerGroup  int // the process group of the application's worker; 0: none runs
 }
 
 // startPod returns when the pod holds both names, and a successor waits for each.
 func startPod(t *testing.T, cluster *clustertest.Cluster, d detector, row promise) *pod {
 	t.Helper()
-	dir, ports, prefix := t.TempDir(), freeport.Ports(t, 2), clustertest.RequestID()
-	p := &pod{t: t, election: prefix + "/election", config: filepath.Join(dir, "config.yaml"), application: application{
+	dir, ports, prefix := t.TempDir(), freeport.Ports(t, 3), clustertest.RequestID()
+	p := &pod{t: t, cluster: cluster, config: filepath.Join(dir, "config.yaml"), application: application{
 		Sidecar: fmt.Sprint("127.0.0.1:", ports[0]), Health: fmt.Sprint("127.0.0.1:", ports[1]),
 		PIDFile: filepath.Join(dir, "pid"), Heartbeat: filepath.Join(dir, "heartbeat"), Journal: journal(filepath.Join(dir, "journal")),
-		Lock: prefix + "/lock", MaxHold: row.maxHold,
+		Lock: prefix + "/lock", MaxHold: row.maxHold, Election: prefix + "/election",
+		ExitsOnSignal: row.exitsOnSignal, HasWorker: row.hasWorker,
 	}}
+	p.status = fmt.Sprint("127.0.0.1:", ports[2])
+	switch {
+	case row.polls:
+		p.LeaderURL = "http://" + p.Sidecar + "/leader"
+	case row.pollsStatus:
+		p.LeaderURL = "http://" + p.status + "/leader"
+	}
 	var err error
 	p.log, err = os.Create(filepath.Join(dir, "log"))
 	p.must(err)
 	t.Cleanup(p.close)
 	p.startApp(p.application)
+	if row.hasWorker {
+		p.workerGroup = p.app.Process.Pid
+	}
 	p.writeConfig(cluster, d, row)
 	p.startSidecar()
-	p.Journal.await(t, gained, p.election)
+	p.Journal.await(t, gained, p.Election)
 	p.Journal.await(t, confirmed, p.Lock)
-	p.startSuccessor(cluster, p.Lock)
-	p.startSuccessor(cluster, p.election)
+	if p.LeaderURL != "" {
+		p.Journal.await(t, confirmed, p.Election)
+	}
+	p.startSuccessor(p.Lock, "/v1/locks/"+p.Lock+"/acquire", map[string]any{})
+	if !row.handsOver {
+		p.startSuccessor(p.Election, "/v1/locks/"+p.Election+"/acquire", map[string]any{})
+	}
 	return p
 }
 
@@ -75,6 +94,7 @@ func (p *pod) must(err error) {
 func (p *pod) close() {
 	kill(p.t, p.sidecar)
 	kill(p.t, p.app)
+	p.signalWorker(syscall.SIGKILL)
 	p.must(p.log.Close())
 	if p.t.Failed() {
 		for _, path := range []string{string(p.Journal), p.log.Name()} {
@@ -88,20 +108,20 @@ func (p *pod) writeConfig(cluster *clustertest.Cluster, d detector, row promise)
 	// The hook is slow, so that a release which does not wait for it comes first.
 	script := fmt.Sprintf(`sleep 1; echo '{"event":%q}' >> "$0"; %t`, demoted, !row.hookFails)
 	hook := map[string]any{"command": []string{"sh", "-c", script, string(p.Journal)}, "timeout": endless.String()}
-	election := map[string]any{"name": p.election, "lock-delay": row.lockDelay.String()}
+	election := map[string]any{"name": p.Election, "lock-delay": row.lockDelay.String()}
 	if !row.noHook {
 		election["on-loss"] = hook
 	}
 	config := map[string]any{
 		"endpoints": cluster.Endpoints(), "listen": p.Sidecar, "ttl": row.ttl().String(), "notify-file": p.Journal,
-		"elections": []map[string]any{election},
+		"elections": []map[string]any{election}, "status-listen": p.status,
 		"app-every": "500ms", "app-failures": "100000", "app-heartbeat-age": endless.String(), "stop-timeout": endless.String(),
 	}
 	config[string(d)] = map[detector]string{
 		connection: "true", pid: strconv.Itoa(p.app.Process.Pid), pidFile: p.PIDFile,
 		health: "http://" + p.Health, heartbeat: p.Heartbeat, always: "true",
 	}[d]
-	if d.canSignal() {
+	if d.canSignal() && !row.noSignal {
 		config["notify-signal"] = "USR1"
 	}
 	if row.doubts {
@@ -126,13 +146,14 @@ func (p *pod) startSidecar() {
 }
 
 // startSuccessor lets another client wait for a name at a member, and record its grant.
-func (p *pod) startSuccessor(cluster *clustertest.Cluster, name string) {
-	ctx, client := p.t.Context(), cluster.Client(clustertest.ClientOptions{})
+func (p *pod) startSuccessor(name, path string, body map[string]any) {
+	body["ttl"], body["wait"], body["request_id"] = endless.String(), endless.String(), clustertest.RequestID()
+	ctx, client := p.t.Context(), p.cluster.Client(clustertest.ClientOptions{})
 	p.t.Cleanup(client.Close)
 	var wg sync.WaitGroup
 	p.t.Cleanup(wg.Wait)
 	wg.Go(func() {
-		_, err := client.Acquire(ctx, name, clustertest.Acquire{TTL: endless, Wait: endless})
+		_, err := client.Request(ctx, http.MethodPost, path, body, endless)
 		if err == nil {
 			err = p.Journal.add(record{Event: succeeded, Name: name})
 		}
@@ -155,7 +176,7 @@ func closePort(p *pod)   { p.must(p.app.Process.Signal(stopSignal)) }
 func stopSidecar(p *pod) { p.must(p.sidecar.Process.Signal(syscall.SIGTERM)) }
 
 // awaitHook waits until the sidecar has reacted to an incident.
-func awaitHook(p *pod) { p.Journal.await(p.t, demoted, p.election) }
+func awaitHook(p *pod) { p.Journal.await(p.t, demoted, p.Election) }
 
 // keepWorking gives the sidecar the time to free the lock too early.
 func keepWorking(p *pod) { clustertest.Sleep(p.t, 7*time.Second) }
@@ -171,10 +192,52 @@ func finishWork(p *pod) {
 func crashApp(p *pod) {
 	p.must(p.Journal.add(record{Event: workEnded}))
 	kill(p.t, p.app)
-	restarted := p.application
-	restarted.Lock = ""
-	p.startApp(restarted)
+	restartApp(p)
 }
+
+// restartApp starts an application that knows neither name, and waits until it has written the PID file.
+func restartApp(p *pod) {
+	restarted := p.application
+	restarted.Lock, restarted.LeaderURL, restarted.HasWorker = "", "", false
+	p.startApp(restarted)
+	clustertest.Eventually(p.t, clustertest.WaitTimeout, "the PID file has the new process", func() bool {
+		text, _ := os.ReadFile(p.PIDFile)
+		return string(text) == fmt.Sprintln(p.app.Process.Pid)
+	})
+}
+
+// replaceApp is a restart without downtime. The new process could use each hold of the old one.
+func replaceApp(p *pod) {
+	defer kill(p.t, p.app)
+	p.Health = "127.0.0.1:0"
+	restartApp(p)
+	clustertest.Sleep(p.t, time.Second) // both processes run
+}
+
+func killMaster(p *pod) { kill(p.t, p.app) }
+func awaitLoss(p *pod)  { p.Journal.await(p.t, lost, p.Lock) }
+
+func killWorker(p *pod) {
+	p.must(p.Journal.add(record{Event: workEnded}))
+	p.signalWorker(syscall.SIGKILL)
+}
+
+func finishWorker(p *pod) { p.signalWorker(finishSignal) }
+
+// signalWorker sends a signal that ends the worker, if one runs.
+func (p *pod) signalWorker(sig syscall.Signal) {
+	if p.workerGroup != 0 {
+		p.must(syscall.Kill(-p.workerGroup, sig))
+	}
+	p.workerGroup = 0
+}
+
+// outrank starts a candidate with a higher priority.
+func outrank(p *pod) {
+	p.startSuccessor(p.Election, "/v1/elections/"+p.Election+"/campaign", map[string]any{"priority": 1})
+}
+
+func awaitHandOver(p *pod) { p.Journal.await(p.t, succeeded, p.Election) }
 
 func crashSidecar(p *pod) {
 	kill(p.t, p.sidecar)

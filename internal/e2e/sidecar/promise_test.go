@@ -40,6 +40,14 @@ type promise struct {
 	lockDelay   time.Duration // of the election
 	maxHold     time.Duration
 	stopTimeout time.Duration // 0: endless
+
+	polls         bool // the application relies on the deadlines of /leader
+	pollsStatus   bool // it polls /leader on --status-listen
+	noSignal      bool
+	exitsOnSignal bool
+	hasWorker     bool
+	handsOver     bool // the election's only successor is that of the step outrank
+	unsignalled   bool // no process may get the signal
 }
 
 // ttl returns the sidecar's TTL. If the row expects only releases, no expiry can take their place.
@@ -157,7 +165,110 @@ var promises = []promise{
 	},
 }
 
-// The sidecar frees a request's hold before its safe time only if the application has released it, or is known to be gone.
+// These applications poll /leader, or rely on the signal.
+var leaderPromises = []promise{
+	{
+		incident: "the sidecar of a polling leader stops", detectors: []detector{connection, pidFile, health},
+		polls: true, noHook: true, noSignal: true,
+		steps: []step{stopSidecar},
+		lock:  expiresAfter(lost), election: expiresAfter(lost),
+	},
+	{
+		incident: "the sidecar of a polling leader stops", detectors: blind, polls: true, noHook: true,
+		steps: []step{stopSidecar, awaitHandOver, finishWork},
+		lock:  releasedAfter(workEnded), election: releasedAfter(),
+	},
+	{
+		incident: "the sidecar of a polling leader stops and has a hook", detectors: []detector{pidFile}, polls: true,
+		steps: []step{stopSidecar, awaitHandOver, finishWork},
+		lock:  releasedAfter(workEnded), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the sidecar stops while a balancer polls", detectors: []detector{connection}, pollsStatus: true, noHook: true,
+		steps: []step{stopSidecar, awaitHandOver, finishWork},
+		lock:  releasedAfter(workEnded), election: releasedAfter(),
+	},
+	{
+		incident: "a polling leader exits before its sidecar", detectors: []detector{pidFile}, polls: true, noHook: true,
+		steps: []step{finishWork, stopSidecar},
+		lock:  releasedAfter(workEnded), election: releasedAfter(workEnded),
+	},
+	{
+		incident: "a polling leader closes its port", detectors: doubting, doubts: true, polls: true, noHook: true,
+		steps: []step{closePort},
+		lock:  expiresAfter(lost), election: expiresAfter(lost),
+	},
+	{
+		incident: "the sidecar stops and the leader is slow after the signal", detectors: []detector{pid}, noHook: true,
+		steps: []step{stopSidecar, keepWorking, finishWork},
+		lock:  releasedAfter(workEnded), election: releasedAfter(lost, signalled, workEnded),
+	},
+	{
+		incident: "the sidecar stops and the leader exits on the signal", detectors: []detector{pidFile},
+		polls: true, noHook: true, exitsOnSignal: true,
+		steps: []step{stopSidecar},
+		lock:  releasedAfter(signalled), election: releasedAfter(signalled),
+	},
+	{
+		incident: "a polling leader is outranked", detectors: []detector{connection, always}, handsOver: true, polls: true, noHook: true,
+		steps: []step{outrank},
+		lock:  stays(), election: expiresAfter(lost),
+	},
+	{
+		incident: "a polling leader is outranked and has a hook", detectors: []detector{pidFile},
+		handsOver: true, polls: true, unsignalled: true,
+		steps: []step{outrank, awaitHandOver, finishWork},
+		lock:  releasedAfter(workEnded), election: releasedAfter(demoted),
+	},
+	{
+		incident: "the leader is outranked and is slow after the signal", detectors: []detector{pidFile}, handsOver: true, noHook: true,
+		steps: []step{outrank, keepWorking, finishWork},
+		lock:  releasedAfter(workEnded), election: releasedAfter(lost, signalled, workEnded),
+	},
+	{
+		incident: "the leader is outranked and exits on the signal", detectors: []detector{pid},
+		handsOver: true, noHook: true, exitsOnSignal: true,
+		steps: []step{outrank},
+		lock:  releasedAfter(signalled), election: releasedAfter(signalled),
+	},
+	{
+		incident: "the leader is outranked and on-loss fails", detectors: []detector{connection}, handsOver: true, hookFails: true,
+		steps: []step{outrank, awaitHook, keepWorking, finishWork},
+		lock:  releasedAfter(workEnded), election: releasedAfter(demoted, lost, workEnded),
+	},
+}
+
+// These applications have several processes.
+var workerPromises = []promise{
+	{
+		incident: "a worker outlives its master", detectors: []detector{pid, pidFile}, hasWorker: true, polls: true, noHook: true,
+		steps: []step{killMaster},
+		lock:  expiresAfter(lost), election: expiresAfter(lost),
+	},
+	{
+		incident: "a worker outlives its master and finishes", detectors: []detector{pidFile}, hasWorker: true, noHook: true,
+		steps: []step{killMaster, keepWorking, finishWorker},
+		lock:  releasedAfter(lost, workEnded), election: releasedAfter(lost, workEnded),
+	},
+	{
+		incident: "a worker dies after its master's restart", detectors: []detector{pidFile},
+		hasWorker: true, hookFails: true, unsignalled: true,
+		steps: []step{killMaster, awaitLoss, restartApp, keepWorking, killWorker},
+		lock:  releasedAfter(lost, workEnded), election: releasedAfter(workEnded),
+	},
+	{
+		incident: "the application restarts without downtime", detectors: []detector{pidFile}, polls: true, noHook: true,
+		steps: []step{replaceApp},
+		lock:  expiresAfter(lost, signalled), election: expiresAfter(lost, signalled),
+	},
+	{
+		incident: "the application restarts without downtime and crashes", detectors: []detector{pidFile}, noHook: true,
+		steps: []step{replaceApp, keepWorking, crashApp},
+		lock:  releasedAfter(lost, signalled, workEnded), election: releasedAfter(lost, workEnded),
+	},
+}
+
+// The sidecar frees a hold before its safe time only if the application has released it, its hook has succeeded, or it is gone.
 //
 // The cells mostly wait, so they all run at once, whatever -parallel allows. Their many processes would disturb other tests.
 func TestSidecarKeepsEachSafeTime(t *testing.T) {
@@ -169,7 +280,7 @@ func TestSidecarKeepsEachSafeTime(t *testing.T) {
 		return startPod(t, cluster, d, row)
 	}
 	var cells sync.WaitGroup
-	for _, row := range promises {
+	for _, row := range slices.Concat(promises, leaderPromises, workerPromises) {
 		for _, d := range row.detectors {
 			cells.Go(func() {
 				t.Run(row.incident+" with "+string(d), func(t *testing.T) { row.check(t, start(t, d, row), d) })
@@ -184,7 +295,7 @@ func (p promise) check(t *testing.T, subject *pod, d detector) {
 	for _, take := range p.steps {
 		take(subject)
 	}
-	endings := map[string]ending{subject.Lock: p.lock, subject.election: p.election}
+	endings := map[string]ending{subject.Lock: p.lock, subject.Election: p.election}
 	for name, f := range endings {
 		if f.passes {
 			subject.Journal.await(t, succeeded, name)
@@ -195,8 +306,12 @@ func (p promise) check(t *testing.T, subject *pod, d detector) {
 	for name, f := range endings {
 		f.check(t, subject.Journal.read(t), name, d)
 	}
-	if h := subject.Journal.read(t); p.election.expires {
-		if took := h[h.index(succeeded, subject.election)].Time.Sub(h.safeTime()); took < p.lockDelay {
+	h := subject.Journal.read(t)
+	if p.unsignalled && h.has(signalled, "") {
+		t.Error("a process has got the signal")
+	}
+	if p.election.expires && !p.handsOver { // with the session, so not before the lock
+		if took := h[h.index(succeeded, subject.Election)].Time.Sub(h.safeTime(subject.Lock)); took < p.lockDelay {
 			t.Errorf("the successor leads %v after the safe time; want the lock-delay of %v", took, p.lockDelay)
 		}
 	}
@@ -212,7 +327,7 @@ func (f ending) check(t *testing.T, h history, name string, d detector) {
 		return
 	}
 	successor := h.index(succeeded, name)
-	if early := h.safeTime().Sub(h[successor].Time); f.expires && early > 0 {
+	if early := h.safeTime(name).Sub(h[successor].Time); f.expires && early > 0 {
 		t.Errorf("the successor has %s %v before the safe time", name, early.Round(time.Millisecond))
 	}
 	for _, event := range f.after {

@@ -65,12 +65,12 @@ func newSidecar(t *testing.T, c *clustertest.Cluster, namespace *clustertest.Nam
 func (s *sidecar) pidFile() string { return filepath.Join(s.dir, "pid") }
 func (s *sidecar) logFile() string { return filepath.Join(s.dir, "log") }
 
-// startProcess starts a process that dies with the test.
+// startProcess starts a process that dies with the test. It has its own group, so no orphan of another test counts as its worker.
 func startProcess(t *testing.T, out io.Writer, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(context.Background(), args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
