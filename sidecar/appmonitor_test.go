@@ -4,7 +4,6 @@ package sidecar
 
 import (
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -12,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -101,6 +101,7 @@ func byHealth(t *testing.T, c *Config) (come, leave func(*testSidecar)) {
 func startSleep(t *testing.T) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "sleep", "1000")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that no orphan of another test counts as its worker
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -280,22 +281,4 @@ func TestFirstLineOfThePIDFileCounts(t *testing.T) {
 		c.App.Watch, c.App.PIDFile = WatchPID, file
 	})
 	waitUntilHeld(t, r.statusURL+"/held")
-}
-
-func TestReasonOfAnAbsenceIsLoggedWhenItChanges(t *testing.T) {
-	t.Parallel()
-	var log strings.Builder
-	m := newAppMonitor(App{Watch: WatchHealth}, slog.New(slog.NewTextHandler(&log, nil)))
-	for _, reason := range []string{"9 refused", "10 refused", "11 timeouts", "", "3 refused", "4 refused", "5 timeouts"} {
-		m.set(reason == "", reason)
-	}
-	var got []string
-	for line := range strings.Lines(log.String()) {
-		_, why, _ := strings.Cut(strings.TrimSpace(line), "why=")
-		got = append(got, why)
-	}
-	// The event app_gone logs "3 refused".
-	if want := `"9 refused" "11 timeouts" "5 timeouts"`; strings.Join(got, " ") != want {
-		t.Errorf("logged reasons = %s; want %s", got, want)
-	}
 }

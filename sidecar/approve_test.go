@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
 // These tests call the parts of a sidecar directly, for moments that a request cannot hit reliably.
@@ -20,11 +21,11 @@ import (
 func startRun(t *testing.T) (*appRun, *sdk.Session) {
 	t.Helper()
 	s := &sidecar{cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler), memberClient: testClient, connected: make(chan struct{})}
-	s.monitor = newAppMonitor(s.cfg.App, s.log)
+	s.monitor = presence.NewMonitor(s.log)
 	client := must(sdk.Dial(t.Context(), []string{member}))
 	s.client.Store(client)
 	close(s.connected)
-	run := newAppRun(s, 0)
+	run := newAppRun(s, s.monitor.SetPresent())
 	t.Cleanup(func() {
 		run.stopReleasing(errAppGone)
 		run.wg.Wait()
@@ -99,7 +100,7 @@ func TestGrantIsUndoneIfItsResponseCannotBeWritten(t *testing.T) {
 
 // The sidecar would choose the hold of some thread.
 func TestReleaseByNameGetsNoTokenAmongSeveralHolds(t *testing.T) {
-	h := newRequestHolds(nil)
+	h := newRequestHolds(nil, nil)
 	for i, want := range []int64{7, 0} {
 		h.tracked[holdKey{"readers", int64(7 + i)}] = &trackedHold{delivered: true}
 		if got := h.onlyToken("readers"); got != want {

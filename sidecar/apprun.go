@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
 // The causes for the end of an [appRun].
@@ -20,10 +21,10 @@ var (
 // An appRun is one run of the application, from its detection until it is gone. It has one session at a time.
 // If the session is lost, the next request or claim (a configured lock or election) opens a new session.
 type appRun struct {
-	sidecar  *sidecar
-	absences int             // the monitor's count when the run began
-	ctx      context.Context // ends with the run; its cause is errAppGone, errAppInDoubt or errStopping
-	cancel   context.CancelCauseFunc
+	sidecar *sidecar
+	app     *presence.Instance
+	ctx     context.Context // ends with the run; its cause is errAppGone, errAppInDoubt or errStopping
+	cancel  context.CancelCauseFunc
 
 	releasing     context.Context // for releases; like ctx, but it ends only after drain
 	stopReleasing context.CancelCauseFunc
@@ -31,6 +32,9 @@ type appRun struct {
 	repeating sync.Map // has the releases that repeatRelease repeats
 	unsettled unsettledAcquires
 	enqueued  atomic.Bool // the application may have got a waiter's ticket
+
+	sessionShared atomic.Bool // the application has fetched or named the session, so it may use it at a member
+	claimExpires  atomic.Bool // a claim has left its hold to expire with the session
 
 	holds       *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg          sync.WaitGroup // counts the run's requests
@@ -42,8 +46,8 @@ type appRun struct {
 	session *sdk.Session // nil: none yet
 }
 
-func newAppRun(s *sidecar, absences int) *appRun {
-	run := &appRun{sidecar: s, absences: absences, opening: make(chan struct{}, 1), holds: newRequestHolds(s)}
+func newAppRun(s *sidecar, app *presence.Instance) *appRun {
+	run := &appRun{sidecar: s, app: app, opening: make(chan struct{}, 1), holds: newRequestHolds(s, app)}
 	run.claimsEnded = make(chan struct{})
 	run.releasing, run.stopReleasing = context.WithCancelCause(context.Background())
 	run.ctx, run.cancel = context.WithCancelCause(run.releasing)
@@ -52,11 +56,11 @@ func newAppRun(s *sidecar, absences int) *appRun {
 
 // isActive reports whether the application has been present since the run began, and the sidecar is not stopping.
 func (run *appRun) isActive() bool {
-	return run.ctx.Err() == nil && run.sidecar.monitor.absences() == run.absences
+	return run.ctx.Err() == nil && run.app.IsPresent()
 }
 
 // isAppGone reports whether the application of this run is known to be gone.
-func (run *appRun) isAppGone() bool { return run.sidecar.monitor.hasEndedSince(run.absences) }
+func (run *appRun) isAppGone() bool { return run.app.IsGone() }
 
 // isDraining reports whether the run has ended while its application may still work.
 func (run *appRun) isDraining() bool { return run.ctx.Err() != nil && !run.isAppGone() }
@@ -98,7 +102,7 @@ func (run *appRun) openSession(ctx context.Context) (*sdk.Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := client.OpenSession(ctx, sdk.WithSessionLabels(run.sidecar.sessionLabels()))
+	s, err := client.OpenSession(ctx, sdk.WithSessionLabels(run.sidecar.sessionLabels(run.app)))
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +110,6 @@ func (run *appRun) openSession(ctx context.Context) (*sdk.Session, error) {
 	ended := run.ctx.Err() != nil
 	if !ended {
 		run.session = s
-		run.holds.unwatched.Store(false)
 		run.holds.ledger.Store(newLedger(s, run.sidecar.cfg.Limits.MaxHolds, run.sidecar.log))
 		run.sidecar.sessions.add(s)
 	}
@@ -135,21 +138,25 @@ func (run *appRun) maintainClaims() {
 // followApp returns when ctx ends.
 func (s *sidecar) followApp(ctx context.Context) {
 	for ctx.Err() == nil {
-		absences := s.monitor.absences()
-		if present, _, changed := s.monitor.status(); !present {
+		app, _, changed := s.monitor.Status()
+		if app == nil {
 			select {
 			case <-changed:
 			case <-ctx.Done():
 			}
 			continue
 		}
-		run := newAppRun(s, absences)
+		run := newAppRun(s, app)
 		s.notifier.publish(Event{Event: AppPresent})
-		go run.maintainClaims() // end waits for it
 		s.setAppRun(run)
+		go run.maintainClaims() // end waits for it
+		select {
+		case <-app.Absent():
+		case <-ctx.Done():
+		}
 		cause := errStopping
-		if s.monitor.await(ctx, func() bool { return !run.isActive() }) {
-			_, reason, _ := s.monitor.status()
+		if !app.IsPresent() {
+			reason := app.Reason()
 			s.notifier.publish(Event{Event: AppGone, Why: reason})
 			if cause = errAppInDoubt; run.isAppGone() {
 				cause = errAppGone

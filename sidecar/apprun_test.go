@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
 // stopInBackground stops a sidecar. The function that it returns waits for that, and returns how long it has taken.
@@ -32,8 +34,8 @@ func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
 			})
 			events, lock := openStream(t, r.appURL+"/app"), r.appURL+"/v1/locks/"+name
 			waitUntilHeld(t, r.statusURL+"/held")
-			token := requestOK(t, http.MethodPost, lock+"/acquire", "").token()
-			session := "/v1/sessions/" + openAppSession(t, r.appURL)
+			hold := requestOK(t, http.MethodPost, lock+"/acquire", "")
+			token, session := hold.token(), "/v1/sessions/"+hold.string("session")
 			wait := stopInBackground(t, r)
 			events.next(t, Lost, name)
 			waitUntilFree(t, claimed)
@@ -109,11 +111,11 @@ func TestStopReportsMoreLossesThanAStreamQueues(t *testing.T) {
 
 // The next process of the application must not inherit the holds of its predecessor.
 func TestRunEndsIfTheApplicationWasGoneOnlyForAMoment(t *testing.T) {
-	s := &sidecar{monitor: newAppMonitor(App{}, slog.New(slog.DiscardHandler))}
-	for _, present := range []bool{true, false, true} {
-		s.monitor.set(present, "it has restarted")
-	}
-	if newAppRun(s, 0).isActive() {
+	s := &sidecar{monitor: presence.NewMonitor(slog.New(slog.DiscardHandler))}
+	app := s.monitor.SetPresent()
+	s.monitor.SetAbsent("it has restarted")
+	s.monitor.SetPresent()
+	if newAppRun(s, app).isActive() {
 		t.Error("the run continues until the sidecar stops")
 	}
 }

@@ -112,8 +112,9 @@ func (c *claim) currentHold() *sdk.Hold {
 
 // A grant is an acquired lock, or a term as leader.
 type grant struct {
-	hold *sdk.Hold
-	term *sdk.Term // nil for a lock
+	hold   *sdk.Hold
+	term   *sdk.Term // nil for a lock
+	gained bool      // the event Gained is published
 }
 
 // maintain acquires the claim, and acquires it again whenever the hold ends, until the application's run ends.
@@ -150,7 +151,7 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 		c.checkAgain = false
 		c.demoteAfterRestart(run.ctx)
 	}
-	options := []sdk.LockOption{sdk.WithReason(c.Reason), sdk.WithMetadata(c.metadata()), sdk.OnState(skipFirstHeld(c.onState))}
+	options := []sdk.LockOption{sdk.WithReason(c.Reason), sdk.WithMetadata(c.metadata(run.app)), sdk.OnState(skipFirstHeld(c.onState))}
 	if c.LockDelay > 0 {
 		options = append(options, sdk.WithLockDelay(c.LockDelay), sdk.OnWait(func(sdk.Wait) { c.delay.noteAcquire(nil) }))
 	}
@@ -172,7 +173,7 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 	if err != nil {
 		return grant{}, err
 	}
-	return grant{term.Hold(), term}, nil
+	return grant{hold: term.Hold(), term: term}, nil
 }
 
 // onState publishes Jeopardy when a renewal is overdue, and Held when a renewal has succeeded after all.
@@ -200,6 +201,7 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 		c.stepDown(run, g, sdk.Contender{}, "the on-gain hook failed")
 		return false
 	}
+	g.gained = true
 	c.held.Store(h)
 	c.publish(Gained, h, "")
 	var requests <-chan sdk.Contender
@@ -216,7 +218,7 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 	c.held.Store(nil)
 	switch err := h.Err(); {
 	case err != nil && !errors.Is(err, sdk.ErrReleased) && !errors.Is(err, sdk.ErrClosed):
-		c.publish(Lost, h, err.Error())
+		c.sidecar.notifier.publishLoss(run.app, c.newEvent(Lost, h, err.Error()))
 		c.runLossHook(c.newEvent(Lost, h, err.Error()))
 	case err != nil: // not a loss: the session was closed, normally because the application's run has ended
 		if cause := context.Cause(run.ctx); cause != nil {
@@ -234,44 +236,6 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 		}
 	}
 	return true
-}
-
-// stepDown runs the on-loss hook, and then releases the grant. Unless a hook has succeeded, the application may still work:
-//   - During a drain, the hold expires if the hook has failed, or if the hold has a safe time or a lock-delay.
-//   - Otherwise the session continues, so the release waits until the safe time has passed.
-//
-// In both cases, stepDown first reports a loss, and returns false.
-func (c *claim) stepDown(run *appRun, g grant, successor sdk.Contender, reason string) (released bool) {
-	lost := c.newEvent(Lost, g.hold, reason)
-	hookFailed := !c.runLossHook(lost)
-	safeTime := c.confirmed.end(lost.Token)
-	switch {
-	case c.OnLoss.isSet() && !hookFailed, run.isAppGone():
-	case run.isDraining() && (hookFailed || !safeTime.IsZero() || c.LockDelay > 0), time.Now().Before(safeTime):
-		c.sidecar.notifier.publish(lost)
-		c.releaseAfter(run, safeTime, g, successor)
-		return false
-	case run.isDraining() && c.sidecar.cfg.Notify.Signal != 0: // the signal may be its only notice
-		c.sidecar.notifier.signalLoss(lost)
-	}
-	c.release(g, successor)
-	return true
-}
-
-// releaseAfter releases the grant when the safe time has passed or the application is gone. If a drain begins before then,
-// or has begun, the hold expires instead.
-func (c *claim) releaseAfter(run *appRun, safeTime time.Time, g grant, successor sdk.Contender) {
-	select {
-	case <-time.After(time.Until(safeTime)):
-	case <-run.ctx.Done():
-	case <-g.hold.Lost():
-		return
-	}
-	if run.isDraining() {
-		run.holds.unwatched.Store(true)
-		return
-	}
-	c.release(g, successor)
 }
 
 // runGainHook runs the on-gain hook. It stops the hook if the hold is lost or the application's run ends.
@@ -296,24 +260,6 @@ func (c *claim) runLossHook(e Event) bool {
 		c.sidecar.notifier.publish(e)
 	}
 	return err == nil
-}
-
-// release releases the lock, or hands leadership over to successor if its token is not 0. If the successor is
-// no longer waiting (ErrNoCandidate), the sidecar has resigned, and the next candidate leads.
-func (c *claim) release(g grant, successor sdk.Contender) {
-	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
-	defer cancel()
-	var err error
-	if successor.Token != 0 {
-		err = g.term.HandOver(ctx, successor.Token)
-	} else {
-		err = g.hold.Unlock(ctx)
-	}
-	switch {
-	case err == nil, errors.Is(err, sdk.ErrNoCandidate), errors.Is(err, sdk.ErrReleased), errors.Is(err, sdk.ErrNotHeld): // released
-	default:
-		c.sidecar.log.Warn("release not confirmed; the lock or leadership is released when the session ends", "kind", string(c.Kind), "name", c.Name, "err", err)
-	}
 }
 
 func (c *claim) newEvent(event string, h *sdk.Hold, reason string) Event {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -176,7 +177,7 @@ func (c *Config) Validate() error {
 	if err := c.validateListeners(); err != nil {
 		return err
 	}
-	if err := c.App.validate(); err != nil {
+	if err := c.App.validate(runtime.GOOS); err != nil {
 		return err
 	}
 	if err := c.Notify.validate(c.App); err != nil {
@@ -218,7 +219,7 @@ func (c *Config) validateListeners() error {
 	return nil
 }
 
-func (a *App) validate() error {
+func (a *App) validate(goos string) error {
 	switch a.Watch {
 	case "":
 		return invalid("app", "choose one of --app-connection, --app-health, --app-pid, --app-pid-file, --app-heartbeat and --app-always", "no flag says how to detect the application")
@@ -227,6 +228,13 @@ func (a *App) validate() error {
 			return invalid("app-health", "give a URL such as http://127.0.0.1:8080/healthz", "%q is not an HTTP URL", a.HealthURL)
 		}
 	case WatchPID:
+		if goos == "windows" {
+			field := "app-pid"
+			if a.PIDFile != "" {
+				field = "app-pid-file"
+			}
+			return invalid(field, "use --app-connection", "does not work on Windows")
+		}
 		if (a.PIDFile == "") == (a.PID == 0) || a.PID < 0 {
 			return invalid("app-pid", "give either a process id above 0 or a file that contains one", "has the process id %d and the file %q", a.PID, a.PIDFile)
 		}

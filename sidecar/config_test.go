@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -100,5 +101,13 @@ func TestValidateRejectsEachInvalidSetting(t *testing.T) {
 	cfg.App.Watch, cfg.Listen, cfg.InsecureListen, cfg.TTL = WatchAlways, "0.0.0.0:0", true, sdk.DefaultTTL
 	if err := cfg.Validate(); err != nil {
 		t.Errorf("Validate rejects a valid configuration: %v", err)
+	}
+}
+
+func TestWindowsRefusesToWatchAProcess(t *testing.T) {
+	for field, app := range map[string]App{"app-pid": {Watch: WatchPID, PID: 7}, "app-pid-file": {Watch: WatchPID, PIDFile: "pid"}} {
+		if err, want := app.validate("windows"), field+": does not work on Windows; use --app-connection"; fmt.Sprint(err) != want {
+			t.Errorf("validate = %v; want %s", err, want)
+		}
 	}
 }

@@ -13,7 +13,12 @@ import (
 )
 
 // The application may work until the safe time of a hold's last response. So a run closes its session only if the
-// application is known to be gone, or has no holds. Otherwise the session expires. See docs/adr/0056.
+// application is known to be gone, or the cluster shows nothing in the session. Otherwise it expires. See docs/adr/0056.
+
+const (
+	listTimeout  = 2 * time.Second        // for one read of a draining session's holds
+	listInterval = 250 * time.Millisecond // between two such reads
+)
 
 // end ends the run. stop ends when the sidecar begins to stop.
 func (run *appRun) end(stop context.Context, cause error) {
@@ -44,7 +49,7 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	appLives, appEnded := context.WithCancel(context.Background())
 	defer appEnded()
 	wg.Go(func() {
-		s.monitor.await(appLives, run.isAppGone)
+		run.app.AwaitGone(appLives)
 		appEnded()
 	})
 	ctx, exit := context.WithCancel(appLives)
@@ -65,9 +70,12 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	case <-appLives.Done():
 		return true, false
 	}
-	if !run.holds.mayBeInUse(holds) && session.Err() == nil {
-		run.holds.awaitEnd(ctx, holds)
-		return true, false
+	var listErr error
+	if len(holds) == 0 && !run.claimExpires.Load() && session.Err() == nil { // the usual case keeps the stream
+		var isEmpty bool
+		if isEmpty, listErr = run.isEmpty(appLives, session); isEmpty && !run.sessionShared.Load() {
+			return true, false
+		}
 	}
 
 	leaving, cancel := context.WithTimeout(ctx, releaseTimeout)
@@ -84,10 +92,45 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 		wg.Go(func() { run.releaseAtLimit(unexpired, t) })
 	}
 	run.holds.awaitEnd(unexpired, holds)
-	if run.holds.mayBeInUse(holds) {
+	if run.claimExpires.Load() {
 		<-unexpired.Done()
 	}
-	return run.isAppGone() || !run.holds.mayBeInUse(holds), true
+	isEmpty := listErr == nil && run.awaitEmpty(unexpired, session)
+	return run.isAppGone() || isEmpty && !run.sessionShared.Load(), true
+}
+
+// noteNamedSession records a request that names the sidecar's session. The application may retry such a request at a
+// member, where it can get a hold just after a drain has found the session empty.
+func (s *sidecar) noteNamedSession(p *proxyRequest) {
+	id := p.text("session")
+	if id == "" {
+		return
+	}
+	if run := s.currentAppRun(); run != nil && run.hasSession(id) {
+		run.sessionShared.Store(true)
+	}
+}
+
+// awaitEmpty waits until a session has no holds or waiters. It returns false if a read fails or ctx ends.
+func (run *appRun) awaitEmpty(ctx context.Context, session *sdk.Session) bool {
+	for ctx.Err() == nil {
+		if isEmpty, err := run.isEmpty(ctx, session); isEmpty || err != nil {
+			return isEmpty
+		}
+		clock.Sleep(ctx, listInterval)
+	}
+	return false
+}
+
+// isEmpty reports whether a session has no holds or waiters. If so, it lets the releases that have ended them respond.
+func (run *appRun) isEmpty(ctx context.Context, session *sdk.Session) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	if _, total, err := run.sidecar.listContenders(ctx, session); err != nil || total > 0 {
+		return false, err
+	}
+	_ = run.holds.awaitReleases(ctx, run.holds.releasingNames())
+	return true, nil
 }
 
 // closeSession closes the session, which releases everything that it holds. It waits until the deadline, but for at least
@@ -117,23 +160,11 @@ func (h *requestHolds) revoke(why string) (revoked []*trackedHold) {
 	for _, t := range h.tracked {
 		if t.delivered && !t.revoked {
 			revoked = append(revoked, t)
-			h.sidecar.notifier.publish(t.event(Lost, why))
+			h.sidecar.notifier.publishLoss(h.app, t.event(Lost, why))
 		}
 		t.revoked = true
 	}
 	return revoked
-}
-
-// mayBeInUse reports whether the application may still have one of the holds, or one that the sidecar does not watch.
-func (h *requestHolds) mayBeInUse(holds []*trackedHold) bool {
-	for _, t := range holds {
-		select {
-		case <-t.ended:
-		default:
-			return true
-		}
-	}
-	return h.unwatched.Load() || h.ledger.Load().mayHideHold()
 }
 
 // awaitEnd waits until the holds have ended and their releases are answered, or until ctx ends.

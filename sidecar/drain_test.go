@@ -2,7 +2,6 @@ package sidecar
 
 import (
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -108,7 +107,7 @@ func TestDrainEndsWithEachEndOfItsHolds(t *testing.T) {
 func TestDrainWithoutHoldsTakesNoTime(t *testing.T) {
 	t.Parallel()
 	r, busy := startDoubtingSidecar(t, time.Hour)
-	events, first := openStream(t, r.appURL+"/events"), openAppSession(t, r.appURL)
+	events, first := openStream(t, r.appURL+"/events"), useSession(t, r)
 	busy.Store(true)
 	events.next(t, AppGone, "")
 	busy.Store(false)
@@ -171,7 +170,7 @@ func TestClaimInDoubtIsReleasedOnlyAfterItsHookHasSucceeded(t *testing.T) {
 		Claim{Kind: Lock, Name: plain}, Claim{Kind: Lock, Name: waits},
 	))
 	for _, name := range []string{slow, fails, plain} {
-		waitUntilHeld(t, r.appURL+"/held?lock="+name)
+		waitUntilHeld(t, r.statusURL+"/held?lock="+name)
 	}
 	eventually(t, "the sidecar waits", func() bool { return queueLength(t, waits) == 2 })
 	events := openStream(t, r.appURL+"/events")
@@ -201,26 +200,10 @@ func TestClaimWithoutAHookKeepsTheSafeTimeOfAKeepAlive(t *testing.T) {
 	t.Parallel()
 	name := testName(t, "l")
 	r, _ := startDoubtingSidecar(t, time.Hour, withClaims(Claim{Kind: Lock, Name: name}))
-	events, token := openStream(t, r.appURL+"/events"), waitUntilHeld(t, r.appURL+"/held")
+	events, token := openStream(t, r.appURL+"/events"), waitUntilHeld(t, r.statusURL+"/held")
 	requestOK(t, post, r.appURL+"/v1/locks/"+name+"/keepalive", "")
 	stopInBackground(t, r)()
 	if events.next(t, Lost, name, Released); holderToken(t, name) != token {
 		t.Error("the lock is free after the stop")
-	}
-}
-
-func TestConnectionThatTheSidecarHasClosedProvesNoEnd(t *testing.T) {
-	t.Parallel()
-	m := newAppMonitor(App{Watch: WatchConnection}, slog.New(slog.DiscardHandler))
-	for _, bySidecar := range [][2]bool{{false, true}, {true, false}, {false, false}} {
-		absences, first, second := m.absences(), m.connectionOpened(), m.connectionOpened()
-		first(bySidecar[0])
-		second(bySidecar[1])
-		if got, want := m.hasEndedSince(absences), bySidecar == [2]bool{}; got != want || m.absences() != absences+1 {
-			t.Errorf("closed by the sidecar: %v; known to be gone: %t; want %t, and one absence", bySidecar, got, want)
-		}
-	}
-	if m.hasEndedSince(0) {
-		t.Error("the close of a later connection has ended a doubt")
 	}
 }

@@ -3,7 +3,6 @@ package sidecar
 import (
 	"math"
 	"strings"
-	"syscall"
 	"testing"
 )
 
@@ -36,13 +35,8 @@ func TestBlockedReceiversMissNothingOfABurst(t *testing.T) {
 		{1, 0, 64, 256}, {1000, 0, 4000, 4000}, {1, 99, 400, 400}, {math.MaxInt, 1, 5000, 5000},
 	} {
 		cfg := DefaultConfig()
-		cfg.Limits.MaxHolds, cfg.Claims, cfg.Notify.Signal = tt.maxHolds, make([]Claim, tt.claims), syscall.SIGTERM
-		unblocked, signals := make(chan struct{}), 0
-		n := must(newNotifier(&cfg, func(syscall.Signal) error {
-			<-unblocked
-			signals++
-			return nil
-		}, func(Event) {}))
+		cfg.Limits.MaxHolds, cfg.Claims = tt.maxHolds, make([]Claim, tt.claims)
+		n := must(newNotifier(&cfg, func(Event) {}))
 		stream, _, _ := n.subscribe()
 		for range tt.stream {
 			n.publish(Event{Event: Jeopardy})
@@ -50,13 +44,18 @@ func TestBlockedReceiversMissNothingOfABurst(t *testing.T) {
 		if stream.open.Err() != nil {
 			t.Errorf("%+v: the stream is closed", tt)
 		}
+		unblocked, handled := make(chan struct{}), 0
+		n.addSink(func(Event) {
+			<-unblocked
+			handled++
+		}, func() {})
 		for range tt.sink {
 			n.publish(Event{Event: Lost})
 		}
 		close(unblocked)
 		n.close(t.Context())
-		if signals != tt.sink || n.dropped.Load() != 0 {
-			t.Errorf("%+v: %d signals were sent, and %d events dropped", tt, signals, n.dropped.Load())
+		if handled != tt.sink || n.dropped.Load() != 0 {
+			t.Errorf("%+v: %d events were handled, and %d dropped", tt, handled, n.dropped.Load())
 		}
 	}
 }

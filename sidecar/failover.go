@@ -58,6 +58,7 @@ func (s *sidecar) nextStream() <-chan struct{} {
 func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
 	sendCtx, cancel := context.WithCancelCause(ctx)
 	reconnected, request := s.nextStream(), *p // the goroutines may outlast this attempt
+	request.shortenWait()
 	answered, gaveUp := make(chan struct{}), make(chan error, 1)
 	var result forwardResult
 	go func() { // ends with sendCtx
@@ -178,7 +179,7 @@ func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyReques
 	switch {
 	case wait < waitForever && age > wait+max(answerTimeout, s.cfg.Limits.RetryTimeout):
 		return true
-	case !p.mayArriveLate(), time.Since(p.received) > wait+s.cfg.Limits.RetryTimeout-checkInterval: // no repetition may follow
+	case !p.mayArriveLate(), time.Until(p.retryEnd) < checkInterval: // no repetition may follow
 	case wait == 0:
 		return age >= patience
 	case age > wait-checkInterval: // the wait ends, so a question would prove nothing

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
@@ -210,5 +211,30 @@ func TestWaitMovesWithTheStreamAndKeepsItsPlace(t *testing.T) {
 	forceRelease(t, name)
 	if got := <-answer; got.status != http.StatusOK || !strings.Contains(got.text, name) {
 		t.Errorf("the wait = %d %s; want the lock before the later waiter", got.status, got.text)
+	}
+}
+
+func TestRetryWaitsOnlyForTheRest(t *testing.T) {
+	t.Parallel()
+	for wait, want := range map[string]string{
+		"7s": "7s 4s 1s", "3s": "3s 1s 1s", "500ms": "500ms 500ms 500ms", "forever": "forever forever forever",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var waits []string
+			s := &sidecar{cfg: DefaultConfig(), memberClient: &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
+				time.Sleep(3 * time.Second)
+				w := httptest.NewRecorder()
+				if waits = append(waits, r.URL.Query().Get("wait")); len(waits) < 3 {
+					refuse(w, http.StatusServiceUnavailable, "unavailable", "", "")
+				} else {
+					refuse(w, http.StatusLocked, "held", "", "")
+				}
+				return w.Result(), nil
+			})}}
+			s.exchange(t.Context(), newPost("/v1/locks/l/acquire", "wait="+wait, ""))
+			if got := strings.Join(waits, " "); got != want {
+				t.Errorf("the attempts wait for %s; want %s", got, want)
+			}
+		})
 	}
 }

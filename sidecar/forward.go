@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -75,7 +76,8 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 	lastErr := errNoMember
 	var rejected error // a member's rejection of the credentials; reported even if other members fail afterwards
 	p.received = time.Now()
-	deadline := p.received.Add(p.wait() + s.cfg.Limits.RetryTimeout)
+	p.waitEnd = cmp.Or(p.waitEnd, p.received.Add(p.wait()))
+	p.retryEnd = latest(p.received, p.waitEnd).Add(s.cfg.Limits.RetryTimeout)
 	for {
 		for _, endpoint := range s.endpoints() {
 			resp, err := s.sendAttempt(ctx, endpoint, p)
@@ -107,7 +109,7 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 		if rejected != nil { // a retry would not help before the credentials files are replaced
 			return nil, fmt.Errorf("%w; last error: %w", errNoMember, rejected)
 		}
-		if time.Now().After(deadline) {
+		if time.Now().After(p.retryEnd) {
 			return nil, fmt.Errorf("%w; last error: %w", errNoMember, lastErr)
 		}
 		if !clock.Sleep(ctx, roundDelay) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -17,34 +16,6 @@ var (
 	errHoldLost    = errors.New("the hold has ended before the sidecar could watch it")
 	errSteppedDown = errors.New("the sidecar is giving up this lock or leadership")
 )
-
-// A confirmedTime is the safe time that keepalives have given the application for a claim's current hold.
-type confirmedTime struct {
-	mu    sync.Mutex
-	until time.Time // zero: the application has sent no keepalive
-	ended int64     // the token of the last hold that has ended
-}
-
-// extend records the safe time of a keepalive. It returns false if the hold has ended.
-func (c *confirmedTime) extend(token int64, until time.Time) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if token == c.ended {
-		return false
-	}
-	if until.After(c.until) {
-		c.until = until
-	}
-	return true
-}
-
-// end makes further keepalives of the hold fail, and returns its safe time.
-func (c *confirmedTime) end(token int64) (until time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	until, c.until, c.ended = c.until, time.Time{}, token
-	return until
-}
 
 // approveGrant decides whether a member's successful response may reach the application. It sees each response that can
 // report a hold, a waiter or a participant. ctx ends when the caller leaves.
@@ -76,7 +47,7 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 		}
 		if c := run.sidecar.findClaim(r.Name); c != nil && kind != Semaphore { // a claim watches its own hold
 			ttl := max(session.TTL(), time.Duration(r.TTLMS)*time.Millisecond) // a keepalive can raise it
-			if p.changesNothing() && !c.confirmed.extend(r.Token, time.Now().Add(ttl)) {
+			if p.changesNothing() && !c.confirmKeepAlive(r.Token, time.Now().Add(ttl)) {
 				return cmp.Or(context.Cause(run.ctx), errSteppedDown)
 			}
 			continue
@@ -110,6 +81,9 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 		}
 		if err := cmp.Or(context.Cause(run.ctx), context.Cause(ctx), err); err != nil {
 			return err
+		}
+		if !run.app.IsPresent() { // the caller may be the next process, whose hold would end with this run
+			return errAppInDoubt
 		}
 		err = p.visit.deliver(reports)
 		if err != nil && !p.changesNothing() {

@@ -28,7 +28,7 @@ const (
 
 // appHandler serves the listener of the application.
 func (s *sidecar) appHandler() http.Handler {
-	mux := s.commonRoutes()
+	mux := s.commonRoutes(true)
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, r *http.Request) {
 		s.forward(r.Context(), w, newRead("/openapi.yaml", ""))
 	})
@@ -66,14 +66,15 @@ func (s *sidecar) isUnknownHost(host string) bool {
 }
 
 // commonRoutes returns the routes that both --listen and --status-listen serve. --status-listen serves only these.
-func (s *sidecar) commonRoutes() *http.ServeMux {
+// Its clients are balancers and monitoring, so a deadline is only confirmed with forApp.
+func (s *sidecar) commonRoutes(forApp bool) *http.ServeMux {
 	mux := http.NewServeMux()
 	probe.Route(mux, "/healthz", probe.Alive)
 	probe.Route(mux, "/readyz", s.serveReady)
-	probe.Route(mux, "/leader", s.claimHandler(Election, false))
-	probe.Route(mux, "/leader/token", s.claimHandler(Election, true))
-	probe.Route(mux, "/held", s.claimHandler(Lock, false))
-	probe.Route(mux, "/held/token", s.claimHandler(Lock, true))
+	probe.Route(mux, "/leader", s.claimHandler(Election, false, forApp))
+	probe.Route(mux, "/leader/token", s.claimHandler(Election, true, forApp))
+	probe.Route(mux, "/held", s.claimHandler(Lock, false, forApp))
+	probe.Route(mux, "/held/token", s.claimHandler(Lock, true, forApp))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{}))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, "unknown_route", "no route for "+r.Method+" "+r.URL.Path, "send GET to /leader, /leader/token, /held, /held/token, /healthz, /readyz or /metrics; only --listen also has /v1/…, /app, /events, /state and /openapi.yaml")
@@ -98,7 +99,7 @@ func (s *sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
 // claimHandler returns a handler that answers 200 while the sidecar provably holds a claim (a configured lock
 // or election) of that kind, and else 503. ?lock= or ?election= names the claim; it is optional if there is
 // only one claim of that kind. With tokenOnly, the response is the fencing token as text.
-func (s *sidecar) claimHandler(kind Kind, tokenOnly bool) http.HandlerFunc {
+func (s *sidecar) claimHandler(kind Kind, tokenOnly, confirms bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		name := r.URL.Query().Get(string(kind))
 		var found []*claim
@@ -118,7 +119,9 @@ func (s *sidecar) claimHandler(kind Kind, tokenOnly bool) http.HandlerFunc {
 		}
 		state := probe.Hold{Kind: string(kind), Name: found[0].Name}
 		if hold := found[0].currentHold(); hold != nil {
-			state.Token, state.Deadline = int64(hold.Token()), hold.Deadline()
+			if token, deadline := int64(hold.Token()), hold.Deadline(); !confirms || found[0].confirmPoll(token, deadline) {
+				state.Token, state.Deadline = token, deadline
+			}
 		}
 		state.Write(w, tokenOnly)
 	}
@@ -149,10 +152,10 @@ type claimView struct {
 func (s *sidecar) serveState(w http.ResponseWriter, _ *http.Request) {
 	state := stateView{Member: redact.Text(s.connectedMember()), Claims: []claimView{}, Holds: []holdView{}}
 	state.App.Watch = s.cfg.App.Watch
-	if state.App.Present, state.App.Why, _ = s.monitor.status(); state.App.Present {
-		state.App.Why = ""
+	app, reason, _ := s.monitor.Status()
+	if state.App.Present = app != nil; app == nil {
+		state.App.Why = redact.Text(reason)
 	}
-	state.App.Why = redact.Text(state.App.Why)
 	if run := s.currentAppRun(); run != nil {
 		if session := run.currentSession(); session != nil {
 			state.Session = session.ID().String()
@@ -186,8 +189,8 @@ func (s *sidecar) serveEvents(w http.ResponseWriter, r *http.Request) {
 		<-events.open.Done()
 		_ = control.SetWriteDeadline(time.Now().Add(streamGrace))
 	})
-	if r.URL.Path == "/app" {
-		closed := s.monitor.connectionOpened()
+	if r.URL.Path == "/app" && s.connections != nil {
+		closed := s.connections.Add()
 		defer func() { closed(events.open.Err() != nil) }()
 	}
 	w.Header().Set("Content-Type", "text/event-stream")

@@ -21,7 +21,7 @@ func TestUnreadStreamEndsOnlyAfterItsQueueHasOverflowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := DefaultConfig()
 		cfg.Limits.MaxHolds = 1
-		s := &sidecar{notifier: must(newNotifier(&cfg, nil, func(Event) {}))}
+		s := &sidecar{notifier: must(newNotifier(&cfg, func(Event) {}))}
 		defer s.notifier.close(t.Context())
 		reader, writer := net.Pipe()
 		defer reader.Close()
@@ -45,7 +45,7 @@ func TestIdleStreamOutlastsAShortReadTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := DefaultConfig()
-		s := &sidecar{notifier: must(newNotifier(&cfg, nil, func(Event) {}))}
+		s := &sidecar{notifier: must(newNotifier(&cfg, func(Event) {}))}
 		defer s.notifier.close(t.Context())
 		reader, writer := net.Pipe()
 		defer reader.Close()

@@ -28,7 +28,7 @@ func startHandOver(t *testing.T, ttl time.Duration, hookStatus int, keepAlive bo
 	}
 	r := startSidecar(t, withClaims(claim), func(c *Config) { c.TTL, c.App.Watch, c.Limits.StopTimeout = ttl, WatchConnection, time.Second })
 	h := &handOver{testSidecar: r, name: claim.Name, events: openStream(t, r.appURL+"/events"), app: openStream(t, r.appURL+"/app")}
-	h.token = waitUntilHeld(t, r.appURL+"/leader")
+	h.token = waitUntilHeld(t, r.statusURL+"/leader")
 	election := "/v1/elections/" + h.name
 	if sent := time.Now(); keepAlive {
 		h.safeTime = sent.Add(requestOK(t, post, r.appURL+election+"/keepalive", "").millis("deadline_after_ms"))

@@ -16,6 +16,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/adoption"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
 type holdKey struct {
@@ -47,9 +48,9 @@ func (t *trackedHold) event(event, why string) Event {
 // requestHolds tracks the holds (locks, leadership, permits) that requests of the application have acquired. It
 // learns of them from the members' responses to these requests.
 type requestHolds struct {
-	sidecar   *sidecar
-	ledger    atomic.Pointer[ledger] // of the latest session; nil before the first
-	unwatched atomic.Bool            // the application may use a hold beyond Limits.MaxHolds; a drain adds claims and tickets
+	sidecar *sidecar
+	ledger  atomic.Pointer[ledger] // of the latest session; nil before the first
+	app     *presence.Instance
 
 	mu         sync.Mutex
 	tracked    map[holdKey]*trackedHold
@@ -60,10 +61,10 @@ type requestHolds struct {
 	plain      recentHolds                // holds and waiters in the application's own sessions that are not reentrant
 }
 
-func newRequestHolds(s *sidecar) *requestHolds {
+func newRequestHolds(s *sidecar, app *presence.Instance) *requestHolds {
 	return &requestHolds{
 		sidecar: s, tracked: map[holdKey]*trackedHold{}, candidates: map[ticket]holdKey{}, releases: map[chan struct{}][]string{},
-		pending: map[string][]*pendingGrant{},
+		pending: map[string][]*pendingGrant{}, app: app,
 	}
 }
 
@@ -208,7 +209,6 @@ func (h *requestHolds) track(
 		return nil, errCannotLimit
 	}
 	if full {
-		h.unwatched.Store(true)
 		h.sidecar.log.Error("too many holds: the application will not be notified if it loses this lock", "name", key.name, "max-holds", h.sidecar.cfg.Limits.MaxHolds)
 		return nil, nil
 	}
@@ -372,7 +372,7 @@ func (h *requestHolds) untrack(key holdKey, lostBecause string) {
 	t := h.tracked[key]
 	h.removeLocked(key)
 	if t != nil && t.delivered && !t.revoked && lostBecause != "" {
-		h.sidecar.notifier.publish(t.event(Lost, lostBecause))
+		h.sidecar.notifier.publishLoss(h.app, t.event(Lost, lostBecause))
 	}
 	h.mu.Unlock()
 	if t != nil {

@@ -232,18 +232,6 @@ func (l *ledger) noteEnd(key holdKey) {
 	l.pruneLocked(key.name)
 }
 
-// mayHideHold reports whether the application may use a hold that no answer has returned.
-func (l *ledger) mayHideHold() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, records := range l.records {
-		if slices.ContainsFunc(records, func(r *record) bool { return r.delivered == 0 && (r.shown || r.atMember) }) {
-			return true
-		}
-	}
-	return l.incomplete
-}
-
 // mayBeReentrant reports whether the session may have a reentrant contender of that name.
 func (l *ledger) mayBeReentrant(name string) bool {
 	l.mu.Lock()

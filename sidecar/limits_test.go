@@ -96,7 +96,7 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 func TestSlowSubscriberIsDisconnected(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()
-	n, err := newNotifier(&cfg, nil, func(Event) {})
+	n, err := newNotifier(&cfg, func(Event) {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,7 +58,7 @@ func (s *sidecar) openListeners(ctx context.Context, fail context.CancelCauseFun
 			return servers, addrs, fmt.Errorf("status-listen: %w", err)
 		}
 		addrs.StatusListen = l.Addr().String()
-		servers = append(servers, s.startServer(ctx, l, probe.WithoutRedirects(s.commonRoutes()), fail))
+		servers = append(servers, s.startServer(ctx, l, probe.WithoutRedirects(s.commonRoutes(false)), fail))
 	}
 	return servers, addrs, nil
 }

@@ -13,7 +13,7 @@ func TestLogOmitsEmptyFields(t *testing.T) {
 		"msg=gained kind=lock name=a/b token=7": {Event: Gained, Kind: Lock, Name: "a/b", Token: 7},
 	} {
 		var log strings.Builder
-		n, err := newNotifier(&Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, nil, func(Event) {})
+		n, err := newNotifier(&Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(Event) {})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -142,7 +142,7 @@ func (h *requestHolds) limit(t *trackedHold, maxHold time.Duration) {
 		}
 		h.overdue.add(key, h.sidecar.cfg.Limits.MaxHolds)
 		if t.delivered && !t.revoked {
-			h.sidecar.notifier.publish(t.event(Lost, fmt.Sprintf("%v of %v", errMaxHold, maxHold)))
+			h.sidecar.notifier.publishLoss(h.app, t.event(Lost, fmt.Sprintf("%v of %v", errMaxHold, maxHold)))
 		}
 		t.revoked = true
 		_ = t.hold.Release() // by its token, in the background; an error means that it is lost already

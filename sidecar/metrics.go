@@ -34,8 +34,8 @@ func newMetrics(s *sidecar) *metrics {
 	}
 	s.registry.MustRegister(m.events, m.hooks, m.hookTime, &claimCollector{s},
 		gauge("app_present", "1 while the application is detected.", func() float64 {
-			present, _, _ := s.monitor.status()
-			return gaugeValue(present)
+			app, _, _ := s.monitor.Status()
+			return gaugeValue(app != nil)
 		}),
 		gauge("member_reached", "1 while the sidecar is connected to a member.", func() float64 {
 			return gaugeValue(s.connectedMember() != "")

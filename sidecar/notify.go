@@ -10,11 +10,11 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
 // An Event reports a change that may matter to the application. Event streams, webhooks and files receive it
@@ -52,7 +52,7 @@ func (e *Event) json() []byte {
 
 const (
 	eventsPerHold  = 4   // each queue has room for so many events of each hold, because an outage concerns all holds at once
-	minSinkQueue   = 256 // lowest limit of the queue of the webhook, the file or the signal
+	minSinkQueue   = 256 // lowest limit of the queue of the webhook or the file
 	minStreamQueue = 64  // lowest limit of the queue of an event stream
 	// firstPostDelay is the pause after the first failed attempt to post an event; it doubles each time.
 	firstPostDelay = 200 * time.Millisecond
@@ -62,14 +62,13 @@ const (
 type notifier struct {
 	cfg    Notify
 	log    *slog.Logger
-	client *http.Client               // for the webhook
-	signal func(syscall.Signal) error // signals the application's process
-	count  func(Event)                // counts an event in the metrics
+	client *http.Client // for the webhook
+	count  func(Event)  // counts an event in the metrics
 
 	ctx     context.Context // for webhook requests and writes to the file; cancelled when close returns or its context ends
 	cancel  context.CancelFunc
-	sinks   []sink
-	burst   int // number of events that each queue must be able to take
+	sinks   []*eventQueue // of the receivers that stay: the file and the webhook
+	burst   int           // number of events that each queue must be able to take
 	dropped atomic.Int64
 	wg      sync.WaitGroup
 
@@ -79,16 +78,10 @@ type notifier struct {
 	listeners  map[*eventQueue]struct{} // one for each open event stream
 }
 
-// A sink is a receiver that stays: the file, the webhook or the signal.
-type sink struct {
-	queue    *eventQueue
-	isSignal bool
-}
-
-func newNotifier(config *Config, signal func(syscall.Signal) error, count func(Event)) (*notifier, error) {
+func newNotifier(config *Config, count func(Event)) (*notifier, error) {
 	cfg, holds := config.Notify, min(config.Limits.MaxHolds, math.MaxInt/eventsPerHold-len(config.Claims))+len(config.Claims)
 	n := &notifier{
-		cfg: cfg, log: config.logger(), signal: signal, count: count, client: newHTTPClient(), burst: eventsPerHold * holds,
+		cfg: cfg, log: config.logger(), count: count, client: newHTTPClient(), burst: eventsPerHold * holds,
 		maxStreams: config.Limits.MaxListeners, listeners: map[*eventQueue]struct{}{},
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -100,25 +93,22 @@ func newNotifier(config *Config, signal func(syscall.Signal) error, count func(E
 		}
 		// A named pipe that is not read must not block close.
 		context.AfterFunc(n.ctx, func() { _ = f.SetWriteDeadline(time.Now()) })
-		n.addSink(sink{}, func(e Event) { n.writeToFile(f, e) }, func() { _ = f.Close() })
+		n.addSink(func(e Event) { n.writeToFile(f, e) }, func() { _ = f.Close() })
 	}
 	if cfg.Webhook != "" {
-		n.addSink(sink{}, n.postToWebhook, func() {})
-	}
-	if cfg.Signal != 0 {
-		n.addSink(sink{isSignal: true}, n.signalLoss, func() {})
+		n.addSink(n.postToWebhook, func() {})
 	}
 	return n, nil
 }
 
 // addSink starts a goroutine that passes each event to handle.
-func (n *notifier) addSink(s sink, handle func(Event), closeSink func()) {
-	s.queue = newEventQueue(max(n.burst, minSinkQueue))
-	n.sinks = append(n.sinks, s)
+func (n *notifier) addSink(handle func(Event), closeSink func()) {
+	queue := newEventQueue(max(n.burst, minSinkQueue))
+	n.sinks = append(n.sinks, queue)
 	n.wg.Go(func() {
 		defer closeSink()
 		for {
-			e, ok := s.queue.next(n.ctx)
+			e, ok := queue.next(n.ctx)
 			if !ok {
 				return
 			}
@@ -129,10 +119,7 @@ func (n *notifier) addSink(s sink, handle func(Event), closeSink func()) {
 
 // publish passes an event to all receivers without blocking. A sink whose queue is full misses an event. An
 // event stream that is too far behind is closed, so that its client notices the gap.
-func (n *notifier) publish(e Event) { n.deliver(e, e.Event == Lost) }
-
-// deliver is publish, but the caller decides whether the application's process gets the signal.
-func (n *notifier) deliver(e Event, signals bool) {
+func (n *notifier) publish(e Event) {
 	e.Time = time.Now().UTC()
 	n.count(e)
 	n.log.Info(e.Event, "kind", string(e.Kind), "name", e.Name, "token", e.Token, "why", e.Why)
@@ -141,11 +128,8 @@ func (n *notifier) deliver(e Event, signals bool) {
 	if n.closed {
 		return
 	}
-	for _, s := range n.sinks {
-		if s.isSignal && !signals {
-			continue
-		}
-		if dropped, full := s.queue.pushOrDrop(e); full {
+	for _, queue := range n.sinks {
+		if dropped, full := queue.pushOrDrop(e); full {
 			n.dropped.Add(1)
 			n.log.Error("event dropped: queue is full", "event", dropped.Event, "name", dropped.Name)
 		}
@@ -188,8 +172,8 @@ func (n *notifier) close(ctx context.Context) {
 		delete(n.listeners, queue)
 		queue.close()
 	}
-	for _, s := range n.sinks {
-		s.queue.close()
+	for _, queue := range n.sinks {
+		queue.close()
 	}
 	n.mu.Unlock()
 	n.wg.Wait()
@@ -220,8 +204,18 @@ func (n *notifier) postToWebhook(e Event) {
 	}
 }
 
-func (n *notifier) signalLoss(Event) {
-	if err := n.signal(n.cfg.Signal); err != nil {
+// publishLoss publishes the loss of a hold, and signals the instance of the application that had it.
+func (n *notifier) publishLoss(app *presence.Instance, e Event) {
+	n.publish(e)
+	n.signalLoss(app)
+}
+
+// signalLoss sends the configured signal, if there is one.
+func (n *notifier) signalLoss(app *presence.Instance) {
+	if n.cfg.Signal == 0 {
+		return
+	}
+	if err := app.Signal(n.cfg.Signal); err != nil {
 		n.dropped.Add(1)
 		n.log.Warn("cannot signal the application", "signal", n.cfg.Signal, "err", err)
 	}

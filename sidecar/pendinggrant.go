@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"maps"
 	"slices"
 )
 
@@ -86,6 +87,13 @@ func (h *requestHolds) numReleases() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return len(h.releases)
+}
+
+// releasingNames returns the names of all running releases.
+func (h *requestHolds) releasingNames() []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Concat(slices.Collect(maps.Values(h.releases))...)
 }
 
 // awaitReleases waits for the requests that beginRelease has recorded so far for one of the names, for up to --retry-timeout.

@@ -159,7 +159,7 @@ func TestHoldThatIsReleasedWhileItsWatchStartsIsNotDelivered(t *testing.T) {
 }
 
 func TestFinishedRequestsLeaveNoPendingGrant(t *testing.T) {
-	h := newRequestHolds(nil)
+	h := newRequestHolds(nil, nil)
 	first, second := h.expectGrant(&proxyRequest{names: []string{"a", "b", "a"}}), h.expectGrant(&proxyRequest{names: []string{"a"}})
 	first()
 	if len(h.pending) != 1 || len(h.pending["a"]) != 1 {

@@ -33,6 +33,9 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		p.freeSlot = sync.OnceFunc(func() { <-slots })
 		defer p.freeSlot()
 	default:
+		if run := s.currentAppRun(); run != nil && p.route.effect.joinsQueue() {
+			run.sessionShared.Store(true) // the unread request may name the session
+		}
 		refuse(w, http.StatusTooManyRequests, "too_many_requests", "the sidecar is handling too many requests", "try again in a second; the limit is --max-requests")
 		return
 	}
@@ -63,6 +66,7 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 	}
 	p.header = r.Header
 	p.parse(r.URL.RawQuery, body)
+	s.noteNamedSession(p)
 	if !p.route.effect.concernsHold() {
 		if err := s.beforeRead(r.Context(), p); err != nil {
 			s.refuseUnanswered(w, err)
@@ -269,6 +273,7 @@ func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer run.wg.Done()
+	run.sessionShared.Store(true)
 	session, err := s.openSession(r.Context(), run)
 	if err = cmp.Or(context.Cause(run.ctx), err); err != nil {
 		s.refuseUnanswered(w, err)
@@ -279,11 +284,11 @@ func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
 
 // refuseAppAbsent rejects a request that needs a session, because no application is detected.
 func (s *sidecar) refuseAppAbsent(w http.ResponseWriter) {
-	present, reason, _ := s.monitor.status()
+	app, reason, _ := s.monitor.Status()
 	w.Header().Set("Retry-After", "1")
 	detail, fix := "no application is detected: ", "start the application and try again"
 	switch {
-	case present:
+	case app != nil:
 		detail, fix = "the application was not detected for a while, and its earlier holds have not ended yet: ",
 			"stop the work under those holds, release them, and try again"
 	case s.cfg.App.Watch == WatchConnection:

@@ -177,7 +177,7 @@ func TestTicketsOfFormerCandidatesAreForgotten(t *testing.T) {
 		"the candidate resigns":                     {{"", waiting}, {"", `{"name":"e","token":5,"state":"released"}`}},
 		"the candidate's token changes, it resigns": {{"", waiting}, {"5.e", strings.ReplaceAll(waiting, "5", "9")}, {"", `{"name":"e","token":9,"state":"released"}`}},
 	} {
-		h := newRequestHolds(&sidecar{})
+		h := newRequestHolds(&sidecar{}, nil)
 		for _, r := range responses {
 			p := &proxyRequest{route: route{kind: Election}, ticket: ticket(r[0])}
 			if r[0] != "" {
@@ -412,7 +412,7 @@ func TestGrantIsNotUndoneAfterTheResponse(t *testing.T) {
 	defer s.memberClient.CloseIdleConnections()
 	acquire := &proxyRequest{method: http.MethodPost, path: "/acquire", undo: &proxyRequest{method: http.MethodPost, path: "/release"}}
 	ctx, disconnect := context.WithCancel(t.Context())
-	run := newAppRun(s, 0)
+	run := newAppRun(s, nil)
 	run.forwardGrant(ctx, disconnectingClient{httptest.NewRecorder(), disconnect}, acquire)
 	run.wg.Wait()
 	close(paths)
@@ -523,7 +523,7 @@ func TestReleaseByNameIsLoggedOnce(t *testing.T) {
 // The sidecar does not see the end of a candidate that is removed by force or at a member.
 func TestOnlyTheNewestCandidatesAreRemembered(t *testing.T) {
 	t.Parallel()
-	h := newRequestHolds(&sidecar{})
+	h := newRequestHolds(&sidecar{}, nil)
 	for token := range int64(maxCandidates + 2) {
 		h.kindOfHold(&proxyRequest{route: route{kind: Election}}, &holdReport{Name: "e", Token: token, Ticket: ticket(fmt.Sprint(token, ".e"))})
 	}

@@ -51,6 +51,8 @@ type proxyRequest struct {
 	attempts      int
 
 	received time.Time // when sendToMembers got the request
+	waitEnd  time.Time // when its wait ends, counted from its first attempt
+	retryEnd time.Time // after which sendToMembers begins no further round of attempts
 	overdue  int       // number of attempts that have ended with errOverdue
 	inDoubt  bool      // an attempt may have taken effect without an answer
 }
@@ -213,6 +215,22 @@ func (p *proxyRequest) wait() time.Duration {
 	}
 	d, _ := time.ParseDuration(wait)
 	return d
+}
+
+// A retry waits for at least minRetryWait, because the end of a wait removes the waiter. waitSlack leaves a first attempt
+// as it is.
+const (
+	minRetryWait = time.Second
+	waitSlack    = 100 * time.Millisecond
+)
+
+// shortenWait lowers the wait of an attempt to the time that the earlier attempts have left.
+func (p *proxyRequest) shortenWait() {
+	rest := max(time.Until(p.waitEnd)+waitSlack, minRetryWait)
+	if rest < p.wait() && p.text("wait") != "forever" {
+		p.remove("wait")
+		p.add("wait", rest.Truncate(time.Millisecond).String())
+	}
 }
 
 // sessionField returns "ttl" or "labels" if the request has that field and names no session, and otherwise "".

@@ -12,21 +12,22 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/lifetime"
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
 // A sidecar that is killed reports no loss, so its application may still act as the leader. The next sidecar finds that
 // hold in the cluster, and reports its loss. It never closes the session, which may have confirmed time to other holds.
 
-// processLabel is the label of a session that identifies the application's process; see appMonitor.processName.
+// processLabel is the label of a session that identifies the application's process; see [presence.Instance.ProcessName].
 const processLabel = "app-process"
 
 // sessionLabels returns the labels of a new session.
-func (s *sidecar) sessionLabels() map[string]string {
+func (s *sidecar) sessionLabels(app *presence.Instance) map[string]string {
 	labels := map[string]string{}
 	if host, err := os.Hostname(); err == nil && len(s.cfg.Labels) == 0 { // the SDK's default
 		labels["host"] = strings.ToValidUTF8(host, "?")
 	}
-	if process := s.monitor.processName(); process != "" {
+	if process := app.ProcessName(); process != "" {
 		labels[processLabel] = process
 	}
 	maps.Copy(labels, s.cfg.Labels)
@@ -38,7 +39,7 @@ const identityKey = "sidecar"
 
 // metadata returns the metadata of the claim's next hold. With a lock-delay, the hold outlasts its session, so it needs its own
 // record of the sidecar and the process.
-func (c *claim) metadata() map[string]string {
+func (c *claim) metadata(app *presence.Instance) map[string]string {
 	metadata := map[string]string{}
 	if c.Kind == Lock {
 		metadata = lifetime.Application()
@@ -47,7 +48,7 @@ func (c *claim) metadata() map[string]string {
 		return metadata
 	}
 	metadata[identityKey] = c.sidecar.identity
-	if process := c.sidecar.monitor.processName(); process != "" {
+	if process := app.ProcessName(); process != "" {
 		metadata[processLabel] = process
 	}
 	return metadata
@@ -94,7 +95,12 @@ func (c *claim) demoteAfterRestart(ctx context.Context) (checked bool) {
 	}
 	lost := Event{Event: Lost, Kind: c.Kind, Name: c.Name, Token: queue.Holder.Token, Why: "the sidecar has restarted", Time: time.Now().UTC()}
 	process := cmp.Or(session.Labels[processLabel], queue.Holder.Metadata[processLabel])
-	s.notifier.deliver(lost, process != "" && s.monitor.isWatching(ctx, process))
+	s.notifier.publish(lost)
+	if process != "" && s.cfg.App.Watch == WatchPID {
+		if app := s.monitor.AwaitCheck(ctx); app != nil && app.ProcessName() == process {
+			s.notifier.signalLoss(app)
+		}
+	}
 	c.runLossHook(lost)
 	return true
 }

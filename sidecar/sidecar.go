@@ -17,6 +17,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/redact"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
 // A sidecar is the state of one call of [Run].
@@ -24,7 +25,8 @@ type sidecar struct {
 	cfg          Config
 	log          *slog.Logger
 	guard        string // the subcommand of this program that runs the guard of a hook; empty: it has none
-	monitor      *appMonitor
+	monitor      *presence.Monitor
+	connections  *presence.Connections // nil unless they are the detector
 	notifier     *notifier
 	claims       []*claim // the configured locks and elections
 	metrics      *metrics
@@ -79,14 +81,17 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 		return err
 	}
 	s := &sidecar{
-		cfg: cfg, log: cfg.logger(), guard: supervise.GuardOf(ctx), monitor: newAppMonitor(cfg.App, cfg.logger()),
+		cfg: cfg, log: cfg.logger(), guard: supervise.GuardOf(ctx), monitor: presence.NewMonitor(cfg.logger()),
 		memberClient: memberClient, hookClient: newHTTPClient(),
 		questionClient: questionClient, questionSlots: make(chan struct{}, maxAllQuestions),
 		requestSlots: make(chan struct{}, cfg.Limits.MaxRequests), releaseSlots: make(chan struct{}, cfg.Limits.MaxRequests),
 		connected: make(chan struct{}), runChanged: make(chan struct{}),
 	}
+	if cfg.App.Watch == WatchConnection {
+		s.connections = s.monitor.WatchConnections()
+	}
 	s.metrics = newMetrics(s)
-	if s.notifier, err = newNotifier(&cfg, s.monitor.signal, s.countEvent); err != nil {
+	if s.notifier, err = newNotifier(&cfg, s.countEvent); err != nil {
 		return err
 	}
 	for _, c := range cfg.Claims {
@@ -113,7 +118,7 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 		ready(addrs)
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { s.monitor.watch(running) })
+	wg.Go(func() { s.detectApp(running) })
 	wg.Go(func() { s.dial(running) })
 	wg.Go(func() { s.demoteAfterRestart(ctx) })
 	s.followApp(ctx) // returns after ctx and the last run have ended
@@ -212,8 +217,8 @@ func (s *sidecar) joinAppRun(ctx context.Context, e effect) *appRun {
 		if joins {
 			return run
 		}
-		present, _, presenceChanged := s.monitor.status()
-		if !present && s.cfg.App.Watch == WatchConnection {
+		app, _, presenceChanged := s.monitor.Status()
+		if app == nil && s.cfg.App.Watch == WatchConnection {
 			return nil
 		}
 		select {

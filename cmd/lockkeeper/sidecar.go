@@ -27,9 +27,9 @@ func newSidecar(a *app) *cobra.Command {
 			"at --listen. While the application is alive, the sidecar keeps a session alive, holds the locks of --lock,\n" +
 			"and campaigns in the elections of --elect. It notifies the application of lost locks and lost leadership.\n\n" +
 			"Choose how the sidecar detects that the application is alive: pass one of the --app-… flags, or set it in\n" +
-			"the --config file. When the application's process exits or its connection closes, the sidecar releases\n" +
+			"the --config file. When the application's processes have exited or its connection closes, the sidecar releases\n" +
 			"everything immediately. After failed health checks, a missed heartbeat or SIGTERM, the application may still\n" +
-			"be working. So the locks that it acquired through the API stay held until it releases them or they expire.\n\n" +
+			"be working. So each lock stays held for as long as the sidecar has confirmed to the application.\n\n" +
 			"The locks and elections in the --config file can have hooks: commands to run, or URLs to call, when a lock\n" +
 			"or leadership is gained or lost. docs/sidecar.md has the details and the limits.\n\n" +
 			"With a command after --, the sidecar runs in gate mode, as the entry point of a container. It runs the\n" +

@@ -23,14 +23,13 @@ func setSubreaper(on bool) {
 	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, value, 0, 0, 0)
 }
 
-// clockTick is the unit of a process's start time: see proc_pid_stat(5).
-const clockTick = time.Second / 100
-
 // A process is an entry of /proc.
 type process struct {
 	pid, parent, group int    // parent is a pid, group the number of a process group
 	start              string // start time in clock ticks; pid and start together identify a process
 	stopped            bool   // a signal has suspended it
+	zombie             bool   // all its threads have ended
+	thread             bool   // the id is that of a further thread of some process
 }
 
 // readProcess reads a process from /proc. It returns false if there is none. Of a process that hidepid hides, only the
@@ -48,6 +47,8 @@ func readProcess(pid int) (process, bool) {
 		return process{}, false
 	}
 	p := process{pid: pid, start: string(fields[19]), stopped: string(fields[0]) == "T"}
+	p.zombie = string(fields[0]) == "Z" && string(fields[17]) == "1" // the number of its threads
+	p.thread = len(fields) > 35 && string(fields[35]) == "-1"        // it has no exit signal
 	var errs [2]error
 	p.parent, errs[0] = strconv.Atoi(string(fields[1]))
 	p.group, errs[1] = strconv.Atoi(string(fields[2]))
@@ -58,16 +59,6 @@ func readProcess(pid int) (process, bool) {
 func (p process) startTime() (start time.Duration, known bool) {
 	ticks, err := strconv.ParseInt(p.start, 10, 64)
 	return time.Duration(ticks) * clockTick, err == nil
-}
-
-// StartTime returns when a process started, as the time since the machine started. That is not known if the process
-// does not exist, or if /proc hides it.
-func StartTime(pid int) (start time.Duration, known bool) {
-	p, ok := readProcess(pid)
-	if !ok {
-		return 0, false
-	}
-	return p.startTime()
 }
 
 // visitDescendants calls visit for all descendants of a process, parents first. That includes zombies,

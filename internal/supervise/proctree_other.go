@@ -2,13 +2,16 @@
 
 package supervise
 
-import "time"
-
 // FindDescendants returns a function that does nothing: it needs Linux.
 func FindDescendants(int) (kill func()) { return func() {} }
 
-// StartTime reports that the start of a process is not known: it needs Linux.
-func StartTime(int) (start time.Duration, known bool) { return 0, false }
+// FindProcess returns the process with this id. Its start time and group need Linux.
+func FindProcess(pid int) Process { return Process{PID: pid} }
+
+func (Process) isZombieOrReplaced() bool { return false }
+
+// FindOrphan returns 0: it needs Linux.
+func (Process) FindOrphan(int) int { return 0 }
 
 // A Mark finds the processes of a hook on Linux.
 type Mark struct{ Variable string }

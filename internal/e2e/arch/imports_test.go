@@ -63,8 +63,11 @@ var allowedImports = map[string][]string{
 	"zkapi/jute": {"znode"},
 	"sidecar": {
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
-		"internal/supervise", "znode", "internal/redact", "internal/smallfile", "internal/probe", "internal/attempt", "internal/adoption",
+		"internal/supervise", "znode", "internal/redact", "internal/probe", "internal/attempt", "internal/adoption",
+		"sidecar/internal/presence",
 	},
+	"sidecar/internal/presence": {"internal/clock", "internal/smallfile", "internal/supervise"},
+
 	"sdk":       {"httpapi/wire", "internal/adoption", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
 	"sdk/fence": {"sdk"}, // for tokens and errors
 	"election":  {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock", "internal/sorted"},

@@ -19,5 +19,8 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	if len(os.Args) > 2 && os.Args[1] == oldKernelCommand {
+		log.Fatal(execWithoutPidfd(os.Args[2:]))
+	}
 	clustertest.Main(m)
 }

@@ -1,0 +1,67 @@
+//go:build !portableguard
+
+package supervise
+
+import (
+	"errors"
+	"os"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// FindProcess returns the process that has this id now. If there is none, the result has ended.
+func FindProcess(pid int) Process {
+	entry, _ := readProcess(pid)
+	start, known := entry.startTime()
+	p := Process{PID: pid, Start: start, HasStart: known, Group: entry.group}
+	for ; entry.parent != 0 && !slices.Contains(p.Ancestors, entry.parent); entry, _ = readProcess(entry.parent) {
+		p.Ancestors = append(p.Ancestors, entry.parent)
+	}
+	return p
+}
+
+func (p Process) isZombieOrReplaced() bool {
+	entry, _ := readProcess(p.PID)
+	start, known := entry.startTime()
+	return entry.zombie || entry.thread || known && p.HasStart && start != p.Start
+}
+
+// FindOrphan returns the id of a running process that p may have left behind at its end, or 0: an orphan in its process
+// group that is not older than p. It ignores the calling process. In a group that p does not lead, it also ignores the
+// process with the id restarted, which looks like an orphan if its supervisor is process 1.
+func (p Process) FindOrphan(restarted int) int {
+	if !p.HasStart { // /proc hides the orphans too, so only a group of p's own can be checked
+		if p.PID == 1 || p.PID == unix.Getpgrp() || errors.Is(unix.Kill(-p.PID, 0), unix.ESRCH) {
+			return 0
+		}
+		return p.PID
+	}
+	for range 2 { // one search misses the child of an orphan that forks and exits meanwhile
+		members := p.readGroup()
+		for pid, member := range members {
+			start, known := member.startTime()
+			isOlder := !known || start < p.Start || start == p.Start && slices.Contains(p.Ancestors, pid)
+			_, hasParent := members[member.parent]
+			isIgnored := pid == os.Getpid() || pid == restarted && member.group != p.PID
+			if !isIgnored && !isOlder && (!hasParent || member.parent == 1) {
+				return pid
+			}
+		}
+	}
+	return 0
+}
+
+// readGroup returns the running processes of p's group by their ids, and those of a group that p has founded later.
+func (p Process) readGroup() map[int]process {
+	members := map[int]process{}
+	for _, pid := range numericNames("/proc") {
+		if group, err := unix.Getpgid(pid); err == nil && group != p.Group && group != p.PID {
+			continue // faster than a read of each process
+		}
+		if entry, ok := readProcess(pid); ok && !entry.zombie && (entry.group == p.Group || entry.group == p.PID) {
+			members[pid] = entry
+		}
+	}
+	return members
+}

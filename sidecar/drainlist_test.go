@@ -1,0 +1,139 @@
+package sidecar
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// useSession makes the sidecar open its session, and returns it empty. The application has neither fetched nor named it.
+func useSession(t *testing.T, r *testSidecar) string {
+	t.Helper()
+	hold := requestOK(t, post, r.appURL+"/v1/locks/"+testName(t, "first")+"/acquire", "")
+	requestOK(t, del, r.appURL+"/v1/tickets/"+hold.string("ticket"), "")
+	return hold.string("session")
+}
+
+func TestDrainWaitsForContendersThatOnlyTheClusterKnows(t *testing.T) {
+	t.Parallel()
+	var lists atomic.Int64
+	r, busy := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		lists.Add(1)
+		member.ServeHTTP(w, r)
+	}))
+	session, name := useSession(t, r), testName(t, "l")
+	other := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "")
+	own := request(t, post, member+"/v1/locks/"+name+"/enqueue?session="+session, "")
+	busy.Store(true)
+	for _, ending := range []response{other, own} { // first it waits, and then it holds
+		before := lists.Load()
+		eventually(t, "the sidecar asks again", func() bool { return lists.Load() > before+2 })
+		if n := countContenders(t, session); n != 1 {
+			t.Fatalf("the session has %d contenders; want 1", n)
+		}
+		requestOK(t, del, member+"/v1/tickets/"+ending.string("ticket"), "")
+	}
+	eventually(t, "the session is closed", func() bool {
+		return request(t, get, member+"/v1/sessions/"+session, "").status == http.StatusGone
+	})
+}
+
+func TestRetryAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
+	t.Parallel()
+	for name, share := range map[string]func(t *testing.T, app, session string){
+		"fetched": func(t *testing.T, app, _ string) { openAppSession(t, app) },
+		"named": func(t *testing.T, app, session string) {
+			request(t, post, app+"/v1/locks/x/acquire", `{"wait":"invalid","session":"`+session+`"}`)
+		},
+		"refused unread": func(t *testing.T, app, session string) {
+			openStream(t, app+"/v1/events") // it takes the only slot
+			checkProblem(t, request(t, post, app+"/v1/locks/x/acquire?session="+session, ""), http.StatusTooManyRequests, "too_many_requests")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lock := testName(t, "l")
+			lateRetry := behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
+				list := httptest.NewRecorder()
+				proxy.ServeHTTP(list, r)
+				send(t.Context(), post, member+"/v1/locks/"+lock+"/acquire?request_id=mine&session="+path.Base(path.Dir(r.URL.Path)), "")
+				list.Body.WriteTo(w)
+			})
+			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, func(c *Config) { c.Limits.MaxRequests = 1 })
+			session := useSession(t, r)
+			share(t, r.appURL, session)
+			stopInBackground(t, r)()
+			eventually(t, "the retry has its hold", func() bool { return countContenders(t, session) == 1 })
+		})
+	}
+}
+
+func TestEmptySharedSessionDelaysNoExit(t *testing.T) {
+	t.Parallel()
+	r := startSidecar(t, func(c *Config) { c.TTL, c.Limits.StopTimeout = time.Hour, time.Hour })
+	session := openAppSession(t, r.appURL)
+	stopInBackground(t, r)()
+	requestOK(t, get, member+"/v1/sessions/"+session, "")
+}
+
+func TestFailedListForbidsTheCloseButDelaysNothing(t *testing.T) {
+	t.Parallel()
+	for name, respond := range map[string]http.HandlerFunc{
+		"unknown": func(w http.ResponseWriter, _ *http.Request) { refuse(w, http.StatusNotFound, "unknown_route", "", "") },
+		"overloaded": func(w http.ResponseWriter, _ *http.Request) {
+			refuse(w, http.StatusTooManyRequests, "too_many_requests", "", "")
+		},
+		"silent": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			failing := behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { respond(w, r) })
+			r, busy := startDoubtingSidecar(t, time.Hour, failing, func(c *Config) {
+				c.Limits.StopTimeout, c.Limits.RetryTimeout = time.Hour, time.Hour
+			})
+			first := useSession(t, r)
+			busy.Store(true)
+			waitUntilOrphaned(t, r)
+			busy.Store(false)
+			second := useSession(t, r)
+			stopInBackground(t, r)()
+			for _, session := range []string{first, second} {
+				requestOK(t, get, member+"/v1/sessions/"+session, "")
+			}
+		})
+	}
+}
+
+func TestPartialListForbidsTheClose(t *testing.T) {
+	t.Parallel()
+	r, _ := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		fmt.Fprint(w, `{"holds":[],"total":1,"revision":7}`)
+	}))
+	name := testName(t, "l")
+	first := requestOK(t, post, r.appURL+"/v1/locks/"+name+"/acquire", "")
+	request(t, post, r.appURL+"/v1/locks/"+name+"/enqueue", "")
+	requestOK(t, del, r.appURL+"/v1/tickets/"+first.string("ticket"), "")
+	if stopInBackground(t, r)(); holderToken(t, name) == 0 {
+		t.Error("the lock of a granted ticket is free after the stop")
+	}
+}
+
+func TestDrainLetsTheReleaseOfAnUnwatchedHoldRespond(t *testing.T) {
+	t.Parallel()
+	slowResponse := behind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		response := httptest.NewRecorder()
+		member.ServeHTTP(response, r)
+		time.Sleep(2 * listInterval)
+		response.Body.WriteTo(w)
+	})
+	r := startSidecar(t, slowResponse, func(c *Config) { c.TTL, c.Limits.StopTimeout = time.Hour, time.Hour })
+	lock := "/v1/locks/" + testName(t, "l")
+	token := requestOK(t, post, member+lock+"/acquire?session="+useSession(t, r), "").token()
+	defer stopInBackground(t, r)()
+	waitUntilOrphaned(t, r)
+	requestOK(t, post, fmt.Sprint(r.appURL, lock, "/release?token=", token), "")
+}

@@ -1,0 +1,121 @@
+package presence
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
+)
+
+// A processSet has the processes that may use the holds of one instance:
+//   - the watched process;
+//   - its successors, which are in the PID file and started before its exit, as in a restart without downtime;
+//   - the workers that these, or the processes of earlier instances, have left behind as orphans.
+type processSet struct {
+	cfg     ProcessConfig
+	watched *watchedProcess
+
+	// earlier has the processes of earlier instances whose workers still ran when this instance began.
+	earlier []supervise.Process
+
+	// mu guards the fields below.
+	mu sync.Mutex
+
+	// successors has the successors that the PID file has named so far.
+	successors []supervise.Process
+
+	// searched is true after the first search for survivors.
+	searched bool
+
+	// lastSignal was sent at signalTime. A successor that ran by then gets it when it appears in the PID file, which
+	// gunicorn's does only after the exit.
+	lastSignal syscall.Signal
+	signalTime time.Duration
+}
+
+// newProcessSet returns the set of a new instance. previous is that of the last one, or nil.
+func newProcessSet(cfg ProcessConfig, watched *watchedProcess, previous *processSet) *processSet {
+	s := &processSet{cfg: cfg, watched: watched}
+	if previous == nil {
+		return s
+	}
+	previous.mu.Lock()
+	defer previous.mu.Unlock()
+	for _, p := range slices.Concat(previous.earlier, previous.mastersLocked()) {
+		if p.PID != watched.PID && (!p.HasEnded() || p.FindOrphan(watched.PID) != 0) {
+			s.earlier = append(s.earlier, p)
+		}
+	}
+	return s
+}
+
+// mastersLocked returns the watched process and its successors.
+func (s *processSet) mastersLocked() []supervise.Process {
+	return append([]supervise.Process{s.watched.Process}, s.successors...)
+}
+
+// readPIDFileLocked adds the process in the PID file to the successors if it started before the exit. Otherwise it returns
+// the id of that later process, or 0.
+func (s *processSet) readPIDFileLocked() (later int) {
+	id, err := s.cfg.readProcessID()
+	if err != nil || slices.ContainsFunc(s.mastersLocked(), func(p supervise.Process) bool { return p.PID == id.pid }) {
+		return 0
+	}
+	p := supervise.FindProcess(id.pid)
+	if p.HasEnded() {
+		return 0
+	}
+	// Without start times, a successor must be in the file when the exit is noticed.
+	if runs, seen := s.watched.check(); !runs && !p.StartedBefore(seen) && (p.HasStart || s.searched) {
+		return p.PID
+	}
+	s.successors = append(s.successors, p)
+	if p.StartedBefore(s.signalTime) {
+		_ = p.Signal(s.lastSignal) // it has ended, or the watcher warns of the missing permission
+	}
+	return 0
+}
+
+// findSurvivor returns the id of a process that still runs, or 0. Call it after the exit.
+func (s *processSet) findSurvivor() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	later := s.readPIDFileLocked()
+	s.searched = true
+	for _, p := range slices.Concat(s.successors, s.earlier) {
+		if !p.HasEnded() {
+			return p.PID
+		}
+		if orphan := p.FindOrphan(later); orphan != 0 {
+			return orphan
+		}
+	}
+	return s.watched.FindOrphan(later)
+}
+
+// signal sends a signal to the watched process and its successors.
+func (s *processSet) signal(sig syscall.Signal) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.readPIDFileLocked()
+	s.lastSignal, s.signalTime = sig, clock.Boot()
+	receivers := s.mastersLocked()
+	if s.searched { // without a start time, its id may be reused by now
+		receivers = s.successors
+	}
+	var results []error
+	for _, p := range receivers {
+		if err := p.Signal(sig); !errors.Is(err, os.ErrProcessDone) {
+			results = append(results, err)
+		}
+	}
+	if len(results) == 0 {
+		return errNoProcess
+	}
+	return errors.Join(results...)
+}
