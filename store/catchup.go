@@ -18,7 +18,7 @@ import (
 var errBehind = errors.New("this member has not caught up with the quorum yet")
 
 // CaughtUp reports whether the tree has reached the revision that the quorum had when the tree was
-// loaded, and has the cluster's id.
+// loaded, and has the cluster's id and storage format.
 func (s *Store) CaughtUp() bool { return isClosed(s.catchUp.reached()) }
 
 // catchUpTimeout is how long a request waits for a member to catch up. After that, its client should
@@ -47,10 +47,11 @@ func (s *Store) AwaitCaughtUp(ctx context.Context) error {
 }
 
 // awaitQuorumRevision waits until the tree has caught up and then calls setCaughtUp. In a new cluster, it also waits for
-// the cluster's id: a client that has connected without one could later move to another cluster.
+// the cluster's id: a client that has connected without one could later move to another cluster. In a restored one,
+// it waits for the storage format, which decides whether a request records its attempt.
 func (s *Store) awaitQuorumRevision(setCaughtUp func()) {
 	for s.ctx.Err() == nil {
-		if s.Sync(s.ctx) == nil && s.Identity().ID != 0 {
+		if s.Sync(s.ctx) == nil && s.formatChosen() {
 			setCaughtUp()
 			return
 		}

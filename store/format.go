@@ -11,31 +11,49 @@ import (
 	"github.com/lockkeeper/lockkeeper/store/record"
 )
 
-// commonFormat returns the newest storage format that all members can read. It assumes that a member without a
-// registration reads only format 1. In a new cluster it assumes format 2, because versions that read only format 1
-// cannot found a cluster together with later ones.
+// commonFormat returns the newest storage format that all members can read. For a member without a registration, it assumes:
+//   - format 3 at the first takeover after a restore, so that a late member does not turn off accounts and attempts;
+//   - format 2 in a new cluster, because versions that read only format 1 cannot found a cluster together with later ones;
+//   - otherwise format 1.
 func (s *Store) commonFormat() record.Format {
 	assumed := record.Format1
-	if s.Identity().ID == 0 { // a new cluster
+	switch {
+	case s.justRestored():
+		assumed = record.Format3
+	case s.Identity().ID == 0:
 		assumed = record.Format2
 	}
 	common, registrations := record.NewestFormat, s.replica.Registrations()
 	for _, m := range s.q.Members() {
+		reads := assumed
+		if registration, ok := registrations[m.ID]; ok {
+			reads = max(registration.Format, record.Format1) // 0.1.0 registers no format
+		}
 		if !m.Self {
-			common = min(common, max(registrations[m.ID].Format, assumed))
+			common = min(common, reads)
 		}
 	}
 	return common
 }
 
-// foundersTimeout is how long the first leader of a new cluster waits for the registrations of the other members.
+// justRestored reports whether a restore has turned the data into storage format 1, and no leader has taken over since.
+func (s *Store) justRestored() bool {
+	at := s.replica.Position()
+	return at.Guard.Format == record.Format1 && at.Epoch.Member == 0
+}
+
+// formatChosen reports whether the tree shows the cluster's id and the storage format in which it serves. In a new or
+// restored cluster, the first takeover chooses the format.
+func (s *Store) formatChosen() bool { return s.Identity().ID != 0 && !s.justRestored() }
+
+// foundersTimeout is how long the first leader of a new or restored cluster waits for the registrations of the other members.
 const foundersTimeout = 5 * time.Second
 
-// awaitsFounders reports whether this leader must still delay the first takeover of a new cluster. Without the
-// registrations of all members, that takeover would choose an old storage format, and a second one would follow.
+// awaitsFounders reports whether this leader must still delay the first takeover of a new or restored cluster.
+// Without the registrations of all members, that takeover must assume which storage formats they read.
 // Store.mu must be held.
 func (s *Store) awaitsFounders(now time.Duration) bool {
-	if s.writer.Leading() || s.Identity().ID != 0 {
+	if s.writer.Leading() || s.formatChosen() {
 		return false
 	}
 	registrations := s.replica.Registrations()
@@ -58,7 +76,7 @@ func (*Store) NewestFormat() int { return int(record.NewestFormat) }
 
 // CheckJoin implements [quorum.Formats].
 func (s *Store) CheckJoin(ctx context.Context, reads int) error {
-	if !s.opened.Load() || s.Identity().ID == 0 {
+	if !s.opened.Load() || !s.formatChosen() {
 		return fmt.Errorf("%w: this member does not know the cluster's storage format yet", ErrUnavailable)
 	}
 	if err := s.Sync(ctx); err != nil {

@@ -5,8 +5,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
@@ -59,4 +61,67 @@ func startWithLateFollower(t *testing.T, mayOpen func(*quorum.Member, *quorumtes
 	})
 	membertest.CheckSameTrees(t, members...)
 	return formats
+}
+
+// restoreThree returns three closed members with restored data.
+func restoreThree(t *testing.T) []*membertest.Member {
+	t.Helper()
+	var configs []quorum.Config
+	members := membertest.Start(t, 3, func(c *membertest.Config) { configs = append(configs, c.Quorum) })
+	restoreAll(t, members, configs)
+	return members
+}
+
+func TestRestoredClusterServesInFormat3WithoutItsLastMember(t *testing.T) {
+	t.Parallel()
+	members := restoreThree(t)
+	began := time.Now()
+	membertest.RestartAll(t, members[:2])
+	for _, m := range members[:2] {
+		quorumtest.Eventually(t, "the member accepts clients", m.Store.CaughtUp)
+		if !m.Store.SupportsAttempts() {
+			t.Errorf("%s accepts clients before the cluster uses format 3", m.Name())
+		}
+	}
+	if waited := time.Since(began); waited < 5*time.Second {
+		t.Errorf("the leader has waited %v for the last member's registration; want five seconds", waited)
+	}
+	mustDo(t, members[0], create("/a"))
+	members[2].Restart()
+	membertest.CheckSameTrees(t, members...)
+}
+
+func TestRestoredClusterKeepsTheFormatOfARegisteredMember(t *testing.T) {
+	t.Parallel()
+	for version, reads := range map[string]record.Format{"0.1.0": 0, "0.2.0": record.Format2} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			members := restoreThree(t)
+			restartBesideOldMember(t, members[:2], members[2], reads)
+			s := members[0].Store
+			quorumtest.Eventually(t, "the member accepts clients", s.CaughtUp)
+			if s.SupportsAttempts() || s.SupportsAccounts() != (reads == record.Format2) {
+				t.Errorf("accounts: %t, attempts: %t; want the format that %s reads", s.SupportsAccounts(), s.SupportsAttempts(), version)
+			}
+		})
+	}
+}
+
+// restartBesideOldMember restarts members. Before their stores open, it registers old as a member that reads this format.
+func restartBesideOldMember(t *testing.T, members []*membertest.Member, old *membertest.Member, reads record.Format) {
+	t.Helper()
+	register := func(q *quorum.Member) {
+		all := q.Members()
+		id := all[slices.IndexFunc(all, func(m quorum.MemberInfo) bool { return m.Name == old.Name() })].ID
+		op := quorum.Op{Key: record.RegistrationKey(id), Value: record.AppendRegistration(nil, record.Registration{Format: reads})}
+		quorumtest.Eventually(t, "the old member's registration", func() bool {
+			_, err := q.Txn(t.Context(), quorum.Txn{Ops: []quorum.Op{op}})
+			return err == nil
+		})
+	}
+	var wg sync.WaitGroup
+	for _, m := range members {
+		wg.Go(func() { m.Restart(func(c *membertest.Config) { c.BeforeStore = register }) })
+	}
+	wg.Wait()
 }

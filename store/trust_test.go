@@ -256,7 +256,7 @@ func TestRestoredTreeIsLoadedAgainOnlyAfterAWrite(t *testing.T) {
 				if loads.Add(1) > 1 {
 					return
 				}
-				membertest.RestartAll(t, others)
+				restartBesideOldMember(t, others, late, record.Format1)
 				quorumtest.Eventually(t, "the takeover", func() bool { return others[0].Store.Epoch() > epoch })
 				if writes {
 					mustDo(t, others[0], set("/a", "new"))
