@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a test of internal/e2e/robustness: scripts/robustness.sh TEST DURATION [SEED]
 #
-# Reports, and after a violation also logs and counters, are saved below bin/robustness.
+# Reports, and after a violation also logs, counters and failed histories, are saved below bin/robustness.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/install-test-deps.sh

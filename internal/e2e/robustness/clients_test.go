@@ -202,7 +202,7 @@ func (c *clients) stop(t *testing.T) {
 	if interrupted { // releases are missing in the history
 		return
 	}
-	if err := history.Check(time.Minute, c.history); err != nil {
+	if err := checkHistory(c.history, time.Minute, t.ArtifactDir()); err != nil {
 		c.suite.report.violation(t, "%v", err)
 	}
 }
