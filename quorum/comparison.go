@@ -50,9 +50,10 @@ func (m *Member) CompareData(ctx context.Context) error {
 	defer cancel()
 	start, differs := time.Now(), false
 	for pause := minComparePause; !m.onlyVoter(); pause = min(2*pause, compareTimeout) {
-		err := m.compareOnce(ctx, pause > minComparePause, differs)
+		askAll := pause > minComparePause
+		err := m.compareOnce(ctx, askAll, differs)
 		for errors.Is(err, ErrDefragRunning) && clock.Sleep(ctx, retryInterval) { // that is no failed round
-			start, err = time.Now(), m.compareOnce(ctx, pause > minComparePause, differs)
+			start, err = time.Now(), m.compareOnce(ctx, askAll, differs)
 		}
 		if err == nil {
 			return nil
@@ -64,7 +65,7 @@ func (m *Member) CompareData(ctx context.Context) error {
 		if cause := m.Err(); cause != nil {
 			return cause
 		}
-		if time.Since(start) > unconfirmedAfter && ctx.Err() == nil {
+		if askAll && time.Since(start) > unconfirmedAfter && ctx.Err() == nil {
 			m.logUnconfirmed(err)
 		}
 		if !clock.Sleep(ctx, pause) {
@@ -74,12 +75,15 @@ func (m *Member) CompareData(ctx context.Context) error {
 	return nil
 }
 
+// logUnconfirmed logs the error of a round that has asked all members. It advises a replacement only if err casts doubt
+// on this member's data, which a late hash or a failed read index does not.
 func (m *Member) logUnconfirmed(err error) {
-	if errors.Is(err, errLateHash) {
+	inDoubt := errors.Is(err, errSkippedWrite) || errors.Is(err, errUnconfirmed) && !errors.Is(err, errLateHash)
+	if !inDoubt {
 		m.log.Warn("waiting for other members to compare the data; start all members, and check their load and the network", "err", err)
 		return
 	}
-	m.log.Error("no other member confirms this member's data; start all members, and if this message continues, "+
+	m.log.Error("no other member confirms this member's data; start all members, and if the others are ready and this message continues, "+
 		"run 'lockkeeper member remove' for this one and serve with an empty --data-dir", "err", err)
 }
 
@@ -121,7 +125,7 @@ func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) err
 		cancel()
 		if len(others) == 0 && len(answers) > 0 {
 			if own, err = view.hash(ctx); err != nil {
-				return err
+				return fmt.Errorf("%w: hash the database: %w", errUnconfirmed, err)
 			}
 		}
 		others = append(others, answers...)

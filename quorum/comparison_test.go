@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -235,4 +237,21 @@ func TestLateHashIsNoDifference(t *testing.T) {
 		}
 		return strings.Contains(err.Error(), "no sign of different data")
 	})
+}
+
+// The first round spares the leader. Here it fails, and takes as long as with a large database.
+func TestSoundMemberAsksAllOthersBeforeItAdvisesItsRemoval(t *testing.T) {
+	t.Parallel()
+	var log quorumtest.LogBuffer
+	configs := quorumtest.Configs(t, 3)
+	configs[0].Logger = slog.New(slog.NewTextHandler(&log, nil))
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitReady(t, members...)
+	before := len(log.String())
+	delay := sync.OnceFunc(func() { time.Sleep(5 * time.Second) })
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GetConn: func(string) { delay() }})
+	err := members[0].CompareData(ctx)
+	if logged := log.String()[before:]; err != nil || strings.Contains(logged, "member remove") {
+		t.Errorf("CompareData = %v, and logs %q; want nil, and no advice to remove the member", err, logged)
+	}
 }
