@@ -174,6 +174,26 @@ func TestHashEndsWithItsCallAndClosesItsView(t *testing.T) {
 	}
 }
 
+func TestRunningHashStopsWhenItIsCanceled(t *testing.T) {
+	t.Parallel()
+	const keys, cancelAt = 50, 10
+	m := quorumtest.StartOne(t)
+	for i := range keys {
+		put(t, m, fmt.Sprint(i), "1")
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	checks := 0 // the hash checks its context before each key
+	_, _, err := quorum.BothHashes(writingContext{ctx, func() {
+		if checks++; checks == cancelAt {
+			cancel()
+		}
+	}}, m, func() {})
+	if !errors.Is(err, context.Canceled) || checks >= keys {
+		t.Errorf("the hash ends with %v after %d checks; want context.Canceled after about %d", err, checks, cancelAt)
+	}
+}
+
 func TestDamagedKeyDoesNotCrashTheAskedMember(t *testing.T) {
 	t.Parallel()
 	m := quorumtest.StartOne(t)
