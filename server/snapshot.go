@@ -73,7 +73,9 @@ func (m *member) writeSnapshot(ctx context.Context, fresh lock.Read, w io.Writer
 		compare, cancel := context.WithDeadline(ctx, deadline.Add(damage.ComparisonTime(m.quorum.SizeInUse())))
 		defer cancel()
 		if err := m.quorum.CompareData(compare); err != nil {
-			return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
+			// ErrDropped alone sets the response's code, "unavailable". store.ErrUnavailable would blame the quorum.
+			return fmt.Errorf("%w: %s; save the snapshot from another member, and read this member's log; %w",
+				damage.ErrUnconfirmed, err.Error(), quorum.ErrDropped)
 		}
 	}
 	start := time.Now()

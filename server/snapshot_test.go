@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -20,7 +20,7 @@ import (
 func TestOnlyALinearizableSnapshotNeedsConfirmedData(t *testing.T) {
 	t.Parallel()
 	m, _ := startThree(t)
-	for linearizable, want := range map[bool]error{true: store.ErrUnavailable, false: nil} {
+	for linearizable, want := range map[bool]error{true: damage.ErrUnconfirmed, false: nil} {
 		ctx, cancel := context.WithCancel(t.Context())
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) { cancel() }})
 		var file bytes.Buffer

@@ -18,6 +18,9 @@ import (
 	"syscall"
 )
 
+// ErrUnconfirmed is the reason why a member that has a quorum refuses a snapshot. 'snapshot save' looks for its text in the response.
+var ErrUnconfirmed = errors.New("the other members have not confirmed this member's data")
+
 // Explain adds the data directory and the remedy to err, with which the named member has failed to read its data. It
 // returns nil, its own results and errors of the operating system, such as a missing permission, unchanged.
 func Explain(err error, dir, member string) error {

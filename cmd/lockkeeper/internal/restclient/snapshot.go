@@ -88,8 +88,8 @@ func getSnapshot(ctx context.Context, c *Client, timeout time.Duration, local bo
 		errs = append(errs, WithEndpoint(endpoint, err))
 	}
 	err := UnavailableError(errs)
-	if !local && slices.ContainsFunc(errs, mayLackQuorum) {
-		err = fmt.Errorf("%w\nif the quorum is lost for good, add --local to save one member's data, which may be outdated", err)
+	if !local && slices.ContainsFunc(errs, mayLackQuorum) && !slices.ContainsFunc(errs, isUnconfirmed) {
+		err = fmt.Errorf("%w\nif the quorum is lost for good, add --local to save one member's data, which may be outdated and is not checked for corruption", err)
 	}
 	return nil, err
 }
@@ -98,6 +98,12 @@ func getSnapshot(ctx context.Context, c *Client, timeout time.Duration, local bo
 func mayLackQuorum(err error) bool {
 	problem, ok := errors.AsType[*ProblemError](err)
 	return ok && problem.Status == http.StatusServiceUnavailable || errors.Is(err, errStalled)
+}
+
+// isUnconfirmed reports whether err comes from a member that has a quorum, but whose data may be corrupt.
+func isUnconfirmed(err error) bool {
+	problem, ok := errors.AsType[*ProblemError](err)
+	return ok && strings.Contains(problem.Detail, damage.ErrUnconfirmed.Error())
 }
 
 // A fileError reports a problem with the local file, so that trying another member is useless.
