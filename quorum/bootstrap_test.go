@@ -356,8 +356,8 @@ func TestStartRejectsDataOfAnotherCluster(t *testing.T) {
 	var advice []string
 	for _, cfg := range configs {
 		_, err := quorum.Start(t.Context(), cfg)
-		if !errors.Is(err, quorum.ErrOtherCluster) {
-			t.Fatalf("with --initial-cluster, Start of %s = %v; want ErrOtherCluster", cfg.Name, err)
+		if !warnsOfSplit(err) {
+			t.Fatalf("with --initial-cluster, Start of %s = %v; want ErrOtherCluster with a warning", cfg.Name, err)
 		}
 		advice = append(advice, err.Error())
 	}
@@ -367,11 +367,17 @@ func TestStartRejectsDataOfAnotherCluster(t *testing.T) {
 		t.Fatalf("with --join of a member that is down, Start = %v; want ErrOtherCluster", err)
 	}
 	quorumtest.WaitReady(t, quorumtest.Start(t, running))
-	if _, err := quorum.Start(t.Context(), joining); !errors.Is(err, quorum.ErrOtherCluster) {
-		t.Errorf("with --join, Start = %v; want ErrOtherCluster", err)
+	if _, err := quorum.Start(t.Context(), joining); !warnsOfSplit(err) {
+		t.Errorf("with --join, Start = %v; want ErrOtherCluster with a warning", err)
 	}
 	wipe(t, configs[2])
 	startAsAdvised(t, configs[2], advice[0])
+}
+
+// warnsOfSplit reports whether err is an ErrOtherCluster that warns of a second cluster, and does not advise starting one.
+func warnsOfSplit(err error) bool {
+	return errors.Is(err, quorum.ErrOtherCluster) &&
+		strings.Contains(err.Error(), "grant the same locks") && !strings.Contains(err.Error(), "without --join")
 }
 
 // TestStartRejectsDataOfAMemberKilledOnceReady copies the data directory at the moment in which the member is
@@ -425,8 +431,8 @@ func TestStartRejectsJoinAddressOfAnotherCluster(t *testing.T) {
 	}
 	defer silent.Close()
 	cfg.Join = silent.Addr().String() + "," + theirs.ClientURL
-	if _, err := quorum.Start(t.Context(), cfg); !errors.Is(err, quorum.ErrOtherCluster) {
-		t.Errorf("Start = %v; want ErrOtherCluster", err)
+	if _, err := quorum.Start(t.Context(), cfg); !warnsOfSplit(err) {
+		t.Errorf("Start = %v; want ErrOtherCluster with a warning", err)
 	}
 	cfg.Join = ours.ClientURL
 	quorumtest.WaitReady(t, quorumtest.Start(t, cfg))

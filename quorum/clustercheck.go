@@ -20,6 +20,10 @@ import (
 // data directory.
 var ErrOtherCluster = errors.New("the data directory belongs to another cluster")
 
+// joinRemedy ends the errors of checkJoin. It must not advise dropping --join: the member would then serve as a second cluster.
+const joinRemedy = "two clusters would grant the same locks, so correct --join or --data-dir, " +
+	"or move the data away and join with an empty --data-dir; after a restore, you can also restore all members again with one --initial-cluster"
+
 // checkCluster returns ErrOtherCluster if InitialCluster or Join names another cluster than the one in
 // the data directory. It accepts lists that differ in some members, because members are replaced. It saves an
 // accepted InitialCluster in rec.
@@ -45,7 +49,8 @@ func (r *resolvedConfig) checkCluster(ctx context.Context, rec *foundingRecord) 
 	}
 	list := r.memberList
 	if !listMatchesCluster(list, rec.InitialCluster, members, unknown) {
-		return fmt.Errorf("%w: its members are %s, but --initial-cluster names %s: to keep the data, start this member without --initial-cluster, "+
+		return fmt.Errorf("%w: its members are %s, but --initial-cluster names %s: two clusters would grant the same locks, so keep the data of only one; "+
+			"if that is this one, stop the other clusters, start this member without --initial-cluster, "+
 			"and add others with an empty --data-dir and --join %v instead of --initial-cluster; for a new cluster, use an empty --data-dir", ErrOtherCluster, formatMembers(members), list, r.clientAdvertise)
 	}
 	if rec.InitialCluster == list {
@@ -60,8 +65,7 @@ func (r *resolvedConfig) checkCluster(ctx context.Context, rec *foundingRecord) 
 // nil, so that a whole cluster can restart.
 func (r *resolvedConfig) checkJoin(ctx context.Context, members []*membership.Member, removed int) error {
 	if len(members) == 1 && removed == 0 && hasHost(members[0].PeerURLs, r.peerAdvertise.String()) {
-		return fmt.Errorf("%w: this member has founded its own cluster and cannot join %s: start it without --join, "+
-			"or with an empty --data-dir", ErrOtherCluster, r.Join)
+		return fmt.Errorf("%w: this member was founded or restored as its own cluster, and cannot join %s: %s", ErrOtherCluster, r.Join, joinRemedy)
 	}
 	for _, address := range r.join {
 		for _, m := range members {
@@ -80,8 +84,8 @@ func (r *resolvedConfig) checkJoin(ctx context.Context, members []*membership.Me
 		if !slices.ContainsFunc(reply.Members, func(theirs joinMember) bool {
 			return slices.ContainsFunc(members, func(ours *membership.Member) bool { return ours.ID == theirs.ID })
 		}) {
-			return fmt.Errorf("%w: its members are %s, none of which is in the cluster at %v: to keep the data, start this member without --join; "+
-				"to join that cluster, use an empty --data-dir", ErrOtherCluster, formatMembers(members), address)
+			return fmt.Errorf("%w: its members are %s, none of which is in the cluster at %v: %s",
+				ErrOtherCluster, formatMembers(members), address, joinRemedy)
 		}
 		return nil
 	}
@@ -141,6 +145,12 @@ func (r *resolvedConfig) storedMembers() (members []*membership.Member, removed 
 		r.Logger.Debug("cannot read the members in the data directory; the cluster is not checked", "err", err)
 		return nil, 0, nil
 	}
+	members, removed, err = readMembers(db)
+	return members, removed, errors.Join(err, db.Close())
+}
+
+// readMembers returns the members in a database or snapshot, and the number of removed ones.
+func readMembers(db *bbolt.DB) (members []*membership.Member, removed int, err error) {
 	err = db.View(func(tx *bbolt.Tx) error {
 		if b := tx.Bucket(schema.MembersRemoved.Name()); b != nil {
 			removed = b.Stats().KeyN
@@ -158,5 +168,5 @@ func (r *resolvedConfig) storedMembers() (members []*membership.Member, removed 
 			return nil
 		})
 	})
-	return members, removed, errors.Join(err, db.Close())
+	return members, removed, err
 }

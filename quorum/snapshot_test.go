@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -209,5 +210,33 @@ func TestFailedRestoreKeepsTheDataDirectory(t *testing.T) {
 	}
 	if entries, err := os.ReadDir(cfg.DataDir); err != nil || len(entries) > 0 {
 		t.Errorf("after the failed restore, the data directory has %v, %v; want an empty directory", entries, err)
+	}
+}
+
+func TestRestoreWarnsOfASplitBeforeItsWait(t *testing.T) {
+	t.Parallel()
+	ofOne, ofThree := saveSnapshot(t, quorumtest.StartOne(t)), saveSnapshot(t, quorumtest.StartThree(t)[0])
+	listsItself := quorumtest.Config(t, "a")
+	listsItself.InitialCluster = map[string]string{"a": listsItself.PeerURL}
+	for _, tc := range []struct {
+		name, file string
+		cfg        quorum.Config
+		want       bool
+	}{
+		{"three members become one", ofThree, quorumtest.Config(t, "a"), true},
+		{"three members become a list of one", ofThree, listsItself, true},
+		{"three members stay three", ofThree, quorumtest.Configs(t, 3)[0], false},
+		{"one member stays alone", ofOne, quorumtest.Config(t, "a"), false},
+	} {
+		var log quorumtest.LogBuffer
+		tc.cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		warned := false
+		_, err := quorum.Restore(t.Context(), tc.cfg, quorum.RestoreOptions{Snapshot: tc.file, Wait: func() error {
+			warned = strings.Contains(log.String(), "--initial-cluster")
+			return nil
+		}})
+		if err != nil || warned != tc.want {
+			t.Errorf("%s: Restore = %v, with a warning: %t; want nil, %t", tc.name, err, warned, tc.want)
+		}
 	}
 }

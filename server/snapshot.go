@@ -31,6 +31,7 @@ type SnapshotInfo struct {
 	DataDir          string `json:"data_dir,omitempty"`
 	RestoredEpoch    uint64 `json:"restored_epoch,omitempty"`
 	RestoredRevision int64  `json:"restored_revision,omitempty"`
+	RestoredMembers  string `json:"restored_members,omitempty"` // in the notation of --initial-cluster
 }
 
 // VerifySnapshot checks that the file is complete and its tree of znodes is readable, and returns a description. It

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -51,9 +52,10 @@ func newSnapshotRestore(a *app) *cobra.Command {
 			case before < 0 || before > 1000:
 				return &exit.UsageError{Err: errors.New("--restored-before: must be from 0 to 1000")}
 			case cfg.Join != "":
-				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; restore one member, then let the others join it with empty data directories")}
+				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; replace --join with an --initial-cluster that lists all members, the same on each machine; or restore only one member, and let the others join it with empty data directories")}
 			}
-			cfg.Logger = a.newLogger(cfg.log)
+			level := min(cfg.log.levelVar().Level(), slog.LevelWarn) // the member's --log-level must not hide the restore's warning
+			cfg.Logger = slog.New(a.logHandler(cfg.log, a.stderr, level))
 			report := waitReport{out: a.stderr, onTerminal: terminal.IsTerminal(a.stderr)}
 			info, err := readSnapshot(cmd, args[0], func(file string) (server.SnapshotInfo, error) {
 				return server.RestoreSnapshotAfter(cmd.Context(), cfg.Config, file, before, wait, report.show)

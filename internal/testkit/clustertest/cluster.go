@@ -112,7 +112,7 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		founders = append(founders, m.Name+"="+scheme+peers[m])
 	}
 	if o.Protected {
-		o.Certs = c.createCertificates(tb)
+		o.Certs = c.CreateCertificates(tb)
 	}
 	for _, m := range c.Members {
 		m.command = append(m.command, "serve", "--name", m.Name, "--data-dir", m.DataDir,
@@ -141,7 +141,7 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 	}
 	c.WaitReady(tb, c.Members...)
 	if o.Protected {
-		c.createAdmin(tb)
+		c.CreateAdmin(tb)
 	}
 	c.WaitLeader(tb)
 	return c

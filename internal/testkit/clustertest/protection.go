@@ -13,9 +13,9 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 )
 
-// createCertificates creates the members' certificates, and makes their listeners require TLS and an account. It
+// CreateCertificates creates the members' certificates, and makes their listeners require TLS and an account. It
 // returns the directory with the certificates.
-func (c *Cluster) createCertificates(tb testing.TB) string {
+func (c *Cluster) CreateCertificates(tb testing.TB) string {
 	tb.Helper()
 	dir := tb.TempDir()
 	args := []string{"cert", "create", dir}
@@ -33,8 +33,8 @@ func (c *Cluster) createCertificates(tb testing.TB) string {
 	return dir
 }
 
-// createAdmin creates the account that the cluster's own requests, commands and clients use.
-func (c *Cluster) createAdmin(tb testing.TB) {
+// CreateAdmin creates the account that the cluster's own requests, commands and clients use.
+func (c *Cluster) CreateAdmin(tb testing.TB) {
 	tb.Helper()
 	var result Result
 	EventuallyEvery(tb, statusInterval, WaitTimeout, "the account is created", func() bool { // all members must have registered
