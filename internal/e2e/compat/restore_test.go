@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/go-zookeeper/zk"
@@ -69,7 +70,8 @@ func restoreWithBoth(t *testing.T, r *buildtest.Version, snapshot string) *clust
 	for m, binary := range map[*clustertest.Member]string{old: r.Binary, now: clustertest.Binary(t)} {
 		m.SetBinary(binary)
 		args := []string{"snapshot", "restore", snapshot, "--name", m.Name, "--data-dir", m.DataDir}
-		if m == now && filepath.Base(snapshot) != "imported" {
+		waits := strings.Contains(c.RunBinary(t, binary, "snapshot", "restore", "--help").Out, "--wait") // since 0.7.0
+		if waits && filepath.Base(snapshot) != "imported" {
 			args = append(args, "--wait=0")
 		}
 		result := c.RunBinary(t, binary, append(args, "--peer-listen", m.Peer, "--initial-cluster", founders)...)
