@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 )
 
 // abandonTTL is the TTL of the tests that wait for it. Their cases share a sidecar, so that they wait once.
@@ -158,68 +160,23 @@ func TestReadDoesNotKeepAnAbandonedAcquireForEver(t *testing.T) {
 	waitUntilFree(t, testName(t, "unseen"))
 }
 
-// The answer to a keepalive is on its way while the sidecar searches for an abandoned hold.
-func TestHoldIsEitherDeliveredOrUndone(t *testing.T) {
+func TestSweepForgetsContendersThatTheMemberNoLongerHas(t *testing.T) {
 	t.Parallel()
 	run, session := startRun(t)
-	l := run.holds.ledger.Load()
-	for _, answerIsFirst := range []bool{true, false} {
-		lock := "/v1/locks/" + testName(t, fmt.Sprint(answerIsFirst))
-		answer := requestOK(t, http.MethodPost, member+lock+"/acquire?request_id=mine&session="+session.ID().String(), "")
-		grant := parseReports([]byte(answer.text))
-		acquire := l.begin(newPost(lock+"/acquire", "request_id=mine", ""))
-		acquire.end("mine")
-		r, later := acquire.records[0], time.Now().Add(time.Hour)
-		keepAlive := l.begin(newPost(lock+"/keepalive", "", ""))
-		if answerIsFirst {
-			must(0, keepAlive.deliver(grant))
-		}
-		undone := l.conclude(r, search{began: later, token: grant[0].Token}) != nil
-		if delivered := keepAlive.deliver(grant) == nil; delivered != answerIsFirst || undone == delivered {
-			t.Errorf("the answer is first: %t; delivered: %t; undone: %t", answerIsFirst, delivered, undone)
-		}
-		keepAlive.end("")
-		l.noteEnd(holdKey{r.name, grant[0].Token})
-		l.conclude(r, search{began: later, complete: true})
-	}
-	if l.size != 0 || len(l.records) != 0 || len(l.visits) != 0 {
-		t.Errorf("the ledger still has %d records, %v, and the visits %v", l.size, l.records, l.visits)
-	}
-}
-
-func TestFullLedgerUndoesNothing(t *testing.T) {
-	t.Parallel()
-	run, _ := startRun(t)
-	l, p := run.holds.ledger.Load(), newPost("/v1/locks/a/acquire", "request_id=mine", "")
-	first := l.begin(p)
-	first.end("mine")
-	l.size = maxLedgerRecords
-	l.begin(p)
-	if l.conclude(first.records[0], search{began: time.Now().Add(time.Hour), token: 7}) != nil || !l.mayBeReentrant("b") {
-		t.Error("the ledger relies on its records, although it has missed a request")
-	}
-}
-
-func TestLedgerForgetsContendersWhoseEndItHasMissed(t *testing.T) {
-	t.Parallel()
-	run, session := startRun(t)
-	l, in := run.holds.ledger.Load(), "request_id=mine&session="+session.ID().String()
+	l := &sessionLedger{Ledger: ledger.New(func() time.Duration { return 0 }, 0, run.sidecar.log), session: session}
+	l.sweeper.Do(func() {}) // the test sweeps
+	in := "request_id=mine&session=" + session.ID().String()
 	for _, name := range []string{"held", "released", "failed"} {
-		lock := "/v1/locks/" + testName(t, name)
-		v := l.begin(newPost(lock+"/acquire", in, ""))
+		p := newPost("/v1/locks/"+testName(t, name)+"/acquire", in, "")
+		end := run.beginInLedger(l, p)
 		if name != "failed" {
-			must(0, v.deliver(parseReports([]byte(requestOK(t, http.MethodPost, member+lock+"/acquire?"+in, "").text))))
+			must(0, p.deliverInLedger(parseReports([]byte(requestOK(t, http.MethodPost, member+p.path+"?"+in, "").text))))
 		}
-		v.end("mine")
-		v.records[0].lastEnd = time.Now().Add(-time.Hour)
+		end(true)
 	}
 	requestOK(t, http.MethodPost, member+"/v1/locks/"+testName(t, "released")+"/release?"+in, "")
-	if due := l.stale(); due != nil {
-		t.Errorf("a ledger with few records checks %d of them", len(due))
-	}
-	l.maxHolds = 1
 	run.sweep(l)
-	if l.size != 1 || l.records[testName(t, "held")] == nil {
-		t.Errorf("the ledger has %v; want only the hold", l.records)
+	if left := l.Stale(); len(left) != 1 || left[0].Name != testName(t, "held") {
+		t.Errorf("the ledger has %v; want only the hold", left)
 	}
 }

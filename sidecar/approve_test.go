@@ -20,11 +20,10 @@ import (
 // startRun returns a run of the application, with its session, in a sidecar without listeners.
 func startRun(t *testing.T) (*appRun, *sdk.Session) {
 	t.Helper()
-	s := &sidecar{cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler), memberClient: testClient, connected: make(chan struct{})}
+	s := &sidecar{cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler), upstream: newUpstream(DefaultConfig(), testClient, nil)}
 	s.monitor = presence.NewMonitor(s.log)
 	client := must(sdk.Dial(t.Context(), []string{member}))
-	s.client.Store(client)
-	close(s.connected)
+	s.upstream.setClient(client)
 	run := newAppRun(s, s.monitor.SetPresent())
 	t.Cleanup(func() {
 		run.stopReleasing(errAppGone)

@@ -98,7 +98,7 @@ func (run *appRun) openSession(ctx context.Context) (*sdk.Session, error) {
 	if s := run.currentSession(); s != nil {
 		return s, nil
 	}
-	client, err := run.sidecar.waitForClient(ctx)
+	client, err := run.sidecar.upstream.waitForClient(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -10,9 +10,9 @@ import (
 // sendAttempt sends a request to one member. If the sidecar has chosen the request's id, it numbers the attempts, so
 // that one which arrives late does not acquire again. A member of an earlier version rejects these fields without doing
 // anything, and gets the request again without them.
-func (s *sidecar) sendAttempt(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
+func (u *upstream) sendAttempt(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
 	if p.attemptFields == nil {
-		return s.sendUntilFailover(ctx, endpoint, p)
+		return u.sendUntilFailover(ctx, endpoint, p)
 	}
 	p.attempts++
 	numbered, add := *p, maps.Clone(p.attemptFields)
@@ -21,10 +21,10 @@ func (s *sidecar) sendAttempt(ctx context.Context, endpoint string, p *proxyRequ
 	for name, value := range add {
 		numbered.add(name, value)
 	}
-	resp, err := s.sendUntilFailover(ctx, endpoint, &numbered)
+	resp, err := u.sendUntilFailover(ctx, endpoint, &numbered)
 	var problem struct{ Field string }
 	if err == nil && resp.status == http.StatusBadRequest && json.Unmarshal(resp.body, &problem) == nil && add[problem.Field] != nil {
-		return s.sendUntilFailover(ctx, endpoint, p)
+		return u.sendUntilFailover(ctx, endpoint, p)
 	}
 	return resp, err
 }

@@ -169,7 +169,7 @@ func (c *claim) acquire(run *appRun) (grant, error) {
 	if options = append(options, sdk.WithPriority(c.Priority)); c.CompatLatch {
 		options = append(options, sdk.WithCompatLatch())
 	}
-	term, err := s.Election(c.Name, options...).Campaign(run.ctx, cmp.Or(c.Value, run.sidecar.client.Load().Owner()))
+	term, err := s.Election(c.Name, options...).Campaign(run.ctx, cmp.Or(c.Value, run.sidecar.upstream.client.Load().Owner()))
 	if err != nil {
 		return grant{}, err
 	}

@@ -126,7 +126,7 @@ func (run *appRun) awaitEmpty(ctx context.Context, session *sdk.Session) bool {
 func (run *appRun) isEmpty(ctx context.Context, session *sdk.Session) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	if _, total, err := run.sidecar.listContenders(ctx, session); err != nil || total > 0 {
+	if _, total, err := run.sidecar.upstream.listContenders(ctx, session); err != nil || total > 0 {
 		return false, err
 	}
 	_ = run.holds.awaitReleases(ctx, run.holds.releasingNames())
@@ -140,7 +140,7 @@ func (run *appRun) closeSession(session *sdk.Session, orphaned bool, deadline ti
 	defer cancel()
 	var err error
 	if orphaned { // the SDK client no longer has it
-		result := run.sidecar.exchange(ctx, newRequest(del, &url.URL{Path: "/v1/sessions/" + session.ID().String()}))
+		result := run.sidecar.upstream.exchange(ctx, newRequest(del, &url.URL{Path: "/v1/sessions/" + session.ID().String()}))
 		if result.err != nil || !result.succeeded() && result.resp.status != http.StatusGone {
 			err = result.failure()
 		}

@@ -23,7 +23,7 @@ const (
 	quickAnswerTimeout = time.Second            // for a request that does not wait; it doubles with each repetition
 	slowAnswerFactor   = 3                      // between a recent answer's time and that timeout
 	endedWaitFactor    = 4                      // between that timeout and the one after a wait, whose repetition would wait again
-	quickRepetitions   = 2                      // after so many repetitions, the first question comes later each time
+	quickRepetitions   = 2                      // after so many repetitions, the first lookup comes later each time
 	drainTime          = time.Second            // for which a member that is stopping may still answer a request that cannot be repeated
 	answerTimeout      = 15 * time.Second       // after the request's wait; members give up after 10 s by default
 	lingerTime         = 30 * time.Second       // for which a wait that was given up keeps the waiter's place
@@ -35,44 +35,25 @@ var (
 	errOverdue  = errors.New("no answer in time")
 )
 
-// onConnect is called for each new stream of the SDK client.
-func (s *sidecar) onConnect(string) {
-	s.memberClient.CloseIdleConnections() // they may lead to the member that has failed
-	s.questionClient.CloseIdleConnections()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.reconnected != nil {
-		close(s.reconnected)
-	}
-	s.reconnected = make(chan struct{})
-}
-
-// nextStream returns a channel that is closed when the SDK client has replaced its stream.
-func (s *sidecar) nextStream() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.reconnected
-}
-
 // sendUntilFailover sends a request to one endpoint, and waits for the response until watchAttempt gives up.
-func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
+func (u *upstream) sendUntilFailover(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
 	sendCtx, cancel := context.WithCancelCause(ctx)
-	reconnected, request := s.nextStream(), *p // the goroutines may outlast this attempt
+	reconnected, request := u.nextStream(), *p // the goroutines may outlast this attempt
 	request.shortenWait()
 	answered, gaveUp := make(chan struct{}), make(chan error, 1)
 	var result forwardResult
 	go func() { // ends with sendCtx
 		defer close(answered)
 		began := time.Now()
-		result.resp, result.err = s.sendToCluster(sendCtx, endpoint, &request)
+		result.resp, result.err = u.sendToCluster(sendCtx, endpoint, &request)
 		if result.err == nil {
-			s.noteAnswerTime(&request, time.Since(began))
+			u.noteAnswerTime(&request, time.Since(began))
 			if result.resp.status == http.StatusOK {
-				s.lines.noteGrant(&request)
+				u.siblings.noteGrant(&request)
 			}
 		}
 	}()
-	go func() { gaveUp <- s.watchAttempt(sendCtx, endpoint, &request, reconnected, answered) }() // ends with sendCtx
+	go func() { gaveUp <- u.watchAttempt(sendCtx, endpoint, &request, reconnected, answered) }() // ends with sendCtx
 	select {
 	case <-answered:
 	case err := <-gaveUp:
@@ -99,30 +80,30 @@ func (s *sidecar) sendUntilFailover(ctx context.Context, endpoint string, p *pro
 }
 
 // noteAnswerTime makes the sidecar more patient while members answer slowly. Repetitions would only add to their load.
-func (s *sidecar) noteAnswerTime(p *proxyRequest, took time.Duration) {
-	slow := time.Duration(s.slowAnswer.Load()) * 3 / 4
+func (u *upstream) noteAnswerTime(p *proxyRequest, took time.Duration) {
+	slow := time.Duration(u.slowAnswer.Load()) * 3 / 4
 	if took > max(slow, checkInterval) && p.wait() == 0 {
 		slow = took
 	}
-	s.slowAnswer.Store(int64(slow)) // a concurrent update may be lost
+	u.slowAnswer.Store(int64(slow)) // a concurrent update may be lost
 }
 
 // watchAttempt blocks until ctx ends, or there is a reason to give up the attempt:
 //   - errFailover: the SDK client has a new stream, or is connected to another endpoint
 //   - errOverdue: the answer should have arrived
 //   - errNoMember: the SDK client has had no stream for --retry-timeout
-func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyRequest, reconnected, answered <-chan struct{}) error {
+func (u *upstream) watchAttempt(ctx context.Context, endpoint string, p *proxyRequest, reconnected, answered <-chan struct{}) error {
 	began := time.Now()
 	lastConnected := began
-	q := &questions{next: checkInterval << max(p.overdue-quickRepetitions, 0), answers: make(chan waitState)}
-	ctx, cancel := context.WithCancel(ctx) // the attempt may linger, but its questions end
+	lookups := &waiterLookups{next: checkInterval << max(p.overdue-quickRepetitions, 0), answers: make(chan waitState)}
+	ctx, cancel := context.WithCancel(ctx) // the attempt may linger, but its lookups end
 	defer cancel()
-	if p.route.ask == byKeepAlive {
-		defer s.lines.join(p)()
+	if p.route.lookup == byKeepAlive {
+		defer u.siblings.join(p)()
 	}
 	firstCheck := checkInterval
-	if s.connectedMember() != endpoint { // the first check would probably cancel the request, so allow time for an answer
-		firstCheck = max(quickAnswerTimeout, s.cfg.Limits.RetryTimeout/2)
+	if u.connectedMember() != endpoint { // the first check would probably cancel the request, so allow time for an answer
+		firstCheck = max(quickAnswerTimeout, u.limits.RetryTimeout/2)
 	}
 	check := time.NewTimer(firstCheck)
 	defer check.Stop()
@@ -140,26 +121,26 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 		case <-answered: // with events
 			answered = nil
 			continue
-		case state := <-q.answers:
+		case state := <-lookups.answers:
 			age := time.Since(began)
 			if state.stopped && answered != nil && age < p.wait() && clock.Sleep(ctx, state.grace) { // later, it has ended anyway
-				s.lines.noteFailure(p)
+				u.siblings.noteFailure(p)
 				return fmt.Errorf("%s: %w", endpoint, errOverdue)
 			}
-			age = age.Truncate(checkInterval) // so that a check does not just miss q.next
-			q.next = age + min(age, maxQuestionTime)
+			age = age.Truncate(checkInterval) // so that a check does not just miss lookups.next
+			lookups.next = age + min(age, maxLookupTime)
 			continue
 		case <-check.C:
 		}
-		switch at := s.connectedMember(); {
-		case at == "" && time.Since(lastConnected) > s.cfg.Limits.RetryTimeout:
+		switch at := u.connectedMember(); {
+		case at == "" && time.Since(lastConnected) > u.limits.RetryTimeout:
 			return errNoMember
 		case at == "":
 		case at != endpoint, reconnected == nil:
 			return fmt.Errorf("%s: %w", endpoint, errFailover)
 		default:
 			lastConnected = time.Now()
-			if answered != nil && s.isOverdue(ctx, endpoint, p, began, q) {
+			if answered != nil && u.isOverdue(ctx, endpoint, p, began, lookups) {
 				return fmt.Errorf("%s: %w", endpoint, errOverdue)
 			}
 		}
@@ -169,25 +150,25 @@ func (s *sidecar) watchAttempt(ctx context.Context, endpoint string, p *proxyReq
 
 // isOverdue reports whether an attempt seems to have reached a failed member, although the stream works. If
 // only a member can know that, it returns false and asks in the background.
-func (s *sidecar) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, began time.Time, q *questions) bool {
+func (u *upstream) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, began time.Time, lookups *waiterLookups) bool {
 	age := time.Since(began)
-	if memberhttp.Chances(len(s.cfg.Endpoints)) == 1 { // a long list names single members
+	if memberhttp.Chances(len(u.configured)) == 1 { // a long list names single members
 		return false
 	}
-	wait, slow := p.wait(), time.Duration(s.slowAnswer.Load())
+	wait, slow := p.wait(), time.Duration(u.slowAnswer.Load())
 	patience := max(quickAnswerTimeout<<p.overdue, slowAnswerFactor*slow)
 	switch {
-	case wait < waitForever && age > wait+max(answerTimeout, s.cfg.Limits.RetryTimeout):
+	case wait < waitForever && age > wait+max(answerTimeout, u.limits.RetryTimeout):
 		return true
 	case !p.mayArriveLate(), time.Until(p.retryEnd) < checkInterval: // no repetition may follow
 	case wait == 0:
 		return age >= patience
-	case age > wait-checkInterval: // the wait ends, so a question would prove nothing
+	case age > wait-checkInterval: // the wait ends, so a lookup would prove nothing
 		return age >= wait+endedWaitFactor*patience
-	case s.lines.doubt(p, began, patience):
+	case u.siblings.suggestFailure(p, began, patience):
 		return true
-	case age >= q.next:
-		s.startQuestion(ctx, endpoint, p, q)
+	case age >= lookups.next:
+		u.startLookup(ctx, endpoint, p, lookups)
 	}
 	return false
 }

@@ -97,9 +97,9 @@ func TestRequestLeavesASilentMemberWhileTheStreamWorks(t *testing.T) {
 	}
 }
 
-// The questions about a wait reach the failed member too. A member answers only while an earlier question is open, so a
-// sidecar that waits for each question's timeout never gets its lock.
-func TestUnansweredQuestionDoesNotDelayTheNext(t *testing.T) {
+// The lookups for a wait reach the failed member too. A member answers only while an earlier lookup is open, so a
+// sidecar that waits for each lookup's timeout never gets its lock.
+func TestUnansweredLookupDoesNotDelayTheNext(t *testing.T) {
 	t.Parallel()
 	b := &balancer{silent: 1}
 	var open atomic.Int64
@@ -121,16 +121,16 @@ func TestUnansweredQuestionDoesNotDelayTheNext(t *testing.T) {
 	}
 }
 
-// An answer that the request still waits would postpone the next question.
-func TestOutageIsNoAnswerToAQuestion(t *testing.T) {
+// An answer that the request still waits would postpone the next lookup.
+func TestOutageIsNoAnswerToALookup(t *testing.T) {
 	t.Parallel()
 	for status, body := range map[int]string{http.StatusServiceUnavailable: `{"code":"unavailable"}`, http.StatusBadGateway: "<html>"} {
 		failed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, status) }))
 		t.Cleanup(failed.Close)
-		s := &sidecar{questionClient: failed.Client()}
-		s.cfg.Limits.MaxResponseBytes = 1 << 10
+		u := newUpstream(DefaultConfig(), nil, failed.Client())
+		u.limits.MaxResponseBytes = 1 << 10
 		wait := newRequest(post, &url.URL{Path: "/v1/barriers/b/wait"})
-		if stopped, err := s.hasStoppedWaiting(t.Context(), failed.URL, wait); !errors.Is(err, errNoMember) {
+		if stopped, err := u.hasStoppedWaiting(t.Context(), failed.URL, wait); !errors.Is(err, errNoMember) {
 			t.Errorf("%d %s counts as the answer %v, %v; want errNoMember", status, body, stopped, err)
 		}
 	}
@@ -221,7 +221,7 @@ func TestRetryWaitsOnlyForTheRest(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var waits []string
-			s := &sidecar{cfg: DefaultConfig(), memberClient: &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
+			u := newUpstream(DefaultConfig(), &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 				time.Sleep(3 * time.Second)
 				w := httptest.NewRecorder()
 				if waits = append(waits, r.URL.Query().Get("wait")); len(waits) < 3 {
@@ -230,8 +230,8 @@ func TestRetryWaitsOnlyForTheRest(t *testing.T) {
 					refuse(w, http.StatusLocked, "held", "", "")
 				}
 				return w.Result(), nil
-			})}}
-			s.exchange(t.Context(), newPost("/v1/locks/l/acquire", "wait="+wait, ""))
+			})}, nil)
+			u.exchange(t.Context(), newPost("/v1/locks/l/acquire", "wait="+wait, ""))
 			if got := strings.Join(waits, " "); got != want {
 				t.Errorf("the attempts wait for %s; want %s", got, want)
 			}

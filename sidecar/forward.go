@@ -54,8 +54,8 @@ func (e *uncertainError) Unwrap() error { return e.err }
 
 // exchange is sendToMembers for a result that the application may get. If an attempt may have changed something, the result
 // does not claim that nothing was done.
-func (s *sidecar) exchange(ctx context.Context, p *proxyRequest) forwardResult {
-	resp, err := s.sendToMembers(ctx, p)
+func (u *upstream) exchange(ctx context.Context, p *proxyRequest) forwardResult {
+	resp, err := u.sendToMembers(ctx, p)
 	if !p.inDoubt || p.changesNothing() {
 		return forwardResult{resp, err}
 	}
@@ -72,15 +72,15 @@ func (s *sidecar) exchange(ctx context.Context, p *proxyRequest) forwardResult {
 // until one answers. It gives up when ctx ends, when none has answered and one has rejected the sidecar's
 // credentials, or when all members have failed for --retry-timeout, not counting the time that the request asks
 // to wait. A request that is not repeatable is sent again only if no member has executed it.
-func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberResponse, error) {
+func (u *upstream) sendToMembers(ctx context.Context, p *proxyRequest) (*memberResponse, error) {
 	lastErr := errNoMember
 	var rejected error // a member's rejection of the credentials; reported even if other members fail afterwards
 	p.received = time.Now()
 	p.waitEnd = cmp.Or(p.waitEnd, p.received.Add(p.wait()))
-	p.retryEnd = latest(p.received, p.waitEnd).Add(s.cfg.Limits.RetryTimeout)
+	p.retryEnd = latest(p.received, p.waitEnd).Add(u.limits.RetryTimeout)
 	for {
-		for _, endpoint := range s.endpoints() {
-			resp, err := s.sendAttempt(ctx, endpoint, p)
+		for _, endpoint := range u.endpoints() {
+			resp, err := u.sendAttempt(ctx, endpoint, p)
 			p.inDoubt = p.inDoubt || err != nil && !isNotSent(err) || err == nil && isUncertain(resp)
 			switch {
 			case err == nil && !(p.repeatable() && isTemporary(resp)):
@@ -98,7 +98,7 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 			default:
 				lastErr = err
 			}
-			s.memberClient.CloseIdleConnections() // a new connection may reach another member
+			u.requestClient.CloseIdleConnections() // a new connection may reach another member
 			if errors.Is(err, errOverdue) {
 				p.overdue++
 			}
@@ -118,34 +118,12 @@ func (s *sidecar) sendToMembers(ctx context.Context, p *proxyRequest) (*memberRe
 	}
 }
 
-// connectedMember returns the URL of the member that the SDK client is connected to, or "" if there is none.
-func (s *sidecar) connectedMember() string {
-	if c := s.client.Load(); c != nil {
-		return c.Endpoint()
-	}
-	return ""
-}
-
-// endpoints returns the URLs of all members. The member that the SDK client is connected to comes first.
-func (s *sidecar) endpoints() []string {
-	list := make([]string, 0, len(s.cfg.Endpoints)+1)
-	if at := s.connectedMember(); at != "" {
-		list = append(list, at)
-	}
-	for _, e := range s.cfg.Endpoints {
-		if len(list) == 0 || e != list[0] {
-			list = append(list, e)
-		}
-	}
-	return list
-}
-
 // sendToCluster sends a request to one endpoint, unless that belongs to another cluster.
-func (s *sidecar) sendToCluster(ctx context.Context, endpoint string, p *proxyRequest) (resp *memberResponse, err error) {
-	checkErr := s.checkCluster(ctx, endpoint)
+func (u *upstream) sendToCluster(ctx context.Context, endpoint string, p *proxyRequest) (resp *memberResponse, err error) {
+	checkErr := u.checkCluster(ctx, endpoint)
 	err = checkErr
 	if checkErr == nil {
-		resp, err = s.send(ctx, s.memberClient, endpoint, p)
+		resp, err = u.send(ctx, u.requestClient, endpoint, p)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -159,12 +137,12 @@ func (s *sidecar) sendToCluster(ctx context.Context, endpoint string, p *proxyRe
 // checkCluster returns an error that matches [sdk.ErrOtherCluster] if the member belongs to another cluster than
 // the SDK client. It skips the member that the client is connected to, which the client has checked. Members of
 // older versions do not report their cluster and are accepted.
-func (s *sidecar) checkCluster(ctx context.Context, endpoint string) error {
-	c := s.client.Load()
+func (u *upstream) checkCluster(ctx context.Context, endpoint string) error {
+	c := u.client.Load()
 	if c == nil || c.Endpoint() == endpoint || c.ClusterID() == "" {
 		return nil
 	}
-	resp, err := s.send(ctx, s.memberClient, endpoint, newRead("/readyz", ""))
+	resp, err := u.send(ctx, u.requestClient, endpoint, newRead("/readyz", ""))
 	if err != nil {
 		return err
 	}
@@ -204,7 +182,7 @@ func isNotSent(err error) bool {
 }
 
 // send sends a request to one member.
-func (s *sidecar) send(ctx context.Context, via *http.Client, endpoint string, p *proxyRequest) (*memberResponse, error) {
+func (u *upstream) send(ctx context.Context, via *http.Client, endpoint string, p *proxyRequest) (*memberResponse, error) {
 	url := memberhttp.URL(endpoint) + p.path
 	if p.query != "" {
 		url += "?" + p.query
@@ -225,12 +203,12 @@ func (s *sidecar) send(ctx context.Context, via *http.Client, endpoint string, p
 		return &memberResponse{status: resp.StatusCode, header: resp.Header, stream: resp}, nil
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(s.cfg.Limits.MaxResponseBytes)+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(u.limits.MaxResponseBytes)+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(body) > s.cfg.Limits.MaxResponseBytes {
-		return nil, fmt.Errorf("%s returned more than %d bytes; raise --max-answer-bytes", endpoint, s.cfg.Limits.MaxResponseBytes)
+	if len(body) > u.limits.MaxResponseBytes {
+		return nil, fmt.Errorf("%s returned more than %d bytes; raise --max-answer-bytes", endpoint, u.limits.MaxResponseBytes)
 	}
 	if memberhttp.WantsHTTPS(resp.StatusCode, body) {
 		return nil, fmt.Errorf("%s: %w: the member uses HTTPS", endpoint, errNotSent)
@@ -284,6 +262,22 @@ func copyHeaders(to, from http.Header, names []string) {
 	for _, name := range names {
 		if v := from.Values(name); len(v) > 0 {
 			to[http.CanonicalHeaderKey(name)] = v
+		}
+	}
+}
+
+// readJSON decodes the response to a read. It leaves value as it is if the object is missing, or hidden from the account.
+func (u *upstream) readJSON(ctx context.Context, p *proxyRequest, value any) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, u.limits.RetryTimeout, errNoMember)
+	defer cancel()
+	for {
+		switch result := u.exchange(ctx, p); {
+		case result.succeeded():
+			return json.Unmarshal(result.resp.body, value)
+		case !result.isUnsettled():
+			return nil
+		case !clock.Sleep(ctx, roundDelay):
+			return result.failure()
 		}
 	}
 }

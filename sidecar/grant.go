@@ -53,7 +53,7 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 			continue
 		}
 		var t *trackedHold
-		maxHold := cmp.Or(p.maxHold, p.visit.maxHoldOf(&r))
+		maxHold := cmp.Or(p.maxHold, p.inLedger.MaxHoldOf(r.contender()))
 		if t, err = run.holds.track(ctx, p, kind, &r, session, maxHold); err != nil {
 			break
 		}
@@ -85,7 +85,7 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 		if !run.app.IsPresent() { // the caller may be the next process, whose hold would end with this run
 			return errAppInDoubt
 		}
-		err = p.visit.deliver(reports)
+		err = p.deliverInLedger(reports)
 		if err != nil && !p.changesNothing() {
 			return &uncertainError{err}
 		}

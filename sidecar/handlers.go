@@ -84,7 +84,7 @@ func (s *sidecar) commonRoutes(forApp bool) *http.ServeMux {
 
 // serveReady reports whether the sidecar can forward requests now, and its member accepts the claims' lock-delays.
 func (s *sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
-	stopping, connected := s.stopping.Load(), s.connectedMember() != ""
+	stopping, connected := s.stopping.Load(), s.upstream.connectedMember() != ""
 	if connected && !stopping {
 		err := s.checkLockDelays(r.Context())
 		if errors.Is(err, errDelayRefused) {
@@ -150,7 +150,7 @@ type claimView struct {
 }
 
 func (s *sidecar) serveState(w http.ResponseWriter, _ *http.Request) {
-	state := stateView{Member: redact.Text(s.connectedMember()), Claims: []claimView{}, Holds: []holdView{}}
+	state := stateView{Member: redact.Text(s.upstream.connectedMember()), Claims: []claimView{}, Holds: []holdView{}}
 	state.App.Watch = s.cfg.App.Watch
 	app, reason, _ := s.monitor.Status()
 	if state.App.Present = app != nil; app == nil {

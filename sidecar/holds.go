@@ -16,6 +16,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/adoption"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
@@ -49,7 +50,7 @@ func (t *trackedHold) event(event, why string) Event {
 // learns of them from the members' responses to these requests.
 type requestHolds struct {
 	sidecar *sidecar
-	ledger  atomic.Pointer[ledger] // of the latest session; nil before the first
+	ledger  atomic.Pointer[sessionLedger] // of the latest session; nil before the first
 	app     *presence.Instance
 
 	mu         sync.Mutex
@@ -84,8 +85,8 @@ type holdReport struct {
 	Released []holdReport `json:"released"` // the same for a release of several locks
 }
 
-func (r *holdReport) contender() contenderID {
-	return contenderID{r.Name, attempt.UUIDOf(r.Ticket.znode()), r.Permits > 0}
+func (r *holdReport) contender() ledger.Contender {
+	return ledger.Contender{Name: r.Name, UUID: attempt.UUIDOf(r.Ticket.znode()), Permits: r.Permits > 0}
 }
 
 // parseReports returns a report for each name of a successful response, and at least one.
@@ -188,7 +189,7 @@ func (h *requestHolds) removeLocked(key holdKey) {
 	h.endAdoptionsLocked(key.name, func(r *holdReport) bool { return r.Token == key.token })
 	h.plain.remove(key)
 	if l := h.ledger.Load(); l != nil {
-		l.noteEnd(key)
+		l.NoteEnd(key.name, key.token)
 	}
 	maps.DeleteFunc(h.candidates, func(_ ticket, candidate holdKey) bool { return candidate == key })
 }
@@ -304,7 +305,7 @@ func (h *requestHolds) tokenNamesOneAcquire(p *proxyRequest) bool {
 		if p.namedSession() != l.session.ID().String() {
 			return !h.plain.has(holdKey{name, token}) // the application may have acquired it at a member
 		}
-		return l.mayBeReentrant(name)
+		return l.MayBeReentrant(name)
 	})
 }
 

@@ -19,7 +19,7 @@ func newHTTPClient() *http.Client {
 }
 
 // newMemberClient returns a client that sends the sidecar's credentials to members. The error is an [*InputError].
-func newMemberClient(cfg *Config, dialer *memberhttp.Dialer) (*http.Client, error) {
+func newMemberClient(cfg *Config, dial func(ctx context.Context, network, address string) (net.Conn, error)) (*http.Client, error) {
 	files := memberhttp.Files{CA: cfg.CAFile, Cert: cfg.CertFile, Key: cfg.KeyFile, Secret: cfg.SecretFile}
 	transport := newTransport()
 	// Each running request has a connection. With a smaller pool, a busy sidecar would dial for most requests.
@@ -28,7 +28,7 @@ func newMemberClient(cfg *Config, dialer *memberhttp.Dialer) (*http.Client, erro
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
-		return dialer.DialContext(ctx, network, address)
+		return dial(ctx, network, address)
 	}
 	client, err := memberhttp.NewClient(transport, cfg.Endpoints, files)
 	if problem, ok := errors.AsType[*memberhttp.Error](err); ok {

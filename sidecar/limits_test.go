@@ -166,10 +166,10 @@ func TestRequestEndsIfNoMemberAnswers(t *testing.T) {
 	})
 	checkProblem(t, request(t, http.MethodGet, r.appURL+"/v1/locks/x", ""), http.StatusServiceUnavailable, "unavailable")
 
-	s := &sidecar{cfg: DefaultConfig(), memberClient: newHTTPClient()}
-	s.cfg.Endpoints, s.cfg.Limits.RetryTimeout = []string{silent.URL}, 200*time.Millisecond
-	defer s.memberClient.CloseIdleConnections()
-	err := s.exchange(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"}).err
+	u := newUpstream(DefaultConfig(), newHTTPClient(), nil)
+	u.configured, u.limits.RetryTimeout = []string{silent.URL}, 200*time.Millisecond
+	defer u.requestClient.CloseIdleConnections()
+	err := u.exchange(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"}).err
 	if _, uncertain := errors.AsType[*uncertainError](err); !uncertain {
 		t.Errorf("a change that a member has received without an answer ended with %v; want an unknown outcome", err)
 	}
@@ -182,10 +182,10 @@ func TestRequestSkipsAURLWithoutTLSOfAMemberWithTLS(t *testing.T) {
 	t.Cleanup(secure.Close)
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(other.Close)
-	s := &sidecar{cfg: DefaultConfig(), memberClient: newHTTPClient()}
-	s.cfg.Endpoints = []string{"http" + strings.TrimPrefix(secure.URL, "https"), other.URL}
-	defer s.memberClient.CloseIdleConnections()
-	if resp, err := s.sendToMembers(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"}); err != nil || resp.status != http.StatusOK {
+	u := newUpstream(DefaultConfig(), newHTTPClient(), nil)
+	u.configured = []string{"http" + strings.TrimPrefix(secure.URL, "https"), other.URL}
+	defer u.requestClient.CloseIdleConnections()
+	if resp, err := u.sendToMembers(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"}); err != nil || resp.status != http.StatusOK {
 		t.Errorf("the response is %+v, %v; want that of the other member", resp, err)
 	}
 }
@@ -198,18 +198,18 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { retur
 func TestRequestEndsIfMembersHaveNoQuorum(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := &sidecar{cfg: DefaultConfig(), memberClient: &http.Client{Transport: roundTripper(func(*http.Request) (*http.Response, error) {
+		u := newUpstream(DefaultConfig(), &http.Client{Transport: roundTripper(func(*http.Request) (*http.Response, error) {
 			time.Sleep(9 * time.Second)
 			w := httptest.NewRecorder()
 			refuse(w, http.StatusServiceUnavailable, "unavailable", "", "")
 			return w.Result(), nil
-		})}}
+		})}, nil)
 		for _, x := range []struct {
 			body  string
 			limit time.Duration
 		}{{"", 20 * time.Second}, {`{"wait":"30s"}`, 50 * time.Second}} {
 			started := time.Now()
-			_, err := s.sendToMembers(t.Context(), newPost("/v1/locks/l/acquire", "", x.body))
+			_, err := u.sendToMembers(t.Context(), newPost("/v1/locks/l/acquire", "", x.body))
 			if took := time.Since(started); !errors.Is(err, errNoMember) || took > x.limit {
 				t.Errorf("request %q ended after %v with %v; want %v within %v", x.body, took, err, errNoMember, x.limit)
 			}

@@ -61,7 +61,7 @@ func (c *claim) checkLockDelay(ctx context.Context) error {
 	}
 	p := newRequest(post, &url.URL{Path: path})
 	p.parse(url.Values{lockDelayField: {c.LockDelay.String()}, "deadlock": {"invalid"}}.Encode(), nil)
-	result := c.sidecar.exchange(ctx, p)
+	result := c.sidecar.upstream.exchange(ctx, p)
 	if result.isUnsettled() {
 		return result.failure()
 	}

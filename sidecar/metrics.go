@@ -38,7 +38,7 @@ func newMetrics(s *sidecar) *metrics {
 			return gaugeValue(app != nil)
 		}),
 		gauge("member_reached", "1 while the sidecar is connected to a member.", func() float64 {
-			return gaugeValue(s.connectedMember() != "")
+			return gaugeValue(s.upstream.connectedMember() != "")
 		}),
 		gauge("holds", "Locks, permits and elections that requests of the application have acquired, without those of the sidecar itself.", func() float64 {
 			if run := s.currentAppRun(); run != nil {

@@ -112,7 +112,7 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 		return
 	}
 	s.warnOfReleaseByName(p)
-	p.addDefaults(s.client.Load().Owner(), run.holds.onlyToken)
+	p.addDefaults(s.upstream.client.Load().Owner(), run.holds.onlyToken)
 	if p.route.effect.reducesHold() {
 		p.namesOneAcquire = p.ticket != "" || p.has("request_id") || run.holds.tokenNamesOneAcquire(p)
 	}
@@ -124,10 +124,10 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 	}
 	unresolved := false
 	if l := run.holds.ledger.Load(); l.session == live && !p.route.effect.givesUp() && p.route.kind != "" {
-		p.visit = l.begin(p)
-		defer func() { run.endVisit(p, unresolved) }()
+		end := run.beginInLedger(l, p)
+		defer func() { end(unresolved) }()
 	}
-	if live != nil && p.undo == nil && (p.visit != nil || !p.namesOneAcquire) { // it could get a hold that is being released
+	if live != nil && p.undo == nil && (p.inLedger != nil || !p.namesOneAcquire) { // it could get a hold that is being released
 		err = run.holds.awaitReleases(ctx, p.names)
 	}
 	switch {
@@ -182,21 +182,12 @@ func (s *sidecar) openSession(ctx context.Context, run *appRun) (*sdk.Session, e
 	return run.openSession(ctx)
 }
 
-// awaitConnection waits until the SDK client is connected, for up to --retry-timeout. That connection determines the
-// cluster that the members must belong to.
-func (s *sidecar) awaitConnection(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
-	defer cancel()
-	_, err := s.waitForClient(ctx)
-	return err
-}
-
 // checkRenewal rejects the keepalive of a former or draining session, which would renew holds that the application has lost.
 func (s *sidecar) checkRenewal(ctx context.Context, id string) error {
 	if run := s.currentAppRun(); run != nil && run.ctx.Err() != nil && run.hasSession(id) {
 		return context.Cause(run.ctx)
 	}
-	if err := s.awaitConnection(ctx); err != nil {
+	if err := s.upstream.awaitConnection(ctx); err != nil {
 		return err
 	}
 	_, err := s.findSession(ctx, id, true)
@@ -205,11 +196,11 @@ func (s *sidecar) checkRenewal(ctx context.Context, id string) error {
 
 // forward sends a request to the members and writes the response.
 func (s *sidecar) forward(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
-	if err := s.awaitConnection(ctx); err != nil {
+	if err := s.upstream.awaitConnection(ctx); err != nil {
 		s.refuseUnanswered(w, err)
 		return
 	}
-	_ = s.writeResponse(w, s.exchange(ctx, p)) // a caller that has left needs no response
+	_ = s.writeResponse(w, s.upstream.exchange(ctx, p)) // a caller that has left needs no response
 }
 
 // writeResponse writes a member's response, or an error response if the result has an error. It returns an error only

@@ -408,8 +408,8 @@ func TestGrantIsNotUndoneAfterTheResponse(t *testing.T) {
 	defer m.Close()
 	cfg := DefaultConfig()
 	cfg.Endpoints = []string{m.URL}
-	s := &sidecar{cfg: cfg, memberClient: newHTTPClient()}
-	defer s.memberClient.CloseIdleConnections()
+	s := &sidecar{cfg: cfg, upstream: newUpstream(cfg, newHTTPClient(), nil)}
+	defer s.upstream.requestClient.CloseIdleConnections()
 	acquire := &proxyRequest{method: http.MethodPost, path: "/acquire", undo: &proxyRequest{method: http.MethodPost, path: "/release"}}
 	ctx, disconnect := context.WithCancel(t.Context())
 	run := newAppRun(s, nil)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 )
 
 // A proxyRequest is a request that the sidecar sends to a member: one of the application, or one of its own.
@@ -23,12 +25,12 @@ type proxyRequest struct {
 	ticket  ticket // of a request to /v1/tickets/…
 	session string // the application's, if the request may concern one of its holds
 
-	arrived      time.Time     // at the sidecar; zero for its own requests
-	limits       []holdLimit   // of the holds in its response
-	maxHold      time.Duration // see takeMaxHold; 0: no limit
-	freeSlot     func()        // stops counting it for Limits.MaxRequests; nil: it does not count
-	namesSession bool          // the application has sent the field session
-	visit        *visit        // nil unless the answer may return a contender of the sidecar's live session
+	arrived      time.Time       // at the sidecar; zero for its own requests
+	limits       []holdLimit     // of the holds in its response
+	maxHold      time.Duration   // see takeMaxHold; 0: no limit
+	freeSlot     func()          // stops counting it for Limits.MaxRequests; nil: it does not count
+	namesSession bool            // the application has sent the field session
+	inLedger     *ledger.Request // nil unless the answer may return a contender of the sidecar's live session
 
 	// names are the names that the request concerns. For a ticket, these are the name of its queue and the name above it,
 	// because a semaphore's queue is below its name.
@@ -42,7 +44,7 @@ type proxyRequest struct {
 
 	// undo releases the hold that this request acquires. The sidecar sends it if the application disconnects or
 	// the request fails. It is nil if the request acquires nothing or is invalid, or if the application has chosen
-	// the request_id and can therefore repeat the request; see ledger.
+	// the request_id and can therefore repeat the request; see abandoned.go.
 	undo *proxyRequest
 
 	// attemptFields is nil unless the sidecar numbers the attempts of this request. It has further fields that only

@@ -3,14 +3,12 @@ package sidecar
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"maps"
 	"os"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
@@ -80,12 +78,12 @@ func (c *claim) demoteAfterRestart(ctx context.Context) (checked bool) {
 		}
 	}
 	var session sessionRecord
-	if _, err := s.waitForClient(ctx); err != nil {
+	if _, err := s.upstream.waitForClient(ctx); err != nil {
 		return false
 	}
-	err := s.readJSON(ctx, newRead(readablePath("/v1/locks/"+c.Name), "consistency=linearizable"), &queue)
+	err := s.upstream.readJSON(ctx, newRead(readablePath("/v1/locks/"+c.Name), "consistency=linearizable"), &queue)
 	if queue.Holder.Session != "" {
-		err = s.readJSON(ctx, newSessionRead(queue.Holder.Session), &session)
+		err = s.upstream.readJSON(ctx, newSessionRead(queue.Holder.Session), &session)
 	}
 	if err != nil && ctx.Err() == nil {
 		s.log.Warn("cannot check whether the sidecar had this lock or leadership before its start", "name", c.Name, "err", err)
@@ -103,20 +101,4 @@ func (c *claim) demoteAfterRestart(ctx context.Context) (checked bool) {
 	}
 	c.runLossHook(lost)
 	return true
-}
-
-// readJSON decodes the response to a read. It leaves value as it is if the object is missing, or hidden from the account.
-func (s *sidecar) readJSON(ctx context.Context, p *proxyRequest, value any) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
-	defer cancel()
-	for {
-		switch result := s.exchange(ctx, p); {
-		case result.succeeded():
-			return json.Unmarshal(result.resp.body, value)
-		case !result.isUnsettled():
-			return nil
-		case !clock.Sleep(ctx, roundDelay):
-			return result.failure()
-		}
-	}
 }

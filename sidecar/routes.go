@@ -42,13 +42,13 @@ const (
 	readOnly                   // like anyOrder, and the outcome is never in doubt
 )
 
-// A question is a way to ask a member whether a request still waits.
-type question uint8
+// A lookupMethod is a way to ask a member whether a request still waits.
+type lookupMethod uint8
 
 const (
-	noQuestion  question = iota
-	withoutWait          // the same request without its wait
-	byKeepAlive          // the keepalive of its name
+	noLookup    lookupMethod = iota
+	withoutWait              // the same request without its wait
+	byKeepAlive              // the keepalive of its name
 )
 
 // A view says which holders and waiters the response to a read can show.
@@ -68,7 +68,7 @@ type route struct {
 	kind            Kind // of its holds; a ticket's may also be another: see requestHolds.kindOfHold
 	repeat          repetition
 	undo            string // the action that undoes it
-	ask             question
+	lookup          lookupMethod
 	shows           view
 	onClaims        bool // allowed on the sidecar's own locks and elections, because it neither ends them nor waits for their end
 }
@@ -77,7 +77,7 @@ const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, htt
 
 // routes has a row for each route of a member below /v1/. The first row that matches a request counts.
 var routes = [...]route{
-	{method: post, pattern: "/v1/locks/{name}/acquire", effect: acquires, kind: Lock, repeat: inOrder, undo: "release", ask: byKeepAlive},
+	{method: post, pattern: "/v1/locks/{name}/acquire", effect: acquires, kind: Lock, repeat: inOrder, undo: "release", lookup: byKeepAlive},
 	{method: post, pattern: "/v1/locks/{name}/enqueue", effect: enqueues, kind: Lock, repeat: inOrder, undo: "release"},
 	{method: post, pattern: "/v1/locks/{name}/release", effect: releases, kind: Lock},
 	{method: post, pattern: "/v1/locks/{name}/keepalive", effect: reports, kind: Lock, repeat: readOnly, onClaims: true},
@@ -87,7 +87,7 @@ var routes = [...]route{
 
 	{
 		method: post, pattern: "/v1/semaphores/{name}/acquire", effect: acquires, kind: Semaphore, repeat: inOrder, undo: "release",
-		ask: byKeepAlive,
+		lookup: byKeepAlive,
 	},
 	{method: post, pattern: "/v1/semaphores/{name}/enqueue", effect: enqueues, kind: Semaphore, repeat: inOrder, undo: "release"},
 	{method: post, pattern: "/v1/semaphores/{name}/release", effect: releases, kind: Semaphore},
@@ -95,7 +95,7 @@ var routes = [...]route{
 
 	{
 		method: post, pattern: "/v1/elections/{name}/campaign", effect: acquires, kind: Election, repeat: inOrder, undo: "resign",
-		ask: byKeepAlive,
+		lookup: byKeepAlive,
 	},
 	{method: post, pattern: "/v1/elections/{name}/enqueue", effect: enqueues, kind: Election, repeat: inOrder, undo: "resign"},
 	{method: post, pattern: "/v1/elections/{name}/proclaim", effect: reports, kind: Election, repeat: inOrder, onClaims: true},
@@ -103,7 +103,7 @@ var routes = [...]route{
 	{method: post, pattern: "/v1/elections/{name}/handover", effect: handsOver, kind: Election},
 	{method: post, pattern: "/v1/elections/{name}/keepalive", effect: reports, kind: Election, repeat: readOnly, onClaims: true},
 
-	{method: get, pattern: ticketPattern, effect: reports, kind: Lock, repeat: readOnly, ask: withoutWait, onClaims: true},
+	{method: get, pattern: ticketPattern, effect: reports, kind: Lock, repeat: readOnly, lookup: withoutWait, onClaims: true},
 	{method: del, pattern: ticketPattern, effect: releases, kind: Lock},
 
 	{method: post, pattern: "/v1/double-barriers/{name}/enter", effect: enters, repeat: inOrder, undo: "leave"},
@@ -113,7 +113,7 @@ var routes = [...]route{
 	{method: post, pattern: "/v1/sessions/{id}/keepalive", effect: renewsSession, repeat: readOnly},
 	{method: del, pattern: "/v1/sessions/{id}", effect: closesSession, repeat: anyOrder},
 
-	{method: post, pattern: "/v1/barriers/{name}/wait", repeat: readOnly, ask: withoutWait},
+	{method: post, pattern: "/v1/barriers/{name}/wait", repeat: readOnly, lookup: withoutWait},
 	{method: post, pattern: "/v1/fences/{name}/check", repeat: anyOrder},
 	{method: put, pattern: "/v1/semaphores/{name}"},
 	{method: del, pattern: "/v1/fences/{name}"},

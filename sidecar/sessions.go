@@ -98,7 +98,7 @@ func (s *sidecar) findSession(ctx context.Context, id string, renews bool) (*sdk
 	}
 	inherited, known := s.sessions.isInherited(id)
 	if !known {
-		result := s.exchange(ctx, newSessionRead(id))
+		result := s.upstream.exchange(ctx, newSessionRead(id))
 		if renews && result.err == nil && result.resp.status == http.StatusTooManyRequests {
 			return nil, nil // an overloaded member still accepts keepalives, and a live session must not miss one
 		}

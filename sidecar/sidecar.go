@@ -31,30 +31,21 @@ type sidecar struct {
 	claims       []*claim // the configured locks and elections
 	metrics      *metrics
 	registry     *prometheus.Registry
-	memberClient *http.Client  // for requests that are forwarded to members
+	upstream     *upstream
 	hookClient   *http.Client  // for hooks that are URLs
 	requestSlots chan struct{} // one slot for each running request
 	releaseSlots chan struct{} // in its place for releases and keepalives, which waiting requests must not keep out
 
-	client    atomic.Pointer[sdk.Client] // nil until a member has answered
-	connected chan struct{}              // closed when client is set
-	stopping  atomic.Bool                // the context of Run has ended, or a listener has failed
+	stopping atomic.Bool // the context of Run has ended, or a listener has failed
 
-	identity      string // see identityAt; set before client
+	identity      string // see identityAt; set before the SDK client connects
 	sessions      sessionHistory
 	warnedOfName  sync.Once // see warnOfReleaseByName
 	warnedOfWatch sync.Once // see warnOfUnlimitedHold
 
-	running        context.Context // ends when all locks are released, before Run returns
-	questionClient *http.Client    // see askAboutWait
-	questionSlots  chan struct{}   // one slot for each open question
-	lines          lineTable
-	slowAnswer     atomic.Int64 // how long members have recently taken to answer; see noteAnswerTime
-
-	mu          sync.Mutex
-	run         *appRun       // the application's current run, from its detection until the end of its drain; nil: none
-	runChanged  chan struct{} // closed when run changes
-	reconnected chan struct{} // closed when the SDK client has a new stream; nil before the first
+	mu         sync.Mutex
+	run        *appRun       // the application's current run, from its detection until the end of its drain; nil: none
+	runChanged chan struct{} // closed when run changes
 }
 
 // Run runs a sidecar until ctx ends or a listener fails. Before it returns, it reports the holds of requests as
@@ -72,20 +63,19 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 	dialer := memberhttp.NewDialer()
 	defer dialer.Close()
 	dialer.Prepare(cfg.Endpoints)
-	memberClient, err := newMemberClient(&cfg, dialer)
+	memberClient, err := newMemberClient(&cfg, dialer.DialContext)
 	if err != nil {
 		return err
 	}
-	questionClient, err := newMemberClient(&cfg, dialer)
+	lookupClient, err := newMemberClient(&cfg, dialer.DialContext)
 	if err != nil {
 		return err
 	}
 	s := &sidecar{
 		cfg: cfg, log: cfg.logger(), guard: supervise.GuardOf(ctx), monitor: presence.NewMonitor(cfg.logger()),
-		memberClient: memberClient, hookClient: newHTTPClient(),
-		questionClient: questionClient, questionSlots: make(chan struct{}, maxAllQuestions),
+		upstream: newUpstream(cfg, memberClient, lookupClient), hookClient: newHTTPClient(),
 		requestSlots: make(chan struct{}, cfg.Limits.MaxRequests), releaseSlots: make(chan struct{}, cfg.Limits.MaxRequests),
-		connected: make(chan struct{}), runChanged: make(chan struct{}),
+		runChanged: make(chan struct{}),
 	}
 	if cfg.App.Watch == WatchConnection {
 		s.connections = s.monitor.WatchConnections()
@@ -106,7 +96,6 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	// When ctx ends, the client and requests must still work until all locks are released.
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	s.running = running
 	defer context.AfterFunc(ctx, func() { s.stopping.Store(true) })()
 	servers, addrs, err := s.openListeners(running, fail)
 	if err != nil {
@@ -127,15 +116,14 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	defer cancelClosing()
 	cancel()
 	wg.Wait()
-	if c := s.client.Load(); c != nil {
+	if c := s.upstream.client.Load(); c != nil {
 		_ = c.Close(closing) // its sessions are already closed or orphaned
 	}
 	s.notifier.close(closing)
 	for _, srv := range servers {
 		err = errors.Join(err, srv.close(closing))
 	}
-	s.memberClient.CloseIdleConnections()
-	s.questionClient.CloseIdleConnections()
+	s.upstream.close()
 	s.hookClient.CloseIdleConnections()
 	if cause := context.Cause(ctx); errors.Is(cause, errListenerFailed) {
 		err = errors.Join(cause, err)
@@ -148,7 +136,7 @@ func (s *sidecar) dial(ctx context.Context) {
 	options := []sdk.Option{
 		sdk.WithTTL(s.cfg.TTL), sdk.WithTTLMax(s.cfg.TTLMax), sdk.WithLogger(s.log), sdk.WithLabels(s.cfg.Labels),
 		sdk.WithCA(s.cfg.CAFile), sdk.WithCertificate(s.cfg.CertFile, s.cfg.KeyFile), sdk.WithSecretFile(s.cfg.SecretFile),
-		sdk.WithProgram(s.identity), sdk.WithEagerRenewal(), sdk.WithOnConnect(s.onConnect),
+		sdk.WithProgram(s.identity), sdk.WithEagerRenewal(), sdk.WithOnConnect(s.upstream.onConnect),
 	}
 	if s.cfg.Owner != "" {
 		options = append(options, sdk.WithOwner(s.cfg.Owner))
@@ -160,8 +148,7 @@ func (s *sidecar) dial(ctx context.Context) {
 	for {
 		c, err := sdk.Dial(ctx, s.cfg.Endpoints, options...)
 		if err == nil {
-			s.client.Store(c)
-			close(s.connected)
+			s.upstream.setClient(c)
 			return
 		}
 		if ctx.Err() != nil {
@@ -177,16 +164,6 @@ func (s *sidecar) dial(ctx context.Context) {
 
 // rejectedDelay is the pause after the members have rejected the sidecar's credentials.
 const rejectedDelay = time.Second
-
-// waitForClient waits until a member has answered or ctx ends, and returns the client.
-func (s *sidecar) waitForClient(ctx context.Context) (*sdk.Client, error) {
-	select {
-	case <-s.connected:
-		return s.client.Load(), nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-}
 
 // setAppRun sets the run that new requests belong to; nil: there is none.
 func (s *sidecar) setAppRun(run *appRun) {

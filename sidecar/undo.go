@@ -179,7 +179,7 @@ func (run *appRun) release(p *proxyRequest) forwardResult {
 
 // exchangeRelease is exchange for a request that ends holds, and records their end.
 func (run *appRun) exchangeRelease(ctx context.Context, p *proxyRequest) forwardResult {
-	result := run.sidecar.exchange(ctx, p)
+	result := run.sidecar.upstream.exchange(ctx, p)
 	if result.succeeded() {
 		run.holds.noteRelease(p, result.resp.reports())
 	}

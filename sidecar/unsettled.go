@@ -40,7 +40,7 @@ func (u *unsettledAcquires) find(r *holdReport) <-chan struct{} {
 // for up to --retry-timeout. Then it asks again if it can, because the hold may be gone.
 func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forwardResult {
 	for {
-		result := run.sidecar.exchange(ctx, p)
+		result := run.sidecar.upstream.exchange(ctx, p)
 		if !result.succeeded() || p.undo != nil {
 			return result
 		}
@@ -51,7 +51,7 @@ func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forward
 		}
 		if other := run.holds.otherDelivered(report); other != "" && p.ticket == "" && p.changesNothing() && !p.has("token") {
 			// A keepalive by name may return any hold of a read lock or a semaphore. The caller can only mean a delivered one.
-			return run.sidecar.exchange(ctx, newRead("/v1/tickets/"+string(other), ""))
+			return run.sidecar.upstream.exchange(ctx, newRead("/v1/tickets/"+string(other), ""))
 		}
 		if err := run.sidecar.await(ctx, settled); err != nil {
 			if !p.changesNothing() {

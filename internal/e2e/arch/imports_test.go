@@ -64,8 +64,9 @@ var allowedImports = map[string][]string{
 	"sidecar": {
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
 		"internal/supervise", "znode", "internal/redact", "internal/probe", "internal/attempt", "internal/adoption",
-		"sidecar/internal/presence",
+		"sidecar/internal/presence", "sidecar/internal/ledger",
 	},
+	"sidecar/internal/ledger":   {},
 	"sidecar/internal/presence": {"internal/clock", "internal/smallfile", "internal/supervise"},
 
 	"sdk":       {"httpapi/wire", "internal/adoption", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
@@ -188,6 +189,8 @@ var purePackages = map[string][]string{
 	"quorum/founding":   {},
 	"notice":            {},
 	"internal/redact":   {},
+
+	"sidecar/internal/ledger": {"sync", "log/slog"}, // requests share it, and it logs that it is full
 }
 
 // ioPackages are the packages of the standard library that pure packages must not import.

@@ -1,17 +1,18 @@
 package sidecar
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
-	"sync"
+	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
 // The application has not got the hold that the member's answer shows, as during each hand-over between two of its threads.
@@ -33,34 +34,66 @@ func TestAnotherHoldOfTheSessionIsNoGrant(t *testing.T) {
 	}
 }
 
-func TestManyWaitersShareFewConnectionsForTheirQuestions(t *testing.T) {
-	t.Parallel()
-	const waiters = 3 * maxAllQuestions
-	var mu sync.Mutex
-	connections, questions := map[string]bool{}, 0
-	app := startSidecarBehind(t, "keepalive", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
-		clock.Sleep(r.Context(), checkInterval) // so that all questions overlap
-		w.WriteHeader(http.StatusAccepted)
-		mu.Lock()
-		defer mu.Unlock()
-		connections[r.RemoteAddr], questions = true, questions+1
-	})
-	path := "/v1/locks/" + testName(t, "l")
-	requestOK(t, post, member+path+"/acquire?ttl=10m", "")
-	for range waiters {
-		acquireInBackground(t, app+path+"/acquire?wait=10m", "")
+// A pipeListener connects a client and a server in memory, so that synctest's clock applies to them.
+type pipeListener struct {
+	conns  chan net.Conn
+	dialed atomic.Int64
+}
+
+func (l *pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+func (l *pipeListener) Close() error {
+	close(l.conns)
+	return nil
+}
+
+func (l *pipeListener) Accept() (net.Conn, error) {
+	if conn, ok := <-l.conns; ok {
+		return conn, nil
 	}
-	eventually(t, "two rounds of questions use few connections", func() bool { // on a busy machine, questions time out and need new ones
-		mu.Lock()
-		defer mu.Unlock()
-		if len(connections) > maxAllQuestions {
-			connections, questions = map[string]bool{}, 0
+	return nil, net.ErrClosed
+}
+
+func (l *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
+	client, server := net.Pipe()
+	l.dialed.Add(1)
+	l.conns <- server
+	return client, nil
+}
+
+// With a real clock, lookups time out on a busy machine, and need new connections.
+func TestManyWaitersShareFewConnectionsForTheirLookups(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const waiters = 3 * maxAllLookups
+		var served atomic.Int64
+		listener := &pipeListener{conns: make(chan net.Conn)}
+		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			time.Sleep(checkInterval) // so that all lookups overlap
+			served.Add(1)
+			w.WriteHeader(http.StatusAccepted)
+		})}
+		go server.Serve(listener)
+		defer server.Close()
+		cfg := DefaultConfig()
+		u := newUpstream(cfg, newHTTPClient(), must(newMemberClient(&cfg, listener.dial)))
+		defer u.close()
+		answers := make(chan waitState)
+		for range 2 {
+			for range waiters {
+				u.startLookup(t.Context(), cfg.Endpoints[0], newPost("/v1/barriers/b/wait", "wait=10m", ""), &waiterLookups{answers: answers})
+			}
+			for range waiters {
+				<-answers
+			}
 		}
-		return questions >= 2*waiters
+		if served.Load() != 2*waiters || listener.dialed.Load() != maxAllLookups {
+			t.Errorf("%d lookups used %d connections; want %d and %d", served.Load(), listener.dialed.Load(), 2*waiters, maxAllLookups)
+		}
 	})
 }
 
-// The session always has a hold or a waiter, so no question shows that the first wait is missing.
+// The session always has a hold or a waiter, so no lookup shows that the first wait is missing.
 func TestLostWaitDoesNotStarveBehindOtherThreads(t *testing.T) {
 	t.Parallel()
 	for _, reentrant := range []bool{false, true} {
@@ -107,11 +140,11 @@ func TestOneLostGrantMovesAllWaitsForTheName(t *testing.T) {
 	t.Parallel()
 	const waiters = 5
 	var failed atomic.Bool
-	var moved atomic.Int64
+	var moved [waiters]atomic.Bool
 	name := testName(t, "l")
 	app := startSidecarBehind(t, "acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 		if failed.Load() {
-			moved.Add(1)
+			moved[must(strconv.Atoi(r.URL.Query().Get("reason")))].Store(true)
 			member.ServeHTTP(w, r)
 			return
 		}
@@ -120,10 +153,15 @@ func TestOneLostGrantMovesAllWaitsForTheName(t *testing.T) {
 	})
 	requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=10m", "")
 	for i := range waiters {
-		acquireInBackground(t, app+"/v1/locks/"+name+"/acquire?wait=10m", "")
+		acquireInBackground(t, fmt.Sprint(app, "/v1/locks/", name, "/acquire?wait=10m&reason=", i), "")
 		eventually(t, "the thread waits", func() bool { return queueLength(t, name) == i+2 })
 	}
 	failed.Store(true)
 	forceRelease(t, name)
-	eventually(t, "all waits are repeated", func() bool { return moved.Load() >= waiters })
+	for i := range moved {
+		eventually(t, fmt.Sprint("wait ", i, " is repeated"), moved[i].Load)
+	}
+	if n := queueLength(t, name); n != waiters {
+		t.Errorf("the lock has %d contenders; want %d", n, waiters)
+	}
 }
