@@ -11,13 +11,18 @@ import (
 // An overflow has the AWAITs of one lock or semaphore for which the member has no room. Their waiters keep their places, but
 // do not learn of a grant. So the first of them must get the next free slot, or the lock would be idle until a retry.
 //
-// Each grant and each release sends the first call. Without a grant until retryAt, the client sends all: other calls may have
+// Each grant and each release sends the first call. Without a grant until retryAt, the client sends more: other calls may have
 // made room, or a wait may have ended out of turn. Client.mu guards an overflow, and it ends with its stream.
 type overflow struct {
 	calls      []*call // in the order of the member's queue; some may be finished
 	retryAt    time.Duration
+	retried    int  // calls of the last retry; 0 after a grant
 	streamFull bool // the limit is the stream's own, which fails no new wait
 }
+
+// minOverflowRetry is the number of calls in the first retry after a grant. Each further retry has twice as many. Thousands at
+// once would delay the next grant in a busy client, and so cause the next retry.
+const minOverflowRetry = 64
 
 // A queueKey identifies a queue. A lock and a semaphore may have the same name.
 type queueKey struct {
@@ -73,7 +78,7 @@ func (c *Client) advanceOverflowLocked(k *call) {
 	switch kind := k.kind(); kind {
 	case wire.Await:
 		if o := overflows[k.waiter.queue]; o != nil {
-			o.retryAt = c.cfg.clock() + limitRetryPause()
+			o.retryAt, o.retried = c.cfg.clock()+limitRetryPause(), 0
 			c.sendFirstLocked(o)
 		}
 	case wire.Release, wire.ReleasePermits: // the first waiter may hold now, and then needs no slot
@@ -106,13 +111,17 @@ func (c *Client) sendFirstLocked(o *overflow) {
 
 func (c *Client) retryOverflowsLocked(now time.Duration, next *time.Duration) {
 	for key, o := range c.stream.overflows {
-		if now < o.retryAt {
-			*next = min(*next, o.retryAt-now)
+		switch {
+		case now < o.retryAt:
+		case len(o.calls) == 0:
+			delete(c.stream.overflows, key)
 			continue
+		default:
+			o.retryAt, o.retried = now+limitRetryPause(), min(max(minOverflowRetry, 2*o.retried), len(o.calls))
+			for range o.retried {
+				c.sendFirstLocked(o)
+			}
 		}
-		delete(c.stream.overflows, key)
-		for _, k := range o.calls {
-			c.routeLocked(k)
-		}
+		*next = min(*next, o.retryAt-now)
 	}
 }

@@ -81,3 +81,24 @@ func TestLeaveEndsAWaitWithoutRoom(t *testing.T) {
 		}
 	})
 }
+
+func TestRetriesWithoutAGrantGrowUntilTheyHaveAllWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const waiters = 3 * minOverflowRetry
+		f := newFakeCluster(fakeTTL)
+		rejected := rejectWaits(f)
+		m := f.client(t).Mutex("x")
+		for range 1 + waiters {
+			startLock(t.Context(), m)
+		}
+		for _, want := range []int{minOverflowRetry, 2 * minOverflowRetry, waiters, waiters} {
+			before := rejected()
+			for rejected() == before {
+				time.Sleep(limitRetryDelay / 10)
+			}
+			if got := rejected() - before; got != want {
+				t.Errorf("a retry has %d waits; want %d", got, want)
+			}
+		}
+	})
+}

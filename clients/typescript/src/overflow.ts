@@ -3,6 +3,10 @@ import type { Request } from "./wire.js";
 
 const RETRY_AFTER_MS = 1000;
 
+// The calls in the first retry after a grant. Each further retry has twice as many. Thousands at once would delay the
+// next grant in a busy client, and so cause the next retry.
+const MIN_RETRY = 64;
+
 /** A Place is an AWAIT that is not sent yet. */
 export interface Place {
   /** Grows along the member's queue. */
@@ -15,6 +19,8 @@ interface Overflow {
   /** Sorted by their token. */
   readonly places: Place[];
   readonly retry: NodeJS.Timeout;
+  /** The calls of the last retry; 0 after a grant. */
+  retried: number;
   /** The limit is the stream's own, which fails no new wait. */
   streamFull: boolean;
 }
@@ -24,7 +30,7 @@ type Queue = Pick<Request, "name" | "permits">;
 /**
  * Overflows has the AWAITs for which the member has no room. Their waiters keep their places, but do not learn of a
  * grant. So the first one of a queue must get the next free slot, or the lock would be idle until a retry. Each grant and
- * each release sends that call. After a second without a grant, all are sent: other calls may have made room, or a wait
+ * each release sends that call. After a second without a grant, more are sent: other calls may have made room, or a wait
  * may have ended out of turn.
  */
 export class Overflows {
@@ -39,14 +45,17 @@ export class Overflows {
 
   /** Keeps an AWAIT that has met a limit. */
   rejected(queue: Queue, place: Place, streamFull: boolean): void {
-    const overflow = this.#find(queue) ?? this.#create(keyOf(queue));
+    const overflow = this.#find(queue) ?? this.#create(queue);
     overflow.streamFull = streamFull;
     insert(overflow, place);
   }
 
   /** Passes on the slot of an AWAIT that has succeeded. */
   granted(queue: Queue): void {
-    this.#find(queue)?.retry.refresh();
+    const overflow = this.#find(queue);
+    if (!overflow) return;
+    overflow.retry.refresh();
+    overflow.retried = 0;
     this.sendFirst(queue);
   }
 
@@ -62,15 +71,21 @@ export class Overflows {
     return this.#queues.size > 0 ? this.#queues.get(keyOf(queue)) : undefined;
   }
 
-  #create(key: string): Overflow {
-    const places: Place[] = [];
-    const sendAll = () => {
-      this.#queues.delete(key);
-      for (const place of places) place.send();
-    };
-    const overflow = { places, retry: setTimeout(sendAll, jitter(RETRY_AFTER_MS)).unref(), streamFull: false };
-    this.#queues.set(key, overflow);
+  #create(queue: Queue): Overflow {
+    const retry = setTimeout(() => this.#retry(queue, overflow), jitter(RETRY_AFTER_MS)).unref();
+    const overflow: Overflow = { places: [], retry, retried: 0, streamFull: false };
+    this.#queues.set(keyOf(queue), overflow);
     return overflow;
+  }
+
+  #retry(queue: Queue, overflow: Overflow): void {
+    if (overflow.places.length === 0) {
+      this.#queues.delete(keyOf(queue));
+      return;
+    }
+    overflow.retry.refresh();
+    overflow.retried = Math.min(Math.max(MIN_RETRY, 2 * overflow.retried), overflow.places.length);
+    for (let i = 0; i < overflow.retried; i++) this.sendFirst(queue);
   }
 }
 

@@ -2,7 +2,7 @@
 
 Their waiters keep their places, but do not learn of a grant. So the first one of a queue must get the next
 free slot, or the lock would be idle until a retry. Each grant and each release sends that call. After a
-second without a grant, all are sent: other calls may have made room, or a wait may have ended out of turn.
+second without a grant, more are sent: other calls may have made room, or a wait may have ended out of turn.
 """
 
 import heapq
@@ -17,6 +17,10 @@ from ._calls import Call, Calls
 
 RETRY_AFTER = 1.0
 
+# The calls in the first retry after a grant. Each further retry has twice as many. Thousands at once would
+# delay the next grant in a busy client, and so cause the next retry.
+MIN_RETRY = 64
+
 
 class Place(NamedTuple):
     """Sorts the waiters of a queue."""
@@ -28,6 +32,7 @@ class Place(NamedTuple):
 @dataclass(slots=True)
 class _Overflow:
     retry_at: float
+    retried: int = 0  # calls of the last retry; 0 after a grant
     stream_full: bool = False  # the limit is the stream's own, which fails no new wait
     heap: list[tuple[Place, Call]] = field(default_factory=list)  # some calls may be dropped
 
@@ -60,7 +65,7 @@ class Overflows:
     def granted(self, queue: Hashable) -> None:
         """Pass on the slot of an AWAIT that has succeeded."""
         if overflow := self._queues.get(queue):
-            overflow.retry_at = _clock.now() + RETRY_AFTER
+            overflow.retry_at, overflow.retried = _clock.now() + RETRY_AFTER, 0
             self._queues.move_to_end(queue)
             self._send_first(overflow)
 
@@ -70,10 +75,15 @@ class Overflows:
             self._send_first(overflow)
 
     def retry(self, now: float) -> None:
-        """Send all calls of the queues that have had no recent grant."""
+        """Send the first calls of the queues that have had no recent grant."""
         while self._queues and next(iter(self._queues.values())).retry_at <= now:
-            _, overflow = self._queues.popitem(last=False)
-            while overflow.heap:
+            queue, overflow = self._queues.popitem(last=False)
+            if not overflow.heap:
+                continue
+            self._queues[queue] = overflow
+            overflow.retry_at = now + RETRY_AFTER
+            overflow.retried = min(max(MIN_RETRY, 2 * overflow.retried), len(overflow.heap))
+            for _ in range(overflow.retried):
                 self._send_first(overflow)
 
     def clear(self) -> None:
