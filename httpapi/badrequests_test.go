@@ -213,3 +213,19 @@ func TestCrossOriginChangesAreRejected(t *testing.T) {
 		t.Errorf("same origin: %d %s; want 200", rec.Code, rec.Body)
 	}
 }
+
+func TestErrorsSayWhatToSend(t *testing.T) {
+	a := newFixture().start(t)
+	for request, want := range map[string]string{
+		"POST /v1/locks/a/acquire?ttl=1d": "24h",
+		"PUT /v1/locks/a":                 "POST /v1/locks/{name}/acquire",
+		"DELETE /v1/locks/a/b":            "POST /v1/locks/{name}/release",
+		"DELETE /v1/elections/a":          "POST /v1/elections/{name}/resign",
+		"PUT /v1/sessions":                "POST, GET",
+	} {
+		method, path, _ := strings.Cut(request, " ")
+		if got := do(t, a, method, path, "").Body.String(); !strings.Contains(got, want) {
+			t.Errorf("%s: the response is %s; want a fix with %q", request, got, want)
+		}
+	}
+}

@@ -46,3 +46,12 @@ func TestEmptyJSONOfASidecarOpensNoSession(t *testing.T) {
 	hold := wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/acquire", "{}"), http.StatusOK, nil)
 	wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/release"+holdQuery(hold), "{}"), http.StatusOK, nil)
 }
+
+func TestNullMeansAbsentInFieldsThatOnlyDescribe(t *testing.T) {
+	t.Parallel()
+	a, _ := newMemberAPI(t)
+	const acquire = `{"reason":null,"labels":null,"metadata":null}`
+	hold := wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/acquire", acquire), http.StatusOK, map[string]any{"state": "held"})
+	release := fmt.Sprintf(`{"session":%q,"reason":null}`, hold["session"])
+	wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/release", release), http.StatusOK, map[string]any{"state": "released"})
+}

@@ -226,6 +226,8 @@ func (in *input) addField(key string, allowed fieldSet) (*field, error) {
 // setJSON sets the field to a JSON value, which must be valid.
 func (f *field) setJSON(in *input, l *Limits, raw []byte) error {
 	switch {
+	case raw[0] == 'n' && onlyDescribes(f.name):
+		return nil
 	case raw[0] == 'n':
 		return nullField(f.name)
 	case strings.IndexByte(f.kind.firstBytes, raw[0]) < 0:

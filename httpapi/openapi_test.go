@@ -211,6 +211,18 @@ func do(t testing.TB, a *API, method, target, body string, header ...string) *ht
 	return rec
 }
 
+// withoutAbsentFields removes the fields whose null means absent. The description says that only in its introduction,
+// because a nullable field has another type in generated clients.
+func withoutAbsentFields(body string) string {
+	var fields map[string]json.RawMessage
+	if !strings.Contains(body, "null") || json.Unmarshal([]byte(body), &fields) != nil {
+		return body
+	}
+	maps.DeleteFunc(fields, func(name string, value json.RawMessage) bool { return onlyDescribes(name) && string(value) == "null" })
+	text, _ := json.Marshal(fields)
+	return string(text)
+}
+
 func checkResponse(t testing.TB, req *http.Request, body string, status int, header http.Header, answer []byte) {
 	t.Helper()
 	route, params := findOperation(t, req.Method, req.URL.Path)
@@ -222,6 +234,7 @@ func checkResponse(t testing.TB, req *http.Request, body string, status int, hea
 	if isEmptyBody([]byte(body)) && !strings.HasPrefix(req.URL.Path, "/v1/data/") {
 		again.Body, again.ContentLength = http.NoBody, 0
 	} else if body != "" {
+		body := withoutAbsentFields(body)
 		again.Body = io.NopCloser(strings.NewReader(body))
 		again.ContentLength = int64(len(body))
 		if route.Operation.RequestBody.Value.Content.Get("application/json") != nil {

@@ -27,15 +27,17 @@ func shorten(text string) string {
 	return strings.ToValidUTF8(text[:most], "") + "…"
 }
 
-// nullField returns the error for a field that is null. It advises to leave out only fields that describe a request.
-// Without one of the others, a request could end another thread's hold, skip a check, or give an account all names.
+// onlyDescribes reports whether a field has no effect on a request's outcome. For these fields, null means absent.
+func onlyDescribes(name string) bool {
+	return name == "reason" || name == "labels" || name == "metadata"
+}
+
+// nullField returns the error for a field that is null. It does not advise to leave the field out.
+// Without it, a request could end another thread's hold, skip a check, or give an account all names.
 func nullField(name string) error {
 	fix := "give it a value"
-	switch name {
-	case "session", "token":
+	if name == "session" || name == "token" {
 		fix = "give the " + name + " from the earlier response; if that request has failed, do not send this one"
-	case "reason", "labels", "metadata":
-		fix += ", or leave it out"
 	}
 	return badInput(name, "is null", fix)
 }
@@ -58,7 +60,7 @@ var durationPattern = regexp.MustCompile(`^(([0-9]+|[0-9]*[.][0-9]+)(ns|us|µs|m
 func parseDuration(key, text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || !durationPattern.MatchString(text) {
-		return 0, badInput(key, fmt.Sprintf("%q is not a duration", shorten(text)), `give a positive number and a unit, for example "30s"`)
+		return 0, badInput(key, fmt.Sprintf("%q is not a duration", shorten(text)), `give a positive number and a unit (ms, s, m or h), for example "30s", or "24h" for a day`)
 	}
 	return d, nil
 }

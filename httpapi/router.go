@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -73,7 +74,17 @@ func (r *route) splitPattern() (start, action string, ok bool) {
 	return "", "", false
 }
 
-func wrongMethod(*call) error { return errWrongMethod }
+// wrongMethod returns the error for a method that a path does not have. Below a collection, it lists the routes for a name.
+func wrongMethod(c *call) error {
+	var named []string
+	for _, r := range routes() {
+		if start, _, ok := r.splitPattern(); ok && strings.HasPrefix(c.r.URL.Path, start) {
+			named = append(named, r.method+" "+r.pattern)
+		}
+	}
+	choices := cmp.Or(strings.Join(named, ", "), c.w.Header().Get("Allow"))
+	return &fixError{kind: errWrongMethod, text: errWrongMethod.Error(), fix: "send one of these: " + choices}
+}
 
 // actionSynonyms maps the words of other tools, of the CLI and of other collections to the actions that they may mean.
 var actionSynonyms = map[string]string{

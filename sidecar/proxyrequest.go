@@ -100,6 +100,11 @@ func (p *proxyRequest) parse(query string, body []byte) {
 			p.remove(id)
 		}
 	}
+	for _, name := range []string{"reason", "labels", "metadata"} {
+		if string(p.field(name).raw) == "null" { // means absent, but members up to 0.7.0 reject it
+			p.remove(name)
+		}
+	}
 	p.namesSession = p.has("session")
 	if p.names == nil {
 		_ = json.Unmarshal(p.field("names").raw, &p.names) // the member reports invalid names

@@ -130,6 +130,15 @@ func TestEmptyBodiesAreNoBody(t *testing.T) {
 	}
 }
 
+func TestNullMeansAbsentInFieldsThatOnlyDescribe(t *testing.T) {
+	t.Parallel()
+	r, name := startSidecar(t), testName(t, "l")
+	token := requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+name+"/acquire", `{"reason":null,"labels": null,"metadata":null}`).token()
+	if got, want := heldByRequests(t, r), fmt.Sprint("lock ", name, " ", token); got != want {
+		t.Errorf("the holds are %q; want %q", got, want)
+	}
+}
+
 // With the token of the only hold, a thread could confirm or release the hold of another.
 func TestSidecarNeitherAddsNorReplacesTheCallersToken(t *testing.T) {
 	t.Parallel()

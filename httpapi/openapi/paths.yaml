@@ -17,7 +17,8 @@ info:
 
     You can send the scalar fields of a JSON body as query parameters instead, except on the routes for accounts. A
     request with both a body and such parameters is rejected. The bodies `{}`, `[]` and `null` count as no body. There
-    are two exceptions: a write of data, and an acquire whose query has neither ttl nor session.
+    are two exceptions: a write of data, and an acquire whose query has neither ttl nor session. In the fields reason,
+    labels and metadata, `null` means absent.
 
     HEAD works wherever GET does. /healthz and /readyz also respond to OPTIONS as they do to GET.
 
