@@ -1,38 +1,18 @@
 package server_test
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
 )
-
-// A sharedLog collects the log of several members.
-type sharedLog struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *sharedLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *sharedLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
 
 // One company CA is above both the members and the clients, and no file of a member shows that.
 func TestClusterWithOneRootForMembersAndClients(t *testing.T) {
@@ -52,7 +32,7 @@ func TestClusterWithOneRootForMembersAndClients(t *testing.T) {
 		certtest.Write(t, filepath.Join(dir, name), slices.Concat([]byte("\ufeff"), content))
 		return filepath.Join(dir, name)
 	}
-	var log sharedLog
+	var log quorumtest.LogBuffer
 	cluster := map[string]string{}
 	var members []server.Config
 	for _, name := range []string{"a", "b", "c"} {

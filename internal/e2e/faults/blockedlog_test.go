@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 )
 
 // fullPipe returns a named pipe that has no room for another byte. It is open for reading and writing.
@@ -45,13 +46,13 @@ func fullPipe(t *testing.T) *os.File {
 }
 
 // readPipe collects the output of a named pipe until stop is called.
-func readPipe(t *testing.T, path string) (out *output, stop func()) {
+func readPipe(t *testing.T, path string) (out *quorumtest.LogBuffer, stop func()) {
 	t.Helper()
 	reader, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, done := &output{}, make(chan struct{})
+	out, done := &quorumtest.LogBuffer{}, make(chan struct{})
 	go func() {
 		defer close(done)
 		_, _ = io.Copy(out, reader) // ends with an error when stop closes reader
@@ -65,7 +66,7 @@ func readPipe(t *testing.T, path string) (out *output, stop func()) {
 // runWithFullPipe runs the program in dir. Its standard output and standard error are a full pipe.
 func runWithFullPipe(t *testing.T, c *clustertest.Cluster, dir string, args ...string) *lockProcess {
 	t.Helper()
-	w := &lockProcess{dir: dir, out: &output{}, done: make(chan struct{})}
+	w := &lockProcess{dir: dir, out: &quorumtest.LogBuffer{}, done: make(chan struct{})}
 	pipe := fullPipe(t)
 	w.cmd = exec.CommandContext(t.Context(), clustertest.Binary(t), args...)
 	w.cmd.Dir, w.cmd.Stdout, w.cmd.Stderr = dir, pipe, pipe
@@ -127,7 +128,7 @@ func TestMemberWithABlockedLogAndAuditFileStops(t *testing.T) {
 func TestSidecarWithABlockedLogReportsALossAndGivesUpTheLead(t *testing.T) {
 	t.Parallel()
 	c, dir := clustertest.Start(t, 1, clustertest.Options{}), t.TempDir()
-	app := &lockProcess{cmd: exec.CommandContext(t.Context(), "sleep", "1000"), out: &output{}, done: make(chan struct{})}
+	app := &lockProcess{cmd: exec.CommandContext(t.Context(), "sleep", "1000"), out: &quorumtest.LogBuffer{}, done: make(chan struct{})}
 	app.start(t)
 	const config = "elections:\n- name: e\n" +
 		"  on-gain: {command: [sh, -c, 'if [ -e lost ]; then echo > regained; else echo > gained; fi']}\n" +

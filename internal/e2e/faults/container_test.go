@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
@@ -45,7 +46,7 @@ func runContainerOn(t *testing.T, c *clustertest.Cluster, terminal *os.File, scr
 	if os.Geteuid() != 0 {
 		skiptest.Skip(t, "PID namespaces need root rights")
 	}
-	k := &container{&lockProcess{dir: t.TempDir(), out: &output{}, done: make(chan struct{})}}
+	k := &container{&lockProcess{dir: t.TempDir(), out: &quorumtest.LogBuffer{}, done: make(chan struct{})}}
 	// Reset SIGHUP, because the tests may run under nohup, and child processes inherit ignored signals.
 	args := append([]string{"--default-signal=HUP", "sh", "-c", pid1Script, "sh", clustertest.Binary(t), sidecarVerb, "--events", "-", "--endpoints", strings.Join(c.Endpoints(), ",")}, flags...)
 	k.cmd = exec.CommandContext(t.Context(), "env", append(args, "--", "sh", "-c", script, "sh", k.dir)...)

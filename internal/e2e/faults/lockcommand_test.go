@@ -9,12 +9,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 )
 
 // stubbornScript is a command that only SIGKILL ends, and so is its child. They write their process ids to
@@ -25,26 +25,8 @@ const stubbornScript = `trap '' TERM; sh -c "trap '' TERM; echo \$\$ > $1/inner;
 type lockProcess struct {
 	cmd  *exec.Cmd
 	dir  string // directory for the files of its command, which gets it as $1
-	out  *output
+	out  *quorumtest.LogBuffer
 	done chan struct{} // closed when the process has exited
-}
-
-// An output collects the output of a process.
-type output struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
 }
 
 // runLock runs a shell script with "lockkeeper lock".
@@ -62,7 +44,7 @@ func runVerb(t *testing.T, c *clustertest.Cluster, verb, name, script string, fl
 // runCommand runs a shell script with any command of the program that runs another one.
 func runCommand(t *testing.T, c *clustertest.Cluster, command []string, script string) *lockProcess {
 	t.Helper()
-	w := &lockProcess{dir: t.TempDir(), out: &output{}, done: make(chan struct{})}
+	w := &lockProcess{dir: t.TempDir(), out: &quorumtest.LogBuffer{}, done: make(chan struct{})}
 	args := append(command, "--events", "-", "--endpoints", strings.Join(c.Endpoints(), ","))
 	w.cmd = exec.CommandContext(t.Context(), clustertest.Binary(t), append(args, "--", "sh", "-c", script, "sh", w.dir)...)
 	w.cmd.Stdout, w.cmd.Stderr = w.out, w.out

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
@@ -50,12 +51,12 @@ func openPTY(t *testing.T) (master, slave *os.File) {
 type terminal struct {
 	t             *testing.T
 	master, slave *os.File
-	text          *output
+	text          *quorumtest.LogBuffer
 }
 
 func openTerminal(t *testing.T) *terminal {
 	t.Helper()
-	s := &terminal{t: t, text: &output{}}
+	s := &terminal{t: t, text: &quorumtest.LogBuffer{}}
 	s.master, s.slave = openPTY(t)
 	read := make(chan struct{})
 	go func() { // ends when the terminal is closed
