@@ -18,6 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -54,15 +55,12 @@ func (s accountServer) send(secret, method, path, body string) (status int, resp
 	if secret == "admin" {
 		base, secret = s.adminAt, ""
 	}
-	r, err := http.NewRequestWithContext(s.t.Context(), method, base+path, strings.NewReader(body))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	maps.Copy(r.Header, s.header)
+	header := http.Header{}
+	maps.Copy(header, s.header)
 	if secret != "" {
-		r.Header.Set("Authorization", "Bearer "+secret)
+		header.Set("Authorization", "Bearer "+secret)
 	}
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := httpcall.Open(s.t.Context(), httpcall.Request{Method: method, URL: base + path, Body: body, Header: header})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -75,10 +73,10 @@ func (s accountServer) send(secret, method, path, body string) (status int, resp
 		s.t.Fatal(err)
 	}
 	if strings.HasPrefix(path, "/v1/accounts") || strings.HasPrefix(path, "/v1/history") || strings.HasPrefix(path, "/v1/fences") && resp.StatusCode == http.StatusOK || path == "/v1/whoami" {
-		checkResponse(s.t, r, body, resp.StatusCode, resp.Header, text)
+		checkResponse(s.t, resp.Request, body, resp.StatusCode, resp.Header, text)
 	}
 	if resp.StatusCode == http.StatusOK && (strings.HasPrefix(path, "/v1/stored") || strings.HasPrefix(path, "/v1/prune")) {
-		checkResponse(s.t, r, body, resp.StatusCode, resp.Header, text)
+		checkResponse(s.t, resp.Request, body, resp.StatusCode, resp.Header, text)
 	}
 	_ = json.Unmarshal(text, &response) // stays nil for other formats
 	return resp.StatusCode, response

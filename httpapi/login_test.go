@@ -2,12 +2,12 @@ package httpapi
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 )
 
@@ -20,36 +20,24 @@ type browser struct {
 // send sends a request, and returns the status and the fields of the response. header has names and values.
 func (b *browser) send(method, url, body string, header ...string) (status int, response map[string]any) {
 	b.t.Helper()
-	r, err := http.NewRequestWithContext(b.t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	r.Header.Set("Sec-Fetch-Site", "same-origin")
+	r := http.Request{Header: http.Header{"Sec-Fetch-Site": {"same-origin"}}}
 	for i := 0; i+1 < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
 	if b.cookie != nil {
 		r.AddCookie(b.cookie)
 	}
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	if r.URL.Path == "/v1/login" || r.URL.Path == "/v1/whoami" {
-		checkResponse(b.t, r, body, resp.StatusCode, resp.Header, text)
+	resp := httpcall.MustSend(b.t, httpcall.Request{Method: method, URL: url, Body: body, Header: r.Header})
+	if path := resp.Request.URL.Path; path == "/v1/login" || path == "/v1/whoami" {
+		checkResponse(b.t, resp.Request, body, resp.StatusCode, resp.Header, resp.Body)
 	}
 	for _, cookie := range resp.Cookies() {
 		if b.cookie = cookie; cookie.MaxAge < 0 {
 			b.cookie = nil
 		}
 	}
-	if err := json.Unmarshal(text, &response); err != nil {
-		b.t.Fatalf("%s %s: %s is not JSON: %v", method, url, text, err)
+	if err := json.Unmarshal(resp.Body, &response); err != nil {
+		b.t.Fatalf("%s %s: %s is not JSON: %v", method, url, resp.Body, err)
 	}
 	return resp.StatusCode, response
 }

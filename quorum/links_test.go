@@ -1,7 +1,6 @@
 package quorum_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -19,6 +18,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
@@ -74,18 +74,9 @@ func TestFirstStreamsTimeOutToo(t *testing.T) {
 }
 
 // fetch returns the body of the response to a request.
-func fetch(ctx context.Context, via http.RoundTripper, url string, body io.Reader) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, body)
-	if err != nil {
-		return "", err
-	}
-	resp, err := via.RoundTrip(req)
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	return string(text), err
+func fetch(ctx context.Context, via http.RoundTripper, url, body string) (string, error) {
+	resp, err := httpcall.Send(ctx, httpcall.Request{Method: http.MethodPost, URL: url, Body: body, Via: via.RoundTrip})
+	return string(resp.Body), err
 }
 
 func TestOnlyATransferOutlastsTheTimeoutOfLinks(t *testing.T) {
@@ -106,12 +97,12 @@ func TestOnlyATransferOutlastsTheTimeoutOfLinks(t *testing.T) {
 	var wg sync.WaitGroup
 	for name, via := range transports {
 		wg.Go(func() {
-			if _, err := fetch(ctx, via, peer.URL, nil); !errors.Is(err, os.ErrDeadlineExceeded) {
+			if _, err := fetch(ctx, via, peer.URL, ""); !errors.Is(err, os.ErrDeadlineExceeded) {
 				t.Errorf("%s to a silent member: %v; want the connection's timeout", name, err)
 			}
 		})
 	}
-	if _, err := fetch(ctx, transports["pipeline"], peer.URL+rafthttp.RaftSnapshotPrefix, strings.NewReader("data")); err != nil {
+	if _, err := fetch(ctx, transports["pipeline"], peer.URL+rafthttp.RaftSnapshotPrefix, "data"); err != nil {
 		t.Errorf("transfer: %v", err)
 	}
 	wg.Wait()
@@ -137,7 +128,7 @@ func TestLinkWithProgressDoesNotTimeOut(t *testing.T) {
 		via := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
 			return quorum.WithTimeout(near, timeout), nil
 		}}
-		got, err := fetch(t.Context(), via, "http://example.com", bytes.NewBuffer(make([]byte, parts*partBytes)))
+		got, err := fetch(t.Context(), via, "http://example.com", string(make([]byte, parts*partBytes)))
 		if err != nil || len(got) != parts {
 			t.Errorf("got %d heartbeats, %v; want %d", len(got), err, parts)
 		}
@@ -159,7 +150,7 @@ func TestRejectedRequestIsRepeatedOnANewConnection(t *testing.T) {
 	defer peer.Close()
 	via := quorum.EtcdTransports(quorumtest.StartOne(t))["requests"]
 	for range 2 {
-		if _, err := fetch(t.Context(), via, peer.URL, nil); err != nil {
+		if _, err := fetch(t.Context(), via, peer.URL, ""); err != nil {
 			t.Fatal(err)
 		}
 	}

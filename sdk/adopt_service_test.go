@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log"
 	"net/http"
 	"net/url"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -21,22 +21,13 @@ func acquireOverREST(ctx context.Context, path string, session *sdk.Session, mor
 	for i := 0; i < len(more); i += 2 {
 		q.Set(more[i], more[i+1])
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoints[0]+path+"?"+q.Encode(), nil)
-	if err != nil {
-		return 0, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
+	resp, err := httpcall.Send(ctx, httpcall.Request{Method: http.MethodPost, URL: endpoints[0] + path + "?" + q.Encode()})
 	if err != nil {
 		return 0, err
 	}
 	var answer struct{ Token sdk.Token }
-	if err := json.Unmarshal(body, &answer); err != nil || resp.StatusCode != http.StatusOK {
-		return 0, fmt.Errorf("%s: %s %s", path, resp.Status, body)
+	if err := json.Unmarshal(resp.Body, &answer); err != nil || resp.StatusCode != http.StatusOK {
+		return 0, fmt.Errorf("%s: %s %s", path, resp.Status, resp.Body)
 	}
 	return answer.Token, nil
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/http"
 	"os"
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -260,18 +260,12 @@ func TestASkipIsNoHold(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Endpoint()+"/v1/history/"+name+"?consistency=linearizable", http.NoBody)
+	resp, err := httpcall.Send(ctx, httpcall.Request{URL: c.Endpoint() + "/v1/history/" + name + "?consistency=linearizable", Close: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
 	var history struct{ Events []map[string]any }
-	if err := json.NewDecoder(resp.Body).Decode(&history); err != nil || len(history.Events) != 2 {
+	if err := json.Unmarshal(resp.Body, &history); err != nil || len(history.Events) != 2 {
 		t.Errorf("the history is %v, %v; want the grant and the release of the one run", history.Events, err)
 	}
 }

@@ -4,14 +4,13 @@ package server_test
 
 import (
 	"fmt"
-	"io"
 	"math"
-	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -79,22 +78,8 @@ func TestFencesOfAnotherAccountAreNamedAsTheCause(t *testing.T) {
 // metrics returns the text of /metrics as a client gets it.
 func (m auditedMember) metrics(secret string) string {
 	m.t.Helper()
-	r, err := http.NewRequestWithContext(m.t.Context(), http.MethodGet, "http://"+m.cfg.HTTPListen+"/metrics", nil)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	r.Header.Set("Authorization", "Bearer "+secret)
-	r.Close = true
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	return string(text)
+	r := httpcall.Request{URL: "http://" + m.cfg.HTTPListen + "/metrics", Header: httpcall.Bearer(secret), Close: true}
+	return string(httpcall.MustSend(m.t, r).Body)
 }
 
 // Without a share, too, the metrics show each account's use.

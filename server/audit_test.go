@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
@@ -43,21 +43,8 @@ func (m auditedMember) send(secret, method, path, body string) (response map[str
 		}
 		return (&net.Dialer{}).DialContext(ctx, "tcp", m.cfg.HTTPListen)
 	}}}
-	r, err := http.NewRequestWithContext(m.t.Context(), method, "http://member"+path, strings.NewReader(body))
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	r.Header.Set("Authorization", "Bearer "+secret)
-	resp, err := client.Do(r)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	_ = json.Unmarshal(text, &response) // stays nil for a snapshot
+	r := httpcall.Request{Method: method, URL: "http://member" + path, Body: body, Header: httpcall.Bearer(secret), Via: client.Do}
+	_ = json.Unmarshal(httpcall.MustSend(m.t, r).Body, &response) // stays nil for a snapshot
 	return response
 }
 

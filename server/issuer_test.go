@@ -4,7 +4,6 @@ package server_test
 
 import (
 	"context"
-	"io"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/issuertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
@@ -50,21 +50,9 @@ func TestMemberAcceptsJWTsOfItsIssuer(t *testing.T) {
 	}}}
 	send := func(client *http.Client, method, path, jwt, body string) (int, string) {
 		t.Helper()
-		r, err := http.NewRequestWithContext(t.Context(), method, "http://"+cfg.HTTPListen+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("Authorization", "Bearer "+jwt)
-		resp, err := client.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		text, err := io.ReadAll(resp.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return resp.StatusCode, string(text)
+		r := httpcall.Request{Method: method, URL: "http://" + cfg.HTTPListen + path, Body: body, Header: httpcall.Bearer(jwt), Via: client.Do}
+		resp := httpcall.MustSend(t, r)
+		return resp.StatusCode, string(resp.Body)
 	}
 	if status, text := send(admin, "PUT", "/v1/accounts/billing", "", `{"role":"user","names":["orders"],"claims":["sub=system:serviceaccount:billing:worker"]}`); status != http.StatusOK {
 		t.Fatalf("create the account: %d %s", status, text)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"io"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
 )
@@ -42,20 +42,11 @@ func TestLoginAndAdvertisedAddress(t *testing.T) {
 	// send returns the body of a response, which must have the status 200.
 	send := func(client *http.Client, method, url, body string) string {
 		t.Helper()
-		r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp, err := client.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		text, err := io.ReadAll(resp.Body)
+		resp, err := httpcall.Send(t.Context(), httpcall.Request{Method: method, URL: url, Body: body, Via: client.Do})
 		if err != nil || resp.StatusCode != http.StatusOK {
-			t.Fatalf("%s %s: %d %s, %v", method, url, resp.StatusCode, text, err)
+			t.Fatalf("%s %s: %d %s, %v", method, url, resp.StatusCode, resp.Body, err)
 		}
-		return string(text)
+		return string(resp.Body)
 	}
 
 	stop, stopped := start()

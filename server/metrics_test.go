@@ -3,13 +3,13 @@ package server_test
 import (
 	"cmp"
 	"context"
-	"io"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
@@ -25,23 +25,15 @@ func TestEveryMetricExistsFromTheStart(t *testing.T) {
 	base := s.Endpoints()[0]
 	send := func(method, path, body string) string {
 		t.Helper()
-		req, err := http.NewRequestWithContext(ctx, method, base+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		r := httpcall.Request{Method: method, URL: base + path, Body: body}
 		if body != "" {
-			req.Header.Set("Content-Type", "application/json")
+			r.Header = http.Header{"Content-Type": {"application/json"}}
 		}
-		resp, err := http.DefaultClient.Do(req)
+		resp, err := httpcall.Send(ctx, r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer resp.Body.Close()
-		text, err := io.ReadAll(resp.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(text)
+		return string(resp.Body)
 	}
 	series := func() (names []string) {
 		for line := range strings.Lines(send(http.MethodGet, "/metrics", "")) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/notice"
@@ -210,19 +211,10 @@ func waitForAnswer(t *testing.T, m *member, request string, parts ...string) {
 // send returns the status of the answer to a request such as "GET /readyz", a space and the body; or "" without an answer.
 func send(t *testing.T, m *member, request string, timeout time.Duration) string {
 	method, path, _ := strings.Cut(request, " ")
-	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+m.cfg.HTTPListen+path, nil)
-	if err != nil {
-		return ""
-	}
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout}
-	resp, err := client.Do(req)
+	resp, err := httpcall.Send(t.Context(), httpcall.Request{Method: method, URL: "http://" + m.cfg.HTTPListen + path, Via: client.Do})
 	if err != nil {
 		return ""
 	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return ""
-	}
-	return fmt.Sprintf("%d %s", resp.StatusCode, body)
+	return fmt.Sprintf("%d %s", resp.StatusCode, resp.Body)
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log"
 	"log/slog"
 	"net/http"
@@ -18,6 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
@@ -161,22 +161,13 @@ func request(t *testing.T, method, url, body string, header ...string) response 
 }
 
 func send(ctx context.Context, method, url, body string, header ...string) (a response, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		return a, err
-	}
+	h := http.Header{}
 	for i := 0; i+1 < len(header); i += 2 {
-		req.Header.Set(header[i], header[i+1])
+		h.Set(header[i], header[i+1])
 	}
-	req.Host = req.Header.Get("Host") // empty: the host of the URL
-	resp, err := testClient.Do(req)
-	if err != nil {
-		return a, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	a = response{status: resp.StatusCode, header: resp.Header, text: string(text)}
-	_ = json.Unmarshal(text, &a.fields) // not every response is JSON
+	resp, err := httpcall.Send(ctx, httpcall.Request{Method: method, URL: url, Body: body, Header: h, Host: h.Get("Host"), Via: testClient.Do})
+	a = response{status: resp.StatusCode, header: resp.Header, text: string(resp.Body)}
+	_ = json.Unmarshal(resp.Body, &a.fields) // not every response is JSON
 	return a, err
 }
 

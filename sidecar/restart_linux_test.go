@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/server"
 )
@@ -42,11 +43,8 @@ func asUser(t *testing.T) func(*Config) {
 	}}
 	var account struct{ Secret string }
 	for _, step := range [][3]string{{put, "", `{"role":"user","names":["orders"]}`}, {post, "/secrets", ""}} {
-		req := must(http.NewRequestWithContext(t.Context(), step[0], "http://localhost/v1/accounts/app"+step[1], strings.NewReader(step[2])))
-		resp, err := admin.RoundTrip(req)
-		must(0, err)
-		must(0, json.NewDecoder(resp.Body).Decode(&account))
-		resp.Body.Close()
+		r := httpcall.Request{Method: step[0], URL: "http://localhost/v1/accounts/app" + step[1], Body: step[2], Via: admin.RoundTrip}
+		must(0, json.Unmarshal(httpcall.MustSend(t, r).Body, &account))
 	}
 	file := filepath.Join(t.TempDir(), "secret")
 	must(0, os.WriteFile(file, []byte(account.Secret), 0o600))

@@ -19,6 +19,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
@@ -200,16 +201,7 @@ func printResponse(out io.Writer, args []string) error {
 
 // request sends an HTTP request and returns the response.
 func request(ctx context.Context, method, url, body string) (status int, answer string, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		return 0, "", err
-	}
-	req.Close = true // a member may restart before the next request
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, "", err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, strings.TrimSpace(string(text)), err
+	// The connection is closed because a member may restart before the next request.
+	resp, err := httpcall.Send(ctx, httpcall.Request{Method: method, URL: url, Body: body, Close: true})
+	return resp.StatusCode, strings.TrimSpace(string(resp.Body)), err
 }

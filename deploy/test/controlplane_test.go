@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -21,6 +20,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
@@ -164,21 +164,13 @@ func (c *controlPlane) call(ctx context.Context, method, path string, body, resu
 	if body != nil {
 		text, _ = json.Marshal(body) // an object of the API
 	}
-	req, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(text))
-	if err != nil {
-		return err
-	}
-	req.Header = http.Header{"Authorization": {"Bearer " + adminToken}, "Content-Type": {"application/json"}}
-	resp, err := c.client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if text, err = io.ReadAll(resp.Body); err == nil && resp.StatusCode >= 300 {
-		err = fmt.Errorf("%s %s: %s: %s", method, path, resp.Status, text)
+	header := http.Header{"Authorization": {"Bearer " + adminToken}, "Content-Type": {"application/json"}}
+	resp, err := httpcall.Send(ctx, httpcall.Request{Method: method, URL: c.url + path, Body: string(text), Header: header, Via: c.client.Do})
+	if err == nil && resp.StatusCode >= 300 {
+		err = fmt.Errorf("%s %s: %s: %s", method, path, resp.Status, resp.Body)
 	}
 	if err != nil || result == nil {
 		return err
 	}
-	return json.Unmarshal(text, result)
+	return json.Unmarshal(resp.Body, result)
 }

@@ -6,8 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +19,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
@@ -182,22 +181,13 @@ func exportedMetrics(t *testing.T) map[string]bool {
 	if !clustertest.Poll(ctx, paced(func() bool { return call("health", "--ready") == nil })) {
 		t.Fatal("the member is not ready")
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address(0)+"/metrics", nil)
+	resp, err := httpcall.Send(ctx, httpcall.Request{URL: "http://" + address(0) + "/metrics"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	checkFewSeries(t, string(text))
+	checkFewSeries(t, string(resp.Body))
 	known, label := map[string]bool{}, regexp.MustCompile(`[{,](\w+)="`)
-	for line := range strings.SplitSeq(string(text), "\n") {
+	for line := range strings.SplitSeq(string(resp.Body), "\n") {
 		if sample, _, _ := strings.Cut(line, " "); !strings.HasPrefix(line, "#") {
 			sample, _, _ = strings.Cut(sample, "{")
 			known[sample] = true

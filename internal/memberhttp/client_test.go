@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 )
 
 var discardLog = log.New(io.Discard, "", 0)
@@ -30,17 +31,8 @@ func newClient(t *testing.T, files memberhttp.Files, endpoints ...string) *http.
 
 func get(t *testing.T, client *http.Client, url string) (string, error) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, http.NoBody)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	return string(body), err
+	resp, err := httpcall.Send(t.Context(), httpcall.Request{URL: url, Via: client.Do})
+	return string(resp.Body), err
 }
 
 // echo answers with the Authorization and the Host of the request.

@@ -5,11 +5,9 @@
 package churn
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,6 +22,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
@@ -61,24 +60,16 @@ func (a api) call(ctx context.Context, method, path string, body object, statuse
 			return r, err
 		}
 	}
-	req, err := http.NewRequestWithContext(ctx, method, a.url+path, bytes.NewReader(text))
+	resp, err := httpcall.Send(ctx, httpcall.Request{Method: method, URL: a.url + path, Body: string(text), Via: a.http.Do})
 	if err != nil {
-		return r, err
-	}
-	resp, err := a.http.Do(req)
-	if err != nil {
-		return r, err
-	}
-	defer resp.Body.Close()
-	if text, err = io.ReadAll(resp.Body); err != nil {
 		return r, err
 	}
 	r.status = resp.StatusCode
 	if statuses == nil && resp.StatusCode/100 == 2 || slices.Contains(statuses, resp.StatusCode) {
-		_ = json.Unmarshal(text, &r) // not every response is such an object
+		_ = json.Unmarshal(resp.Body, &r) // not every response is such an object
 		return r, nil
 	}
-	return r, fmt.Errorf("%s %s: %s: %s", method, path, resp.Status, text)
+	return r, fmt.Errorf("%s %s: %s: %s", method, path, resp.Status, resp.Body)
 }
 
 // startSidecar runs a command line that starts a sidecar, with the test as its application. It returns the sidecar's API and

@@ -8,13 +8,13 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 )
 
 // The parts of the SDK and of the REST API that need no action, because they neither take, change nor end a hold, or
@@ -124,17 +124,9 @@ func callName(f *ast.FuncDecl) string {
 func routes(t *testing.T) []string {
 	t.Helper()
 	url := clustertest.Start(t, 1, clustertest.Options{}).Members[0].URL() + "/v1/unknown"
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
+	response := httpcall.MustSend(t, httpcall.Request{URL: url})
 	var problem struct{ Routes []string }
-	if err := json.NewDecoder(response.Body).Decode(&problem); err != nil {
+	if err := json.Unmarshal(response.Body, &problem); err != nil {
 		t.Fatal(err)
 	}
 	return problem.Routes

@@ -13,6 +13,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -28,20 +29,11 @@ func wantLines(t *testing.T, text string, patterns ...string) {
 
 func postAs(t *testing.T, userAgent, url string) (session string) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("User-Agent", userAgent)
-	response, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
+	response := httpcall.MustSend(t, httpcall.Request{Method: http.MethodPost, URL: url, Header: http.Header{"User-Agent": {userAgent}}})
 	var answer struct {
 		Session string `json:"session"`
 	}
-	if err := json.NewDecoder(response.Body).Decode(&answer); err != nil || response.StatusCode != http.StatusOK {
+	if err := json.Unmarshal(response.Body, &answer); err != nil || response.StatusCode != http.StatusOK {
 		t.Fatalf("POST %s: %s, %v", url, response.Status, err)
 	}
 	return answer.Session

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -22,6 +21,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
@@ -94,19 +94,11 @@ func TestBehindNginx(t *testing.T) {
 	// send sends a request as a page does in a browser that has the proxy's password, and sends no Sec-Fetch-Site.
 	send := func(t *testing.T, method, base, path, body string, status int, want string) {
 		t.Helper()
-		r, err := http.NewRequestWithContext(t.Context(), method, base+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header = http.Header{"Origin": {base}, "Cookie": {cookie}, "Content-Type": {"application/json"}}
+		r := http.Request{Header: http.Header{"Origin": {base}, "Cookie": {cookie}, "Content-Type": {"application/json"}}}
 		r.SetBasicAuth("ann", "word")
-		resp, err := client.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		if text, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != status || !strings.Contains(string(text), want) {
-			t.Errorf("%s %s: %d %s, %v; want %d with %q", method, path, resp.StatusCode, text, err, status, want)
+		resp := httpcall.MustSend(t, httpcall.Request{Method: method, URL: base + path, Body: body, Header: r.Header, Via: client.Do})
+		if resp.StatusCode != status || !strings.Contains(string(resp.Body), want) {
+			t.Errorf("%s %s: %d %s; want %d with %q", method, path, resp.StatusCode, resp.Body, status, want)
 		}
 		if set := resp.Cookies(); len(set) > 0 {
 			cookie = set[0].Name + "=" + set[0].Value

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 )
 
 const (
@@ -130,18 +131,16 @@ type answer struct {
 // The connection to the member then stays open for the time in open.
 func (p *proxy) forward(r *http.Request, body []byte, delay, open time.Duration) (_ <-chan answer, done func()) {
 	ctx, cancel := context.WithCancel(p.ctx)
-	request, _ := http.NewRequestWithContext(ctx, r.Method, "https://"+p.address+r.RequestURI, bytes.NewReader(body)) // the server has parsed both
-	request.Header = r.Header.Clone()
+	request := httpcall.Request{
+		Method: r.Method, URL: "https://" + p.address + r.RequestURI, Body: string(body), Header: r.Header.Clone(), Via: p.transport.RoundTrip,
+	}
 	answers, sent := make(chan answer, 1), time.Now().Add(delay)
 	p.wg.Go(func() {
 		defer cancel()
 		sleep(ctx, delay)
 		a := answer{status: http.StatusServiceUnavailable}
-		if response, err := p.transport.RoundTrip(request); err == nil {
-			defer response.Body.Close()
-			if text, err := io.ReadAll(response.Body); err == nil {
-				a = answer{response.StatusCode, response.Header, text}
-			}
+		if response, err := httpcall.Send(ctx, request); err == nil {
+			a = answer{response.StatusCode, response.Header, response.Body}
 		}
 		answers <- a
 	})

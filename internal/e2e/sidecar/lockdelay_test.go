@@ -5,7 +5,6 @@ package sidecar
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 )
 
@@ -96,17 +96,12 @@ func TestSidecarIsNotReadyUntilItsMemberAcceptsTheLockDelay(t *testing.T) {
 // readiness returns the status in a sidecar's response to /readyz, or "" without a response.
 func readiness(t *testing.T, port int) string {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/readyz", port), http.NoBody)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
+	resp, _ := httpcall.Send(t.Context(), httpcall.Request{URL: fmt.Sprintf("http://127.0.0.1:%d/readyz", port)})
+	if resp.StatusCode == 0 {
 		return ""
 	}
-	defer resp.Body.Close()
 	var body struct{ Status string }
-	if err := json.NewDecoder(resp.Body).Decode(&body); err != nil {
+	if err := json.Unmarshal(resp.Body, &body); err != nil {
 		t.Fatal(err)
 	}
 	return body.Status

@@ -3,7 +3,6 @@
 package sidecar
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 )
 
 // The TTLs of the sidecars' sessions.
@@ -116,20 +116,11 @@ func (s *sidecar) signal(t *testing.T, sig syscall.Signal) {
 }
 
 func (s *sidecar) ask(ctx context.Context, method, path, body string, into any) (status int, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://127.0.0.1:7071"+path, bytes.NewReader([]byte(body)))
+	resp, err := httpcall.Send(ctx, httpcall.Request{Method: method, URL: "http://127.0.0.1:7071" + path, Body: body, Via: s.http.Do})
 	if err != nil {
 		return 0, err
 	}
-	resp, err := s.http.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return 0, err
-	}
-	return resp.StatusCode, json.Unmarshal(text, into)
+	return resp.StatusCode, json.Unmarshal(resp.Body, into)
 }
 
 // A state is the response of GET /state.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -45,12 +45,8 @@ func newTenant(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, name
 
 // request returns the status and the body of the answer, or the status 0. An event stream stays open until ctx ends.
 func (a *tenant) request(ctx context.Context, method, path, body string) (int, string) {
-	r, err := http.NewRequestWithContext(ctx, method, a.member.URL()+"/v1/"+path, strings.NewReader(body))
-	if err != nil {
-		return 0, err.Error()
-	}
-	r.Header.Set("Authorization", "Bearer "+a.secret)
-	answer, err := http.DefaultClient.Do(r)
+	r := httpcall.Request{Method: method, URL: a.member.URL() + "/v1/" + path, Body: body, Header: httpcall.Bearer(a.secret)}
+	answer, err := httpcall.Open(ctx, r)
 	if err != nil {
 		return 0, err.Error()
 	}

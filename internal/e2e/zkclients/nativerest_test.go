@@ -6,13 +6,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 )
 
 // A restClient is the nativeClient that uses REST. Each request opens its own session. The session outlives
@@ -163,23 +163,15 @@ func (c *restClient) put(ctx context.Context, path, data, lock string, token int
 		query.Set("lock", lock)
 		query.Set("if_token", fmt.Sprint(token))
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, c.endpoint+"/v1/data/"+path+"?"+query.Encode(), bytes.NewBufferString(data))
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
+	target := c.endpoint + "/v1/data/" + path + "?" + query.Encode()
+	resp, err := httpcall.Send(ctx, httpcall.Request{Method: http.MethodPut, URL: target, Body: data})
 	switch {
 	case err != nil:
 		return err
-	case resp.StatusCode == http.StatusConflict && bytes.Contains(text, []byte(`"not_holder"`)):
+	case resp.StatusCode == http.StatusConflict && bytes.Contains(resp.Body, []byte(`"not_holder"`)):
 		return errNotHolder
 	case resp.StatusCode != http.StatusOK:
-		return fmt.Errorf("%s: %s", resp.Status, text)
+		return fmt.Errorf("%s: %s", resp.Status, resp.Body)
 	}
 	return nil
 }
