@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 )
 
 // applicationCommand is the argument that makes the test binary an application. The next one is an application as JSON.
@@ -99,12 +100,12 @@ func (a *application) runAsChild() error {
 // pollLeader records each deadline of /leader.
 func (a *application) pollLeader() error {
 	for ; ; time.Sleep(applicationInterval) {
-		response, err := http.Get(a.LeaderURL)
+		response, err := httpcall.Send(context.Background(), httpcall.Request{URL: a.LeaderURL})
 		if err != nil {
 			continue
 		}
 		var leader struct{ Deadline time.Time }
-		err = errors.Join(json.NewDecoder(response.Body).Decode(&leader), response.Body.Close())
+		err = json.Unmarshal(response.Body, &leader)
 		if err != nil || response.StatusCode != http.StatusOK {
 			continue
 		}
