@@ -137,3 +137,21 @@ func TestDrainLetsTheReleaseOfAnUnwatchedHoldRespond(t *testing.T) {
 	waitUntilOrphaned(t, r)
 	requestOK(t, post, fmt.Sprint(r.appURL, lock, "/release?token=", token), "")
 }
+
+func TestWaiterThatIsGrantedAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
+	t.Parallel()
+	name := testName(t, "l")
+	first := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "").string("ticket")
+	r, busy := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
+		list := httptest.NewRecorder()
+		proxy.ServeHTTP(list, r)
+		send(t.Context(), del, member+"/v1/tickets/"+first, "")
+		list.Body.WriteTo(w)
+	}))
+	token := request(t, post, r.appURL+"/v1/locks/"+name+"/enqueue?request_id=mine&session="+openAppSession(t, r.appURL), "").token()
+	busy.Store(true)
+	waitUntilOrphaned(t, r)
+	if got := holderToken(t, name); got != token {
+		t.Errorf("the holder has the token %d; want %d", got, token)
+	}
+}

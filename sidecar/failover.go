@@ -24,7 +24,7 @@ const (
 	slowAnswerFactor   = 3                      // between a recent answer's time and that timeout
 	endedWaitFactor    = 4                      // between that timeout and the one after a wait, whose repetition would wait again
 	quickRepetitions   = 2                      // after so many repetitions, the first lookup comes later each time
-	drainTime          = time.Second            // for which a member that is stopping may still answer a request that cannot be repeated
+	stoppingMemberTime = time.Second            // for which a member that is stopping may still answer a request that cannot be repeated
 	answerTimeout      = 15 * time.Second       // after the request's wait; members give up after 10 s by default
 	lingerTime         = 30 * time.Second       // for which a wait that was given up keeps the waiter's place
 )
@@ -116,7 +116,7 @@ func (u *upstream) watchAttempt(ctx context.Context, endpoint string, p *proxyRe
 				return fmt.Errorf("%s: %w", endpoint, errFailover)
 			}
 			reconnected = nil
-			check.Reset(drainTime)
+			check.Reset(stoppingMemberTime)
 			continue
 		case <-answered: // with events
 			answered = nil

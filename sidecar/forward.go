@@ -239,7 +239,7 @@ func (p *proxyRequest) needsMember(status int) bool {
 		}
 	}
 	isOwnRead := p.arrived.IsZero() && p.method == get && strings.HasPrefix(p.path, "/v1/")
-	return settles(status) && (isOwnRead || p.route.effect != concernsNoHold)
+	return completes(status) && (isOwnRead || p.route.effect != concernsNoHold)
 }
 
 // isFromMember reports whether a JSON response has the form that members of all versions give it.
@@ -274,7 +274,7 @@ func (u *upstream) readJSON(ctx context.Context, p *proxyRequest, value any) err
 		switch result := u.exchange(ctx, p); {
 		case result.succeeded():
 			return json.Unmarshal(result.resp.body, value)
-		case !result.isUnsettled():
+		case !result.isIncomplete():
 			return nil
 		case !clock.Sleep(ctx, roundDelay):
 			return result.failure()

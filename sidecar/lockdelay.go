@@ -62,7 +62,7 @@ func (c *claim) checkLockDelay(ctx context.Context) error {
 	p := newRequest(post, &url.URL{Path: path})
 	p.parse(url.Values{lockDelayField: {c.LockDelay.String()}, "deadlock": {"invalid"}}.Encode(), nil)
 	result := c.sidecar.upstream.exchange(ctx, p)
-	if result.isUnsettled() {
+	if result.isIncomplete() {
 		return result.failure()
 	}
 	var problem struct{ Field, Detail string }

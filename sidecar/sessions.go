@@ -102,7 +102,7 @@ func (s *sidecar) findSession(ctx context.Context, id string, renews bool) (*sdk
 		if renews && result.err == nil && result.resp.status == http.StatusTooManyRequests {
 			return nil, nil // an overloaded member still accepts keepalives, and a live session must not miss one
 		}
-		if result.isUnsettled() {
+		if result.isIncomplete() {
 			return nil, cmp.Or(result.err, fmt.Errorf("read the session: %w: %w", result.failure(), errNoMember))
 		}
 		var session sessionRecord

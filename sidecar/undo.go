@@ -21,17 +21,17 @@ type forwardResult struct {
 	err  error
 }
 
-// isUnsettled reports whether no member has completed the request.
-func (r forwardResult) isUnsettled() bool {
-	return r.err != nil || !settles(r.resp.status)
+// isIncomplete reports whether no member has completed the request.
+func (r forwardResult) isIncomplete() bool {
+	return r.err != nil || !completes(r.resp.status)
 }
 
-// settles reports whether a member's response with that status completes a request.
-func settles(status int) bool {
+// completes reports whether a member's response with that status completes a request.
+func completes(status int) bool {
 	return status != http.StatusTooManyRequests && status < http.StatusInternalServerError
 }
 
-// failure returns why a request is unsettled.
+// failure returns why a request is incomplete.
 func (r forwardResult) failure() error {
 	if r.err != nil {
 		return r.err
@@ -47,7 +47,7 @@ func (r forwardResult) succeeded() bool {
 // mayHaveAcquired reports whether a request that has failed may have left a hold or a waiter behind. The error of one
 // attempt does not show what other attempts have done.
 func (p *proxyRequest) mayHaveAcquired(result forwardResult) bool {
-	return result.isUnsettled() || p.attempts > 1 || p.inDoubt
+	return result.isIncomplete() || p.attempts > 1 || p.inDoubt
 }
 
 // forwardGrant forwards a request whose response may report a hold. Unless the application gets that response, and if the
@@ -127,7 +127,7 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 	}
 	done := run.holds.beginRelease(names)
 	result := run.exchangeRelease(ctx, p)
-	if result.isUnsettled() && p.namedSession() == p.session && p.namesOneAcquire {
+	if result.isIncomplete() && p.namedSession() == p.session && p.namesOneAcquire {
 		run.repeatRelease(p, done)
 		result.err = &uncertainError{fmt.Errorf("the sidecar repeats the release in the background: %w", result.failure())}
 	} else {
@@ -158,7 +158,7 @@ func (run *appRun) releaseUntilDone(p *proxyRequest, done func()) {
 	done = sync.OnceFunc(done)
 	defer done()
 	for delay := time.Second; ; delay = min(2*delay, maxUndoDelay) {
-		if result := run.release(p); !result.isUnsettled() {
+		if result := run.release(p); !result.isIncomplete() {
 			done()
 			if live, _ := run.sidecar.sessions.find(p.session); live == nil || result.resp.status != http.StatusForbidden {
 				return

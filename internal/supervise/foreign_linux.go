@@ -65,3 +65,12 @@ func (p Process) readGroup() map[int]process {
 	}
 	return members
 }
+
+// ChildrenInGroup returns the ids of the processes in p's group that p's main thread has started, as a server does with its
+// workers. It omits the calling process.
+func (p Process) ChildrenInGroup() []int {
+	return slices.DeleteFunc(childrenOfThread(p.PID, p.PID), func(pid int) bool {
+		group, err := unix.Getpgid(pid)
+		return err != nil || group != p.Group || pid == os.Getpid()
+	})
+}

@@ -112,16 +112,17 @@ func findChildren() func(pid int) []int {
 
 func childrenOf(pid int) []int {
 	var children []int
-	tasks := filepath.Join("/proc", strconv.Itoa(pid), "task")
-	for _, thread := range numericNames(tasks) {
-		text, err := os.ReadFile(filepath.Join(tasks, strconv.Itoa(thread), "children"))
-		if err != nil {
-			continue
-		}
-		for _, field := range bytes.Fields(text) {
-			if child, err := strconv.Atoi(string(field)); err == nil {
-				children = append(children, child)
-			}
+	for _, thread := range numericNames(filepath.Join("/proc", strconv.Itoa(pid), "task")) {
+		children = append(children, childrenOfThread(pid, thread)...)
+	}
+	return children
+}
+
+func childrenOfThread(pid, thread int) (children []int) {
+	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "task", strconv.Itoa(thread), "children")) // it may have ended
+	for _, field := range bytes.Fields(text) {
+		if child, err := strconv.Atoi(string(field)); err == nil {
+			children = append(children, child)
 		}
 	}
 	return children

@@ -13,6 +13,9 @@ func (Process) isZombieOrReplaced() bool { return false }
 // FindOrphan returns 0: it needs Linux.
 func (Process) FindOrphan(int) int { return 0 }
 
+// ChildrenInGroup returns nil: it needs Linux.
+func (Process) ChildrenInGroup() []int { return nil }
+
 // A Mark finds the processes of a hook on Linux.
 type Mark struct{ Variable string }
 

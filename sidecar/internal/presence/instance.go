@@ -10,7 +10,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
 
-var errNoProcess = errors.New("the application's process does not run")
+var errNoProcess = errors.New("the detector watches no process")
 
 // An Instance is the application from one detection on. Once absent, it never becomes present again, because the next
 // detection may be that of another process. Its methods may run concurrently.

@@ -80,12 +80,12 @@ func (m *Monitor) setPresent(processes *processSet) *Instance {
 func (m *Monitor) SetAbsent(reason string) { m.setAbsent(slog.LevelInfo, reason) }
 
 // setAbsent logs a new reason at that level. A change of its numbers, such as the count of failed checks, does not make it
-// new. The sidecar's event logs the reason with which the application disappears.
+// new, and nor does a missing detail at its end. The sidecar's event logs the reason with which the application disappears.
 func (m *Monitor) setAbsent(level slog.Level, reason string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	words := strings.Join(strings.FieldsFunc(reason, unicode.IsDigit), "")
-	if words != m.loggedReason && m.current == nil {
+	if !strings.HasPrefix(m.loggedReason, words) && m.current == nil {
 		m.log.Log(context.Background(), level, "the application is not detected", "why", reason)
 	}
 	m.reason, m.loggedReason = reason, words

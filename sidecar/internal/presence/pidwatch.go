@@ -125,8 +125,9 @@ func (w *processWatcher) watch(ctx context.Context, process supervise.Process) {
 	w.warnOfMistakes(process)
 	processes := newProcessSet(w.ProcessConfig, newWatchedProcess(process), w.previous)
 	w.previous = processes
+	processes.update()
 	app := w.monitor.setPresent(processes)
-	if !processes.watched.awaitExit(ctx) {
+	if !processes.watched.awaitExit(ctx, processes.update) {
 		return
 	}
 	reason := fmt.Sprintf("process %d has ended", process.PID)

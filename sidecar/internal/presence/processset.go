@@ -2,6 +2,7 @@ package presence
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -29,6 +30,10 @@ type processSet struct {
 	// successors has the successors that the PID file has named so far.
 	successors []supervise.Process
 
+	// children has the running children of the watched process, if that shares its group with others. A supervisor in the
+	// group may adopt them, so that they do not look like orphans.
+	children map[int]supervise.Process
+
 	// searched is true after the first search for survivors.
 	searched bool
 
@@ -40,13 +45,13 @@ type processSet struct {
 
 // newProcessSet returns the set of a new instance. previous is that of the last one, or nil.
 func newProcessSet(cfg ProcessConfig, watched *watchedProcess, previous *processSet) *processSet {
-	s := &processSet{cfg: cfg, watched: watched}
+	s := &processSet{cfg: cfg, watched: watched, children: map[int]supervise.Process{}}
 	if previous == nil {
 		return s
 	}
 	previous.mu.Lock()
 	defer previous.mu.Unlock()
-	for _, p := range slices.Concat(previous.earlier, previous.mastersLocked()) {
+	for _, p := range slices.Concat(previous.earlier, previous.mastersLocked(), slices.Collect(maps.Values(previous.children))) {
 		if p.PID != watched.PID && (!p.HasEnded() || p.FindOrphan(watched.PID) != 0) {
 			s.earlier = append(s.earlier, p)
 		}
@@ -57,6 +62,23 @@ func newProcessSet(cfg ProcessConfig, watched *watchedProcess, previous *process
 // mastersLocked returns the watched process and its successors.
 func (s *processSet) mastersLocked() []supervise.Process {
 	return append([]supervise.Process{s.watched.Process}, s.successors...)
+}
+
+// update records the processes that cannot be found after the exit. The watched process may delete its successor's PID file.
+func (s *processSet) update() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.readPIDFileLocked()
+	if s.watched.Group == s.watched.PID {
+		return
+	}
+	current := s.watched.ChildrenInGroup()
+	maps.DeleteFunc(s.children, func(pid int, child supervise.Process) bool { return !slices.Contains(current, pid) && child.HasEnded() })
+	for _, pid := range current {
+		if _, known := s.children[pid]; !known {
+			s.children[pid] = supervise.FindProcess(pid)
+		}
+	}
 }
 
 // readPIDFileLocked adds the process in the PID file to the successors if it started before the exit. Otherwise it returns
@@ -74,6 +96,7 @@ func (s *processSet) readPIDFileLocked() (later int) {
 	if runs, seen := s.watched.check(); !runs && !p.StartedBefore(seen) && (p.HasStart || s.searched) {
 		return p.PID
 	}
+	s.successors = slices.DeleteFunc(s.successors, func(p supervise.Process) bool { return p.HasEnded() && p.FindOrphan(0) == 0 })
 	s.successors = append(s.successors, p)
 	if p.StartedBefore(s.signalTime) {
 		_ = p.Signal(s.lastSignal) // it has ended, or the watcher warns of the missing permission
@@ -95,10 +118,15 @@ func (s *processSet) findSurvivor() int {
 			return orphan
 		}
 	}
+	for _, child := range s.children {
+		if !child.HasEnded() && supervise.FindProcess(child.PID).Group == s.watched.Group {
+			return child.PID
+		}
+	}
 	return s.watched.FindOrphan(later)
 }
 
-// signal sends a signal to the watched process and its successors.
+// signal sends a signal to the watched process and its successors. Those that have ended need none.
 func (s *processSet) signal(sig syscall.Signal) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,9 +141,6 @@ func (s *processSet) signal(sig syscall.Signal) error {
 		if err := p.Signal(sig); !errors.Is(err, os.ErrProcessDone) {
 			results = append(results, err)
 		}
-	}
-	if len(results) == 0 {
-		return errNoProcess
 	}
 	return errors.Join(results...)
 }

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
@@ -158,11 +160,10 @@ func TestLaterProcessNeitherProlongsADoubtNorGetsTheSignal(t *testing.T) {
 	master, worker := startMaster(t)
 	app := file.present(master)
 	killWatched(t, app, false)
-	file.present(startSleep(t))
-	if err := app.Signal(syscall.SIGKILL); !errors.Is(err, errNoProcess) {
-		t.Errorf("Signal = %v; want %v", err, errNoProcess)
-	}
+	later := file.present(startSleep(t))
+	check(t, app.Signal(syscall.SIGKILL))
 	killLastSurvivor(t, app, worker)
+	killWatched(t, later, true)
 }
 
 // The worker still serves requests, so it gets holds of the next instance, whose master may fail to bind its port.
@@ -218,12 +219,46 @@ func TestRestartBeforeTheExitIsNoticedIsNoSuccessor(t *testing.T) {
 	t.Parallel()
 	file := &pidFile{t: t, path: filepath.Join(t.TempDir(), "pid")}
 	watched := newWatchedProcess(supervise.FindProcess(startSleep(t)))
-	defer watched.awaitExit(t.Context())
+	defer watched.awaitExit(t.Context(), func() {})
 	app := &Instance{processes: newProcessSet(ProcessConfig{PIDFile: file.path}, watched, nil)}
 	check(t, watched.Signal(syscall.SIGKILL))
 	eventually(t, "the process has ended", watched.HasEnded)
 	file.write(startSleep(t))
 	if present, survivor := app.IsPresent(), app.processes.findSurvivor(); present || survivor != 0 {
 		t.Errorf("present: %t, with the survivor %d; want neither", present, survivor)
+	}
+}
+
+func TestSuccessorCountsAfterItsPIDFileIsDeleted(t *testing.T) {
+	t.Parallel()
+	file := watchPIDFile(t)
+	app, successor := file.present(startSleep(t)), startSleep(t)
+	file.write(successor)
+	eventually(t, "the file is read again", func() bool {
+		app.processes.mu.Lock()
+		defer app.processes.mu.Unlock()
+		return len(app.processes.successors) > 0
+	})
+	check(t, os.Remove(file.path))
+	killWatched(t, app, false)
+	killLastSurvivor(t, app, successor)
+}
+
+// This process is the supervisor. It would also adopt the orphans of parallel tests.
+func TestWorkerThatASupervisorInItsGroupAdoptsIsADoubt(t *testing.T) {
+	check(t, unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0))
+	defer unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0)
+	master := exec.CommandContext(t.Context(), "sh", "-c", "sleep 1000 & echo $!; wait")
+	out, err := master.StdoutPipe()
+	check(t, errors.Join(err, master.Start()))
+	t.Cleanup(func() { master.Wait() })
+	var worker int
+	_, err = fmt.Fscan(out, &worker)
+	check(t, err)
+	defer syscall.Kill(worker, syscall.SIGKILL)
+	app := watchPIDFile(t).present(master.Process.Pid)
+	killWatched(t, app, false)
+	if got := app.processes.findSurvivor(); got != worker {
+		t.Errorf("the survivor is %d; want %d", got, worker)
 	}
 }

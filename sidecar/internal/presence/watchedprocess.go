@@ -55,8 +55,8 @@ func (w *watchedProcess) hasEndedNow() bool {
 	return w.HasEnded()
 }
 
-// awaitExit waits until the process has ended. It returns false if ctx ends first.
-func (w *watchedProcess) awaitExit(ctx context.Context) bool {
+// awaitExit waits until the process has ended, and calls whileRunning after each check. It returns false if ctx ends first.
+func (w *watchedProcess) awaitExit(ctx context.Context, whileRunning func()) bool {
 	if w.pidfd != nil {
 		defer w.pidfd.close()
 	}
@@ -64,6 +64,7 @@ func (w *watchedProcess) awaitExit(ctx context.Context) bool {
 		if runs, _ := w.check(); !runs {
 			return true
 		}
+		whileRunning()
 		if w.pidfd == nil || !w.pidfd.wait(processInterval) {
 			clock.Sleep(ctx, processInterval)
 		}
