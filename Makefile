@@ -87,7 +87,7 @@ build: ## build the static binary bin/lockkeeper
 
 .PHONY: run
 run: build ## start a member on loopback, and show how to take the first lock
-	@bin/lockkeeper serve | { read -r ready; url=$${ready#* http=}; url=$${url%% *}; printf '%s\n' "$$ready" '' \
+	@bin/lockkeeper serve | { read -r ready || exit 1; url=$${ready#* http=}; url=$${url%% *}; printf '%s\n' "$$ready" '' \
 		"The web console is at $$url/. Ctrl-C stops the member. Take a lock in a second terminal:" '' \
 		"curl -X POST '$$url/v1/locks/orders/42/acquire?ttl=1m'" ''; }
 

@@ -194,7 +194,8 @@ func consoleURL(cfg *server.Config, bound string) string {
 func startError(err error, cfg *server.Config) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s is in use by another process; stop it ('ss -ltnp' shows it) or choose another address (%w)", listenerFlag(err, cfg), err)
+		listener := listenerFlag(err, cfg)
+		return fmt.Errorf("%s is in use by another process; stop it ('ss -ltnp' shows it) or choose another address%s (%w)", listener, variableHint(listener), err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%s is not an address of this machine; 'ip address' lists them (%w)", listenerFlag(err, cfg), err)
 	case errors.Is(err, server.ErrDataDirInUse):
@@ -236,6 +237,15 @@ func rejoinFlags(cfg *server.Config) string {
 		return join + ", instead of --initial-cluster"
 	}
 	return join
+}
+
+// variableHint names the environment variable for a result of listenerFlag, because "make run" passes no flags.
+func variableHint(listener string) string {
+	flag, _, _ := strings.Cut(listener, " ")
+	if name, ok := strings.CutPrefix(flag, "--"); ok {
+		return " with that flag or the environment variable " + settings.EnvName(name)
+	}
+	return ""
 }
 
 // listenerFlag returns the flag and the address that a listen error is about: "--http-listen 127.0.0.1:7070".

@@ -15,8 +15,8 @@ import (
 // envPrefix begins the names of variables: LOCKKEEPER_HTTP_LISTEN sets --http-listen.
 const envPrefix = "LOCKKEEPER_"
 
-// envName returns the variable of a flag.
-func envName(flag string) string {
+// EnvName returns the variable of a flag.
+func EnvName(flag string) string {
 	return envPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
@@ -47,13 +47,13 @@ func variables(serve *pflag.FlagSet) []string {
 	known := slices.Clone(otherVariables)
 	serve.VisitAll(func(f *pflag.Flag) {
 		if !slices.Contains(oneStartFlags, f.Name) {
-			known = append(known, envName(f.Name))
+			known = append(known, EnvName(f.Name))
 		}
 	})
 	return known
 }
 
-// flagName is the inverse of envName.
+// flagName is the inverse of EnvName.
 func flagName(variable string) string {
 	return strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(variable, envPrefix)), "_", "-")
 }
@@ -107,7 +107,7 @@ func UnknownVariables(fs, serve *pflag.FlagSet, environ []string) (unknown []Unk
 		if name := flagName(variable); fs.Lookup(name) != nil && !slices.Contains(names, name) {
 			v.Meant = "the flag --" + name
 		} else if near := suggest.Nearest(name, names); near != "" {
-			v.Meant = envName(near)
+			v.Meant = EnvName(near)
 		}
 		unknown = append(unknown, v)
 	}
