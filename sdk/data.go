@@ -139,7 +139,7 @@ func (e *NotHolderError) Error() string {
 	if e.Holder.Token == 0 {
 		return fmt.Sprintf("token %d does not hold lock %s, which is free", e.Token, quoteName(e.Name))
 	}
-	return fmt.Sprintf("token %d does not hold lock %s, which is held%s", e.Token, quoteName(e.Name), describeHolder(&e.Holder))
+	return fmt.Sprintf("token %d does not hold lock %s, which is %s", e.Token, quoteName(e.Name), describeHolder(&e.Holder))
 }
 
 // Is reports whether target is [ErrNotHolder].

@@ -161,18 +161,21 @@ func (e *HeldError) Error() string {
 	if e.Name == "" {
 		return "one of the locks is held"
 	}
-	return fmt.Sprintf("lock %s is held%s", quoteName(e.Name), describeHolder(&e.Holder))
+	return fmt.Sprintf("lock %s is %s", quoteName(e.Name), describeHolder(&e.Holder))
 }
 
 // Is reports whether target is [ErrHeld].
 func (e *HeldError) Is(target error) bool { return target == ErrHeld }
 
-// describeHolder returns who holds a lock, since when and why, as far as that is known.
+// describeHolder returns a lock's state: who holds it, since when and why, as far as that is known.
 func describeHolder(holder *Contender) string {
 	if holder.Token == 0 {
-		return ""
+		return "held"
 	}
-	text := " by " + quoteControls(holder.Who())
+	if holder.Znode != "" && holder.Session == 0 && !holder.Holds && holder.Position == 0 { // an entry that outlives its session
+		return "in its lock-delay, because its holder's session has expired"
+	}
+	text := "held by " + quoteControls(holder.Who())
 	if !holder.Since.IsZero() {
 		text += " since " + holder.Since.Format(time.RFC3339)
 	}

@@ -88,8 +88,8 @@ type Wait struct {
 // String returns a description such as "waiting for orders/42, held by host-7 since …".
 func (w Wait) String() string {
 	text := "waiting for " + w.Name
-	if holder := describeHolder(&w.Holder); holder != "" {
-		text += ", held" + holder
+	if w.Holder.Token != 0 {
+		text += ", " + describeHolder(&w.Holder)
 	}
 	if w.Position > 1 {
 		text += fmt.Sprintf(", %d ahead besides the holder", w.Position-1)

@@ -29,7 +29,11 @@ func (q *acquisition) await(ctx context.Context) (*ticketHold, error) {
 		return nil, err
 	}
 	if holder != nil && !q.try {
-		fmt.Fprintf(q.app.stderr, "lockkeeper: waiting for lock %q, held by %s\n", q.name, holder.who())
+		state := "held by " + holder.who()
+		if holder.State == "resting" {
+			state = "in its lock-delay"
+		}
+		fmt.Fprintf(q.app.stderr, "lockkeeper: waiting for lock %q, %s\n", q.name, state)
 	}
 	waitCtx := ctx
 	if q.try || q.wait > 0 {

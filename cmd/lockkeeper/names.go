@@ -29,6 +29,8 @@ type nameUse struct {
 	Count   int         `json:"count"`   // participants that open a double barrier; 0: unknown
 	Highest int64       `json:"highest"` // token of a fence
 	Summary string      `json:"summary"` // of a job
+
+	Candidates []candidate `json:"candidates"` // of an election: only its former leader, during a lock-delay
 }
 
 func (u *nameUse) kindText() string {
@@ -42,6 +44,8 @@ func (u *nameUse) summary(now time.Time) string {
 		return fmt.Sprintf("lock-delay after %s, %d waiting", u.Holder.who(), u.Waiting)
 	case u.Holder != nil:
 		return fmt.Sprintf("held by %s for %s, %d waiting", u.Holder.holderText(now), terminal.DurationText(now, u.Holder.Since), u.Waiting)
+	case len(u.Candidates) > 0 && u.Candidates[0].State == "resting":
+		return fmt.Sprintf("lock-delay after %s, %d waiting", u.Candidates[0].who(), u.Total-1)
 	case u.Leader != nil:
 		text := fmt.Sprintf("led by %s for %s, %d waiting", u.Leader.who(), terminal.DurationText(now, u.Leader.Since), u.Total-1)
 		if u.Leader.Owner != "" && u.Leader.Value != "" {
@@ -120,8 +124,8 @@ func newElections(a *app) *cobra.Command {
 	return listCommand(a, &cobra.Command{
 		Use:   "elections [PREFIX]",
 		Short: "List elections with their leaders",
-		Long: "Elections lists the elections that have a leader. If the leader is a ZooKeeper client other than Curator's\n" +
-			"LeaderLatch, the election looks like a lock, and 'lockkeeper locks' lists it instead.\n\n" + listHelp,
+		Long: "Elections lists the elections that have a leader or are in a lock-delay. If the leader is a ZooKeeper client\n" +
+			"other than Curator's LeaderLatch, the election looks like a lock, and 'lockkeeper locks' lists it instead.\n\n" + listHelp,
 		Example: "  lockkeeper elections\n  lockkeeper elections --owner worker-7",
 	}, func() *nameList { return useList("elections", "election") })
 }

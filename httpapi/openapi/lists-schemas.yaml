@@ -7,7 +7,7 @@
         state: {type: string, enum: [leader, none]}
         leader: {$ref: "#/components/schemas/Candidate"}
         total: {type: integer, format: int64, minimum: 1, description: "Number of all candidates, including the leader."}
-        candidates: {type: array, maxItems: 0, items: {$ref: "#/components/schemas/Candidate"}, description: Always empty in a list.}
+        candidates: {type: array, maxItems: 1, items: {$ref: "#/components/schemas/Candidate"}, description: "The former leader during a lock-delay, and otherwise empty."}
         match: {$ref: "#/components/schemas/Match"}
     SemaphoreRow:
       type: object

@@ -105,6 +105,7 @@ class Waiter implements Participant {
   #repeated = false; // an earlier call has sent the request, too
   #queued = false; // a member has made the request wait
   #blocker?: string;
+  #inLockDelay = false; // the blocker's session has expired
   #token = 0; // of its place in the queue
 
   /** Gives the request an id, and sends it. */
@@ -123,7 +124,8 @@ class Waiter implements Participant {
   /** Returns the error for a time-out, or undefined unless the session has a connection and a member has made the request wait. */
   heldError(timeoutMs: number): HeldError | undefined {
     if (!this.#session.responsive || !this.#queued) return undefined;
-    const message = `${JSON.stringify(nameOf(this.#request))} was not granted within ${timeoutMs} ms${this.#blocker ? `; ${this.#blocker} holds it` : ""}`;
+    const cause = this.#inLockDelay ? "it is in its lock-delay" : this.#blocker && `${this.#blocker} holds it`;
+    const message = `${JSON.stringify(nameOf(this.#request))} was not granted within ${timeoutMs} ms${cause ? `; ${cause}` : ""}`;
     return new HeldError(this.#request.permits ? "no_permits" : "lock_held", message, this.#blocker);
   }
 
@@ -181,6 +183,7 @@ class Waiter implements Participant {
       wait.accepted = true;
       this.#queued = true;
       this.#blocker = answer.contenders?.[0]?.owner;
+      this.#inLockDelay = answer.contenders?.[0]?.state === State.RESTS;
     } else if (answer.state === State.HELD || kind === Kind.ACQUIRE_ALL) {
       if (this.#call.request.kind === Kind.AWAIT) this.#session.overflows.granted(this.#request);
       const holder = new Holder(this.#session, this.#request, answer, wait.maxHoldMs);

@@ -35,7 +35,7 @@ export const Kind = {
   PUT_VALUE: 91,
 } as const;
 
-export const State = { HELD: 1, WAITS: 2 } as const;
+export const State = { HELD: 1, WAITS: 2, RESTS: 3 } as const;
 
 export const Known = { LEADS: 1, NOBODY_DOES: 2 } as const;
 

@@ -65,6 +65,9 @@ func lockDelays(s *scene, c client) {
 			s.t.Errorf("%s has no lock-delay: %+v", l, s.queue(l))
 		}
 	}
+	if got := other.send(commands[0].within(0)).fails("held"); !strings.Contains(got.Message, "in its lock-delay") {
+		s.t.Errorf("%s reports %s; want the lock-delay", c.name, got)
+	}
 	s.force(e, last.token)
 	watch.sees("known", reported{Token: next.held(), Owner: rivalOwner})
 }
@@ -94,8 +97,9 @@ func (s *scene) isResting(c command) bool {
 func refusedLockDelay(s *scene) {
 	eachClient(func(s *scene, c client) {
 		d, e := s.start(c, longTTL), election()
-		if got := d.send(e.delayed(time.Second)).fails("other"); !strings.Contains(got.Message, "lock_delay") {
-			s.t.Errorf("%s reports %s; want the refusal of lock_delay", c.name, got)
+		got := d.send(e.delayed(time.Second)).fails("other")
+		if !strings.Contains(got.Message, "lock_delay") || !strings.Contains(got.Message, "upgrade") || strings.Contains(got.Message, "leave") {
+			s.t.Errorf("%s reports %s; want the refusal of lock_delay, and the advice to upgrade", c.name, got)
 		}
 		d.hold(e)
 		d.hold(lock().delayed(time.Second))

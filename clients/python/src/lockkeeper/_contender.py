@@ -13,7 +13,7 @@ from ._latch import Latch
 from ._origin import Origin
 from ._overflow import Place
 from ._session import RETRY_PAUSE, Session
-from ._wire import HELD, WAITS, Frame, Kind
+from ._wire import HELD, RESTS, WAITS, Frame, Kind
 
 _SEMAPHORE = (Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS)
 _WITHOUT_TICKET = (Kind.CAMPAIGN, Kind.ACQUIRE_ALL)  # the request itself waits
@@ -300,8 +300,10 @@ class Contender:
         blocker = self._blocker
         holder = blocker.contenders[0].owner if blocker.contenders else ""
         subject = f'lock "{blocker.name:.200}"' if self._request.names and blocker.name else self
-        by = f" by {holder}" if holder else ""
-        return Held(f"{subject} is held{by}{details}", code=code, holder=holder)
+        state = f"held by {holder}" if holder else "held"
+        if blocker.contenders and blocker.contenders[0].state == RESTS:
+            state = "in its lock-delay, because its holder's session has expired"
+        return Held(f"{subject} is {state}{details}", code=code, holder=holder)
 
     def _time_out(self) -> None:
         engine = self._engine

@@ -42,7 +42,7 @@ class Kind(IntEnum):
     PUT_VALUE = 91
 
 
-HELD, WAITS = 1, 2  # the State of a holder, and of a waiter
+HELD, WAITS, RESTS = 1, 2, 3  # the State of a holder, a waiter, and an expired holder in its lock-delay
 LEADS, NOBODY_DOES = 1, 2  # values of Known
 
 # For each message, its fields in use: name, number and type, as in stream.proto.
