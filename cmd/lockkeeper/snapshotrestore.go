@@ -52,7 +52,7 @@ func newSnapshotRestore(a *app) *cobra.Command {
 			case before < 0 || before > 1000:
 				return &exit.UsageError{Err: errors.New("--restored-before: must be from 0 to 1000")}
 			case cfg.Join != "":
-				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; replace --join with an --initial-cluster that lists all members, the same on each machine; or restore only one member, and let the others join it with empty data directories")}
+				return &exit.UsageError{Err: errors.New("--join: a restored member starts a new cluster; replace --join with an --initial-cluster that lists all members, the same on each machine; if the cluster is already restored without this member, restore nothing here, and start it with --join and an empty --data-dir")}
 			}
 			level := min(cfg.log.levelVar().Level(), slog.LevelWarn) // the member's --log-level must not hide the restore's warning
 			cfg.Logger = slog.New(a.logHandler(cfg.log, a.stderr, level))

@@ -86,7 +86,12 @@ func corruptInPlace(t *testing.T, m *clustertest.Member, text string) {
 		t.Fatal(err)
 	}
 	// The member's memory map shows the new content, which has the same length.
-	if err := os.WriteFile(path, bytes.ReplaceAll(data, []byte(text), []byte(strings.ToUpper(text))), 0o600); err != nil {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if _, err := file.Write(bytes.ReplaceAll(data, []byte(text), []byte(strings.ToUpper(text)))); err != nil {
 		t.Fatal(err)
 	}
 }
