@@ -27,6 +27,11 @@ func TestSpecSuitsGenerators(t *testing.T) {
 			t.Errorf("rename the schema %s: in Go, that is the constructor of %s", name, other)
 		}
 	}
+	for kind, components := range spec.get("components").entries() {
+		if client := components.own("Client"); client.node != nil && client.own("x-go-name").node == nil {
+			t.Errorf("%s/Client needs x-go-name: oapi-codegen declares a type with that name", kind)
+		}
+	}
 	usesAccount := func(n specNode) bool { return n.own("account").node != nil }
 	if spec.text("components", "securitySchemes", "account", "scheme") != "bearer" ||
 		!slices.ContainsFunc(spec.get("security").items(), usesAccount) {

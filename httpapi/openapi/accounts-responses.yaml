@@ -11,6 +11,7 @@
         Set-Cookie: {description: Removes the login cookie., schema: {type: string}}
       content: {application/json: {schema: {type: object, required: [state, revision], properties: {state: {type: string, enum: [logged_out]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     Client:
+      x-go-name: Identity
       description: The client.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}

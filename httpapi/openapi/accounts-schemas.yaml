@@ -51,6 +51,7 @@
         warning: {type: string, description: Present if the account may match more clients than intended.}
         note: {type: string}
     Client:
+      x-go-name: Identity
       type: object
       required: [accounts, proof, role]
       properties:

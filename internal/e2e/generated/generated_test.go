@@ -34,7 +34,12 @@ func TestMain(m *testing.M) { clustertest.Main(m) }
 const cycle = "held, 64 bits, 423 lock_held by ann, held, released\n"
 
 var languages = []struct{ name, build, run string }{
-	{"go", "go mod init example.com/orders && go build -o orders .", "./orders"},
+	{"go", "go build -o orders .", "./orders"},
+	{
+		"oapi-codegen",
+		"go get github.com/oapi-codegen/runtime@v1.10.1 go.yaml.in/yaml/v3@v3.0.6 && go build -o oapi-orders ./oapi",
+		"./oapi-orders",
+	},
 	{
 		"java",
 		"mvn --batch-mode --quiet -f lockkeeper-java compile " +
@@ -64,6 +69,7 @@ func TestClientsFromOpenAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	shell(t, dir, strings.ReplaceAll(documentedCommands(t), "http://127.0.0.1:7070", open))
+	shell(t, dir, "go mod init example.com/orders")
 	for _, language := range languages {
 		t.Run(language.name, func(t *testing.T) {
 			shell(t, dir, language.build)
