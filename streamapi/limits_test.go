@@ -124,3 +124,27 @@ func TestStreamClosesWhenItsClientDoesNotRead(t *testing.T) {
 	})
 	eventually(t, func() bool { return srv.Len() == 0 })
 }
+
+func TestManyChangedPositionsAreReportedInTurns(t *testing.T) {
+	t.Parallel()
+	const waiters = 800 // they need four ticks
+	_, url := serveWithLimits(t, membertest.StartOne(t), streamapi.Limits{}, api.Limits{MaxNameBytes: 10})
+	p := dial(t, url)
+	p.mustOK(wire.Frame{Kind: wire.Hello})
+	s := p.mustOK(wire.Frame{Kind: wire.Open, TTLMS: time.Hour.Milliseconds()}).Session
+	token := p.mustOK(wire.Frame{Kind: wire.Acquire, Session: s, Name: "a"}).Token
+	for range waiters {
+		p.send(wire.Frame{Kind: wire.Acquire, Session: s, Name: "a", WaitMS: -1, Deadlock: "report"})
+	}
+	for range waiters {
+		p.waitPush(wire.Waiting)
+	}
+	began := time.Now()
+	p.send(wire.Frame{Kind: wire.Release, Session: s, Name: "a", Token: token})
+	for range waiters - 1 {
+		p.waitPush(wire.Waiting)
+	}
+	if took := time.Since(began); took < 1500*time.Millisecond {
+		t.Errorf("all positions were reported within %v; want several ticks", took)
+	}
+}

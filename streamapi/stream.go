@@ -220,9 +220,7 @@ func (s *stream) checkTimeouts() {
 	if !s.server.cfg.Service.Accounts.IsValid(s.client) {
 		s.startDrain() // the client connects again, with its current credentials
 	}
-	for _, w := range waits {
-		s.reportPosition(w)
-	}
+	s.reportPositions(waits)
 }
 
 // jobTimeout returns how long j may take, including its wait.

@@ -66,14 +66,27 @@ func (s *stream) snapshotWaitLocked(j *job) waitSnapshot {
 	return waitSnapshot{j, j.request.ID, j.ticket, j.lockName, j.queueChanged}
 }
 
+// maxReportsPerTick limits the changed positions that a stream reports at once. Each hand-over moves all waiters, and
+// thousands of reports would delay the next grant, in the writer and in the client.
+const maxReportsPerTick = 256
+
+// reportPositions reports changed positions. The waits come from a map, so each tick begins with others.
+func (s *stream) reportPositions(waits []waitSnapshot) {
+	for sent := 0; len(waits) > 0 && sent < maxReportsPerTick; waits = waits[1:] {
+		if s.reportPosition(waits[0]) {
+			sent++
+		}
+	}
+}
+
 // reportPosition sends the client the position of a wait if the client does not know it yet.
-func (s *stream) reportPosition(w waitSnapshot) {
+func (s *stream) reportPosition(w waitSnapshot) (changed bool) {
 	if w.queueChanged != nil && !w.queueChanged() {
-		return
+		return false
 	}
 	position, holder, ok := s.server.cfg.Service.Locks.QueuePosition(w.ticket)
 	if !ok || position == 0 || !s.positionChanged(w, position) { // 0: the waiter holds the lock
-		return
+		return false
 	}
 	f := wire.Frame{Kind: wire.Waiting, ID: w.id, Name: w.lockName, Position: int64(position), Ticket: w.ticket, Contenders: []wire.Contender{wireContender(&holder)}}
 	f.Ahead, f.ExpectedMS = f.Position, s.server.cfg.Service.Locks.ExpectedWait(w.ticket).Milliseconds()
@@ -83,6 +96,7 @@ func (s *stream) reportPosition(w waitSnapshot) {
 		w.job.reportedPosition = position
 		s.sendFrameLocked(&f)
 	}
+	return true
 }
 
 // positionChanged reports whether the wait continues and the client does not know this position yet.
