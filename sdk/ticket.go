@@ -30,8 +30,8 @@ type Ticket struct {
 // Name returns the lock's name.
 func (t *Ticket) Name() string { return t.mutex.name }
 
-// Token returns the fencing token that the hold will have. It is 0 if only the grant creates the token, as
-// for permits of a semaphore.
+// Token returns the fencing token that the hold will have. A ticket that waits for permits of a semaphore is
+// an exception: its token only identifies the waiter, and the grant creates another one.
 func (t *Ticket) Token() Token { return t.token }
 
 // Position returns the number of clients ahead, including the holder. All holders of a semaphore count as one.
