@@ -94,7 +94,7 @@ func (r *runner) acquireError(ctx context.Context, err error) error {
 
 // heldByText says who holds a lock, for how long and why. It is empty if the holder is unknown.
 func heldByText(c sdk.Contender, now time.Time) string {
-	if c.Token != 0 && c.Session == 0 && !c.Holds && c.Position == 0 {
+	if c.Token != 0 && c.Znode != "" && c.Session == 0 && !c.Holds && c.Position == 0 {
 		return "in its lock-delay, because its holder's session has expired"
 	}
 	if c.Owner == "" && c.Session == 0 {
