@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"container/list"
 	"context"
 	"fmt"
 	"runtime"
@@ -43,6 +44,7 @@ type stream struct {
 	drainDeadline    time.Duration // when the client stops waiting for the answers of a stopping member
 
 	overflows map[queueKey]*overflow // guarded by Client.mu
+	starved   list.List              // the overflows that need a slot, oldest first; guarded by Client.mu
 
 	// Also guarded by Client.mu; see checkOverdueLocked.
 	overdue     bool               // an answer is overdue

@@ -203,7 +203,11 @@ class Waiter implements Participant {
   #prepare(request: Frame): Place {
     const call = this.#session.blockedCall(request, (answer) => this.#handle(answer));
     this.#call = call;
-    return { token: this.#token, send: () => this.#session.unblock(call) };
+    return {
+      token: this.#token,
+      send: () => this.#session.unblock(call),
+      isPending: () => this.#session.isPending(call),
+    };
   }
 
   #waitLater(answer: Frame): void {

@@ -13,6 +13,8 @@ export interface Place {
   readonly token: number;
   /** Returns false if the wait has ended. */
   send(): boolean;
+  /** Returns false once the AWAIT has its answer. */
+  isPending(): boolean;
 }
 
 interface Overflow {
@@ -23,6 +25,8 @@ interface Overflow {
   retried: number;
   /** The limit is the stream's own, which fails no new wait. */
   streamFull: boolean;
+  /** Has left places; see needsSlot. */
+  sent?: Place;
 }
 
 type Queue = Pick<Request, "name" | "permits">;
@@ -30,11 +34,12 @@ type Queue = Pick<Request, "name" | "permits">;
 /**
  * Overflows has the AWAITs for which the member has no room. Their waiters keep their places, but do not learn of a
  * grant. So the first one of a queue must get the next free slot, or the lock would be idle until a retry. Each grant and
- * each release sends that call. After a second without a grant, more are sent: other calls may have made room, or a wait
- * may have ended out of turn.
+ * each release sends that call, but a queue that has a slot leaves the free one to a queue that has none. After a second
+ * without a grant, more are sent: other calls may have made room, or a wait may have ended out of turn.
  */
 export class Overflows {
   readonly #queues = new Map<string, Overflow>();
+  readonly #starved = new Set<Overflow>(); // those that need a slot, oldest first
 
   /** Sends a new AWAIT, unless it would overtake others. */
   submit(queue: Queue, place: Place): void {
@@ -48,23 +53,37 @@ export class Overflows {
     const overflow = this.#find(queue) ?? this.#create(queue);
     overflow.streamFull = streamFull;
     insert(overflow, place);
+    if (needsSlot(overflow)) this.#starved.add(overflow);
   }
 
   /** Passes on the slot of an AWAIT that has succeeded. */
   granted(queue: Queue): void {
     const overflow = this.#find(queue);
-    if (!overflow) return;
-    overflow.retry.refresh();
-    overflow.retried = 0;
-    this.sendFirst(queue);
+    if (overflow) {
+      overflow.retry.refresh();
+      overflow.retried = 0;
+      if (needsSlot(overflow) && this.#sendFirst(overflow)) return;
+    }
+    for (const starved of this.#starved) {
+      if (this.#sendFirst(starved)) return;
+    }
+    if (overflow) this.#sendFirst(overflow);
   }
 
   /** Sends the first AWAIT. After a release, its waiter may hold, and then needs no slot. */
-  sendFirst(queue: Queue): void {
-    const places = this.#find(queue)?.places;
-    while (places?.length) {
-      if (places.shift()?.send()) return;
+  released(queue: Queue): void {
+    const overflow = this.#find(queue);
+    if (overflow && (this.#queues.size === 1 || needsSlot(overflow))) this.#sendFirst(overflow);
+  }
+
+  // sendFirst returns whether there was a call to send.
+  #sendFirst(overflow: Overflow): boolean {
+    this.#starved.delete(overflow);
+    while (overflow.places.length > 0) {
+      if (needsSlot(overflow)) overflow.sent = overflow.places[0];
+      if (overflow.places.shift()?.send()) return true;
     }
+    return false;
   }
 
   #find(queue: Queue): Overflow | undefined {
@@ -85,8 +104,14 @@ export class Overflows {
     }
     overflow.retry.refresh();
     overflow.retried = Math.min(Math.max(MIN_RETRY, 2 * overflow.retried), overflow.places.length);
-    for (let i = 0; i < overflow.retried; i++) this.sendFirst(queue);
+    for (let i = 0; i < overflow.retried; i++) this.#sendFirst(overflow);
   }
+}
+
+// needsSlot returns whether a queue has calls, and knows of no older AWAIT in flight. It follows only one AWAIT, so it
+// may ask for a slot too many, but never for one too few.
+function needsSlot({ places: [first], sent }: Overflow): boolean {
+  return first !== undefined && !(sent && sent.token < first.token && sent.isPending());
 }
 
 // A lock and a semaphore may have the same name.

@@ -25,7 +25,7 @@ export function sendRelease(
 ): void {
   const kind = names ? Kind.RELEASE_ALL : permits ? Kind.RELEASE_PERMITS : Kind.RELEASE;
   const call = session.call({ kind, name, names, requestId, token }, (answer) => {
-    session.overflows.sendFirst({ name, permits });
+    session.overflows.released({ name, permits });
     const finish = () => listener(answer, call.attempts > 1);
     if (!names || !isNotHeld(answer)) return finish();
     // The member reports only the first error. Another lock may have had one, too, and would then stay held.

@@ -169,6 +169,11 @@ export class Session {
   unblock(call: Call): boolean {
     call.blocked = false;
     this.#resume(call);
+    return this.isPending(call);
+  }
+
+  /** Returns whether a call will still get an answer. */
+  isPending(call: Call): boolean {
     return this.#calls.has(call);
   }
 

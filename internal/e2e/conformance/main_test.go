@@ -96,6 +96,7 @@ func TestScenarios(t *testing.T) {
 		{"73 an older member's refusal of a lock-delay is reported", refusedLockDelay},
 		{"74 a client that has lost its hold does not skip the lock-delay", eachClient(recoveredLeader)},
 		{"75 the oldest wait gets the next free slot", oldestWaitFirst},
+		{"76 a crowd leaves a slot to another lock", sharedSlots},
 	})
 }
 

@@ -39,6 +39,10 @@ class Calls:
     def __bool__(self) -> bool:
         return bool(self._backlog or self._delayed or self._sent)
 
+    def is_pending(self, call: Call) -> bool:
+        """Return whether a submitted call will still get an answer."""
+        return not call.dropped and (call.id > 0 or call in self._backlog or call in self._delayed)
+
     def submit(self, call: Call) -> Call:
         """Send a call once the session is attached."""
         self._backlog[call] = None
