@@ -185,7 +185,8 @@ func TestRequestSkipsAURLWithoutTLSOfAMemberWithTLS(t *testing.T) {
 	u := newUpstream(DefaultConfig(), newHTTPClient(), nil)
 	u.configured = []string{"http" + strings.TrimPrefix(secure.URL, "https"), other.URL}
 	defer u.requestClient.CloseIdleConnections()
-	if resp, err := u.sendToMembers(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"}); err != nil || resp.status != http.StatusOK {
+	resp, err := u.sendToMembers(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"})
+	if err != nil || resp.status != http.StatusOK {
 		t.Errorf("the response is %+v, %v; want that of the other member", resp, err)
 	}
 }
