@@ -66,7 +66,7 @@ func TestForcedReleaseIsLogged(t *testing.T) {
 			t.Fatal(err)
 		}
 		var f wire.Frame
-		for d := wire.NewDecoder(answer); d.Next(&f) == nil; {
+		for d := wire.NewDecoder(answer); id != 2 && d.Next(&f) == nil; { // the answer to HELLO may follow
 			id = f.ID
 		}
 	}

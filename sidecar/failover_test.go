@@ -227,7 +227,7 @@ func TestRetryWaitsOnlyForTheRest(t *testing.T) {
 				if waits = append(waits, r.URL.Query().Get("wait")); len(waits) < 3 {
 					refuse(w, http.StatusServiceUnavailable, "unavailable", "", "")
 				} else {
-					refuse(w, http.StatusLocked, "held", "", "")
+					refuse(w, http.StatusLocked, "lock_held", "", "")
 				}
 				return w.Result(), nil
 			})}, nil)
