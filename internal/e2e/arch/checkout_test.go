@@ -34,7 +34,7 @@ func TestMakeRunFailsIfTheMemberDoesNotStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("make", "-C", dir, "-f", makefile, "-o", "build", "run", ".SHELLFLAGS=-c").CombinedOutput()
+	out, err := exec.Command("make", "-C", dir, "-f", makefile, "-o", "build", "run", ".SHELLFLAGS=-c", "GATE=").CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "bin/lockkeeper") || strings.Contains(string(out), "web console") {
 		t.Errorf("make run ended with %v, and printed\n%swant only the member's failure", err, out)
 	}
