@@ -2,7 +2,26 @@
 #
 #   docker build -t lockkeeper .
 #
-# docs/operations.md describes the build arguments.
+# Docker needs BuildKit, its default builder since version 23; some distributions package it as docker-buildx.
+# "podman build" and "buildah build" take the same arguments. The first build takes some minutes.
+# "docker build --platform linux/arm64" or "linux/amd64" cross-compiles without emulation.
+#
+# Set these with --build-arg:
+#
+#   GO_IMAGE  The image in which the binary is compiled; it needs Go and bash. Set it for a mirror, for a proxy's
+#             private CA, or if podman asks for a full name.
+#   GOPROXY   The module proxy, such as https://goproxy.example.com. The default is Go's.
+#   VERSION   The version that the binary reports, and the label org.opencontainers.image.version. The default is
+#             the source tree's version.
+#   REVISION  The label org.opencontainers.image.revision, such as $(git rev-parse HEAD).
+#
+# .dockerignore limits the build context to the sources, so keys, .env and data stay out. The image has Mozilla's
+# root CA certificates, in the version that deploy/image/roots/go.mod names, and the licences of its parts in
+# /usr/share/doc/lockkeeper.
+#
+# "make image" builds lockkeeper:VERSION and lockkeeper:latest for amd64 and arm64 with your machine's Go and buildah.
+# It pulls no image, and two builds of a commit have the same id. With the same version of Go, the image contains the
+# same files as one built by Docker. The image goes into podman's image store, so Docker does not see it.
 
 ARG GO_IMAGE=golang:1.26
 # The version of internal/version. A label cannot read it from that file.
