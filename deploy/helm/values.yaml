@@ -17,7 +17,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# 1, 3, 5 or 7. To change it in a running cluster, follow docs/kubernetes.md.
+# 1, 3, 5 or 7. To change it in a running cluster, follow docs/kubernetes-operations.md.
 members: 3
 
 # RollingUpdate: the chart refuses an upgrade that could restart a member while another one is down. OnDelete: an upgrade
@@ -28,7 +28,7 @@ updateStrategy: RollingUpdate
 # other values. To confirm such a change, name the running cluster's value here: members: 3, or security: true.
 previous: {}
 
-# Instead of serving, each pod restores a snapshot from its standard input. Follow docs/kubernetes.md.
+# Instead of serving, each pod restores a snapshot from its standard input. Follow docs/kubernetes-operations.md.
 restore:
   enabled: false
   restoredBefore: 0
@@ -57,6 +57,9 @@ storage:
   size: 10Gi
   className: "" # empty: the cluster's default
 
+# Set no CPU limit: a throttled member misses heartbeats. The chart's --max-database-bytes=512MiB is an eighth of the
+# memory limit. If you change that limit, pass the flag with a new value in extraArgs. A member collects garbage before
+# it reaches its memory limit, or GOMEMLIMIT if you set that in extraEnv.
 resources:
   requests:
     cpu: 500m

@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/instance: lockkeeper
 spec:
   serviceName: lockkeeper-members
-  # Must match --initial-cluster. To change both in a running cluster, follow docs/kubernetes.md.
+  # Must match --initial-cluster. To change both in a running cluster, follow docs/kubernetes-operations.md.
   replicas: 3
   # Start all members at once: the first becomes ready only with the second.
   podManagementPolicy: Parallel
@@ -73,8 +73,8 @@ spec:
             - --zookeeper-listen=0.0.0.0:2181
             - --client-listen=0.0.0.0:2379
             - --peer-listen=0.0.0.0:2380
-            # Use names, not IP addresses: the quorum's log stores them, and a restarted pod gets a new IP
-            # address.
+            # Use names, not IP addresses: the quorum's log stores them, so they must never change, but a
+            # restarted pod gets a new IP address.
             - --advertise-client=$(POD_NAME).lockkeeper-members.$(POD_NAMESPACE).svc:2379
             - --advertise-peer=$(POD_NAME).lockkeeper-members.$(POD_NAMESPACE).svc:2380
             - --initial-cluster=lockkeeper-0=https://lockkeeper-0.lockkeeper-members.$(POD_NAMESPACE).svc:2380,lockkeeper-1=https://lockkeeper-1.lockkeeper-members.$(POD_NAMESPACE).svc:2380,lockkeeper-2=https://lockkeeper-2.lockkeeper-members.$(POD_NAMESPACE).svc:2380
@@ -121,6 +121,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Only this probe uses /readyz, which fails without a quorum. So when the quorum is lost, Kubernetes removes
+          # the members from the Service, but does not restart them.
           readinessProbe:
             httpGet:
               path: /readyz

@@ -211,8 +211,11 @@ func (k *kubelet) startContainer(
 	if pod.Spec.Subdomain != "" && pod.Namespace != "locks" {
 		line = append(line, fmt.Sprintf("--add-host=%s.%s.%s.svc:%s", pod.Name, pod.Spec.Subdomain, pod.Namespace, node.Address))
 	}
+	args := slices.Concat(container.Command, container.Args)
 	if container.Image == busyboxImage {
 		line = append(line, k.busybox...)
+	} else if len(container.Command) > 0 {
+		line, args = append(line, "--entrypoint="+args[0]), args[1:]
 	}
 	if sharesProcesses(&pod.Spec) && container.RestartPolicy == nil {
 		line = append(line, "--pid=container:"+containerName(pod)+"_sidecar")
@@ -230,7 +233,7 @@ func (k *kubelet) startContainer(
 	line = append(line, k.podman.image)
 	// No Service has to notice that a member stops, which saves five seconds for each restart.
 	fill := strings.NewReplacer("$$", "$", "$(POD_NAME)", pod.Name, "$(POD_NAMESPACE)", pod.Namespace, "--drain-delay=5s", "--drain-delay=0s")
-	for _, arg := range slices.Concat(container.Command, container.Args) {
+	for _, arg := range args {
 		line = append(line, fill.Replace(arg))
 	}
 	_, err := k.podman.try(line...)

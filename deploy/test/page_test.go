@@ -4,13 +4,17 @@ package deploy
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// A page has the blocks of docs/kubernetes.md, and of each section of another page that it links to.
+// guide lists the pages in docs whose commands the tests follow.
+var guide = []string{"kubernetes.md", "kubernetes-operations.md"}
+
+// A page has the blocks of the guide, and of each section of another page that the guide links to.
 type page struct {
-	blocks map[string][]string // by section, as in "backup.md#after-a-restore", or "#upgrade" for the page itself
+	blocks map[string][]string // by section, as in "backup.md#after-a-restore", or "#upgrade" for the guide itself
 	unused map[string]string   // the section of each block that the test has not asked for
 }
 
@@ -34,17 +38,25 @@ func readPage(t *testing.T) *page {
 	block, link := regexp.MustCompile("(?s)```\\w*\n(.*?)```"), regexp.MustCompile(`\]\(([\w/-]+\.md)#?([^)]*)\)`)
 	add := func(section, text string) {
 		if text == "" {
-			t.Errorf("docs/kubernetes.md links to %s; want a section of that page", section)
+			t.Errorf("the Kubernetes guide links to %s; want a section of that page", section)
 		}
 		p.blocks[section] = nil // several links may lead here
 		for _, found := range block.FindAllStringSubmatch(text, -1) {
 			p.blocks[section], p.unused[found[1]] = append(p.blocks[section], found[1]), section
 		}
 	}
-	for anchor, text := range sections(t, "kubernetes.md") {
+	texts := map[string]string{}
+	for _, file := range guide {
+		for anchor, text := range sections(t, file) {
+			texts[anchor] += text // a section that has moved leaves its heading and a link behind
+		}
+	}
+	for anchor, text := range texts {
 		add("#"+anchor, text)
 		for _, found := range link.FindAllStringSubmatch(text, -1) {
-			add(found[1]+"#"+found[2], sections(t, found[1])[found[2]])
+			if !slices.Contains(guide, found[1]) {
+				add(found[1]+"#"+found[2], sections(t, found[1])[found[2]])
+			}
 		}
 	}
 	return p
@@ -65,7 +77,7 @@ func TestKubernetesPageLinksToNoUntestedBlock(t *testing.T) {
 	t.Parallel()
 	for block, section := range readPage(t).unused {
 		if !strings.HasPrefix(section, "#") && section != jwtSection {
-			t.Errorf("docs/kubernetes.md links to %s, but no step runs its block:\n%s", section, block)
+			t.Errorf("the Kubernetes guide links to %s, but no step runs its block:\n%s", section, block)
 		}
 	}
 }

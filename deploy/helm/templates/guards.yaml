@@ -46,15 +46,15 @@ the protection. "helm template" sees no cluster, and checks nothing.
 {{- end }}
 {{- if ne $members $wanted }}
   {{- if ne $members (int (.Values.previous).members) }}
-    {{- fail (printf "members is %d, but the running cluster has %d. %s. To change the number, follow docs/kubernetes.md and add --set previous.members=%d" $wanted $members $lost $members) }}
+    {{- fail (printf "members is %d, but the running cluster has %d. %s. To change the number, follow docs/kubernetes-operations.md and add --set previous.members=%d" $wanted $members $lost $members) }}
   {{- end }}
   {{- /* A new member joins only if more than half of its --initial-cluster are members. */}}
   {{- if ge $wanted (mul 2 $members) }}
-    {{- fail (printf "members cannot grow from %d to %d in one step. Grow from 3 to 5 to 7; to grow from 1, restore a snapshot as in docs/kubernetes.md" $members $wanted) }}
+    {{- fail (printf "members cannot grow from %d to %d in one step. Grow from 3 to 5 to 7; to grow from 1, restore a snapshot as in docs/kubernetes-operations.md#restore-a-snapshot" $members $wanted) }}
   {{- end }}
 {{- end }}
 {{- if ne $restore (eq (.Values.restore).enabled true) }}
-  {{- fail "restore.enabled can change only while no member's pod exists; follow docs/kubernetes.md" }}
+  {{- fail "restore.enabled can change only while no member's pod exists; follow docs/kubernetes-operations.md#restore-a-snapshot" }}
 {{- end }}
 
 {{- $down := list }}{{ $anyReady := false }}

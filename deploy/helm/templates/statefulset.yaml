@@ -112,8 +112,8 @@ spec:
             - --zookeeper-listen={{ ternary "0.0.0.0:2181" "off" .Values.zookeeper.enabled }}
             - --client-listen=0.0.0.0:2379
             - --peer-listen=0.0.0.0:2380
-            # Use names, not IP addresses: the quorum's log stores them, and a restarted pod gets a new IP
-            # address.
+            # Use names, not IP addresses: the quorum's log stores them, so they must never change, but a
+            # restarted pod gets a new IP address.
             - --advertise-client=$(POD_NAME).{{ $name }}-members.$(POD_NAMESPACE).svc:2379
             - --advertise-peer=$(POD_NAME).{{ $name }}-members.$(POD_NAMESPACE).svc:2380
             - --initial-cluster={{ include "lockkeeper.founders" . }}
@@ -212,6 +212,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Only this probe uses /readyz, which fails without a quorum. So when the quorum is lost, Kubernetes removes
+          # the members from the Service, but does not restart them.
           readinessProbe:
             httpGet:
               path: /readyz

@@ -1,5 +1,5 @@
 # Instead of serving, each pod restores a snapshot from its standard input. List this directory under "components" of
-# your overlay for the steps in docs/kubernetes.md, and take it out afterwards.
+# your overlay for the steps in docs/kubernetes-operations.md, and take it out afterwards.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
