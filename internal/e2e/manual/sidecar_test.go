@@ -3,53 +3,162 @@
 package manual
 
 import (
-	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
-// The test types the page's first blocks into one shell. Only the ports and the TTL differ: no lock may expire.
-func TestSidecarPageOpensWithCommandsThatWorkAsTyped(t *testing.T) {
+const sidecarRecipeSteps = 3
+
+// A sidecarRecipe is a run of the guide's application, beside the guide's sidecar.
+type sidecarRecipe struct {
+	*run
+	dir     string // the working directory of both
+	process *childtest.Child
+}
+
+func sidecarBlock(t *testing.T, marker string) string {
+	t.Helper()
+	return example{page: "docs/sidecar.md", marker: marker}.block(t).text
+}
+
+// newSidecarRecipe starts the sidecar, and prepares the application. Neither the TTL nor max_hold ends a hold during a test.
+func newSidecarRecipe(t *testing.T, cluster *clustertest.Cluster, edits ...edit) sidecarRecipe {
+	source := apply(sidecarBlock(t, "def post"), append(edits,
+		edit{`\Aimport `, "import urllib.request, "},
+		edit{`print\(.*`, `urllib.request.urlopen(os.environ["WORK"]).read()`},
+		edit{`"127.0.0.1:7071", timeout=60`, `os.environ["SIDECAR"], timeout=600`},
+		edit{`orders/42`, `{os.environ['LOCK']}`},
+		edit{`"acquire\?wait=30s`, `f"acquire?wait={os.environ['WAIT']}s`},
+	)...)
+	dir := filepath.Dir(writeProgram(t, "app.py", source))
+	command := []string{"sh", "-c", `cd "$0"; ` + sidecarBlock(t, "python3 app.py"), dir}
+	r := sidecarRecipe{run: newRun(t, cluster, program{command: command}), dir: dir}
+	r.sidecar = freeAddress(t)
+	start := apply(sidecarBlock(t, "--app-pid-file"), edit{`192\.0\.2\.\d:7070`, r.endpoint}, edit{` &\n`, " --ttl 1h --listen " + r.sidecar})
+	cmd := sidecarShell(t, "exec "+start)
+	cmd.Dir = dir
+	r.process = childtest.Start(t, cmd)
+	awaitSidecar(t, r.sidecar, "/readyz")
+	return r
+}
+
+// sidecarShell returns a shell in which lockkeeper is the program under test.
+func sidecarShell(t *testing.T, script string) *exec.Cmd {
+	dir := t.TempDir()
+	if err := os.Symlink(clustertest.Binary(t), filepath.Join(dir, "lockkeeper")); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), "sh", writeProgram(t, "script.sh", script))
+	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
+	return cmd
+}
+
+// awaitSidecar waits until a path of the sidecar returns 200.
+func awaitSidecar(t *testing.T, address, path string) {
+	t.Helper()
+	clustertest.Eventually(t, poll.Timeout, address+path+" returns 200", func() bool {
+		resp, err := httpcall.Send(t.Context(), httpcall.Request{URL: "http://" + address + path})
+		return err == nil && resp.StatusCode == http.StatusOK
+	})
+}
+
+// killApplication kills the process in the PID file, which is not in the process group of the run.
+func (r sidecarRecipe) killApplication() {
+	text, _ := os.ReadFile(filepath.Join(r.dir, "app.pid"))
+	if pid, _ := strconv.Atoi(strings.TrimSpace(string(text))); pid > 0 && !r.ended() {
+		syscall.Kill(pid, syscall.SIGKILL)
+	}
+}
+
+// interrupt causes a fault during the first step, and checks that the application fails without another step.
+func (r sidecarRecipe) interrupt(fault func()) {
+	r.work = func() bool {
+		fault()
+		return true
+	}
+	r.start()
+	r.want(outcome{worked: 1})
+}
+
+func TestSidecarRecipe(t *testing.T) {
 	t.Parallel()
-	r := newRun(t, clustertest.Start(t, 1, clustertest.Options{}), program{})
-	r.lock = "orders/42"
-	dir, address, blocks := t.TempDir(), freeAddress(t), blocksOf(t, "docs/sidecar.md")
-	r.must(os.Symlink(clustertest.Binary(t), filepath.Join(dir, "lockkeeper")))
-	terminal, err := os.Create(filepath.Join(dir, "terminal"))
-	r.must(err)
-	defer terminal.Close()
-	shell := exec.Command("sh")
-	shell.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "LOCKKEEPER_ENDPOINTS=" + r.endpoint}
-	shell.Dir, shell.Stdout, shell.Stderr, shell.SysProcAttr = dir, terminal, terminal, &syscall.SysProcAttr{Setsid: true}
-	keyboard, err := shell.StdinPipe()
-	r.must(err)
-	r.must(shell.Start())
-	defer func() {
-		syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
-		shell.Wait()
-		t.Log(readFile(t, terminal.Name()))
-	}()
-	enter := func(commands, output string) {
-		fmt.Fprintln(keyboard, strings.ReplaceAll(commands, "127.0.0.1:7071", address))
-		clustertest.Eventually(t, poll.Timeout, "the terminal shows "+output, func() bool {
-			return strings.Contains(readFile(t, terminal.Name()), output)
+	skiptest.RequirePrograms(t, "python3", "setsid")
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	for _, s := range []struct {
+		name  string
+		edits []edit
+		play  func(sidecarRecipe)
+	}{
+		{"the lock is free", nil, func(r sidecarRecipe) {
+			r.start()
+			r.want(outcome{worked: sidecarRecipeSteps, succeeded: true})
+		}},
+		{"the lock is taken for a time", nil, func(r sidecarRecipe) {
+			r.startWaiting()
+			r.remove(r.queue().Holder)
+			r.want(outcome{worked: sidecarRecipeSteps, succeeded: true})
+		}},
+		{"the lock stays taken", nil, func(r sidecarRecipe) {
+			r.wait = shortTime
+			r.takeLock()
+			r.start()
+			r.want(outcome{})
+		}},
+		{"the lock is lost during the first step", nil, func(r sidecarRecipe) {
+			r.interrupt(func() { r.remove(r.queue().Holder) })
+		}},
+		{"the lock is lost during the last step", nil, func(r sidecarRecipe) {
+			r.work = func() bool {
+				if r.worked.Load() == sidecarRecipeSteps {
+					r.remove(r.queue().Holder)
+				}
+				return true
+			}
+			r.start()
+			r.want(outcome{worked: sidecarRecipeSteps})
+		}},
+		{"another thread releases without a token", nil, func(r sidecarRecipe) {
+			r.interrupt(func() {
+				release := httpcall.Request{Method: http.MethodPost, URL: "http://" + r.sidecar + "/v1/locks/" + r.lock + "/release"}
+				if _, err := httpcall.Send(r.t.Context(), release); err != nil {
+					r.t.Error(err)
+				}
+			})
+		}},
+		{"max_hold leaves no time for a step", []edit{{`STEP_SECONDS = \d+`, "STEP_SECONDS = 600"}}, func(r sidecarRecipe) {
+			r.program.prints = "too little time"
+			r.start()
+			r.want(outcome{})
+		}},
+		{"the application is killed", nil, func(r sidecarRecipe) { r.interrupt(r.killApplication) }},
+		{"the sidecar is killed", nil, func(r sidecarRecipe) {
+			r.interrupt(func() {
+				r.process.Cmd.Process.Kill()
+				<-r.process.Done
+			})
+			r.remove(r.queue().Holder) // it stays until it expires
+		}},
+		{"a proxy redirects", nil, func(r sidecarRecipe) { answerWith(http.StatusFound, `{"token": 1}`)(r.run) }},
+		{"another service responds", nil, func(r sidecarRecipe) { answerWith(http.StatusOK, "{}")(r.run) }},
+	} {
+		t.Run(s.name, func(t *testing.T) {
+			t.Parallel()
+			r := newSidecarRecipe(t, cluster, s.edits...)
+			defer r.killApplication() // after a failure
+			s.play(r)
+			r.wantNothingLeft()
 		})
 	}
-
-	enter(strings.Replace(blocks[0].text, " sidecar ", " sidecar --ttl 1h --listen "+address+" ", 1), "ready")
-	command, output, _ := strings.Cut(strings.TrimPrefix(blocks[1].text, "$ "), "\n")
-	enter(command, output)
-	if r.queue().Holder == nil {
-		t.Fatal("the lock is free")
-	}
-	enter("lockkeeper locks", r.lock)
-	enter("kill $app", "")
-	r.wantNothingLeft()
 }
