@@ -10,17 +10,7 @@ info:
     A lock's name is its znode path without the leading slash. Slashes in a name need no encoding: {name} in the paths
     below stands for one or more path segments. If the last segment is an action, such as acquire, it is not part of the
     name. To read a name that ends in such a word, add a trailing slash: GET /v1/locks/a/acquire/ returns the lock
-    "a/acquire".
-
-    Durations are strings with a unit, such as "30s". Times are RFC 3339 in UTC. Session ids are
-    strings. Tokens and revisions are numbers below 2^53.
-
-    You can send the scalar fields of a JSON body as query parameters instead, except on the routes for accounts. A
-    request with both a body and such parameters is rejected. The bodies `{}`, `[]` and `null` count as no body. There
-    are two exceptions: a write of data, and an acquire whose query has neither ttl nor session. In the fields reason,
-    labels and metadata, `null` means absent.
-
-    HEAD works wherever GET does. /healthz and /readyz also respond to OPTIONS as they do to GET.
+    "a/acquire". In a path, `+` is a plus sign: encode a space as `%20`.
 
     Errors are RFC 9457 problem details. The meaning of a code never changes. x-errors explains each code.
 
@@ -29,6 +19,38 @@ info:
     for all problems, one for holds and one for sessions.
 
     Links in the descriptions lead to pages of the manual, in the directory docs.
+
+    ## Conventions
+
+    - **A request's body** is one JSON object, such as `{"wait": "30s", "owner": "billing@a1"}`, except on the routes for
+      [data](#data). Without a body, all fields have their defaults. A field that is unknown or duplicated is an error.
+      So is `null`, except in `reason`, `labels` and `metadata`, where it means absent. The content type must be
+      `application/json`, or `application/x-www-form-urlencoded`, which `curl -d` sends. The body is JSON in both cases.
+    - **The bodies `{}`, `[]` and `null`** count as no body. There are two exceptions: a write of data, and an acquire
+      whose query has neither `ttl` nor `session`.
+    - **Query parameters** can replace the body, as in `?ttl=1m&owner=ann`, but a request cannot use both. Only `labels`,
+      `metadata`, `names` and the fields of [accounts](#accounts) must be sent in a body.
+    - **Durations** are strings with a unit, as in `"1m30s"`; only `"0"` needs none. `wait` always defaults to `"0"`, so a
+      request does not wait unless you ask for it.
+    - **TTLs** appear twice in responses: as a duration in `ttl`, and in milliseconds in `ttl_ms`.
+    - **Timestamps** are RFC 3339 in UTC. Those of holds and changes come from the clock of the cluster's leader.
+      `deadline` comes from the clock of the member that responds.
+    - **Session ids** are strings. Tokens and revisions are numbers below 2^53.
+    - **Long lists** are paginated. A page has at most `limit` entries, and no more than the member's `--page-limit`. To
+      get the next page, send the response's `next` as the parameter `after`.
+    - **Revisions** are positions in the cluster's replicated log, so a higher revision means a newer state. Responses
+      have their revision in the header `Lockkeeper-Revision`. Most also have it in the field `revision`.
+    - **`"repeated": true`** in a response means that an earlier request had already made the change, as happens with a
+      retry.
+    - **Reads** use the member's own copy of the data, which may be stale. Two parameters prevent stale reads:
+      - With `?consistency=linearizable`, the response includes every write that was confirmed before the read began.
+      - With `?min_revision=118`, the member waits until its copy has reached that revision. Send the highest revision
+        that you have seen, and you never read an older state after switching members. If the member does not catch up
+        within its `--request-timeout`, it returns the error `unavailable` with its current `revision`.
+    - **HEAD** works wherever GET does. `/healthz` and `/readyz` also respond to OPTIONS as they do to GET.
+    - **Size and time limits** are [settings](cli.md#serve-the-settings) of the member.
+    - **Credentials** go into the header `Authorization: Bearer SECRET`, if the cluster
+      [requires authentication](#accounts).
 servers:
   - url: http://127.0.0.1:7070
 paths:
@@ -96,9 +118,12 @@ paths:
       tags: [sessions]
       summary: Close a session
       description: |
-        The session releases everything that it holds and leaves every queue. The close is
-        [forced](http-api.md#sessions) if it comes from another account, or has the header below. The session's holds
-        then count as lost.
+        The session releases everything that it holds and leaves every queue. A later release of one of its holds still
+        gets 200.
+
+        The close is *forced* if it comes from another account, or has the header below, which
+        `lockkeeper sessions close` and the web console send. The session's holds then count as lost: a release gets 410
+        `hold_lost` with the cause `forced`.
       parameters:
         - $ref: "#/components/parameters/ForceClose"
       responses:
@@ -267,10 +292,10 @@ paths:
       tags: [locks]
       summary: Acquire a lock
       description: |
-        Without `session`, the member opens a one-shot session. Releasing this hold closes that session, which also ends
-        any holds that the session has acquired since. With `wait`, the request blocks until the lock is granted or the
-        wait times out. A client that closes the connection leaves the queue. [The guide](http-api.md#acquire) explains
-        how a wait ends.
+        Without `session`, the member opens a [one-shot session](#one-shot-sessions). Releasing this hold closes that
+        session, which also ends any holds that the session has acquired since. With `wait`, the request blocks until the
+        lock is granted or the wait times out. A client that closes the connection leaves the queue.
+        [The guide](http-api.md#acquire) explains how a wait ends.
       parameters:
         # include queue-fields as parameters
         - $ref: "#/components/parameters/QueryWait"
@@ -338,9 +363,11 @@ paths:
       summary: Release a lock
       description: |
         To make a release safe to retry, send the request_id of the acquire. The hold's token works too, unless the hold
-        is reentrant. With `force`, the request takes the lock from its holder, who receives the `reason`. If a forced
-        release has a token or request_id, it takes only that hold, so a retry cannot affect the next holder.
-        [The guide](http-api.md#release) explains which hold ends.
+        is reentrant. [Always send one of them](retries.md#three-common-mistakes): a session can be in a lock's queue
+        several times, for example once for each thread. Without either field, the release ends the session's current
+        hold of the lock. If the session is only waiting, the release removes its oldest waiter from the queue.
+
+        With `force`, the request [takes the lock from its holder](#forced-release).
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"

@@ -70,9 +70,10 @@ components:
       minimum: 1
       description: |
         The milliseconds from the arrival of this request to `deadline`, rounded down. They include the time that the
-        request waited. The client may rely on the session for 0.999 times this value, counted from when it sent this
-        attempt. If the field is missing, or less than a third of the TTL remains, send a keepalive before you start to
-        work.
+        request waited, except that the member can leave out a wait of less than a second. Compute the
+        [safe time](http-api.md#holding-a-lock-safely) from this value: the client may rely on the session for 0.999 times
+        as long, counted from when it sent this attempt. It is always safe to use `ttl_ms` instead. If the field is
+        missing, or less than a third of the TTL remains, send a keepalive before you start to work.
 
     Session:
       type: object

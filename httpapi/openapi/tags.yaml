@@ -7,6 +7,37 @@ tags:
 
       `GET /v1/sessions/{id}` and `GET /v1/sessions` [describe each session's client](#session-object). With accounts, a
       `user` reads only its account's sessions, and an `operator` reads all. A field is absent if it is not known.
+
+      ### One-shot sessions
+
+      An acquire without `session` opens a [one-shot session](http-api.md#one-shot-sessions), and its response has the
+      field `one_shot`. You can acquire more locks in that session, but you must then release the first lock last. To
+      release locks in any order, open a session yourself first. In a one-shot session, a release has these effects:
+
+      - **Releasing the hold that opened the session closes the session, and ends all its other holds.** If the opening
+        request [acquired several locks](#acquire-several-locks), releasing any one of them closes the session.
+      - Releasing a hold that you acquired later ends only that hold.
+      - The opening hold also ends alone if its token changed while it waited. A waiter gets its token when it joins the
+        queue, and normally keeps it. But semaphore permits, for example, get a new token when they are granted after a
+        wait.
+      - Releasing the session's only remaining hold always closes the session.
+
+      ### Reservations
+
+      A *reservation* is a hold for which no process sends keepalives, so it simply lasts until it is released or its TTL
+      has passed. [`lockkeeper acquire`](cli-reference.md#acquire) creates reservations. To create one over REST, open the
+      session with `"labels": {"lifetime": "reservation"}`.
+
+      A reservation expires like any other hold. The label changes only how the hold is reported:
+
+      - Members do not raise the [notices](monitoring.md#notices) (warnings for operators) `keepalive_late`, `hold_long`
+        and `wait_long` because of this hold.
+      - `GET /v1/locks/{name}` shows when the TTL ends, in `holder.reserved_until`.
+
+      Release a reservation when the work is done, or [force its release](#forced-release), instead of waiting for it to
+      expire. A forgotten reservation can expire much later than its TTL suggests, because
+      [a failover of the cluster extends all sessions](concepts.md#choose-a-ttl). Your work must still finish within the
+      TTL.
   - name: locks
     description: |
       Follow the rules for [holding a lock safely](http-api.md#holding-a-lock-safely).
@@ -18,9 +49,81 @@ tags:
 
       ### Lock-delay
 
-      If a holder has set `lock_delay` and its session expires, the lock is not granted for that long. A reader's
-      lock-delay blocks only writers. During the delay, the lock's `state` is `resting`. The delay ends at
-      `holder.rests_until`, or with a forced release. Only expiry starts the delay: a release does not.
+      If a holder has set `lock_delay` and its session expires, the lock is not granted for that long. This gives a holder
+      that is cut off from the cluster more time to stop its work. By default there is no delay. The maximum is the
+      members' `--max-lock-delay`, one minute by default.
+
+      All waiters wait, whatever their protocol, but a reader's lock-delay blocks only writers. During the delay, the
+      lock's `state` is `resting`. The delay ends at `holder.rests_until`, or with a forced release.
+
+      Only expiry starts the delay, so the failover after a crash takes that much longer. There is no delay after a
+      release, or when the session is closed.
+
+      ### Forced release
+
+      A *forced release* takes a lock away from its holder. It has the field `force`, and needs no `session`:
+      `{"force": true, "reason": "host a1 is gone"}`.
+
+      With `token` or `request_id`, a forced release ends exactly that hold, or removes that waiter from the queue
+      (waiters have tokens too). Without these fields, it ends the current hold, so a retry can take the lock from the
+      next holder, too. If several readers share the lock, it ends the hold of the first reader.
+
+      A release without `force` also counts as forced if the hold
+      [belongs to a client library, a sidecar or another account](security-reference.md#other-clients-holds). It
+      succeeds, but for another account's hold only if you have the role `operator`.
+
+      The former holder [may still be working](guarantees.md#what-is-not-promised) after a forced release. A REST client
+      learns of the loss, and your `reason`, from its next `keepalive` of the lock. The clients for Go, Python and
+      TypeScript are notified immediately, over their [stream](stream.md). The member records the release in its
+      [audit log](monitoring.md#audit-log).
+
+      ### Lists and search
+
+      `GET /v1/names?owner=worker-7` returns everything that the host `worker-7` holds or waits for. Each kind of name
+      also has its own list, such as `/v1/locks`. A list contains only the names that your account may read.
+
+      The parameter `owner` searches for a substring and ignores case, so `owner=worker-7` also finds `worker-70`. The
+      search covers three texts of each holder and waiter: the `owner` from its acquire, its session's label `host`, and
+      its session's network address.
+
+      - Lockkeeper's clients and the CLI set the label `host` to their host name, unless you pass your own labels.
+      - `owner=192.0.2.7:` finds the clients at that IP address, including ZooKeeper clients.
+      - The label and the address are searched only in the sessions that you may read: those of your own account, or all
+        sessions if your account has the role `operator`.
+
+      In the result, each lock, election or semaphore has the field `match`, which shows its first matching holder or
+      waiter.
+
+      A list is not an atomic snapshot, because the member reads it in short steps to avoid delaying acquires. A name that
+      matches from the start of the request to its end is always listed. A name that appears or disappears meanwhile may
+      be missing.
+
+      ### One name for several things
+
+      Locks, elections, semaphores, barriers and data are all [stored in one tree](concepts.md#how-a-lock-is-stored). As in
+      ZooKeeper, the tree's nodes are called *znodes*. The name `deploy` is the znode `/deploy`, which
+      [ZooKeeper clients](zookeeper-compatibility.md) can lock, too. So two things with the same name can affect each
+      other:
+
+      - The locks `deploy` and `deploy/eu` are independent.
+      - The lock and the election `deploy` share one queue.
+      - The lock and the barrier `deploy` are independent, with one exception: while the lock is held, members refuse to
+        [close the barrier](#barriers). A closed barrier blocks its waiters.
+      - The barrier and the [data](#data) `deploy` are one znode: writing the data closes the barrier, and opening the
+        barrier deletes the data.
+
+      Semaphores and [double barriers](#double-barriers) keep their state in znodes below their own name. Members reject
+      requests that would use those znodes for something else:
+
+      - If `S` is a semaphore, you cannot use `S/locks` as a lock, `S/leases` as a double barrier, or `S/limit` as a
+        barrier or for data.
+      - If `D` is a double barrier, you cannot use `D/ready` as a barrier or for data.
+
+      A lock's waiters are also znodes below its name. The Python ZooKeeper client kazoo names its waiters with 32
+      hexadecimal digits, then `__lock__` or `__rlock__`, then ten or more digits. Members refuse to create a barrier or
+      data whose last segment has that form, because the new znode would count as a waiter for the parent lock. Other
+      nested names are allowed: `chain/block-0000123456` does not affect the lock `chain`,
+      [except with some ZooKeeper client libraries](zookeeper-compatibility.md#nested-names).
   - name: semaphores
     description: |
       A semaphore has `limit` permits. The first acquire with a `limit` sets that number. A later acquire with a
@@ -62,6 +165,9 @@ tags:
       - **Conditions.** With `lock` and `if_token`, a [write is guarded](fencing.md#guarded-writes). With `version`, the data
         must have that version. With `version=none`, `PUT` only creates the value. A held lock does not stop other
         clients from overwriting data of the same name.
+      - **A version has 32 bits,** as in ZooKeeper. It counts the writes since the value was created, and ends at
+        2,147,483,647 (2³¹ − 1). The next write makes it negative, and the parameter `version` rejects negative numbers.
+        Delete the value and create it again to restart at 0.
       - **Conditions belong in the query.** A request gets 400 if it has conditions in the body of a `DELETE`, or in
         `If-Match` or `If-None-Match`. The body of a `PUT` is only data.
       - **New znodes** are persistent, and their ACL lets every client do everything. Missing parents become containers,
@@ -70,7 +176,7 @@ tags:
 
       A write fails with 409 `not_a_value` if the znode has another use:
 
-      - a place in a queue, or [a new name that looks like kazoo's](http-api.md#one-name-for-several-things);
+      - a place in a queue, or [a new name that looks like kazoo's](#one-name-for-several-things);
       - an ephemeral znode;
       - a part of a semaphore or double barrier in use;
       - a container with a ZooKeeper client's data, which can only be deleted;
