@@ -102,8 +102,8 @@ func situations(b block, ifTaken reaction) []situation {
 			r.signal(syscall.SIGTERM)
 			r.want(outcome{})
 		}},
-		{"SIGTERM arrives during the work", b.isScript(), terminateDuringWork},
-		{"the member fails during the wait", b.isScript() && ifTaken == waits, failMemberDuringWait},
+		{"SIGTERM arrives during the work", b.isScript(), func(r *run) { terminateDuringWork(r, strings.Contains(b.text, "timeout -s")) }},
+		{"the member fails during the wait", b.isScript() && strings.Contains(b.text, "/tickets/"), failMemberDuringWait},
 	}
 }
 
@@ -123,16 +123,28 @@ func answerWith(status int, body string) func(*run) {
 	}
 }
 
-func terminateDuringWork(r *run) {
+// terminateDuringWork signals the program's process group. If the work has a group of its own, as under timeout(1), it gets
+// no signal, and must keep the lock until it ends.
+func terminateDuringWork(r *run, ownGroup bool) {
 	var working atomic.Bool
+	signalled := make(chan struct{})
 	r.work = func() bool {
 		working.Store(true)
-		<-r.done
+		select {
+		case <-r.done:
+		case <-signalled:
+			if r.queue().Holder == nil {
+				r.t.Error("the lock is released while the work runs")
+			}
+		}
 		return true
 	}
 	r.start()
 	clustertest.Eventually(r.t, poll.Timeout, "the work runs", working.Load)
 	r.signal(syscall.SIGTERM)
+	if ownGroup {
+		close(signalled)
+	}
 	r.want(outcome{worked: 1})
 }
 

@@ -35,9 +35,7 @@ func examples() []example {
 		{"README.md", "lockkeeper.lock", "orders/42", waits, []edit{{`System.out.println`, "ship"}}},
 		{"deploy/package/README.md", "lockkeeper lock", "nightly-report", givesUp, []edit{command}},
 
-		{"docs/sdk.md", ".Do(", "orders/42", waits, []edit{
-			{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*\s+return nil`, "return ship()"},
-		}},
+		{"docs/sdk.md", ".Do(", "orders/42", waits, []edit{{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*`, ""}, {`range 3`, "range 1"}}},
 		{"docs/python.md", "client.lock", "orders/42", givesUp, []edit{{`# the members.*`, ""}, {`print\(`, "ship("}}},
 		{"docs/python.md", "on_lost", "export", waits, []edit{{`\A`, "import lockkeeper\nclient = lockkeeper.Client()\n"}}},
 		{"docs/python.md", "uvicorn", "billing", waits, []edit{command}},
@@ -46,7 +44,6 @@ func examples() []example {
 			{`\A`, `import { Lockkeeper } from "lockkeeper-client"; const locks = new Lockkeeper();`},
 		}},
 		{"docs/java.md", "lockkeeper.lock", "orders/42", waits, []edit{{`\A`, "Lockkeeper lockkeeper = new Lockkeeper(curator);\n"}}},
-		{"docs/sidecar.md", "/release", "orders/42", givesUp, []edit{{`\./work.sh`, "work"}}},
 
 		{"docs/jobs.md", "once report", "report", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{"docs/jobs.md", "once nightly", "nightly", skips, []edit{command, {`(?s).* root `, ""}}},
@@ -56,6 +53,7 @@ func examples() []example {
 
 		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
 		{"docs/fencing.md", "/acquire", "import", givesUp, []edit{{`\$api/data`, "$$WORK"}}},
+		restRecipe("work"),
 		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}}},
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
@@ -76,9 +74,8 @@ var withoutWork = map[string][]string{
 	"docs/cli.md":              {"worker-3"},
 	"docs/deadlocks.md":        {"would never end"},
 	"docs/elections.md":        {"/observe"},
-	"docs/http-api.md":         {"curl -X POST http://127.0.0.1:7070/v1/locks/orders/42/acquire", `"state":"held"`},
-	"docs/sidecar.md":          {`"held"`},
+	"docs/http-api.md":         {`"state":"held"`},
+	"docs/sidecar.md":          {"--priority 1 -- true"},
 	"docs/kubernetes.md":       {"lockkeeper inspect"},
-	"docs/retries.md":          {"&attempt="},
 	"docs/tour.md":             {"&owner=host-7"},
 }
