@@ -11,6 +11,9 @@ import (
 // A Client is a program's connection to the service. It uses one stream, which is a WebSocket connection, to
 // one member at a time. Its sessions survive when the client changes to another member. Its methods are safe
 // for concurrent use.
+//
+// Thousands of goroutines can share a Client. If they make requests faster than the member can handle them, the client
+// queues the requests, and sends keepalives and releases first. [WithMaxPending] limits that queue.
 type Client struct {
 	cfg           *config
 	endpoints     []string

@@ -31,6 +31,9 @@
 // Token with each request to the resource, or check it with a [Fence] first. Package fence helps with
 // HTTP services, SQL databases and object stores.
 //
+// In an outage, a hold's context ends only just before its session expires. To give work in progress the time to
+// stop before the next holder starts, use [WithLockDelay].
+//
 // # Errors
 //
 // Use [errors.Is] to compare errors with the sentinels of this package, such as [ErrHeld] and [ErrLost].
@@ -45,5 +48,7 @@
 // or "too_many_requests". It stops when the call's context or session ends; see also [WithRequestTimeout]. It repeats the
 // release of its own hold also after "internal", and in the background after "not_permitted".
 //
-// Acquires and releases take effect only once. Other changes, such as [Data.Put] without [IfVersion], can take effect twice.
+// Acquires and releases take effect only once. Other changes can take effect twice: [Data.Put] and [Data.Delete] without
+// [IfVersion], [Semaphore.SetLimit], [Barrier.Set] and [Barrier.Remove]. For example, if the response to a Put is lost, the
+// retry can overwrite a value that another program has written in between.
 package sdk

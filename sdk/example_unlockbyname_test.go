@@ -71,8 +71,13 @@ func (l *namedLocks) unlockLocally(name string) *namedLock {
 	return local
 }
 
-// An interface with Unlock(name) needs a local lock for each name. With a plain map of holds, a goroutine that has lost its
-// lock would release that of the next goroutine.
+// An interface with Unlock(name) needs a local lock for each name. A plain map from names to holds is unsafe:
+//
+//  1. Goroutine A loses its lock, but is still working.
+//  2. Goroutine B acquires the lock, and overwrites A's entry in the map.
+//  3. A calls Unlock(name), which releases B's hold. B later does the same to the next goroutine.
+//
+// To prevent this, take the local lock before the cluster's lock. Keep it until Unlock, even if the hold is lost.
 func Example_unlockByName() {
 	ctx := context.Background()
 	c := client("web-1")

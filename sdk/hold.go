@@ -132,7 +132,7 @@ func (h *Hold) State() State {
 // Unlock ends the hold's context with [ErrReleased] and releases the lock. It blocks until the service
 // confirms the release, through reconnects, or until ctx ends. In the latter case the error matches
 // [ErrUncertain]: the release continues in the background while the session lives, and Unlock may be called
-// again to learn the outcome.
+// again to learn the outcome. Even if Unlock returns an error, the hold has ended, so do no more work under it.
 //
 // If the hold was lost before, Unlock returns the reason, as Err does. If it was unlocked before, the error
 // matches [ErrNotHeld]. A reentrant lock ([WithReentrant]) is released after as many calls of Unlock as of
@@ -152,7 +152,8 @@ func (h *Hold) Unlock(ctx context.Context) error {
 // Other clients can find the lock held for a moment longer, and so can reads such as [Client.Queue]. This client's
 // own TryLock waits for the release, and so does [Client.Close]. If the program exits without Close, the lock may stay
 // held until the session expires. Enqueue, and Lock with [WithMaxQueue] or [OnWait], also wait for the pending releases of
-// their name. A Lock that refuses deadlocks waits for those of its owner.
+// their name. A Lock that refuses deadlocks waits for those of its owner. Use Unlock if you then tell another program
+// that the lock is free.
 //
 // If the hold was lost before, Release returns the reason, as Err does. Unlike Unlock, it cannot report a loss that the
 // client has not learned of yet: State and [OnState] report the outcome later. If the hold was released before, the

@@ -79,7 +79,8 @@ func (m *Mutex) addOptions(f *wire.Frame) {
 // WithReason sets the reason for taking the lock. Waiting clients and operators can see it.
 func WithReason(reason string) LockOption { return func(c *lockConfig) { c.reason = reason } }
 
-// WithLockOwner sets the owner of this lock. The default is the client's owner: see [WithOwner].
+// WithLockOwner sets the owner of this lock. The default is the client's owner: see [WithOwner]. The option has a
+// second effect: if waiting for the lock would cause a deadlock, Lock returns [ErrDeadlock]. See [WithDeadlock].
 func WithLockOwner(owner string) LockOption { return func(c *lockConfig) { c.owner = owner } }
 
 // WithMetadata sets further information about the holder. Other clients can see it.
@@ -102,6 +103,9 @@ const compatAll = "all"
 // other. While one of them waits in Lock, TryLock of the others fails. Only holds of this Client are counted.
 // [Mutex] and [RWMutex] support this option. In an RWMutex, Lock and RLock count separately: a writer that calls
 // RLock waits for itself, until its context ends. Use [RWMutex.Downgrade] instead.
+//
+// By default, all goroutines of a client have the same owner. So give each concurrent task its own, for example
+// WithLockOwner("import-7").
 func WithReentrant() LockOption {
 	return func(c *lockConfig) { c.reentrant, c.restricted = true, c.restricted|reentrantOption }
 }

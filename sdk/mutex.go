@@ -10,6 +10,8 @@ import (
 
 // A Mutex is a lock that is identified by its name. All mutexes with the same name exclude each other, in
 // this program and in others. Its methods are safe for concurrent use.
+//
+// Without [WithReentrant], a goroutine that locks the same name twice waits for itself.
 type Mutex struct {
 	client  *Client
 	session *Session // nil: the client's default session
@@ -54,7 +56,8 @@ func (m *Mutex) acquire(ctx context.Context, verb string, waitMS int64) (*Hold, 
 // goroutine's lock, even if the first has returned [ErrUncertain].
 //
 // If a goroutine got the lock while a lost hold still needed its Unlock, its Unlock ends its own newest hold. Any other
-// caller then ends the oldest hold, and gets the loss.
+// caller then ends the oldest hold, and gets the loss. So after a loss, call Unlock before you call Lock again. If a
+// goroutine locks again first, its next Unlock releases the new hold, not the lost one.
 //
 // Deprecated: use [Hold.Unlock] or [Mutex.Do], which cannot end the hold of another goroutine.
 func (m *Mutex) Unlock(ctx context.Context) error { return m.unlock(ctx) }

@@ -37,6 +37,10 @@ type Run struct {
 
 // StartRun is [Mutex.TryLockOnce], and also records the run for [Client.LastRun]. After the work, call [Run.Finish] and
 // then unlock [Run.Hold]. [Client.Once] does all of that for a function.
+//
+// If a scheduler requires a lock through an interface of its own, lock with StartRun, not with [Mutex.TryLock]. To unlock,
+// call Finish with [RunUnknown], because the scheduler does not report whether the task succeeded. Then unlock the hold.
+// RunUnknown does not count as a success, so do not combine it with [WithExpect].
 func (m *Mutex) StartRun(ctx context.Context, gap time.Duration) (*Run, error) {
 	r := new(Run)
 	hold, err := m.startJob(ctx, gap, func(h *Hold) error { return r.begin(ctx, h, gap) })

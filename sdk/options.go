@@ -127,7 +127,8 @@ func defaultOwner() string {
 
 // WithTTL sets the TTL of the client's sessions. It is how long other clients wait for the locks of a
 // program that died. A holder survives only a shorter outage: 5 seconds for certain with the default, [DefaultTTL]. See
-// also [WithEagerRenewal]. The service may choose another TTL: see [Session.TTL].
+// also [WithEagerRenewal] and [WithTTLMax]. The service may choose another TTL, and grants at most one hour: see
+// [Session.TTL].
 func WithTTL(d time.Duration) Option { return func(c *config) { c.session.ttl = d } }
 
 // WithEagerRenewal lets holds survive longer outages, at the cost of more traffic. It is for programs that need a part of
@@ -156,7 +157,7 @@ func WithOwner(owner string) Option { return func(c *config) { c.owner = owner }
 // WithLogger sets the logger for events that interest operators: failed connections, changes to another
 // member, pauses of this process of more than a second, lost sessions, and lost holds that no member has reported.
 //
-// By default the client logs only to [slog.Default], and only a warning if [Dial] or another call waits long for a
+// By default the client logs only to [slog.Default], and only a warning if [Dial] or another call waits 5 seconds for a
 // connection, or waits for room at a member, if the time of [WithExpect] cannot be stored, or if [Mutex.Unlock] cannot
 // identify its caller's hold.
 func WithLogger(log *slog.Logger) Option {
@@ -208,7 +209,8 @@ func WithRedial(shortest, longest time.Duration) Option {
 // WithRequestTimeout sets a time limit with two effects. The default is [DefaultRequestTimeout].
 //
 // Requests that need no session, such as [Client.Queue] or [Fence.Check], fail with [ErrUnavailable] after this
-// time. If their context has a deadline, that applies instead. Waits for other clients have no such limit.
+// time. If their context has a deadline, that applies instead. Waits for other clients have no such limit, and neither
+// have requests that need a session, such as [Mutex.TryLock].
 //
 // If the member has not answered a request for this long, the client connects again, to another member if it
 // can, and repeats the request. Waits in a queue do not count. A client without a session repeats a read after 2.5

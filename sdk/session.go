@@ -10,6 +10,14 @@ import (
 // A Session is a client's lease at the service. It holds locks: when it ends, all its holds end. The client
 // keeps it alive through reconnects, at any member, until Close is called or it is lost. Its methods are
 // safe for concurrent use.
+//
+// Most programs need only the default session, [Client.Session]. A program that acts for many users can open a
+// separate session for each with [Client.OpenSession].
+//
+// A session is attached to one WebSocket connection at a time. Another program that knows the session's ID can take
+// the session over, by attaching it to its own connection. This client then loses the session and its holds with
+// [CauseDetached], and leaves the session open for the other program. For the one exception, see
+// "What is not promised" in docs/guarantees.md.
 type Session struct {
 	lifetime
 	alarm  alarm
@@ -133,6 +141,8 @@ func (s *Session) Deadline() time.Time {
 // they are free or ctx ends. If ctx ends first, or the client cannot find out whether they are free, the error
 // matches [ErrUncertain], and the session ends after its TTL at the latest. If the session was lost before, Close
 // returns the reason. If ctx has ended before the call, Close still waits for up to a second.
+//
+// If work under the session's locks may still be running, call [Session.Orphan] instead.
 func (s *Session) Close(ctx context.Context) error {
 	if err := s.Err(); err != nil && isLoss(err) {
 		return fmt.Errorf("close: %w", err)
@@ -164,6 +174,12 @@ func (id SessionID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
 // Session returns the client's default session. The locks of [Client.Mutex] and similar methods use it. It
 // is opened when it is first needed. If the session has ended, Session returns a new one, which does not
 // have the old session's holds.
+//
+// After an outage, the cluster may keep a lost session and its locks for up to one more TTL. When the client has a new
+// default session, it frees those locks sooner, by closing the old session, if both of these are true:
+//
+//   - The program has unlocked all of the old session's holds, which shows that its work has stopped.
+//   - None of those holds had a lock-delay; see [WithLockDelay].
 func (c *Client) Session() *Session {
 	c.mu.Lock()
 	defer c.mu.Unlock()

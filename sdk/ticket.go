@@ -13,6 +13,9 @@ import (
 // A Ticket is a place in a lock's queue. It gets the lock in its turn, even if no goroutine calls Wait. It
 // lasts until Leave is called, its hold is unlocked or its session ends. Its methods are safe for concurrent
 // use.
+//
+// Call Leave if you no longer want the lock. If the process is killed, its tickets stay in the queue until its
+// session expires.
 type Ticket struct {
 	mutex    *Mutex
 	session  *Session
