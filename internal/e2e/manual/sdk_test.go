@@ -1,0 +1,110 @@
+//go:build linux
+
+package manual
+
+import (
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
+)
+
+// goRecipeSteps is the number of steps in the work of the Go recipe.
+const goRecipeSteps = 3
+
+// goRecipe builds the whole program of the Go guide's recipe. Its step becomes a request for the test's work. If that work
+// returns false, the step lasts until its context ends, and then succeeds: only the recipe's own check can stop the next.
+func goRecipe(t *testing.T) program {
+	const step = `response, err := http.Get(os.Getenv("WORK"))
+		if err != nil {
+			return err
+		}
+		if response.StatusCode != http.StatusOK {
+			<-ctx.Done()
+		}`
+	text := example{page: "docs/sdk.md", marker: "package main"}.block(t).text
+	for _, change := range []edit{
+		{`"log"`, `"log"; "net/http"`},
+		{`fmt.Println\("shipping.*`, step},
+		{`"127.0.0.1:7070"`, `os.Getenv("LOCKKEEPER_ENDPOINTS")`},
+		{`"orders/42"`, `os.Getenv("LOCK")`},
+		{`WithLockDelay\([^)]*\)`, "WithLockDelay(time.Minute)"}, // so that a slow test cannot miss it
+	} {
+		before := text
+		if text = apply(text, change); text == before {
+			t.Fatalf("the recipe has no %q:\n%s", change.pattern, text)
+		}
+	}
+	return program{command: buildGo(t, writeProgram(t, "main.go", text))}
+}
+
+func TestGoRecipe(t *testing.T) {
+	t.Parallel()
+	recipe := goRecipe(t)
+	// A lock that the program leaves behind must not expire while the test waits for its release.
+	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--min-ttl", "10m"}})
+	for name, play := range map[string]func(*run){
+		"the lock is free": func(r *run) {
+			r.start()
+			r.want(outcome{worked: goRecipeSteps, succeeded: true})
+		},
+		"the lock is taken for a time": func(r *run) {
+			r.startWaiting()
+			r.remove(r.queue().Holder)
+			r.want(outcome{worked: goRecipeSteps, succeeded: true})
+		},
+		"the lock is lost during a step": func(r *run) {
+			r.program.prints = "is lost: forced"
+			r.work = func() bool {
+				r.remove(r.queue().Holder)
+				return false
+			}
+			r.start()
+			r.want(outcome{worked: 1})
+		},
+		"SIGTERM arrives during a step": func(r *run) {
+			startLongGoStep(r)
+			r.signal(syscall.SIGTERM)
+			r.want(outcome{worked: 1})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRun(t, cluster, recipe)
+			play(r)
+			r.wantNothingLeft()
+		})
+	}
+
+	t.Run("the network is cut during a step", func(t *testing.T) {
+		t.Parallel()
+		r := newRun(t, clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--max-ttl", "6s"}}), recipe)
+		relay := relaytest.Start(t, r.endpoint)
+		r.endpoint, r.program.prints = relay.Address, "is lost with its session: expired"
+		startLongGoStep(r)
+		relay.SilenceAll()
+		r.want(outcome{worked: 1})
+		var state string
+		clustertest.Eventually(t, poll.Timeout, "the session has expired", func() bool {
+			state = r.queue().State
+			return state != "held"
+		})
+		if state != "resting" {
+			t.Errorf("the lock is %s; want a lock-delay, in which a step can end", state)
+		}
+	})
+}
+
+// startLongGoStep starts the program of goRecipe, and returns when it is in a step that lasts until its context ends.
+func startLongGoStep(r *run) {
+	var working atomic.Bool
+	r.work = func() bool {
+		working.Store(true)
+		return false
+	}
+	r.start()
+	clustertest.Eventually(r.t, poll.Timeout, "the first step runs", working.Load)
+}
