@@ -13,7 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 )
 
-// Alert rules, charts and clients stay in use after an upgrade of the members.
+// Alert rules, charts, clients and copies of the OpenAPI description stay in use after an upgrade of the members.
 func TestSystemManualHasTheTopicsThatReleasesName(t *testing.T) {
 	m := readManual(t)
 	releases := []string{
@@ -112,7 +112,7 @@ func TestManualEndsQuietlyWithItsPager(t *testing.T) {
 	// Each pager reads nothing of a page that is larger than a pipe's buffer.
 	start := func(t *testing.T, script string) *terminalProcess {
 		t.Helper()
-		p := startWithPager(t, []string{"PAGER=sh -c '" + script + "'"}, "manual", "changelog")
+		p := startWithPager(t, []string{"PAGER=sh -c '" + script + "'"}, "manual", "cli-reference")
 		p.waitFor(t, "ready")
 		return p
 	}

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
@@ -51,6 +53,11 @@ func namedTopics(t *testing.T, tree string) map[string]string {
 				topics["runbook#"+m[1]] = source
 			}
 		}
+		if path.Dir(source) == openAPIDir {
+			for _, topic := range openAPITopics(text) {
+				topics[topic] = source
+			}
+		}
 		for line := range strings.Lines(text) {
 			if !strings.Contains(line, ".md") && !strings.Contains(line, " manual ") && !strings.Contains(line, "alert:") {
 				continue // much faster than the expressions
@@ -74,14 +81,25 @@ func namedTopics(t *testing.T, tree string) map[string]string {
 	return topics
 }
 
+const openAPIDir = "httpapi/openapi"
+
+// openAPITopics returns the pages and sections that a part of the OpenAPI description links to. Its links are relative to
+// the page that is generated from it.
+func openAPITopics(text string) (topics []string) {
+	for _, m := range regexp.MustCompile(`\]\(([\w./-]+\.md)?(#[\w-]+)?\)`).FindAllStringSubmatch(text, -1) {
+		topics = append(topics, path.Join("docs", cmp.Or(m[1], "http-api-reference.md"))+m[2])
+	}
+	return topics
+}
+
 // openTopics checks that each topic opens, and has more than headings.
 func openTopics(t *testing.T, m *manual.Manual, topics map[string]string) {
 	t.Helper()
 	body := regexp.MustCompile(`(?m)^[^#<\n]`)
 	for topic, source := range topics {
-		if _, section, err := m.Find(topic); err != nil {
+		if page, section, err := m.Find(topic); err != nil {
 			t.Errorf("%s names %s: %v", source, topic, err)
-		} else if section != nil && !body.MatchString(section.Text) {
+		} else if !body.MatchString(page.Text) || section != nil && !body.MatchString(section.Text) {
 			t.Errorf("%s names %s, which has no text", source, topic)
 		}
 	}
@@ -89,6 +107,11 @@ func openTopics(t *testing.T, m *manual.Manual, topics map[string]string) {
 
 func TestManualHasTheTopicsThatTheProductNames(t *testing.T) {
 	topics := namedTopics(t, sourceTree)
+	for _, dir := range []string{openAPIDir, "deploy/monitoring"} { // the test of the releases relies on the same patterns
+		if !slices.ContainsFunc(slices.Collect(maps.Values(topics)), func(source string) bool { return path.Dir(source) == dir }) {
+			t.Errorf("no topic was found in %s", dir)
+		}
+	}
 	m := readManual(t)
 	for _, kind := range notice.Kinds() {
 		topics["runbook#"+string(kind)] = "a notice"
