@@ -153,9 +153,10 @@ const enterExitHelp = `Exit codes: the command's own, 128 + n if signal n termin
   113  the session was lost or could not be renewed while the command ran, so the command was terminated
   114  the outcome is unknown: the participant may have entered the barrier, but the command was not run;
        or the command returned 0, but the others may not have left
-  115  no member was reachable, or there was no quorum; the command was not run
+  115  no member was reachable within --timeout, or there was no quorum within --wait; the command was not run
   116  the command returned 0, but other participants had not left after --leave-wait (never with 0s)
-  125  invalid flag or argument, --count differs from that of the other participants, or an internal error
+  125  invalid flag or argument; --count differs from that of the other participants; the client is not
+       authenticated or not permitted; or an internal error
   126  the command cannot be run
   127  the command does not exist`
 
@@ -165,7 +166,10 @@ func newBarrierEnter(a *app) *cobra.Command {
 		Short: "Start a command together with others, and wait until all have finished",
 		Long: "Enter waits at the double barrier NAME until N participants have arrived. It then runs COMMAND, leaves the\n" +
 			"barrier, and waits until the others have left. If the participants only have to wait for each other, use\n" +
-			"'true' as COMMAND. COMMAND gets the barrier's name in the environment variable LOCKKEEPER_BARRIER.\n\n" +
+			"'true' as COMMAND. COMMAND gets the barrier's name in the environment variable LOCKKEEPER_BARRIER. It gets\n" +
+			"no fencing token.\n\n" +
+			"Enter does not wait for the others to leave with --leave-wait 0s, or after SIGINT, SIGQUIT or SIGTERM. In\n" +
+			"all other respects, it handles signals as 'lockkeeper lock' does.\n\n" +
 			"If a participant's machine dies, the others count that participant as gone after its --ttl. So, like\n" +
 			"'lockkeeper lock', enter terminates COMMAND if its session is lost.\n\n" + enterExitHelp,
 		Example: "  lockkeeper barrier enter load-test --count 3 -- ./generate-load.sh\n" +

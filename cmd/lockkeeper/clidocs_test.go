@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -174,39 +175,30 @@ func TestCommandsInDocs(t *testing.T) {
 	})
 }
 
-// The help of the commands and docs/cli.md must have the same exit codes.
+// The help must list each exit code of its command, and docs/cli.md the codes that all commands share.
 func TestExitCodesInDocs(t *testing.T) {
-	page := readManual(t).Page("cli")
 	code := regexp.MustCompile(`(?m)^(?:  |\| )([0-9]+)(?:  | \|)`)
-	codes := func(text string) (list []string) {
+	codes := func(text string) (list []int) {
 		for _, m := range code.FindAllStringSubmatch(text, -1) {
-			list = append(list, m[1])
+			n, _ := strconv.Atoi(m[1])
+			list = append(list, n)
 		}
 		return list
 	}
-	ofLock := codes(section(t, page, "lock: a command under a lock"))
-	ofLockWithout := func(code string) []string {
-		return slices.DeleteFunc(slices.Clone(ofLock), func(c string) bool { return c == code })
-	}
+	ofRuns := []int{exit.Lost, exit.RunUncertain, exit.RunUnavailable, exit.RunFailure, exit.CannotRun, exit.NoProgram}
 	for _, tt := range []struct {
 		help string
-		docs []string
+		want []int
 	}{
-		{exit.Help, codes(section(t, page, "Exit codes"))},
-		{lockExitHelp, ofLock},
-		{onceExitHelp, ofLockWithout("112")},
-		{electExitHelp, ofLockWithout("117")},
-		{enterExitHelp, append(codes(section(t, page, "barrier enter: a command together with others")), ofLockWithout("117")...)},
+		{exit.Help, codes(section(t, readManual(t).Page("cli"), "Exit codes"))},
+		{lockExitHelp, append([]int{exit.NotAcquired, exit.Overtime}, ofRuns...)},
+		{onceExitHelp, append([]int{exit.Overtime}, ofRuns...)},
+		{electExitHelp, append([]int{exit.NotAcquired}, ofRuns...)},
+		{enterExitHelp, append([]int{exit.NotAcquired, exit.OthersRemain}, ofRuns...)},
 	} {
-		slices.Sort(tt.docs)
-		want := slices.Compact(tt.docs)
-		if got := codes(tt.help); !slices.Equal(got, want) || len(got) == 0 {
-			t.Errorf("the help has the exit codes %q, docs/cli.md has %q:\n%s", got, want, tt.help)
-		}
-	}
-	for _, want := range []int{exit.OthersRemain, exit.NotAcquired, exit.Uncertain} {
-		if !strings.Contains(page.Text, fmt.Sprintf("| %d |", want)) {
-			t.Errorf("docs/cli.md lacks the exit code %d", want)
+		slices.Sort(tt.want)
+		if got := codes(tt.help); !slices.Equal(got, tt.want) || len(got) == 0 {
+			t.Errorf("the help has the exit codes %v; want %v:\n%s", got, tt.want, tt.help)
 		}
 	}
 }

@@ -22,7 +22,9 @@ func newElect(a *app) *cobra.Command {
 			"LOCKKEEPER_ELECTION_NAME, and the term's fencing token in LOCKKEEPER_TOKEN. In all other respects, elect\n" +
 			"works like 'lockkeeper lock'.\n\n" +
 			"If a candidate with a higher priority is waiting, elect terminates COMMAND and hands leadership over, unless\n" +
-			"you pass --keep.\n\n" + electExitHelp,
+			"you pass --keep.\n\n" +
+			"With --again, elect campaigns again until it gets SIGINT, SIGQUIT or SIGTERM, or COMMAND exits on its own.\n" +
+			"COMMAND may then have run in earlier terms, even if the exit code is 112 or 115.\n\n" + electExitHelp,
 		Example: "  lockkeeper elect scheduler --value \"$HOSTNAME:8080\" --again -- ./scheduler\n" +
 			"  lockkeeper elect db/primary --priority 10 -- ./promote.sh",
 		ValidArgsFunction: completeLockCommand(a),
@@ -36,8 +38,10 @@ const electExitHelp = `Exit codes: the command's own, 128 + n if signal n termin
        while the command ran, so the command was terminated
   114  the outcome is unknown: the election may have been won, but the command was not run; or the
        command returned 0, but the term may have ended while the command ran
-  115  no member was reachable, or there was no quorum; the command was not run
-  125  invalid flag or argument, or an internal error
+  115  no member was reachable within --timeout, or there was no quorum within --wait (with --try, within
+       --timeout); the command was not run
+  125  invalid flag or argument; the client is not authenticated or not permitted; 'release --force'
+       removed it from the queue; or an internal error
   126  the command cannot be run
   127  the command does not exist`
 

@@ -3,13 +3,16 @@ package main
 import "github.com/spf13/cobra"
 
 const lockExitHelp = `Exit codes: the command's own, 128 + n if signal n terminated the command or interrupted the wait, or
-  112  not acquired: the lock was held, and --wait ran out or --try was set; the command was not run
-  113  the lock was lost or could not be renewed while the command ran, so the command was terminated
+  112  the lock or the permits were taken, and --wait ran out or --try was set; the command was not run
+  113  the lock was lost or could not be renewed while the command ran, so the command was terminated;
+       other clients may have held the lock in the meantime
   114  the outcome is unknown: the lock may have been acquired, but the command was not run; or the
        command returned 0, but the lock may have been lost while the command ran
-  115  no member was reachable, or there was no quorum; the command was not run
+  115  no member was reachable within --timeout, or there was no quorum within --wait (with --try, within
+       --timeout); the command was not run
   117  the command ran for longer than --max-hold, and was terminated
-  125  invalid flag or argument, or an internal error
+  125  invalid flag or argument; the client is not authenticated or not permitted; 'release --force'
+       removed it from the queue; or an internal error
   126  the command cannot be run
   127  the command does not exist`
 
@@ -18,7 +21,8 @@ func newLock(a *app) *cobra.Command {
 		Use:   "lock NAME [flags] -- COMMAND [ARG...]",
 		Short: "Run a command while holding a lock",
 		Long: "Lock waits for the lock NAME, and runs COMMAND while it holds the lock. It releases the lock after COMMAND\n" +
-			"and all processes in its process group have exited.\n\n" +
+			"and all processes in its process group have exited. If you pass neither --wait nor --try, it also waits for\n" +
+			"a quorum without a time limit.\n\n" +
 			"COMMAND runs without a shell. It gets the lock's name in the environment variable LOCKKEEPER_LOCK, and the\n" +
 			"fencing token in LOCKKEEPER_TOKEN. It inherits standard input, output and error, and signals are forwarded\n" +
 			"to it.\n\n" +

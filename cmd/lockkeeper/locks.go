@@ -27,8 +27,10 @@ type lockPage struct {
 }
 
 const (
-	listHelp = "The list is sorted by name. With PREFIX, it has only the names that begin with PREFIX. Without a quorum,\n" +
-		"the command lists one member's state, which may be stale, and exits with 5."
+	listHelp = "The list is sorted by name. With PREFIX, it has only the names that begin with PREFIX. If there are none,\n" +
+		"the table is empty, and the command says so on standard error. The member applies --contains and --owner on\n" +
+		"the server side. Without a quorum, the command lists one member's state, which may be stale (\"stale\": true\n" +
+		"in JSON), and exits with 5."
 	containsUsage = "list only names that contain this `text` (case-insensitive)"
 )
 

@@ -30,7 +30,7 @@ func newManual(a *app) *cobra.Command {
 		Use:   "manual [PAGE[#SECTION]]",
 		Short: "Read the manual, with the runbook for alerts and notices",
 		Long: "Manual lists the pages of this version's manual, or prints a page or a section as Markdown. It needs no\n" +
-			"running member and no configuration.\n\n" +
+			"running member and no configuration. In a member's container, run '/lockkeeper manual'.\n\n" +
 			"PAGE is a name from the list, or a path from a message, an alert or a link. SECTION is a heading or its\n" +
 			"anchor, in upper or lower case, after '#' or a space. You can omit PAGE for a section of the runbook, and\n" +
 			"for most headings that occur on only one page. For any other word, such as a subject or an error code,\n" +

@@ -96,9 +96,10 @@ func useList(route, kind string) *nameList {
 
 func newNames(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "names [PREFIX]",
-		Short:   "List all names in use, or those of one owner",
-		Long:    "Names lists the locks, elections, semaphores, barriers and fences in use.\n\n" + listHelp,
+		Use:   "names [PREFIX]",
+		Short: "List all names in use, or those of one owner",
+		Long: "Names lists the locks, elections, semaphores, barriers and fences in use. With --owner, it lists everything\n" +
+			"that one host holds or waits for. The column MATCH then shows the first holder or waiter that matches.\n\n" + listHelp,
 		Example: "  lockkeeper names --owner worker-7\n  lockkeeper names --contains invoice",
 	}
 	jobs := cmd.Flags().Bool("jobs", false, "also list scheduled jobs")

@@ -26,7 +26,8 @@ func newOnce(a *app) *cobra.Command {
 			"If the schedule follows the wall clock, as in cron, set --gap to half of the shortest interval, and to at\n" +
 			"most 2h. The gap must be longer if the machines start the job further apart than that, because of time zones\n" +
 			"or delays. If each machine counts the interval from its own start, set --gap to 90% of the interval.\n" +
-			"--expect must exceed the longest interval plus the longest run.\n\n" +
+			"--expect must exceed the longest interval plus the longest run. It must also be longer than --gap, and\n" +
+			"cannot be combined with --forget.\n\n" +
 			"Put pipes and redirections inside sh -c '...'. Otherwise your shell truncates the output file even if the\n" +
 			"run is skipped.\n\n" + onceExitHelp,
 		Example: "  lockkeeper once nightly-report --gap 2h --expect 28h --timeout 30s --max-hold 2h -- ./report.sh --all\n" +
@@ -52,9 +53,9 @@ const onceExitHelp = `Exit codes: the command's own, 128 + n if signal n termina
   113  the lock was lost or could not be renewed while the command ran, so the command was terminated
   114  the outcome is unknown: the run may count, but the command was not run; or the command
        returned 0, but the lock may have been lost while the command ran
-  115  no member was reachable, or there was no quorum; the command was not run
+  115  no member was reachable, or there was no quorum, within --timeout; the command was not run
   117  the command ran for longer than --max-hold, and was terminated
-  125  invalid flag or argument, or an internal error
+  125  invalid flag or argument; the client is not authenticated or not permitted; or an internal error
   126  the command cannot be run
   127  the command does not exist`
 

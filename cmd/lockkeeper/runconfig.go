@@ -22,7 +22,6 @@ const (
 	reasonUsage   = "`text` that shows others why you need the lock or leadership"
 	ownerUsage    = "`text` that shows others who you are (default: user@host:pid)"
 	ttlUsage      = "time after which the session expires if this machine dies or cannot reach the cluster"
-	ttlMaxUsage   = "raise the TTL up to this limit when keepalives are late (default: same as --ttl)"
 	graceUsage    = "time between SIGTERM and SIGKILL (default: a third of --ttl, or a sixth of it with --ttl-max; at most 5s)"
 	onLostUsage   = "`command` to run when the lock, leadership or session is lost; for a shell, write sh -c '…'"
 	eventsUsage   = "`file` to append events to, as JSON lines; - is standard error, /dev/fd/3 is file descriptor 3"
@@ -32,6 +31,10 @@ const (
 	keepLeadUsage = "do not hand over to candidates of higher priority"
 	mainOnlyUsage = "forward signals only to COMMAND itself, so that it can stop its children; a lost lock still terminates all of them"
 	connectUsage  = "time limit to reach a member at the start (environment variable LOCKKEEPER_TIMEOUT)"
+
+	ttlMaxUsage = "double the TTL, up to this limit, whenever a keepalive succeeds with less than a third of the TTL left. " +
+		"The TTL never shrinks again, so others wait longer after a crash. " +
+		"It does not help against a single pause that is longer than the TTL. Members grant at most 1h (default: same as --ttl)"
 )
 
 // A runConfig has the flags and arguments of the commands that run another command: lock, once, elect,

@@ -31,12 +31,14 @@ func newSidecar(a *app) *cobra.Command {
 			"everything immediately. After failed health checks, a missed heartbeat or SIGTERM, the application may still\n" +
 			"be working. So each lock stays held for as long as the sidecar has confirmed to the application.\n\n" +
 			"The locks and elections in the --config file can have hooks: commands to run, or URLs to call, when a lock\n" +
-			"or leadership is gained or lost. docs/sidecar.md has the details and the limits.\n\n" +
+			"or leadership is gained or lost. docs/sidecar.md has the rules, and docs/sidecar-reference.md the details.\n\n" +
 			"With a command after --, the sidecar runs in gate mode, as the entry point of a container. It runs the\n" +
 			"command while it holds the lock of --lock or leads the election of --elect, and terminates the command after\n" +
 			"a loss. With --again, it then waits for the lock or leadership again, and restarts the command. The exit\n" +
 			"codes are those of 'lockkeeper lock'. Gate mode needs no --app-… flag, and listens only on --status-listen.\n" +
-			"As PID 1, it reaps orphaned processes.",
+			"As PID 1, it reaps orphaned processes.\n\n" +
+			"Gate mode takes one --lock or --elect, the connection flags, and the flags marked \"gate mode\". Of the other\n" +
+			"flags, it takes only --ttl, --ttl-max, --owner, --value, --priority, --lock-delay and --status-listen.",
 		Example: "  lockkeeper sidecar --app-pid-file /run/app.pid --elect orders/leader --value \"$HOSTNAME\"\n" +
 			"  lockkeeper sidecar --app-connection --listen unix:/run/lockkeeper.sock\n" +
 			"  lockkeeper sidecar --config sidecar.yaml\n" +

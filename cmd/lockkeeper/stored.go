@@ -72,7 +72,8 @@ func newStoredDelete(a *app) *cobra.Command {
 		Use:   "delete NAME",
 		Short: "Delete a job, a semaphore or a stored name that is not in use",
 		Long: "This command deletes a name that 'lockkeeper stored list' shows. The names below it stay. The command exits\n" +
-			"with 4 if the name is in use, or if it stores the end of a job's gap and that gap is not over.\n\n" +
+			"with 4 if the name is in use, or if it stores the end of a job's gap and that gap is not over. It also exits\n" +
+			"with 4 for a job that it cannot delete yet.\n\n" +
 			"If NAME is a job, the command deletes the whole job, including its --expect, unless the job is running or\n" +
 			"its gap is not over. If NAME is an idle semaphore, it deletes the semaphore's limit. But if NAME itself is\n" +
 			"also an entry of the list, the command deletes only that entry; run it again to delete the job or semaphore.\n\n" +
@@ -112,7 +113,8 @@ func newStoredPrune(a *app) *cobra.Command {
 			"--unchanged-for. With --force, it deletes them. The PREFIX / selects all names.\n\n" +
 			"Prune skips a name that is in use or that changes while prune runs, and a job whose gap is not over. A job\n" +
 			"with --expect stays until it has been overdue for --unchanged-for. Prune never deletes other values,\n" +
-			"barriers, or a semaphore's limit in a directory of a ZooKeeper client. If prune fails, run it again.",
+			"barriers, or a semaphore's limit in a directory of a ZooKeeper client. An old value may be configuration,\n" +
+			"and kazoo's directories look like closed barriers. If prune fails, run it again.",
 		Example: "  lockkeeper stored prune invoices/ --unchanged-for 30d\n  lockkeeper stored prune invoices/ --unchanged-for 30d --force",
 		Args:    oneArg("give a prefix, or / for all names", "invoices/ --unchanged-for 30d"),
 	}
