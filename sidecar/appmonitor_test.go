@@ -58,7 +58,8 @@ func TestClaimsFollowTheApplication(t *testing.T) {
 				session = mine.string("session")
 				leave(r)
 				events.next(t, AppGone, "", Lost)
-				if way.watch == WatchHealth || way.watch == WatchHeartbeat { // these only raise a doubt
+				inDoubt := way.watch == WatchHealth || way.watch == WatchHeartbeat
+				if inDoubt {
 					events.next(t, Lost, lock+"/mine")
 					requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+lock+"/mine/release", "")
 				}
@@ -67,6 +68,10 @@ func TestClaimsFollowTheApplication(t *testing.T) {
 				}
 				if a := request(t, http.MethodGet, r.statusURL+"/leader", ""); a.status != http.StatusServiceUnavailable {
 					t.Errorf("/leader after the application has gone = %d %s", a.status, a.text)
+				}
+				if inDoubt { // the application knows the session, which therefore expires
+					waitUntilOrphaned(t, r)
+					continue
 				}
 				eventually(t, "the session is closed", func() bool {
 					return request(t, http.MethodGet, member+"/v1/sessions/"+session, "").status == http.StatusGone

@@ -33,8 +33,7 @@ type appRun struct {
 	unsettled unsettledAcquires
 	enqueued  atomic.Bool // the application may have got a waiter's ticket
 
-	sessionShared atomic.Bool // the application has fetched or named the session, so it may use it at a member
-	claimExpires  atomic.Bool // a claim has left its hold to expire with the session
+	claimExpires atomic.Bool // a claim has left its hold to expire with the session
 
 	holds       *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg          sync.WaitGroup // counts the run's requests

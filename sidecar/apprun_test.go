@@ -55,7 +55,9 @@ func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
 				events.close()
 			}
 			wait()
-			checkProblem(t, request(t, http.MethodGet, member+session, ""), http.StatusGone, "session_lost")
+			if closed := request(t, http.MethodGet, member+session, "").status == http.StatusGone; closed != (reaction == "ends") {
+				t.Errorf("the session is closed: %t; want that only if the application is gone, because it knows the id", closed)
+			}
 			if holderToken(t, name) != 0 {
 				t.Error("the lock is held after the stop")
 			}

@@ -13,7 +13,8 @@ import (
 )
 
 // The application may work until the safe time of a hold's last response. So a run closes its session only if the
-// application is known to be gone, or the cluster shows nothing in the session. Otherwise it expires. See docs/adr/0056.
+// application is known to be gone, or if the cluster shows nothing in the session and the application cannot know its id.
+// Otherwise it expires. See docs/adr/0056.
 
 const (
 	listTimeout  = 2 * time.Second        // for one read of a draining session's holds
@@ -73,7 +74,7 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	var listErr error
 	if len(holds) == 0 && !run.claimExpires.Load() && session.Err() == nil { // the usual case keeps the stream
 		var isEmpty bool
-		if isEmpty, listErr = run.isEmpty(appLives, session); isEmpty && !run.sessionShared.Load() {
+		if isEmpty, listErr = run.isEmpty(appLives, session); isEmpty && !s.sessionShown.Load() {
 			return true, false
 		}
 	}
@@ -96,19 +97,7 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 		<-unexpired.Done()
 	}
 	isEmpty := listErr == nil && run.awaitEmpty(unexpired, session)
-	return run.isAppGone() || isEmpty && !run.sessionShared.Load(), true
-}
-
-// noteNamedSession records a request that names the sidecar's session. The application may retry such a request at a
-// member, where it can get a hold just after a drain has found the session empty.
-func (s *sidecar) noteNamedSession(p *proxyRequest) {
-	id := p.text("session")
-	if id == "" {
-		return
-	}
-	if run := s.currentAppRun(); run != nil && run.hasSession(id) {
-		run.sessionShared.Store(true)
-	}
+	return run.isAppGone() || isEmpty && !s.sessionShown.Load(), true
 }
 
 // awaitEmpty waits until a session has no holds or waiters. It returns false if a read fails or ctx ends.

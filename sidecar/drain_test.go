@@ -114,7 +114,6 @@ func TestDrainWithoutHoldsTakesNoTime(t *testing.T) {
 	if next := openAppSession(t, r.appURL); next == first {
 		t.Errorf("the session is still %s", first)
 	}
-	checkProblem(t, request(t, get, member+"/v1/sessions/"+first, ""), http.StatusGone, "session_lost")
 }
 
 func TestExitLeavesEachHoldThatTheApplicationMayUse(t *testing.T) {

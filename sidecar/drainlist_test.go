@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// useSession makes the sidecar open its session, and returns it empty. The application has neither fetched nor named it.
+// useSession makes the sidecar open its session, and returns it empty.
 func useSession(t *testing.T, r *testSidecar) string {
 	t.Helper()
 	hold := requestOK(t, post, r.appURL+"/v1/locks/"+testName(t, "first")+"/acquire", "")
@@ -18,14 +18,24 @@ func useSession(t *testing.T, r *testSidecar) string {
 	return hold.string("session")
 }
 
+// claimSession waits until the sidecar holds its configured lock, and returns the session. The application cannot know that id.
+func claimSession(t *testing.T, r *testSidecar, name string) string {
+	t.Helper()
+	waitUntilHeld(t, r.statusURL+"/held")
+	holder, _ := requestOK(t, get, member+"/v1/locks/"+name+"?consistency=linearizable", "").fields["holder"].(map[string]any)
+	return fmt.Sprint(holder["session"])
+}
+
 func TestDrainWaitsForContendersThatOnlyTheClusterKnows(t *testing.T) {
 	t.Parallel()
 	var lists atomic.Int64
-	r, busy := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+	counting := behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 		lists.Add(1)
 		member.ServeHTTP(w, r)
-	}))
-	session, name := useSession(t, r), testName(t, "l")
+	})
+	claimed, name := testName(t, "claim"), testName(t, "l")
+	r, busy := startDoubtingSidecar(t, time.Hour, counting, withClaims(Claim{Kind: Lock, Name: claimed}))
+	session := claimSession(t, r, claimed)
 	other := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "")
 	own := request(t, post, member+"/v1/locks/"+name+"/enqueue?session="+session, "")
 	busy.Store(true)
@@ -44,28 +54,25 @@ func TestDrainWaitsForContendersThatOnlyTheClusterKnows(t *testing.T) {
 
 func TestRetryAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
 	t.Parallel()
-	for name, share := range map[string]func(t *testing.T, app, session string){
-		"fetched": func(t *testing.T, app, _ string) { openAppSession(t, app) },
-		"named": func(t *testing.T, app, session string) {
-			request(t, post, app+"/v1/locks/x/acquire", `{"wait":"invalid","session":"`+session+`"}`)
-		},
-		"refused unread": func(t *testing.T, app, session string) {
-			openStream(t, app+"/v1/events") // it takes the only slot
-			checkProblem(t, request(t, post, app+"/v1/locks/x/acquire?session="+session, ""), http.StatusTooManyRequests, "too_many_requests")
+	for name, learnSession := range map[string]func(t *testing.T, r *testSidecar) string{
+		"fetched":     func(t *testing.T, r *testSidecar) string { return openAppSession(t, r.appURL) },
+		"from a hold": useSession,
+		"from the state": func(t *testing.T, r *testSidecar) string {
+			return requestOK(t, get, r.appURL+"/state", "").string("session")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lock := testName(t, "l")
+			claimed, lock := testName(t, "claim"), testName(t, "l")
 			lateRetry := behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
 				list := httptest.NewRecorder()
 				proxy.ServeHTTP(list, r)
 				send(t.Context(), post, member+"/v1/locks/"+lock+"/acquire?request_id=mine&session="+path.Base(path.Dir(r.URL.Path)), "")
 				list.Body.WriteTo(w)
 			})
-			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, func(c *Config) { c.Limits.MaxRequests = 1 })
-			session := useSession(t, r)
-			share(t, r.appURL, session)
+			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, withClaims(Claim{Kind: Lock, Name: claimed}))
+			waitUntilHeld(t, r.statusURL+"/held")
+			session := learnSession(t, r)
 			stopInBackground(t, r)()
 			eventually(t, "the retry has its hold", func() bool { return countContenders(t, session) == 1 })
 		})
@@ -92,14 +99,15 @@ func TestFailedListForbidsTheCloseButDelaysNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			failing := behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { respond(w, r) })
-			r, busy := startDoubtingSidecar(t, time.Hour, failing, func(c *Config) {
+			claimed := testName(t, "claim")
+			r, busy := startDoubtingSidecar(t, time.Hour, failing, withClaims(Claim{Kind: Lock, Name: claimed}), func(c *Config) {
 				c.Limits.StopTimeout, c.Limits.RetryTimeout = time.Hour, time.Hour
 			})
-			first := useSession(t, r)
+			first := claimSession(t, r, claimed)
 			busy.Store(true)
-			waitUntilOrphaned(t, r)
+			waitUntilFree(t, claimed)
 			busy.Store(false)
-			second := useSession(t, r)
+			second := claimSession(t, r, claimed)
 			stopInBackground(t, r)()
 			for _, session := range []string{first, second} {
 				requestOK(t, get, member+"/v1/sessions/"+session, "")
@@ -110,15 +118,14 @@ func TestFailedListForbidsTheCloseButDelaysNothing(t *testing.T) {
 
 func TestPartialListForbidsTheClose(t *testing.T) {
 	t.Parallel()
-	r, _ := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+	partial := behind(t, "/holds", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
 		fmt.Fprint(w, `{"holds":[],"total":1,"revision":7}`)
-	}))
-	name := testName(t, "l")
-	first := requestOK(t, post, r.appURL+"/v1/locks/"+name+"/acquire", "")
-	request(t, post, r.appURL+"/v1/locks/"+name+"/enqueue", "")
-	requestOK(t, del, r.appURL+"/v1/tickets/"+first.string("ticket"), "")
+	})
+	claimed, name := testName(t, "claim"), testName(t, "l")
+	r, _ := startDoubtingSidecar(t, time.Hour, partial, withClaims(Claim{Kind: Lock, Name: claimed}))
+	requestOK(t, post, member+"/v1/locks/"+name+"/acquire?session="+claimSession(t, r, claimed), "")
 	if stopInBackground(t, r)(); holderToken(t, name) == 0 {
-		t.Error("the lock of a granted ticket is free after the stop")
+		t.Error("the lock that the list has left out is free after the stop")
 	}
 }
 
@@ -140,18 +147,29 @@ func TestDrainLetsTheReleaseOfAnUnwatchedHoldRespond(t *testing.T) {
 
 func TestWaiterThatIsGrantedAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
 	t.Parallel()
-	name := testName(t, "l")
-	first := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "").string("ticket")
-	r, busy := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
-		list := httptest.NewRecorder()
-		proxy.ServeHTTP(list, r)
-		send(t.Context(), del, member+"/v1/tickets/"+first, "")
-		list.Body.WriteTo(w)
-	}))
-	token := request(t, post, r.appURL+"/v1/locks/"+name+"/enqueue?request_id=mine&session="+openAppSession(t, r.appURL), "").token()
-	busy.Store(true)
-	waitUntilOrphaned(t, r)
-	if got := holderToken(t, name); got != token {
-		t.Errorf("the holder has the token %d; want %d", got, token)
+	for _, arrival := range []string{"sidecar", "member"} {
+		t.Run("its request has reached the "+arrival, func(t *testing.T) {
+			t.Parallel()
+			name := testName(t, "l")
+			first := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "").string("ticket")
+			r, busy := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
+				list := httptest.NewRecorder()
+				proxy.ServeHTTP(list, r)
+				send(t.Context(), del, member+"/v1/tickets/"+first, "")
+				list.Body.WriteTo(w)
+			}))
+			requestOK(t, post, member+"/v1/locks/"+name+"/other/acquire?ttl=1h", "")
+			session := request(t, post, r.appURL+"/v1/locks/"+name+"/other/enqueue", "").string("session")
+			server := map[string]string{"sidecar": r.appURL, "member": member}[arrival]
+			token := request(t, post, server+"/v1/locks/"+name+"/enqueue?request_id=mine&session="+session, "").token()
+			busy.Store(true)
+			waitUntilOrphaned(t, r)
+			if got := holderToken(t, name); got != token {
+				t.Errorf("the holder has the token %d; want %d", got, token)
+			}
+			if queueLength(t, name+"/other") != 1 {
+				t.Error("the ticket of a request without a session still waits")
+			}
+		})
 	}
 }

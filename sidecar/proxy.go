@@ -19,6 +19,7 @@ import (
 // application's current run. A run begins when the sidecar detects the application, and ends when the application
 // is gone.
 func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
+	s.sessionShown.Store(true)
 	p := newRequest(r.Method, r.URL)
 	p.arrived = time.Now()
 	if p.ticket != "" {
@@ -33,9 +34,6 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		p.freeSlot = sync.OnceFunc(func() { <-slots })
 		defer p.freeSlot()
 	default:
-		if run := s.currentAppRun(); run != nil && p.route.effect.joinsQueue() {
-			run.sessionShared.Store(true) // the unread request may name the session
-		}
 		refuse(w, http.StatusTooManyRequests, "too_many_requests", "the sidecar is handling too many requests", "try again in a second; the limit is --max-requests")
 		return
 	}
@@ -66,7 +64,6 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 	}
 	p.header = r.Header
 	p.parse(r.URL.RawQuery, body)
-	s.noteNamedSession(p)
 	if !p.route.effect.concernsHold() {
 		if err := s.beforeRead(r.Context(), p); err != nil {
 			s.refuseUnanswered(w, err)
@@ -264,7 +261,6 @@ func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer run.wg.Done()
-	run.sessionShared.Store(true)
 	session, err := s.openSession(r.Context(), run)
 	if err = cmp.Or(context.Cause(run.ctx), err); err != nil {
 		s.refuseUnanswered(w, err)
