@@ -39,7 +39,7 @@ PARALLEL ?= $(shell echo $$(($(CORES) + $(if $(filter test,$@),2,1))))
 LINT_ALL   := govet,staticcheck,unused
 LINT_SINCE := 12ab8d40
 
-# How long "make soak" takes, roughly in hours.
+# A factor for the counts and durations of "make soak".
 SOAK ?= 1
 
 # The main module's packages. Suites run real processes, and need Java, root or the repository's history. The others
@@ -195,7 +195,7 @@ fuzz: ## run each fuzz target for a second or two, or for FUZZTIME
 	@scripts/fuzz.sh $(FUZZTIME)
 
 .PHONY: soak
-soak: ## fuzz, test properties and inject faults for about an hour, or SOAK times that
+soak: ## fuzz, test properties and inject faults for one to two hours, or SOAK times that
 	scripts/soak.sh $(SOAK)
 
 # How long "make robustness" and "make holds" run, and the seed of their random choices. Empty: a random one.

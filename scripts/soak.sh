@@ -2,7 +2,7 @@
 # Searches longer for bugs than "make test-all" does: scripts/soak.sh [FACTOR]
 #
 # It runs all fuzz targets with guidance, the property tests and the simulation with many more cases, and the fault
-# tests several times. This takes about FACTOR hours on two cores. Each run has a new seed, unless SEED is set.
+# tests several times. FACTOR multiplies these counts. Each run has a new seed, unless SEED is set.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 factor=${1:-1}
