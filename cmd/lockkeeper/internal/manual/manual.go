@@ -111,8 +111,8 @@ func (m *Manual) Find(topic string) (*Page, *Section, error) {
 }
 
 // pageOf returns the page that a section's name alone refers to, or nil. It is the runbook, or else the only page with
-// that section. Unless the name is a command, that page does not count if only other pages are about the name: "upgrade"
-// does not mean kubernetes#upgrade.
+// that section. Unless the name is a command, that page does not count if only other pages are about the name, or if
+// another page has the name with another ending: "upgrade" does not mean kubernetes-operations#upgrade.
 func (m *Manual) pageOf(section string) *Page {
 	pages := m.pagesWith(section)
 	if len(pages) > 0 && pages[0].Name == runbook {
@@ -124,10 +124,12 @@ func (m *Manual) pageOf(section string) *Page {
 	if len(pages) != 1 {
 		return nil
 	}
-	if about := m.pagesAbout(section); pages[0].Name != commands && len(about) > 0 && !slices.Contains(about, pages[0].Name) {
+	page, about := pages[0], m.pagesAbout(section)
+	hasOwnPage := slices.ContainsFunc(about, func(name string) bool { return name != page.Name && stems(name) == stems(section) })
+	if page.Name != commands && (hasOwnPage || len(about) > 0 && !slices.Contains(about, page.Name)) {
 		return nil
 	}
-	return pages[0]
+	return page
 }
 
 // withoutPunctuation removes the characters that users copy with a path: the rest of a sentence or of a link.
