@@ -63,7 +63,7 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	why := context.Cause(run.ctx).Error()
 	holds := run.holds.revoke(why)
 	if run.enqueued.Load() {
-		run.withdrawTickets(ctx, session)
+		run.trackGrantedTickets(ctx, session)
 		holds = append(holds, run.holds.revoke(why)...)
 	}
 	select {

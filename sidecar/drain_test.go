@@ -82,7 +82,7 @@ func TestDrainEndsWithEachEndOfItsHolds(t *testing.T) {
 	token := requestOK(t, post, lock+"/acquire", "").token()
 	requestOK(t, post, lock+"/forced/acquire", "")
 	requestOK(t, post, member+"/v1/locks/"+name+"/taken/acquire?ttl=1h", "")
-	request(t, post, lock+"/taken/enqueue", "")
+	waiting := request(t, post, lock+"/taken/enqueue", "").string("ticket")
 	first := requestOK(t, post, lock+"/granted/acquire", "").string("ticket")
 	granted := request(t, post, lock+"/granted/enqueue", "").string("ticket")
 	requestOK(t, del, r.appURL+"/v1/tickets/"+first, "")
@@ -91,9 +91,10 @@ func TestDrainEndsWithEachEndOfItsHolds(t *testing.T) {
 	busy.Store(true)
 	waitUntilOrphaned(t, r)
 	busy.Store(false)
-	if queueLength(t, name+"/taken") != 1 {
-		t.Error("a ticket still waits in the expiring session")
+	if queueLength(t, name+"/taken") != 2 {
+		t.Error("the drain has withdrawn a ticket")
 	}
+	requestOK(t, del, r.appURL+"/v1/tickets/"+waiting, "")
 	events.next(t, Lost, name+"/granted")
 	requestOK(t, del, r.appURL+"/v1/tickets/"+granted, "")
 	waitUntilFree(t, name+"/limited")
@@ -173,11 +174,8 @@ func TestClaimInDoubtIsReleasedOnlyAfterItsHookHasSucceeded(t *testing.T) {
 	}
 	eventually(t, "the sidecar waits", func() bool { return queueLength(t, waits) == 2 })
 	events := openStream(t, r.appURL+"/events")
-	requestOK(t, post, member+"/v1/locks/"+waits+"/ticket/acquire?ttl=1h", "")
-	request(t, post, r.appURL+"/v1/locks/"+waits+"/ticket/enqueue", "")
 	busy.Store(true)
 	<-running
-	eventually(t, "the ticket leaves during the hook", func() bool { return queueLength(t, waits+"/ticket") == 1 })
 	events.next(t, Lost, fails, Released)
 	waitUntilFree(t, plain)
 	if got := request(t, get, r.appURL+"/held?lock="+slow, ""); got.status != http.StatusServiceUnavailable || holderToken(t, slow) == 0 {

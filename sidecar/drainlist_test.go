@@ -147,29 +147,16 @@ func TestDrainLetsTheReleaseOfAnUnwatchedHoldRespond(t *testing.T) {
 
 func TestWaiterThatIsGrantedAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
 	t.Parallel()
-	for _, arrival := range []string{"sidecar", "member"} {
-		t.Run("its request has reached the "+arrival, func(t *testing.T) {
-			t.Parallel()
-			name := testName(t, "l")
-			first := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "").string("ticket")
-			r, busy := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
-				list := httptest.NewRecorder()
-				proxy.ServeHTTP(list, r)
-				send(t.Context(), del, member+"/v1/tickets/"+first, "")
-				list.Body.WriteTo(w)
-			}))
-			requestOK(t, post, member+"/v1/locks/"+name+"/other/acquire?ttl=1h", "")
-			session := request(t, post, r.appURL+"/v1/locks/"+name+"/other/enqueue", "").string("session")
-			server := map[string]string{"sidecar": r.appURL, "member": member}[arrival]
-			token := request(t, post, server+"/v1/locks/"+name+"/enqueue?request_id=mine&session="+session, "").token()
-			busy.Store(true)
-			waitUntilOrphaned(t, r)
-			if got := holderToken(t, name); got != token {
-				t.Errorf("the holder has the token %d; want %d", got, token)
-			}
-			if queueLength(t, name+"/other") != 1 {
-				t.Error("the ticket of a request without a session still waits")
-			}
-		})
-	}
+	name := testName(t, "l")
+	first := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "").string("ticket")
+	r, busy := startDoubtingSidecar(t, time.Hour, behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
+		list := httptest.NewRecorder()
+		proxy.ServeHTTP(list, r)
+		send(t.Context(), del, member+"/v1/tickets/"+first, "")
+		list.Body.WriteTo(w)
+	}))
+	ticket := request(t, post, r.appURL+"/v1/locks/"+name+"/enqueue", "").string("ticket")
+	busy.Store(true)
+	waitUntilOrphaned(t, r)
+	requestOK(t, get, member+"/v1/tickets/"+ticket+"?wait=1m", "")
 }

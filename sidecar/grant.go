@@ -41,10 +41,8 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 	var watched []*trackedHold
 	for _, r := range reports {
 		kind := run.holds.kindOfHold(p, &r)
-		if r.State == "waiting" {
-			run.noteTicket(p, holdKey{r.Name, r.Token})
-		}
 		if r.State != "held" {
+			run.enqueued.CompareAndSwap(false, r.State == "waiting")
 			continue
 		}
 		if c := run.sidecar.findClaim(r.Name); c != nil && kind != Semaphore { // a claim watches its own hold

@@ -60,7 +60,6 @@ type requestHolds struct {
 	pending    map[string][]*pendingGrant // by name
 	overdue    recentHolds                // holds that have reached their max_hold
 	plain      recentHolds                // holds and waiters in the application's own sessions that are not reentrant
-	tickets    recentHolds                // waiters that a drain may withdraw; see noteTicket
 }
 
 func newRequestHolds(s *sidecar, app *presence.Instance) *requestHolds {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -167,4 +168,13 @@ func (run *appRun) releaseAtLimit(ctx context.Context, t *trackedHold) {
 		h.mu.Unlock()
 		run.exchangeRelease(ctx, newTokenRelease(t.hold.Session().ID().String(), t.key(), t.hold.Permits())) // after an error, it expires
 	}
+}
+
+// newTokenRelease returns the request that ends a hold or a waiter.
+func newTokenRelease(session string, key holdKey, permits int) *proxyRequest {
+	p := newRequest(post, &url.URL{Path: queuePath(key.name, permits > 0) + "/release"})
+	p.body, p.session, p.namesOneAcquire = []byte("{}"), session, true
+	p.add("session", session)
+	p.add("token", key.token)
+	return p
 }
