@@ -8,7 +8,9 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -21,9 +23,12 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
-// restRecipe returns the script of the REST guide's recipe, with other steps, and a shorter pause between retries.
+// restRecipe returns the script of the REST guide's recipe, with other steps, a shorter pause between retries, and timeouts
+// that a slow machine does not reach.
 func restRecipe(steps string) example {
-	return example{"docs/http-api.md", "request_id=", "orders/42", waits, []edit{{`\./pack.sh \./ship.sh`, steps}, {`sleep 1`, "sleep 0.01"}}}
+	return example{"docs/http-api.md", "request_id=", "orders/42", waits, []edit{
+		{`\./pack.sh \./ship.sh`, steps}, {`sleep 1`, "sleep 0.01"}, {`send \d+ `, "send 600 "},
+	}}
 }
 
 // TestExamplesFailSafely runs the recipe with one step. This test adds the rules that only the recipe follows.
@@ -39,6 +44,7 @@ func TestRESTRecipe(t *testing.T) {
 		"it releases when it gives up":                        restGivesUp,
 		"it counts the safe time from sending the keepalive":  restKeepaliveIsSlow,
 		"it kills a step that would outlast the safe time":    restStepHangs,
+		"it kills the children that a step leaves behind":     restStepLeavesAChild,
 		"it starts no further step while no member responds":  restNetworkIsCut,
 		"it stops waiting when an operator ends its session":  restSessionIsClosed,
 		"it tries a member that is down only once, and works": restFirstMemberIsDown,
@@ -128,22 +134,30 @@ func restKeepaliveIsSlow(r *run, p *restProxy) {
 	r.want(outcome{})
 }
 
+// useStep replaces the recipe's steps with one shell script.
+func useStep(r *run, script string) {
+	step := filepath.Join(r.t.TempDir(), "step")
+	r.must(os.WriteFile(step, []byte("#!/bin/sh\n"+script), 0o700))
+	r.program = restRecipe(step).programs(r.t)[0]
+}
+
 func restStepHangs(r *run, p *restProxy) {
 	p.change = func(action string, response *http.Response) {
 		if action == "keepalive" {
-			replaceBody(response, `{"deadline_after_ms":4500}`)
+			replaceBody(response, `{"deadline_after_ms":12000}`)
 		}
 	}
-	r.work = func() bool {
-		<-r.done
-		return true
-	}
+	useStep(r, "echo the step runs; sleep 600")
+	r.program.prints = "the step runs"
 	r.start()
-	clustertest.Eventually(r.t, poll.Timeout, "the script has ended", r.ended)
-	// On a slow machine, the safe time can pass before the first step.
-	if steps := r.worked.Load(); steps > 1 || r.cmd.ProcessState.Success() {
-		r.t.Errorf("the script starts %d steps, and ends with %v; want at most one, and a failure", steps, r.cmd.ProcessState)
-	}
+	r.want(outcome{})
+}
+
+// A run ends only when the child has ended too, because it has the script's output.
+func restStepLeavesAChild(r *run, _ *restProxy) {
+	useStep(r, "sleep 600 & work")
+	r.start()
+	r.want(outcome{worked: 1, succeeded: true})
 }
 
 func restNetworkIsCut(r *run, p *restProxy) {

@@ -74,7 +74,7 @@ func awaitSidecar(t *testing.T, address, path string) {
 	})
 }
 
-// killApplication kills the process in the PID file, which is not in the process group of the run.
+// killApplication kills only the process in the PID file.
 func (r sidecarRecipe) killApplication() {
 	text, _ := os.ReadFile(filepath.Join(r.dir, "app.pid"))
 	if pid, _ := strconv.Atoi(strings.TrimSpace(string(text))); pid > 0 && !r.ended() {
@@ -94,7 +94,7 @@ func (r sidecarRecipe) interrupt(fault func()) {
 
 func TestSidecarRecipe(t *testing.T) {
 	t.Parallel()
-	skiptest.RequirePrograms(t, "python3", "setsid")
+	skiptest.RequirePrograms(t, "python3")
 	cluster := clustertest.Start(t, 1, clustertest.Options{})
 	for _, s := range []struct {
 		name  string
@@ -156,7 +156,6 @@ func TestSidecarRecipe(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			r := newSidecarRecipe(t, cluster, s.edits...)
-			defer r.killApplication() // after a failure
 			s.play(r)
 			r.wantNothingLeft()
 		})

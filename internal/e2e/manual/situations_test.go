@@ -103,7 +103,7 @@ func situations(b block, ifTaken reaction) []situation {
 			r.want(outcome{})
 		}},
 		{"SIGTERM arrives during the work", b.isScript(), func(r *run) { terminateDuringWork(r, strings.Contains(b.text, "timeout -s")) }},
-		{"the member fails during the wait", b.isScript() && strings.Contains(b.text, "/tickets/"), failMemberDuringWait},
+		{"the member fails during the wait", b.isScript() && strings.Contains(b.text, "/enqueue"), failMemberDuringWait},
 	}
 }
 
