@@ -168,7 +168,7 @@ func newBarrierEnter(a *app) *cobra.Command {
 			"barrier, and waits until the others have left. If the participants only have to wait for each other, use\n" +
 			"'true' as COMMAND. COMMAND gets the barrier's name in the environment variable LOCKKEEPER_BARRIER. It gets\n" +
 			"no fencing token.\n\n" +
-			"Enter does not wait for the others to leave with --leave-wait 0s, or after SIGINT, SIGQUIT or SIGTERM. In\n" +
+			"With --leave-wait 0s, or after SIGINT, SIGQUIT or SIGTERM, enter does not wait for the others to leave. In\n" +
 			"all other respects, it handles signals as 'lockkeeper lock' does.\n\n" +
 			"If a participant's machine dies, the others count that participant as gone after its --ttl. So, like\n" +
 			"'lockkeeper lock', enter terminates COMMAND if its session is lost.\n\n" + enterExitHelp,

@@ -73,7 +73,7 @@ func newStoredDelete(a *app) *cobra.Command {
 		Short: "Delete a job, a semaphore or a stored name that is not in use",
 		Long: "This command deletes a name that 'lockkeeper stored list' shows. The names below it stay. The command exits\n" +
 			"with 4 if the name is in use, or if it stores the end of a job's gap and that gap is not over. It also exits\n" +
-			"with 4 for a job that it cannot delete yet.\n\n" +
+			"with 4 if NAME is a job that is running, or whose gap is not over.\n\n" +
 			"If NAME is a job, the command deletes the whole job, including its --expect, unless the job is running or\n" +
 			"its gap is not over. If NAME is an idle semaphore, it deletes the semaphore's limit. But if NAME itself is\n" +
 			"also an entry of the list, the command deletes only that entry; run it again to delete the job or semaphore.\n\n" +
