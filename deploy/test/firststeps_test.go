@@ -3,6 +3,7 @@
 package deploy
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -21,6 +22,54 @@ func (r *reader) testTrial(t *testing.T) {
 		wantText(t, out, label)
 	}
 	r.runTwice(t, r.block(t, section, 2))
+}
+
+// waitForContenders waits until a lock has this number of holders and waiters.
+func (r *reader) waitForContenders(t *testing.T, name string, want int) {
+	t.Helper()
+	waitFor(t, fmt.Sprintf("%s has %d contenders", name, want), func() bool {
+		var lock struct{ Contenders int }
+		out, _ := r.try(t.Context(), inFirstPod+"inspect --json "+name) // an error is no JSON
+		return json.Unmarshal([]byte(out), &lock) == nil && lock.Contenders == want
+	})
+}
+
+// lockStepParts returns the commands that create the recipe's pod, and those that wait for its output.
+func (r *reader) lockStepParts(t *testing.T) (create, wait string) {
+	t.Helper()
+	create, wait, _ = strings.Cut(r.block(t, lockStep, 0), "\nEOF\n")
+	return create + "\nEOF\n", wait
+}
+
+// testTakenLock checks that the recipe's program runs only after another holder has released the lock.
+func (r *reader) testTakenLock(t *testing.T) {
+	other := r.acquire(t, "orders/42")
+	create, wait := r.lockStepParts(t)
+	r.run(t, create)
+	r.waitForContenders(t, "orders/42", 2)
+	if out := r.run(t, "kubectl -n billing logs first-lock"); strings.Contains(out, "state:") {
+		t.Fatalf("the program has run without the lock:\n%s", out)
+	}
+	r.run(t, fmt.Sprint(inFirstPod, "release orders/42 --force --token ", other))
+	var token int64
+	out := r.run(t, wait)
+	_, rest, _ := strings.Cut(out, "\ntoken:")
+	if _, err := fmt.Sscan(rest, &token); err != nil || token <= other {
+		t.Errorf("the program must show a token above %d:\n%s", other, out)
+	}
+	r.run(t, inFirstPod+"inspect orders/42 && exit 1 || [ $? = 3 ]") // 3: the pod has released the lock
+}
+
+// testLostLock takes the lock from the recipe's pod. Its program waits for the lock "orders", so that lock's queue shows
+// whether the program runs.
+func (r *reader) testLostLock(t *testing.T) {
+	create, _ := r.lockStepParts(t)
+	r.run(t, strings.Replace(create, "inspect, orders/42", "lock, orders, --, /lockkeeper, version", 1))
+	r.waitForContenders(t, "orders", 2)
+	r.run(t, inFirstPod+"release orders/42 --force")
+	r.run(t, "kubectl -n billing wait pod first-lock --for=jsonpath='{.status.phase}'=Failed --timeout=2m")
+	r.podman.wantExit(t, "billing_first-lock", "113")
+	r.waitForContenders(t, "orders", 1)
 }
 
 // testSidecar runs the page's two pods, and kills the application of the one that leads.

@@ -41,14 +41,14 @@ const (
 	renewal          = "#renew-the-certificates"
 )
 
-// A reader follows docs/kubernetes.md.
+// A reader follows the pages of the guide.
 type reader struct {
 	*kubelet
 	*page
 	token int64 // of a hold of the lock "orders", which must outlast each step
 }
 
-// testChartInKubernetes follows docs/kubernetes.md from an empty API server, and tries the mistakes that the chart and
+// testChartInKubernetes follows the guide from an empty API server, and tries the mistakes that the chart and
 // the blocks must refuse. Each step needs the one before.
 func testChartInKubernetes(t *testing.T, p *podman) {
 	network := clustertest.NewNetwork(t, 7)
@@ -62,6 +62,8 @@ func testChartInKubernetes(t *testing.T, p *podman) {
 		members int // afterwards
 	}{
 		{"install", r.testInstall, 3},
+		{"the lock is taken", r.testTakenLock, 3},
+		{"the lock is lost", r.testLostLock, 3},
 		{"endpoints", r.testEndpoints, 3},
 		{"sidecar", r.testSidecar, 3},
 		{"console", r.testConsole, 3},
