@@ -216,6 +216,7 @@ func (m *Member) close(ctx context.Context) error {
 		}
 		m.server.HardStop() // before etcd's Close, which never returns if a listener has not served yet
 		m.etcd.Close()
+		m.stopPeers()
 		m.closeLinks()
 		m.writeSeal()
 		m.cleanup()

@@ -67,6 +67,8 @@ type Member struct {
 	ready   chan struct{}
 	cleanup func() // runs after etcd is closed; see httpSocket
 
+	stopPeers func() // closes the peer listener
+
 	ctx    context.Context // canceled when Close begins
 	cancel context.CancelCauseFunc
 	tasks  sync.WaitGroup // background goroutines
@@ -185,6 +187,16 @@ func (m *Member) tryStartEtcd(ctx context.Context, mode startMode) error {
 	}
 	setWALFileSize()
 	conf := m.cfg.embedConfig(mode, socket, m.exit, m.register)
+	peers, err := m.cfg.listenForPeers(conf)
+	if err != nil {
+		cleanup()
+		return err
+	}
+	defer func() {
+		if m.stopPeers == nil {
+			_ = peers.Close() // etcd has not started
+		}
+	}()
 	type started struct {
 		etcd *embed.Etcd
 		err  error
@@ -212,6 +224,7 @@ func (m *Member) tryStartEtcd(ctx context.Context, mode startMode) error {
 			return err
 		}
 		m.etcd, m.server, m.cleanup = res.etcd, res.etcd.Server, cleanup
+		m.stopPeers = m.servePeers(peers)
 		if m.raft = etcdRaft(m.server); m.raft == nil {
 			m.log.Error("cannot begin elections before the timeout; build with the version of etcd in Lockkeeper's go.mod")
 		}

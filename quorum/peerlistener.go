@@ -1,0 +1,106 @@
+package quorum
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/client/pkg/v3/transport"
+	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/etcdhttp"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
+)
+
+// The member serves etcd's handlers on the peer listener itself, because it must be able to close their connections.
+
+// These limits are those of etcd's own server.
+const (
+	peerRequestTimeout = 5 * time.Minute // for reading one request
+	peerCloseTimeout   = time.Second     // for the requests that still run when the member closes
+)
+
+// listenForPeers opens the peer listener. Connections wait there until servePeers.
+func (r *resolvedConfig) listenForPeers(conf *embed.Config) (net.Listener, error) {
+	if err := conf.Validate(); err != nil { // also makes PeerTLSInfo log failed handshakes
+		return nil, err
+	}
+	return transport.NewListenerWithOpts(r.peerListen.Host, r.peerListen.Scheme,
+		transport.WithTLSInfo(&conf.PeerTLSInfo), transport.WithTimeout(rafthttp.ConnReadTimeout, rafthttp.ConnWriteTimeout))
+}
+
+// servePeers serves the other members until stop is called, which closes the listener. If the listener fails, the member stops.
+func (m *Member) servePeers(listener net.Listener) (stop func()) {
+	server := &http.Server{
+		Handler: &streamReplacer{next: etcdhttp.NewPeerHandler(m.etcd.GetLogger(), m.server)},
+		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
+			return context.WithValue(ctx, connKey{}, conn)
+		},
+		ReadTimeout: peerRequestTimeout,
+		ErrorLog:    slog.NewLogLogger(m.log.Handler(), slog.LevelDebug),
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			m.exit.setCause(fmt.Errorf("%w: --peer-listen: %w", ErrStopped, err))
+		}
+	})
+	return func() {
+		ctx, cancel := context.WithTimeout(context.Background(), peerCloseTimeout)
+		defer cancel()
+		_ = server.Shutdown(ctx) // a request that outlasts it fails, because etcd has stopped
+		serving.Wait()
+	}
+}
+
+// connKey is the context key of a request's connection.
+type connKey struct{}
+
+// A streamReplacer closes the connection of a raft stream when etcd accepts the stream's successor. After an outage, the former
+// connection is dead, and TCP may not notice that for many seconds. Etcd would use the new one only after a blocked write to the
+// former has timed out.
+type streamReplacer struct {
+	next  http.Handler
+	conns sync.Map // of the open streams, by their path, which names the kind of stream and the other member
+}
+
+func (s *streamReplacer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	conn, ok := r.Context().Value(connKey{}).(net.Conn)
+	if !ok || !strings.HasPrefix(r.URL.Path, rafthttp.RaftStreamPrefix) {
+		s.next.ServeHTTP(w, r)
+		return
+	}
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn() // the close of a TLS connection writes, and so can block too
+	}
+	defer s.conns.CompareAndDelete(r.URL.Path, conn)
+	s.next.ServeHTTP(streamResponse{w, func() {
+		former, _ := s.conns.Swap(r.URL.Path, conn)
+		if former, ok := former.(net.Conn); ok {
+			_ = former.Close() // it may be closed already
+		}
+	}}, r)
+}
+
+// A streamResponse reports that etcd accepts a stream. A rejected request, such as one for another member, replaces nothing.
+type streamResponse struct {
+	http.ResponseWriter
+	accepted func()
+}
+
+func (w streamResponse) WriteHeader(status int) {
+	if status == http.StatusOK {
+		w.accepted()
+	}
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w streamResponse) Flush() {
+	_ = http.NewResponseController(w.ResponseWriter).Flush() // the next Write fails too
+}
