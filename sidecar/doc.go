@@ -8,6 +8,6 @@
 // requests.
 //
 // [Run] runs a sidecar until its context ends. Each time the sidecar detects the application, it uses a new session
-// until the application is no longer detected. It closes that session if the application is known to be gone or the cluster
-// shows nothing in it, and otherwise lets it expire.
+// until the application is no longer detected. It closes that session if the application is known to be gone, and
+// otherwise lets it expire.
 package sidecar

@@ -12,9 +12,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// The application may work until the safe time of a hold's last response. So a run closes its session only if the
-// application is known to be gone, or if the cluster shows nothing in the session and the application cannot know its id.
-// Otherwise it expires. See docs/adr/0056.
+// The application may work until the safe time of a hold's last response, and can get a hold at a member at any time. So a
+// run closes its session only if the application is known to be gone. Otherwise the session expires. See docs/adr/0056.
 
 const (
 	listTimeout  = 2 * time.Second        // for one read of a draining session's holds
@@ -41,8 +40,8 @@ func (run *appRun) end(stop context.Context, cause error) {
 	run.wg.Wait()
 }
 
-// drain reports the holds of requests as lost, and renews the session until the claims' hooks have ended. If holds remain,
-// it orphans the session, and waits for their releases.
+// drain reports the holds of requests as lost, and renews the session until the claims' hooks have ended. Then it orphans
+// the session, and waits for the releases of the holds that remain.
 func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, orphaned bool) {
 	s := run.sidecar
 	var wg sync.WaitGroup
@@ -71,13 +70,6 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	case <-appLives.Done():
 		return true, false
 	}
-	var listErr error
-	if len(holds) == 0 && !run.claimExpires.Load() && session.Err() == nil { // the usual case keeps the stream
-		var isEmpty bool
-		if isEmpty, listErr = run.isEmpty(appLives, session); isEmpty && !s.sessionShown.Load() {
-			return true, false
-		}
-	}
 
 	leaving, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
@@ -96,19 +88,18 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	if run.claimExpires.Load() {
 		<-unexpired.Done()
 	}
-	isEmpty := listErr == nil && run.awaitEmpty(unexpired, session)
-	return run.isAppGone() || isEmpty && !s.sessionShown.Load(), true
+	run.awaitEmpty(unexpired, session)
+	return run.isAppGone(), true
 }
 
-// awaitEmpty waits until a session has no holds or waiters. It returns false if a read fails or ctx ends.
-func (run *appRun) awaitEmpty(ctx context.Context, session *sdk.Session) bool {
+// awaitEmpty waits until a session has no holds or waiters, a read fails, or ctx ends.
+func (run *appRun) awaitEmpty(ctx context.Context, session *sdk.Session) {
 	for ctx.Err() == nil {
 		if isEmpty, err := run.isEmpty(ctx, session); isEmpty || err != nil {
-			return isEmpty
+			return
 		}
 		clock.Sleep(ctx, listInterval)
 	}
-	return false
 }
 
 // isEmpty reports whether a session has no holds or waiters. If so, it lets the releases that have ended them respond.

@@ -18,7 +18,7 @@ func useSession(t *testing.T, r *testSidecar) string {
 	return hold.string("session")
 }
 
-// claimSession waits until the sidecar holds its configured lock, and returns the session. The application cannot know that id.
+// claimSession waits until the sidecar holds its configured lock, and returns the session.
 func claimSession(t *testing.T, r *testSidecar, name string) string {
 	t.Helper()
 	waitUntilHeld(t, r.statusURL+"/held")
@@ -47,17 +47,19 @@ func TestDrainWaitsForContendersThatOnlyTheClusterKnows(t *testing.T) {
 		}
 		requestOK(t, del, member+"/v1/tickets/"+ending.string("ticket"), "")
 	}
-	eventually(t, "the session is closed", func() bool {
-		return request(t, get, member+"/v1/sessions/"+session, "").status == http.StatusGone
-	})
+	busy.Store(false)
+	if next := claimSession(t, r, claimed); next == session {
+		t.Errorf("the recovered application has the former session %s", session)
+	}
 }
 
 func TestRetryAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
 	t.Parallel()
-	for name, learnSession := range map[string]func(t *testing.T, r *testSidecar) string{
-		"fetched":     func(t *testing.T, r *testSidecar) string { return openAppSession(t, r.appURL) },
-		"from a hold": useSession,
-		"from the state": func(t *testing.T, r *testSidecar) string {
+	for name, learnSession := range map[string]func(t *testing.T, r *testSidecar, claimed string) string{
+		"fetched":       func(t *testing.T, r *testSidecar, _ string) string { return openAppSession(t, r.appURL) },
+		"from a hold":   func(t *testing.T, r *testSidecar, _ string) string { return useSession(t, r) },
+		"from a member": claimSession,
+		"from the state": func(t *testing.T, r *testSidecar, _ string) string {
 			return requestOK(t, get, r.appURL+"/state", "").string("session")
 		},
 	} {
@@ -72,14 +74,14 @@ func TestRetryAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
 			})
 			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, withClaims(Claim{Kind: Lock, Name: claimed}))
 			waitUntilHeld(t, r.statusURL+"/held")
-			session := learnSession(t, r)
+			session := learnSession(t, r, claimed)
 			stopInBackground(t, r)()
 			eventually(t, "the retry has its hold", func() bool { return countContenders(t, session) == 1 })
 		})
 	}
 }
 
-func TestEmptySharedSessionDelaysNoExit(t *testing.T) {
+func TestEmptySessionDelaysNoExit(t *testing.T) {
 	t.Parallel()
 	r := startSidecar(t, func(c *Config) { c.TTL, c.Limits.StopTimeout = time.Hour, time.Hour })
 	session := openAppSession(t, r.appURL)
@@ -87,7 +89,7 @@ func TestEmptySharedSessionDelaysNoExit(t *testing.T) {
 	requestOK(t, get, member+"/v1/sessions/"+session, "")
 }
 
-func TestFailedListForbidsTheCloseButDelaysNothing(t *testing.T) {
+func TestFailedListDelaysNothing(t *testing.T) {
 	t.Parallel()
 	for name, respond := range map[string]http.HandlerFunc{
 		"unknown": func(w http.ResponseWriter, _ *http.Request) { refuse(w, http.StatusNotFound, "unknown_route", "", "") },

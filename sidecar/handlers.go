@@ -150,7 +150,6 @@ type claimView struct {
 }
 
 func (s *sidecar) serveState(w http.ResponseWriter, _ *http.Request) {
-	s.sessionShown.Store(true)
 	state := stateView{Member: redact.Text(s.upstream.connectedMember()), Claims: []claimView{}, Holds: []holdView{}}
 	state.App.Watch = s.cfg.App.Watch
 	app, reason, _ := s.monitor.Status()

@@ -19,7 +19,6 @@ import (
 // application's current run. A run begins when the sidecar detects the application, and ends when the application
 // is gone.
 func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
-	s.sessionShown.Store(true)
 	p := newRequest(r.Method, r.URL)
 	p.arrived = time.Now()
 	if p.ticket != "" {

@@ -38,10 +38,6 @@ type sidecar struct {
 
 	stopping atomic.Bool // the context of Run has ended, or a listener has failed
 
-	// sessionShown is true once a response may have shown a session's id. The application can then retry an acquire at a member,
-	// and get a hold just after a drain has found the session empty.
-	sessionShown atomic.Bool
-
 	identity      string // see identityAt; set before the SDK client connects
 	sessions      sessionHistory
 	warnedOfName  sync.Once // see warnOfReleaseByName
