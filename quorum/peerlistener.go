@@ -28,11 +28,12 @@ const (
 
 // listenForPeers opens the peer listener. Connections wait there until servePeers.
 func (r *resolvedConfig) listenForPeers(conf *embed.Config) (net.Listener, error) {
-	if err := conf.Validate(); err != nil { // also makes PeerTLSInfo log failed handshakes
+	own := *conf                           // a copy, because StartEtcd changes conf while handshakes run
+	if err := own.Validate(); err != nil { // also makes PeerTLSInfo log failed handshakes
 		return nil, err
 	}
 	return transport.NewListenerWithOpts(r.peerListen.Host, r.peerListen.Scheme,
-		transport.WithTLSInfo(&conf.PeerTLSInfo), transport.WithTimeout(rafthttp.ConnReadTimeout, rafthttp.ConnWriteTimeout))
+		transport.WithTLSInfo(&own.PeerTLSInfo), transport.WithTimeout(rafthttp.ConnReadTimeout, rafthttp.ConnWriteTimeout))
 }
 
 // servePeers serves the other members until stop is called, which closes the listener. If the listener fails, the member stops.
@@ -45,6 +46,8 @@ func (m *Member) servePeers(listener net.Listener) (stop func()) {
 		ReadTimeout: peerRequestTimeout,
 		ErrorLog:    slog.NewLogLogger(m.log.Handler(), slog.LevelDebug),
 	}
+	server.Protocols = new(http.Protocols)
+	server.Protocols.SetHTTP1(true) // so that each stream has its own connection
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/version"
@@ -13,17 +14,38 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
 func TestOnlyAnAcceptedStreamClosesTheConnectionOfTheFormer(t *testing.T) {
 	t.Parallel()
-	configs := quorumtest.Configs(t, 2)
+	t.Run("plain", func(t *testing.T) {
+		t.Parallel()
+		testReplacedStream(t, quorumtest.Configs(t, 2))
+	})
+	t.Run("TLS", func(t *testing.T) {
+		t.Parallel()
+		configs, files := quorumtest.Configs(t, 2), certificate(t)
+		for i := range configs {
+			cfg := &configs[i]
+			cfg.PeerTLS, cfg.PeerURL = files, strings.Replace(cfg.PeerURL, "http:", "https:", 1)
+			cfg.InitialCluster[cfg.Name] = cfg.PeerURL
+		}
+		testReplacedStream(t, configs)
+	})
+}
+
+func testReplacedStream(t *testing.T, configs []quorum.Config) {
 	members := quorumtest.StartAll(t, configs...)
 	quorumtest.WaitReady(t, members...)
 	self, other := members[0].ID(), members[1].ID()
 	quorumtest.Close(t, members[1]) // the test opens its streams
 
-	via := new(http.Transport)
+	conf, err := configs[0].PeerTLS.ClientConfig()
+	if err != nil {
+		t.Fatal(err)
+	}
+	via := &http.Transport{TLSClientConfig: conf}
 	defer via.CloseIdleConnections()
 	open := func(kind string, to uint64, want int) io.ReadCloser {
 		t.Helper()
