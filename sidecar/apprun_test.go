@@ -56,7 +56,7 @@ func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
 			}
 			wait()
 			if closed := request(t, http.MethodGet, member+session, "").status == http.StatusGone; closed != (reaction == "ends") {
-				t.Errorf("the session is closed: %t; want that only if the application is gone, because it knows the id", closed)
+				t.Errorf("the session is closed: %t; want that only if the application is gone", closed)
 			}
 			if holderToken(t, name) != 0 {
 				t.Error("the lock is held after the stop")

@@ -77,7 +77,7 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	if !errors.Is(session.Err(), sdk.ErrReleased) {
 		return false, true // the session is lost, so its holds have ended without a release
 	}
-	s.log.Info("the application may still work, so its locks stay until it releases them or the session expires",
+	s.log.Info("the application may still work, so the session stays until it expires, with any locks that are not released",
 		"session", session.ID(), "within", session.TTL())
 	unexpired, cancel := context.WithTimeout(ctx, session.TTL())
 	defer cancel()
