@@ -123,7 +123,7 @@ func TestCloseNotifiesClientsAndEndsWaits(t *testing.T) {
 	srv, url := serve(t, m, streamapi.Limits{})
 	p, s := dialWithSession(t, url)
 	p.mustOK(wire.Frame{Kind: wire.Acquire, Session: s, Name: "a"})
-	_, wait := p.send(wire.Frame{Kind: wire.Acquire, Session: s, Name: "a", WaitMS: -1})
+	_, wait := p.send(wire.Frame{Kind: wire.Acquire, Session: s, Name: "a", WaitMS: -1, Deadlock: "report"})
 	p.waitPush(wire.Waiting)
 	_, answer := p.send(wire.Frame{Kind: wire.Subscribe, Name: "a"})
 	p.await(answer)
@@ -167,7 +167,7 @@ func TestSessionsSurviveABrokenStream(t *testing.T) {
 	srv, url := serve(t, m, streamapi.Limits{})
 	p, s := dialWithSession(t, url)
 	hold := p.mustOK(wire.Frame{Kind: wire.Acquire, Session: s, Name: "b", RequestID: "one"})
-	p.send(wire.Frame{Kind: wire.Acquire, Session: s, Name: "b", WaitMS: -1, RequestID: "two"})
+	p.send(wire.Frame{Kind: wire.Acquire, Session: s, Name: "b", WaitMS: -1, RequestID: "two", Deadlock: "report"})
 	p.waitPush(wire.Waiting)
 	p.close()
 	eventually(t, func() bool { return srv.Len() == 0 })
@@ -180,7 +180,7 @@ func TestSessionsSurviveABrokenStream(t *testing.T) {
 	if again.Token != hold.Token || !again.RepeatedRequest {
 		t.Errorf("repeated %+v", again)
 	}
-	_, wait := q.send(wire.Frame{Kind: wire.Acquire, Session: s, Name: "b", WaitMS: -1, RequestID: "two"})
+	_, wait := q.send(wire.Frame{Kind: wire.Acquire, Session: s, Name: "b", WaitMS: -1, RequestID: "two", Deadlock: "report"})
 	q.waitPush(wire.Waiting)
 	q.mustOK(wire.Frame{Kind: wire.Release, Session: s, Name: "b", Token: hold.Token})
 	if f := q.await(wait); f.Kind != wire.OK {

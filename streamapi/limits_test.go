@@ -12,6 +12,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/streamapi"
 )
 
@@ -27,8 +28,8 @@ func TestStreamRejectsRequestsAboveItsLimits(t *testing.T) {
 	p.mustOK(wire.Frame{Kind: wire.Hello})
 	p.mustFail(wire.Frame{Kind: wire.Hello}, wire.CodeHelloRequired)
 	p.mustFail(wire.Frame{Kind: 20}, wire.CodeUnknownKind)
-	s := p.mustOK(wire.Frame{Kind: wire.Open}).Session
-	p.mustOK(wire.Frame{Kind: wire.Open})
+	s := p.mustOK(wire.Frame{Kind: wire.Open, TTLMS: time.Hour.Milliseconds()}).Session // nothing renews it
+	holder := p.mustOK(wire.Frame{Kind: wire.Open, TTLMS: time.Hour.Milliseconds()}).Session
 	p.mustFail(wire.Frame{Kind: wire.Open}, wire.CodeTooManySessions)
 	p.mustOK(wire.Frame{Kind: wire.Subscribe})
 	p.mustFail(wire.Frame{Kind: wire.Subscribe}, wire.CodeTooManyStreams)
@@ -52,11 +53,17 @@ func TestStreamRejectsRequestsAboveItsLimits(t *testing.T) {
 		}
 	}
 
-	p.mustOK(wire.Frame{Kind: wire.Acquire, Session: s, Name: "held"})
+	p.mustOK(wire.Frame{Kind: wire.Acquire, Session: holder, Name: "held"}) // in s, the waits would be refused as a deadlock
 	p.send(wire.Frame{Kind: wire.Acquire, Session: s, Name: "held", WaitMS: -1})
 	p.waitPush(wire.Waiting)
 	p.mustFail(wire.Frame{Kind: wire.Acquire, Session: s, Name: "held", WaitMS: -1}, wire.CodeTooManyWaits)
-	eventually(t, func() bool { return p.mustOK(wire.Frame{Kind: wire.Queue, Name: "held"}).Total == 2 })
+	var queue wire.Frame
+	if !poll.Until(membertest.Context(t, poll.Timeout), 10*time.Millisecond, func() bool {
+		queue = p.mustOK(wire.Frame{Kind: wire.Queue, Name: "held"})
+		return queue.Total == 2
+	}) {
+		t.Errorf("the queue has %+v; want the holder and the first waiter", queue.Contenders)
+	}
 }
 
 func TestExcessRequestsAreRejectedAtOnce(t *testing.T) { sendExcessRequests(t) }
