@@ -153,7 +153,8 @@ inside() { # The first process of the node. When it ends, the kernel ends all ot
 	await "API server" kubectl get --raw /readyz
 	start kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --secure-port 0 --root-ca-file api.crt \
 		--flex-volume-plugin-dir /var/lib/volume-plugins --node-monitor-grace-period 5m
-	start kube-scheduler --kubeconfig kubeconfig --leader-elect=false --secure-port 0
+	# By default, a pod waits five minutes if the scheduler misses the binding of its claim.
+	start kube-scheduler --kubeconfig kubeconfig --leader-elect=false --secure-port 0 --pod-max-in-unschedulable-pods-duration 10s
 	start kubelet --kubeconfig kubeconfig --config kubelet.yaml --node-ip $node
 	start kube-proxy --kubeconfig kubeconfig --conntrack-max-per-core 0 --oom-score-adj 0 --cluster-cidr 10.88.0.0/16
 	start coredns -conf Corefile

@@ -60,8 +60,8 @@ func newWorkload(t *testing.T, namespace, members string) *workload {
 		wg.Wait()
 		w.checkNoOverlap(t)
 		if t.Failed() {
-			t.Log(w.kubectl(t, "get pods"))
-			w.kubectl(t, "get events > "+w.logs+"/events.txt")
+			t.Log(w.kubectl(t, "get pods,pvc --all-namespaces"))
+			w.kubectl(t, "get events --all-namespaces > "+w.logs+"/events.txt")
 		}
 		w.kubectl(t, "delete deployments,jobs --all --cascade=foreground")
 	})
