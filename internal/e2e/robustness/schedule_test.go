@@ -75,6 +75,7 @@ var releases = []release{
 	{"0.5.0", buildtest.Fifth},
 	{"0.6.0", buildtest.Sixth},
 	{"0.7.0", buildtest.Seventh},
+	{"0.8.0", buildtest.Eighth},
 }
 
 // A fault is one fault of one member.
