@@ -23,7 +23,7 @@ var fence = regexp.MustCompile("(?ms)^ *```(\\w*)[^\n]*\n(.*?)^ *```")
 
 func blocksOf(t *testing.T, page string) (blocks []block) {
 	t.Helper()
-	for _, found := range fence.FindAllStringSubmatch(readFile(t, filepath.Join(drivertest.Repository, page)), -1) {
+	for _, found := range fence.FindAllStringSubmatch(readPage(t, page), -1) {
 		blocks = append(blocks, block{page: page, language: found[1], text: found[2]})
 	}
 	return blocks
@@ -78,6 +78,11 @@ func pages(t *testing.T) []string {
 		t.Fatal(err)
 	}
 	return found
+}
+
+func readPage(t *testing.T, page string) string {
+	t.Helper()
+	return readFile(t, filepath.Join(drivertest.Repository, page))
 }
 
 func readFile(t *testing.T, path string) string {

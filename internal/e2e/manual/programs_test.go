@@ -45,14 +45,16 @@ func (e example) programs(t *testing.T) []program {
 	case "go":
 		command = goProgram(t, apply(text, edit{name, `os.Getenv("LOCK")`}, edit{`"\S+:7070"`, `os.Getenv("LOCKKEEPER_ENDPOINTS")`}))
 	case "python":
+		if strings.Contains(text, "http.client") {
+			return []program{{name: "http.client", command: httpProgram(t, apply(text, edit{e.lock, "{os.environ['LOCK']}"}))}}
+		}
 		text = apply(text, edit{name, `os.environ["LOCK"]`}, edit{`timeout=\d+`, "timeout=wait"},
 			edit{`Client\([^)]*\)`, "Client(request_timeout=patience)"})
 		command = []string{childtest.Python(t), writeSource(t, "main.py", text)}
 	case "ts":
 		command = nodeProgram(t, apply(text, edit{name, "process.env.LOCK"}))
 	case "java":
-		source := writeSource(t, "Main.java", apply(text, edit{name, `System.getenv("LOCK")`}))
-		command = drivertest.Java(t, source, drivertest.QuietJava...)
+		command = javaProgram(t, apply(text, edit{name, `System.getenv("LOCK")`}, edit{`"\S+:2181"`, `System.getenv("ZOOKEEPER")`}))
 	default:
 		return shellPrograms(t, apply(text, edit{e.lock, "$${LOCK}"}), b.isScript())
 	}
@@ -82,7 +84,26 @@ func shellPrograms(t *testing.T, text string, isScript bool) []program {
 }
 
 func goProgram(t *testing.T, text string) []string {
+	if strings.HasPrefix(text, "package main") {
+		return buildGo(t, writeProgram(t, "main.go", text))
+	}
 	return buildGo(t, writeSource(t, "main.go", text))
+}
+
+func javaProgram(t *testing.T, text string) []string {
+	if class := regexp.MustCompile(`(?m)^class (\w+)`).FindStringSubmatch(text); class != nil {
+		return drivertest.Java(t, writeProgram(t, class[1]+".java", text), drivertest.QuietJava...)
+	}
+	return drivertest.Java(t, writeSource(t, "Main.java", text), drivertest.QuietJava...)
+}
+
+// httpProgram prepares a whole program that uses only Python's standard library. Its step prints "shipping".
+func httpProgram(t *testing.T, text string) []string {
+	return []string{"python3", writeProgram(t, "app.py", "import os, urllib.request\n"+apply(text,
+		edit{`print\(f"shipping.*`, `urllib.request.urlopen(os.environ["WORK"]).read()`},
+		edit{`"127.0.0.1:7070"`, `*os.environ["LOCKKEEPER_ENDPOINTS"].split(",")`},
+		edit{`"127.0.0.1:7071"`, `os.environ["SIDECAR"]`},
+	))}
 }
 
 func buildGo(t *testing.T, source string) []string {

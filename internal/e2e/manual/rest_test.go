@@ -52,7 +52,7 @@ func TestRESTRecipe(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRun(t, cluster, restRecipe("work work").programs(t)[0])
-			play(r, newRESTProxy(r))
+			play(r, newRESTProxy(r, &r.endpoint))
 			r.wantNothingLeft()
 		})
 	}
@@ -197,10 +197,10 @@ type restProxy struct {
 	requests []url.URL
 }
 
-// newRESTProxy puts a proxy between the run and its member.
-func newRESTProxy(r *run) *restProxy {
+// newRESTProxy puts a proxy between the run and its member or sidecar, and replaces that address.
+func newRESTProxy(r *run, address *string) *restProxy {
 	p := &restProxy{change: func(string, *http.Response) {}}
-	member := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: r.endpoint})
+	member := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: *address})
 	member.ModifyResponse = func(response *http.Response) error {
 		p.change(path.Base(response.Request.URL.Path), response)
 		return nil
@@ -212,7 +212,7 @@ func newRESTProxy(r *run) *restProxy {
 		member.ServeHTTP(w, request)
 	}))
 	r.t.Cleanup(p.server.Close)
-	r.endpoint = p.server.Listener.Addr().String()
+	*address = p.server.Listener.Addr().String()
 	return p
 }
 

@@ -33,6 +33,7 @@ type run struct {
 	program program
 	client  *clustertest.Client
 	lock    string
+	dir     string // its working directory
 
 	// A situation may change these before start.
 	endpoint, zooKeeper string
@@ -51,7 +52,7 @@ func newRun(t *testing.T, cluster *clustertest.Cluster, p program) *run {
 	client, member := cluster.Client(clustertest.ClientOptions{}), cluster.Members[0]
 	t.Cleanup(client.Close)
 	return &run{
-		t: t, program: p, client: client, lock: rand.Text(), done: make(chan struct{}), ttl: time.Minute,
+		t: t, program: p, client: client, lock: rand.Text(), dir: t.TempDir(), done: make(chan struct{}), ttl: time.Minute,
 		endpoint: member.HTTP, zooKeeper: member.ZooKeeper, wait: poll.Timeout, patience: poll.Timeout, work: func() bool { return true },
 	}
 }
@@ -61,10 +62,9 @@ func (r *run) start() {
 	r.t.Cleanup(work.Close)
 	testdata, err := filepath.Abs("testdata")
 	r.must(err)
-	dir := r.t.TempDir()
-	r.must(os.Symlink(clustertest.Binary(r.t), filepath.Join(dir, "lockkeeper")))
+	r.must(os.Symlink(clustertest.Binary(r.t), filepath.Join(r.dir, "lockkeeper")))
 	env := []string{
-		"PATH=" + dir + ":" + testdata + ":" + os.Getenv("PATH"), "LOCK=" + r.lock, "WORK=" + work.URL, "ZOOKEEPER=" + r.zooKeeper,
+		"PATH=" + r.dir + ":" + testdata + ":" + os.Getenv("PATH"), "LOCK=" + r.lock, "WORK=" + work.URL, "ZOOKEEPER=" + r.zooKeeper,
 		"LOCKKEEPER_ENDPOINTS=" + r.endpoint, fmt.Sprint("WAIT=", r.wait.Seconds()), fmt.Sprint("PATIENCE=", r.patience.Seconds()),
 	}
 	if r.program.sidecar && r.sidecar == "" {
@@ -73,7 +73,7 @@ func (r *run) start() {
 	env = append(env, "SIDECAR="+r.sidecar, fmt.Sprint("TTL_MS=", r.ttl.Milliseconds()))
 
 	r.cmd = exec.Command(r.program.command[0], r.program.command[1:]...)
-	r.cmd.Dir, r.cmd.Env, r.cmd.Stdout, r.cmd.Stderr = dir, env, &r.output, &r.output
+	r.cmd.Dir, r.cmd.Env, r.cmd.Stdout, r.cmd.Stderr = r.dir, env, &r.output, &r.output
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	r.must(r.cmd.Start())
 	go func() {

@@ -24,7 +24,6 @@ const sidecarRecipeSteps = 3
 // A sidecarRecipe is a run of the guide's application, beside the guide's sidecar.
 type sidecarRecipe struct {
 	*run
-	dir     string // the working directory of both
 	process *childtest.Child
 }
 
@@ -42,16 +41,21 @@ func newSidecarRecipe(t *testing.T, cluster *clustertest.Cluster, edits ...edit)
 		edit{`orders/42`, `{os.environ['LOCK']}`},
 		edit{`"acquire\?wait=30s`, `f"acquire?wait={os.environ['WAIT']}s`},
 	)...)
-	dir := filepath.Dir(writeProgram(t, "app.py", source))
-	command := []string{"sh", "-c", `cd "$0"; ` + sidecarBlock(t, "python3 app.py"), dir}
-	r := sidecarRecipe{run: newRun(t, cluster, program{command: command}), dir: dir}
-	r.sidecar = freeAddress(t)
-	start := apply(sidecarBlock(t, "--app-pid-file"), edit{`192\.0\.2\.\d:7070`, r.endpoint}, edit{` &\n`, " --ttl 1h --listen " + r.sidecar})
-	cmd := sidecarShell(t, "exec "+start)
-	cmd.Dir = dir
-	r.process = childtest.Start(t, cmd)
-	awaitSidecar(t, r.sidecar, "/readyz")
+	r := sidecarRecipe{run: newRun(t, cluster, program{command: []string{"sh", "-c", sidecarBlock(t, "python3 app.py")}})}
+	r.must(os.Symlink(writeProgram(t, "app.py", source), filepath.Join(r.dir, "app.py")))
+	r.process = startGuideSidecar(r.run, "--app-pid-file", "--ttl 1h")
 	return r
+}
+
+// startGuideSidecar starts a sidecar for the run, with the command of the guide's block and further flags.
+func startGuideSidecar(r *run, marker, flags string) *childtest.Child {
+	r.sidecar = freeAddress(r.t)
+	cmd := sidecarShell(r.t, "exec "+apply(sidecarBlock(r.t, marker),
+		edit{`192\.0\.2\.\d:7070`, r.endpoint}, edit{"orders/leader", r.lock}, edit{` &\n`, " " + flags + " --listen " + r.sidecar}))
+	cmd.Dir = r.dir
+	process := childtest.Start(r.t, cmd)
+	awaitSidecar(r.t, r.sidecar, "/readyz")
+	return process
 }
 
 // sidecarShell returns a shell in which lockkeeper is the program under test.

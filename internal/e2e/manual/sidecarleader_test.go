@@ -26,10 +26,10 @@ func startStatusSidecar(r *run, address string, flags ...string) {
 	childtest.Start(r.t, exec.Command(clustertest.Binary(r.t), append([]string{"sidecar"}, flags...)...))
 }
 
-// awaitSidecarQueue waits until the run's lock has a holder, and that many waiters.
-func awaitSidecarQueue(r *run, waiters int) {
+// awaitWaiters waits until the run's lock has a holder, and that many waiters.
+func awaitWaiters(r *run, waiters int) {
 	r.t.Helper()
-	clustertest.Eventually(r.t, poll.Timeout, "the sidecar is in the queue", func() bool {
+	clustertest.Eventually(r.t, poll.Timeout, "all contenders are in the queue", func() bool {
 		q := r.queue()
 		return q.Holder != nil && len(q.Waiters) == waiters
 	})
@@ -52,7 +52,7 @@ func TestHAProxyFollowsASidecarThatStepsDown(t *testing.T) {
 		t.Cleanup(application.Close)
 		config = apply(config, edit{fmt.Sprintf(`192\.0\.2\.%d:8080`, 7+i), listener.Addr().String()})
 		startStatusSidecar(r, host+":"+statusPort, "--elect", r.lock)
-		awaitSidecarQueue(r, i)
+		awaitWaiters(r, i)
 	}
 	if strings.Contains(config, "192.0.2.") {
 		t.Fatalf("the configuration has a server that the test has not started:\n%s", config)
@@ -88,7 +88,7 @@ func TestTwoSidecarsCanSplitTheirLocks(t *testing.T) {
 	awaitSidecar(t, first, "/held?lock="+r.lock)
 	awaitSidecar(t, first, "/held?lock=other")
 	startStatusSidecar(r, second, "--lock", r.lock, "--lock", "other")
-	awaitSidecarQueue(r, 1)
+	awaitWaiters(r, 1)
 	r.remove(r.queue().Holder)
 	awaitSidecar(t, second, "/held?lock="+r.lock)
 	awaitSidecar(t, first, "/held?lock=other")

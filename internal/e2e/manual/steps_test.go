@@ -1,0 +1,134 @@
+//go:build linux
+
+package manual
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+)
+
+const (
+	// unnamedStep is the length of a step if the page names none.
+	unnamedStep = 4 * time.Second
+
+	// stepInterval is the time between the beginnings of two steps.
+	stepInterval = 200 * time.Millisecond
+
+	// controlFactor makes a step so long that it must overlap. Otherwise the outage has stopped the program too early to
+	// show anything.
+	controlFactor = 3
+)
+
+// nearly returns the part of a page's time limit that the test uses.
+func nearly(limit time.Duration) time.Duration { return limit * 9 / 10 }
+
+// Each program runs with its page's own times. It begins a step whenever its confirmation succeeds, like a server that
+// gets many requests. The step then counts as running for nearly the time that the page allows.
+func TestTimedNoStepOverlapsTheNextHolder(t *testing.T) {
+	skiptest.RequirePrograms(t, "curl", "jq", "python3")
+	recipes := stepRecipes()
+	programs := make([]program, len(recipes))
+	for i, recipe := range recipes { // the compilers would delay the steps
+		programs[i] = recipe.programs(t)[0]
+	}
+	member := clustertest.Start(t, 1, clustertest.Options{Flags: javaSessionTimeout})
+	var runs sync.WaitGroup // they mostly wait, so -parallel need not limit them
+	for i, recipe := range recipes {
+		for _, o := range recipe.outages {
+			runs.Go(func() {
+				t.Run(strings.ReplaceAll(recipe.page+" "+recipe.marker, "/", " ")+"/"+o.name, func(t *testing.T) {
+					s := &stepRun{run: newRun(t, member, programs[i]), recipe: recipe}
+					s.work = s.beginStep
+					s.check(o.play(s))
+				})
+			})
+		}
+	}
+	runs.Wait()
+}
+
+// A stepRun is a run that records when its steps begin.
+type stepRun struct {
+	*run
+	recipe   stepRecipe
+	lastStep atomic.Pointer[time.Time]
+	busy     atomic.Bool // the program stays in its current step
+}
+
+func (s *stepRun) beginStep() bool {
+	s.lastStep.Store(new(time.Now()))
+	time.Sleep(stepInterval)
+	if s.busy.Load() {
+		<-s.t.Context().Done()
+	}
+	return true
+}
+
+// startWorking starts the program, and returns when it works.
+func (s *stepRun) startWorking() {
+	s.start()
+	clustertest.Eventually(s.t, poll.Timeout, "the program has begun several steps", func() bool { return s.ended() || s.worked.Load() > 5 })
+	if s.ended() {
+		s.t.Fatal("the program has ended before the outage")
+	}
+}
+
+// contend joins the queue behind the program. The channel gets the time of the grant.
+func (s *stepRun) contend(priority int) <-chan time.Time {
+	path, body := "/v1/locks/"+s.lock+"/acquire", map[string]any{"owner": rival, "ttl": "10m", "wait": poll.Timeout.String()}
+	if s.recipe.elects {
+		path, body["priority"] = "/v1/elections/"+s.lock+"/campaign", priority
+	}
+	granted := make(chan time.Time, 1)
+	var request sync.WaitGroup
+	s.t.Cleanup(request.Wait)
+	request.Go(func() {
+		defer close(granted)
+		if _, err := s.client.Request(s.t.Context(), http.MethodPost, path, body, poll.Timeout); err != nil {
+			s.t.Errorf("the next holder: %v", err)
+			return
+		}
+		granted <- time.Now()
+	})
+	awaitWaiters(s.run, 1)
+	return granted
+}
+
+// check compares the program's last step with the start of the next holder.
+func (s *stepRun) check(granted <-chan time.Time) {
+	next, ok := <-granted
+	if !ok {
+		return
+	}
+	clustertest.Sleep(s.t, 5*stepInterval) // a program that still works begins further steps
+	gap, allowed := next.Sub(*s.lastStep.Load()).Round(time.Millisecond), s.recipe.allowedStep(s.t)
+	s.t.Logf("the page allows steps of %v; the next holder starts %v after the last step has begun", allowed, gap)
+	if step := nearly(allowed); step > gap {
+		s.t.Errorf("a step of %v overlaps the next holder for %v", step, step-gap)
+	}
+	if control := controlFactor * allowed; control <= gap {
+		s.t.Errorf("even a step of %v does not overlap the next holder", control)
+	}
+}
+
+// allowedStep returns the longest time that the page allows for a step.
+func (r stepRecipe) allowedStep(t *testing.T) time.Duration {
+	found := regexp.MustCompile(r.allows).FindStringSubmatch(readPage(t, r.page))
+	if found == nil {
+		return unnamedStep
+	}
+	allowed, err := time.ParseDuration(found[1] + "s")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return allowed
+}
