@@ -68,6 +68,8 @@ func shellPrograms(t *testing.T, text string, isScript bool) []program {
 		edit{`[\w.]+:7071`, "$${SIDECAR}"},
 		edit{`(wait=|--wait )\w+`, "${1}$${WAIT}s"},
 		edit{`ttl_ms=\d+`, "ttl_ms=$${TTL_MS}"},
+		edit{`\?ttl=1m`, "?ttl=$${TTL_MS}ms"},
+		edit{`-ge 50000`, "-ge $$(($${TTL_MS} * 5 / 6))"},
 		edit{`--timeout \w+`, "--timeout $${PATIENCE}s"},
 	)
 	sidecar, script := strings.Contains(text, "SIDECAR"), writeSource(t, "script.sh", text)
@@ -79,6 +81,7 @@ func shellPrograms(t *testing.T, text string, isScript bool) []program {
 	pasted := `trap : TERM; . "$0"; status=$?; echo ` + prompt + `; exit $status` // an interactive shell survives SIGTERM
 	return append(programs,
 		program{name: "sh -e", command: []string{"sh", "-e", script}, sidecar: sidecar},
+		program{name: "busybox", command: []string{"busybox", "sh", script}, sidecar: sidecar},
 		program{name: "pasted", command: []string{"bash", "-c", pasted, script}, sidecar: sidecar, prints: prompt},
 	)
 }

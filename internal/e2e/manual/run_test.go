@@ -81,6 +81,7 @@ func (r *run) start() {
 		r.cmd.Wait()
 	}()
 	r.t.Cleanup(func() {
+		r.killApplication() // setsid has taken it out of the group
 		r.signal(syscall.SIGKILL)
 		<-r.done
 		r.t.Logf("%v: %s", r.cmd.ProcessState, &r.output)
@@ -90,7 +91,8 @@ func (r *run) start() {
 // startSidecar starts a sidecar whose application outlives the program, and returns its address.
 func (r *run) startSidecar(env []string) string {
 	address := freeAddress(r.t)
-	cmd := exec.Command(clustertest.Binary(r.t), "sidecar", "--app-always", "--listen", address, "--retry-timeout", r.patience.String())
+	cmd := exec.Command(clustertest.Binary(r.t), "sidecar", "--app-always", "--ttl", "1m", "--listen", address,
+		"--retry-timeout", r.patience.String())
 	cmd.Env = env
 	childtest.Start(r.t, cmd)
 	clustertest.Eventually(r.t, poll.Timeout, "the sidecar answers", func() bool {

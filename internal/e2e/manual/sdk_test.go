@@ -12,9 +12,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 )
 
-// goRecipeSteps is the number of steps in the work of the Go recipe.
-const goRecipeSteps = 3
-
 // goRecipe builds the whole program of the Go guide's recipe. Its step becomes a request for the test's work. If that work
 // returns false, the step lasts until its context ends, and then succeeds: only the recipe's own check can stop the next.
 func goRecipe(t *testing.T) program {
@@ -49,12 +46,12 @@ func TestGoRecipe(t *testing.T) {
 	for name, play := range map[string]func(*run){
 		"the lock is free": func(r *run) {
 			r.start()
-			r.want(outcome{worked: goRecipeSteps, succeeded: true})
+			r.want(outcome{worked: recipeSteps, succeeded: true})
 		},
 		"the lock is taken for a time": func(r *run) {
 			r.startWaiting()
 			r.remove(r.queue().Holder)
-			r.want(outcome{worked: goRecipeSteps, succeeded: true})
+			r.want(outcome{worked: recipeSteps, succeeded: true})
 		},
 		"the lock is lost during a step": func(r *run) {
 			r.program.prints = "is lost: forced"

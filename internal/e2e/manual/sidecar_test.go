@@ -19,8 +19,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 )
 
-const sidecarRecipeSteps = 3
-
 // A sidecarRecipe is a run of the guide's application, beside the guide's sidecar.
 type sidecarRecipe struct {
 	*run
@@ -34,15 +32,8 @@ func sidecarBlock(t *testing.T, marker string) string {
 
 // newSidecarRecipe starts the sidecar, and prepares the application. Neither the TTL nor max_hold ends a hold during a test.
 func newSidecarRecipe(t *testing.T, cluster *clustertest.Cluster, edits ...edit) sidecarRecipe {
-	source := apply(sidecarBlock(t, "def post"), append(edits,
-		edit{`\Aimport `, "import urllib.request, "},
-		edit{`print\(.*`, `urllib.request.urlopen(os.environ["WORK"]).read()`},
-		edit{`"127.0.0.1:7071", timeout=60`, `os.environ["SIDECAR"], timeout=600`},
-		edit{`orders/42`, `{os.environ['LOCK']}`},
-		edit{`"acquire\?wait=30s`, `f"acquire?wait={os.environ['WAIT']}s`},
-	)...)
 	r := sidecarRecipe{run: newRun(t, cluster, program{command: []string{"sh", "-c", sidecarBlock(t, "python3 app.py")}})}
-	r.must(os.Symlink(writeProgram(t, "app.py", source), filepath.Join(r.dir, "app.py")))
+	r.must(os.Symlink(httpRecipe(t, "docs/sidecar.md", edits...).command[1], filepath.Join(r.dir, "app.py")))
 	r.process = startGuideSidecar(r.run, "--app-pid-file", "--ttl 1h")
 	return r
 }
@@ -79,7 +70,7 @@ func awaitSidecar(t *testing.T, address, path string) {
 }
 
 // killApplication kills only the process in the PID file.
-func (r sidecarRecipe) killApplication() {
+func (r *run) killApplication() {
 	text, _ := os.ReadFile(filepath.Join(r.dir, "app.pid"))
 	if pid, _ := strconv.Atoi(strings.TrimSpace(string(text))); pid > 0 && !r.ended() {
 		syscall.Kill(pid, syscall.SIGKILL)
@@ -100,39 +91,19 @@ func TestSidecarRecipe(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "python3")
 	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	for name, play := range sharedRules {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newSidecarRecipe(t, cluster)
+			play(r.run, newRESTProxy(r.run, &r.sidecar))
+			r.wantNothingLeft()
+		})
+	}
 	for _, s := range []struct {
 		name  string
 		edits []edit
 		play  func(sidecarRecipe)
 	}{
-		{"the lock is free", nil, func(r sidecarRecipe) {
-			r.start()
-			r.want(outcome{worked: sidecarRecipeSteps, succeeded: true})
-		}},
-		{"the lock is taken for a time", nil, func(r sidecarRecipe) {
-			r.startWaiting()
-			r.remove(r.queue().Holder)
-			r.want(outcome{worked: sidecarRecipeSteps, succeeded: true})
-		}},
-		{"the lock stays taken", nil, func(r sidecarRecipe) {
-			r.wait = shortTime
-			r.takeLock()
-			r.start()
-			r.want(outcome{})
-		}},
-		{"the lock is lost during the first step", nil, func(r sidecarRecipe) {
-			r.interrupt(func() { r.remove(r.queue().Holder) })
-		}},
-		{"the lock is lost during the last step", nil, func(r sidecarRecipe) {
-			r.work = func() bool {
-				if r.worked.Load() == sidecarRecipeSteps {
-					r.remove(r.queue().Holder)
-				}
-				return true
-			}
-			r.start()
-			r.want(outcome{worked: sidecarRecipeSteps})
-		}},
 		{"another thread releases without a token", nil, func(r sidecarRecipe) {
 			r.interrupt(func() {
 				release := httpcall.Request{Method: http.MethodPost, URL: "http://" + r.sidecar + "/v1/locks/" + r.lock + "/release"}
@@ -141,7 +112,7 @@ func TestSidecarRecipe(t *testing.T) {
 				}
 			})
 		}},
-		{"max_hold leaves no time for a step", []edit{{`STEP_SECONDS = \d+`, "STEP_SECONDS = 600"}}, func(r sidecarRecipe) {
+		{"max_hold leaves no time for a step", []edit{{`max_hold="5m"`, `max_hold="49s"`}}, func(r sidecarRecipe) {
 			r.program.prints = "too little time"
 			r.start()
 			r.want(outcome{})
@@ -154,8 +125,6 @@ func TestSidecarRecipe(t *testing.T) {
 			})
 			r.remove(r.queue().Holder) // it stays until it expires
 		}},
-		{"a proxy redirects", nil, func(r sidecarRecipe) { answerWith(http.StatusFound, `{"token": 1}`)(r.run) }},
-		{"another service responds", nil, func(r sidecarRecipe) { answerWith(http.StatusOK, "{}")(r.run) }},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()

@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os/exec"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -19,7 +21,7 @@ import (
 )
 
 func TestExamplesFailSafely(t *testing.T) {
-	skiptest.RequirePrograms(t, "bash", "curl", "jq")
+	skiptest.RequirePrograms(t, "bash", "busybox", "curl", "jq", "pgrep")
 	// A lock that an example leaves behind must not expire while the test waits for its release.
 	flags := []string{"--min-ttl", "10m", "--zookeeper-max-session-timeout", "10m"}
 	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: flags})
@@ -102,7 +104,8 @@ func situations(b block, ifTaken reaction) []situation {
 			r.signal(syscall.SIGTERM)
 			r.want(outcome{})
 		}},
-		{"SIGTERM arrives during the work", b.isScript(), func(r *run) { terminateDuringWork(r, strings.Contains(b.text, "timeout -s")) }},
+		{"SIGTERM arrives during the work", b.isScript(), terminateDuringWork},
+		{"SIGTERM reaches only the shells during the work", b.isScript(), terminateShellsDuringWork},
 		{"the member fails during the wait", b.isScript() && strings.Contains(b.text, "/enqueue"), failMemberDuringWait},
 	}
 }
@@ -123,28 +126,42 @@ func answerWith(status int, body string) func(*run) {
 	}
 }
 
-// terminateDuringWork signals the program's process group. If the work has a group of its own, as under timeout(1), it gets
-// no signal, and must keep the lock until it ends.
-func terminateDuringWork(r *run, ownGroup bool) {
+// terminateDuringWork signals the program's process group, which includes the work.
+func terminateDuringWork(r *run) {
 	var working atomic.Bool
-	signalled := make(chan struct{})
 	r.work = func() bool {
 		working.Store(true)
-		select {
-		case <-r.done:
-		case <-signalled:
-			if r.queue().Holder == nil {
-				r.t.Error("the lock is released while the work runs")
-			}
-		}
+		<-r.done
 		return true
 	}
 	r.start()
 	clustertest.Eventually(r.t, poll.Timeout, "the work runs", working.Load)
 	r.signal(syscall.SIGTERM)
-	if ownGroup {
-		close(signalled)
+	r.want(outcome{worked: 1})
+}
+
+// terminateShellsDuringWork signals each process of the script but the work, which must keep the lock until it ends.
+func terminateShellsDuringWork(r *run) {
+	started := make(chan struct{})
+	r.work = func() bool {
+		<-started
+		// A subshell has the command line of its shell.
+		shells, err := exec.Command("pgrep", "--full", `/script\.sh$`, "--session", strconv.Itoa(r.cmd.Process.Pid)).Output()
+		if err != nil {
+			r.t.Errorf("find the shells: %v", err)
+		}
+		for pid := range strings.FieldsSeq(string(shells)) {
+			number, _ := strconv.Atoi(pid)
+			syscall.Kill(number, syscall.SIGTERM)
+		}
+		clustertest.Sleep(r.t, shortTime)
+		if r.queue().Holder == nil {
+			r.t.Error("the lock is released while the work runs")
+		}
+		return true
 	}
+	r.start()
+	close(started)
 	r.want(outcome{worked: 1})
 }
 

@@ -12,44 +12,38 @@ type stepRecipe struct {
 }
 
 func stepRecipes() []stepRecipe {
-	const within = `step within (\d+) s`
-	library := func(page, marker string, edits ...edit) stepRecipe {
-		return stepRecipe{example: example{page, marker, "orders/42", waits, edits}, allows: within, outages: []outage{holderIsCutOff}}
+	const (
+		readme    = `(\d+) s with the libraries`
+		lockDelay = `lock-delay[*,]+ here (\d+) s`
+		withHTTP  = `Finish the step within (\d+) s`
+	)
+	row := func(page, marker, allows string, outages []outage, edits ...edit) stepRecipe {
+		return stepRecipe{example: example{page, marker, "orders/42", waits, edits}, allows: allows, outages: outages}
 	}
-	java := func(page, marker string, edits ...edit) stepRecipe {
-		recipe := library(page, marker, edits...)
-		recipe.outages = append(recipe.outages, memberIsCutOff, keepalivesAreLost)
-		return recipe
-	}
-	goRecipe := library("docs/sdk.md", "package main", edit{`fmt.Println\("shipping.*`, `exec.Command("work").Run()`},
-		edit{`"os"`, `"os"; "os/exec"`}, edit{`range 3`, "range 10000"})
-	goRecipe.allows = `lock-delay\*, here (\d+) s`
+	library, java := []outage{holderIsCutOff}, []outage{holderIsCutOff, memberIsCutOff, keepalivesAreLost}
+	manyItems := edit{`"lamp"\]`, "$0 * 10000"}
+
+	sidecar := row("docs/sidecar.md", "def post", withHTTP, []outage{keepaliveIsLate}, manyItems)
+	sidecar.sidecar = func(r *run) { startGuideSidecar(r, "--app-pid-file", "") }
+	leader := row("docs/sidecar.md", "def leader_token", lockDelay, []outage{holderIsCutOff, priorityTakesOver},
+		edit{`time.sleep\(1\)`, "time.sleep(0.01)"})
+	leader.sidecar, leader.elects = func(r *run) { startGuideSidecar(r, "--elect", "") }, true
+
 	return []stepRecipe{
-		library("README.md", "client.Do", edit{`fmt.Println.*\s+return nil`, "for ctx.Err() == nil { ship() }; return ctx.Err()"}),
-		library("README.md", "client.lock", edit{`print\(.*\s+(hold.check\(\))`, "while True: $1; ship()"}),
-		library("README.md", ".request(", edit{`console.log.*`, "while (!hold.signal.aborted) await ship();"}),
-		java("README.md", "lockkeeper.lock", edit{`System.out.println.*\s+(hold.check\(\);)`, "while (true) { $1 ship(); }"}),
-		goRecipe,
-		library("docs/python.md", "client.lock", edit{`# the members.*`, ""}, edit{`(hold.check\(\)).*\s+print.*`, "while True: $1; ship()"}),
-		library("docs/typescript.md", ".request(", edit{`// the members.*`, ""},
-			edit{`(hold.check\(\);).*\s+console.log.*`, "for (;;) { $1 await ship(); }"}),
-		java("docs/java.md", "class Orders", edit{`System.out.println.*\s+(hold.check\(\);)`,
-			`while (true) { $1 new ProcessBuilder("work").start().waitFor(); }`}, edit{`throws InterruptedException`, "throws Exception"}),
-		{
-			example: example{"docs/http-api.md", "request_id=", "orders/42", waits, []edit{
-				{`\./pack.sh \./ship.sh`, "$$(yes work | head -n 10000)"},
-			}},
-			allows: "`ttl` of `(\\d+)s`", outages: []outage{keepaliveIsLate},
-		},
-		{
-			example: example{"docs/sidecar.md", "def post", "orders/42", waits, []edit{{`"lamp"\]`, "$0 * 10000"}}},
-			allows:  `STEP_SECONDS = (\d+)`, outages: []outage{keepaliveIsLate},
-			sidecar: func(r *run) { startGuideSidecar(r, "--app-pid-file", "") },
-		},
-		{
-			example: example{page: "internal/e2e/manual/testdata/leader.md", marker: "/leader/token", lock: "orders/leader"},
-			allows:  within, elects: true, outages: []outage{holderIsCutOff, priorityTakesOver},
-			sidecar: func(r *run) { startGuideSidecar(r, "--app-pid-file", "--elect "+r.lock) },
-		},
+		row("README.md", "lock.Do", readme, library, edit{`(?s)(if err := ctx.*)fmt.Println.*?return nil`, "for { $1 ship() }"}),
+		row("README.md", "client.lock", readme, library, edit{`(hold.check\(\)).*\s+print.*`, "while True: $1; ship()"}),
+		row("README.md", ".request(", readme, library, edit{`(hold.check\(\);).*\s+console.log.*`, "for (;;) { $1 await ship(); }"}),
+		row("README.md", "lockkeeper.lock", readme, java, edit{`(hold.confirm.*;).*\s+System.out.*`, "while (true) { $1 ship(); }"}),
+
+		row("docs/sdk.md", "package main", lockDelay, library,
+			edit{`fmt.Println\("shipping.*`, `exec.Command("work").Run()`}, edit{`"os"`, `"os"; "os/exec"`}, edit{`range 3`, "range 10000"}),
+		row("docs/python.md", "def ship", lockDelay, library, withoutPythonStep, withoutDefault, manyItems),
+		row("docs/typescript.md", "function ship", lockDelay, library, withoutNodeStep, withoutDefault,
+			edit{`\["book.*\]`, `Array(10000).fill("book")`}),
+		row("docs/java.md", "class Orders", `must take less than (\d+) s`, java, javaStep,
+			edit{`List.of\(.*"\)`, `java.util.Collections.nCopies(10000, "book")`}),
+		row("docs/http-api.md", "def post", withHTTP, []outage{keepaliveIsLate}, manyItems),
+		sidecar,
+		leader,
 	}
 }

@@ -21,29 +21,42 @@ const (
 // An edit replaces all matches of a regular expression.
 type edit struct{ pattern, replacement string }
 
+// These edits put the test's work in the place of a recipe's step.
+var (
+	withoutPythonStep = edit{`def ship.*\n.*`, ""}
+	withoutNodeStep   = edit{`async function ship.*\n.*\n}`, ""}
+	javaStep          = edit{`System.out.println\("shipping.*`, `try {
+		if (new ProcessBuilder("work").start().waitFor() != 0) throw new IllegalStateException("the work has failed");
+	} catch (java.io.IOException | InterruptedException e) { throw new IllegalStateException(e); }`}
+	withoutDefault = edit{`(#|//) the members in.*`, ""} // a comment with the default address
+)
+
 func examples() []example {
 	const commands = "docs/run-under-a-lock.md"
 	command, echo := edit{` -- [^&\n]*`, " -- work "}, edit{`echo "orders/42 is ours.*`, "work"}
+	patient, oneItem := edit{`--max-time \d+`, "--max-time 600"}, edit{`, "pen", "lamp"`, ""}
 	return []example{
 		{"README.md", "first job", "report", waits, []edit{command, {`&\n`, "& wait $$!\n"}}},
 		{"README.md", "second job", "report", waits, []edit{command}},
-		{"README.md", "/acquire", "orders/42", givesUp, []edit{echo}},
-		{"README.md", "max_hold", "orders/42", givesUp, []edit{echo, {`max_hold=\w+`, "max_hold=10m"}, {`--max-time \d+`, "--max-time 600"}}},
-		{"README.md", "client.Do", "orders/42", waits, []edit{{`fmt.Println.*\s+return nil`, "return ship()"}}},
+		{"README.md", "/acquire", "orders/42", givesUp, []edit{echo, patient}},
+		{"README.md", "max_hold", "orders/42", givesUp, []edit{echo, patient}},
+		{"README.md", "lock.Do", "orders/42", waits, []edit{{`fmt.Println.*\s+return nil`, "return ship()"}}},
 		{"README.md", "client.lock", "orders/42", waits, []edit{{`print\(`, "ship("}}},
 		{"README.md", ".request(", "orders/42", waits, []edit{{`console.log`, "await ship"}}},
 		{"README.md", "lockkeeper.lock", "orders/42", waits, []edit{{`System.out.println`, "ship"}}},
 		{"deploy/package/README.md", "lockkeeper lock", "nightly-report", givesUp, []edit{command}},
 
 		{"docs/sdk.md", ".Do(", "orders/42", waits, []edit{{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*`, ""}, {`range 3`, "range 1"}}},
-		{"docs/python.md", "client.lock", "orders/42", givesUp, []edit{{`# the members.*`, ""}, {`print\(`, "ship("}}},
+		{"docs/python.md", "client.lock", "orders/42", waits, []edit{withoutPythonStep, withoutDefault, oneItem}},
 		{"docs/python.md", "on_lost", "export", waits, []edit{{`\A`, "import lockkeeper\nclient = lockkeeper.Client()\n"}}},
 		{"docs/python.md", "uvicorn", "billing", waits, []edit{command}},
-		{"docs/typescript.md", ".request(", "orders/42", waits, []edit{{`// the members.*`, ""}, {`console.log`, "await ship"}}},
+		{"docs/typescript.md", ".request(", "orders/42", waits, []edit{withoutNodeStep, withoutDefault, oneItem}},
 		{"docs/typescript.md", "fetch(", "orders/42", waits, []edit{
 			{`\A`, `import { Lockkeeper } from "lockkeeper-client"; const locks = new Lockkeeper();`},
 		}},
-		{"docs/java.md", "lockkeeper.lock", "orders/42", waits, []edit{{`\A`, "Lockkeeper lockkeeper = new Lockkeeper(curator);\n"}}},
+		{"docs/java.md", "lockkeeper.lock", "orders/42", waits, []edit{
+			{`(?s).*(var lockkeeper.*?)\n {8}}.*`, "$1"}, oneItem,
+		}},
 
 		{"docs/jobs.md", "once report", "report", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{"docs/jobs.md", "once nightly", "nightly", skips, []edit{command, {`(?s).* root `, ""}}},
@@ -53,8 +66,7 @@ func examples() []example {
 
 		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
 		{"docs/fencing.md", "/acquire", "import", givesUp, []edit{{`\$api/data`, "$$WORK"}}},
-		restRecipe("work"),
-		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}}},
+		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}, patient}},
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
 		{commands, "lock backup", "backup", waits, []edit{command}},
@@ -74,7 +86,7 @@ var withoutWork = map[string][]string{
 	"docs/cli.md":              {"worker-3"},
 	"docs/deadlocks.md":        {"would never end"},
 	"docs/elections.md":        {"/observe"},
-	"docs/http-api.md":         {`"state":"held"`},
+	"docs/http-api.md":         {`"released"`},
 	"docs/sidecar.md":          {"--priority 1 -- true"},
 	"docs/kubernetes.md":       {"lockkeeper inspect"},
 	"docs/tour.md":             {"&owner=host-7"},

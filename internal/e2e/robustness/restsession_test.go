@@ -14,7 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// A restSession is a [session] that follows the rules of docs/http-api.md.
+// A restSession is a [session] that follows the rules of docs/retries.md.
 type restSession struct {
 	*clustertest.Session
 	worker *worker
