@@ -140,6 +140,8 @@ func (c *Client) ClusterID() string {
 // ends first, or the client cannot find out whether all locks are free, the error matches [ErrUncertain], and the
 // service ends the sessions after their TTL. Later calls of Close return nil at once.
 //
+// Close frees the locks at once, without the delay of [WithLockDelay], so call it only after all work has stopped.
+//
 // If ctx has ended before the call, for example by a signal, Close still waits for up to a second.
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()

@@ -30,7 +30,8 @@ func WithCertificate(certFile, keyFile string) Option {
 // only if they are loopback addresses or localhost, or if the same member is also listed with https://. A member with both
 // URLs gets the secret only over https://. List both until all members have a certificate. If something else, such as
 // a service mesh, encrypts the connection, use [WithHTTPClient] with an [http.RoundTripper] that sets the header
-// Authorization itself. With a secret, the client follows no redirects.
+// Authorization itself. It must do so only for the members' hosts, because such a client may follow a redirect. With
+// WithSecretFile, the client follows no redirects.
 func WithSecretFile(file string) Option { return func(c *config) { c.files.Secret = file } }
 
 // httpClient returns the HTTP client that dials the endpoints.

@@ -7,9 +7,27 @@
 //	c, err := sdk.Dial(ctx, []string{"http://127.0.0.1:7070"})
 //	...
 //	defer c.Close(ctx)
-//	err = c.Mutex("orders/42").Do(ctx, func(ctx context.Context, token sdk.Token) error {
-//		return work(ctx, token) // ctx ends if the lock is lost
+//	lock := c.Mutex("orders/42", sdk.WithLockDelay(5*time.Second))
+//	err = lock.Do(ctx, func(ctx context.Context, token sdk.Token) error {
+//		for _, parcel := range parcels {
+//			if err := ctx.Err(); err != nil {
+//				return err // the lock is lost, or the program is stopping
+//			}
+//			if err := ship(ctx, parcel, token); err != nil { // one step: less than 5 s
+//				return err
+//			}
+//		}
+//		return nil
 //	})
+//
+// # Steps
+//
+// Confirm the hold before each step of the work, and finish the step within the time of [WithLockDelay]. To confirm it,
+// call [Hold.Err], or Err of the context that [Mutex.Do], [Client.Once] or [Election.Run] passes to your function. In an
+// outage, a hold ends only just before its session expires, so without a lock-delay a step has no time to finish.
+//
+// Only an expiry starts the lock-delay. [WithMaxHold], [WithProgress] and [Client.Close] free the lock at once, even during
+// a step. The permits of a [Semaphore] have no lock-delay.
 //
 // # Guarantees
 //
@@ -30,9 +48,6 @@
 // exclusive only if the resource rejects tokens that are lower than the highest it has seen. Send the
 // Token with each request to the resource, or check it with a [Fence] first. Package fence helps with
 // HTTP services, SQL databases and object stores.
-//
-// In an outage, a hold's context ends only just before its session expires. To give work in progress the time to
-// stop before the next holder starts, use [WithLockDelay].
 //
 // # Errors
 //

@@ -113,7 +113,8 @@ func (e *Election) queryCandidates(ctx context.Context, limit int64) (Queue, err
 }
 
 // Run campaigns, and calls f when this candidate leads. The context of f derives from ctx, and also ends with the term.
-// f must then return. If the lead was lost, Run campaigns again, whatever f returns.
+// f must check its Err before each step, return if that is not nil, and finish each step within the time of
+// [WithLockDelay]. If the lead was lost, Run campaigns again, whatever f returns.
 //
 // The context of f also ends, with [ErrAsked], when a candidate with a higher priority waits, unless
 // [WithoutHandOver] is set. When f has returned, Run hands the lead over to that candidate, and campaigns

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -14,14 +15,18 @@ func ExampleElection_Run() {
 	c := client("host-7")
 	defer c.Close(ctx)
 
-	err := c.Election("scheduler").Run(ctx, "192.0.2.7:8080", func(ctx context.Context, term *sdk.Term) error {
-		// Work with ctx, and send term.Token() with each side effect.
-		fmt.Println("leading as", term.Value(), ctx.Err() == nil, term.Token() > 0)
+	election := c.Election("scheduler", sdk.WithLockDelay(5*time.Second))
+	err := election.Run(ctx, "192.0.2.7:8080", func(ctx context.Context, term *sdk.Term) error {
+		if err := ctx.Err(); err != nil { // before each step
+			return err
+		}
+		// A step takes less than the lock-delay, and sends term.Token() with each write.
+		fmt.Println("leading as", term.Value(), term.Token() > 0)
 		return nil // resigns; if the lead is lost instead, Run campaigns again
 	})
 	fmt.Println(err)
 	// Output:
-	// leading as 192.0.2.7:8080 true true
+	// leading as 192.0.2.7:8080 true
 	// <nil>
 }
 
@@ -30,7 +35,7 @@ func ExampleElection_Campaign() {
 	c := client("host-7")
 	defer c.Close(ctx)
 
-	term, err := c.Election("db/primary").Campaign(ctx, "starting")
+	term, err := c.Election("db/primary", sdk.WithLockDelay(5*time.Second)).Campaign(ctx, "starting")
 	if err != nil {
 		log.Fatal(err)
 	}

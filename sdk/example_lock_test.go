@@ -2,6 +2,7 @@ package sdk_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log"
@@ -85,7 +86,8 @@ func ExampleWithReentrant() {
 	defer cancel()
 	c := client("host-7")
 	defer c.Close(ctx)
-	m := c.Mutex("example/again", sdk.WithReentrant(), sdk.WithLockOwner("worker-1"))
+	// Goroutines with the same owner do not exclude each other. So each creates its own Mutex, with a new owner.
+	m := c.Mutex("example/again", sdk.WithReentrant(), sdk.WithLockOwner("worker-"+rand.Text()))
 	outer, err := m.Lock(ctx)
 	if err != nil {
 		log.Fatal(err)

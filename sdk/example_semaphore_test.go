@@ -19,7 +19,7 @@ func ExampleSemaphore_Acquire() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Work with hold.Context(). The three permits share hold.Token().
+	// Check hold.Err() before each step. Permits have no lock-delay, so a step can outlast them. All three share one token.
 	fmt.Println(hold.Name(), hold.Permits(), hold.State(), hold.Token() > 0)
 
 	if err := pool.Release(ctx, hold); err != nil {

@@ -65,11 +65,14 @@ func ExampleMutex_Lock() {
 	c := client("host-7")
 	defer c.Close(ctx)
 
-	hold, err := c.Mutex("orders/42", sdk.WithReason("shipping")).Lock(ctx)
+	hold, err := c.Mutex("orders/42", sdk.WithLockDelay(5*time.Second), sdk.WithReason("shipping")).Lock(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Work with hold.Context(), and send hold.Token() with each side effect.
+	if err := hold.Err(); err != nil { // before each step
+		log.Fatal(err)
+	}
+	// A step takes less than the lock-delay, and sends hold.Token() with each write.
 	fmt.Println(hold.Name(), hold.State(), hold.Token() > 0)
 
 	if err := hold.Unlock(ctx); err != nil {
@@ -190,7 +193,7 @@ func ExampleHold_Context() {
 		log.Fatal(err)
 	}
 
-	<-hold.Context().Done() // work that takes too long
+	<-hold.Context().Done() // work that hangs; WithMaxHold frees the lock without waiting for it
 	fmt.Println(context.Cause(hold.Context()))
 	fmt.Println(errors.Is(hold.Err(), sdk.ErrMaxHold))
 	// Output:
@@ -245,15 +248,18 @@ func ExampleOnState() {
 
 func ExampleClient_Do() {
 	ctx := context.Background()
-	c := client("host-7")
+	c := client("host-7", sdk.WithLockOptions(sdk.WithLockDelay(5*time.Second))) // for all locks of the client
 	defer c.Close(ctx)
 	err := c.Do(ctx, "orders/43", func(ctx context.Context, token sdk.Token) error {
-		fmt.Println("alone:", ctx.Err() == nil, token > 0)
+		if err := ctx.Err(); err != nil { // before each step
+			return err
+		}
+		fmt.Println("a step of less than 5 s, with a token:", token > 0)
 		return nil
 	})
 	fmt.Println(err)
 	// Output:
-	// alone: true true
+	// a step of less than 5 s, with a token: true
 	// <nil>
 }
 
@@ -261,15 +267,38 @@ func ExampleMutex_Do() {
 	ctx := context.Background()
 	c := client("host-7")
 	defer c.Close(ctx)
+	m := c.Mutex("orders/45", sdk.WithLockDelay(5*time.Second))
+	err := m.Do(ctx, func(ctx context.Context, token sdk.Token) error {
+		for parcel := range 2 {
+			if err := ctx.Err(); err != nil {
+				return err // the lock is lost, or the program is stopping
+			}
+			// A step takes less than the lock-delay, and sends the token with each write.
+			fmt.Println("shipping parcel", parcel, token > 0)
+		}
+		return nil
+	})
+	fmt.Println(err)
+	// Output:
+	// shipping parcel 0 true
+	// shipping parcel 1 true
+	// <nil>
+}
+
+func ExampleWithMaxHold() {
+	ctx := context.Background()
+	c := client("host-7")
+	defer c.Close(ctx)
 	m := c.Mutex("orders/44", sdk.WithMaxHold(10*time.Millisecond))
 	err := m.Do(ctx, func(ctx context.Context, _ sdk.Token) error {
-		<-ctx.Done() // work that takes too long
+		<-ctx.Done() // work that hangs; the lock is freed without waiting for it, and without a lock-delay
 		return nil
 	})
 	fmt.Println(errors.Is(err, sdk.ErrMaxHold))
 	// Output: true
 }
 
+// A Locker cannot confirm its hold before a step. Use it only where a second holder would do no harm.
 func ExampleClient_Locker() {
 	c := client("host-7")
 	defer c.Close(context.Background())

@@ -78,6 +78,8 @@ func (l *namedLocks) unlockLocally(name string) *namedLock {
 //  3. A calls Unlock(name), which releases B's hold. B later does the same to the next goroutine.
 //
 // To prevent this, take the local lock before the cluster's lock. Keep it until Unlock, even if the hold is lost.
+//
+// Such an interface cannot confirm the hold before a step. So in an outage, the work can overlap with the next holder's.
 func Example_unlockByName() {
 	ctx := context.Background()
 	c := client("web-1")

@@ -104,8 +104,8 @@ const compatAll = "all"
 // [Mutex] and [RWMutex] support this option. In an RWMutex, Lock and RLock count separately: a writer that calls
 // RLock waits for itself, until its context ends. Use [RWMutex.Downgrade] instead.
 //
-// By default, all goroutines of a client have the same owner. So give each concurrent task its own, for example
-// WithLockOwner("import-7").
+// By default, all goroutines of a client have the same owner. So give each goroutine a Mutex with an owner of its own,
+// for example WithLockOwner(rand.Text()) with package crypto/rand.
 func WithReentrant() LockOption {
 	return func(c *lockConfig) { c.reentrant, c.restricted = true, c.restricted|reentrantOption }
 }
@@ -114,6 +114,9 @@ func WithReentrant() LockOption {
 // still be working, or its last requests may still be on their way. If the holder was a reader, only writers are held
 // back. If the hold ends in any other way, the next waiter gets the lock at once. The default, 0, is no delay. The
 // service limits d, by default to one minute. [Mutex], [RWMutex], [MultiLock] and [Election] support this option.
+//
+// Check [Hold.Err] before each step of the work, and keep each step shorter than d. A step then ends before the next
+// holder starts, even in an outage.
 //
 // A campaign with a delay fails with an [*InputError] if it has [WithCompatLatch], or if the member has version 0.6.0 or
 // earlier.
@@ -144,8 +147,8 @@ func WithMaxQueue(n int) LockOption {
 func WithLastToken(token Token) LockOption { return func(c *lockConfig) { c.lastToken = token } }
 
 // WithMaxHold limits how long the lock may be held. After d the hold's context ends with [ErrMaxHold], and
-// the lock is released. The limit includes time for which the machine was suspended. Work that continues
-// after that is no longer protected.
+// the lock is released at once, without the delay of [WithLockDelay]. So a step that is still running is no longer
+// protected. The limit includes time for which the machine was suspended.
 func WithMaxHold(d time.Duration) LockOption {
 	return func(c *lockConfig) {
 		if c.maxHold = d; d <= 0 {
@@ -156,8 +159,9 @@ func WithMaxHold(d time.Duration) LockOption {
 
 // WithProgress calls check at intervals of length every while the lock is held, so that a stuck
 // program does not hold the lock forever. If check returns an error, or does not return before the next call
-// is due, the hold's context ends with [ErrNoProgress], and the lock is released. check runs in its own
-// goroutine. It must return when its context ends.
+// is due, the hold's context ends with [ErrNoProgress], and the lock is released at once, without the delay of
+// [WithLockDelay]. So a step that is still running is no longer protected. check runs in its own goroutine. It must
+// return when its context ends.
 func WithProgress(check func(ctx context.Context) error, every time.Duration) LockOption {
 	return func(c *lockConfig) {
 		if c.progressCheck, c.progressInterval = check, every; check == nil || every <= 0 {

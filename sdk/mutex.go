@@ -103,13 +103,15 @@ func (m *Mutex) remember(h *Hold) *Hold {
 // a release. After that, the release continues in the background.
 const unlockTimeout = 5 * time.Second
 
-// Do calls f while it holds the lock called name. It is [Mutex.Do] for a lock without options of its own.
+// Do calls f while it holds the lock called name. It is [Mutex.Do] for a lock without options of its own. So the
+// steps of f are protected in an outage only if [WithLockOptions] has set a [WithLockDelay].
 func (c *Client) Do(ctx context.Context, name string, f func(ctx context.Context, token Token) error) error {
 	return c.Mutex(name).Do(ctx, f)
 }
 
 // Do calls f while it holds the lock, and then releases the lock, even if ctx has ended or f panics. The context of f
-// derives from ctx, with its deadline, and also ends when the lock is lost. f must then return.
+// derives from ctx, with its deadline, and also ends when the lock is lost. f must check its Err before each step, return
+// if that is not nil, and finish each step within the time of [WithLockDelay].
 //
 // Do returns the error of f, joined with the error of the release. If the result matches [ErrLost], [ErrMaxHold] or
 // [ErrNoProgress], another client may have held the lock while f was running. If the lock cannot be acquired, Do returns

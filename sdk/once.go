@@ -41,7 +41,7 @@ func WithExpect(d time.Duration) LockOption { return func(c *lockConfig) { c.exp
 func WithForget() LockOption { return func(c *lockConfig) { c.forget = true } }
 
 // Once runs a job that several machines have in their schedules on only one of them. It calls f while it holds the lock
-// called name, like [Client.Do]. It skips the job, and returns false and nil, if the lock is held, or if the gap after
+// called name, like [Mutex.Do]. It skips the job, and returns false and nil, if the lock is held, or if the gap after
 // the start of the last run is not over. A run counts even if the process dies and, without [WithRetryFailed], if f
 // fails. Once records the run for [Client.LastRun], as [Run.Finish] does, but not the text of f's error.
 //

@@ -142,7 +142,8 @@ func (s *Session) Deadline() time.Time {
 // matches [ErrUncertain], and the session ends after its TTL at the latest. If the session was lost before, Close
 // returns the reason. If ctx has ended before the call, Close still waits for up to a second.
 //
-// If work under the session's locks may still be running, call [Session.Orphan] instead.
+// Close frees the locks at once, without the delay of [WithLockDelay]. If work under them may still be running, call
+// [Session.Orphan] instead.
 func (s *Session) Close(ctx context.Context) error {
 	if err := s.Err(); err != nil && isLoss(err) {
 		return fmt.Errorf("close: %w", err)
