@@ -11,6 +11,12 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
+// A rebuild is one step under the lock: the query and the write together take less than the lock-delay.
+const (
+	lockDelay    = 5 * time.Second
+	writeTimeout = time.Second
+)
+
 // A cache keeps values in Redis. When one expires, a single client rebuilds it.
 type cache struct {
 	redis *redis.Client
@@ -35,7 +41,7 @@ var write = redis.NewScript(`
 	return 0`)
 
 // get returns the value of key. If it has expired, one client calls build. Meanwhile the others get the old value,
-// or wait if there is none.
+// or wait if there is none. build must limit its query to less than lockDelay minus writeTimeout.
 func (c *cache) get(ctx context.Context, key string, build func(context.Context) (string, error)) (string, error) {
 	var old, current entry
 	if err := c.redis.HGetAll(ctx, key).Scan(&old); err != nil || old.isFresh() {
@@ -57,13 +63,18 @@ func (c *cache) get(ctx context.Context, key string, build func(context.Context)
 		return current.Value, err
 	}
 
+	if err := hold.Err(); err != nil {
+		return "", err
+	}
 	log.Printf("rebuilding %s with token %d", key, hold.Token())
 	value, err := build(ctx)
 	if err != nil {
 		return "", err
 	}
 	expires := time.Now().Add(c.fresh).UnixMilli()
-	highest, err := write.Run(ctx, c.redis, []string{key}, int64(hold.Token()), value, expires).Int64()
+	writeCtx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	highest, err := write.Run(writeCtx, c.redis, []string{key}, int64(hold.Token()), value, expires).Int64()
 	if err != nil {
 		return "", err
 	}
@@ -76,7 +87,7 @@ func (c *cache) get(ctx context.Context, key string, build func(context.Context)
 
 // lock acquires the lock of a key. With try, it does not wait for other clients.
 func (c *cache) lock(ctx context.Context, key string, try bool) (*sdk.Hold, error) {
-	mutex := c.locks.Mutex("cache/" + key)
+	mutex := c.locks.Mutex("cache/"+key, sdk.WithLockDelay(lockDelay))
 	if !try {
 		return mutex.Lock(ctx)
 	}

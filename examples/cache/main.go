@@ -22,6 +22,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	options.ContextTimeoutEnabled = true // otherwise go-redis ignores the deadline of a write
 	locks, err := sdk.Dial(ctx, strings.Split(os.Getenv("LOCKKEEPER_ENDPOINTS"), ","), sdk.WithTTL(5*time.Second))
 	if err != nil {
 		log.Fatal(err)
@@ -38,7 +39,7 @@ func main() {
 	}
 }
 
-// buildReport stands for a slow query.
+// buildReport stands for a slow query with a time limit of 3 seconds.
 func buildReport(ctx context.Context) (string, error) {
 	pause(ctx, 3*time.Second)
 	return "from " + time.Now().Format(time.TimeOnly), ctx.Err()

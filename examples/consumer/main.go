@@ -24,6 +24,13 @@ import (
 // Each of the customers has its own lock and queue. Orders of one customer are handled one after the other.
 var customers = []string{"ann", "bob"}
 
+// An order is one step under the lock: packing and recording it take less than the lock-delay.
+const (
+	lockDelay   = 5 * time.Second
+	packTime    = time.Second
+	shipTimeout = 3 * time.Second
+)
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -44,8 +51,9 @@ func main() {
 	var consumers sync.WaitGroup
 	for _, customer := range customers {
 		consumers.Go(func() {
+			lock := locks.Mutex("orders/"+customer, sdk.WithLockDelay(lockDelay))
 			for ctx.Err() == nil {
-				err := locks.Do(ctx, "orders/"+customer, func(ctx context.Context, token sdk.Token) error {
+				err := lock.Do(ctx, func(ctx context.Context, token sdk.Token) error {
 					return consume(ctx, db, customer, token)
 				})
 				log.Printf("%s: %v", customer, err)
@@ -78,8 +86,11 @@ func consume(ctx context.Context, db *sql.DB, customer string, token sdk.Token) 
 			if !ok {
 				return errors.New("RabbitMQ has closed the connection")
 			}
+			if ctx.Err() != nil { // select can choose an order although the lock is lost
+				return context.Cause(ctx)
+			}
 			log.Print("packing ", order.MessageId)
-			time.Sleep(time.Second) // stands for the work; a begun order is completed, also on SIGTERM
+			time.Sleep(packTime) // stands for the work; a begun order is completed, also on SIGTERM
 			if err := ship(db, customer, order.MessageId, token); err != nil {
 				return err
 			}
@@ -94,7 +105,7 @@ func consume(ctx context.Context, db *sql.DB, customer string, token sdk.Token) 
 // this write is accepted, and ON CONFLICT ignores the later holder's duplicate. ship does not use the lock's context, which
 // also ends on SIGTERM: an order that was begun is still recorded.
 func ship(db *sql.DB, customer, order string, token sdk.Token) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), shipTimeout)
 	defer cancel()
 	_, err := fence.Exec(ctx, db, "orders/"+customer, token,
 		"INSERT INTO shipped (message, token) VALUES ($1, $2) ON CONFLICT DO NOTHING", []any{order, int64(token)})

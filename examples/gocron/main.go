@@ -38,7 +38,7 @@ func run(schedule string, gap time.Duration) error {
 		return err
 	}
 	_, err = scheduler.NewJob(gocron.CronJob(schedule, true), gocron.NewTask(func(ctx context.Context) {
-		ran, err := c.Once(ctx, "report", gap, writeReport)
+		ran, err := c.Once(ctx, "report", gap, writeReport, sdk.WithLockDelay(5*time.Second))
 		log.Printf("report: ran=%v, error=%v", ran, err)
 	}))
 	if err != nil {
@@ -49,8 +49,11 @@ func run(schedule string, gap time.Duration) error {
 	return scheduler.Shutdown() // cancels a running task and waits for it, before the client closes
 }
 
-// writeReport is the job. Its context ends if the lock is lost.
+// writeReport is the job. It confirms the hold before each step, and a step must take less than the lock-delay.
 func writeReport(ctx context.Context, token sdk.Token) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	log.Print("writing the report with token ", token)
-	return ctx.Err()
+	return nil
 }

@@ -7,12 +7,12 @@ import lockkeeper
 
 server, name = sys.argv[1:]
 
-with lockkeeper.Client(server, ttl=10) as client, client.lock(name) as hold:
+with lockkeeper.Client(server, ttl=10) as client, client.lock(name, lock_delay=5) as hold:
     print(f"token {hold.token}: press Enter to write", flush=True)
     sys.stdin.readline()
-    hold.check()  # raises lockkeeper.Lost
+    hold.check()  # before each step; raises lockkeeper.Lost
 
     # The program may be paused after the check. So the member accepts the write only from the holder.
     url = f"{server}/v1/data/results/{name}?lock={name}&if_token={hold.token}"
     request = urllib.request.Request(url, f"Python, token {hold.token}".encode(), method="PUT")
-    urllib.request.urlopen(request, timeout=10).close()
+    urllib.request.urlopen(request, timeout=2).close()  # to connect, and to read: together below the lock-delay

@@ -26,8 +26,12 @@ var steps = []string{
 	"ALTER TABLE products RENAME price TO cents",
 }
 
-// pause lets standby databases catch up after each step.
-const pause = time.Second
+// A step's pause and its transaction together take less than the lock-delay. For longer steps, raise lockDelay and txTimeout.
+const (
+	lockDelay = 5 * time.Second
+	pause     = time.Second // lets standby databases catch up before a step's transaction
+	txTimeout = 3 * time.Second
+)
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -50,9 +54,9 @@ func migrateOnce(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	defer client.Close(ctx)
+	lock := client.Mutex("products/schema", sdk.WithLockDelay(lockDelay))
 	for {
-		err := client.Do(ctx, "products/schema", func(_ context.Context, token sdk.Token) error {
-			// Use the program's context, not the lock's: once another replica takes over, the fence stops this one.
+		err := lock.Do(ctx, func(ctx context.Context, token sdk.Token) error {
 			return migrate(ctx, db, token)
 		})
 		if !errors.Is(err, sdk.ErrStaleToken) && !errors.Is(err, sdk.ErrLost) {
@@ -62,39 +66,55 @@ func migrateOnce(ctx context.Context, db *sql.DB) error {
 	}
 }
 
-// migrate runs the steps that are missing. Each transaction first checks the token, so that PostgreSQL refuses a
-// migrator that was paused while another one took over.
+// migrate runs the steps that are missing, and confirms the hold before each. ctx ends if the lock is lost.
 func migrate(ctx context.Context, db *sql.DB, token sdk.Token) error {
-	if err := fence.CreateTable(ctx, db); err != nil {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	version, err := readVersion(ctx, db, token)
+	if err != nil {
 		return err
 	}
-	var version int
-	err := fence.Tx(ctx, db, "products/schema", token, func(tx *sql.Tx) error {
+	for ; version < len(steps); version++ {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		log.Printf("step %d of %d begins", version+1, len(steps))
+		time.Sleep(pause)
+		if err := runStep(ctx, db, token, version); err != nil {
+			return err
+		}
+		log.Printf("step %d of %d is done, with token %d", version+1, len(steps), token)
+	}
+	return nil
+}
+
+// readVersion returns the number of steps that are done. It creates the tables that record them, if they are missing.
+func readVersion(ctx context.Context, db *sql.DB, token sdk.Token) (version int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, txTimeout)
+	defer cancel()
+	if err := fence.CreateTable(ctx, db); err != nil {
+		return 0, err
+	}
+	err = fence.Tx(ctx, db, "products/schema", token, func(tx *sql.Tx) error {
 		if _, err := tx.ExecContext(ctx, "CREATE TABLE IF NOT EXISTS schema_steps (step int, token bigint)"); err != nil {
 			return err
 		}
 		return tx.QueryRowContext(ctx, "SELECT count(*) FROM schema_steps").Scan(&version)
 	})
-	if err != nil {
+	return version, err
+}
+
+// runStep runs steps[i] in a transaction that first checks the token, so that PostgreSQL refuses a migrator that was
+// paused while another one took over. Only txTimeout cancels it, because the lock-delay lets a begun step finish.
+func runStep(ctx context.Context, db *sql.DB, token sdk.Token, i int) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), txTimeout)
+	defer cancel()
+	return fence.Tx(ctx, db, "products/schema", token, func(tx *sql.Tx) error {
+		if _, err := tx.ExecContext(ctx, steps[i]); err != nil {
+			return err
+		}
+		_, err := tx.ExecContext(ctx, "INSERT INTO schema_steps VALUES ($1, $2)", i+1, int64(token))
 		return err
-	}
-	for ; version < len(steps); version++ {
-		err := fence.Tx(ctx, db, "products/schema", token, func(tx *sql.Tx) error {
-			if _, err := tx.ExecContext(ctx, steps[version]); err != nil {
-				return err
-			}
-			_, err := tx.ExecContext(ctx, "INSERT INTO schema_steps VALUES ($1, $2)", version+1, int64(token))
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		log.Printf("step %d of %d is done, with token %d", version+1, len(steps), token)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+	})
 }

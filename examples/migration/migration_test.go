@@ -4,7 +4,7 @@ package main
 
 import (
 	"database/sql"
-	"strings"
+	"regexp"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
@@ -23,11 +23,13 @@ func TestMigration(t *testing.T) {
 		replicas[exampletest.Start(t, name, exampletest.Program(
 			"LOCKKEEPER_ENDPOINTS="+member.URL(), "DATABASE_URL="+address+" idle_in_transaction_session_timeout=5s"))] = true
 	}
-	// migrator waits until one of the replicas has done a step, and removes it from them.
+	// migrator waits until one of the replicas has done a step and confirmed its hold for the next, and removes it from
+	// them. Only the fence can then stop that step.
+	inSecondStep := regexp.MustCompile(`(?s)is done.*begins`)
 	migrator := func() (found *exampletest.Process) {
 		clustertest.Eventually(t, clustertest.WaitTimeout, "a replica migrates", func() bool {
 			for p := range replicas {
-				if strings.Contains(p.Output(), "is done") {
+				if inSecondStep.MatchString(p.Output()) {
 					found = p
 				}
 			}

@@ -19,6 +19,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk/fence"
 )
 
+// A line is one step under the lock: preparing and writing it take less than the lock-delay.
+const (
+	lockDelay   = 5 * time.Second
+	prepareTime = time.Second
+	putTimeout  = 3 * time.Second
+)
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -34,9 +41,10 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	store := fence.Stamped(bucket{minio.Core{Client: s3}, os.Getenv("S3_BUCKET")})
+	store := fence.Stamped(timedStore{bucket{minio.Core{Client: s3}, os.Getenv("S3_BUCKET")}})
+	ledger := locks.Mutex("ledger", sdk.WithLockDelay(lockDelay))
 	for {
-		err := locks.Do(ctx, "ledger", func(lock context.Context, token sdk.Token) error {
+		err := ledger.Do(ctx, func(lock context.Context, token sdk.Token) error {
 			log.Print("elected with token ", token)
 			return write(ctx, lock, store, token)
 		})
@@ -48,10 +56,13 @@ func main() {
 }
 
 // write extends the ledger until the context of the lock ends or the store refuses the token. Each write uses ctx,
-// not lock: the token already stops a late write, and a canceled write would have no clear result.
+// not lock: the lock-delay lets it finish, and a canceled write would have no clear result.
 func write(ctx, lock context.Context, store fence.ObjectStore, token sdk.Token) error {
-	for lock.Err() == nil {
+	for {
 		err := fence.UpdateObject(ctx, store, "ledger.txt", token, func(old []byte) ([]byte, error) {
+			if lock.Err() != nil { // here, because UpdateObject repeats the step after a conflict
+				return nil, context.Cause(lock)
+			}
 			line, err := nextLine(ctx, token)
 			return append(old, line...), err
 		})
@@ -60,14 +71,22 @@ func write(ctx, lock context.Context, store fence.ObjectStore, token sdk.Token) 
 		}
 		log.Print("wrote a line")
 	}
-	return context.Cause(lock)
+}
+
+// A timedStore limits each write to putTimeout.
+type timedStore struct{ fence.ObjectStore }
+
+func (s timedStore) Put(ctx context.Context, key string, o fence.Object) error {
+	ctx, cancel := context.WithTimeout(ctx, putTimeout)
+	defer cancel()
+	return s.ObjectStore.Put(ctx, key, o)
 }
 
 // nextLine stands for work that takes a second.
 func nextLine(ctx context.Context, token sdk.Token) (string, error) {
 	log.Print("preparing a line")
 	select {
-	case <-time.After(time.Second):
+	case <-time.After(prepareTime):
 		return fmt.Sprintf("%s token %d\n", time.Now().Format(time.TimeOnly), token), nil
 	case <-ctx.Done():
 		return "", ctx.Err()
