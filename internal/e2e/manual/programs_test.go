@@ -67,7 +67,6 @@ func shellPrograms(t *testing.T, text string, isScript bool) []program {
 		edit{`[\w.]+:7070`, "$${LOCKKEEPER_ENDPOINTS}"},
 		edit{`[\w.]+:7071`, "$${SIDECAR}"},
 		edit{`(wait=|--wait )\w+`, "${1}$${WAIT}s"},
-		edit{`ttl_ms=\d+`, "ttl_ms=$${TTL_MS}"},
 		edit{`\?ttl=1m`, "?ttl=$${TTL_MS}ms"},
 		edit{`-ge 50000`, "-ge $$(($${TTL_MS} * 5 / 6))"},
 		edit{`--timeout \w+`, "--timeout $${PATIENCE}s"},

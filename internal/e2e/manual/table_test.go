@@ -65,7 +65,7 @@ func examples() []example {
 		{"docs/jobs.md", "once mail", "mail/order-42", skips, []edit{command}},
 
 		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
-		{"docs/fencing.md", "/acquire", "import", givesUp, []edit{{`\$api/data`, "$$WORK"}}},
+		{"docs/fencing.md", "lock import", "import", waits, []edit{{`http://\S+/v1/data`, "$$WORK"}}},
 		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}, patient}},
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
