@@ -11,6 +11,7 @@ scheduler = BlockingScheduler(timezone="UTC")
 
 
 def write_report(hold: lockkeeper.Hold) -> None:
+    hold.check()  # before each step
     print(f"writing the report with token {hold.token}", flush=True)
 
 

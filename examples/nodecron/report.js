@@ -7,9 +7,9 @@ const locks = new Lockkeeper(); // reads LOCKKEEPER_ENDPOINTS
 
 cron.schedule(schedule, async ({ date }) => {
   const tick = date.toISOString();
-  const ran = await locks.once("report", { gapMs: 1000 * gapSeconds }, ({ token }) => {
-    // Longer work also takes the hold's signal, which aborts if the lock is lost.
-    console.log(`${tick}: writing the report with token ${token}`);
+  const ran = await locks.once("report", { gapMs: 1000 * gapSeconds }, (hold) => {
+    hold.check(); // before each step; a longer step also takes hold.signal, which aborts if the lock is lost
+    console.log(`${tick}: writing the report with token ${hold.token}`);
   });
   if (!ran) console.log(`${tick}: skipped`);
 });

@@ -107,7 +107,10 @@ export class Lockkeeper implements AsyncDisposable {
     return holder && handOutAll(holder);
   }
 
-  /** Acquires permits of a semaphore, as one hold. In all other respects it works like `lock`. */
+  /**
+   * Acquires permits of a semaphore, as one hold. Permits have no lock-delay: after a loss, the current step can run
+   * beside their next holder. In all other respects it works like `lock`.
+   */
   semaphore(name: string, options?: SemaphoreOptions & Waits): Promise<Hold>;
   semaphore(name: string, options: SemaphoreOptions): Promise<Hold | null>;
   async semaphore(name: string, options: SemaphoreOptions = {}): Promise<Hold | null> {
@@ -182,7 +185,8 @@ export class Lockkeeper implements AsyncDisposable {
   /**
    * Runs a scheduled job on one of the machines that call once for it, and reports whether this call has run it. It
    * skips the job if it runs elsewhere, or has started less than `gapMs` ago. The cluster keeps a record of the last
-   * run. Errors are those of `request`.
+   * run. Errors are those of `request`. A job has no lock-delay. Its gap protects the steps, and after the gap only the
+   * token does.
    */
   async once(name: string, options: OnceOptions, work: Work<unknown>): Promise<boolean> {
     optionsAndWork(options, work);
@@ -199,9 +203,9 @@ export class Lockkeeper implements AsyncDisposable {
   }
 
   /**
-   * Ends all waits, and releases all locks at once. Their holds count as lost, so stop the work first. It rejects with
-   * an `UnavailableError` if locks may stay held until their TTL has passed. It does not wait for the locks of a session
-   * that has expired before. A client that holds nothing needs no close.
+   * Ends all waits, and frees all locks at once, without the lock-delay. Their holds count as lost, so stop the work
+   * first. It rejects with an `UnavailableError` if locks may stay held until their TTL has passed. It does not wait for
+   * the locks of a session that has expired before. A client that holds nothing needs no close.
    */
   close(): Promise<void> {
     this.#closing = true;

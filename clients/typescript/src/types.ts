@@ -13,7 +13,10 @@ export interface Hold extends AsyncDisposable {
   /** Aborts when the hold ends. After a loss, its reason is a `LostError`. Reading `aborted` checks the clock. */
   readonly signal: AbortSignal;
 
-  /** Throws the reason of `signal` if the hold has ended. It checks the clock, and sends no request. */
+  /**
+   * Throws the reason of `signal` if the hold has ended. It checks the clock, and sends no request.
+   * Call it before each step, and finish the step within the hold's `lockDelayMs`.
+   */
   check(): void;
 
   /**
@@ -95,7 +98,10 @@ export interface HoldOptions {
   /** Tells people why the lock is held. */
   reason?: string | undefined;
 
-  /** After this time from the grant, the hold is lost with the cause "max_hold", and the client releases it. Default: no limit. */
+  /**
+   * After this time from the grant, the hold is lost with the cause "max_hold", and the client frees the lock at once,
+   * without the lock-delay. Default: no limit.
+   */
   maxHoldMs?: number | undefined;
 
   /** With "all", kazoo clients wait even with members of 0.3.0 or earlier. An election also accepts "latch", for Curator's LeaderLatch. */
@@ -118,7 +124,10 @@ export interface LockOptions extends WaitOptions {
   /** Default: "exclusive". "write" is exclusive too, and Curator's InterProcessReadWriteLock also waits for it. */
   mode?: "exclusive" | "shared" | "write" | undefined;
 
-  /** If the session expires, others wait this much longer for the lock, which gives the work time to stop. Default: 0. */
+  /**
+   * If the session expires, others wait this much longer for the lock. Call `check` before each step, and finish the
+   * step within this time. Default: 0, which leaves a step no time to finish.
+   */
   lockDelayMs?: number | undefined;
 }
 
@@ -137,7 +146,10 @@ export interface LeadOptions extends HoldOptions {
   /** Text that other clients can read while this one leads, such as its address. */
   value?: string | undefined;
 
-  /** If the session expires, nobody leads for this long. Members of 0.6.0 or earlier refuse it. Default: 0. */
+  /**
+   * If the session expires, nobody leads for this long. Call `check` before each step, and finish the step within this
+   * time. Members of 0.6.0 or earlier refuse it. Default: 0.
+   */
   lockDelayMs?: number | undefined;
 
   /** Ends the campaign. It also aborts the signal of the current term, which lasts until the work has returned. */

@@ -2,8 +2,10 @@
 
     client = lockkeeper.Client()
 
-    with client.lock("orders/42", timeout=30) as hold:
-        ship(order, hold.token)
+    with client.lock("orders/42", lock_delay=5) as hold:
+        for item in items:
+            hold.check()
+            ship(item, hold.token)  # one step, which takes less time than the lock-delay
 
 The client renews its locks, waits in order of arrival, and reports a loss before the lock can expire.
 `AsyncClient` has the same calls for asyncio.

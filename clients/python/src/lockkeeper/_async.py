@@ -274,7 +274,7 @@ class AsyncClient(BaseClient):
         return AsyncObservation(Observer(self._core, name))
 
     async def close(self, timeout: Duration = 5) -> None:
-        """Release all holds and end all waits, as `Client.close` does."""
+        """Free all locks at once, without the lock-delay, and end all waits, as `Client.close` does."""
         await self._core.close(timeout).wait_async()
 
     async def __aenter__(self) -> Self:

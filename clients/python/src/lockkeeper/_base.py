@@ -102,7 +102,10 @@ class BaseHold:
         return dict(self._contender.tokens)
 
     def check(self) -> None:
-        """Raise `Lost` if the hold is lost or released. It reads the clock, and sends no request."""
+        """Raise `Lost` if the hold is lost or released. It reads the clock, and sends no request.
+
+        Call it before each step, and finish the step within the hold's `lock_delay`.
+        """
         self._contender.check()
 
     @property

@@ -127,9 +127,9 @@ class Client(BaseClient):
     """A connection to a Lockkeeper cluster. A program needs one; its threads and forked children share it.
 
     Calls that acquire accept `owner` and `reason`, which operators see. `max_hold` after the grant, the hold
-    is lost and then released, even if the work hangs. If the hold is lost, `on_lost` is called with it, in
-    a thread of its own. kazoo needs `compat="all"` for locks with members of 0.3.0 or earlier.
-    Durations are seconds or a `timedelta`.
+    is lost, even if the work hangs, and the client frees the lock at once, without the lock-delay. If the
+    hold is lost, `on_lost` is called with it, in a thread of its own. kazoo needs `compat="all"` for locks
+    with members of 0.3.0 or earlier. Durations are seconds or a `timedelta`.
     """
 
     def lock(
@@ -152,7 +152,8 @@ class Client(BaseClient):
         Curator's InterProcessReadWriteLock waits for it too. After `timeout` the call raises `Held`, or
         `Unavailable` if no member answers. 0 does not wait for the holder, and None waits without limit.
 
-        If the session expires, others wait for `lock_delay` longer, which gives the work time to stop.
+        If the session expires, others wait for `lock_delay` longer. Call `hold.check()` before each step,
+        and finish the step within that time. With the default of 0, a step has no time to finish.
         """
         request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold, lock_delay)
         return _acquire(request.lock(name, shared, write, timeout), on_lost, in_with=_called_by_with())
@@ -195,6 +196,7 @@ class Client(BaseClient):
         """Acquire `permits` of a semaphore's `limit`, all together. `timeout` works as in `lock`.
 
         All programs must pass the same `limit`, or None for the one that the semaphore has already.
+        Permits have no lock-delay: after a loss, the current step can run beside their next holder.
         """
         _arguments.semaphore_rest(rest)
         request = Request(self._core, _origin.of_thread(), owner, reason, None, max_hold)
@@ -294,6 +296,8 @@ class Client(BaseClient):
         always counts. A call that is cancelled before the work begins ends its gap if it can. The cluster
         keeps a record of the last run.
 
+        A job has no lock-delay. Its gap protects the steps, and after the gap only the token does.
+
         For a schedule by the clock, choose half of its shortest interval as `gap`, and at most two hours,
         unless the machines' time zones or delays differ by more. Choose nine tenths if each machine counts
         the interval from its own start.
@@ -334,10 +338,10 @@ class Client(BaseClient):
         return Observation(Observer(self._core, name))
 
     def close(self, timeout: Duration = 5) -> None:
-        """Release all holds and end all waits. Stop the work first: its holds report a loss.
+        """Free all locks at once, without the lock-delay, and end all waits.
 
-        If no member answers within `timeout`, the locks are free after the TTL. The client also closes when
-        the program exits.
+        Stop the work first: its holds report a loss. If no member answers within `timeout`, the locks expire
+        after the TTL. The client also closes when the program exits.
         """
         self._core.close(timeout).wait()
 

@@ -1,6 +1,7 @@
 """A real member for the tests of a program that uses locks.
 
-    with Member() as member, member.client().lock("orders/42") as hold:
+    with Member() as member, member.client().lock("orders/42", lock_delay=5) as hold:
+        hold.check()
         ship(order, hold.token)
 
 With pytest, the fixture `lockkeeper_member` starts one for each test.
