@@ -19,18 +19,17 @@ def seconds(field: str, value: Duration, *, least: float = 0.001) -> float:
         raise TypeError(f"{field} is {value!r}; pass seconds, such as 30, or a timedelta")
     if not least <= value <= MAX_SECONDS:  # also rejects NaN
         raise ValueError(f"{field} is {value!r}; pass at least {least:g} seconds, and at most 100 years")
-    return value
+    return float(value)  # a subclass, such as an enum, may not format as a number
 
 
 def text(field: str, value: str) -> str:
-    """Return a string that UTF-8 can encode."""
+    """Return a plain string that UTF-8 can encode. A subclass, such as an enum, may format as other text."""
     if not isinstance(value, str):
         raise TypeError(f"{field} is {value!r}; pass a str")
     try:
-        value.encode()
+        return str.encode(value).decode()
     except UnicodeEncodeError:
         raise ValueError(f"{field} {value!r} contains a surrogate; pass valid Unicode") from None
-    return value
 
 
 def names(value: Iterable[str]) -> list[str]:

@@ -52,7 +52,7 @@ class _Reader:
     """A request that outlives sessions. Any thread may use `start` and `close`."""
 
     def __init__(self, core: Core, request: Frame) -> None:
-        _arguments.text("name", request.name)
+        request.name = _arguments.text("name", request.name)
         self.core = core  # keeps the client open
         self._engine = core.engine()
         self._call = Call(request, self._on_answer, sessionless=True)
