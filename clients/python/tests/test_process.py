@@ -1,7 +1,11 @@
 """Forks, gevent and the program's exit, each in a process of its own."""
 
+import subprocess
+import sys
+import textwrap
+
 import pytest
-from support import run_python
+from support import PATIENCE, run, run_python
 
 GEVENT = "from gevent import monkey; monkey.patch_all()"
 
@@ -139,6 +143,64 @@ def test_the_exit_leaves_the_lock_of_a_daemon_thread_to_expire(member, name):
     """
     assert run_python(source, name) == ["exits"]
     assert len(member.queue(name)) == 1
+
+
+@pytest.mark.parametrize("method", ["fork", "spawn", "forkserver"])
+@pytest.mark.parametrize(
+    "imports",
+    ["multiprocessing.util, lockkeeper", "lockkeeper, multiprocessing.util"],
+    ids=["the client's exit handler first", "that of multiprocessing first"],
+)
+def test_the_lock_stays_until_the_exit_has_joined_a_child(member, name, tmp_path, imports, method):
+    source = f"""
+        import {imports}
+        import sys
+
+        def work(name, joining):
+            joining.recv()
+            try:
+                lockkeeper.Client().lock(name, timeout=0).release()
+            except lockkeeper.Held:
+                print("held")
+
+        if __name__ == "__main__":
+            hold = lockkeeper.Client(ttl=300).lock(sys.argv[1])
+            context = multiprocessing.get_context("{method}")
+            joining, announce = context.Pipe()
+            context.Process(target=work, args=(hold.name, joining)).start()
+            multiprocessing.util.Finalize(None, announce.send, [True], exitpriority=0)  # before the join
+    """
+    (program := tmp_path / "program.py").write_text(textwrap.dedent(source))
+    assert run(sys.executable, program, name) == "held\n"
+    assert member.queue(name) == []
+
+
+@pytest.mark.parametrize(
+    ("statements", "holders"),
+    [
+        ("subprocess.Popen('cat')", 1),
+        ("if os.fork() == 0: sys.stdin.read()", 1),
+        ("subprocess.Popen('cat'); hold.release()", 0),
+        ("os.waitid(os.P_PID, os.spawnlp(os.P_NOWAIT, 'true', 'true'), os.WEXITED | os.WNOWAIT)", 0),
+        ("manager = multiprocessing.Manager()", 0),
+    ],
+    ids=["a subprocess", "a fork", "no hold", "a zombie", "a manager"],
+)
+def test_the_exit_leaves_the_lock_of_a_living_child_to_expire(start_member, statements, holders):
+    member = start_member()
+    source = f"""
+        import multiprocessing.util, os, subprocess, sys, lockkeeper
+
+        client = lockkeeper.Client(sys.argv[1], ttl=300)
+        hold = client.lock("a")
+        {statements}
+    """
+    command = [sys.executable, "-c", textwrap.dedent(source), member.url]
+    # The children end when the block closes their standard input.
+    with subprocess.Popen(command, stdin=subprocess.PIPE) as program:
+        assert program.wait(PATIENCE) == 0
+        assert len(member.queue("a")) == holders
+        assert len(member.rest("GET", "sessions")["sessions"] or ()) == holders
 
 
 def test_a_program_exits_while_its_member_is_silent(start_member, name):

@@ -83,9 +83,9 @@ class Contender:
                 self.lose(session.cause)
         return self._loss is not None
 
-    def may_be_in_use_at_exit(self, daemons: bool) -> bool:
-        """Return whether code may still work under the hold. `daemons`: the program has daemon threads."""
-        return not self._released and (daemons or self._thread != threading.get_ident())
+    def may_be_in_use_at_exit(self, workers: bool) -> bool:
+        """Return whether code may still work under the hold. `workers`: daemon threads or children run."""
+        return not self._released and (workers or self._thread != threading.get_ident())
 
     def lose(self, cause: str, reason: str = "", code: str = "") -> None:
         self._loss = self._loss or (cause or "unknown", reason, code)

@@ -18,7 +18,7 @@ from collections import deque
 from collections.abc import Callable, Hashable, Sequence
 from typing import Protocol
 
-from . import _clock
+from . import _children, _clock
 from ._calls import UNANSWERED, Call, Calls
 from ._connector import Cluster, Connector
 from ._errors import Error, frame_error
@@ -443,8 +443,11 @@ def _close_all() -> None:
 
     def in_use(session: Session | None) -> bool:
         holds = session.holds.copy() if session else {}
-        return any(hold.may_be_in_use_at_exit(daemons) for hold in holds.values())
+        workers = bool(holds) and (daemons or _children.any_alive())
+        return any(hold.may_be_in_use_at_exit(workers) for hold in holds.values())
 
+    # The order of the imports decides whether multiprocessing's exit handler runs before or after this one.
+    _children.after_join(_close_all)
     engines = [engine for engine in _running.copy() if not engine.forked and not in_use(engine.session)]
     for engine in engines:
         engine.close(EXIT_TIMEOUT)

@@ -1,0 +1,45 @@
+"""The program's child processes, which may work under its holds while it exits."""
+
+import contextlib
+import os
+import re
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+# The servers of multiprocessing run no work, and end only after the program.
+_SERVER = re.compile(rb"from multiprocessing\.(resource_tracker|forkserver) import main")
+
+
+def any_alive() -> bool:
+    """Return whether a child runs. Without Linux's /proc, it finds only the children of multiprocessing."""
+    return _multiprocessing_has_children() or _proc_lists_a_child()
+
+
+def after_join(function: Callable[[], None]) -> None:
+    """Call a function once the exit handler of multiprocessing has joined its children, if any are left."""
+    if _multiprocessing_has_children():
+        from multiprocessing.util import Finalize
+
+        Finalize(None, function, exitpriority=-1)  # negative priorities run after the join
+
+
+def _multiprocessing_has_children() -> bool:
+    """Unlike /proc, this includes the processes that the fork server has started."""
+    module = sys.modules.get("multiprocessing")
+    return bool(module and module.active_children())
+
+
+def _proc_lists_a_child() -> bool:
+    with contextlib.suppress(OSError):
+        parent = os.readlink("/proc/self").encode()  # /proc may belong to another PID namespace
+        return any(_is_working_child(Path("/proc", n), parent) for n in os.listdir("/proc") if n.isdigit())
+    return False
+
+
+def _is_working_child(process: Path, parent: bytes) -> bool:
+    with contextlib.suppress(OSError, ValueError):  # it has just ended
+        state, its_parent = (process / "stat").read_bytes().rpartition(b")")[2].split()[:2]
+        if its_parent == parent and state != b"Z":
+            return not _SERVER.search((process / "cmdline").read_bytes())
+    return False
