@@ -14,7 +14,7 @@ import (
 
 // safeTimes are the times until which the application may rely on a claim's hold. A zero time was never confirmed.
 type safeTimes struct {
-	// polled is the latest deadline of /leader or /held.
+	// polled is the latest time that /leader or /held has confirmed.
 	polled time.Time
 
 	// promised is the latest time that was confirmed in another way.
@@ -28,9 +28,11 @@ type confirmedTime struct {
 	ended int64 // the token of the last hold that has ended
 }
 
-// confirmPoll records a deadline of /leader or /held. It returns false if the hold or the application's process has ended.
-func (c *claim) confirmPoll(token int64, until time.Time) bool {
-	run := c.sidecar.currentAppRun()
+// confirmPoll records the safe time of /leader or /held. It returns false if the hold or the application's process has ended.
+//
+// The application may now begin a step that takes the lock-delay. An expiry leaves that time, but a hand-over starts no delay.
+func (c *claim) confirmPoll(token int64, deadline time.Time) bool {
+	run, until := c.sidecar.currentAppRun(), latest(deadline, time.Now().Add(c.LockDelay))
 	return run != nil && run.app.IsPresent() && c.confirmed.extend(&c.confirmed.times.polled, token, until)
 }
 
