@@ -27,8 +27,10 @@ func (p Process) isZombieOrReplaced() bool {
 	return entry.zombie || entry.thread || known && p.HasStart && start != p.Start
 }
 
-// FindOrphan returns the id of a running process that p may have left behind at its end, or 0: an orphan in its process
-// group that is not older than p. It ignores the calling process. In a group that p does not lead, it also ignores the
+// FindOrphan returns the id of a running process that p may have left behind at its end, or 0: an orphan that is not older
+// than p, in its process group or in a session that p has led. Each other process there descends from such an orphan.
+//
+// It ignores the calling process, and thus its descendants. In a group or session that p does not lead, it also ignores the
 // process with the id restarted, which looks like an orphan if its supervisor is process 1.
 func (p Process) FindOrphan(restarted int) int {
 	if !p.HasStart { // /proc hides the orphans too, so only a group of p's own can be checked
@@ -38,12 +40,12 @@ func (p Process) FindOrphan(restarted int) int {
 		return p.PID
 	}
 	for range 2 { // one search misses the child of an orphan that forks and exits meanwhile
-		members := p.readGroup()
+		members := p.readRelatives()
 		for pid, member := range members {
 			start, known := member.startTime()
 			isOlder := !known || start < p.Start || start == p.Start && slices.Contains(p.Ancestors, pid)
 			_, hasParent := members[member.parent]
-			isIgnored := pid == os.Getpid() || pid == restarted && member.group != p.PID
+			isIgnored := pid == os.Getpid() || pid == restarted && !p.leads(member.group, member.session)
 			if !isIgnored && !isOlder && (!hasParent || member.parent == 1) {
 				return pid
 			}
@@ -52,14 +54,20 @@ func (p Process) FindOrphan(restarted int) int {
 	return 0
 }
 
-// readGroup returns the running processes of p's group by their ids, and those of a group that p has founded later.
-func (p Process) readGroup() map[int]process {
+// leads reports whether p has founded this process group or this session, also after it was found.
+func (p Process) leads(group, session int) bool { return group == p.PID || session == p.PID }
+
+// readRelatives returns the running processes of p's group by their ids, and those of a group or session that p leads.
+func (p Process) readRelatives() map[int]process {
+	isRelated := func(group, session int) bool { return group == p.Group || p.leads(group, session) }
 	members := map[int]process{}
 	for _, pid := range numericNames("/proc") {
-		if group, err := unix.Getpgid(pid); err == nil && group != p.Group && group != p.PID {
+		group, groupErr := unix.Getpgid(pid)
+		session, sessionErr := unix.Getsid(pid)
+		if groupErr == nil && sessionErr == nil && !isRelated(group, session) {
 			continue // faster than a read of each process
 		}
-		if entry, ok := readProcess(pid); ok && !entry.zombie && (entry.group == p.Group || entry.group == p.PID) {
+		if entry, ok := readProcess(pid); ok && !entry.zombie && isRelated(entry.group, entry.session) {
 			members[pid] = entry
 		}
 	}

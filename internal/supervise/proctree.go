@@ -26,6 +26,7 @@ func setSubreaper(on bool) {
 // A process is an entry of /proc.
 type process struct {
 	pid, parent, group int    // parent is a pid, group the number of a process group
+	session            int    // the number of its session
 	start              string // start time in clock ticks; pid and start together identify a process
 	stopped            bool   // a signal has suspended it
 	zombie             bool   // all its threads have ended
@@ -41,7 +42,7 @@ func readProcess(pid int) (process, bool) {
 		return process{pid: pid, group: group}, err == nil && pid > 0
 	}
 	// The name, in parentheses, may contain any character. The fields after it are the state, the parent, the
-	// group and, as the twentieth, the start time.
+	// group, the session and, as the twentieth, the start time.
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 	if len(fields) < 20 {
 		return process{}, false
@@ -49,10 +50,11 @@ func readProcess(pid int) (process, bool) {
 	p := process{pid: pid, start: string(fields[19]), stopped: string(fields[0]) == "T"}
 	p.zombie = string(fields[0]) == "Z" && string(fields[17]) == "1" // the number of its threads
 	p.thread = len(fields) > 35 && string(fields[35]) == "-1"        // it has no exit signal
-	var errs [2]error
+	var errs [3]error
 	p.parent, errs[0] = strconv.Atoi(string(fields[1]))
 	p.group, errs[1] = strconv.Atoi(string(fields[2]))
-	return p, errs == [2]error{}
+	p.session, errs[2] = strconv.Atoi(string(fields[3]))
+	return p, errs == [3]error{}
 }
 
 // startTime returns when p started, as the time since the machine started and rounded down to a clockTick.

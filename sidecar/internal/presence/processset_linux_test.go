@@ -36,8 +36,13 @@ func eventually(t *testing.T, condition string, done func() bool) {
 // startShell runs a script in a new process group. It returns the id of the shell, and the one that the script prints.
 func startShell(t *testing.T, script string) (shell, printed int) {
 	t.Helper()
+	return startScript(t, script, &syscall.SysProcAttr{Setpgid: true})
+}
+
+func startScript(t *testing.T, script string, attributes *syscall.SysProcAttr) (shell, printed int) {
+	t.Helper()
 	cmd := exec.Command("sh", "-c", script)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.SysProcAttr = attributes
 	out, err := cmd.StdoutPipe()
 	check(t, errors.Join(err, cmd.Start()))
 	t.Cleanup(func() {

@@ -1,0 +1,100 @@
+package presence
+
+import (
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"runtime"
+	"syscall"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/supervise"
+)
+
+// threadCommand is the argument that makes the test binary run the further arguments as the child of a second thread.
+const threadCommand = "in-thread"
+
+func TestMain(m *testing.M) {
+	if len(os.Args) > 2 && os.Args[1] == threadCommand {
+		log.Fatal(runInThread(os.Args[2:]))
+	}
+	m.Run()
+}
+
+func runInThread(command []string) error {
+	runtime.LockOSThread()
+	if syscall.Gettid() == os.Getpid() { // no other goroutine can get the main thread now
+		result := make(chan error)
+		go func() { result <- runInThread(command) }()
+		return <-result
+	}
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Stdout = os.Stdout
+	return cmd.Run()
+}
+
+// startSession is startShell with a new session, as setsid, systemd and container runtimes create one.
+func startSession(t *testing.T, script string) (shell, printed int) {
+	t.Helper()
+	return startScript(t, script, &syscall.SysProcAttr{Setsid: true})
+}
+
+// timedStep prints the id of its process group, which timeout founds.
+const timedStep = `timeout 1000 sh -c 'echo $PPID; exec sleep 1000'`
+
+func TestStepInAnotherGroupOfTheSessionIsADoubt(t *testing.T) {
+	t.Parallel()
+	for name, script := range map[string]string{
+		"a child":          timedStep + " & wait",
+		"a grandchild":     "(" + timedStep + " & wait) & wait",
+		"an orphan":        "(" + timedStep + " &); exec sleep 1000",
+		"a thread's child": fmt.Sprintf("exec %q %s %s", os.Args[0], threadCommand, timedStep),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			master, step := startSession(t, script)
+			defer syscall.Kill(-step, syscall.SIGKILL)
+			app := watchPIDFile(t).present(master)
+			check(t, syscall.Kill(-master, syscall.SIGKILL)) // so that no process of that group causes the doubt
+			if <-app.Absent(); app.IsGone() {
+				t.Fatal("the application is gone while its step runs")
+			}
+			eventually(t, "only the step survives", func() bool { return app.processes.findSurvivor() == step })
+			check(t, syscall.Kill(step, syscall.SIGKILL))
+			eventually(t, "timeout has ended", supervise.FindProcess(step).HasEnded)
+			if app.processes.findSurvivor() == 0 {
+				t.Error("the command of timeout is no survivor")
+			}
+			check(t, syscall.Kill(-step, syscall.SIGKILL))
+			awaitGone(t, app)
+		})
+	}
+}
+
+func TestStepOfAnEarlierProcessIsADoubt(t *testing.T) {
+	t.Parallel()
+	file := watchPIDFile(t)
+	master, step := startSession(t, timedStep+" & wait")
+	defer syscall.Kill(-step, syscall.SIGKILL)
+	killWatched(t, file.present(master), false)
+	app := file.present(startSleep(t))
+	killWatched(t, app, false)
+	check(t, syscall.Kill(-step, syscall.SIGKILL))
+	awaitGone(t, app)
+}
+
+func TestProcessInAnotherSessionIsNoWorker(t *testing.T) {
+	t.Parallel()
+	master, daemon := startSession(t, "setsid sh -c 'echo $$; exec sleep 1000' & wait")
+	defer syscall.Kill(daemon, syscall.SIGKILL)
+	killWatched(t, watchPIDFile(t).present(master), true)
+}
+
+// The application and the other program are two jobs of one terminal.
+func TestSessionThatTheProcessDoesNotLeadHasNoWorkers(t *testing.T) {
+	t.Parallel()
+	app := startSleep(t)
+	startShell(t, "(sleep 1000 & echo $!); exec sleep 1000")
+	killWatched(t, watchPIDFile(t).present(app), true)
+}
