@@ -49,7 +49,7 @@ func newScene(t *testing.T, cluster *clustertest.Cluster, server server) *scene 
 	s.must(err)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("the server's log:\n%s", s.read("log"))
+			t.Logf("the server's log:\n%s\nthe sidecar's log:\n%s", s.read("log"), s.read("sidecar"))
 		}
 		os.RemoveAll(s.dir)
 	})
@@ -60,8 +60,8 @@ func newScene(t *testing.T, cluster *clustertest.Cluster, server server) *scene 
 		"PATH=" + os.Getenv("PATH"), "PYTHONDONTWRITEBYTECODE=1", "LOCK_URL=" + s.lockURL, "MAX_HOLD=" + maxHold.String(),
 		"JOURNAL=" + s.path("journal"), "LOG=" + s.path("log"), "SOCKET=" + s.path("socket"),
 	}
-	childtest.Start(t, exec.Command(clustertest.Binary(t), "sidecar", "--app-pid-file", s.path("pid"), "--ttl", ttl.String(),
-		"--listen", address, "--endpoints", cluster.Members[0].URL()))
+	childtest.Start(t, exec.Command("sh", "-c", `exec "$@" 2> "$0"`, s.path("sidecar"), clustertest.Binary(t), "sidecar",
+		"--app-pid-file", s.path("pid"), "--ttl", ttl.String(), "--listen", address, "--endpoints", cluster.Members[0].URL()))
 	client := cluster.Client(clustertest.ClientOptions{})
 	t.Cleanup(client.Close)
 	running, cancel := context.WithCancel(t.Context())
@@ -147,7 +147,7 @@ func (s *scene) watchAcquires(limit time.Duration) {
 	})
 }
 
-// finish waits until the server works again, and checks the journal.
+// finish waits until the server works again, and checks the journal and the sidecar's log.
 func (s *scene) finish() {
 	s.await("the server finishes a request again", func() bool { return s.request(1) })
 	s.await("the rival has the lock again", func() bool {
@@ -156,6 +156,9 @@ func (s *scene) finish() {
 	})
 	s.stop()
 	s.checkJournal()
+	if strings.Contains(s.read("sidecar"), "does not lead its process group") {
+		s.t.Error("the sidecar takes the master for a worker")
+	}
 }
 
 func (s *scene) command(line []string) *exec.Cmd {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -143,9 +144,25 @@ func (w *processWatcher) warnOfMistakes(process supervise.Process) {
 	if process.PID == 1 && os.Getpid() != 1 {
 		w.monitor.log.Warn("the sidecar watches process 1, which may not be the application", "fix", sharePIDNamespace)
 	}
+	if mayBeWorker(process) {
+		w.monitor.log.Warn("the watched process does not lead its process group; if it is a worker, its exit frees the other workers' locks",
+			"pid", process.PID, "parent", process.Ancestors[0],
+			"fix", "give the sidecar the id of the master process; in a script, start the application with setsid")
+	}
 	if w.Signals && errors.Is(process.Signal(0), os.ErrPermission) {
 		w.monitor.log.Warn("the sidecar may not send --notify-signal to the application; run both as the same user", "pid", process.PID)
 	}
+}
+
+// mayBeWorker reports whether the process runs in its parent's group, as the worker of a server does. Its siblings then do not
+// count as its survivors. A daemon, or the successor of a master, leads no group either, but has no parent in it. A process
+// that has started or embeds the sidecar has that sidecar to itself.
+func mayBeWorker(process supervise.Process) bool {
+	self := supervise.FindProcess(os.Getpid())
+	if process.PID == self.PID || slices.Contains(self.Ancestors, process.PID) {
+		return false
+	}
+	return process.Group != process.PID && len(process.Ancestors) > 0 && supervise.FindProcess(process.Ancestors[0]).Group == process.Group
 }
 
 // noteFirst records the first read of the PID file. Only this comparison uses the time of day, so later steps of the

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -105,5 +106,32 @@ func TestLaterProcessWithTheSameIDHasEnded(t *testing.T) {
 	}
 	if process.Start -= time.Second; !process.HasEnded() {
 		t.Error("a process with another start time counts as the same")
+	}
+}
+
+func TestWarningOfAProcessInItsParentsGroup(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		script        string
+		orphan, warns bool
+	}{
+		"a worker":                {script: "sleep 1000 & sleep 1000 & echo $!; wait", warns: true},
+		"a master":                {script: "sleep 1000 & echo $$; wait"},
+		"a script's setsid":       {script: "setsid sh -c 'echo $$; exec sleep 1000' & wait"},
+		"a job with its group":    {script: timedStep + " & wait"},
+		"a daemon or a successor": {script: "sleep 1000 & echo $!", orphan: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			shell, pid := startSession(t, c.script)
+			defer syscall.Kill(-pid, syscall.SIGKILL)
+			if c.orphan {
+				eventually(t, "the parent has ended", supervise.FindProcess(shell).HasEnded)
+			}
+			m, log := startWatch(t, ProcessConfig{PID: pid})
+			if app, _, _ := m.Status(); app == nil || strings.Contains(log(), "does not lead its process group") != c.warns {
+				t.Errorf("present: %t; the log has %q", app != nil, log())
+			}
+		})
 	}
 }

@@ -1,0 +1,65 @@
+//go:build linux
+
+package sidecar
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+// A shell starts its own sidecar, as in the README. The sidecar's hook still runs when the shell dies.
+func TestSidecarThatItsApplicationStartsRaisesNoAlarm(t *testing.T) {
+	t.Parallel()
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	for name, launcher := range map[string]string{"session": "setsid", "script": "env"} {
+		t.Run("the shell is a "+name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			config := fmt.Sprintf("locks: [{name: hook-%s, on-gain: {command: [sh, -c, 'echo $$ > %s/hook; exec sleep 1000'], timeout: 1h}}]",
+				name, dir)
+			if err := os.WriteFile(filepath.Join(dir, "config"), []byte(config), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			shell := `echo $$ > "$0/shell"; "$@" --app-pid $$ & echo $! > "$0/sidecar"; wait`
+			wrapper := []string{"sh", "-c", `"$@" > "$0/log" 2>&1; :`, dir, launcher, "sh", "-c", shell, dir}
+			client, _ := startWrapped(t, cluster, wrapper, "--config", filepath.Join(dir, "config"))
+			defer syscall.Kill(awaitPID(t, dir, "sidecar"), syscall.SIGKILL)
+			awaitPID(t, dir, "hook")
+			if _, err := client.Request(t.Context(), http.MethodPost, "/v1/locks/"+name+"/acquire", map[string]any{}, 0); err != nil {
+				t.Fatal(err)
+			}
+			if err := syscall.Kill(awaitPID(t, dir, "shell"), syscall.SIGKILL); err != nil {
+				t.Fatal(err)
+			}
+			var log []byte
+			clustertest.Eventually(t, clustertest.WaitTimeout, "the lock is free, and the log has the exit", func() bool {
+				log, _ = os.ReadFile(filepath.Join(dir, "log"))
+				queue, err := client.Queue(t.Context(), name)
+				return err == nil && queue.Contenders == 0 && strings.Contains(string(log), "app_gone")
+			})
+			if text := string(log); strings.Contains(text, "process group") || strings.Contains(text, "still runs") {
+				t.Errorf("the log has a warning or a doubt:\n%s", text)
+			}
+		})
+	}
+}
+
+// awaitPID waits until a file has a line, and returns the process id in it.
+func awaitPID(t *testing.T, dir, name string) (pid int) {
+	t.Helper()
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the file "+name+" has a process id", func() bool {
+		text, _ := os.ReadFile(filepath.Join(dir, name))
+		line, complete := strings.CutSuffix(string(text), "\n")
+		pid, _ = strconv.Atoi(line)
+		return complete && pid > 0
+	})
+	return pid
+}
