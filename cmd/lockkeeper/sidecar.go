@@ -39,7 +39,7 @@ func newSidecar(a *app) *cobra.Command {
 			"As PID 1, it reaps orphaned processes.\n\n" +
 			"Gate mode takes one --lock or --elect, the connection flags, and the flags marked \"gate mode\". Of the other\n" +
 			"flags, it takes only --ttl, --ttl-max, --owner, --value, --priority, --lock-delay and --status-listen.",
-		Example: "  lockkeeper sidecar --app-pid-file /run/app.pid --elect orders/leader --value \"$HOSTNAME\"\n" +
+		Example: "  lockkeeper sidecar --app-pid-file /run/app.pid --elect orders/leader --lock-delay 5s --value \"$HOSTNAME\"\n" +
 			"  lockkeeper sidecar --app-connection --listen unix:/run/lockkeeper.sock\n" +
 			"  lockkeeper sidecar --config sidecar.yaml\n" +
 			"  lockkeeper sidecar --lock shards/7 --again -- /app/worker --shard 7",

@@ -69,7 +69,7 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.connection, "app-connection", false, "the application is alive while it keeps GET /app open")
 	fs.StringVar(&a.HealthURL, "app-health", "", "the application is alive while this `URL` responds with 2xx")
 	fs.IntVar(&a.PID, "app-pid", 0, "the application is alive while the process with this `PID` runs")
-	fs.StringVar(&a.PIDFile, "app-pid-file", "", "like --app-pid, with the PID in this `file`")
+	fs.StringVar(&a.PIDFile, "app-pid-file", "", "like --app-pid, with the PID in this `file`; in a server with workers, that of the master")
 	fs.StringVar(&a.HeartbeatFile, "app-heartbeat", "", "the application is alive while it keeps updating this `file`")
 	fs.BoolVar(&c.always, "app-always", false, "the application counts as alive while the sidecar runs")
 	fs.DurationVar(&a.CheckInterval, "app-every", a.CheckInterval, "time between checks of the application")
@@ -81,7 +81,7 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.value, "value", "", "with --elect: "+valueUsage)
 	fs.IntVar(&c.priority, "priority", 0, "with --elect: "+priorityUsage)
 	fs.StringArrayVar(&c.locks, "lock", nil, "`name` of a lock to hold (repeatable)")
-	fs.DurationVar(&c.lockDelay, "lock-delay", 0, "with --elect or --lock: if the session expires, do not grant the lock or leadership for this long (default: none)")
+	fs.DurationVar(&c.lockDelay, "lock-delay", 0, "with --elect or --lock: if the session expires, do not grant the lock or leadership for this long; a step may take this long after a 200 of /leader or /held at --listen (default: none)")
 
 	n := &c.Notify
 	fs.StringVar(&n.Webhook, "notify-webhook", "", "`URL` that gets a POST for each event")
