@@ -126,7 +126,7 @@ func testRestartOfMembers(t *testing.T) {
 		w.kubectl(t, "rollout restart statefulset lockkeeper")
 		w.kubectl(t, "rollout status statefulset lockkeeper --timeout=5m")
 		t.Logf("three members restarted in %.0f s", time.Since(began).Seconds())
-		time.Sleep(20 * time.Second) // more than the TTL, so that a session without renewals expires
+		time.Sleep(65 * time.Second) // more than the TTL, so that a session without renewals expires
 	})
 }
 

@@ -40,6 +40,7 @@ spec:
             - sidecar
             - --endpoints=lockkeeper-0.lockkeeper-members:7070,lockkeeper-1.lockkeeper-members:7070,lockkeeper-2.lockkeeper-members:7070
             - --elect=worker/leader
+            - --lock-delay=5s # at least the time that the application works after SIGTERM
             - --owner=$(POD_NAME)
             - --app-pid-file=/pid/app
             - --notify-signal=TERM # ends the application when the pod no longer leads

@@ -54,7 +54,9 @@ spec:
             {{- else }}
             - --app-health=http://127.0.0.1:8080/healthz
             {{- end }}
+            - --ttl=1m # for the recipe of docs/sidecar.md; an application that only leads fails over sooner without it
             - --elect=orders/leader
+            - --lock-delay=5s # the time that a step of the leader may take
             - --value=$(POD_IP):8080
             - --owner=$(POD_NAME)
             - --log-format=json
@@ -127,7 +129,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           # Must succeed on all pods: if only the leader were ready, a roll-out would never complete. Before
-          # work that only the leader may do, the application gets its fencing token from
+          # each step that only the leader may do, the application gets its fencing token from
           # 127.0.0.1:7071/leader/token.
           readinessProbe:
             httpGet:

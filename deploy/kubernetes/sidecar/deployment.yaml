@@ -47,7 +47,9 @@ spec:
             - --endpoints=lockkeeper-0.lockkeeper-members:7070,lockkeeper-1.lockkeeper-members:7070,lockkeeper-2.lockkeeper-members:7070
             - --status-listen=0.0.0.0:7072
             - --app-pid-file=/pid/app
+            - --ttl=1m # for the recipe of docs/sidecar.md; an application that only leads fails over sooner without it
             - --elect=orders/leader
+            - --lock-delay=5s # the time that a step of the leader may take
             - --value=$(POD_IP):8080
             - --owner=$(POD_NAME)
             - --log-format=json
@@ -116,7 +118,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           # Must succeed on all pods: if only the leader were ready, a roll-out would never complete. Before
-          # work that only the leader may do, the application gets its fencing token from
+          # each step that only the leader may do, the application gets its fencing token from
           # 127.0.0.1:7071/leader/token.
           readinessProbe:
             httpGet:

@@ -1,5 +1,5 @@
-// Command orders is the application of "make pods". It waits for the lock orders/42 at its sidecar, unless its pod has given
-// it a token, and then works. It sends no keepalive and no release, so only its pod keeps it safe.
+// Command orders is the application of "make pods". It works under the lock orders/42, as the recipe of docs/sidecar.md does.
+// If its pod has given it a token, it stands for an unchanged program, which only the sidecar's signal stops.
 //
 // Each line of its output has the Unix time in nanoseconds, an event and the token: "1798761600000000000 working 42".
 package main
@@ -7,7 +7,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
@@ -18,10 +17,19 @@ import (
 	"time"
 )
 
+// stepTime is the time of one step of the work.
+const stepTime = 100 * time.Millisecond
+
 func main() {
-	work := flag.Duration("work", 24*time.Hour, "time after which the work is done")
+	total := flag.Duration("work", 24*time.Hour, "time after which the work is done")
 	finish := flag.Duration("finish", 25*time.Second, "time that a holder works after SIGTERM")
 	flag.Parse()
+	if err := run(*total, *finish); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(total, finish time.Duration) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 
@@ -30,51 +38,34 @@ func main() {
 	go func() { log.Print(server.ListenAndServe()) }()
 	context.AfterFunc(ctx, func() { _ = server.Close() })
 
-	tick := time.Tick(100 * time.Millisecond)
-	token := cmp.Or(os.Getenv("LEADER_TOKEN"), os.Getenv("LOCK_TOKEN"))
-	for token == "" {
-		if ctx.Err() != nil {
-			return
-		}
-		var err error
-		token, err = acquire(ctx)
-		if err != nil {
-			log.Print(err)
-			<-tick
-		}
+	if token := cmp.Or(os.Getenv("LEADER_TOKEN"), os.Getenv("LOCK_TOKEN")); token != "" {
+		return work(ctx, token, total, finish, func(string) error { return nil })
 	}
-
-	report := func(event string) { fmt.Fprintln(os.Stdout, time.Now().UnixNano(), event, token) }
-	signaled, done := ctx.Done(), time.After(*work)
-	for {
-		report("working")
-		select {
-		case <-tick:
-		case <-signaled:
-			report("signaled")
-			signaled, done = nil, time.After(*finish)
-		case <-done:
-			report("done")
-			return
-		}
+	token := acquire(ctx, total+finish+time.Minute)
+	if token == "" {
+		return nil
 	}
+	defer release(token)
+	return work(ctx, token, total, finish, confirm)
 }
 
-// acquire waits for the lock, and returns its token.
-func acquire(ctx context.Context) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://127.0.0.1:7071/v1/locks/orders/42/acquire?wait=1m", http.NoBody)
-	if err != nil {
-		return "", err
+// work runs steps for the total time, or until finish after the end of ctx. It stops if beforeStep fails.
+func work(ctx context.Context, token string, total, finish time.Duration, beforeStep func(token string) error) error {
+	report := func(event string) { fmt.Fprintln(os.Stdout, time.Now().UnixNano(), event, token) }
+	signaled, done := ctx.Done(), time.After(total)
+	for {
+		if err := beforeStep(token); err != nil {
+			return err
+		}
+		report("working")
+		select {
+		case <-time.After(stepTime):
+		case <-signaled:
+			report("signaled")
+			signaled, done = nil, time.After(finish)
+		case <-done:
+			report("done")
+			return nil
+		}
 	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("acquire: %s", resp.Status)
-	}
-	var hold struct{ Token json.Number }
-	err = json.NewDecoder(resp.Body).Decode(&hold)
-	return hold.Token.String(), err
 }
