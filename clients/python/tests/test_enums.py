@@ -70,3 +70,8 @@ def test_the_error_of_a_file_has_its_path(tmp_path):
 def test_a_timeout_passes(client, rival, name):
     with client.lock(f"{name}/other"), rival.lock(name), pytest.raises(lockkeeper.Held, match="waited 2 s"):
         client.lock(name, timeout=as_enum(2))
+
+
+def test_the_error_of_a_count_has_the_numbers(client, name):
+    with pytest.raises(ValueError, match="permits is 3; pass a number from 1 to 2"):
+        client.semaphore(name, limit=as_enum(2), permits=as_enum(3))

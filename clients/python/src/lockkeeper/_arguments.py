@@ -66,8 +66,8 @@ def count(field: str, value: int, most: int = MAX_PERMITS) -> int:
     if isinstance(value, bool) or not isinstance(value, int):
         raise TypeError(f"{field} is {value!r}; pass an int")
     if not 1 <= value <= most:
-        raise ValueError(f"{field} is {value}; pass a number from 1 to {most}")
-    return value
+        raise ValueError(f"{field} is {int(value)}; pass a number from 1 to {int(most)}")
+    return int(value)
 
 
 def callback(field: str, function: Callable[..., object], *, may_be_async: bool) -> None:
