@@ -247,7 +247,7 @@
                 default: false
                 description: >-
                   `true` lets the same `session` (required) and `owner` take the lock again. Every such acquire must set
-                  `reentrant`, and needs its own release.
+                  `reentrant`, and needs its own release. Threads with the same `session` and `owner` do not exclude each other.
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
               wait: {$ref: "#/components/schemas/Wait"}
               max_hold: {$ref: "#/components/schemas/MaxHold"}
@@ -269,7 +269,7 @@
                 default: false
                 description: >-
                   `true` lets the same `session` (required) and `owner` take the lock again. Every such acquire must set
-                  `reentrant`, and needs its own release.
+                  `reentrant`, and needs its own release. Threads with the same `session` and `owner` do not exclude each other.
               deadlock: {$ref: "#/components/schemas/DeadlockMode"}
     Release:
       content:

@@ -40,7 +40,7 @@ tags:
       TTL.
   - name: locks
     description: |
-      Follow the rules for [holding a lock safely](http-api.md#holding-a-lock-safely).
+      Follow [the recipe](http-api.md#recipe-work-under-a-lock).
 
       ### Read and write
 

@@ -124,6 +124,7 @@ func (s *stepRun) check(granted <-chan time.Time) {
 func (r stepRecipe) allowedStep(t *testing.T) time.Duration {
 	found := regexp.MustCompile(r.allows).FindStringSubmatch(readPage(t, r.page))
 	if found == nil {
+		t.Errorf("%s names no limit for a step that matches %q", r.page, r.allows)
 		return unnamedStep
 	}
 	allowed, err := time.ParseDuration(found[1] + "s")
