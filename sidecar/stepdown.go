@@ -29,11 +29,15 @@ type confirmedTime struct {
 }
 
 // confirmPoll records the safe time of /leader or /held. It returns false if the hold or the application's process has ended.
-//
-// The application may now begin a step that takes the lock-delay. An expiry leaves that time, but a hand-over starts no delay.
 func (c *claim) confirmPoll(token int64, deadline time.Time) bool {
-	run, until := c.sidecar.currentAppRun(), latest(deadline, time.Now().Add(c.LockDelay))
+	run, until := c.sidecar.currentAppRun(), c.safeTime(deadline)
 	return run != nil && run.app.IsPresent() && c.confirmed.extend(&c.confirmed.times.polled, token, until)
+}
+
+// safeTime returns the time that a poll or a signal confirms now. The application may take the lock-delay to finish a step, or
+// to stop. An expiry leaves that time, but a hand-over starts no delay.
+func (c *claim) safeTime(deadline time.Time) time.Time {
+	return latest(deadline, time.Now().Add(c.LockDelay))
 }
 
 // confirmKeepAlive records the safe time of a keepalive. It returns false if the hold has ended.
@@ -74,8 +78,12 @@ func (c *claim) stepDown(run *appRun, g grant, successor sdk.Contender, reason s
 	times := c.confirmed.end(lost.Token)
 	// The event may be the application's only notice, so it needs time to react. A failed on-gain hook has started no
 	// work, but one that a drain has interrupted may have.
-	needsNotice := g.gained && (hookFailed || c.sidecar.cfg.Notify.Signal != 0) || hookFailed && run.isDraining()
-	if needsNotice {
+	signals := g.gained && c.sidecar.cfg.Notify.Signal != 0
+	needsNotice := signals || hookFailed && (g.gained || run.isDraining())
+	switch {
+	case signals:
+		times.promised = latest(times.promised, c.safeTime(g.hold.Deadline()))
+	case needsNotice:
 		times.promised = latest(times.promised, g.hold.Deadline())
 	}
 	workStopped := c.OnLoss.isSet() && !hookFailed || run.isAppGone()

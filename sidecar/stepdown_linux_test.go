@@ -66,3 +66,19 @@ func TestStopEndsTheWaitForPollsIfTheApplicationEndsWithTheSidecar(t *testing.T)
 	stopInBackground(t, r)()
 	requestOK(t, get, member+"/v1/tickets/"+ticket, "")
 }
+
+func TestApplicationMayTakeTheLockDelayAfterTheSignalOfAHandOver(t *testing.T) {
+	t.Parallel()
+	name, app := testName(t, "e"), startSleep(t)
+	r := startSidecar(t, withClaims(Claim{Kind: Election, Name: name, LockDelay: stepDelay}), func(c *Config) {
+		c.App.Watch, c.App.PID, c.TTL = WatchPID, app.Process.Pid, abandonTTL
+		c.Notify.Signal = syscall.SIGWINCH // which the application outlives
+	})
+	waitUntilHeld(t, r.statusURL+"/leader")
+	workEnd := time.Now().Add(stepDelay)
+	ticket := request(t, post, member+"/v1/elections/"+name+"/enqueue?ttl=1h&priority=1", "").string("ticket")
+	requestOK(t, get, member+"/v1/tickets/"+ticket+"?wait=1m", "")
+	if early := time.Until(workEnd); early > 0 {
+		t.Errorf("the next leader starts %v before the application must have stopped", early)
+	}
+}
