@@ -28,7 +28,7 @@ func (p Process) isZombieOrReplaced() bool {
 }
 
 // FindOrphan returns the id of a running process that p may have left behind at its end, or 0: an orphan that is not older
-// than p, in its process group or in a session that p has led. Each other process there descends from such an orphan.
+// than p, in its process group or in a session of its own. Each other process there descends from such an orphan.
 //
 // It ignores the calling process, and thus its descendants. In a group or session that p does not lead, it also ignores the
 // process with the id restarted, which looks like an orphan if its supervisor is process 1.
@@ -58,8 +58,12 @@ func (p Process) FindOrphan(restarted int) int {
 func (p Process) leads(group, session int) bool { return group == p.PID || session == p.PID }
 
 // readRelatives returns the running processes of p's group by their ids, and those of a group or session that p leads.
+// A daemon leads neither, but runs in the first group of a session whose founder has exited. That session counts, too.
 func (p Process) readRelatives() map[int]process {
-	isRelated := func(group, session int) bool { return group == p.Group || p.leads(group, session) }
+	founderExited := p.Group > 0 && FindProcess(p.Group).HasEnded()
+	isRelated := func(group, session int) bool {
+		return group == p.Group || p.leads(group, session) || session == p.Group && founderExited
+	}
 	members := map[int]process{}
 	for _, pid := range numericNames("/proc") {
 		group, groupErr := unix.Getpgid(pid)

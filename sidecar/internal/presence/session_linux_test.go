@@ -84,6 +84,18 @@ func TestStepOfAnEarlierProcessIsADoubt(t *testing.T) {
 	awaitGone(t, app)
 }
 
+// The shell founds the session and exits, as the first fork of gunicorn's --daemon does.
+func TestStepOfADaemonIsADoubt(t *testing.T) {
+	t.Parallel()
+	founder, step := startSession(t, "("+timedStep+" & wait) &")
+	defer syscall.Kill(-step, syscall.SIGKILL)
+	eventually(t, "the founder has exited", supervise.FindProcess(founder).HasEnded)
+	app := watchPIDFile(t).present(supervise.FindProcess(step).Ancestors[0])
+	killWatched(t, app, false)
+	check(t, syscall.Kill(-step, syscall.SIGKILL))
+	awaitGone(t, app)
+}
+
 func TestProcessInAnotherSessionIsNoWorker(t *testing.T) {
 	t.Parallel()
 	master, daemon := startSession(t, "setsid sh -c 'echo $$; exec sleep 1000' & wait")
