@@ -1,9 +1,13 @@
 package io.github.lockkeeper;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import io.github.lockkeeper.LockLostException.Reason;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -18,7 +22,8 @@ import org.slf4j.LoggerFactory;
  * A granted lock, until it is closed or lost. A loss is final. Any thread may call any method.
  *
  * <p>The hold is lost if its znode is deleted, if its session ends, or if the cluster has not confirmed it for two
- * thirds of the session timeout. In the last case, the loss comes before another client can get the lock.
+ * thirds of the session timeout. In the last case, the loss comes before another client can get the lock, but
+ * it may leave the work no time to stop. So call {@link #confirm} before each step.
  */
 public final class Hold implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Hold.class);
@@ -41,7 +46,9 @@ public final class Hold implements AutoCloseable {
     private final Object monitor = new Object(); // guards the fields below
     private final List<Runnable> lossActions = new ArrayList<>();
     private Clock.Moment confirmed; // when the last answered request was sent
+    private long stepsEnd = System.nanoTime(); // when all steps that confirm has allowed are over
     private Reason end; // null while the lock is held
+    private CountDownLatch changed = new CountDownLatch(1); // opens at the next confirmation, or at the end
     private boolean closed;
     private boolean keptUntilClosed;
     private Future<?> timer;
@@ -58,7 +65,7 @@ public final class Hold implements AutoCloseable {
     static Hold start(Contender contender, Stat stat, Clock.Moment confirmed) {
         var hold = new Hold(contender, stat, confirmed);
         hold.scheduleTick();
-        hold.confirm();
+        hold.requestConfirmation();
         return hold;
     }
 
@@ -88,7 +95,8 @@ public final class Hold implements AutoCloseable {
     }
 
     /**
-     * Call this before each step that needs the lock. It reads the clock, and sends no request.
+     * Checks that the lock is held now, for example after the last step. It reads the clock, and sends no request. It
+     * leaves no time for a step that follows; {@link #confirm} does.
      *
      * @throws LockLostException if the hold is lost or closed
      */
@@ -98,6 +106,70 @@ public final class Hold implements AutoCloseable {
                 throw new LockLostException(this, end);
             }
         }
+    }
+
+    /**
+     * Returns when the lock cannot expire within the given time. Call it before each step that needs the lock, and
+     * finish the step within that time. A pause of this process and a forced release still need a fence.
+     *
+     * <p>It sends no request, and returns at once while the cluster confirms the hold. Otherwise, as during a failover,
+     * it waits for the next confirmation.
+     *
+     * @param step the longest time that the step can take. Use at most a third of the session timeout: with more, slow
+     *     responses pause the work
+     * @throws LockLostException if the hold is lost or closed, also during the wait
+     * @throws LockkeeperException if the confirmations of one session timeout have all come too late for this step. The
+     *     hold stays open
+     * @throws InterruptedException if the thread is interrupted before or during the call. The hold stays open
+     * @throws IllegalArgumentException if step is not positive, or is more than half the session timeout
+     * @throws IllegalStateException in the thread that delivers the Curator client's responses: that of its watchers,
+     *     background callbacks and {@code LeaderLatchListener}s
+     */
+    public void confirm(Duration step) throws InterruptedException {
+        long stepNanos = checkStep(step);
+        long deadline = System.nanoTime() + timeoutNanos;
+        while (true) {
+            CountDownLatch next;
+            synchronized (monitor) {
+                check();
+                if (Thread.interrupted()) {
+                    throw new InterruptedException();
+                }
+                if (safeNanos() >= stepNanos) {
+                    long now = System.nanoTime();
+                    stepsEnd = now + Math.max(stepNanos, stepsEnd - now);
+                    return;
+                }
+                next = changed;
+            }
+            long waitNanos = deadline - System.nanoTime();
+            if (waitNanos <= 0) {
+                throw new LockkeeperException(this + " was not confirmed for a step of " + step.toMillis()
+                        + " ms within one session timeout, because responses are slow; use shorter steps, or raise"
+                        + " Curator's sessionTimeoutMs", null);
+            }
+            next.await(waitNanos, NANOSECONDS); // a wait on the monitor would pin a virtual thread
+        }
+    }
+
+    /** Returns the step in nanoseconds. It rejects a wrong call even if that need not wait, so tests find it. */
+    private long checkStep(Duration step) {
+        long nanos = NANOSECONDS.convert(Objects.requireNonNull(step, "step"));
+        if (nanos <= 0) {
+            throw new IllegalArgumentException(
+                    "the step " + step + " is not positive; pass the longest time that the step can take");
+        }
+        if (session.isEventThread()) {
+            throw new IllegalStateException("confirm " + this + ": this thread delivers the Curator client's answers,"
+                    + " so it cannot wait for them; work in another thread, or add the listener with an Executor");
+        }
+        check(); // first, because a session that has expired reports a timeout of zero
+        if (nanos > timeoutNanos / 2) {
+            throw new IllegalArgumentException("a step of " + NANOSECONDS.toMillis(nanos) + " ms is more than half the"
+                    + " session timeout of " + NANOSECONDS.toMillis(timeoutNanos) + " ms; use shorter steps, or raise"
+                    + " Curator's sessionTimeoutMs to three times the step, within the members' limit");
+        }
+        return nanos;
     }
 
     /** Calls the listener once, in a new thread, when the hold is lost, or now if it was lost. A release is no loss. */
@@ -144,6 +216,7 @@ public final class Hold implements AutoCloseable {
             wasHeld = isHeld();
             if (wasHeld) {
                 end = Reason.RELEASED;
+                wakeSteps();
                 stopWatchdog.run();
             }
             timer.cancel(false);
@@ -193,11 +266,14 @@ public final class Hold implements AutoCloseable {
                 return;
             }
             end = reason;
+            wakeSteps();
             stopWatchdog.run();
             timer.cancel(false);
             if (!keptUntilClosed) {
                 // The session may survive. Then the program gets as much time to stop as an expiry would have left it.
-                timer = Clock.after(timeoutNanos / 3, () -> contender.leave(0));
+                // A confirmed step can need more if the loss is early, as after a jump of the time of day.
+                long stopNanos = Math.max(timeoutNanos / 3, stepsEnd - System.nanoTime());
+                timer = Clock.after(stopNanos, () -> contender.leave(0));
             }
             lossActions.forEach(Runnable::run);
             lossActions.clear();
@@ -213,6 +289,12 @@ public final class Hold implements AutoCloseable {
         }
     }
 
+    /** Wakes the threads that wait in {@link #confirm}. The caller holds the monitor. */
+    private void wakeSteps() {
+        changed.countDown();
+        changed = new CountDownLatch(1);
+    }
+
     private void scheduleTick() {
         synchronized (monitor) {
             if (end == null) {
@@ -226,12 +308,12 @@ public final class Hold implements AutoCloseable {
             scheduleTick();
             // The read waits for the sync, so a member whose copy is old cannot hide a forced release.
             session.zooKeeper().sync(contender.path(), (code, p, c) -> {}, null);
-            confirm();
+            requestConfirmation();
         }
     }
 
     /** Reads the hold's znode and watches it. */
-    private void confirm() {
+    private void requestConfirmation() {
         Clock.Moment sent = Clock.now();
         session.zooKeeper().getData(contender.path(), watcher, (code, p, c, data, current) -> {
             synchronized (monitor) {
@@ -240,6 +322,7 @@ public final class Hold implements AutoCloseable {
                 }
                 if (code == Code.OK.intValue() && current.getCzxid() == token()) {
                     confirmed = sent;
+                    wakeSteps();
                 } else if (code == Code.OK.intValue() || code == Code.NONODE.intValue()) {
                     lose(Reason.DELETED);
                 }
@@ -254,7 +337,7 @@ public final class Hold implements AutoCloseable {
         if (event.getType() == Watcher.Event.EventType.NodeDeleted) {
             lose(Reason.DELETED);
         } else {
-            confirm(); // after a reconnect, or after a write that has used up the watch
+            requestConfirmation(); // after a reconnect, or after a write that has used up the watch
         }
     }
 }

@@ -12,7 +12,7 @@ public final class LockLostException extends LockkeeperException {
         UNCONFIRMED("was not confirmed in time, so its session may expire"),
         /** The session has expired or was closed, or the Curator client or the ShedLock provider was closed. */
         SESSION_ENDED("has ended with its session"),
-        /** The program has closed the hold. Only {@link Hold#check} reports this. */
+        /** The program has closed the hold. Only {@link Hold#check} and {@link Hold#confirm} report this. */
         RELEASED("is already released");
 
         final String text;
