@@ -8,6 +8,7 @@ import io.github.lockkeeper.LockLostException.Reason;
 import io.github.lockkeeper.Relay.Cut;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Future;
@@ -86,7 +87,7 @@ class ClusterTest extends Fixture {
     }
 
     @Test
-    void aHoldSurvivesAFrozenLeader() throws Exception {
+    void aFrozenLeaderPausesTheWorkAndCostsNoHold() throws Exception {
         String all = nodes.stream().map(node -> node.member.zooKeeper()).collect(Collectors.joining(","));
         var curator = curator(all, LONG);
         Hold hold = new Lockkeeper(curator).lock(name);
@@ -99,6 +100,11 @@ class ClusterTest extends Fixture {
         curator.getConnectionStateListenable().addListener((client, state) -> states.add(state));
 
         own.process.signal("STOP");
+        Duration step = Duration.ofMillis(LONG / 2);
+        await(() -> hold.safeNanos() < step.toNanos());
+        hold.confirm(step);
+        assertFalse(curator.getZookeeperClient().getZooKeeper().toString().contains(own.member.zooKeeper()),
+                "a step has begun at the frozen member");
         await(() -> states.contains(ConnectionState.RECONNECTED));
         awaitEvents(curator);
         hold.check();
