@@ -18,6 +18,8 @@ public class CuratorLock extends InterProcessMutex {
 
             System.out.println("token " + token + ": press Enter to write");
             System.in.read();
+            // Curator cannot confirm that the lock will outlast a step. So the only step is a write that the member
+            // accepts only from the holder. For other work, use Hold.confirm of Lockkeeper's Java library.
             URI result = URI.create(server + "/v1/data/results/" + name + "?lock=" + name + "&if_token=" + token);
             HttpRequest write = HttpRequest.newBuilder(result).PUT(HttpRequest.BodyPublishers.ofString("Java, token " + token)).build();
             HttpResponse<String> response = HttpClient.newHttpClient().send(write, HttpResponse.BodyHandlers.ofString());

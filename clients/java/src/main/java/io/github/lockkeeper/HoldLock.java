@@ -14,7 +14,9 @@ import java.util.concurrent.locks.Lock;
  * <pre>{@code
  * lock.lock();
  * try {
- *     store.write(order, lock.currentHold().token());
+ *     Hold hold = lock.currentHold();
+ *     hold.confirm(Duration.ofSeconds(5)); // the longest time that the write can take
+ *     store.write(order, hold.token());
  * } finally {
  *     lock.unlock();
  * }
@@ -116,7 +118,8 @@ public final class HoldLock implements Lock {
     }
 
     /**
-     * Returns the calling thread's hold, for its token and its loss. Do not close it: {@link #unlock} does.
+     * Returns the calling thread's hold, for its token, its loss and {@link Hold#confirm}. Do not close it:
+     * {@link #unlock} does.
      *
      * @throws IllegalMonitorStateException if the thread does not have this lock
      */

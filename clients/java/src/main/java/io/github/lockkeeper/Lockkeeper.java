@@ -18,10 +18,12 @@ import org.apache.zookeeper.KeeperException;
  *
  * <pre>{@code
  * try (Hold hold = new Lockkeeper(curator).lock("orders/42")) {
- *     hold.check();
+ *     hold.confirm(Duration.ofSeconds(5)); // the longest time that the write can take
  *     store.write(order, hold.token());
  * }
  * }</pre>
+ *
+ * <p>Take the lock outside a database transaction, so that the commit comes before the release.
  *
  * <p>It is safe for concurrent use, and has nothing to close. A {@link Hold} belongs to no thread, so {@link #lock} is
  * not reentrant; {@link #reentrantLock} is. A call that returns no hold leaves the queue, in the background if

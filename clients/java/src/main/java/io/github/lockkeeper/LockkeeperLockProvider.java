@@ -54,7 +54,8 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider, Aut
     }
 
     /**
-     * Returns the hold of the job that runs in this thread, or of the innermost one. ShedLock closes it.
+     * Returns the hold of the job that runs in this thread, or of the innermost one. ShedLock closes it. A loss does
+     * not stop the job, so call {@link Hold#confirm} before each step.
      *
      * @throws IllegalStateException if this thread runs no job
      */
