@@ -3,17 +3,20 @@
 package spring
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"text/template"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 )
 
 // manualCode returns the first code block in a language from a section of docs/java.md.
@@ -37,13 +40,17 @@ func manualCode(heading, language string) (string, error) {
 func newProject(t *testing.T, name string, replacements ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
+	functions := template.FuncMap{
+		"code":    manualCode,
+		"replace": func(from, to, text string) string { return strings.ReplaceAll(text, from, to) },
+	}
 	templates := os.DirFS(filepath.Join("testdata", name))
 	must(t, fs.WalkDir(templates, ".", func(path string, entry fs.DirEntry, err error) error {
 		must(t, err)
 		if entry.IsDir() {
 			return os.MkdirAll(filepath.Join(dir, path), 0o755)
 		}
-		file, err := template.New(entry.Name()).Funcs(template.FuncMap{"code": manualCode}).ParseFS(templates, path)
+		file, err := template.New(entry.Name()).Funcs(functions).ParseFS(templates, path)
 		must(t, err)
 		var text strings.Builder
 		must(t, file.Execute(&text, nil))
@@ -61,23 +68,45 @@ func testManualJUnit(t *testing.T, w *workspace) {
 	}
 }
 
+// testManual builds testdata/boot with the manual's code, once for all its subtests.
+func testManual(t *testing.T, w *workspace) {
+	t.Parallel()
+	dir := newProject(t, "boot", "0 0 3 * * *", "-") // only the program calls the job
+	w.maven(t, dir, "mvn package")
+	jar := filepath.Join(dir, "target", "manual.jar")
+	t.Run("locks and jobs", func(t *testing.T) { testManualCode(t, jar) })
+	t.Run("only a lock outside the transaction loses no update", func(t *testing.T) { testTransactions(t, jar) })
+}
+
+// testTransactions checks the results of testdata/boot's Transactions.java.
+func testTransactions(t *testing.T, jar string) {
+	t.Parallel()
+	dir := strings.TrimPrefix(strings.Fields(exampletest.Postgres(t))[0], "host=")
+	database := relaytest.StartFunc(t, func(ctx context.Context) (net.Conn, error) { // JDBC cannot use a Unix socket
+		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(dir, ".s.PGSQL.5432"))
+	})
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	program := startJar(t, "the manual's transactions", "java", jar,
+		cluster.Members[0].ZooKeeper, "jdbc:postgresql://"+database.Address+"/postgres?user=postgres&sslmode=disable")
+
+	if got := program.WaitFor(t, `lock outside: (\d+)\n`); got != "8" {
+		t.Errorf("with the manual's code, two sales leave %s of 10 items; want 8", got)
+	}
+	if got := program.WaitFor(t, `lock inside: (\d+)\n`); got != "9" {
+		t.Errorf("with the lock inside the transaction, two sales leave %s of 10 items; want 9, after a lost update", got)
+	}
+	if got := program.WaitFor(t, `in a transaction: (\w+)\n`); got != "rejected" {
+		t.Errorf("in its caller's transaction, the manual's code reports %q; want a rejection", got)
+	}
+}
+
 // testManualCode follows the steps of testdata/boot's Manual.java, as a REST client and an operator.
-func testManualCode(t *testing.T, w *workspace) {
+func testManualCode(t *testing.T, jar string) {
 	t.Parallel()
 	cluster := clustertest.Start(t, 1, clustertest.Options{})
 	client := cluster.Client(clustertest.ClientOptions{})
 	defer client.Close()
-	connecting, err := manualCode("Connecting", "java")
-	must(t, err)
-	members := regexp.MustCompile(`connectString\(".*"\)`).FindString(connecting)
-	if members == "" {
-		t.Fatal("the manual has no connectString to replace")
-	}
-	dir := newProject(t, "boot", members, fmt.Sprintf("connectString(%q)", cluster.Members[0].ZooKeeper),
-		"15_000", "40_000", // the session must outlast a stall of the machine
-		"0 0 3 * * *", "-") // only the program calls the job
-	w.maven(t, dir, "mvn package")
-	program := startJar(t, "the manual's code", "java", filepath.Join(dir, "target", "manual.jar"))
+	program := startJar(t, "the manual's code", "java", jar, cluster.Members[0].ZooKeeper)
 
 	holder := func(name string) (entry clustertest.QueueEntry) {
 		t.Helper()
@@ -109,8 +138,6 @@ func testManualCode(t *testing.T, w *workspace) {
 	}
 
 	t.Log("Holds")
-	wantToken("orders/42", "shipping")
-	program.PressEnter()
 	wantToken("export", "exporting")
 	cluster.MustRun(t, "release", "export", "--force")
 	program.WaitFor(t, "the export was interrupted")

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { clustertest.Main(m) }
 func TestSpring(t *testing.T) {
 	skiptest.RequirePrograms(t, "java", "mvn")
 	w := newWorkspace(t)
-	install, err := manualCode("Installing", "sh")
+	install, err := manualCode("Recipe: work under a lock", "sh")
 	must(t, err)
 	w.maven(t, w.checkout, install)
 
@@ -41,7 +41,7 @@ func TestSpring(t *testing.T) {
 	t.Run("a job keeps its lock after SIGTERM", func(t *testing.T) { testShutdown(t, jar, false) })
 	t.Run("a job keeps its lock after SIGTERM if a bean uses the scheduler", func(t *testing.T) { testShutdown(t, jar, true) })
 	t.Run("the manual's JUnit test passes", func(t *testing.T) { testManualJUnit(t, w) })
-	t.Run("the manual's code does what it says", func(t *testing.T) { testManualCode(t, w) })
+	t.Run("the manual's code does what it says", func(t *testing.T) { testManual(t, w) })
 }
 
 // testReplicas controls the job, so that no outcome depends on time. The replicas try it each second, but its
@@ -106,7 +106,7 @@ func testShutdown(t *testing.T, jar string, usesScheduler bool) {
 	if runner.Exited() {
 		t.Fatal("the replica has exited during the job")
 	}
-	s.finishRun(t, runner, "reported 1 orders") // the job checks its hold first
+	s.finishRun(t, runner, "reported 1 orders") // the job confirms its hold first
 	runner.Wait(t)
 }
 

@@ -28,7 +28,15 @@
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter</artifactId>
     </dependency>
-    {{code "Installing" "xml"}}
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-jdbc</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.postgresql</groupId>
+      <artifactId>postgresql</artifactId>
+    </dependency>
+    {{code "Recipe: work under a lock" "xml"}}
     {{code "ShedLock" "xml"}}
     {{code "Spring Integration" "xml"}}
   </dependencies>

@@ -18,7 +18,7 @@
       <version>5.13.4</version>
       <scope>test</scope>
     </dependency>
-    {{code "Installing" "xml"}}
+    {{code "Recipe: work under a lock" "xml"}}
   </dependencies>
 
   <build>

@@ -1,7 +1,7 @@
 package manual;
 
 import io.github.lockkeeper.*;
-import java.util.List;
+import java.time.Duration;
 import java.util.Scanner;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
@@ -20,15 +20,24 @@ import org.springframework.stereotype.Component;
 
 import static manual.Manual.writeReport;
 
-/** Runs the code of docs/java.md. After each step it waits for Enter, so that the test can look at the member. */
+/**
+ * Runs the code of docs/java.md at the member in its first argument. After each step it waits for Enter, so that the
+ * test can look at the member. With a JDBC URL as the second argument, it runs {@link Transactions} instead.
+ */
 public class Manual {
     static final Scanner INPUT = new Scanner(System.in);
 
     public static void main(String[] args) throws Exception {
-        {{code "Connecting" "java"}}
+        CuratorFramework curator = CuratorFrameworkFactory.builder().connectString(args[0])
+                .sessionTimeoutMs(40_000) // the session must outlast a stall of the machine
+                .retryPolicy(new RetryNTimes(3, 1000)).build();
+        curator.start();
+        if (args.length > 1) {
+            Transactions.run(curator, args[1]);
+            return;
+        }
+        var lockkeeper = new Lockkeeper(curator);
 
-        List<String> items = List.of("book");
-        {{code "Holds" "java"}}
         try {
             {{code "Losing a hold" "java"}}
         } catch (InterruptedException e) {
@@ -67,10 +76,6 @@ public class Manual {
     static void step(String text) {
         System.out.println(text);
         INPUT.nextLine();
-    }
-
-    static void ship(String item, long token) {
-        step("shipping with token " + token);
     }
 
     static void reserve(long token) {
