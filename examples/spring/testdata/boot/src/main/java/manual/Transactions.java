@@ -100,7 +100,7 @@ class Transactions {
             }
         }
 
-        /** Delays the commit until the rival has read the stock, or waits for the lock. So no outcome depends on time. */
+        /** Delays the commit until the rival has read the stock or joined the queue, so time decides nothing. */
         private void delayCommit(Runnable rival, int item) {
             int ofOneHolder = znodes(item);
             reads.drainPermits();
