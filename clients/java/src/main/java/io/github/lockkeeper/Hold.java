@@ -289,6 +289,13 @@ public final class Hold implements AutoCloseable {
         }
     }
 
+    /** Returns the value of {@link System#nanoTime} at which all confirmed steps are over. */
+    long stepsEnd() {
+        synchronized (monitor) {
+            return stepsEnd;
+        }
+    }
+
     /** Wakes the threads that wait in {@link #confirm}. The caller holds the monitor. */
     private void wakeSteps() {
         changed.countDown();

@@ -44,7 +44,7 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider, Aut
         this(lockkeeper, DEFAULT_CLOSE_WAIT);
     }
 
-    /** Takes the jobs' locks with this client. {@link #close} waits up to closeWait, and not at all if that is zero. */
+    /** Takes the jobs' locks with this client. {@link #close} waits up to closeWait, and then for confirmed steps. */
     public LockkeeperLockProvider(Lockkeeper lockkeeper, Duration closeWait) {
         this.lockkeeper = Objects.requireNonNull(lockkeeper, "lockkeeper");
         this.closeWait = Objects.requireNonNull(closeWait, "closeWait");
@@ -91,8 +91,9 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider, Aut
 
     /**
      * Skips all new jobs, and waits for the running ones, also in an interrupted thread. When the wait is over, it
-     * marks their holds as lost. Their locks stay until the jobs end or the Curator client closes. It does not wait for
-     * a job that has itself called this method or {@link System#exit}.
+     * marks their holds as lost, and waits for the steps that {@link Hold#confirm} has already allowed. The locks stay
+     * until the jobs end or the Curator client closes. It does not wait for a job that has itself called this method or
+     * {@link System#exit}.
      *
      * <p>Call it before you close the Curator client. Spring does so if both are beans.
      */

@@ -62,12 +62,18 @@ final class RunningJobs {
             }
         }
 
-        private void abandon() {
+        /** Waits for the steps that the job has confirmed. Its hold is lost, so no more can follow. */
+        private void awaitSteps() {
+            if (granted.isDone()) {
+                awaitEnd(granted.join().stepsEnd());
+            }
+        }
+
+        private void loseHold() {
             if (!ended.isDone()) {
                 // A new reason would break the programs that switch over all reasons.
                 granted.thenAccept(hold -> hold.lose(LockLostException.Reason.SESSION_ENDED));
                 LOG.warn("The ShedLock provider has closed before the end of the job {}, whose hold is lost", name);
-                end(); // a later close does not wait again
             }
         }
     }
@@ -96,7 +102,9 @@ final class RunningJobs {
         awaited.forEach(job -> LOG.info("Waiting up to {} for the job {}", wait, job.name));
         long deadline = System.nanoTime() + NANOSECONDS.convert(wait);
         awaited.forEach(job -> job.awaitEnd(deadline));
-        running.forEach(Job::abandon);
+        running.forEach(Job::loseHold);
+        awaited.forEach(Job::awaitSteps); // the Curator client closes next, which frees the locks at once
+        running.forEach(Job::end); // a later close does not wait again
     }
 
     private static boolean isInJob() {

@@ -78,6 +78,37 @@ class ProviderCloseTest extends Fixture {
     }
 
     @Test
+    void aConfirmedStepEndsBeforeTheCuratorClientCanClose() throws Exception {
+        var provider = new LockkeeperLockProvider(locks, ZERO);
+        SimpleLock lock = provider.lock(job(name, ZERO)).orElseThrow();
+        Hold hold = LockkeeperLockProvider.currentHold();
+        var step = Duration.ofSeconds(2);
+        long start = System.nanoTime();
+        hold.confirm(step);
+        provider.close();
+        assertTrue(System.nanoTime() - start >= step.toNanos(), "the provider has closed during the step");
+        lock.unlock();
+    }
+
+    @Test
+    void theWaitForAStepAllowsNoOtherAndEndsWithItsJob() throws Exception {
+        var provider = new LockkeeperLockProvider(locks, ZERO);
+        SimpleLock lock = provider.lock(job(name, ZERO)).orElseThrow();
+        Hold hold = LockkeeperLockProvider.currentHold();
+        var step = Duration.ofMillis(LONG / 2);
+        long start = System.nanoTime();
+        hold.confirm(step);
+        var closing = new FutureTask<>(Executors.callable(provider::close));
+        startUntilItWaits(closing);
+        lossOf(hold).get();
+        assertThrows(LockLostException.class, () -> hold.confirm(step));
+        assertFalse(closing.isDone());
+        lock.unlock();
+        closing.get();
+        assertTrue(System.nanoTime() - start < step.toNanos(), "the provider has waited beyond the job's end");
+    }
+
+    @Test
     void itWaitsForAJobThatIsTakingItsLock() throws Exception {
         var provider = new LockkeeperLockProvider(locks, ChronoUnit.FOREVER.getDuration());
         var closing = new FutureTask<>(Executors.callable(provider::close));
