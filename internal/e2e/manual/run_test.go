@@ -46,6 +46,7 @@ type run struct {
 	output bytes.Buffer
 	done   chan struct{} // closed when the program and its children have ended
 	worked atomic.Int32
+	began  atomic.Pointer[time.Time] // when the work has last begun
 }
 
 func newRun(t *testing.T, cluster *clustertest.Cluster, p program) *run {
@@ -103,6 +104,7 @@ func (r *run) startSidecar(env []string) string {
 }
 
 func (r *run) serveWork(w http.ResponseWriter, _ *http.Request) {
+	r.began.Store(new(time.Now()))
 	r.worked.Add(1)
 	if holder := r.queue().Holder; holder == nil || holder.Owner == rival {
 		r.t.Errorf("the work runs without the lock, whose holder is %+v", holder)

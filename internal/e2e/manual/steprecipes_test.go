@@ -14,7 +14,7 @@ type stepRecipe struct {
 func stepRecipes() []stepRecipe {
 	const (
 		readme    = `(\d+) s with the libraries`
-		lockDelay = `lock-delay[*,]+ here (\d+) s`
+		lockDelay = `lock-delay,\*\*[^.]* here (\d+) s`
 		withHTTP  = `Finish the step within (\d+) s`
 	)
 	row := func(page, marker, allows string, outages []outage, edits ...edit) stepRecipe {

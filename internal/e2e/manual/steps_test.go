@@ -47,7 +47,7 @@ func TestTimedNoStepOverlapsTheNextHolder(t *testing.T) {
 			runs.Go(func() {
 				t.Run(strings.ReplaceAll(recipe.page+" "+recipe.marker, "/", " ")+"/"+o.name, func(t *testing.T) {
 					s := &stepRun{run: newRun(t, member, programs[i]), recipe: recipe}
-					s.work = s.beginStep
+					s.work = s.step
 					s.check(o.play(s))
 				})
 			})
@@ -56,16 +56,14 @@ func TestTimedNoStepOverlapsTheNextHolder(t *testing.T) {
 	runs.Wait()
 }
 
-// A stepRun is a run that records when its steps begin.
+// A stepRun is a run of a recipe's endless steps.
 type stepRun struct {
 	*run
-	recipe   stepRecipe
-	lastStep atomic.Pointer[time.Time]
-	busy     atomic.Bool // the program stays in its current step
+	recipe stepRecipe
+	busy   atomic.Bool // the program stays in its current step
 }
 
-func (s *stepRun) beginStep() bool {
-	s.lastStep.Store(new(time.Now()))
+func (s *stepRun) step() bool {
 	time.Sleep(stepInterval)
 	if s.busy.Load() {
 		<-s.t.Context().Done()
@@ -110,7 +108,7 @@ func (s *stepRun) check(granted <-chan time.Time) {
 		return
 	}
 	clustertest.Sleep(s.t, 5*stepInterval) // a program that still works begins further steps
-	gap, allowed := next.Sub(*s.lastStep.Load()).Round(time.Millisecond), s.recipe.allowedStep(s.t)
+	gap, allowed := next.Sub(*s.began.Load()).Round(time.Millisecond), s.recipe.allowedStep(s.t)
 	s.t.Logf("the page allows steps of %v; the next holder starts %v after the last step has begun", allowed, gap)
 	if step := nearly(allowed); step > gap {
 		s.t.Errorf("a step of %v overlaps the next holder for %v", step, step-gap)
