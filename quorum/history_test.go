@@ -75,6 +75,11 @@ func TestHistoryIsCompleteDuringCompaction(t *testing.T) { // not parallel: it k
 			if left == 0 && last == 0 {
 				beyond := m.Revision() + int64(mvcc.ChanBufLen()) + 10 // more revisions than etcd buffers for w
 				quorumtest.Eventually(t, "compaction overtakes History", func() bool { return m.CompactedRevision() > beyond })
+				// Stop the writes while History still reads w. Later ones could fill etcd's buffer before the test reads it.
+				close(stop)
+				if err := <-stopped; err != nil {
+					return err
+				}
 			}
 			last = revision
 			if state[e.Key] = string(e.Value); e.Delete {
@@ -90,10 +95,6 @@ func TestHistoryIsCompleteDuringCompaction(t *testing.T) { // not parallel: it k
 				t.Fatalf("%s is %.10q, and %s is %.10q", key, value, other, state[other])
 			}
 		}
-	}
-	close(stop)
-	if err := <-stopped; err != nil {
-		t.Fatal(err)
 	}
 
 	// The watch continues after the revision that History has returned.
