@@ -166,3 +166,33 @@ func TestLedgerForgetsContendersWhoseEndItHasMissed(t *testing.T) {
 		t.Errorf("the ledger has %v; want only the hold", l.records)
 	}
 }
+
+// The application gets a new hold with the same id while a search is on its way. The search's empty result is about the
+// former hold. If it removed the record, a failed retry would make the sidecar undo a hold that is in use.
+func TestLateSearchDoesNotForgetANewerHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLedger()
+		l.maxHolds = 0 // so that it checks each record
+		acquire := func(token int64) {
+			req := l.Begin(acquireOf("a"))
+			req.Deliver([]Report{{Contender: Contender{Name: "a", UUID: "uuid"}, Token: token}})
+			req.End("")
+		}
+		acquire(token)
+		time.Sleep(2 * testTTL)
+		stale := l.Stale()
+		if len(stale) != 1 {
+			t.Fatalf("%d records are stale; want 1", len(stale))
+		}
+		empty := Search{Began: time.Now(), Complete: true}
+		time.Sleep(time.Millisecond)
+		acquire(token + 1)
+		l.ForgetIfGone(stale[0], empty)
+
+		l.Begin(acquireOf("a")).End("mine")
+		time.Sleep(2 * testTTL)
+		if len(l.Abandoned()) > 0 {
+			t.Error("a hold that the application has received is due to be undone")
+		}
+	})
+}
