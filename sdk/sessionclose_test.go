@@ -317,3 +317,18 @@ func TestLostSessionInADoubleBarrierStaysOpen(t *testing.T) {
 		wantContenders(t, f, "x", 1)
 	})
 }
+
+// Only an expiry starts a lock-delay. After a close, the next holder could begin while requests of the lost one are on their way.
+func TestLostSessionWithALockDelayStaysOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		plain, delayed := lock(t, c.Mutex("plain")), lock(t, c.Mutex("delayed", WithLockDelay(5*time.Second)))
+		f.outage(delayed)
+		wantError(t, "Unlock", plain.Unlock(t.Context()), ErrLost)
+		wantError(t, "Unlock", delayed.Unlock(t.Context()), ErrLost)
+		lock(t, c.Mutex("y")) // in a new default session
+		time.Sleep(time.Minute)
+		wantContenders(t, f, "delayed", 1)
+	})
+}
