@@ -58,8 +58,8 @@ RACE_UNITS  = $(filter-out $(SEQUENTIAL),$(UNITS)) $(call having,TestSystem,$(SE
 # These suites use the Go SDK most, and have the race detector. The others have it in "make soak".
 RACE_SUITES := ./internal/e2e/conformance ./internal/e2e/holds
 
-# The long runs of the simulations.
-SIMULATIONS := ^TestNoRace(Simulation|RulesTakenOut)
+# The runs of the simulations that take rules out. "make test" has the runs with all rules.
+RULES_TAKEN_OUT := ^TestNoRaceRulesTakenOut
 
 ifeq ($(GATE),1)
 include .ci/left-out.mk
@@ -103,7 +103,7 @@ dist: ## build tarballs and Debian packages in bin/dist (reproducible)
 .PHONY: test
 test: build ## run the tests that need only Go
 	@rm -f bin/test-results.txt
-	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 8 $(call skip,^TestSystem ^TestTimed $(SIMULATIONS)) $(UNITS)
+	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 8 $(call skip,^TestSystem ^TestTimed $(RULES_TAKEN_OUT)) $(UNITS)
 
 # Work without time limits runs beside the steps that leave a core free, but not beside "alone". That step needs the released
 # versions, which "no-race" compiles. The linters compile the packages of "modules".
@@ -137,7 +137,7 @@ lint: ## run further linters on the new code of all modules
 
 .PHONY: no-race
 no-race: build # the tests that only compute, and that "make test" leaves out; this also compiles the released versions
-	$(GO_TEST) -p $(CORES) -run '$(SIMULATIONS)' $(call having,$(SIMULATIONS:^%=%),$(UNITS))
+	$(GO_TEST) -p $(CORES) -run '$(RULES_TAKEN_OUT)' $(call having,$(RULES_TAKEN_OUT:^%=%),$(UNITS))
 	$(GO_TEST) -p $(CORES) -run '^TestNoRace' $(call skip) $(call having,TestNoRace,$(SUITES))
 
 .PHONY: alone

@@ -16,7 +16,7 @@ import (
 
 var (
 	simSeed = flag.Uint64("sim.seed", 1, "first seed of the simulation")
-	simRuns = flag.Uint64("sim.runs", 40, "runs of TestNoRaceSimulation for each group of clients and storage format")
+	simRuns = flag.Uint64("sim.runs", 50, "runs of TestNoRaceSimulation for each group of clients and storage format")
 )
 
 // A scenario selects the clients and the storage format of a run.

@@ -17,7 +17,7 @@ import (
 var (
 	simSeed   = flag.Uint64("sim.seed", 1, "first seed of the simulation")
 	simSearch = flag.Int("sim.search", 20000, "maximum number of runs until a disabled rule causes an accident")
-	simRuns   = flag.Int("sim.runs", 1056, "number of runs with all rules in force") // six for each pair of a profile and a scene
+	simRuns   = flag.Int("sim.runs", 2112, "number of runs with all rules in force") // twelve for each pair of a profile and a scene
 	simShrink = flag.Bool("sim.shrink", false, "shorten the accidents of disabled rules, and log their steps")
 
 	errSimUnknown = errors.New("outcome unknown")
