@@ -31,6 +31,8 @@ var applicationActions = []action{
 	{"sidecar: wait for a ticket", queues, 10, about(idle((*order).hasTicket), awaitTicket)},
 	{"sidecar: repeat a request", queues, 10, about(idle((*order).hasID), repeat)},
 	{"sidecar: repeat a granted request", queues, 30, about(idle((*order).isGrantedWithID), repeat)},
+	{"sidecar: retry at a member", queues, 20, about(idle((*order).namesSession), retryAtMember)},
+	{"sidecar: wait for a ticket at a member", queues, 10, about(idle((*order).hasTicket), awaitTicketAtMember)},
 	{"sidecar: keep a hold alive", queues, 20, about(idle((*order).isGranted), keepAlive)},
 	{"sidecar: release", queues, 16, about(idle(anyOrder), giveBack)},
 	{"sidecar: forget a failed request", queues, 30, about(idle((*order).hasOnlyID), forget)},
@@ -43,6 +45,8 @@ var applicationActions = []action{
 	{"sidecar: lose the session", queues, 4, loseSession},
 	{"sidecar: stop", queues, 10, stopSidecar},
 	{"sidecar: the heartbeat is missing", queues, 8, raiseDoubt},
+	{"sidecar: retry at a member during a drain", queues, 2, retryDuringDrain},
+	{"sidecar: wait for a ticket at a member during a drain", queues, 2, awaitTicketDuringDrain},
 }
 
 // An application is the program of a sequence that uses a sidecar instead of the SDK. sequence.mu guards the fields
@@ -59,8 +63,9 @@ type application struct {
 	starting    sync.RWMutex // keeps requests from a new sidecar until the application reads its events
 
 	process *exec.Cmd
-	fault   *call // the last one that has cut off or stopped the sidecar
-	stopped bool  // the sequence is over, so faults start no further calls
+	fault   *call  // the last one that has cut off or stopped the sidecar
+	stopped bool   // the sequence is over, so faults start no further calls
+	session string // the sidecar's, from the last answer that has shown one; it may have ended
 	orders  []*order
 	lost    map[holdKey]bool
 	overdue map[string]string     // for the tag of each waiter of a session that the sidecar has given up, that session
@@ -81,6 +86,9 @@ type order struct {
 	tag   string
 	names []string
 
+	session    string // that its requests name; empty: none
+	ownSession bool   // that session is the application's, and not the sidecar's
+
 	maxHold  time.Duration // 0: no limit
 	created  time.Time     // max_hold counts from a later time
 	answered time.Time     // when its last acquire returned; max_hold counts from an earlier time
@@ -90,6 +98,7 @@ type order struct {
 	holds    []entry // all that answers have granted
 	busy     bool    // a call uses it
 	released bool    // its release has begun
+	direct   bool    // a member has returned one of its holds, so the sidecar may not watch it
 }
 
 func (o *order) token() int64 {
@@ -102,13 +111,14 @@ func (o *order) token() int64 {
 func anyOrder(*order) bool           { return true }
 func (o *order) hasID() bool         { return o.body["request_id"] != nil }
 func (o *order) hasTicket() bool     { return o.place.Ticket != "" }
-func (o *order) hasOwnSession() bool { return o.body["session"] != nil }
+func (o *order) hasOwnSession() bool { return o.ownSession }
+func (o *order) namesSession() bool  { return o.session != "" }
 
 func (o *order) isGranted() bool       { return len(o.holds) > 0 }
 func (o *order) isGrantedWithID() bool { return o.hasID() && o.isGranted() }
 
 func (o *order) hasOnlyID() bool {
-	return o.hasID() && len(o.holds) == 0 && !o.hasTicket() && !o.hasOwnSession()
+	return o.hasID() && len(o.holds) == 0 && !o.hasTicket() && !o.namesSession()
 }
 
 // isIntact reports whether no step has ended another client's hold or wait at the order's names.
@@ -203,7 +213,7 @@ func (s *sequence) applicationBeliefs(session string) (must, may []belief) {
 			if !named {
 				may = append(may, b)
 			}
-			if watched := !s.app.limited && !o.hasOwnSession(); !o.released && (watched || isSafe(h)) {
+			if watched := !s.app.limited && !o.hasOwnSession() && !o.direct; !o.released && (watched || isSafe(h)) {
 				must = append(must, b)
 			}
 		}
@@ -241,10 +251,12 @@ func askFor(r recipe, route string) func(*sequence) {
 		if s.chance(s.app.idPercent) {
 			o.body["request_id"], o.body["attempt"] = s.prefix+o.tag, 0
 			if s.chance(30) {
-				o.body["session"] = s.app.ownSession
+				o.session, o.ownSession = s.app.ownSession, true
+			} else if s.chance(25) {
+				o.session = s.app.session
 			}
 		}
-		if !s.app.limited && !o.hasOwnSession() && !strings.HasSuffix(route, "/enqueue") && s.chance(25) {
+		if !s.app.limited && !o.namesSession() && !strings.HasSuffix(route, "/enqueue") && s.chance(25) {
 			o.maxHold = oneOf(s, s.mode.ttl/10, s.mode.ttl/2)
 			o.body["max_hold"] = o.maxHold.String()
 		}
@@ -276,21 +288,36 @@ func (s *sequence) dropOrder(o *order) {
 	s.app.orders = where(s.app.orders, func(other *order) bool { return other != o })
 }
 
-// repeat sends the next attempt of an order.
-func repeat(s *sequence, o *order) {
+// nextAttempt counts an attempt of the order, and returns its request. An enqueue ignores wait.
+func (o *order) nextAttempt(wait string) question {
 	if o.hasID() {
 		o.body["attempt"] = o.body["attempt"].(int) + 1
 	}
-	body, w := maps.Clone(o.body), &wait{}
-	if !strings.HasSuffix(o.path, "/enqueue") {
-		body["wait"], w = oneOf(s, "0", "50ms", "forever", "forever"), &wait{names: o.names, tag: o.tag}
+	body := maps.Clone(o.body)
+	if o.namesSession() {
+		body["session"] = o.session
 	}
-	s.pursue(o, question{method: http.MethodPost, path: o.path, body: body}, w)
+	if !strings.HasSuffix(o.path, "/enqueue") {
+		body["wait"] = wait
+	}
+	return question{method: http.MethodPost, path: o.path, body: body}
+}
+
+func (o *order) ticketWait(wait string) question {
+	return question{method: http.MethodGet, path: "/v1/tickets/" + o.place.Ticket + "?wait=" + wait}
+}
+
+// repeat sends the next attempt of an order.
+func repeat(s *sequence, o *order) {
+	w := &wait{}
+	if !strings.HasSuffix(o.path, "/enqueue") {
+		w = &wait{names: o.names, tag: o.tag}
+	}
+	s.pursue(o, o.nextAttempt(oneOf(s, "0", "50ms", "forever", "forever")), w)
 }
 
 func awaitTicket(s *sequence, o *order) {
-	q := question{method: http.MethodGet, path: "/v1/tickets/" + o.place.Ticket + "?wait=" + oneOf(s, "0", "forever", "forever")}
-	s.pursue(o, q, &wait{names: o.names, tag: o.tag})
+	s.pursue(o, o.ticketWait(oneOf(s, "0", "forever", "forever")), &wait{names: o.names, tag: o.tag})
 }
 
 // pursue runs a request that may return a grant as the current step.
@@ -314,11 +341,8 @@ func (s *sequence) pursue(o *order, q question, w *wait) {
 
 // obtain sends a request of a busy order, and records its answer.
 func (s *sequence) obtain(ctx context.Context, o *order, q question) error {
-	var answer struct {
-		grant
-		Holds []grant
-	}
-	session := cmp.Or(o.place.Session, s.app.state().Session) // only this call changes o.place
+	var answer orderAnswer
+	session := cmp.Or(o.session, o.place.Session, s.app.state().Session) // only this call changes o.place
 	s.app.starting.RLock()
 	sent := time.Now()
 	late, err := s.app.ask(ctx, q, &answer)
@@ -332,6 +356,25 @@ func (s *sequence) obtain(ctx context.Context, o *order, q question) error {
 	if err != nil {
 		return err
 	}
+	if !o.hasOwnSession() {
+		s.app.session = cmp.Or(answer.Session, s.app.session)
+	}
+	for _, h := range s.takeAnswer(o, q, &answer) {
+		s.checkGrant(o, h.entry, late)
+		s.confirm(o, h.entry, bySidecar, answer.safeFields, sent)
+		s.confirm(o, h.entry, bySidecar, h.safeFields, sent)
+	}
+	return nil
+}
+
+// An orderAnswer is the answer to an acquire, an enqueue or a wait with a ticket.
+type orderAnswer struct {
+	grant
+	Holds []grant // of several locks
+}
+
+// takeAnswer records the ticket and the holds of an answer, and returns the holds.
+func (s *sequence) takeAnswer(o *order, q question, answer *orderAnswer) (granted []grant) {
 	if answer.Metadata = map[string]string{"step": o.tag}; strings.HasSuffix(q.path, "/enqueue") {
 		o.place = answer.entry
 		s.see(o.place)
@@ -341,18 +384,15 @@ func (s *sequence) obtain(ctx context.Context, o *order, q question) error {
 	}
 	for _, h := range where(answer.Holds, func(h grant) bool { return h.State == held }) {
 		h.Session, h.Metadata = cmp.Or(h.Session, answer.Session, o.place.Session), answer.Metadata
-		s.receive(o, h.entry, late)
-		s.confirm(o, h.entry, answer.safeFields, sent)
-		s.confirm(o, h.entry, h.safeFields, sent)
+		s.trace.add("    the application has %s", h.entry)
+		o.holds, granted = append(o.holds, h.entry), append(granted, h)
+		s.see(h.entry)
 	}
-	return nil
+	return granted
 }
 
-// receive records a grant, and checks that the sidecar was right to pass it on.
-func (s *sequence) receive(o *order, h entry, late bool) {
-	s.trace.add("    the application has %s", h)
-	o.holds = append(o.holds, h)
-	s.see(h)
+// checkGrant checks that the sidecar was right to pass on a grant.
+func (s *sequence) checkGrant(o *order, h entry, late bool) {
 	switch {
 	case late && !o.hasOwnSession():
 		s.contradictLocked("the sidecar has granted %s after the caller had left", h)
@@ -395,8 +435,8 @@ func (s *sequence) lose(e entry) {
 func giveBack(s *sequence, o *order) {
 	var requests []question
 	post := func(path string, body fields) {
-		if o.hasOwnSession() {
-			body["session"] = s.app.ownSession
+		if o.namesSession() {
+			body["session"] = o.session
 		}
 		if s.app.explicit {
 			addDefaults(path, body)
@@ -422,7 +462,7 @@ func giveBack(s *sequence, o *order) {
 	if o.released = true; len(requests) == 0 {
 		return
 	}
-	impatient := !o.hasOwnSession() && s.chance(30)
+	impatient := !o.namesSession() && s.chance(30)
 	s.launch(fmt.Sprintf("#%s impatient=%t", o.tag, impatient), nil, time.Hour, func(ctx context.Context) (err error) {
 		caller, leave := context.WithCancel(ctx)
 		defer leave()

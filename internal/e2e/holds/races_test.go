@@ -22,8 +22,7 @@ const racedLock, racedSemaphore = "raced", "raced-semaphore"
 // race returns an action that runs play with a new order. The application then releases that order, unless it has a hold.
 func race(play func(context.Context, *sequence, *order) error) func(*sequence) {
 	return func(s *sequence) {
-		e := entry{Name: s.prefix + oneOf(s, racedLock, racedSemaphore)}
-		taken := slices.ContainsFunc(s.app.orders, func(o *order) bool { return o.names[0] == e.Name })
+		e, taken := s.racedName()
 		if taken || s.app.limited || s.proxy.detour == 0 {
 			return
 		}
@@ -43,6 +42,12 @@ func race(play func(context.Context, *sequence, *order) error) func(*sequence) {
 			return err
 		})
 	}
+}
+
+// racedName chooses the name of a race, and reports whether an order has it.
+func (s *sequence) racedName() (e entry, taken bool) {
+	e = entry{Name: s.prefix + oneOf(s, racedLock, racedSemaphore)}
+	return e, slices.ContainsFunc(s.app.orders, func(o *order) bool { return o.names[0] == e.Name })
 }
 
 func (o *order) withLimit(body fields) fields {

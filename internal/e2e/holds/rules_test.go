@@ -121,6 +121,22 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		failure: "before its safe time",
 	},
 	{
+		rule: "a draining sidecar closes no empty session",
+		file: "sidecar/drain.go",
+		old:  "run.awaitEmpty(unexpired, session)",
+		new: `for ; unexpired.Err() == nil; clock.Sleep(unexpired, listInterval) { ` +
+			`if isEmpty, err := run.isEmpty(unexpired, session); isEmpty || err != nil { return isEmpty, true } }`,
+		failure: "which a member has confirmed",
+	},
+	{
+		rule: "a draining sidecar withdraws no ticket",
+		file: "sidecar/draintickets.go",
+		old:  "for _, r := range list {",
+		new: `for _, r := range list { if r.State == "waiting" { ` +
+			`run.exchangeRelease(ctx, newTokenRelease(session.ID().String(), holdKey{r.Name, r.Token}, r.Permits)) }`,
+		failure: "which a member has confirmed",
+	},
+	{
 		rule: "a sidecar in doubt drains",
 		file: "sidecar/drain.go",
 		old:  "session != nil && !run.isAppGone()", new: "session != nil && stop.Err() != nil",

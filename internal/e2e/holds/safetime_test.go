@@ -35,21 +35,24 @@ type grant struct {
 	safeFields
 }
 
-// A promise is a safe time that the sidecar has confirmed for a hold.
+// The senders of responses with safe times.
+const bySidecar, byMember = "the sidecar", "a member"
+
+// A promise is a safe time that the sidecar or a member has confirmed for a hold.
 type promise struct {
 	hold            entry
-	field           string
+	field, sender   string
 	received, until time.Time
 }
 
 // confirm records the safe times of a response about a hold. None may be later than the end of the order's max_hold.
-func (s *sequence) confirm(o *order, h entry, f safeFields, sent time.Time) {
+func (s *sequence) confirm(o *order, h entry, sender string, f safeFields, sent time.Time) {
 	for field, until := range f.safeTimes(sent) {
 		if excess := until.Sub(o.answered.Add(o.maxHold)); o.maxHold > 0 && excess > 0 && until.After(time.Now()) {
 			s.contradictLocked("%s promises %s for %v more than max_hold leaves", field, h, excess)
 		}
 		if f.DeadlineAfterMS > 0 { // otherwise the application must send a keepalive before it works
-			o.promises = append(o.promises, promise{hold: h, field: field, received: time.Now(), until: until})
+			o.promises = append(o.promises, promise{hold: h, field: field, sender: sender, received: time.Now(), until: until})
 		}
 	}
 }
@@ -63,7 +66,7 @@ func (s *sequence) checkPromises(entries []entry, began time.Time) {
 		for _, p := range o.promises {
 			kept := slices.ContainsFunc(entries, func(e entry) bool { return e.key() == p.hold.key() })
 			if left := time.Until(p.until); !kept && left > 0 && p.received.Before(began) {
-				s.contradictLocked("%s has ended %v before its safe time by %s", p.hold, left, p.field)
+				s.contradictLocked("%s has ended %v before its safe time by %s, which %s has confirmed", p.hold, left, p.field, p.sender)
 			}
 		}
 	}
@@ -77,7 +80,7 @@ func keepAlive(s *sequence, o *order) {
 	h, works := oneOf(s, o.holds...), s.chance(50)
 	dir := strings.Replace(path.Dir(o.path), "multilocks", "locks/"+h.Name, 1)
 	q := question{method: http.MethodPost, path: dir + "/keepalive", body: fields{"token": h.Token}}
-	if o.hasOwnSession() || s.chance(30) {
+	if o.namesSession() || s.chance(30) {
 		q.body["session"] = h.Session
 	}
 	o.busy = true
@@ -88,7 +91,7 @@ func keepAlive(s *sequence, o *order) {
 		if _, err := s.app.ask(ctx, q, &answer); err != nil {
 			return err
 		}
-		s.locked(func() { s.confirm(o, h, answer.safeFields, sent) })
+		s.locked(func() { s.confirm(o, h, bySidecar, answer.safeFields, sent) })
 		if works {
 			time.Sleep(time.Until(o.answered.Add(o.maxHold)))
 		}

@@ -89,61 +89,85 @@ func loseSession(s *sequence) {
 	})
 }
 
-// stopSidecar sends SIGTERM while the application works, and starts a new sidecar after the exit.
-func stopSidecar(s *sequence) {
-	process := s.app.process
-	s.drain(func() error { return process.Process.Signal(syscall.SIGTERM) }, func(context.Context, string) error {
-		if err := process.Wait(); err != nil {
-			s.contradict("the sidecar has ended with: %v", err)
-		}
-		return s.startSidecar()
-	})
+func stopSidecar(s *sequence) { s.drain(s.sigterm()) }
+
+func raiseDoubt(s *sequence) {
+	if s.app.heartbeat != "" {
+		s.drain(s.missingHeartbeat())
+	}
 }
 
-// raiseDoubt deletes the heartbeat of the working application, until the sidecar has given up its session.
-func raiseDoubt(s *sequence) {
-	if s.app.heartbeat == "" {
-		return
+// A drainCause is a fault that makes the sidecar give up its session.
+type drainCause struct {
+	name   string
+	begin  func() error
+	finish func(ctx context.Context, session string) error // waits for the end of the drain, and makes the sidecar usable again
+}
+
+// sigterm stops the sidecar while the application works, and starts a new sidecar after the exit.
+func (s *sequence) sigterm() drainCause {
+	process := s.app.process
+	return drainCause{
+		name:  "SIGTERM",
+		begin: func() error { return process.Process.Signal(syscall.SIGTERM) },
+		finish: func(context.Context, string) error {
+			if err := process.Wait(); err != nil {
+				s.contradict("the sidecar has ended with: %v", err)
+			}
+			return s.startSidecar()
+		},
 	}
-	s.drain(func() error { return os.Remove(s.app.heartbeat) }, func(ctx context.Context, session string) error {
-		clustertest.Poll(ctx, func() bool { return session == "" || s.app.state().Session != session })
-		return s.app.beat()
-	})
+}
+
+// missingHeartbeat deletes the heartbeat of the working application, until the sidecar has given up its session.
+func (s *sequence) missingHeartbeat() drainCause {
+	return drainCause{
+		name:  "no heartbeat",
+		begin: func() error { return os.Remove(s.app.heartbeat) },
+		finish: func(ctx context.Context, session string) error {
+			clustertest.Poll(ctx, func() bool { return session == "" || s.app.state().Session != session })
+			return s.app.beat()
+		},
+	}
 }
 
 func (a *application) beat() error { return os.WriteFile(a.heartbeat, nil, 0o600) }
 
-// drain runs a fault that makes the sidecar give up its session. After begin, the application works a little longer, and
-// then mostly releases its holds. finish gets the session, and makes the sidecar usable again.
-func (s *sequence) drain(begin func() error, finish func(ctx context.Context, session string) error) {
+// drain runs a drain as the current step. The application mostly releases its holds in it.
+func (s *sequence) drain(cause drainCause) {
 	works := func(o *order) bool { return !o.released && o.isGranted() && s.isIntact(o) }
 	if !slices.ContainsFunc(s.app.orders, works) && s.chance(90) {
 		return
 	}
 	work, releases := oneOf(s, 10*time.Millisecond, 200*time.Millisecond), s.chance(60)
 	s.upset(fmt.Sprint("work=", work, " releases=", releases), func(ctx context.Context) error {
-		before, end := s.app.state(), time.Now().Add(s.app.stopTimeout)
-		s.locked(func() {
-			for _, h := range before.Holds { // after its deadline, the session may be lost
-				s.app.awaited[holdKey{h.Name, h.Token}] = slices.MinFunc([]time.Time{end, h.Deadline}, time.Time.Compare)
-			}
-		})
-		if err := begin(); err != nil {
-			s.contradict("begin the drain: %v", err)
-		}
-		time.Sleep(work)
-		_, _ = s.read(ctx, s.rest) // it checks the safe times
-		s.locked(func() {
-			if s.action = "during the drain, release"; releases {
-				s.giveUpOrders()
-			}
-		})
-		if err := finish(ctx, before.Session); err != nil {
-			s.contradict("continue after the drain: %v", err)
-		}
-		_, err := s.read(ctx, s.rest)
-		return err
+		return s.runDrain(ctx, cause, work, releases)
 	})
+}
+
+// runDrain begins a drain, and returns after its end. The application works a little longer, and may then release its orders.
+func (s *sequence) runDrain(ctx context.Context, cause drainCause, work time.Duration, releases bool) error {
+	before, end := s.app.state(), time.Now().Add(s.app.stopTimeout)
+	s.locked(func() {
+		for _, h := range before.Holds { // after its deadline, the session may be lost
+			s.app.awaited[holdKey{h.Name, h.Token}] = slices.MinFunc([]time.Time{end, h.Deadline}, time.Time.Compare)
+		}
+	})
+	if err := cause.begin(); err != nil {
+		s.contradict("begin the drain: %v", err)
+	}
+	time.Sleep(work)
+	_, _ = s.read(ctx, s.rest) // it checks the safe times
+	s.locked(func() {
+		if s.action = "during the drain, release"; releases {
+			s.giveUpOrders()
+		}
+	})
+	if err := cause.finish(ctx, before.Session); err != nil {
+		s.contradict("continue after the drain: %v", err)
+	}
+	_, err := s.read(ctx, s.rest)
+	return err
 }
 
 // isAwaited reports whether a draining sidecar must still wait for the release of a hold. An injected error may end its session.
