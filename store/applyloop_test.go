@@ -10,6 +10,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease/deadline"
+	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store/replication"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -17,8 +18,14 @@ import (
 // newLeaderWithoutLoops returns the store of an only voter. Unlike Open, it loads no tree and starts no goroutine.
 func newLeaderWithoutLoops(t *testing.T, observers ...Observer) *Store {
 	t.Helper()
+	return newStoreWithoutLoops(t, quorumtest.StartOne(t), observers...)
+}
+
+// newStoreWithoutLoops is like newLeaderWithoutLoops, for any member.
+func newStoreWithoutLoops(t *testing.T, q *quorum.Member, observers ...Observer) *Store {
+	t.Helper()
 	s := New(Config{})
-	s.q, s.replica = quorumtest.StartOne(t), replication.NewReplica(observers...)
+	s.q, s.replica = q, replication.NewReplica(observers...)
 	s.self = s.q.ID()
 	s.forwarder = replication.NewForwarder(s.self, 1, rule.All)
 	s.writer = replication.NewWriter(replication.WriterConfig{

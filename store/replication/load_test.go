@@ -26,7 +26,10 @@ func TestCompactableNeverPassesTheReplicaOrTheTable(t *testing.T) {
 }
 
 func TestLoaderFindsGaps(t *testing.T) {
-	batch := quorum.Event{Key: record.BatchKey, Value: record.AppendBatch(nil, &record.Batch{Format: record.NewestFormat})}
+	batch := func(number uint64) quorum.Event {
+		b := record.Batch{Format: record.NewestFormat, Epoch: 1, Number: number}
+		return quorum.Event{Key: record.BatchKey, Value: record.AppendBatch(nil, &b)}
+	}
 	marker := func(revision int64) quorum.Event {
 		return quorum.Event{Key: record.MarkerKey, Value: record.AppendMarker(nil, record.Marker{Revision: revision})}
 	}
@@ -36,12 +39,12 @@ func TestLoaderFindsGaps(t *testing.T) {
 		compacted int64
 		want      error
 	}{
-		{"format 1 needs no batches", [10]quorum.Event{8: batch}, 9, nil},
-		{"the first batch follows the compacted revision", [10]quorum.Event{2: marker(0), 8: batch}, 7, nil},
-		{"the checkpoint's batch is left", [10]quorum.Event{4: batch, 6: marker(4), 8: batch}, 7, nil},
-		{"batches before the first checkpoint are lost", [10]quorum.Event{2: marker(0), 8: batch}, 8, errGap},
-		{"batches after a checkpoint are lost", [10]quorum.Event{6: marker(4), 8: batch, 9: batch}, 8, errGap},
-		{"batches during a checkpoint are lost", [10]quorum.Event{5: batch, 6: marker(3)}, 7, errGap},
+		{"format 1 needs no batches", [10]quorum.Event{8: batch(5)}, 9, nil},
+		{"the first batch follows the compacted revision", [10]quorum.Event{2: marker(0), 8: batch(1)}, 7, nil},
+		{"the checkpoint's batch is left", [10]quorum.Event{4: batch(1), 6: marker(4), 8: batch(2)}, 7, nil},
+		{"batches before the first checkpoint are lost", [10]quorum.Event{2: marker(0), 8: batch(5)}, 8, errGap},
+		{"batches after a checkpoint are lost", [10]quorum.Event{6: marker(4), 8: batch(4), 9: batch(5)}, 8, errGap},
+		{"batches during a checkpoint are lost", [10]quorum.Event{5: batch(3), 6: marker(3)}, 7, errGap},
 	} {
 		l := Loader{Compacted: tc.compacted}
 		for revision, e := range tc.history {

@@ -51,6 +51,7 @@ func (p *Position) Compactable() int64 {
 // may call these two. The other methods are safe for concurrent use, except CompleteTable.
 type Replica struct {
 	spareChanges []znode.Change                // zeroed memory for the next batch; only Apply uses it
+	last         batchID                       // the batch or takeover that the next batch must follow; only Apply and Replace use it
 	onMisfit     func(epoch uint64, err error) // Loader.OnMisfit, while the replica is being loaded
 
 	mu            sync.RWMutex // guards the fields below
@@ -112,6 +113,7 @@ func (r *Replica) Replace(loaded *Replica) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.tree, r.pos, r.begun, r.registrations, r.watches = loaded.tree, loaded.pos, loaded.begun, loaded.registrations, loaded.watches
+	r.last = loaded.last
 	for _, o := range r.observers {
 		// Each batch writes the guard key, so no change in the tree is newer than that key.
 		o.Rebuilt(r.tree, r.pos.GuardRev)
@@ -140,8 +142,8 @@ func (r *Replica) sessions() iter.Seq[*znode.Session] {
 }
 
 // Apply applies the next revision of the log. It collects the outcomes of the requests that this member has
-// sent since its start: those whose id has Member == self and Incarnation == incarnation. After an error the
-// tree must be loaded again.
+// sent since its start: those whose id has Member == self and Incarnation == incarnation. It returns an error if
+// a batch does not follow the one before. After an error the tree must be loaded again.
 func (r *Replica) Apply(rev quorum.Revision, self, incarnation uint64) (*AppliedRevision, error) {
 	a := &AppliedRevision{Revision: rev.Number}
 	var batch record.Batch
@@ -151,6 +153,9 @@ func (r *Replica) Apply(rev quorum.Revision, self, incarnation uint64) (*Applied
 			r.spareChanges = nil // after an error, it is no longer zeroed
 			var err error
 			if batch, err = record.DecodeBatch(e.Value, spare); err != nil {
+				return nil, fmt.Errorf("revision %d: %w", rev.Number, err)
+			}
+			if err := idOfBatch(&batch).checkFollows(r.last); err != nil {
 				return nil, fmt.Errorf("revision %d: %w", rev.Number, err)
 			}
 			a.HasBatch, a.epoch, a.number, a.Changes = true, batch.Epoch, batch.Number, len(batch.Changes)
@@ -237,7 +242,7 @@ func (r *Replica) guardWritten(revision int64, value []byte) error {
 		}
 	}
 	if err == nil {
-		r.pos.Guard, r.pos.GuardRev = guard, revision
+		r.pos.Guard, r.pos.GuardRev, r.last = guard, revision, idOfGuard(guard)
 	}
 	return err
 }
@@ -284,6 +289,7 @@ func (r *Replica) applyBatch(a *AppliedRevision, b *record.Batch, self, incarnat
 		}
 		a.addResult(current, c, &effect)
 	}
+	r.last = idOfBatch(b)
 	r.pos.LogBytes += int64(a.bytes)
 	if b.Checkpoint {
 		r.beginCheckpoint(a.Revision)
