@@ -206,13 +206,26 @@ func (s *suite) checkCounters(t *testing.T) {
 	}
 }
 
-// checkEqualData checks that no member has found a difference between its database and another one. Members compare them
-// once a minute.
+// differenceMessages are parts of the messages with which a member reports that its data is wrong.
+var differenceMessages = []string{
+	"members have different data",
+	"data differ",
+	"cannot apply the log",
+	"cannot load the tree",
+	"a change that does not fit the tree",
+	"a batch of the log is missing", // also in the error of a start
+}
+
+// checkEqualData checks that no member has found a difference between its database and another one, or between its tree
+// and the log. Members compare their databases once a minute.
 func (s *suite) checkEqualData(t *testing.T) {
 	t.Helper()
 	for _, m := range s.cluster.Members {
-		if log := m.Log(t)[s.logChecked[m]:]; strings.Contains(log, "members have different data") || strings.Contains(log, "data differ") {
-			s.report.violation(t, "%s has found that the members' data differ", m.Name)
+		for line := range strings.Lines(m.Log(t)[s.logChecked[m]:]) {
+			if slices.ContainsFunc(differenceMessages, func(message string) bool { return strings.Contains(line, message) }) {
+				s.report.violation(t, "%s reports wrong data: %s", m.Name, strings.TrimSpace(line))
+				break
+			}
 		}
 	}
 }
