@@ -17,7 +17,10 @@ func TestRoundTrip(t *testing.T) {
 	t.Run("epoch", func(t *testing.T) { roundTrip(t, epochs) })
 	t.Run("guard", func(t *testing.T) { roundTrip(t, guards) })
 	t.Run("identity", func(t *testing.T) { roundTrip(t, identity) })
-	t.Run("registration", func(t *testing.T) { roundTrip(t, registrations) })
+	t.Run("registration", func(t *testing.T) {
+		t.Parallel()
+		rapid.Check(t, func(t *rapid.T) { registrations.checkRoundTrip(t, generateRegistration(t)) })
+	})
 	t.Run("batch", func(t *testing.T) {
 		t.Parallel()
 		rapid.Check(t, func(t *rapid.T) { batches.checkRoundTrip(t, generateBatch(t)) })
@@ -27,6 +30,19 @@ func TestRoundTrip(t *testing.T) {
 func roundTrip[T any](t *testing.T, c codec[T]) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) { c.checkRoundTrip(t, generate[T]().Draw(t, c.name)) })
+}
+
+// generateRegistration returns a registration whose report has nil for each empty list, as after decoding. A report with
+// only empty lists is not zero, so it would be encoded as {} the first time, and omitted the second time.
+func generateRegistration(t *rapid.T) Registration {
+	r := generate[Registration]().Draw(t, "registration")
+	if len(r.Report.Notices) == 0 {
+		r.Report.Notices = nil
+	}
+	if len(r.Report.Pauses) == 0 {
+		r.Report.Pauses = nil
+	}
+	return r
 }
 
 // generateBatch returns a batch that has the fields of its format.
