@@ -473,7 +473,7 @@ func (w *world) checkRevision(rev quorumRevision) {
 			last = c.Request
 		}
 	}
-	a, err := w.reference.Apply(rev, 0, 0) // 0, 0: it has sent no requests
+	a, err := w.apply(w.reference, rev, 0, 0) // 0, 0: it has sent no requests
 	if err != nil {
 		w.failf("revision %d does not match the log before it: %v", rev.Number, err)
 		return

@@ -16,8 +16,8 @@ var ruleCases = []struct {
 	scene   scene
 	want    string // part of the accident's text; empty: any accident
 }{
-	{name: "no guard", rules: rule.All.Without(rule.GuardBatches), profile: evenProfile},
-	{name: "the guard is read from the tree", rules: rule.All.Without(rule.RememberGuard), profile: evenProfile},
+	{name: "no guard", want: "decided twice", rules: rule.All.Without(rule.GuardBatches), profile: evenProfile},
+	{name: "the guard is read from the tree", want: "decided twice", rules: rule.All.Without(rule.RememberGuard), profile: evenProfile},
 	{name: "an unknown outcome counts as not committed", rules: rule.All.Without(rule.KeepUnknownOutcomes), profile: evenProfile},
 	{name: "a rejection is sent before its batch is committed", rules: rule.All.Without(rule.CommitRejections), profile: evenProfile},
 	{name: "a rejection is not committed", rules: rule.All.Without(rule.LogRejections), profile: evenProfile},
@@ -71,7 +71,8 @@ var ruleCases = []struct {
 	{name: "the clock is read before the keepalive arrives", scene: silentHolder, want: "two holders", rules: rule.All.Without(rule.ReadClockAfterArrival), profile: sessionProfile},
 }
 
-// TestNoRaceRulesTakenOut disables one rule at a time and requires an accident.
+// TestNoRaceRulesTakenOut disables one rule at a time and requires an accident. A load that stops at a batch out
+// of order does not count, because it shows no violated guarantee.
 func TestNoRaceRulesTakenOut(t *testing.T) {
 	for _, c := range ruleCases {
 		t.Run(c.name, func(t *testing.T) {
@@ -79,7 +80,7 @@ func TestNoRaceRulesTakenOut(t *testing.T) {
 			for i := range uint64(*simSearch) {
 				seeds := seedsOf(*simSeed+i, simSteps)
 				w := run(seeds, c.rules, c.profile, c.scene, false)
-				if w.accident == "" || !strings.Contains(w.accident, c.want) {
+				if w.accident == "" || !strings.Contains(w.accident, c.want) || strings.Contains(w.accident, errBatchOrder.Error()) {
 					continue
 				}
 				accident := w.accident

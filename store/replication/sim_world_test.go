@@ -276,6 +276,15 @@ func (w *world) commit(p *simProposal) TxnResult {
 
 func (w *world) revision() int64 { return int64(len(w.log)) + 1 }
 
+// apply applies a revision to a replica. While a rule is disabled, it skips the check of the order of batches, which would end
+// the run before the accident that the rule prevents.
+func (w *world) apply(r *Replica, rev quorum.Revision, self, incarnation uint64) (*AppliedRevision, error) {
+	if w.rules != rule.All {
+		r.last = batchID{}
+	}
+	return r.Apply(rev, self, incarnation)
+}
+
 // applyNext makes a member apply the next revision of the log.
 func (w *world) applyNext(n *simMember) bool {
 	at := max(n.replica.Position().Revision, 1)
@@ -283,7 +292,7 @@ func (w *world) applyNext(n *simMember) bool {
 		return false
 	}
 	w.checkFormat(n, w.log[at-1])
-	a, err := n.replica.Apply(w.log[at-1], n.id, n.forwarder.incarnation)
+	a, err := w.apply(n.replica, w.log[at-1], n.id, n.forwarder.incarnation)
 	if err != nil {
 		w.failf("member %d cannot apply revision %d: %v", n.id, at+1, err)
 		return true
