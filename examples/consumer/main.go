@@ -90,7 +90,7 @@ func consume(ctx context.Context, db *sql.DB, customer string, token sdk.Token) 
 				return context.Cause(ctx)
 			}
 			log.Print("packing ", order.MessageId)
-			time.Sleep(packTime) // stands for the work; a begun order is completed, also on SIGTERM
+			time.Sleep(packTime) //nolint:forbidigo // stands for the work; a begun order is completed, also on SIGTERM
 			if err := ship(db, customer, order.MessageId, token); err != nil {
 				return err
 			}

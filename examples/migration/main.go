@@ -80,7 +80,7 @@ func migrate(ctx context.Context, db *sql.DB, token sdk.Token) error {
 			return context.Cause(ctx)
 		}
 		log.Printf("step %d of %d begins", version+1, len(steps))
-		time.Sleep(pause)
+		time.Sleep(pause) //nolint:forbidigo // part of the step, which is completed once it has begun
 		if err := runStep(ctx, db, token, version); err != nil {
 			return err
 		}
