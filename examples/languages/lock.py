@@ -15,4 +15,4 @@ with lockkeeper.Client(server, ttl=10) as client, client.lock(name, lock_delay=5
     # The program may be paused after the check. So the member accepts the write only from the holder.
     url = f"{server}/v1/data/results/{name}?lock={name}&if_token={hold.token}"
     request = urllib.request.Request(url, f"Python, token {hold.token}".encode(), method="PUT")
-    urllib.request.urlopen(request, timeout=2).close()  # to connect, and to read: together below the lock-delay
+    urllib.request.urlopen(request, timeout=2).close()  # to connect and to read, within the lock-delay
