@@ -28,3 +28,11 @@ func (u *upstream) sendAttempt(ctx context.Context, endpoint string, p *proxyReq
 	}
 	return resp, err
 }
+
+// hasEndedUnseen reports whether a member rejects a retry because an earlier attempt has ended the request, as a refusal
+// does. The application does not know the request's id, so that response would mean nothing to it.
+func (p *proxyRequest) hasEndedUnseen(resp *memberResponse) bool {
+	var problem struct{ Code string }
+	return p.attempts > 1 && resp.status == http.StatusConflict &&
+		json.Unmarshal(resp.body, &problem) == nil && problem.Code == "request_ended"
+}

@@ -60,6 +60,30 @@ func TestLateAttemptOfTheSidecarAcquiresNothing(t *testing.T) {
 	}
 }
 
+// The member refuses the second attempt, but its response is lost. So the third finds that the request has ended.
+func TestLostRefusalIsAFailureThatTheApplicationCanRetry(t *testing.T) {
+	t.Parallel()
+	var attempts atomic.Int64
+	app := startSidecarBehind(t, "acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if attempts.Add(1) > 2 {
+			member.ServeHTTP(w, r)
+			return
+		}
+		member.ServeHTTP(httptest.NewRecorder(), r)
+		w.WriteHeader(http.StatusGatewayTimeout)
+	}, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
+	lock := "/v1/locks/" + testName(t, "l")
+	holder := requestOK(t, http.MethodPost, member+lock+"/acquire?ttl=10m", "")
+
+	got := request(t, http.MethodPost, app+lock+"/acquire?wait=1s", "")
+	checkProblem(t, got, http.StatusServiceUnavailable, "uncertain")
+	if !strings.Contains(got.text, "proxy_read_timeout") {
+		t.Errorf("acquire = %s; want the reason why the response was lost", got.text)
+	}
+	requestOK(t, http.MethodPost, member+lock+"/release?session="+holder.string("session"), "")
+	requestOK(t, http.MethodPost, app+lock+"/acquire", "")
+}
+
 func TestSidecarWorksWithMembersThatRejectAttempt(t *testing.T) {
 	t.Parallel()
 	app := startSidecarBehind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {

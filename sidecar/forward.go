@@ -83,6 +83,8 @@ func (u *upstream) sendToMembers(ctx context.Context, p *proxyRequest) (*memberR
 			resp, err := u.sendAttempt(ctx, endpoint, p)
 			p.inDoubt = p.inDoubt || err != nil && !isNotSent(err) || err == nil && isUncertain(resp)
 			switch {
+			case err == nil && p.hasEndedUnseen(resp):
+				return nil, fmt.Errorf("the request has ended, and its response was lost: %w", lastErr)
 			case err == nil && !(p.repeatable() && isTemporary(resp)):
 				return resp, nil
 			case ctx.Err() != nil:
