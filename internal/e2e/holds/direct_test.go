@@ -119,7 +119,9 @@ func (r drainRace) awaitTicket(ctx context.Context) error {
 	if err := r.member.Do(ctx, http.MethodPost, acquire, o.withLimit(fields{"ttl": "2s", "wait": "0"}), 0, &rival); err != nil {
 		return err
 	}
-	if err := r.obtain(ctx, o, o.nextAttempt("")); err != nil {
+	var enqueue question
+	r.locked(func() { enqueue = o.nextAttempt("") })
+	if err := r.obtain(ctx, o, enqueue); err != nil {
 		return err // the rival expires
 	}
 	return r.duringList(ctx, o.place.Session, func() bool { return true }, func() error {
