@@ -45,12 +45,20 @@ func dial(tb testing.TB, url string) *testClient {
 	return p
 }
 
+// testTTL outlasts a test, also on a slow machine. A testClient does not renew its sessions.
+const testTTL = 10 * time.Minute
+
+// open opens a session with testTTL.
+func (p *testClient) open() uint64 {
+	return p.mustOK(wire.Frame{Kind: wire.Open, TTLMS: testTTL.Milliseconds()}).Session
+}
+
 // dialWithSession dials, sends HELLO and opens a session.
 func dialWithSession(tb testing.TB, url string) (*testClient, uint64) {
 	tb.Helper()
 	p := dial(tb, url)
 	p.mustOK(wire.Frame{Kind: wire.Hello, Client: "test"})
-	return p, p.mustOK(wire.Frame{Kind: wire.Open}).Session
+	return p, p.open()
 }
 
 func (p *testClient) close() {

@@ -85,8 +85,8 @@ func TestOnlyAReadOfAnOwnHoldAtAReachedRevisionSkipsTheLeader(t *testing.T) {
 	c := startSlowCluster(t)
 	_, leaderURL := serve(t, c.leader, streamapi.Limits{RequestTimeout: time.Hour})
 	_, followerURL := serve(t, c.follower, streamapi.Limits{RequestTimeout: time.Hour})
-	other, otherSession := c.dial(leaderURL)
-	p, session := c.dial(followerURL)
+	other, otherSession := dialWithSession(t, leaderURL)
+	p, session := dialWithSession(t, followerURL)
 	holds := map[wire.Kind]wire.Frame{
 		wire.Queue:     p.mustOK(wire.Frame{Kind: wire.Acquire, Session: session, Name: "a"}),
 		wire.Semaphore: p.mustOK(wire.Frame{Kind: wire.AcquirePermits, Session: session, Name: "a", PermitLimit: 1}),

@@ -26,13 +26,6 @@ func startSlowCluster(t *testing.T) slowCluster {
 	return slowCluster{t, membertest.WaitFollower(t, members...), membertest.WaitLeader(t, members...)}
 }
 
-// dial returns a client whose session outlasts the test.
-func (c slowCluster) dial(url string) (*testClient, uint64) {
-	p := dial(c.t, url)
-	p.mustOK(wire.Frame{Kind: wire.Hello})
-	return p, p.mustOK(wire.Frame{Kind: wire.Open, TTLMS: time.Hour.Milliseconds()}).Session
-}
-
 // awaitQueue waits until the leader's tree shows n contenders for a lock.
 func (c slowCluster) awaitQueue(name string, n int) {
 	c.t.Helper()
@@ -47,9 +40,9 @@ func TestRequestsThatEndDuringTheirCommitAreWithdrawn(t *testing.T) {
 	c := startSlowCluster(t)
 	_, url := serve(t, c.follower, streamapi.Limits{RequestTimeout: time.Hour})
 	_, impatientURL := serve(t, c.follower, streamapi.Limits{RequestTimeout: 2 * time.Second})
-	p, s := c.dial(url)
-	gone, goneSession := c.dial(url)
-	impatient, impatientSession := c.dial(impatientURL)
+	p, s := dialWithSession(t, url)
+	gone, goneSession := dialWithSession(t, url)
+	impatient, impatientSession := dialWithSession(t, impatientURL)
 	hold := p.mustOK(wire.Frame{Kind: wire.Acquire, Session: s, Name: "released"})
 
 	membertest.Isolate(c.follower)
@@ -95,7 +88,7 @@ func TestAcquiresOfFreeLocksNeedNoGoroutine(t *testing.T) {
 	_, url := serveConfig(t, c.follower, func(cfg *streamapi.Config) {
 		cfg.InFlight, cfg.Limits.RequestTimeout = streamapi.Slots{Count: &inFlight, Limit: 2 * n}, time.Hour
 	})
-	p, s := c.dial(url)
+	p, s := dialWithSession(t, url)
 	membertest.Isolate(c.follower)
 	before := runtime.NumGoroutine()
 	answers := make([]<-chan wire.Frame, n)
@@ -123,8 +116,8 @@ func TestAFloodLeavesOtherStreamsTheirPartAndAllKeepAlives(t *testing.T) {
 		cfg.InFlight = streamapi.Slots{Count: &inFlight, Limit: limit}
 		cfg.Limits = streamapi.Limits{MaxInFlight: limit, RequestTimeout: time.Hour}
 	})
-	flood, floodSession := c.dial(url)
-	other, otherSession := c.dial(url)
+	flood, floodSession := dialWithSession(t, url)
+	other, otherSession := dialWithSession(t, url)
 	var admitted []<-chan wire.Frame
 	fill := func(p *testClient, n int, f wire.Frame) { // the member admits n such requests, and no more
 		t.Helper()

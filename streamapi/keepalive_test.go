@@ -20,7 +20,7 @@ func TestKeepAliveReportsAPause(t *testing.T) {
 		cfg.OnPause = func(id lease.ID, paused time.Duration) { reports[id] = paused }
 	})
 	p, first := dialWithSession(t, url)
-	second := p.mustOK(wire.Frame{Kind: wire.Open}).Session
+	second := p.open()
 	for _, test := range []struct {
 		name    string
 		request wire.Frame
@@ -47,13 +47,13 @@ func TestKeepAliveRaisesTheTTL(t *testing.T) {
 	m := membertest.StartOne(t)
 	_, url := serve(t, m, streamapi.Limits{})
 	p, first := dialWithSession(t, url)
-	second := p.mustOK(wire.Frame{Kind: wire.Open}).Session
+	second := p.open()
 	for _, test := range []struct {
 		name      string
 		ask, want int64
 	}{
-		{"a longer TTL", 30_000, 30_000},
-		{"a shorter TTL", 20_000, 30_000},
+		{"a longer TTL", 1_800_000, 1_800_000},
+		{"a shorter TTL", 1_200_000, 1_800_000},
 		{"no TTL", 0, 0},
 		{"above the limit", math.MaxInt64, lease.MaxTTL.Milliseconds()},
 	} {
@@ -64,11 +64,11 @@ func TestKeepAliveRaisesTheTTL(t *testing.T) {
 			}
 		})
 	}
-	if s, _, _ := m.Sessions.GetLocal(lease.ID(second)); s.TTL != lease.DefaultTTL {
-		t.Errorf("the other session has a TTL of %v; want %v", s.TTL, lease.DefaultTTL)
+	if s, _, _ := m.Sessions.GetLocal(lease.ID(second)); s.TTL != testTTL {
+		t.Errorf("the other session has a TTL of %v; want %v", s.TTL, testTTL)
 	}
 	for _, sessions := range [][]uint64{nil, {first, second}} {
-		if answer := p.mustOK(wire.Frame{Kind: wire.Touch, Sessions: sessions, TTLMS: 30_000}); answer.TTLMS != 0 {
+		if answer := p.mustOK(wire.Frame{Kind: wire.Touch, Sessions: sessions, TTLMS: 1_800_000}); answer.TTLMS != 0 {
 			t.Errorf("a keepalive for the sessions %v has a TTL of %d ms in its answer; want none", sessions, answer.TTLMS)
 		}
 	}
@@ -77,5 +77,5 @@ func TestKeepAliveRaisesTheTTL(t *testing.T) {
 	// After an attach elsewhere, the stream cannot change the session.
 	other, _ := dialWithSession(t, url)
 	other.mustOK(wire.Frame{Kind: wire.Attach, Session: second})
-	p.mustFail(wire.Frame{Kind: wire.Touch, Sessions: []uint64{second}, TTLMS: 30_000}, wire.CodeSessionMoved)
+	p.mustFail(wire.Frame{Kind: wire.Touch, Sessions: []uint64{second}, TTLMS: 1_800_000}, wire.CodeSessionMoved)
 }

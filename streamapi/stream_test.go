@@ -29,7 +29,7 @@ func TestStream(t *testing.T) {
 		a, s1 := dialWithSession(t, url)
 		b, s2 := dialWithSession(t, url)
 		one := a.mustOK(wire.Frame{Kind: wire.Acquire, Session: s1, Name: "hand", WaitMS: -1, Owner: "ann", RequestID: "r1"})
-		if one.State != wire.Held || one.Token == 0 || one.TTLMS != 15000 || one.SinceMS == 0 {
+		if one.State != wire.Held || one.Token == 0 || one.TTLMS != testTTL.Milliseconds() || one.SinceMS == 0 {
 			t.Errorf("hold %+v", one)
 		}
 		b.mustFail(wire.Frame{Kind: wire.Acquire, Session: s2, Name: "hand"}, wire.CodeLockHeld)
