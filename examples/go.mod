@@ -10,6 +10,7 @@ replace github.com/lockkeeper/lockkeeper => ../
 
 require (
 	github.com/go-co-op/gocron/v2 v2.23.2
+	github.com/go-zookeeper/zk v1.0.4
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/lockkeeper/lockkeeper v0.0.0
 	github.com/minio/minio-go/v7 v7.4.1

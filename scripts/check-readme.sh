@@ -9,6 +9,7 @@
 #   sh holder            in the background, until a later block kills it; the script waits until it prints
 #   sh waiter            in the background; it must wait until the next block has run, and then print a higher token
 #   go, python, ts, java as a program that prints its token; scripts/readme has the code around the fragments
+#   go zookeeper         likewise, with go-zookeeper, whose lock reports no token
 #
 # With the argument "portable", it runs only the shell blocks, with the guard of macOS. "make portable" sets GOFLAGS for that.
 set -euo pipefail
@@ -83,6 +84,7 @@ run_program() { # run_program LANGUAGE TEXT
 	local jars
 	case $1 in
 	go) around main.go.in "$2" >"$work"/main.go && CGO_ENABLED=0 go run "$work"/main.go ;;
+	'go zookeeper') around zookeeper.go.in "$2" >"$work"/main.go && CGO_ENABLED=0 go run "$work"/main.go ;;
 	python) "$LK_README_PYTHON" -c "$2" ;;
 	ts) echo "$2" >"$work"/main.mjs && node "$work"/main.mjs ;;
 	java)
@@ -121,6 +123,7 @@ run_block() { # run_block FENCE TEXT
 		await 'the waiter' waiter_waits
 		;;
 	go | python | ts | java) run_program "$1" "$2" | grep 'is ours, with token [0-9]' ;;
+	'go zookeeper') run_program "$1" "$2" | grep 'is ours' ;;
 	*) fail "unknown kind of block: $1" ;;
 	esac
 }

@@ -6,6 +6,7 @@ package languages
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -20,6 +21,15 @@ import (
 const ttl = 10 * time.Second // of all programs
 
 func TestMain(m *testing.M) { clustertest.Main(m) }
+
+func buildGo(t *testing.T) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "zookeeper")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, "./zookeeper").CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v\n%s", err, out)
+	}
+	return program
+}
 
 // TestLanguages gives each language a lock of its own. Its first holder, in that language, is paused until its
 // session has expired. The second, in the next language, is killed. The third, again in that language, outlives
@@ -40,6 +50,7 @@ func TestLanguages(t *testing.T) {
 		{"shell", []string{"./lock.sh"}},
 		{"Python", []string{childtest.Python(t), "lock.py"}},
 		{"JavaScript", []string{"node", "lock.mjs"}},
+		{"Go", []string{buildGo(t)}},
 		{"Java", childtest.Java(t, "CuratorLock.java")},
 	}
 	lock := func(i int) string { return fmt.Sprintf("orders/%d", i) }
@@ -49,7 +60,7 @@ func TestLanguages(t *testing.T) {
 			l := languages[(i+shift)%len(languages)]
 			cmd := exampletest.Command(l.command[0], l.command[1:]...)
 			cmd.Args = append(cmd.Args, member.URL(), lock(i))
-			if l.name == "Java" {
+			if l.name == "Go" || l.name == "Java" {
 				cmd.Args = append(cmd.Args, member.ZooKeeper)
 			}
 			holders = append(holders, exampletest.Start(t, l.name, cmd))
