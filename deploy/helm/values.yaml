@@ -136,7 +136,7 @@ extraEnv: []
 extraEnvFrom: []
 
 # Example application with sidecars, the same as in deploy/kubernetes/sidecar. It has no account; for
-# security.enabled, see docs/kubernetes.md#5-run-a-sidecar.
+# security.enabled, see docs/kubernetes.md#run-a-sidecar.
 example:
   enabled: false
   image: orders:latest

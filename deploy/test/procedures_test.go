@@ -33,7 +33,7 @@ const (
 	membersStep      = "#2-start-the-members"
 	accountStep      = "#3-create-an-account"
 	lockStep         = "#4-take-a-lock"
-	sidecarStep      = "#5-run-a-sidecar"
+	sidecarStep      = "#run-a-sidecar"
 	noShellSection   = "#an-image-without-a-shell"
 	saveMembersStep  = "#1-save-the-remaining-members"
 	restoreStep      = "#2-restore-one-file"

@@ -1,5 +1,5 @@
 {{- if .Values.example.enabled }}
-{{- if (.Values.security).enabled }}{{ fail "example.enabled: the example has no account; set example.enabled to false, and follow docs/kubernetes.md#5-run-a-sidecar" }}{{ end }}
+{{- if (.Values.security).enabled }}{{ fail "example.enabled: the example has no account; set example.enabled to false, and follow docs/kubernetes.md#run-a-sidecar" }}{{ end }}
 {{- /* A pod cannot wrap an entry point that it does not know. Values without a command get --app-health. */}}
 {{- $command := .Values.example.command }}
 # Example: an application with two pods, one of which is the leader.
