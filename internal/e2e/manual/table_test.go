@@ -31,6 +31,12 @@ var (
 	withoutDefault = edit{`(#|//) the members in.*`, ""} // a comment with the default address
 )
 
+// dialGo gives a fragment its client c.
+var dialGo = edit{`\A`, `c, err := sdk.Dial(ctx, []string{os.Getenv("LOCKKEEPER_ENDPOINTS")})
+	if err != nil { return err }
+	defer c.Close(ctx)
+`}
+
 func examples() []example {
 	const commands = "docs/run-under-a-lock.md"
 	command, echo := edit{` -- [^&\n]*`, " -- work "}, edit{`echo "orders/42 is ours.*`, "work"}
@@ -47,6 +53,9 @@ func examples() []example {
 		{"deploy/package/README.md", "lockkeeper lock", "nightly-report", givesUp, []edit{command}},
 
 		{"docs/sdk.md", ".Do(", "orders/42", waits, []edit{{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*`, ""}, {`range 3`, "range 1"}}},
+		{"docs/sdk.md", "exportUnderLock", "export", waits, []edit{
+			{`(?s)func exportUnderLock(.*})`, "err = func$1(ctx, c)"}, {` export\(`, " ship("}, {`, "stock"`, ""}, dialGo,
+		}},
 		{"docs/python.md", "client.lock", "orders/42", waits, []edit{withoutPythonStep, withoutDefault, oneItem}},
 		{"docs/python.md", "on_lost", "export", waits, []edit{{`\A`, "import lockkeeper\nclient = lockkeeper.Client()\n"}}},
 		{"docs/python.md", "uvicorn", "billing", waits, []edit{command}},
@@ -65,6 +74,9 @@ func examples() []example {
 		{"docs/jobs.md", "once mail", "mail/order-42", skips, []edit{command}},
 
 		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
+		{"docs/elections.md", "election.Run", "scheduler", waits, []edit{
+			{`(?s)err := election.Run\(ctx, address(.*)scheduleNext(.*?\n\t\t})`, `err = election.Run(ctx, "a"${1}ship$2; break`}, dialGo,
+		}},
 		{"docs/fencing.md", "lock import", "import", waits, []edit{{`http://\S+/v1/data`, "$$WORK"}}},
 		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}, patient}},
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
