@@ -48,15 +48,19 @@ func (m *Member) CompareData(ctx context.Context) error {
 	defer m.endCall()
 	ctx, cancel := m.callContext(ctx)
 	defer cancel()
-	start, differs := time.Now(), false
+	start, differs, timeout := time.Now(), false, followerTimeout
 	for pause := minComparePause; !m.onlyVoter(); pause = min(2*pause, compareTimeout) {
 		askAll := pause > minComparePause
-		err := m.compareOnce(ctx, askAll, differs)
+		err := m.compareOnce(ctx, askAll, differs, timeout)
 		for errors.Is(err, ErrDefragRunning) && clock.Sleep(ctx, retryInterval) { // that is no failed round
-			start, err = time.Now(), m.compareOnce(ctx, askAll, differs)
+			start, err = time.Now(), m.compareOnce(ctx, askAll, differs, timeout)
 		}
 		if err == nil {
 			return nil
+		}
+		timeout = compareTimeout
+		if askAll && errors.Is(err, errLateHash) {
+			timeout += 2 * SilentAfter // viewHash waits that long for a silent client listener, before it asks the peer listener
 		}
 		if differs && errors.Is(err, errLateHash) {
 			err = fmt.Errorf("%w; %w", errUnconfirmed, errOtherHash) // the result of an earlier round
@@ -89,7 +93,7 @@ func (m *Member) logUnconfirmed(err error) {
 
 // compareOnce is one round of CompareData. Without askLeader, it spares the leader. With allAtOnce, it spares no
 // member: one whose data differs needs several answers, and the next compaction would make later ones incomparable.
-func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) error {
+func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool, timeout time.Duration) error {
 	transport, err := m.cfg.peerTransport()
 	if err != nil {
 		return err
@@ -102,10 +106,6 @@ func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool) err
 		return err
 	}
 	defer release()
-	timeout := followerTimeout
-	if askLeader {
-		timeout = compareTimeout
-	}
 
 	// A hash depends on the last compaction. So the others begin at once, and this member hashes its view after them.
 	own := mvcc.KeyValueHash{Revision: view.revision, CompactRevision: view.compacted}

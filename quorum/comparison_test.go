@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"os"
@@ -237,6 +238,28 @@ func TestLateHashIsNoDifference(t *testing.T) {
 		}
 		return strings.Contains(err.Error(), "no sign of different data")
 	})
+}
+
+// A firewall drops the packets for the client listeners, and a busy member needs two seconds for etcd's request.
+func TestSlowMembersCompareTheirDataWithoutTheirClientListeners(t *testing.T) {
+	t.Parallel()
+	configs := quorumtest.Configs(t, 2)
+	for i := range configs {
+		c := &configs[i]
+		silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = silent.Close() })
+		c.AdvertiseClientURL = "http://" + silent.Addr().String()
+		c.AdvertisePeerURL = startPeerProxy(t, c.PeerURL, func(r *http.Request) {
+			if r.URL.Path == etcdserver.PeerHashKVPath {
+				time.Sleep(2 * time.Second)
+			}
+		})
+		c.InitialCluster[c.Name] = c.AdvertisePeerURL
+	}
+	quorumtest.WaitReady(t, quorumtest.StartAll(t, configs...)...)
 }
 
 // The first round spares the leader. Here it fails, and takes as long as with a large database.

@@ -80,4 +80,6 @@ func AskForHash(ctx context.Context, m *Member, h mvcc.KeyValueHash) (*uint32, e
 }
 
 // CompareOnce is the first round of CompareData, but asks all followers at once.
-func CompareOnce(ctx context.Context, m *Member) error { return m.compareOnce(ctx, false, true) }
+func CompareOnce(ctx context.Context, m *Member) error {
+	return m.compareOnce(ctx, false, true, followerTimeout)
+}
