@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,8 +102,12 @@ func TestStalledFollowerDisconnectsItsClients(t *testing.T) {
 	sick := followers[0]
 	waitForAnswer(t, leader, "POST /v1/locks/a/acquire?ttl=10m&request_id=0123456789abcdef", "200 ")
 	ended := make(chan string, 3)
+	var blocking atomic.Bool
 	go func() {
-		answer := send(t, sick, "POST /v1/locks/a/acquire?ttl=10m&wait=5m", 0)
+		var answer string
+		for !blocking.Load() && t.Context().Err() == nil { // on a starved machine, the first requests can fail
+			answer = send(t, sick, "POST /v1/locks/a/acquire?ttl=10m&wait=5m", 0)
+		}
 		ended <- fmt.Sprint("the wait has ended: ", strings.Contains(answer, `"code":"shutting_down"`) && strings.Contains(answer, "no progress"))
 	}()
 	waitForAnswer(t, sick, "GET /metrics", "\nlockkeeper_http_waiting 1\n")
@@ -134,6 +139,7 @@ func TestStalledFollowerDisconnectsItsClients(t *testing.T) {
 
 	release := make(chan struct{})
 	defer close(release)
+	blocking.Store(true)
 	go blockStore(t, sick, func() { <-release })
 	for range cap(ended) {
 		if result := membertest.Receive(t, "the end of a client", ended); !strings.HasSuffix(result, "true") {
