@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -67,7 +68,8 @@ func (a *Accounts) Identify(ctx context.Context, p Policy, connection *tls.Conne
 			return c, nil
 		}
 		if list := Identities(cert); len(list) > 0 && p.Anonymous == znode.NoRole {
-			return nil, &AuthError{fmt.Sprintf("no account has the client's certificate %q", list[0]), fmt.Sprintf("lockkeeper account set NAME --certificate %q", list[0])}
+			fix := shell.Lockkeeper("account set", "NAME").With("--certificate", list[0])
+			return nil, &AuthError{fmt.Sprintf("no account has the client's certificate %q", list[0]), fix.Line()}
 		}
 	}
 	if p.Anonymous == znode.NoRole {
@@ -147,7 +149,7 @@ func (a *Accounts) BySecret(secret string) (*Client, error) {
 	c := a.newClient(Secret, []string{name})
 	c.secretHash = HashSecret(secret)
 	if problem := a.problemWithSecret(c); problem != "" {
-		return nil, &AuthError{problem, "get a new secret with 'lockkeeper account rotate " + name + "'"}
+		return nil, &AuthError{problem, "get a new secret with " + shell.Lockkeeper("account rotate", name).String()}
 	}
 	return c, nil
 }
@@ -277,23 +279,23 @@ func (e *DeniedError) Fix() string {
 		return "use the secret or certificate of an account with the role admin (--secret-file), " +
 			"or the socket admin.sock in the member's data directory"
 	}
-	command := "lockkeeper account set " + e.Account
+	command := shell.Lockkeeper("account set", e.Account)
 	if e.role < e.Needs {
-		command += " --role " + e.Needs.String()
+		command = command.With("--role", e.Needs.String())
 	}
 	if len(e.names) > 0 {
-		command += " --names " + quoteList(e.names)
+		command = command.With("--names", listValue(e.names))
 	}
-	return command
+	return command.Line()
 }
 
-// quoteList returns the value of a flag with several texts, quoted for a shell.
-func quoteList(list []string) string {
+// listValue returns the value of a flag with several texts.
+func listValue(list []string) string {
 	var b strings.Builder
 	w := csv.NewWriter(&b) // the format of the flag
 	_ = w.Write(list)      // a strings.Builder returns no errors
 	w.Flush()
-	return "'" + strings.ReplaceAll(strings.TrimSuffix(b.String(), "\n"), "'", `'\''`) + "'"
+	return strings.TrimSuffix(b.String(), "\n")
 }
 
 // Is reports whether target is [znode.ErrNoAuth].

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
@@ -41,6 +42,25 @@ func TestCertificateIsValidAsLongAsItsAccountsListIt(t *testing.T) {
 				t.Errorf("a new connection gets the error %v; want one that names the certificate: %v", err, !tc.want)
 			}
 		})
+	}
+}
+
+// Clients choose these texts, and an administrator runs the advised command.
+func TestFixQuotesTheClientsText(t *testing.T) {
+	tree := newTree(t)
+	accounts := access.NewAccounts(func(fn func(*znode.Tree, int64)) { fn(tree, 1) }).
+		WithVerifier(payload{`{"sub":"$(id)"}`, time.Now().Add(time.Hour)})
+	cert := certtest.NewCA(t, "$(id)").Cert
+	connection := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}}}
+	for authorization, want := range map[string]string{
+		"":             " --certificate 'CN=$(id)'",
+		"Bearer a.b.c": " --claim 'sub=$(id)'",
+		"Bearer lk_-x_" + strings.Repeat("A", 52): "'lockkeeper account rotate -- -x'",
+	} {
+		_, err := accounts.Identify(t.Context(), accountsOnly, connection, authorization)
+		if e, ok := errors.AsType[*access.AuthError](err); !ok || !strings.HasSuffix(e.Fix, want) {
+			t.Errorf("Identify(%q) = %#v; want a fix that ends with %s", authorization, err, want)
+		}
 	}
 }
 

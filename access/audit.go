@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 )
 
 // What the audit log covers: the values of --audit.
@@ -105,7 +106,7 @@ func StartAudit(covers, file string, log *slog.Logger) *AuditLog {
 		log.Warn("audit entries are lost, because the log has only warnings and errors; set --audit-file, --log-level info or --audit off")
 	case file != "":
 		a.file = &auditFile{path: file, log: log}
-		a.out = slog.NewJSONHandler(a.file, &slog.HandlerOptions{ReplaceAttr: fileAttr})
+		a.out = slog.NewJSONHandler(safejson.Writer{W: a.file}, &slog.HandlerOptions{ReplaceAttr: fileAttr})
 	}
 	go a.serve()
 	return a

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -110,10 +111,9 @@ func (a *Accounts) byJWT(ctx context.Context, text string) (*Client, error) {
 	names := a.namesOf(jwt.Claims.match)
 	if len(names) == 0 {
 		subject := strings.Join(jwt.Claims["sub"], "")
-		return nil, &AuthError{
-			fmt.Sprintf("no account lists a claim of the JWT, whose subject is %.200q", subject),
-			fmt.Sprintf("lockkeeper account create NAME --role user --names orders --no-secret --claim %.200q", "sub="+subject),
-		}
+		fix := shell.Lockkeeper("account create", "NAME").
+			With("--role", "user", "--names", "orders", "--no-secret", "--claim", fmt.Sprintf("sub=%.200s", subject))
+		return nil, &AuthError{fmt.Sprintf("no account lists a claim of the JWT, whose subject is %.200q", subject), fix.Line()}
 	}
 	c := a.newClient(JWT, names)
 	c.jwt = jwt

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // checkWebPage rejects requests that web pages of other sites have sent. [http.CrossOriginProtection] compares the
@@ -27,7 +29,7 @@ func (c *call) checkWebPage() error {
 		return &fixError{
 			kind: errCrossOrigin,
 			text: fmt.Sprintf("browsers cannot use this member under the name %q, because another site could have that name", shorten(host)),
-			fix:  "use the IP address, or start the members with --browser-hosts " + shorten(host),
+			fix:  "use the IP address, or start the members with --browser-hosts " + shell.Quote(shorten(host)),
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/http"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -91,13 +93,13 @@ func FuzzNames(f *testing.F) {
 }
 
 func FuzzAppendString(f *testing.F) {
-	for _, s := range []string{"", "a\"b\\c\n\x00\x1f", "é\u2028", "\xff\xc0a", "\ufffd"} {
+	for _, s := range []string{"", "a\"b\\c\n\x00\x1f", "é\u2028", "~\x7f\u0080\u009f\u00a0\u2029", "\xff\xc0a", "\ufffd"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		var got string
 		b := appendString(nil, s)
-		if err := json.Unmarshal(b, &got); err != nil || !utf8.Valid(b) {
+		if err := json.Unmarshal(b, &got); err != nil || !utf8.Valid(b) || bytes.ContainsFunc(b, safejson.NeedsEscape) {
 			t.Fatalf("appendString(%q) = %q: %v", s, b, err)
 		}
 		want, _ := json.Marshal(s)

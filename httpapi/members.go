@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -89,7 +90,7 @@ func (c *call) sendJSON(v any, revision int64) error {
 	if err != nil {
 		return err
 	}
-	c.out.b = append(c.out.b[:0], text...)
+	c.out.b = append(c.out.b[:0], safejson.Escape(text)...)
 	c.send(http.StatusOK, jsonType, revision)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
 	"github.com/lockkeeper/lockkeeper/internal/probe"
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 )
 
 // An AwaitedMember is a member for which this member waits. A member without data waits for the others before it
@@ -65,5 +66,5 @@ func writeStarting(w http.ResponseWriter, status int, contentType string, body a
 		h["Retry-After"] = retryAfter
 	}
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // an error means that the client is gone
+	_ = json.NewEncoder(safejson.Writer{W: w}).Encode(body) // an error means that the client is gone
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -85,7 +86,7 @@ func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer["command"], answer["error"] = commands[i].names[0], nil
 	}
 	w.Header().Set("Content-Type", "application/json")
-	encoder := json.NewEncoder(w)
+	encoder := json.NewEncoder(safejson.Writer{W: w})
 	encoder.SetIndent("", "  ")
 	_ = encoder.Encode(answer) // fails if the client has disconnected
 }

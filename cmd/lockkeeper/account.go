@@ -18,6 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // An account is the body of the requests and responses at /v1/accounts.
@@ -115,7 +116,7 @@ func createAccount(ctx context.Context, a *app, c *restclient.Client, name strin
 		return err
 	}
 	if err := addSecret(ctx, a, c, name, map[string]any{}); err != nil {
-		return fmt.Errorf("%w; the account exists now: get a secret with 'lockkeeper account rotate %s'", err, name)
+		return fmt.Errorf("%w; the account exists now: get a secret with %s", err, shell.Lockkeeper("account rotate", name))
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -164,8 +165,8 @@ func (q *acquisition) run(ctx context.Context) error {
 		return nil
 	}
 	if q.leave(ctx, hold) != nil {
-		return exit.With(exit.Uncertain, fmt.Errorf("%w\nLock %q may stay held for %v; run 'lockkeeper release --ticket %s'",
-			err, q.name, q.ttl, hold.Ticket))
+		return exit.With(exit.Uncertain, fmt.Errorf("%w\nLock %q may stay held for %v; run %s",
+			err, q.name, q.ttl, shell.Lockkeeper("release").With("--ticket", hold.Ticket)))
 	}
 	return fmt.Errorf("lock %q was granted, but is not held any more: %w", q.name, err)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -146,7 +147,7 @@ func (p *eventPrinter) printHead() {
 
 func (p *eventPrinter) print(e *eventView) error {
 	if p.json {
-		line := json.NewEncoder(p.out)
+		line := json.NewEncoder(safejson.Writer{W: p.out})
 		line.SetEscapeHTML(false)
 		return line.Encode(e)
 	}

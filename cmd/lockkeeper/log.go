@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 )
 
 // A logConfig has the flags --log-format and --log-level.
@@ -64,6 +65,7 @@ func (a *app) logHandler(c logConfig, w io.Writer, lowest slog.Leveler) slog.Han
 	out := redact.Writer{W: w}
 	switch {
 	case c.format == "json":
+		out.W = safejson.Writer{W: w} // after the redaction, because an escape would hide the start of a credential
 		return slog.NewJSONHandler(out, &slog.HandlerOptions{Level: lowest})
 	case terminal.IsTerminal(a.stderr) && !a.hasEnv("NO_COLOR"):
 		return tint.NewTextHandler(out, &tint.Options{Level: lowest, TimeFormat: time.TimeOnly})

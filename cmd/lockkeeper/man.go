@@ -15,6 +15,7 @@ import (
 	"github.com/lockkeeper/lockkeeper"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/manual"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // newMan returns the hidden command that writes the man pages, which are shipped with each version of Lockkeeper.
@@ -30,7 +31,7 @@ func newMan() *cobra.Command {
 			}
 			if m, err := manual.Read(lockkeeper.Manual()); err == nil {
 				if _, _, err := m.Find(args[0]); err == nil { // the user may have abbreviated "manual"
-					cmd.PrintErrf("lockkeeper: writing man pages to a directory. To read the manual, run 'lockkeeper manual %s'.\n", args[0])
+					cmd.PrintErrf("lockkeeper: writing man pages to a directory. To read the manual, run %s.\n", shell.Lockkeeper("manual", args[0]))
 				}
 			}
 			root := cmd.Root()

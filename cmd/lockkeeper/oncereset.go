@@ -11,6 +11,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -37,7 +38,7 @@ func runReset(a *app, cmd *cobra.Command, members *clientConfig, args []string) 
 		fmt.Fprintf(a.stdout, "job %q has no gap to reset\n", terminal.Printable(name))
 		return nil
 	case errors.Is(err, sdk.ErrUncertain), errors.Is(err, sdk.ErrVersion):
-		return exit.With(exit.RunUncertain, fmt.Errorf("%w; the job may have been reset, or a run has begun since; see 'lockkeeper inspect %s'", err, terminal.ShellQuote(name)))
+		return exit.With(exit.RunUncertain, fmt.Errorf("%w; the job may have been reset, or a run has begun since; see %s", err, shell.Lockkeeper("inspect", name)))
 	case exit.Code(sdkError(err)) == exit.Unavailable, errors.Is(err, context.DeadlineExceeded):
 		return exit.With(exit.RunUnavailable, err)
 	default:

@@ -13,6 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // A releaseRequest is the body of a forced release.
@@ -142,7 +143,7 @@ func (r *releaseOptions) release(ctx context.Context, a *app, c *restclient.Clie
 		done.SessionClosed = true
 	case from.Protocol == "zookeeper" && from.Position == 0:
 		fmt.Fprintf(a.stderr, "lockkeeper: warning: %s is a ZooKeeper client: it does not notice the release, and continues as the "+
-			"holder until its session ends. To close the session, run '%s', or next time add --close-session\n", from.who(), closeCommand(from.Session))
+			"holder until its session ends. To close the session, run %s, or next time add --close-session\n", from.who(), closeCommand(from.Session))
 	}
 	return &done, nil
 }
@@ -159,12 +160,12 @@ func closeReleasedSession(ctx context.Context, c *restclient.Client, session str
 			return nil
 		}
 	}
-	return fmt.Errorf("the hold is released, but its session may be open; run '%s': %w", closeCommand(session), err)
+	return fmt.Errorf("the hold is released, but its session may be open; run %s: %w", closeCommand(session), err)
 }
 
 // closeCommand returns the command line that closes a session.
-func closeCommand(session string) string {
-	return "lockkeeper sessions close " + terminal.Printable(session) + " --force"
+func closeCommand(session string) shell.Command {
+	return shell.Lockkeeper("sessions close", session).With("--force")
 }
 
 // findHold returns the hold to release: the current one or, with --token, the one with that token. It returns
@@ -201,7 +202,8 @@ func (r *releaseOptions) findPermits(ctx context.Context, c *restclient.Client, 
 	case s.Holding == 0:
 		return nil, exit.With(exit.NotFound, fmt.Errorf("no permits of semaphore %q are held", name))
 	case s.Holding > 1:
-		return nil, &exit.UsageError{Err: fmt.Errorf("semaphore %q has %d holders; select one with --token ('lockkeeper inspect %s --semaphore' shows the tokens)", name, s.Holding, name)}
+		return nil, &exit.UsageError{Err: fmt.Errorf("semaphore %q has %d holders; select one with --token (%s shows the tokens)",
+			name, s.Holding, shell.Lockkeeper("inspect", name).With("--semaphore"))}
 	}
 	return &s.Holders[0], nil
 }

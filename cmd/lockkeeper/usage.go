@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // commandSynonyms maps the command names of other tools to ours, for suggestions.
@@ -138,7 +139,7 @@ func insertDashes(cmd *cobra.Command, args []string) string {
 		if skip--; skip < 0 {
 			line := []string{cmd.Root().Name()}
 			for _, word := range slices.Concat(args[:i], []string{"--"}, args[i:]) {
-				line = append(line, terminal.ShellQuote(word))
+				line = append(line, shell.Quote(word))
 			}
 			return strings.Join(line, " ")
 		}

@@ -16,6 +16,8 @@ import (
 	"fmt"
 	"strings"
 	"syscall"
+
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // ErrUnconfirmed is the reason why a member that has a quorum refuses a snapshot. 'snapshot save' looks for its text in the response.
@@ -41,6 +43,6 @@ func (e *explainedError) Unwrap() error { return e.cause }
 // Error returns one line, so that a log shows the directory and the remedy together.
 func (e *explainedError) Error() string {
 	return fmt.Sprintf("cannot read the data in %s, which may be damaged: %s; keep the directory; if most other members are ready, "+
-		"run 'lockkeeper member remove %s' and serve with an empty --data-dir; otherwise restore a snapshot",
-		e.dir, strings.ReplaceAll(e.cause.Error(), "\n", ": "), e.member)
+		"run %s and serve with an empty --data-dir; otherwise restore a snapshot",
+		e.dir, strings.ReplaceAll(e.cause.Error(), "\n", ": "), shell.Lockkeeper("member remove", e.member))
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 )
 
 // Route serves a probe at a path, for GET, HEAD and OPTIONS. HAProxy's health checks send OPTIONS by default.
@@ -60,5 +62,5 @@ func (h Hold) Write(w http.ResponseWriter, tokenOnly bool) {
 func write(w http.ResponseWriter, status int, fields map[string]any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(fields) // a client that has disconnected needs no response
+	_ = json.NewEncoder(safejson.Writer{W: w}).Encode(fields) // a client that has disconnected needs no response
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -86,6 +87,7 @@ func (p *problem) write(w http.ResponseWriter) {
 		http.Error(w, p.Title, p.Status)
 		return
 	}
+	body = safejson.Escape(body)
 	h := w.Header()
 	h.Set("Content-Type", "application/problem+json")
 	h.Set("Cache-Control", "no-store")

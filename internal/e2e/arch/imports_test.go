@@ -139,12 +139,17 @@ var allowedImports = map[string][]string{
 	"internal/smallfile":       {},
 	"internal/operation":       {"access", "znode"},
 	"internal/rule":            {},
+	"internal/safejson":        {},
 	"internal/share":           {},
+	"internal/shell":           {},
 	"internal/sorted":          {},
 	"internal/suggest":         {},
 
 	"internal/supervise": {"internal/clock"},
 }
+
+// textPackages make text safe for a shell or a terminal. Each package may import them.
+var textPackages = []string{"internal/safejson", "internal/shell"}
 
 // isTestPackage reports whether a package exists for tests only. Test packages may import anything, package testing
 // included, but must not be linked into the binary.
@@ -207,6 +212,7 @@ func TestPackagesImportOnlyWhatTheTableAllows(t *testing.T) {
 			t.Errorf("package %s is missing in allowedImports: add it with the packages that it may import", name)
 			continue
 		}
+		allowed = slices.Concat(allowed, textPackages)
 		for _, path := range p.Imports {
 			if below := strings.TrimPrefix(path, module+"/"); isBelow(path, module) && !slices.Contains(allowed, below) {
 				t.Errorf("%s imports %s; allowed are %v", name, below, allowed)
@@ -256,11 +262,11 @@ func isBelow(path, root string) bool {
 func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
-		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"), p.name() == "internal/adoption":
+		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"), p.name() == "internal/adoption", p.name() == "internal/safejson":
 		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/version"}, p.name()):
 		case slices.Contains([]string{"internal/clock", "internal/job", "internal/pemfile", "internal/redact", "internal/smallfile"}, p.name()):
 		default:
-			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/adoption, internal/clock, internal/job, internal/memberhttp, internal/pemfile, internal/redact and one WebSocket library", p.ImportPath)
+			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/adoption, internal/clock, internal/job, internal/memberhttp, internal/pemfile, internal/redact, internal/safejson and one WebSocket library", p.ImportPath)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"unicode"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
-	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -32,11 +32,11 @@ type Subject struct {
 func (h *Subject) Flags(dir string) string {
 	dir = filepath.Join(dir, h.Name)
 	if len(h.hosts) > 0 {
-		return "  --tls-dir " + terminal.ShellQuote(dir) + "\n"
+		return "  --tls-dir " + shell.Quote(dir) + "\n"
 	}
 	text := " "
 	for _, file := range filesOf(dir, h.kinds) {
-		text += " --" + file.Flag + " " + terminal.ShellQuote(file.Path)
+		text += " --" + file.Flag + " " + shell.Quote(file.Path)
 	}
 	return text + "\n"
 }

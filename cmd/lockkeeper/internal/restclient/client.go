@@ -21,6 +21,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // maxResponseBytes limits a response. A page of 1,000 locks with all metadata fits.
@@ -279,7 +280,7 @@ func (c *Client) proxyOf(req *http.Request) string {
 }
 
 func noProxyHint(req *http.Request) string {
-	return "set no_proxy=" + req.URL.Hostname() + " to connect directly"
+	return "set no_proxy=" + shell.Quote(req.URL.Hostname()) + " to connect directly"
 }
 
 var (

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -40,7 +41,8 @@ func (r *runner) timeoutError(last sdk.Wait) error {
 	if who := heldByText(last.Holder, time.Now()); who != "" {
 		text += "; it is " + who
 	}
-	return r.cfg.conflictError(fmt.Errorf("%s. The command was not run; 'lockkeeper %s %s' shows the waiters", text, r.cfg.kind().inspect, r.cfg.Name))
+	inspect := shell.Lockkeeper(r.cfg.kind().inspect, r.cfg.Name)
+	return r.cfg.conflictError(fmt.Errorf("%s. The command was not run; %s shows the waiters", text, inspect))
 }
 
 func (c *Config) conflictError(err error) error {

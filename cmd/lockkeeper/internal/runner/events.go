@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/logqueue"
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -71,7 +72,7 @@ func (e *eventLog) write(event runEvent) {
 	if err != nil {
 		return
 	}
-	_, _ = e.out.Write(append(line, '\n')) // a lost event must not end the command
+	_, _ = e.out.Write(append(safejson.Escape(line), '\n')) // a lost event must not end the command
 }
 
 func (e *eventLog) waiting(w sdk.Wait) {

@@ -1,4 +1,4 @@
-// Package terminal formats text for people and their shells: tables, durations, quoted words and whole screens.
+// Package terminal formats text for people: tables, durations and whole screens.
 package terminal
 
 import (
@@ -12,11 +12,13 @@ import (
 	"unicode"
 
 	"golang.org/x/term"
+
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 )
 
 // WriteJSON writes v as indented JSON.
 func WriteJSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
+	enc := json.NewEncoder(safejson.Writer{W: w})
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	return enc.Encode(v)

@@ -2,7 +2,6 @@ package terminal
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 )
 
@@ -42,15 +41,4 @@ func SplitCommand(line string) ([]string, error) {
 		words = append(words, word.String())
 	}
 	return words, nil
-}
-
-// unquotedWord matches words that need no quotes in a shell.
-var unquotedWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// ShellQuote returns word as one types it in a shell.
-func ShellQuote(word string) string {
-	if unquotedWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
