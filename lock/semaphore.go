@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -83,9 +85,11 @@ type PermitsError struct {
 func (e *PermitsError) Error() string {
 	switch e.Err { //nolint:errorlint // never wrapped
 	case ErrNoLimit:
-		return fmt.Sprintf("semaphore %q has no limit yet: send limit with the request, or set it first", e.Name)
+		return fmt.Sprintf("semaphore %q has no limit yet: send limit with the request, or set it with %s",
+			e.Name, shell.Lockkeeper("set-limit", e.Name, "LIMIT"))
 	case ErrLimitDiffers:
-		return fmt.Sprintf("semaphore %q has a limit of %d, not %d: omit limit, or change the semaphore's limit", e.Name, e.Limit, e.Asked)
+		return fmt.Sprintf("semaphore %q has a limit of %d, not %d: omit limit, or run %s once no program passes %[2]d",
+			e.Name, e.Limit, e.Asked, shell.Lockkeeper("set-limit", e.Name, strconv.Itoa(e.Asked)))
 	case ErrTooManyPermits:
 		return fmt.Sprintf("%d permits of semaphore %q exceed its limit of %d: request fewer, or raise the limit", e.Permits, e.Name, e.Limit)
 	}

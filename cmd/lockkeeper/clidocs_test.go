@@ -52,6 +52,14 @@ func cliReference() string {
 	return page.String() + sections.String()
 }
 
+// guideLink returns the link to a page of the manual, or to a section such as "concepts#step".
+func guideLink(topic string) string {
+	if strings.Contains(topic, "#") {
+		return strings.Replace(topic, "#", ".md#", 1)
+	}
+	return topic + ".md"
+}
+
 // writeReference writes the sections of cmd and its subcommands.
 func writeReference(page *strings.Builder, cmd *cobra.Command, level string) {
 	help, guide, _ := strings.Cut(cmp.Or(cmd.Long, cmd.Short+"."), readMore)
@@ -64,7 +72,7 @@ func writeReference(page *strings.Builder, cmd *cobra.Command, level string) {
 	}
 	page.WriteString("```\n")
 	if guide != "" && cmd.GroupID != "" {
-		fmt.Fprintf(page, "\nRead more: [%s](%[1]s.md).\n", guide)
+		fmt.Fprintf(page, "\nRead more: [%s](%s).\n", guide, guideLink(guide))
 	}
 	flags := docFlags(cmd.Flags())
 	if own, ok := withoutConnectionFlags(flags); ok {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -166,9 +167,12 @@ func setDefaultTimeout(cmd *cobra.Command, timeout time.Duration) {
 	_ = f.Value.Set(f.DefValue) // a duration's own text is valid
 }
 
-// completeLocks completes the names of existing locks and elections. It asks the members of --endpoints or
+// completeLocks completes the names of existing locks and elections.
+func completeLocks(a *app) cobra.CompletionFunc { return completeNames(a, "locks") }
+
+// completeNames completes the first argument from the list at /v1/route. It asks the members of --endpoints or
 // the environment, for at most a second, because the shell waits.
-func completeLocks(a *app) cobra.CompletionFunc {
+func completeNames(a *app, route string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -198,13 +202,15 @@ func completeLocks(a *app) cobra.CompletionFunc {
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), min(cfg.timeout, time.Second))
 		defer cancel()
-		var page lockPage // the member answers from its local data, so this works without a quorum
-		if err := c.Do(ctx, http.MethodGet, "/v1/locks", pageQuery(typed, "", 100), nil, &page); err != nil {
+		var page map[string]json.RawMessage // the member answers from its local data, so this works without a quorum
+		var entries []nameUse
+		err = c.Do(ctx, http.MethodGet, "/v1/"+route, pageQuery(typed, "", 100), nil, &page)
+		if err != nil || json.Unmarshal(page[route], &entries) != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
-		names := make([]cobra.Completion, 0, len(page.Locks))
-		for _, l := range page.Locks {
-			names = append(names, l.Name)
+		names := make([]cobra.Completion, 0, len(entries))
+		for i := range entries {
+			names = append(names, entries[i].Name)
 		}
 		return names, cobra.ShellCompDirectiveNoFileComp
 	}

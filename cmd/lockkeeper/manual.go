@@ -160,13 +160,14 @@ func completeTopic(_ *cobra.Command, args []string, typed string) ([]string, cob
 	return topics, cobra.ShellCompDirectiveNoFileComp
 }
 
-// guides lists the page that explains each command and its subcommands, unless that is the page "cli".
+// guides lists the page or section that explains each command and its subcommands, unless that is the page "cli".
 var guides = []struct {
 	page     string
 	commands []string
 }{
 	{"backup", []string{"snapshot"}},
 	{"capacity", []string{"stored", "defrag"}},
+	{"concepts#change-a-semaphores-limit", []string{"set-limit"}},
 	{"deadlocks", []string{"deadlocks"}},
 	{"elections", []string{"elect", "leader", "elections"}},
 	{"fencing", []string{"fence"}},

@@ -121,7 +121,7 @@ func TestManualHasTheTopicsThatTheProductNames(t *testing.T) {
 	}
 	root := newRoot(&app{})
 	for _, g := range guides {
-		topics[g.page+".md"] = "the help"
+		topics[guideLink(g.page)] = "the help"
 		if cmd, _, err := root.Find(g.commands[:1]); err != nil || !strings.HasSuffix(cmd.Long, readMore+g.page) {
 			t.Errorf("the help of %s does not name the page %s: %v", g.commands[0], g.page, err)
 		}

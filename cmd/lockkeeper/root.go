@@ -47,7 +47,7 @@ func newRoot(a *app) *cobra.Command {
 		newNames(a), newSessions(a), newEvents(a), newDeadlocks(a))
 	addGroup(root, "Operate the cluster:", newStatus(a), newTop(a), newDoctor(a), newHealth(a), newMember(a), newCert(a), newAccount(a),
 		newWhoAmI(a))
-	addGroup(root, "Manage data:", newSnapshot(a), newStored(a), newFence(a), newDefrag(a), newImport(a))
+	addGroup(root, "Manage data:", newSnapshot(a), newStored(a), newSetLimit(a), newFence(a), newDefrag(a), newImport(a))
 	root.AddCommand(newManual(a), newVersion(a), newMan(), newGuard(a))
 	acceptSpellings(root)
 	return root

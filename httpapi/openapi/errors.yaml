@@ -160,12 +160,12 @@ x-errors:
     status: 409
     exit: 1
     meaning: "the semaphore needs a `limit` first"
-    remedy: "Set it: `lockkeeper lock NAME --permits 1 --limit 4 -- true`"
+    remedy: "Set it: `lockkeeper set-limit NAME 4`"
   limit_differs:
     status: 409
     exit: 1
     meaning: "the semaphore has a different `limit`"
-    remedy: "Use one limit in all programs"
+    remedy: "Omit `limit`, or [change it](concepts.md#change-a-semaphores-limit)"
   too_many_permits:
     status: 409
     exit: 1

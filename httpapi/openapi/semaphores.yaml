@@ -24,8 +24,7 @@
       tags: [semaphores]
       summary: Set the number of permits
       description: |
-        A higher limit grants permits to waiters immediately. A lower one revokes no permits, but the semaphore grants
-        none until enough are released. A lower limit [can block the queue](guarantees.md#what-is-not-promised).
+        See [how to change a limit](concepts.md#change-a-semaphores-limit) while programs run.
       parameters:
         - {$ref: "#/components/parameters/QueryPermitLimit"}
       requestBody: {$ref: "#/components/requestBodies/SetLimit"}
@@ -52,8 +51,7 @@
       summary: Acquire permits
       description: |
         Acquires all requested permits or none. Requests are served in FIFO order: a small one does not overtake a large
-        one. The first acquire with a `limit` sets the semaphore's limit. Later acquires must have the same limit or
-        none.
+        one.
       parameters:
         # include queue-fields as parameters
         - {$ref: "#/components/parameters/QueryWait"}

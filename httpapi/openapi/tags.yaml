@@ -126,8 +126,8 @@ tags:
       [except with some ZooKeeper client libraries](zookeeper-compatibility.md#nested-names).
   - name: semaphores
     description: |
-      A semaphore has `limit` permits. The first acquire with a `limit` sets that number. A later acquire with a
-      different `limit` fails.
+      A semaphore has `limit` permits. The first acquire with a `limit` sets that number. Later acquires must have the
+      same limit or none, until you [change it](concepts.md#change-a-semaphores-limit).
 
       **A waiter gets a new `token` when its permits are granted.** So release with the ticket or the `request_id`,
       which always work. `release` and `keepalive` usually still accept the waiter's old token. In two cases they return

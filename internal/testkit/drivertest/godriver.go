@@ -191,11 +191,14 @@ func (d *goDriver) run(ctx context.Context, c Command, k *goCall) error {
 
 func acquire(ctx context.Context, client *sdk.Client, c Command, options []sdk.LockOption) (*sdk.Hold, error) {
 	try := c.isTry()
+	if c.Limit != 0 {
+		options = append(options, sdk.WithLimit(c.Limit))
+	}
 	switch {
 	case c.Do == "semaphore" && try:
-		return client.Semaphore(c.Name, append(options, sdk.WithLimit(c.Limit))...).TryAcquire(ctx, c.Permits)
+		return client.Semaphore(c.Name, options...).TryAcquire(ctx, c.Permits)
 	case c.Do == "semaphore":
-		return client.Semaphore(c.Name, append(options, sdk.WithLimit(c.Limit))...).Acquire(ctx, c.Permits)
+		return client.Semaphore(c.Name, options...).Acquire(ctx, c.Permits)
 	case c.Writer:
 		return client.RWMutex(c.Name, options...).Lock(ctx)
 	case c.Shared && try:
