@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/quorum/founding"
 )
 
@@ -231,7 +232,8 @@ func (f *founder) joinRunning(ctx context.Context, running []*membership.RaftClu
 	}
 	switch {
 	case len(join) == 0 && existing != nil:
-		return mode, "", fmt.Errorf("%w: correct --data-dir %s, or, if the data is lost for good, run \"lockkeeper member remove %s\", then start it again, and it will join", ErrDataLost, f.DataDir, cmp.Or(existing.Name, hexID(existing.ID)))
+		return mode, "", fmt.Errorf("%w: correct --data-dir %s, or, if the data is lost for good, run %s, then start it again, and it will join",
+			ErrDataLost, f.DataDir, shell.Lockkeeper("member remove", cmp.Or(existing.Name, hexID(existing.ID))))
 	case len(join) == 0:
 		return mode, problem, nil
 	}

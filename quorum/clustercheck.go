@@ -14,6 +14,8 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // ErrOtherCluster is returned by [Start] if InitialCluster or Join names a different cluster from the one in the
@@ -51,7 +53,7 @@ func (r *resolvedConfig) checkCluster(ctx context.Context, rec *foundingRecord) 
 	if !listMatchesCluster(list, rec.InitialCluster, members, unknown) {
 		return fmt.Errorf("%w: its members are %s, but --initial-cluster names %s: two clusters would grant the same locks, so keep the data of only one; "+
 			"if that is this one, stop the other clusters, start this member without --initial-cluster, "+
-			"and add others with an empty --data-dir and --join %v instead of --initial-cluster; for a new cluster, use an empty --data-dir", ErrOtherCluster, formatMembers(members), list, r.clientAdvertise)
+			"and add others with an empty --data-dir and --join %v instead of --initial-cluster; for a new cluster, use an empty --data-dir", ErrOtherCluster, formatMembers(members), list, shell.Quote(r.clientAdvertise.String()))
 	}
 	if rec.InitialCluster == list {
 		return nil

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/quorum/founding"
 )
 
@@ -43,7 +44,8 @@ func (r *resolvedConfig) openRecord() (*foundingRecord, error) {
 		return nil, fmt.Errorf("read the founding record: %w", err)
 	}
 	if err := json.Unmarshal(text, rec); err != nil || rec.DirectoryID == "" {
-		return nil, fmt.Errorf("%s is damaged: run 'lockkeeper member remove %s', then start this member with an empty --data-dir; if it is the only member, or has never been in a cluster, delete only this file", rec.path, r.Name)
+		return nil, fmt.Errorf("%s is damaged: run %s, then start this member with an empty --data-dir; if it is the only member, or has never been in a cluster, delete only this file",
+			rec.path, shell.Lockkeeper("member remove", r.Name))
 	}
 	return rec, nil
 }

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // joinService adds a new member to a running cluster. Its messages are JSON in a protobuf
@@ -124,7 +125,7 @@ func (m *Member) addOrReadmit(ctx context.Context, req joinRequest, urls types.U
 	}
 	all := m.server.Cluster().Members()
 	if req.InitialCluster != "" && !listMatchesCluster(req.InitialCluster, m.record.InitialCluster, all, 0) {
-		return nil, status.Errorf(codes.FailedPrecondition, "its members are %s, but --initial-cluster names another cluster: to join this one, start without --initial-cluster and with --join %v", formatMembers(all), m.cfg.clientAdvertise)
+		return nil, status.Errorf(codes.FailedPrecondition, "its members are %s, but --initial-cluster names another cluster: to join this one, start without --initial-cluster and with --join %v", formatMembers(all), shell.Quote(m.cfg.clientAdvertise.String()))
 	}
 	for _, e := range all {
 		switch {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/probe"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -218,7 +219,7 @@ func (s *sidecar) serveEvents(w http.ResponseWriter, r *http.Request) {
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // a client that has disconnected needs no response
+	_ = json.NewEncoder(safejson.Writer{W: w}).Encode(v) // a client that has disconnected needs no response
 }
 
 // refuseField rejects a request because of one of its fields.
@@ -240,5 +241,5 @@ func writeProblem(w http.ResponseWriter, status int, code string, problem map[st
 	problem["status"], problem["code"] = status, code
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(problem)
+	_ = json.NewEncoder(safejson.Writer{W: w}).Encode(problem)
 }

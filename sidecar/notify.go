@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
@@ -47,7 +48,7 @@ func (e *Event) json() []byte {
 	if err != nil {
 		return []byte("{}") // cannot happen: every field can be encoded
 	}
-	return text
+	return safejson.Escape(text)
 }
 
 const (

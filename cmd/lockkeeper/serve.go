@@ -23,6 +23,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/heap"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/internal/damage"
+	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
@@ -192,6 +193,7 @@ func consoleURL(cfg *server.Config, bound string) string {
 
 // startError adds to an error of [server.Run] the flag to change and the remedy, if they are known.
 func startError(err error, cfg *server.Config) error {
+	remove := shell.Lockkeeper("member remove", cfg.Name)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		listener := listenerFlag(err, cfg)
@@ -202,11 +204,11 @@ func startError(err error, cfg *server.Config) error {
 		return fmt.Errorf("--data-dir %s is in use by another process; stop it, or choose another directory", cfg.DataDir)
 	case strings.Contains(err.Error(), "already been bootstrapped"): // etcd has no type for this error
 		return fmt.Errorf("--data-dir %s is not the directory that this member had, so the member has forgotten its votes; bring the old directory back, or replace the member: "+
-			"'lockkeeper member remove %s', then serve with an empty directory and %s (%w)", cfg.DataDir, cfg.Name, rejoinFlags(cfg), err)
+			"%s, then serve with an empty directory and %s (%w)", cfg.DataDir, remove, rejoinFlags(cfg), err)
 	case errors.Is(err, server.ErrRemoved):
 		return exit.With(exit.DataUnusable, fmt.Errorf("this member was removed from the cluster, so --data-dir %s is unusable; to return, serve with an empty directory and %s (%w)", cfg.DataDir, rejoinFlags(cfg), err))
 	case errors.Is(err, server.ErrDiffers):
-		return exit.With(exit.DataUnusable, fmt.Errorf("--data-dir %s: %w; run 'lockkeeper member remove %s', delete the directory, and serve with %s", cfg.DataDir, err, cfg.Name, rejoinFlags(cfg)))
+		return exit.With(exit.DataUnusable, fmt.Errorf("--data-dir %s: %w; run %s, delete the directory, and serve with %s", cfg.DataDir, err, remove, rejoinFlags(cfg)))
 	}
 	if _, ok := errors.AsType[*net.OpError](err); ok && errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%s needs privileges that this process does not have; choose a port above 1023 (%w)", listenerFlag(err, cfg), err)
@@ -218,8 +220,8 @@ func startError(err error, cfg *server.Config) error {
 	case damage.IsDiskError(err) && (inDataDir || strings.HasPrefix(err.Error(), "quorum: ")):
 		first, _, _ := strings.Cut(err.Error(), "\n") // the other lines are its consequences
 		return fmt.Errorf("the disk of --data-dir %s is broken, read-only or full: %s; check it with 'dmesg' and 'df', repair it or free space, "+
-			"and start the member again with the same directory; if the disk is lost, run 'lockkeeper member remove %s' and serve with an empty --data-dir",
-			cfg.DataDir, first, cfg.Name)
+			"and start the member again with the same directory; if the disk is lost, run %s and serve with an empty --data-dir",
+			cfg.DataDir, first, remove)
 	case inDataDir:
 		return fmt.Errorf("--data-dir %s: %w", cfg.DataDir, err)
 	}

@@ -12,6 +12,16 @@ import (
 	"github.com/lockkeeper/lockkeeper/server"
 )
 
+func TestAdviceQuotesTheMembersName(t *testing.T) {
+	cfg := server.DefaultConfig()
+	cfg.Name = "rack 1"
+	for _, err := range []error{server.ErrDiffers, errors.New("member 1 has already been bootstrapped")} {
+		if got := startError(err, &cfg).Error(); !strings.Contains(got, " lockkeeper member remove 'rack 1', ") {
+			t.Errorf("the error is %q; want a command with the quoted name", got)
+		}
+	}
+}
+
 // The advice for a member that must join again must not combine --join with --initial-cluster, which exclude each
 // other.
 func TestAdviceToJoinAgainFitsTheFlags(t *testing.T) {
