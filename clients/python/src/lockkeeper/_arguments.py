@@ -1,8 +1,10 @@
 """Checks of the program's arguments. They run in the caller's thread, before anything is sent."""
 
+import functools
 import inspect
 from collections.abc import Callable, Iterable, Mapping
 from datetime import timedelta
+from types import BuiltinFunctionType, FunctionType, MethodType
 
 Duration = float | timedelta
 
@@ -81,10 +83,31 @@ def callback(field: str, function: Callable[..., object], *, may_be_async: bool)
             f"{field} is a generator function, so calling it runs nothing; pass one without yield"
         )
     try:
-        signature = inspect.signature(function, follow_wrapped=False)
-    except ValueError:  # some built-in functions have none
+        signature = inspect.signature(_without_annotations(function))
+    except ValueError:  # the parameters are unknown, as for some built-in functions
         return
     try:
         signature.bind(None)
     except TypeError:
         raise TypeError(f"{field} must take the hold as its argument; write lambda hold: ...") from None
+
+
+def _without_annotations(function: Callable[..., object]) -> Callable[..., object]:
+    """Return a callable with the same parameters and no annotations, or raise ValueError.
+
+    From Python 3.14, reading a signature evaluates its annotations, whose names may exist only for type
+    checkers. No `annotation_format` prevents that: some only hide the errors.
+    """
+    if isinstance(function, FunctionType):
+        copy = FunctionType(function.__code__, {}, None, function.__defaults__, function.__closure__)
+        copy.__kwdefaults__ = function.__kwdefaults__
+        return copy
+    if isinstance(function, MethodType):
+        return MethodType(_without_annotations(function.__func__), function.__self__)
+    if isinstance(function, functools.partial):
+        return functools.partial(_without_annotations(function.func), *function.args, **function.keywords)
+    if isinstance(function, BuiltinFunctionType):
+        return function
+    if not isinstance(function, type) and isinstance(call := function.__call__, MethodType):  # type: ignore[operator]
+        return _without_annotations(call)
+    raise ValueError("unknown parameters")
