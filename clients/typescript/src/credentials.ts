@@ -13,7 +13,7 @@ const variables = {
 
 /** The contents of the files with which a client and the members identify each other. */
 export interface Identity {
-  readonly tls: { ca?: string; cert?: string; key?: string };
+  readonly tls: { ca?: string; cert?: string; key?: string; allowPartialTrustChain: boolean };
   readonly secret?: string;
 }
 
@@ -67,7 +67,9 @@ export class Credentials {
         throw new Error("is not the key of the certificate; name its PEM file, without a passphrase");
       }
     });
-    return { tls: { ca, cert, key }, secret: this.#secret?.read(checkSecret) };
+    // As in Go, a CA in the file need not be a root. Node.js before 20.18 and 22.9 ignores the option.
+    const allowPartialTrustChain = ca !== undefined;
+    return { tls: { ca, cert, key, allowPartialTrustChain }, secret: this.#secret?.read(checkSecret) };
   }
 }
 

@@ -4,11 +4,8 @@ package conformance
 
 import (
 	"cmp"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"io"
-	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -236,14 +233,7 @@ func failingLookups(s *scene, c client) {
 func finalDot(s *scene) {
 	ca := certtest.NewCA(s.t, "members")
 	cert, key := ca.Issue(s.t, "member", func(c *x509.Certificate) { c.DNSNames = []string{clusterName} })
-	pair, err := tls.X509KeyPair(cert, key)
-	s.require(err)
-	server := httptest.NewUnstartedServer(s.reverseProxy(func(*http.Request) {}))
-	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
-	server.Config.ErrorLog = log.New(io.Discard, "", 0) // some handshakes are meant to fail
-	server.StartTLS()
-	s.t.Cleanup(server.Close)
-	listening := netip.MustParseAddrPort(server.Listener.Addr().String())
+	listening := s.tlsProxy(cert, key)
 
 	eachClient(func(s *scene, c client) {
 		c, names := s.withNameServer(c)

@@ -97,6 +97,7 @@ func TestScenarios(t *testing.T) {
 		{"74 a client that has lost its hold does not skip the lock-delay", eachClient(recoveredLeader)},
 		{"75 the oldest wait gets the next free slot", oldestWaitFirst},
 		{"76 a crowd leaves a slot to another lock", sharedSlots},
+		{"77 the CA file needs only the issuing CA", issuingCA},
 	})
 }
 
