@@ -74,6 +74,7 @@ func testManual(t *testing.T, w *workspace) {
 	dir := newProject(t, "boot", "0 0 3 * * *", "-") // only the program calls the job
 	w.maven(t, dir, "mvn package")
 	jar := filepath.Join(dir, "target", "manual.jar")
+	t.Run("ZooKeeper's client has its security fixes", func(t *testing.T) { testZooKeeperRelease(t, jar) })
 	t.Run("locks and jobs", func(t *testing.T) { testManualCode(t, jar) })
 	t.Run("only a lock outside the transaction loses no update", func(t *testing.T) { testTransactions(t, jar) })
 }

@@ -3,6 +3,9 @@
 package spring
 
 import (
+	"archive/zip"
+	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -63,6 +66,21 @@ func startJar(t *testing.T, name, java, jar string, args ...string) *exampletest
 	t.Helper()
 	options := append(strings.Fields(quickStart), "-jar", jar)
 	return exampletest.Start(t, name, exampletest.Command(java, append(options, args...)...))
+}
+
+// testZooKeeperRelease checks that a program gets the library's choice of ZooKeeper's client, not Curator's older one.
+func testZooKeeperRelease(t *testing.T, jar string) {
+	const firstFixedPatch = 5 // of CVE-2026-24281 and CVE-2026-24308
+	archive, err := zip.OpenReader(jar)
+	must(t, err)
+	defer archive.Close()
+	found, err := fs.Glob(archive, "BOOT-INF/lib/zookeeper-[0-9]*.jar")
+	must(t, err)
+	var patch int
+	_, err = fmt.Sscanf(strings.Join(found, " "), "BOOT-INF/lib/zookeeper-3.9.%d.jar", &patch)
+	if err != nil || patch < firstFixedPatch {
+		t.Errorf("the program has %v; want ZooKeeper 3.9.%d or a later patch release", found, firstFixedPatch)
+	}
 }
 
 // javaWithVirtualThreads returns the path of an installed Java 21 or later, or else "java".

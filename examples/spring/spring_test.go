@@ -37,6 +37,7 @@ func TestSpring(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(example, "src/main/java/example/Reminders.java"), bean, 0o644))
 	w.maven(t, example, "mvn -Pcheck verify")
 	jar := filepath.Join(example, "target", "report.jar")
+	t.Run("ZooKeeper's client has its security fixes", func(t *testing.T) { testZooKeeperRelease(t, jar) })
 	t.Run("one replica runs each tick", func(t *testing.T) { testReplicas(t, jar) })
 	t.Run("a job keeps its lock after SIGTERM", func(t *testing.T) { testShutdown(t, jar, false) })
 	t.Run("a job keeps its lock after SIGTERM if a bean uses the scheduler", func(t *testing.T) { testShutdown(t, jar, true) })
