@@ -119,29 +119,19 @@ class ConfirmTest extends Fixture {
         assertEquals(Reason.DELETED, assertThrows(LockLostException.class, () -> hold.confirm(LONGEST)).reason());
     }
 
-    @Test
-    void aCloseEndsTheWait() throws Exception {
+    @ParameterizedTest
+    @EnumSource(names = {"RELEASED", "SESSION_ENDED"})
+    void theEndOfTheHoldEndsTheWait(Reason end) throws Exception {
         var curator = curator();
         Hold hold = new Lockkeeper(curator).lock(name);
         blockResponses(curator);
         Paused paused = pause(hold);
         long start = System.nanoTime();
-        Clock.daemon("test", hold::close).start(); // it waits for a response
-        assertEquals(Reason.RELEASED, paused.loss());
+        Runnable close = end == Reason.RELEASED ? hold::close : curator::close;
+        Clock.daemon("test", close).start(); // a release waits for a response
+        assertEquals(end, paused.loss());
         assertBeforeTheLimit(start);
-        assertEquals(Reason.RELEASED, assertThrows(LockLostException.class, () -> hold.confirm(LONGEST)).reason());
-    }
-
-    @Test
-    void aLossEndsTheWait() throws Exception {
-        var curator = curator();
-        Hold hold = new Lockkeeper(curator).lock(name);
-        blockResponses(curator);
-        Paused paused = pause(hold);
-        long start = System.nanoTime();
-        curator.close();
-        assertEquals(Reason.SESSION_ENDED, paused.loss());
-        assertBeforeTheLimit(start);
+        assertEquals(end, assertThrows(LockLostException.class, () -> hold.confirm(LONGEST)).reason());
     }
 
     @Test
