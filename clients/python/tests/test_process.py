@@ -96,6 +96,28 @@ def test_greenlets_exclude_each_other_and_stay_alive(member, name, early):
     assert member.queue(name) == []
 
 
+@pytest.mark.parametrize("patches", ["thread=False, select=False", "thread=False"], ids=["grequests", "poll"])
+def test_native_threads_with_gevents_sockets_leave_no_descriptors(member, dead_endpoint, name, patches):
+    source = f"""
+        from gevent import monkey; monkey.patch_all({patches})
+        import gc, logging, os, sys, threading, lockkeeper
+
+        def descriptors_after_a_failover():
+            with lockkeeper.Client(sys.argv[2:]) as client:
+                client.lock(sys.argv[1]).release()
+            while threads := [each for each in threading.enumerate() if each.name == "lockkeeper"]:
+                threads[0].join()
+            return len(os.listdir("/dev/fd"))
+
+        gc.disable()  # a large program rarely collects
+        logging.disable()
+        before = descriptors_after_a_failover()
+        print([descriptors_after_a_failover() - before for _ in range(3)])
+    """
+    by_name = member.url.replace("127.0.0.1", "localhost")  # a lookup has a thread, too
+    assert run_python(source, name, dead_endpoint, by_name) == ["[0, 0, 0]"]
+
+
 @pytest.mark.parametrize(
     "statements",
     [

@@ -6,7 +6,7 @@ import socket
 import threading
 from collections.abc import Iterator
 
-from . import _clock
+from . import _clock, _gevent
 from ._endpoints import Endpoint
 
 LOOKUP_PATIENCE = 0.1  # seconds; after this time of a lookup, attempts use the last addresses
@@ -77,6 +77,7 @@ class Addresses:
             self._failure = error.strerror or str(error)
         finally:
             self._idle.set()
+            _gevent.end_hub()
 
 
 def _addresses_of(name: str) -> list[str]:

@@ -1,17 +1,18 @@
 """Fail-over: the search for a member that answers."""
 
 import functools
+import logging
 import random
 import threading
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from . import _clock
+from . import _clock, _gevent
 from ._addresses import Addresses
 from ._credentials import Credentials
 from ._endpoints import Endpoint
 from ._errors import Error, Unavailable
-from ._log import log
+from ._log import log_in_background
 from ._stream import Stream, dial
 
 MIN_PAUSE, MAX_PAUSE = 0.05, 2.0  # seconds between two rounds of attempts
@@ -43,8 +44,8 @@ class Connector:
     An endpoint can stand for several members: a name can have several addresses, and a balancer can pick
     another member for each connection. So several attempts at one endpoint may be in progress.
 
-    Each attempt has its own thread, because name lookups, files and log handlers can block. `post` passes
-    the result to the engine's thread.
+    Each attempt has its own thread, because name lookups and files can block. `post` passes the result to
+    the engine's thread.
     """
 
     def __init__(
@@ -141,7 +142,8 @@ class Connector:
             result = error
         self._post(functools.partial(self._dialed, attempt, result))
         for warning in warnings:
-            log.warning("%s", warning)
+            log_in_background(logging.WARNING, warning)
+        _gevent.end_hub(after=result.closed if isinstance(result, Stream) else None)
 
     def _dialed(self, attempt: _Attempt, result: Stream | Error) -> None:
         self._running -= 1

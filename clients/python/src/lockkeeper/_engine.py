@@ -18,7 +18,7 @@ from collections import deque
 from collections.abc import Callable, Hashable, Sequence
 from typing import Protocol
 
-from . import _children, _clock
+from . import _children, _clock, _gevent
 from ._calls import UNANSWERED, Call, Calls
 from ._connector import Cluster, Connector
 from ._errors import Error, frame_error
@@ -82,9 +82,6 @@ class Engine:
         self._bell, self._ear = socket.socketpair()
         self._bell.setblocking(False)
         self._ear.setblocking(False)
-        # Not epoll: a forked child would share its list of sockets.
-        self._selector = getattr(selectors, "PollSelector", selectors.SelectSelector)()
-        self._selector.register(self._ear, selectors.EVENT_READ)
         threading.Thread(target=self._run, name="lockkeeper", daemon=True).start()
         _running.add(self)
 
@@ -154,6 +151,9 @@ class Engine:
             session.close(self.calls)
 
     def _run(self) -> None:
+        # Not epoll: a forked child would share its list of sockets. gevent's poll works only in its own thread.
+        self._selector = getattr(selectors, "PollSelector", selectors.SelectSelector)()
+        self._selector.register(self._ear, selectors.EVENT_READ)
         try:
             while True:
                 readable = self._sleep()
@@ -168,6 +168,7 @@ class Engine:
                 # and would report an error at its end.
                 threading.Event().wait()
             self._stop()
+            _gevent.end_hub()
 
     def _sleep(self) -> bool:
         """Wait for a post, a timer or the stream, and return whether the stream is ready."""

@@ -22,6 +22,7 @@ from . import __version__, _wire
 from ._credentials import Identity
 from ._endpoints import Endpoint
 from ._errors import Error, Unauthenticated, Unavailable, frame_error, member_error
+from ._latch import Latch
 from ._wire import Frame, Kind
 
 SUBPROTOCOL = Subprotocol("lockkeeper.v1")
@@ -55,6 +56,7 @@ class Stream:
         self.socket = sock
         self.hello = Frame()  # the member's answer
         self.unsent = bytearray()
+        self.closed = Latch()
         host = "localhost" if endpoint.scheme == "unix" else endpoint.address
         uri = parse_uri(f"{'wss' if endpoint.scheme == 'https' else 'ws'}://{host}/v1/stream")
         self._protocol = ClientProtocol(
@@ -104,6 +106,7 @@ class Stream:
         with contextlib.suppress(OSError):
             self.socket.shutdown(socket.SHUT_RDWR)
         self.socket.close()
+        self.closed.set()
 
     def _read(self) -> Iterable[object]:
         try:
