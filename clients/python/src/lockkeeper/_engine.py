@@ -151,7 +151,7 @@ class Engine:
             session.close(self.calls)
 
     def _run(self) -> None:
-        # Not epoll: a forked child would share its list of sockets. gevent's poll works only in its own thread.
+        # Not epoll: a forked child would share its list of sockets. gevent ties a poll object to its thread.
         self._selector = getattr(selectors, "PollSelector", selectors.SelectSelector)()
         self._selector.register(self._ear, selectors.EVENT_READ)
         try:
