@@ -122,6 +122,7 @@ func (l *Locker) contenderEnded(dir *znode.Node, revision int64, c *znode.Change
 	l.recordHoldTime(c, n)
 	if kind == EventLost {
 		l.Stats.countLost(cause)
+		l.groupOf(dir.Path()).countLost(cause)
 		l.notifyLost(dir.Path(), session, c, n, cause)
 	}
 	l.events.add(revision, kind, n, session, c.Time, cause, c.Note)
@@ -156,13 +157,16 @@ func (l *Locker) recordHoldTime(c *znode.Change, n *znode.Node) {
 		d := time.Duration(c.Time-since) * time.Millisecond
 		l.Stats.observeHold(d)
 		dir, _ := znode.Split(n.Path())
+		l.groupOf(dir).observeHold(d)
 		l.holdTimes.add(dir, d)
 	}
 }
 
 func (l *Locker) contenderAcquired(revision, at int64, n *znode.Node) {
 	l.heldSince[n.Path()] = at
-	l.Stats.observeWait(time.Duration(at-n.Stat().Ctime) * time.Millisecond)
+	waited := time.Duration(at-n.Stat().Ctime) * time.Millisecond
+	l.Stats.observeWait(waited)
+	l.groupOf(n.Parent().Path()).observeWait(waited)
 	l.cfg.Usage.EndWait(n, at)
 	l.events.add(revision, EventAcquired, n, n.Owner(), at, "", "")
 	l.wake(n.Path())

@@ -15,3 +15,11 @@ func (l *Locker) MayAnswer(ticket string, state attempt.State) (bool, error) {
 	a.Parts = []attempt.Part{{Contender: *c}}
 	return l.readHolds(&a, state, make([]Hold, 1))
 }
+
+// CountInGroup counts a wait, a hold and a loss for the lock at path, as the apply loop does.
+func (l *Locker) CountInGroup(path string) {
+	g := l.groupOf(path)
+	g.observeWait(0)
+	g.observeHold(0)
+	g.countLost("expired")
+}

@@ -77,6 +77,10 @@ type Config struct {
 	Logger *slog.Logger
 	Usage  *usage.Table // counts the waits of each account; may be nil
 
+	// MetricsPrefixes are distinct prefixes of names, in UTF-8. Each has its own series of waits, holds and losses. A lock or
+	// semaphore counts for the longest prefix of its name.
+	MetricsPrefixes []string
+
 	Deadlocks           DeadlockMode  // default mode of requests (zero: [DeadlockRefuse]); a request cannot override [DeadlockOff]
 	DeadlockSearch      int           // contenders that one search for a deadlock may examine; a search that needs more finds none
 	DeadlockReportAfter time.Duration // how long a deadlock lasts at least before it is reported; see also [DeadlockRefuse]
@@ -90,6 +94,7 @@ type Locker struct {
 	sessions *lease.Sessions
 	store    *store.Store
 	Stats    Stats
+	groups   groups
 
 	core   *acquire.Core // submits requests, and removes abandoned contenders in the background
 	pinned pinnedTickets
@@ -132,8 +137,8 @@ func New(cfg Config) *Locker {
 		cfg: cfg, log: cfg.Logger, sessions: cfg.Sessions, store: cfg.Store, core: acquire.New(cfg.Store, cfg.Sessions, cfg.Logger), Stats: newStats(),
 		signals: map[string]*grantSignal{}, heldSince: map[string]int64{}, contended: map[string]struct{}{},
 		heldLocks: new(pathSet), waitStates: deadlock.Index{}, holdTimes: newHoldTimes(cfg.HoldTimesKept),
+		permits: newPermitHolds(), groups: newGroups(cfg.MetricsPrefixes),
 	}
-	l.permits.holds = map[permitHoldKey]*permitHoldState{}
 	l.events.kept = cfg.EventsKept
 	return l
 }

@@ -12,10 +12,16 @@ type permitHolds struct {
 	holds    map[permitHoldKey]*permitHoldState
 	byWaiter map[holdKey]Token // the token of a hold, by the key that it had as a waiter
 	inUse    int               // number of permits of all holds
+
+	// awaited has the permits whose clients of Curator are still in the queue, by session and semaphore. It has only
+	// those of semaphores with a group.
+	awaited map[sessionLock]*permitHoldState
 }
 
 func newPermitHolds() permitHolds {
-	return permitHolds{holds: map[permitHoldKey]*permitHoldState{}, byWaiter: map[holdKey]Token{}}
+	return permitHolds{
+		holds: map[permitHoldKey]*permitHoldState{}, byWaiter: map[holdKey]Token{}, awaited: map[sessionLock]*permitHoldState{},
+	}
 }
 
 // A permitHoldKey identifies a hold of permits. Each permit is a znode, and all permits of one hold have the
@@ -33,6 +39,8 @@ type permitHoldState struct {
 	// end of the hold is recorded under this token, too. It is 0 if the request did not wait, or if this
 	// member has rebuilt its tree since.
 	waiterToken Token
+
+	grantedAt int64 // when a permit stopped being awaited, in Unix milliseconds; 0: it never was
 }
 
 // semaphoreChanged handles changes of semaphores. It returns false if the change may concern a lock. The caller
@@ -62,7 +70,7 @@ func (l *Locker) semaphoreChanged(t *znode.Tree, revision int64, c *znode.Change
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if isPermit {
-		l.permitChanged(semaphore, revision, c, e.Node)
+		l.permitChanged(t, semaphore, revision, c, e.Node)
 		return true
 	}
 	l.permitWaiterChanged(t, semaphore, revision, c, e.Node)
@@ -135,9 +143,10 @@ func (p *permitHolds) add(n *znode.Node) (first bool) {
 }
 
 // permitChanged handles the creation or deletion of a permit. Like the functions below, it runs with l.mu locked.
-func (l *Locker) permitChanged(semaphore string, revision int64, c *znode.Change, n *znode.Node) {
+func (l *Locker) permitChanged(t *znode.Tree, semaphore string, revision int64, c *znode.Change, n *znode.Node) {
 	if c.Kind == znode.Created {
 		if l.permits.add(n) {
+			l.countPermitsCreated(t, semaphore, c, n)
 			l.permitEvent(semaphore, revision, EventAcquired, n, c, "")
 		}
 		return
@@ -168,6 +177,7 @@ func (l *Locker) permitHoldEnded(semaphore string, revision int64, c *znode.Chan
 	// Record the hold's own token last: a repeated release without a token finds the session's latest record.
 	l.ended.addKey(holdKey{Token(n.Czxid()), semaphoreKeyDir(semaphore)}, n, n.Owner(), kind, cause, c.Note)
 	l.Stats.observeHold(time.Duration(c.Time-n.Stat().Ctime) * time.Millisecond)
+	l.countPermitsEnded(semaphore, c, n, s, cause)
 	if kind == EventLost {
 		l.Stats.countLost(cause)
 		l.notifyLost(semaphore, n.Owner(), c, n, cause)
@@ -199,7 +209,9 @@ func (l *Locker) permitWaiterChanged(t *znode.Tree, semaphore string, revision i
 		l.ended.addKey(holdKey{Token(n.Czxid()), semaphoreKeyDir(semaphore)}, n, n.Owner(), kind, cause, c.Note)
 		l.permitEvent(semaphore, revision, EventLeft, n, c, cause)
 	} else {
-		l.Stats.observeWait(time.Duration(c.Time-n.Stat().Ctime) * time.Millisecond)
+		waited := time.Duration(c.Time-n.Stat().Ctime) * time.Millisecond
+		l.Stats.observeWait(waited)
+		l.groupOf(semaphore).observeWait(waited)
 		hold.waiterToken = Token(n.Czxid())
 		l.permits.byWaiter[holdKey{hold.waiterToken, semaphoreKeyDir(semaphore)}] = Token(c.Zxid)
 	}
@@ -269,6 +281,9 @@ func (l *Locker) semaphoreMutexChanged(locks *znode.Node, c *znode.Change, n *zn
 		return
 	}
 	session, kind, cause := l.recordEnd(c, n)
+	if kind == EventReleased && locks.WouldHold(n) {
+		l.countCuratorGrant(locks, c, n)
+	}
 	delete(l.heldSince, n.Path())
 	if kind == EventLost && locks.WouldHold(n) {
 		l.notifyLost(locks.Path(), session, c, n, cause)

@@ -15,6 +15,12 @@ type Stats struct {
 // everyMember ends the help of metrics that are computed from the log, which has the changes of all members.
 const everyMember = " Every member reports the whole cluster, so do not add up the members."
 
+// lossCauses are the causes that howEnded returns.
+var lossCauses = []string{"expired", "forced", "deleted"}
+
+// timeBuckets returns the buckets for waits and holds: from 1 ms to 70 minutes.
+func timeBuckets() []float64 { return prometheus.ExponentialBuckets(0.001, 4, 12) }
+
 func newStats() Stats {
 	histogram := func(name, help string, buckets []float64) prometheus.Histogram {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
@@ -26,7 +32,7 @@ func newStats() Stats {
 		}
 		return v
 	}
-	seconds := prometheus.ExponentialBuckets(0.001, 4, 12)
+	seconds := timeBuckets()
 	return Stats{
 		waits: histogram("lockkeeper_lock_wait_seconds", "Time from joining a queue to getting the lock or the permits, by the leader's clock."+everyMember, seconds),
 		holds: histogram("lockkeeper_lock_hold_seconds", "Time from getting a lock or permits to the end of the hold, by the leader's clock."+everyMember, seconds),
@@ -37,7 +43,7 @@ func newStats() Stats {
 			"Number of holders and waiters ahead of each request when it joined the queue."+everyMember,
 			[]float64{0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000}),
 		losses: counters("lockkeeper_lock_lost_total", "Holds that ended other than by a release of their own session."+everyMember,
-			"cause", "expired", "forced", "deleted"), // the causes that howEnded returns
+			"cause", lossCauses...),
 		deadlocks: counters("lockkeeper_lock_deadlocks_total",
 			"Deadlocks that this member found: it rejected a request (refused) or let it wait (reported). unknown: a search stopped at its limit without a result.",
 			"action", "refused", "reported", "unknown"),
@@ -54,7 +60,7 @@ func (st *Stats) observeQueueLength(ahead int) { st.queues.Observe(float64(ahead
 func (st *Stats) observeWait(d time.Duration) { observe(st.waits, d) }
 func (st *Stats) observeHold(d time.Duration) { observe(st.holds, d) }
 
-func observe(h prometheus.Histogram, d time.Duration) {
+func observe(h prometheus.Observer, d time.Duration) {
 	h.Observe(max(0, d.Seconds())) // d is below 0 if the leader's clock was set back, or a new leader's is behind
 }
 
@@ -64,6 +70,7 @@ func (st *Stats) countDeadlock(action string) { st.deadlocks.WithLabelValues(act
 // Register adds the metrics of locks and semaphores to r. Call it only once.
 func (l *Locker) Register(r prometheus.Registerer) {
 	r.MustRegister(l.Stats.waits, l.Stats.holds, l.Stats.handOvers, l.Stats.queues, l.Stats.losses, l.Stats.deadlocks)
+	r.MustRegister(l.groups.waits, l.groups.holds, l.groups.losses)
 	l.registerOldestWait(r)
 	gauge := func(name, help string, f func() int) {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {

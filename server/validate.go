@@ -13,6 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // Validate returns the problems of the settings, joined. Each begins with the flag to change. It reads no files
@@ -32,6 +33,7 @@ func (c *Config) Validate() error {
 	c.validateCluster(bad)
 	c.validateTLS(bad)
 	c.validateClientAccess(bad)
+	c.validateMetricsPrefixes(bad)
 	if c.Heartbeat < 10*time.Millisecond {
 		bad("heartbeat", "%v is too short; use at least 10ms, usually 100ms", c.Heartbeat)
 	}
@@ -185,6 +187,33 @@ func (c *Config) validateTLS(bad addProblem) {
 	} {
 		if f.file == "" {
 			bad(f.flag, "is missing; TLS between members needs --tls-cert-file, --tls-key-file and --tls-ca-file")
+		}
+	}
+}
+
+// maxMetricsPrefixes limits the series of a member: each prefix adds 33.
+const maxMetricsPrefixes = 32
+
+// validateMetricsPrefixes also rejects prefixes that would count nothing without any sign of the mistake.
+func (c *Config) validateMetricsPrefixes(bad addProblem) {
+	const flag = "metrics-prefixes"
+	if n := len(c.MetricsPrefixes); n > maxMetricsPrefixes {
+		bad(flag, "has %d prefixes; list at most %d, for example by replacing several with their common beginning", n, maxMetricsPrefixes)
+		return
+	}
+	for i, prefix := range c.MetricsPrefixes {
+		problem := znode.PathProblem("/" + prefix + "x") // a prefix can end with a slash, or within a part
+		switch {
+		case prefix == "":
+			bad(flag, "prefix %d is empty; remove it, or the extra comma", i+1)
+		case strings.HasPrefix(prefix, "/"):
+			bad(flag, "%.100q begins with a slash; remove it, as in orders/ for the znodes below /orders", prefix)
+		case strings.HasSuffix(prefix, "*"):
+			bad(flag, "%.100q ends with *, which is no wildcard here; remove it, as in orders/ for all names that begin with orders/", prefix)
+		case problem != "":
+			bad(flag, "%.100q %s; write the beginnings of names, separated by commas, such as orders/,jobs/", prefix, problem)
+		case slices.Contains(c.MetricsPrefixes[:i], prefix):
+			bad(flag, "%.100q is given twice; remove one", prefix)
 		}
 	}
 }

@@ -45,7 +45,7 @@
 //
 // The callbacks of [Observer], [Store.View] and [Store.Watches] run with mutex 2 held. OpenConfig.OnConfirmed
 // and the callbacks of [Store.Start], [Store.Begin] and [Store.DoWithCleanup] run with mutex 1 held. All of them may take the
-// mutexes 3 to 6, but must not call a method of Store. The other mutexes of these packages can be taken
+// mutexes 3 to 6, but must not call a method of Store except [Store.CaughtUp]. The other mutexes of these packages can be taken
 // at any time, because their holders take no further mutex.
 package store
 

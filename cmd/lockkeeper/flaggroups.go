@@ -19,7 +19,7 @@ type flagGroup struct {
 
 // serveGroups has the groups of 'serve --help'.
 var serveGroups = []flagGroup{
-	{"Member", []string{"config", "print-config", "name", "data-dir", "temporary", "console", "log-*", "help"}},
+	{"Member", []string{"config", "print-config", "name", "data-dir", "temporary", "console", "metrics-prefixes", "log-*", "help"}},
 	{"Addresses", []string{"*-listen", "advertise-*", "browser-hosts"}},
 	{"Cluster", []string{"initial-cluster", "join", "heartbeat", "election", "drain-*"}},
 	{"Security", []string{"tls-*", "http-*", "anonymous", "require-account", "oidc-*", "audit*", "metrics-job-names"}},

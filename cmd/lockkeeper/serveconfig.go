@@ -80,6 +80,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.OIDC.CAFile, "oidc-ca-file", c.OIDC.CAFile, "PEM `file` with the CA certificates for verifying --oidc-issuer (default: the system's CA certificates)")
 	fs.StringVar(&c.OIDC.TokenFile, "oidc-token-file", c.OIDC.TokenFile, "`file` with a bearer token for fetching the keys of --oidc-issuer, if it rejects anonymous requests")
 	fs.BoolVar(&c.MetricsJobNames, "metrics-job-names", c.MetricsJobNames, "show the names of troubled jobs in /metrics even to clients without an account, such as those of --status-listen")
+	fs.Var((*settings.List)(&c.MetricsPrefixes), "metrics-prefixes", "up to 32 comma-separated `prefixes` of names, such as orders/,jobs/. Each gets its own metrics of waits, holds and losses, and is visible to all who can read /metrics. Set the same value on all members")
 	fs.StringVar(&c.Audit, "audit", c.Audit, "`requests` to record in the audit log: changes, all (also each acquire and release) or off")
 	fs.StringVar(&c.AuditFile, "audit-file", c.AuditFile, "`file` for the audit log (default: the member's log)")
 

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -66,6 +67,7 @@ func TestServerSettingsAreTheSameFromEverySource(t *testing.T) {
 		{"zookeeper-super-digest-file", "Zürich", "Zürich"},
 		{"zookeeper-listen", "false", "off"},
 		{"require-account", "yes", "true"},
+		{"metrics-prefixes", "no, 007,Zürich/a b", "no,007,Zürich/a b"},
 		{"max-conns", "0100", "100"},
 		{"max-sessions", "1e+06", "1000000"},
 		{"min-free-disk", "1_048_576", "1MiB"},
@@ -96,6 +98,59 @@ func TestServerSettingsAreTheSameFromEverySource(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("--print-config", printed.String(), nil, nil)
+}
+
+func TestMetricsPrefixesAsAListInTheFile(t *testing.T) {
+	want := []string{"orders/", "007", "null", "Zürich/a b"}
+	for _, file := range []string{
+		"metrics-prefixes:\n  - \"orders/\"  # the shop\n  - \"007\"\n  - \"null\"\n  - \"Zürich/a b\"\n",
+		"metrics-prefixes: [\"orders/\", \"007\", \"null\", \"Zürich/a b\",]",
+		"metrics-prefixes: |\n  orders/, 007,\n  null, Zürich/a b\n",
+	} {
+		for form, text := range savedForms(file) {
+			cfg := newServeConfig()
+			_, err := cfg.load(configFlags(t, cfg.bind, text), nil)
+			if diff := cmp.Diff(want, cfg.MetricsPrefixes); err != nil || diff != "" {
+				t.Errorf("%q, %s: %v; prefixes (-want +got):\n%s", file, form, err, diff)
+			}
+		}
+	}
+}
+
+func TestMetricsPrefixesErrorsNameTheFix(t *testing.T) {
+	numbered := func(n int) (list []string) {
+		for i := range n {
+			list = append(list, fmt.Sprint("team", i))
+		}
+		return list
+	}
+	for _, tc := range []struct {
+		flags []string // the values of --metrics-prefixes, which can be repeated
+		want  string   // empty: no error
+	}{
+		{[]string{""}, ""},
+		{numbered(32), ""},
+		{[]string{"a,a/,a/.,a/..,a*b,say \"a\""}, ""},
+		{numbered(33), "has 33 prefixes; list at most 32"},
+		{[]string{"a,,b"}, "prefix 2 is empty; remove it, or the extra comma"},
+		{[]string{" "}, "prefix 1 is empty"},
+		{[]string{"a,b", " a"}, `"a" is given twice; remove one`},
+		{[]string{"Z\xfcrich"}, `"Z\xfcrich" has the byte 0xFC, which is not valid UTF-8; write the beginnings of names`},
+		{[]string{"a\nb"}, `"a\nb" has the character U+000A, which is not allowed; write the beginnings of names, separated by commas`},
+		{[]string{"a//"}, `"a//" has two slashes in a row`},
+		{[]string{"/orders"}, `"/orders" begins with a slash; remove it`},
+		{[]string{"orders/*"}, `"orders/*" ends with *, which is no wildcard here; remove it`},
+	} {
+		args := []string{"serve", "--print-config"}
+		for _, value := range tc.flags {
+			args = append(args, "--metrics-prefixes", value)
+		}
+		var out bytes.Buffer
+		err := run(t.Context(), args, nil, &out, &out)
+		if (err == nil) != (tc.want == "") || err != nil && !strings.Contains(err.Error(), "--metrics-prefixes: "+tc.want) {
+			t.Errorf("%q: error %v; want %q", tc.flags, err, tc.want)
+		}
+	}
 }
 
 func TestSidecarFileKeepsTextAsWritten(t *testing.T) {

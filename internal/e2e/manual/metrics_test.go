@@ -47,7 +47,8 @@ type metric struct {
 
 func TestGeneratedMetrics(t *testing.T) {
 	t.Parallel()
-	member, sidecar := clustertest.Start(t, 1, clustertest.Options{}).Members[0], freeAddress(t)
+	options := clustertest.Options{Flags: []string{"--metrics-prefixes", "orders/"}}
+	member, sidecar := clustertest.Start(t, 1, options).Members[0], freeAddress(t)
 	childtest.Start(t, exec.Command(clustertest.Binary(t), "sidecar", "--app-always", "--lock", "a",
 		"--listen", sidecar, "--endpoints", member.HTTP))
 	want := metricsPage(t, parseMetrics(scrape(t, member.HTTP)+scrape(t, sidecar)))
@@ -120,7 +121,7 @@ func metricsPage(t *testing.T, metrics map[string][]metric) string {
 var (
 	codeInHelp = regexp.MustCompile(`--[a-z-]+|lockkeeper_\w+`)
 	// openLabel matches "metric label" if the label's values depend on the use, so that a new process has only some.
-	openLabel = regexp.MustCompile(`_(http|stream)_request|_claim_held | (account|id|name)$`)
+	openLabel = regexp.MustCompile(`_(http|stream)_request|_claim_held | (account|id|name|prefix)$`)
 )
 
 func (m metric) row() string {

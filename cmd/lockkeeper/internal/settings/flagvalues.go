@@ -87,6 +87,24 @@ func (c *Cluster) Set(text string) error {
 
 func (c *Cluster) Type() string { return "name=peer-url,…" }
 
+// A List is the value of a flag with texts: "orders/,jobs/".
+type List []string
+
+func (l *List) String() string { return strings.Join(*l, ",") }
+
+// Set adds the items of text, without the white space around each. It keeps empty items, unless the whole text is empty.
+func (l *List) Set(text string) error {
+	if text == "" {
+		return nil
+	}
+	for item := range strings.SplitSeq(text, ",") {
+		*l = append(*l, strings.TrimSpace(item))
+	}
+	return nil
+}
+
+func (l *List) Type() string { return "list" }
+
 // A Mode is the value of a flag with file permissions: "0660".
 type Mode fs.FileMode
 
