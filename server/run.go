@@ -183,7 +183,7 @@ func newMember(cfg Config) *member {
 	m.sessions = lease.New(lease.Config{Store: m.store, MinTTL: limits.MinTTL, MaxTTL: limits.MaxTTL, MaxSessions: limits.MaxSessions})
 	m.usage = usage.New()
 	m.locks = lock.New(lock.Config{
-		Store: m.store, Sessions: m.sessions, Logger: m.log, Usage: m.usage,
+		Store: m.store, Sessions: m.sessions, Logger: m.log, Usage: m.usage, MetricsPrefixes: cfg.MetricsPrefixes,
 		MaxWaiters: limits.MaxWaiters, MaxPermits: limits.MaxPermits, MaxSubscriptions: limits.MaxEventStreams,
 		MaxLockDelay: limits.MaxLockDelay, MaxEntries: limits.MaxEntries, MaxNames: limits.MaxNames,
 		Deadlocks: lock.DeadlockMode(cfg.Deadlocks), DeadlockSearch: limits.DeadlockSearch, DeadlockReportAfter: limits.DeadlockReport,
