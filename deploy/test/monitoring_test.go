@@ -162,7 +162,7 @@ func exportedMetrics(t *testing.T) map[string]bool {
 	ports := freeport.Ports(t, 4)
 	address := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
 	member := exec.Command(lockkeeperBinary(t), "serve", "--data-dir", filepath.Join(t.TempDir(), "m"), "--zookeeper-listen", address(3),
-		"--http-listen", address(0), "--client-listen", address(1), "--peer-listen", address(2))
+		"--http-listen", address(0), "--client-listen", address(1), "--peer-listen", address(2), "--metrics-prefixes", "orders/")
 	member.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := member.Start(); err != nil {
 		t.Fatal(err)
