@@ -24,7 +24,7 @@ type groups struct {
 }
 
 // newGroups creates all series with 0, so that the apply loop need not look one up by its labels.
-func newGroups(prefixes []string) groups {
+func newGroups(prefixes string) groups {
 	const which = " for the names whose longest prefix in --metrics-prefixes is the label." + everyMember
 	histograms := func(name, help string) *prometheus.HistogramVec {
 		return prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help + which, Buckets: timeBuckets()}, []string{"prefix"})
@@ -37,7 +37,7 @@ func newGroups(prefixes []string) groups {
 			Help: "Holds that ended other than by a release of their own session," + which,
 		}, []string{"prefix", "cause"}),
 	}
-	for _, prefix := range prefixes {
+	for prefix := range strings.FieldsFuncSeq(prefixes, func(r rune) bool { return r == ',' }) {
 		g := group{
 			prefix: prefix, waits: all.waits.WithLabelValues(prefix), holds: all.holds.WithLabelValues(prefix),
 			losses: map[string]prometheus.Counter{},

@@ -16,7 +16,7 @@ import (
 
 func startWithPrefixes(t *testing.T, prefixes ...string) *membertest.Member {
 	t.Helper()
-	return membertest.StartOne(t, func(c *membertest.Config) { c.Lock.MetricsPrefixes = prefixes })
+	return membertest.StartOne(t, func(c *membertest.Config) { c.Lock.MetricsPrefixes = strings.Join(prefixes, ",") })
 }
 
 // groupCounts returns the count of each series with the label prefix, by keys such as "wait orders/" and "lost forced orders/".

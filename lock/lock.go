@@ -77,9 +77,9 @@ type Config struct {
 	Logger *slog.Logger
 	Usage  *usage.Table // counts the waits of each account; may be nil
 
-	// MetricsPrefixes are distinct prefixes of names, in UTF-8. Each has its own series of waits, holds and losses. A lock or
-	// semaphore counts for the longest prefix of its name.
-	MetricsPrefixes []string
+	// MetricsPrefixes has prefixes of names in UTF-8, separated by commas: "orders/,jobs/". Each has its own series of waits,
+	// holds and losses. A lock or semaphore counts for the longest prefix of its name.
+	MetricsPrefixes string
 
 	Deadlocks           DeadlockMode  // default mode of requests (zero: [DeadlockRefuse]); a request cannot override [DeadlockOff]
 	DeadlockSearch      int           // contenders that one search for a deadlock may examine; a search that needs more finds none

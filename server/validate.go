@@ -197,11 +197,15 @@ const maxMetricsPrefixes = 32
 // validateMetricsPrefixes also rejects prefixes that would count nothing without any sign of the mistake.
 func (c *Config) validateMetricsPrefixes(bad addProblem) {
 	const flag = "metrics-prefixes"
-	if n := len(c.MetricsPrefixes); n > maxMetricsPrefixes {
+	if c.MetricsPrefixes == "" {
+		return
+	}
+	prefixes := strings.Split(c.MetricsPrefixes, ",")
+	if n := len(prefixes); n > maxMetricsPrefixes {
 		bad(flag, "has %d prefixes; list at most %d, for example by replacing several with their common beginning", n, maxMetricsPrefixes)
 		return
 	}
-	for i, prefix := range c.MetricsPrefixes {
+	for i, prefix := range prefixes {
 		problem := znode.PathProblem("/" + prefix + "x") // a prefix can end with a slash, or within a part
 		switch {
 		case prefix == "":
@@ -212,7 +216,7 @@ func (c *Config) validateMetricsPrefixes(bad addProblem) {
 			bad(flag, "%.100q ends with *, which is no wildcard here; remove it, as in orders/ for all names that begin with orders/", prefix)
 		case problem != "":
 			bad(flag, "%.100q %s; write the beginnings of names, separated by commas, such as orders/,jobs/", prefix, problem)
-		case slices.Contains(c.MetricsPrefixes[:i], prefix):
+		case slices.Contains(prefixes[:i], prefix):
 			bad(flag, "%.100q is given twice; remove one", prefix)
 		}
 	}

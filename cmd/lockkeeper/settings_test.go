@@ -101,7 +101,7 @@ func TestServerSettingsAreTheSameFromEverySource(t *testing.T) {
 }
 
 func TestMetricsPrefixesAsAListInTheFile(t *testing.T) {
-	want := []string{"orders/", "007", "null", "Zürich/a b"}
+	const want = "orders/,007,null,Zürich/a b"
 	for _, file := range []string{
 		"metrics-prefixes:\n  - \"orders/\"  # the shop\n  - \"007\"\n  - \"null\"\n  - \"Zürich/a b\"\n",
 		"metrics-prefixes: [\"orders/\", \"007\", \"null\", \"Zürich/a b\",]",
@@ -133,7 +133,7 @@ func TestMetricsPrefixesErrorsNameTheFix(t *testing.T) {
 		{[]string{"a,a/,a/.,a/..,a*b,say \"a\""}, ""},
 		{numbered(33), "has 33 prefixes; list at most 32"},
 		{[]string{"a,,b"}, "prefix 2 is empty; remove it, or the extra comma"},
-		{[]string{" "}, "prefix 1 is empty"},
+		{[]string{"a, "}, "prefix 2 is empty"},
 		{[]string{"a,b", " a"}, `"a" is given twice; remove one`},
 		{[]string{"Z\xfcrich"}, `"Z\xfcrich" has the byte 0xFC, which is not valid UTF-8; write the beginnings of names`},
 		{[]string{"a\nb"}, `"a\nb" has the character U+000A, which is not allowed; write the beginnings of names, separated by commas`},

@@ -87,19 +87,24 @@ func (c *Cluster) Set(text string) error {
 
 func (c *Cluster) Type() string { return "name=peer-url,…" }
 
-// A List is the value of a flag with texts: "orders/,jobs/".
-type List []string
+// A List is the value of a flag with items that commas separate: "orders/,jobs/".
+type List string
 
-func (l *List) String() string { return strings.Join(*l, ",") }
+func (l *List) String() string { return string(*l) }
 
-// Set adds the items of text, without the white space around each. It keeps empty items, unless the whole text is empty.
+// Set adds the items of text, without the white space around each. An empty text adds nothing.
 func (l *List) Set(text string) error {
 	if text == "" {
 		return nil
 	}
-	for item := range strings.SplitSeq(text, ",") {
-		*l = append(*l, strings.TrimSpace(item))
+	items := strings.Split(text, ",")
+	for i := range items {
+		items[i] = strings.TrimSpace(items[i])
 	}
+	if *l != "" {
+		*l += ","
+	}
+	*l += List(strings.Join(items, ","))
 	return nil
 }
 
