@@ -75,7 +75,7 @@ type Config struct {
 	ReloadFiles    <-chan struct{} // each value makes the member read its certificate files and open AuditFile again at once; may be nil
 
 	MetricsJobNames bool   // --metrics-job-names: /metrics names troubled jobs also for clients without an account
-	MetricsPrefixes string // --metrics-prefixes: up to 32 prefixes of names, separated by commas; each has its own metrics of waits, holds and losses
+	MetricsPrefixes string // --metrics-prefixes: up to 32 prefixes of names, separated by commas; each has its own metrics of locks
 
 	Audit     string // --audit: which requests get an entry in the audit log: changes, all or off
 	AuditFile string // --audit-file: the entries are appended to it; empty: they go to Logger

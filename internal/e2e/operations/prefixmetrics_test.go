@@ -72,7 +72,8 @@ func TestPrefixMetricsCountEveryProtocol(t *testing.T) {
 	m := c.Members[0]
 	sidecar := fmt.Sprint("127.0.0.1:", freeport.Ports(t, 1)[0])
 	childtest.Start(t, exec.Command(clustertest.Binary(t), "sidecar", "--app-always", "--listen", sidecar, "--endpoints", m.HTTP))
-	direct, beside := c.Client(clustertest.ClientOptions{}), clustertest.NewClient(clustertest.ClientOptions{Endpoints: []string{"http://" + sidecar}})
+	direct := c.Client(clustertest.ClientOptions{})
+	beside := clustertest.NewClient(clustertest.ClientOptions{Endpoints: []string{"http://" + sidecar}})
 	defer direct.Close()
 	defer beside.Close()
 
@@ -80,7 +81,8 @@ func TestPrefixMetricsCountEveryProtocol(t *testing.T) {
 	wantPrefixCounts(t, c, 1, 1, m)
 	c.MustRun(t, "lock", "orders/1", "--", "true") // over a stream
 	wantPrefixCounts(t, c, 2, 2, m)
-	if _, err := beside.Request(t.Context(), "POST", "/v1/locks/orders/2/acquire", map[string]any{"request_id": clustertest.RequestID()}, 0); err != nil {
+	body := map[string]any{"request_id": clustertest.RequestID()}
+	if _, err := beside.Request(t.Context(), "POST", "/v1/locks/orders/2/acquire", body, 0); err != nil {
 		t.Fatal(err)
 	}
 	wantPrefixCounts(t, c, 3, 2, m)
@@ -108,7 +110,8 @@ func TestPrefixMetricsCountCuratorsPermitFromItsGrant(t *testing.T) {
 			for _, parent := range []string{"/orders", "/orders/pool", dir} {
 				_, _ = conn.Create(parent, nil, 0, zk.WorldACL(zk.PermAll)) // it may exist
 			}
-			path, err := conn.Create(fmt.Sprintf("%s/_c_%036d-%s-", dir, requests, suffix), nil, zk.FlagEphemeral|zk.FlagSequence, zk.WorldACL(zk.PermAll))
+			stem := fmt.Sprintf("%s/_c_%036d-%s-", dir, requests, suffix)
+			path, err := conn.Create(stem, nil, zk.FlagEphemeral|zk.FlagSequence, zk.WorldACL(zk.PermAll))
 			if err != nil {
 				t.Fatal(err)
 			}
