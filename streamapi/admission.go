@@ -70,8 +70,26 @@ func (srv *Server) inFlightPool(kind wire.Kind, renews bool, inProgress int) sha
 	return pool
 }
 
-// waitingPool returns the limits for a request that begins to wait.
-func (srv *Server) waitingPool() share.Pool {
-	slots := srv.cfg.Waiting
-	return share.Pool{Count: slots.Count, Max: slots.Limit, Shares: srv.cfg.Service.Shares.Waiting, ErrFull: errTooManyWaits}
+// allowanceDivisor sets the allowance of a full stream: a sixteenth of Limits.MaxWaiting.
+const allowanceDivisor = 16
+
+// admitWaitLocked counts a request that begins to wait against Config.Waiting, or returns why it may not wait.
+//
+// A rejected AWAIT keeps its place in the queue. Any other wait would start again at the end with each retry, and never
+// get its turn. So a full stream has an allowance for those. It also applies to the member's limit and to the account's
+// share, which one full stream can use up: by default, a share of 50% equals a stream's limit.
+func (s *stream) admitWaitLocked(j *job) error {
+	cfg, limit := &s.server.cfg, s.server.limits.MaxWaiting
+	pool := share.Pool{Count: cfg.Waiting.Count, Max: cfg.Waiting.Limit, Shares: cfg.Service.Shares.Waiting, ErrFull: errTooManyWaits}
+	if s.waitCount < limit {
+		return j.slot.MoveTo(pool, s.account)
+	}
+	pool.Allowance = int64(limit / allowanceDivisor)
+	if j.request.Kind == wire.Await || int64(s.waitCount-limit) >= pool.Allowance {
+		return errTooManyStreamWaits
+	}
+	if err := j.slot.MoveTo(pool, s.account); err != nil {
+		return errTooManyStreamWaits // clients retry after this error, while the member's limit would fail their call
+	}
+	return nil
 }

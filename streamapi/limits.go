@@ -14,7 +14,7 @@ import (
 type Limits struct {
 	MaxStreams       int // open streams; default 4096
 	MaxInFlight      int // unanswered requests of a stream, except those that count for MaxWaiting; default 1024
-	MaxWaiting       int // requests of a stream that wait, for example for a lock; default 4096
+	MaxWaiting       int // requests of a stream that wait, for example for a lock; all but AWAIT may exceed it by a sixteenth; default 4096
 	MaxSessions      int // sessions attached to a stream; default 10000
 	MaxSubscriptions int // subscriptions of a stream; default 16
 	MaxFrameBytes    int // bytes of a message or frame, in both directions; at least 64 KiB; default 256 KiB

@@ -35,10 +35,8 @@ func (s *stream) startWait(j *job, ticket, name string) bool {
 		j.ticket, j.lockName, j.reportedPosition = ticket, name, -1
 	case s.draining:
 		j.cancel(errShuttingDown)
-	case s.waitCount >= s.server.limits.MaxWaiting:
-		j.cancel(errTooManyStreamWaits)
 	default:
-		if err := j.slot.MoveTo(s.server.waitingPool(), s.account); err != nil {
+		if err := s.admitWaitLocked(j); err != nil {
 			j.cancel(err)
 			return false
 		}

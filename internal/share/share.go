@@ -94,13 +94,16 @@ func New(r Rule) *Limit {
 
 // Take counts one unit for an account until the slot is released. It returns an [*Error] if the account has reached
 // its share.
-func (l *Limit) Take(account string) (Slot, error) {
+func (l *Limit) Take(account string) (Slot, error) { return l.take(account, 0) }
+
+// take is Take for a share that is larger by allowance.
+func (l *Limit) take(account string, allowance int64) (Slot, error) {
 	if l == nil || account == "" {
 		return Slot{}, nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.rule.Check(account, l.used[account]+1); err != nil {
+	if err := l.rule.Check(account, l.used[account]+1-allowance); err != nil {
 		return Slot{}, err
 	}
 	l.used[account]++

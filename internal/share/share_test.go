@@ -77,3 +77,17 @@ func TestSlotMovesOnlyIfThePoolAndTheShareHaveRoom(t *testing.T) {
 	move(&c, to, "c", nil, 1, 2) // the rejection has left nothing in the share of c
 	move(&a2, share.Pool{}, "a", nil, 0, 2)
 }
+
+func TestAllowanceExtendsThePoolAndTheShare(t *testing.T) {
+	errShare, errFull := errors.New("share"), errors.New("full")
+	shares := share.New(share.Rule{Share: 50, Max: 2, Kind: errShare})
+	pool := share.Pool{Count: new(atomic.Int64), Max: 2, Shares: shares, ErrFull: errFull, Allowance: 1}
+	for i, step := range []struct {
+		account string
+		want    error
+	}{{"a", nil}, {"a", nil}, {"a", errShare}, {"b", nil}, {"b", errFull}} {
+		if err := new(share.Slot).MoveTo(pool, step.account); !errors.Is(err, step.want) {
+			t.Errorf("slot %d, for %s: %v; want %v", i, step.account, err, step.want)
+		}
+	}
+}

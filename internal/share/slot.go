@@ -8,6 +8,8 @@ type Pool struct {
 	Max     int64         // the limit of Count
 	Shares  *Limit
 	ErrFull error // the error when Count has reached Max
+
+	Allowance int64 // further slots beyond Max, and beyond an account's share
 }
 
 // A Slot is one unit of a [Pool] or a [Limit]. The zero Slot is empty.
@@ -20,12 +22,12 @@ type Slot struct {
 // MoveTo takes a unit of p for an account, and then releases the unit that the slot had. If it fails, it changes nothing,
 // and returns an [*Error] or p.ErrFull.
 func (s *Slot) MoveTo(p Pool, account string) error {
-	next, err := p.Shares.Take(account)
+	next, err := p.Shares.take(account, p.Allowance)
 	if err != nil {
 		return err
 	}
 	next.count = p.Count
-	if p.Count != nil && p.Count.Add(1) > p.Max {
+	if p.Count != nil && p.Count.Add(1)-p.Allowance > p.Max {
 		next.Release()
 		return p.ErrFull
 	}

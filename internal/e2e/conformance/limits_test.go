@@ -88,6 +88,28 @@ func fullMember(s *scene) {
 
 // fullStream gives each client more waits than its stream may have.
 func fullStream(s *scene) {
+	s.run("rejected waits are retried", retriedWaits)
+	s.run("waits without a ticket keep their places", waitsWithoutTickets)
+}
+
+// waitsWithoutTickets lets a multi-lock and a campaign wait beside a crowd that never makes room.
+func waitsWithoutTickets(s *scene) {
+	const limit = 16 // the smallest with an allowance
+	s = s.withOwnCluster(1, clustertest.Options{Flags: []string{fmt.Sprint("--max-stream-waiting=", limit)}})
+	for _, c := range s.clients {
+		d := s.start(c, longTTL)
+		d.lineUp(lock(), limit+1)
+		d.eventually("the stream is full", func() bool {
+			return len(d.proxy.seen(func(k *packet) bool { return k.Code == wire.CodeTooManyWaits })) > 0
+		})
+		for _, l := range []command{several(), election()} {
+			w := d.wait(l)
+			w.keepsPlace()
+		}
+	}
+}
+
+func retriedWaits(s *scene) {
 	s = s.withOwnCluster(1, clustertest.Options{Flags: []string{"--max-stream-waiting=1"}})
 	for _, client := range s.clients {
 		c := crowdedClient{driver: s.start(client, longTTL)}
