@@ -57,6 +57,9 @@ type Diagnosis struct {
 	FreeDisk    int64    `json:"free_disk"`     // in bytes; -1: unknown
 	MinFreeDisk int64    `json:"min_free_disk"` // in bytes; with less, the member rejects new data
 
+	// DiskProblem says why the small write has failed; its times are then 0. It is empty if the write has succeeded.
+	DiskProblem string `json:"disk_problem,omitempty"`
+
 	DatabaseBytes    int64 `json:"database_bytes"`     // size of the file
 	DatabaseInUse    int64 `json:"database_in_use"`    // size without unused space, in bytes
 	DataBytes        int64 `json:"data_bytes"`         // size of the znodes, sessions and fences, without their history
@@ -82,6 +85,8 @@ type Peer struct {
 	// LinkProblem says what is wrong with the link to its peer listener, which carries raft's messages. It is empty if
 	// that link works. Answers and RoundTrip describe the link to its client listener.
 	LinkProblem string `json:"link_problem,omitempty"`
+	// OtherCluster says that a member of another cluster answers at its peer listener, for example after a restore.
+	OtherCluster bool `json:"other_cluster,omitempty"`
 }
 
 func (c *call) defrag() error {

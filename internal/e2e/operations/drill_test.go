@@ -41,6 +41,7 @@ func TestRestoreDrill(t *testing.T) {
 		t.Errorf("the new cluster grants token %d; want more than the old cluster's %d", next.Token, forgotten.Token)
 	}
 
+	d.startWithOldData(t, late)
 	d.restore(t, late)
 	for _, m := range d.Members {
 		for _, hold := range []clustertest.Hold{kept, next} {
@@ -114,6 +115,22 @@ func (d *drill) quote(t *testing.T, m *clustertest.Member, pattern string) strin
 func (d *drill) command(t *testing.T, m *clustertest.Member, pattern string) []string {
 	t.Helper()
 	return strings.Fields(d.quote(t, m, "lockkeeper "+pattern+"[^`\n]*"))[1:]
+}
+
+// startWithOldData starts a late member as its supervisor would, and stops it when doctor has named the cause on both sides.
+func (d *drill) startWithOldData(t *testing.T, late *clustertest.Member) {
+	t.Helper()
+	const section = "A machine that returns late"
+	d.quote(t, late, "# "+section)
+	d.configure(t, late, "")
+	late.Restart(t)
+	for _, m := range []*clustertest.Member{late, d.Members[0]} {
+		clustertest.EventuallyEvery(t, slowPoll, clustertest.WaitTimeout, "doctor at "+m.Name+" names the other cluster", func() bool {
+			report := d.Run(t, "doctor", "--endpoints", m.URL(), "--timeout", "5s").Out // too short for a second check
+			return strings.Contains(report, "another cluster answers in place of") && strings.Contains(report, section)
+		})
+	}
+	late.Kill(t)
 }
 
 // restore follows steps 3 to 5 on the members' machines. Each member must keep all promises as soon as it is ready.

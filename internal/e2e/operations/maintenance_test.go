@@ -4,6 +4,7 @@ package operations
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -64,5 +65,16 @@ func TestDefragAndDoctor(t *testing.T) {
 	}
 	if problems := doctorProblems(t, c, 1, "--endpoints", dead.URL()+","+leader.URL()); len(problems["reach"]) != 1 {
 		t.Errorf("with an endpoint that does not respond, doctor reports %v; want one problem of the check reach", problems)
+	}
+}
+
+func TestDoctorNamesAFullDisk(t *testing.T) {
+	t.Parallel()
+	disk := clustertest.MountSmallDisk(t, "100m")
+	c := clustertest.Start(t, 1, clustertest.Options{DataDir: disk, Flags: []string{"--min-free-disk", "16MiB"}})
+	clustertest.FillDisk(t, filepath.Join(disk, "filler"), 0)
+	problems := doctorProblems(t, c, 1, "--timeout", "1m")
+	if !strings.Contains(strings.Join(problems["disk"], ""), "no space left") || problems["free disk"] == nil || problems["reach"] != nil {
+		t.Errorf("doctor reports %v; want problems of the disk, and none of the network", problems)
 	}
 }

@@ -57,14 +57,17 @@ func checkQuorum(all []*diagnosis, stalled []string) []Finding {
 				continue
 			}
 			voters++
-			if !p.Answers {
+			if !p.Answers || p.OtherCluster {
 				silent = append(silent, peerName(p))
 			}
 		}
-		quorum := voters/2 + 1
+		quorum, foreign := voters/2+1, d.describeOtherCluster(all)
 		switch reached := voters - len(silent); {
 		case len(silent) == 0:
 			found = append(found, Finding{Check: "quorum", Member: d.Member, Level: LevelOK, Text: fmt.Sprintf("reaches all %d voters; %d may fail", voters, voters-quorum)})
+		case foreign != "":
+			text := fmt.Sprintf("reaches %d of %d voters; %s", reached, voters, foreign)
+			found = append(found, Finding{"quorum", d.Member, LevelProblem, text, otherClusterRemedy})
 		case reached < quorum:
 			found = append(found, Finding{"quorum", d.Member, LevelProblem, fmt.Sprintf("reaches %d of %d voters, which is no quorum; no answer from %s", reached, voters, strings.Join(silent, ", ")), noQuorumRemedy(all, stalled, quorum)})
 		default:
@@ -128,8 +131,12 @@ func checkVersions(all []*diagnosis) Finding {
 	return Finding{"versions", "", LevelProblem, strings.Join(list, "; "), "upgrade all members to the same version, one at a time"}
 }
 
-// checkDisk compares the latency of fsync with the time-outs.
+// checkDisk reports a failed write, or compares the latency of fsync with the time-outs.
 func (d *diagnosis) checkDisk() Finding {
+	if d.DiskProblem != "" {
+		const do = "see the check free disk; if that is ok, check the inodes, permissions and errors of --data-dir, and the limit of open files"
+		return Finding{"disk", d.Member, LevelProblem, d.DiskProblem, do}
+	}
 	text := fmt.Sprintf("an fsync takes %v, at worst %v", round(d.FsyncMedian), round(d.FsyncWorst))
 	const do = "put --data-dir on a faster disk, or one that no other program uses; otherwise raise --heartbeat and --election on all members"
 	switch {

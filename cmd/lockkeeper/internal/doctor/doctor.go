@@ -6,11 +6,12 @@
 //   - start: a member without data waits for others.
 //   - progress, ready: a member is stalled; its /readyz fails.
 //   - cluster: the endpoints belong to different clusters. Nothing else is then compared.
-//   - quorum, leader: a voter cannot reach another; members know no leader, or different ones.
+//   - quorum, leader: a voter cannot reach another, or finds another cluster in its place; members know no leader, or
+//     different ones.
 //   - link: a member runs, but its --peer-listen does not answer another member, or large packets to it are lost.
 //   - clocks: clocks differ by more than 1 s.
-//   - disk: the median fsync takes longer than --heartbeat, or the slowest longer than half of --election. A median above
-//     10 ms is a note.
+//   - disk: a write fails, the median fsync takes longer than --heartbeat, or the slowest longer than half of --election.
+//     A median above 10 ms is a note.
 //   - free disk: less than --min-free-disk is free. Less than twice that is a note.
 //   - database: the data exceeds --max-database-bytes. More than 80 % of it, or much unused space in the file, is a note.
 //   - time-outs: --election is below ten round trips to another member, --heartbeat below one, or members have different values.
@@ -18,6 +19,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -114,10 +116,7 @@ func checkMembers(ctx context.Context, c *restclient.Client) []Finding {
 			found = append(found, e.findings()...)
 			continue
 		}
-		found = append(found, Finding{
-			Check: "reach", Member: endpoints[i], Level: LevelProblem, Text: failureText(endpoints[i], errs[i]),
-			Do: "start the member, or repair the network; check --endpoints",
-		})
+		found = append(found, Finding{"reach", endpoints[i], LevelProblem, failureText(endpoints[i], errs[i]), failureRemedy(errs[i])})
 	}
 	if differ := restclient.CompareClusterIDs(endpoints, clusters); differ != nil { // skip the other checks, which assume one cluster
 		return append(found, Finding{"cluster", "", LevelProblem, differ.Error(), restclient.OneClusterHint})
@@ -173,4 +172,12 @@ func failureText(endpoint string, err error) string {
 		text = text[i+len(endpoint)+2:]
 	}
 	return strings.ReplaceAll(text, "\n", " ")
+}
+
+// failureRemedy returns the remedy for a failed request. A member that has responded with an error runs, and its network works.
+func failureRemedy(err error) string {
+	if e, ok := errors.AsType[*restclient.ProblemError](err); ok {
+		return cmp.Or(e.Fix, "the member responds, but with an error: run doctor again, and check the member's log and its disk")
+	}
+	return "start the member, or repair the network; check --endpoints"
 }

@@ -75,6 +75,7 @@ func TestDoctorFindsEachProblem(t *testing.T) {
 		}, []string{"disk b note"}},
 		{"a very slow disk", func(all []*diagnosis) []*diagnosis { all[1].FsyncWorst = httpapi.Duration(time.Second); return all }, []string{"disk b problem"}},
 		{"a full disk", func(all []*diagnosis) []*diagnosis { all[2].FreeDisk = 1 << 20; return all }, []string{"free disk c problem"}},
+		{"a failed write", func(all []*diagnosis) []*diagnosis { all[2].DiskProblem = "x"; return all }, []string{"disk c problem"}},
 		{"a nearly full disk", func(all []*diagnosis) []*diagnosis { all[2].FreeDisk = 600 << 20; return all }, []string{"free disk c note"}},
 		{"free disk is unknown", func(all []*diagnosis) []*diagnosis { all[2].FreeDisk = -1; return all }, []string{"free disk c note"}},
 		{"a full database", func(all []*diagnosis) []*diagnosis { all[0].DataBytes = 9 << 30; return all }, []string{"database a problem"}},
@@ -262,5 +263,42 @@ func TestDoctorAdvisesARestoreOnlyWithoutAMajority(t *testing.T) {
 				t.Errorf("advises a restore = %v; want %v: %+v", got, tc.restore, found)
 			}
 		})
+	}
+}
+
+// In each case, member c reaches no other, while a and b serve.
+func TestDoctorBlamesTheNetworkOnlyWithinOneCluster(t *testing.T) {
+	for _, tc := range []struct {
+		name   string
+		change func(c *diagnosis)
+		want   string
+	}{
+		{"c is cut off", func(*diagnosis) {}, "repair this member's network"},
+		{"another cluster has the addresses", func(c *diagnosis) { c.Peers[0].OtherCluster = true }, otherClusterRemedy},
+		{"a and b do not list c", func(c *diagnosis) { c.MemberID = "before the restore" }, otherClusterRemedy},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			all := healthyMembers()
+			c := all[2]
+			c.Leader, c.unready, c.Peers[0].Answers, c.Peers[1].Answers = "", "no_quorum", false, false
+			tc.change(c)
+			found := slices.DeleteFunc(evaluate(all), func(f Finding) bool { return f.Check != "quorum" || f.Level == LevelOK })
+			if len(found) != 1 || found[0].Member != "c" || !strings.Contains(found[0].Do, tc.want) {
+				t.Errorf("findings %+v; want one about c, with the remedy %q", found, tc.want)
+			}
+		})
+	}
+}
+
+// Members up to version 0.8.0 respond like this if their disk is full.
+func TestDoctorDoesNotBlameTheNetworkForAMembersError(t *testing.T) {
+	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusInternalServerError)
+		fmt.Fprint(w, `{"status":500,"code":"internal","title":"internal error"}`)
+	})
+	found := checkMembers(t.Context(), newTestClient(t, endpoint))
+	if len(found) != 1 || found[0].Level != LevelProblem || !strings.Contains(found[0].Do, "its disk") {
+		t.Errorf("findings %+v; want a problem with the advice to check the disk", found)
 	}
 }

@@ -3,13 +3,17 @@ package doctor
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockkeeper/lockkeeper/httpapi"
 )
 
 // checkReadiness reports the members that are not ready, and the links between running members that fail raft.
 func checkReadiness(all []*diagnosis) (found []Finding) {
 	for _, d := range all {
 		for _, p := range d.Peers {
-			if p.Answers && p.LinkProblem != "" { // checkQuorum reports a member that does not answer at all
+			if p.Answers && p.LinkProblem != "" && !p.OtherCluster { // checkQuorum reports the others
 				found = append(found, Finding{
 					Check: "link", Member: d.Member, Level: LevelProblem, Text: fmt.Sprintf("%s runs, but %s", peerName(p), p.LinkProblem),
 					Do: "check the firewall and the MTU between the two members, and that member's --advertise-peer",
@@ -38,6 +42,34 @@ func (d *diagnosis) unreadyRemedy() string {
 	}[d.unready], "see its log")
 }
 
+// otherClusterRemedy suits the members of both clusters, because neither can know which one is meant to run.
+const otherClusterRemedy = "after a restore, stop each member that has the old data, and follow \"A machine that returns late\" in " +
+	"'lockkeeper manual backup'; otherwise see \"A data directory belongs to another cluster\" in 'lockkeeper manual runbook'"
+
+// describeOtherCluster returns the evidence that d and other members belong to different clusters, or "". The ids that
+// members report do not show that: a restore keeps the id, so that clients can continue.
+func (d *diagnosis) describeOtherCluster(all []*diagnosis) string {
+	var names []string
+	for _, p := range d.Peers {
+		if p.OtherCluster {
+			names = append(names, peerName(p))
+		}
+	}
+	if len(names) > 0 {
+		return "another cluster answers in place of " + strings.Join(names, ", ")
+	}
+	// The restored members may have new addresses, or d an older version.
+	isThis := func(p httpapi.Peer) bool { return p.ID == d.MemberID }
+	for _, other := range all {
+		if !d.isServing() && other.isServing() && other.MemberID != d.MemberID && !slices.ContainsFunc(other.Peers, isThis) {
+			return other.Member + " serves in another cluster, which does not list this member"
+		}
+	}
+	return ""
+}
+
+func (d *diagnosis) isServing() bool { return d.Leader != "" && d.unready == "" }
+
 // noQuorumRemedy returns the remedy for a member that reaches fewer voters than quorum. A restore loses data, so it is no
 // remedy while a majority runs.
 func noQuorumRemedy(all []*diagnosis, stalled []string, quorum int) string {
@@ -47,7 +79,7 @@ func noQuorumRemedy(all []*diagnosis, stalled []string, quorum int) string {
 		running[name] = true
 	}
 	for _, d := range all {
-		if d.Leader != "" && d.unready == "" {
+		if d.isServing() {
 			return repair
 		}
 		if !d.learner {
