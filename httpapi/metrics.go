@@ -159,9 +159,16 @@ func (c *call) metrics() error {
 	return c.serveWith(c.api.metrics.handler)
 }
 
+// commands serves ZooKeeper's AdminServer. Its commands report on the whole member, and some list paths. So like the
+// four-letter words, all but ruok need the right to read all names.
 func (c *call) commands() error {
 	if c.api.cfg.Commands == nil {
 		return errUnknownRoute
+	}
+	if path := c.r.URL.Path; path != "/commands" && path != "/commands/ruok" {
+		if err := c.api.cfg.Accounts.Check(access.ClientOf(c.r.Context()), znode.Viewer, access.AllNames); err != nil {
+			return err
+		}
 	}
 	return c.serveWith(c.api.cfg.Commands)
 }
