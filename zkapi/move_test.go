@@ -42,7 +42,7 @@ func TestClientsOfTwoAddressesCauseOneWarningOfEachKind(t *testing.T) {
 	for _, address := range addresses {
 		clients = append(clients, dialAt(t, address).open())
 	}
-	remedies := []string{"--anonymous user", "-Dzookeeper.sasl.client=false"}
+	remedies := []string{"--anonymous user", "-Dzookeeper.sasl.client=false", "zookeeper.sasl.disable", "sasl_options"}
 	count := func(want int) {
 		t.Helper()
 		for _, remedy := range remedies {
@@ -53,7 +53,7 @@ func TestClientsOfTwoAddressesCauseOneWarningOfEachKind(t *testing.T) {
 	}
 	count(0)
 	for _, c := range clients {
-		c.do(jute.Operation{Op: jute.OpSASL}, znode.ErrNoAuth)
+		c.do(jute.Operation{Op: jute.OpSASL}, znode.ErrAuthFailed)
 		c.do(get(jute.OpGetData, "/", false), znode.ErrNoAuth)
 	}
 	count(1)

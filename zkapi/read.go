@@ -7,7 +7,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// answerWithoutTree answers a request that does not need the tree. Ping and sasl get an empty reply.
+// answerWithoutTree answers a request that does not need the tree. Ping gets an empty reply.
 func (c *conn) answerWithoutTree(p *call) {
 	r := &p.reply
 	switch p.request.Op {
@@ -23,6 +23,11 @@ func (c *conn) answerWithoutTree(p *call) {
 			}
 			r.Who = append(r.Who, who)
 		}
+	case jute.OpSASL:
+		// ZooKeeper without SASL reports success, which kazoo takes for a challenge, and asks again without end. The
+		// connection stays open, so that no client mistakes the refusal for a lost connection.
+		c.server.counters.authFailed.Add(1)
+		r.Code = znode.ErrAuthFailed
 	case jute.OpReconfig:
 		r.Code = znode.ErrReconfigDisabled
 	}

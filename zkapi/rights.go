@@ -102,7 +102,7 @@ func (c *conn) updateRole() {
 // mustLogIn reports whether the client may not send a request of this type because it has no rights at all.
 func (c *conn) mustLogIn(op jute.Op) bool {
 	switch op {
-	case jute.OpAuth, jute.OpPing, jute.OpCloseSession:
+	case jute.OpAuth, jute.OpSASL, jute.OpPing, jute.OpCloseSession:
 		return false
 	}
 	return c.server.cfg.Policy.RequireAccount && znode.Role(c.role.Load()) < znode.Viewer

@@ -136,6 +136,8 @@ func TestEveryOperationNeedsAnAccount(t *testing.T) {
 					continue
 				case jute.OpPing:
 					want = znode.OK
+				case jute.OpSASL:
+					want = znode.ErrAuthFailed
 				}
 				if r := c.call(q); r.Code != want {
 					t.Errorf("%v: %v; want %v", op, r.Code, want)
@@ -199,7 +201,7 @@ func TestEveryOperationChecksTheName(t *testing.T) {
 		jute.OpReconfig:      {jute.Request{Operation: acl(jute.OpReconfig)}, znode.ErrReconfigDisabled},
 		jute.OpWhoAmI:        {jute.Request{Operation: acl(jute.OpWhoAmI)}, znode.OK},
 		jute.OpPing:          {jute.Request{Operation: acl(jute.OpPing)}, znode.OK},
-		jute.OpSASL:          {jute.Request{Operation: acl(jute.OpSASL)}, znode.OK},
+		jute.OpSASL:          {jute.Request{Operation: acl(jute.OpSASL)}, znode.ErrAuthFailed},
 		jute.OpAuth:          {jute.Request{Operation: jute.Operation{Op: jute.OpAuth, Data: []byte("a:b")}, Scheme: "digest"}, znode.OK},
 
 		// No client may send these.

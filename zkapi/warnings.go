@@ -51,7 +51,8 @@ func (srv *Server) warnNoAccounts() {
 // warnSASL logs that a client has asked for SASL, at most once a minute for all clients together.
 func (c *conn) warnSASL() {
 	if c.server.mayWarn("sasl") {
-		c.server.log.Warn("a ZooKeeper client asks for SASL, which is not supported; start it with -Dzookeeper.sasl.client=false, or remove the section Client from its JAAS file",
+		c.server.log.Warn("a ZooKeeper client asks for SASL, which is not supported; in Java, set -Dzookeeper.sasl.client=false, "+
+			"or remove the section Client from the JAAS file; in Flink, set zookeeper.sasl.disable to true; in kazoo, remove sasl_options",
 			"address", c.ip)
 	}
 }
