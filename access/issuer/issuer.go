@@ -115,6 +115,11 @@ func (i *Issuer) Verify(ctx context.Context, text string) (*access.VerifiedJWT, 
 				Problem: "the signature of the JWT does not fit the issuer's key",
 				Fix:     "send the JWT unchanged, as the issuer has made it",
 			}
+		case keys.hasDropped(id) && fetched:
+			return nil, &access.AuthError{
+				Problem: fmt.Sprintf("this member cannot use the key %.100q of %s, which has signed the JWT", id, i.cfg.URL),
+				Fix:     "let the issuer correct or replace that key; the member's log has the reason",
+			}
 		case !fetched:
 			return nil, i.unavailable()
 		default:

@@ -6,7 +6,6 @@ import (
 	"crypto"
 	"crypto/sha256"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
-	"github.com/go-jose/go-jose/v4"
 
 	"github.com/lockkeeper/lockkeeper/access"
 )
@@ -31,33 +29,10 @@ type keySet struct {
 	text []byte                        // the JSON from which the keys were parsed
 	byID map[string][]crypto.PublicKey // all keys are also listed for "", for JWTs that name no key
 
+	dropped []droppedKey // sorted
+
 	mu       sync.Mutex
 	verified map[[sha256.Size]byte]*access.VerifiedJWT // by the hash of their text
-}
-
-// parseKeys returns the keys for signatures in a JSON Web Key Set. It skips keys that it does not know.
-func parseKeys(text []byte) (*keySet, error) {
-	var list struct {
-		Keys []json.RawMessage `json:"keys"`
-	}
-	if err := json.Unmarshal(text, &list); err != nil {
-		return nil, fmt.Errorf("the keys are not valid: %w", err)
-	}
-	s := &keySet{text: text, byID: map[string][]crypto.PublicKey{}, verified: map[[sha256.Size]byte]*access.VerifiedJWT{}}
-	for _, raw := range list.Keys {
-		var key jose.JSONWebKey
-		if json.Unmarshal(raw, &key) != nil || !key.IsPublic() || key.Use == "enc" {
-			continue
-		}
-		s.byID[""] = append(s.byID[""], key.Key)
-		if key.KeyID != "" {
-			s.byID[key.KeyID] = append(s.byID[key.KeyID], key.Key)
-		}
-	}
-	if len(s.byID) == 0 {
-		return nil, errors.New("the issuer has no keys for signatures")
-	}
-	return s, nil
 }
 
 // cached returns a JWT that was verified before and has not expired, or nil.
@@ -152,7 +127,7 @@ func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 // only the first.
 func (i *Issuer) endFetch(keys *keySet, err error) {
 	i.mu.Lock()
-	before := i.err
+	before, known := i.err, i.keys
 	i.fetchesEnded, i.err = i.fetchesBegun, err
 	if err == nil && !bytes.Equal(keys.text, i.keys.text) {
 		i.keys = keys
@@ -160,6 +135,9 @@ func (i *Issuer) endFetch(keys *keySet, err error) {
 	close(i.nextDone)
 	i.nextDone = make(chan struct{})
 	i.mu.Unlock()
+	if err == nil {
+		i.logDropped(keys, known)
+	}
 	switch {
 	case err != nil && (before == nil || before.Error() != err.Error()):
 		i.cfg.Logger.Warn("no keys from the issuer of JWTs; those that are known stay valid", "issuer", i.cfg.URL, "err", err)
