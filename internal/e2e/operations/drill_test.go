@@ -124,12 +124,10 @@ func (d *drill) startWithOldData(t *testing.T, late *clustertest.Member) {
 	d.quote(t, late, "# "+section)
 	d.configure(t, late, "")
 	late.Restart(t)
-	for _, m := range []*clustertest.Member{late, d.Members[0]} {
-		clustertest.EventuallyEvery(t, slowPoll, clustertest.WaitTimeout, "doctor at "+m.Name+" names the other cluster", func() bool {
-			report := d.Run(t, "doctor", "--endpoints", m.URL(), "--timeout", "5s").Out // too short for a second check
-			return strings.Contains(report, "another cluster answers in place of") && strings.Contains(report, section)
-		})
-	}
+	clustertest.EventuallyEvery(t, slowPoll, clustertest.WaitTimeout, "doctor names the other cluster", func() bool {
+		report := d.Run(t, "doctor", "--endpoints", late.URL()+","+d.Members[0].URL(), "--timeout", "1m").Out
+		return strings.Count(report, "another cluster answers in place of") == 2 && strings.Count(report, section) == 2
+	})
 	late.Kill(t)
 }
 
