@@ -25,7 +25,10 @@ import (
 // An address does not identify a member: a container can get the address of a stopped one, and the dialer keeps the last
 // addresses of a name. So each question has the id of its addressee, and all other members reject it.
 
-var errOtherMember = errors.New("another member or program answers at its address")
+var (
+	errOtherMember   = errors.New("another member or program answers at its address")
+	errForeignMember = fmt.Errorf("%w, for another cluster", errOtherMember)
+)
 
 // addresseeKey is the key of an addressee in gRPC's metadata. Members up to version 0.5.0 neither send nor check it.
 const addresseeKey = "lockkeeper-addressee"
@@ -70,6 +73,9 @@ func (r *resolvedConfig) checkAddressee(ctx context.Context) error {
 	return nil
 }
 
+// clusterHeader has etcd's id of the sender's cluster, in requests to a peer listener and in its responses.
+const clusterHeader = "X-Etcd-Cluster-ID"
+
 // A peerLink sends requests to the peer listener of one member, which must have a peer URL.
 type peerLink struct {
 	from *Member
@@ -111,7 +117,11 @@ func (l peerLink) identify(ctx context.Context, padding int) (net.Addr, error) {
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusNoContent {
 		_ = conn.Close() // so that the next request looks up the name again
-		return nil, fmt.Errorf("%w (%v)", errOtherMember, conn.RemoteAddr())
+		cause := errOtherMember
+		if id := resp.Header.Get(clusterHeader); id != "" && id != req.Header.Get(clusterHeader) {
+			cause = errForeignMember
+		}
+		return nil, fmt.Errorf("%w (%v)", cause, conn.RemoteAddr())
 	}
 	return conn.RemoteAddr(), nil
 }
@@ -130,7 +140,7 @@ func (l peerLink) newPing(ctx context.Context, padding int) (*http.Request, erro
 	}
 	req.Header.Set("X-Server-From", l.from.server.MemberID().String())
 	req.Header.Set("X-Server-Version", version.Version)
-	req.Header.Set("X-Etcd-Cluster-ID", l.from.server.Cluster().ID().String())
+	req.Header.Set(clusterHeader, l.from.server.Cluster().ID().String())
 	req.Header.Set("Padding", strings.Repeat("x", padding))
 	req.Header["Idempotency-Key"] = nil // net/http retries the request if an idle connection has closed
 	return req, nil

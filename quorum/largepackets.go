@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -20,7 +21,7 @@ var (
 )
 
 // CheckPeerLink returns an error unless another member's peer listener, which carries raft's messages, answers a small
-// and a large request.
+// and a large request. The error matches [ErrOtherCluster] if a member of another cluster answers there.
 func (m *Member) CheckPeerLink(ctx context.Context, id uint64) error {
 	info, _, err := m.findMember(id)
 	if err != nil || len(info.PeerURLs) == 0 {
@@ -33,6 +34,8 @@ func (m *Member) CheckPeerLink(ctx context.Context, id uint64) error {
 	defer transport.CloseIdleConnections()
 	link := peerLink{m, &info, transport}
 	switch err := link.ping(ctx, 0, foundingTimeout); {
+	case errors.Is(err, errForeignMember):
+		return fmt.Errorf("at its address, %w", ErrOtherCluster)
 	case errors.Is(err, errOtherMember):
 		return err
 	case err != nil:

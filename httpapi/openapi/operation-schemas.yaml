@@ -41,6 +41,7 @@
         election: {$ref: "#/components/schemas/Duration"}
         fsync_median: {$ref: "#/components/schemas/Duration"}
         fsync_worst: {$ref: "#/components/schemas/Duration"}
+        disk_problem: {type: string, description: "Why a test write to the data directory has failed. The times of fsync are then 0."}
         free_disk: {type: integer, format: int64, minimum: -1, description: "Free disk space in bytes. -1 means unknown."}
         min_free_disk: {type: integer, format: int64, minimum: 0}
         database_bytes: {type: integer, format: int64, minimum: 0, description: Size of the database file.}
@@ -64,4 +65,5 @@
               answers: {type: boolean}
               round_trip: {$ref: "#/components/schemas/Duration"}
               link_problem: {type: string, description: "The problem with the connection to the member's peer listener, which carries raft's messages. Absent if the connection works."}
+              other_cluster: {type: boolean, description: "A member of another cluster answers at the member's peer listener."}
         revision: {$ref: "#/components/schemas/Revision"}

@@ -1004,7 +1004,7 @@ paths:
       summary: Run a command of ZooKeeper's AdminServer
       description: |
         If the command fails, the status is still 200, and the response contains the error. If the ZooKeeper API is off,
-        the status is 404.
+        the status is 404. Commands other than `ruok` need the right to read all names.
       parameters:
         - {name: name, in: path, required: true, description: Name or short name of a command, schema: {type: string}}
       responses:

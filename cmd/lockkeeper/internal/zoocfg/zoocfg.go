@@ -154,7 +154,8 @@ func (t *translation) translateAccess() {
 	}
 	for key, p := range t.properties {
 		if strings.HasPrefix(key, "authProvider.") && strings.HasSuffix(p.value, "SASLAuthenticationProvider") {
-			t.warn("ZooKeeper offers SASL, but members do not: before the move, restart Java clients with -Dzookeeper.sasl.client=false")
+			t.warn("ZooKeeper offers SASL, but members do not: before the move, restart Java clients with -Dzookeeper.sasl.client=false, " +
+				"Flink with zookeeper.sasl.disable, and kazoo without sasl_options")
 			break
 		}
 	}
