@@ -20,8 +20,8 @@ type Process struct {
 	// HasStart is true if Start is known. That needs Linux, and a /proc that does not hide the process.
 	HasStart bool
 
-	// Group is the id of its process group when it was found. It is only known on Linux.
-	Group int
+	// Group and Session are the ids of its process group and its Unix session when it was found. They are only known on Linux.
+	Group, Session int
 
 	// Ancestors has the ids of its parent, grandparent and so on when it was found. They are only known on Linux.
 	Ancestors []int

@@ -14,7 +14,8 @@ import (
 func FindProcess(pid int) Process {
 	entry, _ := readProcess(pid)
 	start, known := entry.startTime()
-	p := Process{PID: pid, Start: start, HasStart: known, Group: entry.group}
+	session, _ := unix.Getsid(pid) // also works if /proc hides the process
+	p := Process{PID: pid, Start: start, HasStart: known, Group: entry.group, Session: session}
 	for ; entry.parent != 0 && !slices.Contains(p.Ancestors, entry.parent); entry, _ = readProcess(entry.parent) {
 		p.Ancestors = append(p.Ancestors, entry.parent)
 	}
@@ -28,7 +29,7 @@ func (p Process) isZombieOrReplaced() bool {
 }
 
 // FindOrphan returns the id of a running process that p may have left behind at its end, or 0: an orphan that is not older
-// than p, in its process group or in a session of its own. Each other process there descends from such an orphan.
+// than p, in its process group or in the session that began with that group. Each other process there descends from such an orphan.
 //
 // It ignores the calling process, and thus its descendants. In a group or session that p does not lead, it also ignores the
 // process with the id restarted, which looks like an orphan if its supervisor is process 1.
@@ -57,13 +58,11 @@ func (p Process) FindOrphan(restarted int) int {
 // leads reports whether p has founded this process group or this session, also after it was found.
 func (p Process) leads(group, session int) bool { return group == p.PID || session == p.PID }
 
-// readRelatives returns the running processes of p's group by their ids, and those of a group or session that p leads.
-// A daemon leads neither, but runs in the first group of a session whose founder has exited. That session counts, too.
+// readRelatives returns the running processes of p's group by their ids, and those of the session whose first group that is.
+// The founder may be p, a wrapper script, or a daemon's first fork. A later group shares its session with other programs:
+// the jobs of a shell, or the children of a supervisor.
 func (p Process) readRelatives() map[int]process {
-	founderExited := p.Group > 0 && FindProcess(p.Group).HasEnded()
-	isRelated := func(group, session int) bool {
-		return group == p.Group || p.leads(group, session) || session == p.Group && founderExited
-	}
+	isRelated := func(group, session int) bool { return group == p.Group || session == p.Group || p.leads(group, session) }
 	members := map[int]process{}
 	for _, pid := range numericNames("/proc") {
 		group, groupErr := unix.Getpgid(pid)
@@ -78,11 +77,11 @@ func (p Process) readRelatives() map[int]process {
 	return members
 }
 
-// ChildrenInGroup returns the ids of the processes in p's group that p's main thread has started, as a server does with its
+// ChildrenInSession returns the ids of the processes in p's session that p's main thread has started, as a server does with its
 // workers. It omits the calling process.
-func (p Process) ChildrenInGroup() []int {
+func (p Process) ChildrenInSession() []int {
 	return slices.DeleteFunc(childrenOfThread(p.PID, p.PID), func(pid int) bool {
-		group, err := unix.Getpgid(pid)
-		return err != nil || group != p.Group || pid == os.Getpid()
+		session, err := unix.Getsid(pid)
+		return err != nil || session != p.Session || pid == os.Getpid()
 	})
 }

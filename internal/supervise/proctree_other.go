@@ -5,7 +5,7 @@ package supervise
 // FindDescendants returns a function that does nothing: it needs Linux.
 func FindDescendants(int) (kill func()) { return func() {} }
 
-// FindProcess returns the process with this id. Its start time and group need Linux.
+// FindProcess returns the process with this id. Its start time, group and session need Linux.
 func FindProcess(pid int) Process { return Process{PID: pid} }
 
 func (Process) isZombieOrReplaced() bool { return false }
@@ -13,8 +13,8 @@ func (Process) isZombieOrReplaced() bool { return false }
 // FindOrphan returns 0: it needs Linux.
 func (Process) FindOrphan(int) int { return 0 }
 
-// ChildrenInGroup returns nil: it needs Linux.
-func (Process) ChildrenInGroup() []int { return nil }
+// ChildrenInSession returns nil: it needs Linux.
+func (Process) ChildrenInSession() []int { return nil }
 
 // A Mark finds the processes of a hook on Linux.
 type Mark struct{ Variable string }

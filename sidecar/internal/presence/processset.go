@@ -30,8 +30,8 @@ type processSet struct {
 	// successors has the successors that the PID file has named so far.
 	successors []supervise.Process
 
-	// children has the running children of the watched process, if that shares its group with others. A supervisor in the
-	// group may adopt them, so that they do not look like orphans.
+	// children has the running children of the watched process, if that shares its Unix session with others. After the exit,
+	// they can look like the children of a supervisor, or like the other jobs of a shell.
 	children map[int]supervise.Process
 
 	// searched is true after the first search for survivors.
@@ -69,16 +69,21 @@ func (s *processSet) update() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.readPIDFileLocked()
-	if s.watched.Group == s.watched.PID {
+	if s.watched.Session == s.watched.PID {
 		return
 	}
-	current := s.watched.ChildrenInGroup()
-	maps.DeleteFunc(s.children, func(pid int, child supervise.Process) bool { return !slices.Contains(current, pid) && child.HasEnded() })
+	current := s.watched.ChildrenInSession()
+	maps.DeleteFunc(s.children, func(pid int, child supervise.Process) bool { return !slices.Contains(current, pid) && !s.isWorker(child) })
 	for _, pid := range current {
 		if _, known := s.children[pid]; !known {
 			s.children[pid] = supervise.FindProcess(pid)
 		}
 	}
+}
+
+// isWorker reports whether a recorded child still runs in the session of the watched process.
+func (s *processSet) isWorker(child supervise.Process) bool {
+	return !child.HasEnded() && supervise.FindProcess(child.PID).Session == s.watched.Session
 }
 
 // readPIDFileLocked adds the process in the PID file to the successors if it started before the exit. Otherwise it returns
@@ -119,7 +124,7 @@ func (s *processSet) findSurvivor() int {
 		}
 	}
 	for _, child := range s.children {
-		if !child.HasEnded() && supervise.FindProcess(child.PID).Group == s.watched.Group {
+		if s.isWorker(child) {
 			return child.PID
 		}
 	}

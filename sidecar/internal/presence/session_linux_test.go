@@ -6,8 +6,11 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 )
@@ -103,10 +106,70 @@ func TestProcessInAnotherSessionIsNoWorker(t *testing.T) {
 	killWatched(t, watchPIDFile(t).present(master), true)
 }
 
-// The application and the other program are two jobs of one terminal.
-func TestSessionThatTheProcessDoesNotLeadHasNoWorkers(t *testing.T) {
+// The step is a grandchild, which the sidecar does not record before the exit.
+func TestStepOfAWrappersChildIsADoubt(t *testing.T) {
+	t.Parallel()
+	_, step := startSession(t, "(("+timedStep+" & wait) & wait); exec sleep 1000")
+	defer syscall.Kill(-step, syscall.SIGKILL)
+	ancestors := supervise.FindProcess(step).Ancestors
+	app := watchPIDFile(t).present(ancestors[1])
+	check(t, syscall.Kill(ancestors[0], syscall.SIGKILL)) // the application then exits, and leaves only the step
+	if <-app.Absent(); app.IsGone() {
+		t.Fatal("the application is gone while its step runs")
+	}
+	check(t, syscall.Kill(-step, syscall.SIGKILL))
+	awaitGone(t, app)
+}
+
+func TestOtherProgramsOfAWrapperAreNoWorkers(t *testing.T) {
+	t.Parallel()
+	const other = "timeout 1000 sleep 1000"
+	for name, script := range map[string]string{
+		"a younger job":           "sleep 1000 & app=$!; " + other + " & echo $app; wait",
+		"an older orphan":         "(" + other + " &); sleep 0.05; sleep 1000 & echo $!; wait",
+		"the restart, and a step": "sleep 1000 & echo $!; wait; (" + other + " & wait); exit",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			wrapper, pid := startSession(t, script)
+			defer signalSession(wrapper, syscall.SIGKILL)
+			app := watchPIDFile(t).present(pid)
+			killWatched(t, app, true)
+			eventually(t, "the other program runs in its own group", func() bool { return signalSession(wrapper, 0) > 1 })
+			if survivor := app.processes.findSurvivor(); survivor != 0 {
+				t.Errorf("process %d counts as a worker", survivor)
+			}
+		})
+	}
+}
+
+// signalSession sends a signal to each process group of a session whose leader runs, and returns their number.
+func signalSession(session int, sig syscall.Signal) (groups int) {
+	entries, _ := os.ReadDir("/proc")
+	for _, entry := range entries {
+		pid, _ := strconv.Atoi(entry.Name())
+		if id, _ := unix.Getsid(pid); id == session && syscall.Kill(-pid, sig) == nil {
+			groups++
+		}
+	}
+	return groups
+}
+
+// The application and the other program are two jobs of one terminal, or two programs of supervisord.
+func TestOtherGroupsOfASharedSessionHaveNoWorkers(t *testing.T) {
 	t.Parallel()
 	app := startSleep(t)
 	startShell(t, "(sleep 1000 & echo $!); exec sleep 1000")
 	killWatched(t, watchPIDFile(t).present(app), true)
+}
+
+// The application leads only its group, as under supervisord or tini.
+func TestStepThatIsAChildInASharedSessionIsADoubt(t *testing.T) {
+	t.Parallel()
+	master, step := startShell(t, timedStep+" & wait")
+	defer syscall.Kill(-step, syscall.SIGKILL)
+	app := watchPIDFile(t).present(master)
+	killWatched(t, app, false)
+	check(t, syscall.Kill(-step, syscall.SIGKILL))
+	awaitGone(t, app)
 }
