@@ -38,6 +38,7 @@ type appRun struct {
 	holds       *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg          sync.WaitGroup // counts the run's requests
 	claimsEnded chan struct{}  // closed when the claims have run their last hooks
+	graceEnded  chan struct{}  // closed after ctx, when the application's survivors have had their time to exit
 	opening     chan struct{}  // one slot: held while a session is opened
 	gaining     sync.RWMutex   // read-locked while an on-gain hook runs
 
@@ -47,7 +48,7 @@ type appRun struct {
 
 func newAppRun(s *sidecar, app *presence.Instance) *appRun {
 	run := &appRun{sidecar: s, app: app, opening: make(chan struct{}, 1), holds: newRequestHolds(s, app)}
-	run.claimsEnded = make(chan struct{})
+	run.claimsEnded, run.graceEnded = make(chan struct{}), make(chan struct{})
 	run.releasing, run.stopReleasing = context.WithCancelCause(context.Background())
 	run.ctx, run.cancel = context.WithCancelCause(run.releasing)
 	return run

@@ -115,7 +115,7 @@ func (c *claim) currentHold() *sdk.Hold {
 type grant struct {
 	hold   *sdk.Hold
 	term   *sdk.Term // nil for a lock
-	gained bool      // the event Gained is published
+	gained bool      // the on-gain hook has succeeded, if there is one
 }
 
 // maintain acquires the claim, and acquires it again whenever the hold ends, until the application's run ends.
@@ -203,8 +203,10 @@ func (c *claim) holdUntilEnd(run *appRun, g grant) bool {
 		return false
 	}
 	g.gained = true
-	c.held.Store(h)
-	c.publish(Gained, h, "")
+	if run.isActive() { // a surviving worker must not start to lead
+		c.held.Store(h)
+		c.publish(Gained, h, "")
+	}
 	var requests <-chan sdk.Contender
 	if g.term != nil {
 		requests = g.term.Asked()
@@ -246,7 +248,8 @@ func (c *claim) runGainHook(run *appRun, h *sdk.Hold) error {
 	ctx, cancel := context.WithCancelCause(h.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(run.ctx, func() { cancel(context.Cause(run.ctx)) })()
-	if run.ctx.Err() != nil { // AfterFunc would cancel only after the hook has started
+	if !run.isActive() { // AfterFunc would cancel only after the hook has started
+		<-run.ctx.Done()
 		cancel(context.Cause(run.ctx))
 	}
 	return c.OnGain.run(ctx, c.sidecar, c.newEvent(Gained, h, ""), h)

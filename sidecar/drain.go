@@ -20,11 +20,16 @@ const (
 	listInterval = 250 * time.Millisecond // between two such reads
 )
 
-// end ends the run. stop ends when the sidecar begins to stop.
+// end ends the run, so that it confirms nothing more. It reports a doubt only if the application's survivors stay.
+// stop ends when the sidecar begins to stop.
 func (run *appRun) end(stop context.Context, cause error) {
 	deadline := time.Now().Add(run.sidecar.cfg.Limits.StopTimeout)
 	run.cancel(cause)
 	session := run.lastSession()
+	if session != nil {
+		run.app.AwaitSurvivors()
+	}
+	close(run.graceEnded)
 	mayClose, orphaned := true, false
 	if session != nil && !run.isAppGone() {
 		mayClose, orphaned = run.drain(stop, session)

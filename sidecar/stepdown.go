@@ -75,7 +75,14 @@ func latest(a, b time.Time) time.Time {
 func (c *claim) stepDown(run *appRun, g grant, successor sdk.Contender, reason string) (released bool) {
 	lost := c.newEvent(Lost, g.hold, reason)
 	hookFailed := !c.runLossHook(lost)
+	hookSucceeded := c.OnLoss.isSet() && !hookFailed
 	times := c.confirmed.end(lost.Token)
+	if !hookSucceeded && run.ctx.Err() != nil { // the application may be gone in a moment
+		select {
+		case <-run.graceEnded:
+		case <-g.hold.Lost():
+		}
+	}
 	// The event may be the application's only notice, so it needs time to react. A failed on-gain hook has started no
 	// work, but one that a drain has interrupted may have.
 	signals := g.gained && c.sidecar.cfg.Notify.Signal != 0
@@ -86,7 +93,7 @@ func (c *claim) stepDown(run *appRun, g grant, successor sdk.Contender, reason s
 	case needsNotice:
 		times.promised = latest(times.promised, g.hold.Deadline())
 	}
-	workStopped := c.OnLoss.isSet() && !hookFailed || run.isAppGone()
+	workStopped := hookSucceeded || run.isAppGone()
 	if workStopped || !needsNotice && !c.mustStay(run, times) {
 		c.release(g, successor)
 		return true

@@ -6,9 +6,13 @@ import (
 	"fmt"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 )
+
+// survivorGrace is the time that survivors get to exit. In a clean stop, workers often exit just after their master.
+const survivorGrace = time.Second
 
 var errNoProcess = errors.New("the detector watches no process")
 
@@ -52,7 +56,7 @@ func (app *Instance) IsPresent() bool {
 	}
 }
 
-// IsGone reports whether the instance is known to have ended. After a doubt, only [Instance.AwaitGone] finds that out.
+// IsGone reports whether the instance is known to have ended. If it has left survivors, only a wait for them finds that out.
 func (app *Instance) IsGone() bool { return app.gone.Load() }
 
 // AwaitGone waits until the instance is gone or ctx ends. Only a doubt about surviving processes can end.
@@ -66,6 +70,16 @@ func (app *Instance) AwaitGone(ctx context.Context) {
 			app.gone.Store(true)
 		}
 	}
+}
+
+// AwaitSurvivors gives the survivors of a watched process that has ended a second to exit. Otherwise it returns at once.
+func (app *Instance) AwaitSurvivors() {
+	if app.processes == nil || app.IsPresent() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), survivorGrace)
+	defer cancel()
+	app.AwaitGone(ctx)
 }
 
 // Signal sends a signal to the watched process and its successors, but never to a process that started after its exit.

@@ -8,10 +8,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -157,6 +159,28 @@ func TestWorkerInASharedGroupIsADoubt(t *testing.T) {
 	_, master := startShell(t, "sh -c 'sleep 1000 & echo $$; wait'; exec sleep 1000")
 	app := watchPIDFile(t).present(master)
 	killWatched(t, app, false)
+}
+
+func TestSurvivorsHaveASecondToExit(t *testing.T) {
+	t.Parallel()
+	master, worker := startMaster(t)
+	app := watchPIDFile(t).present(master)
+	killWatched(t, app, false)
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		if app.AwaitSurvivors(); app.IsGone() || time.Since(began) != time.Second {
+			t.Errorf("with a worker that stays: gone after %v: %t; want a doubt after a second", time.Since(began), app.IsGone())
+		}
+		time.AfterFunc(850*time.Millisecond, func() {
+			syscall.Kill(worker, syscall.SIGKILL)
+			for process := supervise.FindProcess(worker); !process.HasEnded(); { // without a sleep, so that no time passes
+				runtime.Gosched()
+			}
+		})
+		if app.AwaitSurvivors(); !app.IsGone() {
+			t.Error("a worker that exits in time causes a doubt")
+		}
+	})
 }
 
 func TestLaterProcessNeitherProlongsADoubtNorGetsTheSignal(t *testing.T) {
