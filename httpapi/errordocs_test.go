@@ -28,18 +28,9 @@ func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 		known = append(known, fmt.Sprintf("%s %d", p.code, p.status))
 		rest = append(rest, p.code)
 	}
-	var codes []string // of streams and the sidecar
+	codes := sidecarCodes(t) // and those of streams
 	for _, m := range regexp.MustCompile(`Code\w+ += "([a-z_]+)"`).FindAllStringSubmatch(read("httpapi", "wire", "codes.go"), -1) {
 		codes = append(codes, m[1])
-	}
-	files, err := filepath.Glob(filepath.Join("..", "sidecar", "*.go"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("find the source files of the sidecar: got %q, error %v", files, err)
-	}
-	for _, file := range files { // the sidecar has errors of its own
-		for _, m := range regexp.MustCompile(`refuse\(w, http\.\w+, "([a-z_]+)"`).FindAllStringSubmatch(read("sidecar", filepath.Base(file)), -1) {
-			codes = append(codes, m[1])
-		}
 	}
 	// rows returns the error codes in a table. If pattern also matches the statuses, each follows its code.
 	rows := func(text, pattern string) (list []string) {
@@ -68,4 +59,23 @@ func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 	_, runbook, _ := strings.Cut(read("docs", "runbook.md"), "\n## Error codes\n")
 	codes = slices.DeleteFunc(codes, func(code string) bool { return slices.Contains(rest, code) })
 	compare("docs/runbook.md", rows(runbook, "(?m)^\\| `([a-z_]+)` \\|"), codes)
+}
+
+// sidecarCodes returns the error codes that the sidecar's source has.
+func sidecarCodes(t *testing.T) (codes []string) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join("..", "sidecar", "*.go"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("find the source files of the sidecar: got %q, error %v", files, err)
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(`refuse\(w, http\.\w+, "([a-z_]+)"`).FindAllStringSubmatch(string(text), -1) {
+			codes = append(codes, m[1])
+		}
+	}
+	return codes
 }

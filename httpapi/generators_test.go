@@ -8,6 +8,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/spectest"
 )
 
 // A valid description can still mislead code generators. These tests check the known causes. The suite
@@ -77,7 +79,7 @@ func TestSpecAllowsNewFieldsInResponses(t *testing.T) {
 	}
 	for name, response := range doc.Components.Responses {
 		for _, media := range response.Value.Content {
-			for object := range objectsIn(media.Schema.Value) {
+			for object := range spectest.ObjectsIn(media.Schema.Value) {
 				if allowed := object.AdditionalProperties.Has; allowed != nil && !*allowed {
 					t.Errorf("the response %s has an object with additionalProperties: false", name)
 				}

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -23,66 +22,11 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/spectest"
 )
 
 // loadSpec parses the OpenAPI description, and makes its responses strict.
-var loadSpec = sync.OnceValues(func() (*openapi3.T, error) {
-	text := func(body io.Reader, _ http.Header, _ *openapi3.SchemaRef, _ openapi3filter.EncodingFn) (any, error) {
-		b, err := io.ReadAll(body)
-		return string(b), err
-	}
-	openapi3filter.RegisterBodyDecoder("text/event-stream", text)
-	doc, err := openapi3.NewLoader().LoadFromData(openAPI())
-	if err != nil {
-		return nil, err
-	}
-	return doc, tightenResponses(doc)
-})
-
-// tightenResponses adds the rules that would hinder a generated client: a response has only the described fields, and
-// matches its x-constraints.
-func tightenResponses(doc *openapi3.T) error {
-	for _, schema := range doc.Components.Schemas {
-		forbidUnknownFields(schema.Value)
-	}
-	for name, response := range doc.Components.Responses {
-		for _, media := range response.Value.Content {
-			forbidUnknownFields(media.Schema.Value)
-			constraints, ok := media.Extensions["x-constraints"]
-			if !ok {
-				continue
-			}
-			var extra openapi3.Schema
-			text, err := json.Marshal(constraints)
-			if err := errors.Join(err, json.Unmarshal(text, &extra)); err != nil {
-				return fmt.Errorf("read x-constraints of %s: %w", name, err)
-			}
-			media.Schema = openapi3.NewAllOfSchema(media.Schema.Value, &extra).NewRef()
-		}
-	}
-	return nil
-}
-
-func forbidUnknownFields(s *openapi3.Schema) {
-	for object := range objectsIn(s) {
-		if object.AdditionalProperties.Has == nil {
-			object.WithoutAdditionalProperties()
-		}
-	}
-}
-
-// objectsIn returns the schemas with fields, among s and its parts.
-func objectsIn(s *openapi3.Schema) map[*openapi3.Schema]bool {
-	if s.Items != nil {
-		return objectsIn(s.Items.Value)
-	}
-	found := map[*openapi3.Schema]bool{}
-	for _, property := range s.Properties {
-		found[s] = true
-		maps.Copy(found, objectsIn(property.Value))
-	}
-	return found
-}
+var loadSpec = sync.OnceValues(func() (*openapi3.T, error) { return spectest.Load(openAPI()) })
 
 func TestResponsesAreCheckedStrictly(t *testing.T) {
 	route, _ := findOperation(t, http.MethodPost, "/v1/locks/a/acquire")
@@ -136,7 +80,7 @@ func TestSpecHasEveryCode(t *testing.T) {
 	for _, v := range doc.Components.Schemas["Problem"].Value.Properties["code"].Value.Enum {
 		described = append(described, v.(string))
 	}
-	known := []string{"too_many_connections"}
+	known := append(sidecarCodes(t), "too_many_connections")
 	for _, p := range problems {
 		known = append(known, p.code)
 	}
@@ -255,11 +199,7 @@ func checkResponse(t testing.TB, req *http.Request, body string, status int, hea
 	if route.Operation.Responses.Status(status) == nil {
 		t.Errorf("%s %s: status %d is not described", req.Method, req.URL, status)
 	}
-	out := &openapi3filter.ResponseValidationInput{RequestValidationInput: in, Status: status, Header: header, Options: in.Options}
-	out.SetBodyBytes(answer)
-	if err := openapi3filter.ValidateResponse(t.Context(), out); err != nil {
-		t.Errorf("%s %s: response %d %s does not match the description: %v", req.Method, req.URL, status, answer, err)
-	}
+	spectest.CheckResponse(t, route, req, status, header, answer)
 }
 
 // checkUnmatched checks the response to a request that matches no route.

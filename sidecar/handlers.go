@@ -239,6 +239,9 @@ const problemType = "urn:lockkeeper:problem:"
 func writeProblem(w http.ResponseWriter, status int, code string, problem map[string]any) {
 	problem["type"], problem["title"] = problemType+code, http.StatusText(status)
 	problem["status"], problem["code"] = status, code
+	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable || code == "app_absent" {
+		w.Header().Set("Retry-After", "1")
+	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(safejson.Writer{W: w}).Encode(problem)

@@ -271,7 +271,6 @@ func (s *sidecar) serveSession(w http.ResponseWriter, r *http.Request) {
 // refuseAppAbsent rejects a request that needs a session, because no application is detected.
 func (s *sidecar) refuseAppAbsent(w http.ResponseWriter) {
 	app, reason, _ := s.monitor.Status()
-	w.Header().Set("Retry-After", "1")
 	detail, fix := "no application is detected: ", "start the application and try again"
 	switch {
 	case app != nil:
@@ -291,15 +290,11 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 		refuseField(w, input.Field, input.Problem, input.Fix)
 		return
 	}
-	holdLost := errors.Is(err, errHoldLost) || errors.Is(err, errMaxHold) || errors.Is(err, errSteppedDown)
-	if !errors.Is(err, errSessionLost) && !holdLost {
-		w.Header().Set("Retry-After", "1")
-	}
 	_, inDoubt := errors.AsType[*uncertainError](err)
 	switch {
 	case errors.Is(err, errSessionLost):
 		refuseLost(w, "session_lost", err)
-	case holdLost:
+	case errors.Is(err, errHoldLost), errors.Is(err, errMaxHold), errors.Is(err, errSteppedDown):
 		refuseLost(w, "hold_lost", err)
 	case errors.Is(err, context.Canceled):
 		refuse(w, http.StatusServiceUnavailable, "uncertain", "the connection was closed before the answer", "keep both of its directions open until the answer arrives")

@@ -45,7 +45,7 @@
       description: There is no such account.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_account, unknown_route]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_account, unknown_route, not_here]}}}}}
     AccountChanged:
       description: The precondition in If-Match or If-None-Match failed.
       headers:

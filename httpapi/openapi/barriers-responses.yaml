@@ -52,7 +52,7 @@
       description: The request does not match the state of the barrier.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_a_barrier, barrier_count, session_moved, request_ended]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_a_barrier, barrier_count, session_moved, request_ended, app_absent]}}}}}
     NoValue:
       description: The znode does not exist.
       headers:

@@ -7,7 +7,7 @@
       description: "The member does not exist, or the route is not available."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_member, unknown_route]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [no_member, unknown_route, not_here]}}}}}
     MemberConflict:
       description: The change is not possible with the current members.
       headers:

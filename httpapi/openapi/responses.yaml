@@ -448,7 +448,7 @@
       description: The session is alive.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/Session"}, x-constraints: {required: [deadline, revision]}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Session"}, x-constraints: {required: [revision], anyOf: [{required: [deadline]}, {description: "The session of a sidecar, which renews it.", required: [keepalive_age_ms]}]}}}
     Session:
       description: The session.
       headers:
@@ -578,18 +578,18 @@
       description: "This member can serve clients. If it is degraded, it rejects requests that need more storage, or its disk is slow."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Health"}, x-constraints: {anyOf: [{required: [quorum, caught_up, storage_full, lag, revision]}, {maxProperties: 1}]}}}
     NotReady:
-      description: This member cannot serve clients now.
+      description: This member or sidecar cannot serve clients now.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Unready"}, x-constraints: {anyOf: [{required: [quorum, caught_up, storage_full, lag, revision], properties: {reason: {enum: [stalled, no_quorum, leader_unreachable, not_caught_up, shutting_down]}}}, {properties: {status: {enum: [stopping, unreachable, refused]}}}]}}}
     Alive:
       description: The process is alive.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string, enum: [alive]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
+      content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string, enum: [alive]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     Events:
       description: The stream.
       headers:
@@ -658,7 +658,7 @@
       description: The state of the lock or session does not allow the request.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_held, session_moved, not_a_lock, too_many_entries, request_ended, no_limit, limit_differs, too_many_permits, deadlock]}}}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}, x-constraints: {properties: {code: {enum: [not_held, session_moved, not_a_lock, too_many_entries, request_ended, no_limit, limit_differs, too_many_permits, deadlock, app_absent, claimed]}}}}}
     Gone:
       description: The session or the hold has ended. `cause` says why.
       headers:

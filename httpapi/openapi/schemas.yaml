@@ -516,7 +516,8 @@ components:
         fix: {type: string}
     Health:
       type: object
-      required: [status, quorum, caught_up, storage_full, lag, revision]
+      description: A sidecar sends only `status`.
+      required: [status]
       properties:
         status: {type: string, enum: [ready, degraded, unavailable]}
         reason: {type: string, enum: [stalled, no_quorum, leader_unreachable, not_caught_up, storage_full, slow_disk, shutting_down]}
@@ -529,6 +530,23 @@ components:
         lag: {type: integer, format: int64, minimum: 0, description: Number of known revisions that are not applied yet.}
         waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
         fix: {type: string, description: "Advice for the operator, if the member is waiting for other members."}
+        revision: {$ref: "#/components/schemas/Revision"}
+    Unready:
+      type: object
+      description: A sidecar sends only `status`, and a sentence in `reason`.
+      required: [status, reason]
+      properties:
+        status: {type: string, enum: [unavailable, stopping, unreachable, refused]}
+        reason: {type: string}
+        quorum: {type: boolean}
+        caught_up: {type: boolean}
+        storage_full: {type: boolean}
+        member: {type: string}
+        leader: {type: string}
+        cluster: {type: string}
+        lag: {type: integer, format: int64, minimum: 0}
+        waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
+        fix: {type: string}
         revision: {$ref: "#/components/schemas/Revision"}
     Awaited:
       type: object

@@ -25,17 +25,20 @@ func Alive(w http.ResponseWriter, _ *http.Request) {
 func Ready(w http.ResponseWriter, stopping, connected bool) {
 	switch {
 	case stopping:
-		write(w, http.StatusServiceUnavailable, map[string]any{"status": "stopping", "reason": "the sidecar is stopping"})
+		notReady(w, "stopping", "the sidecar is stopping")
 	case !connected:
-		write(w, http.StatusServiceUnavailable, map[string]any{"status": "unreachable", "reason": "no member can be reached"})
+		notReady(w, "unreachable", "no member can be reached")
 	default:
 		write(w, http.StatusOK, map[string]any{"status": "ready"})
 	}
 }
 
 // Refused answers GET /readyz while a member refuses the sidecar's settings.
-func Refused(w http.ResponseWriter, reason string) {
-	write(w, http.StatusServiceUnavailable, map[string]any{"status": "refused", "reason": reason})
+func Refused(w http.ResponseWriter, reason string) { notReady(w, "refused", reason) }
+
+func notReady(w http.ResponseWriter, status, reason string) {
+	w.Header().Set("Retry-After", "1") // as a member sends it
+	write(w, http.StatusServiceUnavailable, map[string]any{"status": status, "reason": reason})
 }
 
 // A Hold is the state of a lock or an election.
