@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -54,7 +55,7 @@ func (b *bench) idle(ctx context.Context) (err error) {
 	}
 
 	b.out.section(fmt.Sprintf("idle: three members and %d holders, each with its own connection and a TTL of %s; "+
-		"a sidecar with as many holds", n, sdk.DefaultTTL))
+		"sidecars with as many holds each", n, sdk.DefaultTTL))
 	var rows []string
 	for _, s := range all {
 		rows = append(rows, fmt.Sprintf("  %s\t%s\t%s", s.name, formatPercent(median(s.cores)), formatGB(median(s.traffic))))
@@ -63,13 +64,17 @@ func (b *bench) idle(ctx context.Context) (err error) {
 	b.out.addPairs("idle: CPU that the holders add", subtract(ours.cores, oursEmpty.cores), subtract(etcd.cores, etcdEmpty.cores),
 		etcd.name, formatPercent)
 	b.out.addPairs("idle: traffic with the holders", ours.traffic, etcd.traffic, etcd.name, formatGB)
-	for _, other := range sidecars[2:] {
-		b.out.addPairs("idle: CPU of a sidecar", sidecars[1].cores, other.cores, other.name, formatPercent)
+	always, watching := sidecars[1], sidecars[2]
+	b.out.addPairs("idle: CPU of a sidecar with --app-pid-file", watching.cores, always.cores, "with "+appAlways, formatPercent)
+	for pair := range slices.Chunk(sidecars[3:], 2) {
+		b.out.addPairs("idle: CPU of a sidecar", always.cores, pair[0].cores, pair[0].name, formatPercent)
+		b.out.addPairs("idle: CPU of a sidecar with --app-pid-file", watching.cores, pair[1].cores, pair[1].name, formatPercent)
 	}
 	return nil
 }
 
-// startIdleSidecars returns a single member, and a sidecar for each binary. The caller closes them, also after an error.
+// startIdleSidecars returns a single member, and for each binary a sidecar with --app-always and one with --app-pid-file.
+// The caller closes them, also after an error.
 func (b *bench) startIdleSidecars(ctx context.Context) ([]*idleSystem, error) {
 	binaries, err := b.binaries(ctx)
 	if err != nil {
@@ -81,13 +86,22 @@ func (b *bench) startIdleSidecars(ctx context.Context) ([]*idleSystem, error) {
 	}
 	member.name = "the sidecars' member"
 	list := []*idleSystem{{system: member}}
+	pidFile, stopApp, err := b.startIdleApp(ctx)
+	if err != nil {
+		return list, err
+	}
+	member.closers = append(member.closers, stopApp) // after the sidecars' releases
 	for _, binary := range binaries {
-		sidecar, address, err := startSidecar(ctx, b, binary, member.address)
-		if err != nil {
-			return list, err
+		for _, detector := range []string{appAlways, "--app-pid-file=" + pidFile} {
+			sidecar, address, err := startSidecarWith(ctx, b, binary, member.address, detector)
+			if err != nil {
+				return list, err
+			}
+			flag, _, _ := strings.Cut(detector, "=")
+			name := "sidecar of " + filepath.Base(binary) + ", " + flag
+			p := &system{series: series{name: name}, addresses: []string{address}, servers: []runningServer{sidecar}}
+			list = append(list, &idleSystem{system: p, hold: p.holdAtSidecar})
 		}
-		p := &system{series: series{name: "sidecar of " + filepath.Base(binary)}, addresses: []string{address}, servers: []runningServer{sidecar}}
-		list = append(list, &idleSystem{system: p, hold: p.holdAtSidecar})
 	}
 	return list, nil
 }

@@ -17,7 +17,7 @@
 //	sessions     sessions that stay alive, come and go, or expire; 9 minutes
 //	holders      a member's CPU time for 10,000 idle sessions with a lock each; 2 minutes
 //	idle         CPU time and traffic of three members with no holder and with 1,000, compared with etcd; a sidecar with
-//	             1,000 holds, compared with -others; 2 minutes
+//	             1,000 holds, with --app-always and with --app-pid-file, compared with -others; 2 minutes
 //	tls          the scenario three with TLS and accounts, compared with neither; 2 minutes
 //	three        the scenarios locks and hot, with three members each; 3 minutes
 //	zones        three members with a delay between them, and crashes of the leader, compared with etcd and ZooKeeper;

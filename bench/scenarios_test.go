@@ -66,6 +66,7 @@ func TestIdleReportsCPUAndTraffic(t *testing.T) {
 	report := runScaledScenario(t, "idle", "0.05")
 	checkFigures(t, report, "Lockkeeper, no holder #% # GB")
 	checkFigures(t, report, `idle: traffic with the holders \| # GB \| # GB etcd \| #`)
+	checkFigures(t, report, `idle: CPU of a sidecar with --app-pid-file \| #% \| [\d.]+% with --app-always`)
 }
 
 func TestTLSRates(t *testing.T) {

@@ -5,13 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
+	"syscall"
 )
+
+// appAlways is the detector that costs nothing.
+const appAlways = "--app-always"
 
 // startSidecar starts a sidecar for one member, and returns its address. The caller must stop it.
 func startSidecar(ctx context.Context, b *bench, binary, member string) (*program, string, error) {
+	return startSidecarWith(ctx, b, binary, member, appAlways)
+}
+
+// startSidecarWith is startSidecar with another flag for the detector.
+func startSidecarWith(ctx context.Context, b *bench, binary, member, detector string) (*program, string, error) {
 	s, err := startProgram(ctx, b.newDir("sidecar"), binary,
-		"sidecar", "--app-always", "--listen", hostPort(nearHost, 0), "--endpoints", "http://"+member)
+		"sidecar", detector, "--listen", hostPort(nearHost, 0), "--endpoints", "http://"+member)
 	if err != nil {
 		return nil, "", err
 	}
@@ -22,6 +34,27 @@ func startSidecar(ctx context.Context, b *bench, binary, member string) (*progra
 		}
 	}
 	return nil, "", errors.Join(fmt.Errorf("lockkeeper sidecar printed %q instead of its address", line), err, s.kill())
+}
+
+// startIdleApp starts a process in its own Unix session, as the sidecar's guide advises, and writes its PID file.
+// The caller must call stop.
+func (b *bench) startIdleApp(ctx context.Context) (pidFile string, stop func() error, err error) {
+	app := exec.CommandContext(ctx, "cat")
+	app.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	input, err := app.StdinPipe()
+	if err != nil {
+		return "", nil, err
+	}
+	if err := app.Start(); err != nil {
+		return "", nil, err
+	}
+	stop = func() error { return errors.Join(input.Close(), app.Wait()) }
+	dir := b.newDir("app")
+	pidFile = filepath.Join(dir, "app.pid")
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(pidFile, fmt.Appendln(nil, app.Process.Pid), 0o600)); err != nil {
+		return "", nil, errors.Join(err, stop())
+	}
+	return pidFile, stop, nil
 }
 
 // sidecarCosts starts a new sidecar. It returns its resident memory in MiB while it is idle, and the number of connections that it
