@@ -73,7 +73,9 @@ func (s *processSet) update() {
 		return
 	}
 	current := s.watched.ChildrenInSession()
-	maps.DeleteFunc(s.children, func(pid int, child supervise.Process) bool { return !slices.Contains(current, pid) && !s.isWorker(child) })
+	maps.DeleteFunc(s.children, func(pid int, child supervise.Process) bool {
+		return !slices.Contains(current, pid) && !s.isWorker(child)
+	})
 	for _, pid := range current {
 		if _, known := s.children[pid]; !known {
 			s.children[pid] = supervise.FindProcess(pid)
