@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -48,6 +49,50 @@ func TestSidecarThatItsApplicationStartsRaisesNoAlarm(t *testing.T) {
 			if text := string(log); strings.Contains(text, "process group") || strings.Contains(text, "still runs") {
 				t.Errorf("the log has a warning or a doubt:\n%s", text)
 			}
+		})
+	}
+}
+
+// Each child of process 1 looks like an orphan. With "set -m", bash gives each a process group, as supervisord does.
+func TestSidecarBelowProcessOneTellsStepsFromOtherPrograms(t *testing.T) {
+	t.Parallel()
+	container := []string{"unshare", "--pid", "--fork", "--mount-proc", "--kill-child", "setsid"}
+	needWrapper(t, container)
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	const (
+		other = `timeout 1000 sh -c 'echo $$ > other; exec sleep 1000'`
+		work  = `until [ -e stop ]; do sleep 0.05; done`
+	)
+	for name, c := range map[string]struct {
+		script string
+		doubt  bool
+	}{
+		"wrapper":    {script: `( (` + other + ` &); ` + work + `) & echo $! > app`, doubt: true},
+		"supervisor": {script: `set -m; (` + work + `) & echo $! > app; ` + other + ` & :`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			wrapper := slices.Concat(container, []string{"bash", "-c", `cd "$0"; ` + c.script + `; "$@"; :`, dir})
+			client, log := startWrapped(t, cluster, wrapper, "--app-pid-file", "app")
+			awaitPID(t, dir, "other")
+			if _, err := client.Request(t.Context(), http.MethodPost, "/v1/locks/"+name+"/acquire", map[string]any{}, 0); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.WriteFile(filepath.Join(dir, "stop"), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			awaitLog(t, log, "app_gone.*\n")
+			if strings.Contains(log.String(), "still runs") != c.doubt {
+				t.Fatalf("want a doubt: %t", c.doubt)
+			}
+			if c.doubt {
+				awaitLog(t, log, "the session stays until it expires")
+			}
+			clustertest.Eventually(t, clustertest.WaitTimeout, "the lock is held only in a doubt", func() bool {
+				queue, err := client.Queue(t.Context(), name)
+				return err == nil && (queue.Contenders > 0) == c.doubt
+			})
 		})
 	}
 }
