@@ -62,7 +62,9 @@ func (p Process) leads(group, session int) bool { return group == p.PID || sessi
 // The founder may be p, a wrapper script, or a daemon's first fork. A later group shares its session with other programs:
 // the jobs of a shell, or the children of a supervisor.
 func (p Process) readRelatives() map[int]process {
-	isRelated := func(group, session int) bool { return group == p.Group || session == p.Group || p.leads(group, session) }
+	isRelated := func(group, session int) bool {
+		return group == p.Group || session == p.Group || p.leads(group, session)
+	}
 	members := map[int]process{}
 	for _, pid := range numericNames("/proc") {
 		group, groupErr := unix.Getpgid(pid)
