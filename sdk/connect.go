@@ -60,11 +60,7 @@ func (c *Client) connectLoop() {
 			}
 			return
 		}
-		if errors.Is(st.err, errMemberGoing) {
-			c.cfg.log.Info("the member asked the client to connect again", "endpoint", st.endpoint)
-		} else {
-			c.cfg.log.Warn("stream failed, connecting to another member", "endpoint", st.endpoint, "err", st.err)
-		}
+		c.logStreamEnd(st)
 		brief++
 		if c.cfg.clock()-began >= briefStream {
 			brief = 0
@@ -78,6 +74,18 @@ func (c *Client) connectLoop() {
 			return
 		}
 		st, at = c.connect(c.ctx, at+1, false)
+	}
+}
+
+// logStreamEnd logs why a stream has ended. Only a failure is a warning.
+func (c *Client) logStreamEnd(st *stream) {
+	switch {
+	case errors.Is(st.err, errMemberGoing):
+		c.cfg.log.Info("the member asked the client to connect again", "endpoint", st.endpoint)
+	case matchesAny(st.err, errSessionOrphaned, ErrClosed): // Close ends the stream just before the client's context
+		c.cfg.log.Debug("the client has ended its stream", "endpoint", st.endpoint, "reason", st.err)
+	default:
+		c.cfg.log.Warn("stream failed, connecting to another member", "endpoint", st.endpoint, "err", st.err)
 	}
 }
 

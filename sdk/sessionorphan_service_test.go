@@ -1,10 +1,17 @@
 package sdk_test
 
 import (
+	"context"
 	"errors"
+	"log/slog"
+	"net"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -43,4 +50,45 @@ func TestOrphanedSessionKeepsItsLocksUntilItExpires(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyAFailedStreamIsAWarning(t *testing.T) {
+	t.Parallel()
+	var connects, warnings atomic.Int32
+	logger := slog.New(slog.NewTextHandler(writerFunc(func(line []byte) (int, error) {
+		switch text := string(line); {
+		case strings.Contains(text, "msg=connected"):
+			connects.Add(1)
+		case strings.Contains(text, `level=WARN msg="stream failed`):
+			warnings.Add(1)
+		}
+		return len(line), nil
+	}), nil))
+	ctx, links := testContext(t), make(chan net.Conn, 16)
+	relay := relaytest.StartFunc(t, func(ctx context.Context) (net.Conn, error) {
+		link, err := new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(endpoints[0], "http://"))
+		if err == nil {
+			links <- link
+		}
+		return link, err
+	})
+	c, err := sdk.Dial(ctx, []string{"http://" + relay.Address}, sdk.WithLogger(logger), sdk.WithTTL(time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(ctx)
+	session, err := c.OpenSession(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	session.Orphan(ctx)
+	poll.Require(t, time.Millisecond, poll.Timeout, "the client connects again", func() bool { return connects.Load() > 1 })
+	if n := warnings.Load(); n != 0 {
+		t.Fatalf("Orphan has caused %d warnings", n)
+	}
+	for range len(links) {
+		_ = (<-links).Close()
+	}
+	poll.Require(t, time.Millisecond, poll.Timeout, "the client warns of the broken stream", func() bool { return warnings.Load() > 0 })
 }
