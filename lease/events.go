@@ -33,12 +33,12 @@ func (s *Sessions) Changed(c *znode.Change) {
 		} else {
 			s.notifyMoved(c)
 		}
-	case znode.SessionClosed:
+	case znode.Deleted, znode.DelayStarted:
 		if c.Expired {
-			s.Stats.expired.Add(1)
-		} else {
-			s.Stats.closed.Add(1)
+			s.Stats.losing[c.Session] = true
 		}
+	case znode.SessionClosed:
+		s.Stats.countEnd(c.Session, c.Expired)
 		s.notifyEnded(c.Session, c.Expired)
 	}
 }

@@ -11,7 +11,25 @@ import (
 // Stats counts session events. [Sessions.Register] exports them as metrics.
 type Stats struct {
 	opened, closed, expired atomic.Uint64
+	expiredWithEphemerals   atomic.Uint64
 	lateness                prometheus.Histogram // of expiries, in seconds
+
+	// losing has the sessions whose expiry has ended an ephemeral znode, until their close. That can take several batches.
+	// Only the store's apply loop uses it.
+	losing map[ID]bool
+}
+
+// countEnd counts the close of a session.
+func (s *Stats) countEnd(id ID, expired bool) {
+	if !expired {
+		s.closed.Add(1)
+		return
+	}
+	if s.losing[id] {
+		delete(s.losing, id)
+		s.expiredWithEphemerals.Add(1)
+	}
+	s.expired.Add(1)
 }
 
 func newLateness() prometheus.Histogram {
@@ -29,6 +47,9 @@ func (s *Sessions) Register(r prometheus.Registerer) {
 	counter("lockkeeper_lease_opened_total", "Sessions in the whole cluster that were opened while this member was running.", &s.Stats.opened)
 	counter("lockkeeper_lease_closed_total", "Sessions in the whole cluster that were closed by request while this member was running.", &s.Stats.closed)
 	counter("lockkeeper_lease_expired_total", "Sessions in the whole cluster that expired while this member was running.", &s.Stats.expired)
+	counter("lockkeeper_lease_expired_with_ephemerals_total",
+		"Sessions in the whole cluster that expired with a hold, a wait or another ephemeral znode while this member was running.",
+		&s.Stats.expiredWithEphemerals)
 	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "lockkeeper_lease_active", Help: "Open sessions in the whole cluster.",
 	}, func() (n float64) {

@@ -72,7 +72,7 @@ func TestEachRuleAtItsLimit(t *testing.T) {
 				"That is 80% of a share. Above the share, new fences are rejected.",
 		}},
 		{"a tenth of a member's sessions", func(m *Measurements) { m.Sessions[0].Late, m.Late = 10, lateSessions(10, "b") }, []string{
-			"keepalive_late b: 10 of the 91 sessions at b have sent no keepalive for two thirds of their TTL.",
+			"keepalive_late b: 10 of the 91 sessions with locks or ephemeral znodes at b have sent no keepalive for two thirds of their TTL.",
 		}},
 		{"fewer of a member's sessions, on one host", func(m *Measurements) { m.Late = lateSessions(9, "b") }, []string{
 			"keepalive_late b: 9 sessions on the host h1 have sent no keepalive for up to 12s, the shortest TTL is 15s. They hold l0, l1, l2, l3, l4 and 4 more.",

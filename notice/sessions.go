@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A LateSession is a session whose client has sent no keepalive for two thirds of its TTL. Package lease/deadline finds
-// them.
+// A LateSession is a session whose client has sent no keepalive for two thirds of its TTL, and that has an ephemeral
+// znode to lose. Package lease/deadline finds them.
 type LateSession struct {
 	Session string // id
 	Member  string // the member that its client is connected to; empty: not known
@@ -20,7 +20,7 @@ type LateSession struct {
 	TTL     time.Duration
 }
 
-// A MemberSessions counts the sessions whose clients are connected to one member.
+// A MemberSessions counts the sessions with ephemeral znodes whose clients are connected to one member.
 type MemberSessions struct {
 	Member     string
 	Open, Late int
@@ -49,8 +49,9 @@ func keepAlivesLate(m *Measurements) (found []Notice) {
 		members[s.Member] = true
 		found = append(found, Notice{
 			Kind: KeepAliveLate, Member: s.Member, subject: "member " + s.Member,
-			Text: fmt.Sprintf("%d of the %s at %s have sent no keepalive for two thirds of their TTL.", s.Late, count(s.Open, "session"), s.Member),
-			Fix:  fmt.Sprintf("Check the load of %s, and its network to the clients and to the leader.", s.Member),
+			Text: fmt.Sprintf("%d of the %s with locks or ephemeral znodes at %s have sent no keepalive for two thirds of their TTL.",
+				s.Late, count(s.Open, "session"), s.Member),
+			Fix: fmt.Sprintf("Check the load of %s, and its network to the clients and to the leader.", s.Member),
 		})
 	}
 	hosts := map[string][]*LateSession{}

@@ -41,8 +41,8 @@ func (s *Store) SetReport(report notice.Report) (changed bool) {
 	return s.registration.Set(s.encodeRegistration(report))
 }
 
-// LateSessions returns up to limit sessions whose keepalives are late; see [deadline.LateAfter]. Only the leader
-// knows them: on other members, ok is false.
+// LateSessions returns up to limit sessions that have ephemeral znodes, and whose keepalives are late; see
+// [deadline.LateAfter]. Only the leader knows them: on other members, ok is false.
 func (s *Store) LateSessions(limit int) (late deadline.Late, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -49,6 +49,7 @@ type entry struct {
 
 	// These fields belong to lateSessions.
 	reserved  bool   // the session is that of a reservation, so it is never late
+	empty     bool   // the session has no ephemeral znode, so it is neither counted nor reported
 	unproven  bool   // the leader has had a long pause since Due last examined this session
 	member    uint16 // index in lateSessions.members
 	lateIndex int32  // index in lateSessions.late, from 1; 0: it is not late

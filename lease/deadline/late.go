@@ -18,7 +18,7 @@ const renewalDivisor = 3
 // lateSlot is the precision with which late sessions are found.
 const lateSlot = 100 * time.Millisecond
 
-// A Late describes the late sessions at one moment.
+// A Late describes the late sessions at one moment. It leaves out empty sessions; see [Set.SetEmpty].
 type Late struct {
 	Members  []MemberSessions // first the sessions without a connection, then each member that serves or has served sessions
 	Sessions []LateSession    // the sessions that have been late for the longest time
@@ -46,7 +46,7 @@ type lateSessions struct {
 	slots   map[int64][]*entry // sessions by the slot in which they may be late; an entry is outdated if entry.slot differs from its key
 	next    int64              // the first slot that check has not examined
 	late    []*entry           // in the order in which they became late; nil: no longer late
-	count   int                // number of late sessions
+	count   int                // number of late sessions, including empty ones
 	members []MemberSessions   // by entry.member
 }
 
@@ -79,7 +79,15 @@ func (l *lateSessions) opened(e *entry, s *znode.Session) {
 // add counts a session at a member.
 func (l *lateSessions) add(e *entry, member uint64) {
 	e.member = l.indexOf(member)
-	l.members[e.member].Open++
+	l.tally(e, 1, 0)
+}
+
+// tally adds to the counts of a session's member, unless the session is empty.
+func (l *lateSessions) tally(e *entry, open, late int) {
+	if !e.empty {
+		l.members[e.member].Open += open
+		l.members[e.member].Late += late
+	}
 }
 
 // move counts a session at the member that serves it now.
@@ -90,7 +98,7 @@ func (l *lateSessions) move(e *entry, member uint64) {
 	if e.lateIndex != 0 {
 		l.resumed(e) // no longer late at the old member; without a keepalive, check finds it late at the new one
 	}
-	l.members[e.member].Open--
+	l.tally(e, -1, 0)
 	l.add(e, member)
 }
 
@@ -111,7 +119,7 @@ func (l *lateSessions) indexOf(member uint64) uint16 {
 func (l *lateSessions) remove(e *entry) {
 	l.removeLate(e)
 	e.slot = 0
-	l.members[e.member].Open--
+	l.tally(e, -1, 0)
 }
 
 func (l *lateSessions) removeLate(e *entry) {
@@ -121,7 +129,7 @@ func (l *lateSessions) removeLate(e *entry) {
 	l.late[e.lateIndex-1] = nil
 	e.lateIndex = 0
 	l.count--
-	l.members[e.member].Late--
+	l.tally(e, 0, -1)
 }
 
 // extended is called when Due finds that later keepalives have extended the session. It starts to watch the session if the
@@ -168,7 +176,7 @@ func (l *lateSessions) check(now time.Duration) {
 			l.late = append(l.late, e)
 			e.lateIndex = int32(len(l.late))
 			l.count++
-			l.members[e.member].Late++
+			l.tally(e, 0, 1)
 		}
 	}
 }
@@ -195,6 +203,22 @@ func (l *lateSessions) compact() {
 	l.late = kept
 }
 
+// SetEmpty records whether a session has no ephemeral znode. Such a session has nothing to lose, and healthy programs let it
+// expire, so Late leaves it out. Its deadline does not change. Takeover and Opened add sessions as not empty.
+func (d *Set) SetEmpty(id znode.SessionID, empty bool) {
+	e := d.sessions[id]
+	if e == nil {
+		return
+	}
+	late := 0
+	if e.lateIndex != 0 {
+		late = 1
+	}
+	d.late.tally(e, -1, -late)
+	e.empty = empty
+	d.late.tally(e, 1, late)
+}
+
 // CheckLate finds the sessions that are late by now. The leader calls it every 100 ms or so, so that each call has little
 // to do.
 func (d *Set) CheckLate(now time.Duration) { d.late.check(now) }
@@ -208,7 +232,7 @@ func (d *Set) Late(now time.Duration, limit int) Late {
 		if len(result.Sessions) == limit {
 			break
 		}
-		if e != nil {
+		if e != nil && !e.empty {
 			result.Sessions = append(result.Sessions, LateSession{ID: e.id, Member: l.members[e.member].Member, Silent: now - e.lastKeepAlive, TTL: e.ttl})
 		}
 	}

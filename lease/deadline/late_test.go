@@ -205,3 +205,40 @@ func TestReservationIsNeverLateButExpires(t *testing.T) {
 		t.Errorf("%v are overdue; want all sessions", closed)
 	}
 }
+
+func TestEmptySessionsAreNeitherCountedNorReportedButExpire(t *testing.T) {
+	const ttl, sessions = 15 * time.Second, 3
+	owner := znode.Owner{Member: 5}
+	c := newLeaderClock(znode.Session{ID: 1, TTL: ttl}, znode.Session{ID: 2, TTL: ttl, Owner: owner}, znode.Session{ID: 3, TTL: ttl, Owner: owner})
+	expect := func(when string, want MemberSessions, first ...znode.SessionID) {
+		t.Helper()
+		late := c.d.Late(c.now, 1) // an empty session must not use up the limit
+		var ids []znode.SessionID
+		for _, s := range late.Sessions {
+			ids = append(ids, s.ID)
+		}
+		if want.Member = owner.Member; !slices.Equal(late.Members, []MemberSessions{{}, want}) || !slices.Equal(ids, first) {
+			t.Errorf("%s: got %+v; want %+v and the sessions %v", when, late, want, first)
+		}
+	}
+	c.d.SetEmpty(1, true)
+	c.d.SetEmpty(2, true)
+	c.d.SetEmpty(2, true)
+	c.d.Moved(&znode.Session{ID: 1, TTL: ttl, Owner: owner})
+	c.run(2*ttl+lateSlot, 1, 2, 3)
+	expect("all send keepalives", MemberSessions{Open: 1})
+	c.run(LateAfter(ttl) + 2*lateSlot)
+	expect("all are silent", MemberSessions{Open: 1, Late: 1}, 3)
+	c.d.SetEmpty(3, true)
+	expect("the late holder's lock is released", MemberSessions{})
+	c.d.SetEmpty(2, false)
+	expect("a late session has got an ephemeral", MemberSessions{Open: 1, Late: 1}, 2)
+	closed := c.run(ttl)
+	if len(closed) != sessions {
+		t.Errorf("%v are overdue; want all sessions", closed)
+	}
+	for _, id := range closed {
+		c.d.Closed(id)
+	}
+	expect("all have ended", MemberSessions{})
+}

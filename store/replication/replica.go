@@ -71,6 +71,7 @@ type AppliedRevision struct {
 	Changes       int             // number of changes in the batch
 	bytes         int             // approximate size of the batch in the database
 	sessions      []sessionChange // in the order of the log
+	emptiness     []emptiness     // in the order of the log
 	outcomes      []znode.Outcome // of this member's requests
 	results       []znode.Result  // memory for the results of all outcomes
 }
@@ -80,6 +81,12 @@ type AppliedRevision struct {
 type sessionChange struct {
 	kind   znode.ChangeKind
 	record znode.Session // after a close, it has only the id
+}
+
+// An emptiness says whether a session has no ephemeral znode after a change.
+type emptiness struct {
+	session znode.SessionID
+	empty   bool
 }
 
 // NewReplica returns a replica with an empty tree. Its observers are called in the given order.
@@ -135,6 +142,17 @@ func (r *Replica) sessions() iter.Seq[*znode.Session] {
 		defer r.mu.RUnlock()
 		for s := range r.tree.AllSessions() {
 			if !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// emptySessions returns the sessions without an ephemeral znode. The tree is locked during the iteration.
+func (r *Replica) emptySessions() iter.Seq[znode.SessionID] {
+	return func(yield func(znode.SessionID) bool) {
+		for s := range r.sessions() {
+			if r.tree.NumEphemerals(s.ID) == 0 && !yield(s.ID) {
 				return
 			}
 		}
@@ -274,12 +292,7 @@ func (r *Replica) applyBatch(a *AppliedRevision, b *record.Batch, self, incarnat
 		for _, o := range r.observers {
 			o.Changed(r.tree, a.Revision, c, &effect)
 		}
-		switch c.Kind {
-		case znode.SessionOpened, znode.SessionMoved:
-			a.sessions = append(a.sessions, sessionChange{c.Kind, c.Record})
-		case znode.SessionClosed:
-			a.sessions = append(a.sessions, sessionChange{c.Kind, znode.Session{ID: c.Session}})
-		}
+		a.addSessionChange(r.tree, c)
 		if c.Request.Member != self || c.Request.Incarnation != incarnation {
 			continue
 		}
@@ -295,6 +308,29 @@ func (r *Replica) applyBatch(a *AppliedRevision, b *record.Batch, self, incarnat
 		r.beginCheckpoint(a.Revision)
 	}
 	return nil
+}
+
+// addSessionChange records the effect on a session of a change that t has just applied.
+func (a *AppliedRevision) addSessionChange(t *znode.Tree, c *znode.Change) {
+	var id znode.SessionID // the session that may have got its first ephemeral, or have none now
+	switch c.Kind {
+	case znode.SessionOpened:
+		a.sessions, id = append(a.sessions, sessionChange{c.Kind, c.Record}), c.Record.ID
+	case znode.SessionMoved:
+		a.sessions = append(a.sessions, sessionChange{c.Kind, c.Record})
+	case znode.SessionClosed:
+		a.sessions = append(a.sessions, sessionChange{c.Kind, znode.Session{ID: c.Session}})
+	case znode.Created, znode.Deleted:
+		id = c.Owner
+	case znode.DelayStarted:
+		id = c.Session
+	}
+	if id == 0 {
+		return
+	}
+	if n := t.NumEphemerals(id); n <= 1 {
+		a.emptiness = append(a.emptiness, emptiness{id, n == 0})
+	}
 }
 
 // addResult adds the result of one change to its request's outcome. The results of all requests share

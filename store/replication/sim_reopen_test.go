@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/rule"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -54,13 +55,24 @@ func reopenedBeforeItsDeadline(w *world) {
 }
 
 // checkDeadlines checks that a leader has a deadline for each session in its tree. While a batch is in flight,
-// the leader may already have removed the deadline of a session that the batch closes.
+// the leader may already have removed the deadline of a session that the batch closes. The members' counts must have
+// exactly the sessions with ephemeral znodes.
 func (w *world) checkDeadlines(n *simMember) {
 	if !n.writer.serving || len(n.writer.inflight) > 0 {
 		return
 	}
 	if sessions, deadlines := len(slices.Collect(n.replica.sessions())), n.writer.tracker.Len(); deadlines != sessions {
 		w.failf("member %d has %d deadlines for %d sessions", n.id, deadlines, sessions)
+	}
+	counted, want := 0, 0
+	for _, m := range n.writer.tracker.Late(w.now, 0).Members {
+		counted += m.Open
+	}
+	for s := range n.replica.sessions() {
+		want += min(n.replica.tree.NumEphemerals(s.ID), 1)
+	}
+	if counted != want && w.rules == rule.All { // another rule's accident must not be hidden by this one
+		w.failf("member %d counts %d sessions, but %d have ephemeral znodes", n.id, counted, want)
 	}
 }
 

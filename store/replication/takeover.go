@@ -114,6 +114,9 @@ func (w *Writer) serve(now time.Duration, guardRev int64) {
 	if w.rules.On(rule.ResetKeepAlivesAfterCommit) {
 		w.tracker.Takeover(now, w.replica.sessions())
 	}
+	for id := range w.replica.emptySessions() {
+		w.tracker.SetEmpty(id, true)
+	}
 	w.emit(Action{Kind: Serving, Epoch: w.epoch})
 }
 

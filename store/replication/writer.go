@@ -366,4 +366,7 @@ func (w *Writer) updateTracker(now time.Duration, a *AppliedRevision) {
 			w.tracker.Closed(c.record.ID)
 		}
 	}
+	for _, e := range a.emptiness {
+		w.tracker.SetEmpty(e.session, e.empty)
+	}
 }
