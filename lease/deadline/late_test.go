@@ -209,7 +209,8 @@ func TestReservationIsNeverLateButExpires(t *testing.T) {
 func TestEmptySessionsAreNeitherCountedNorReportedButExpire(t *testing.T) {
 	const ttl, sessions = 15 * time.Second, 3
 	owner := znode.Owner{Member: 5}
-	c := newLeaderClock(znode.Session{ID: 1, TTL: ttl}, znode.Session{ID: 2, TTL: ttl, Owner: owner}, znode.Session{ID: 3, TTL: ttl, Owner: owner})
+	c := newLeaderClock(znode.Session{ID: 1, TTL: ttl},
+		znode.Session{ID: 2, TTL: ttl, Owner: owner}, znode.Session{ID: 3, TTL: ttl, Owner: owner})
 	expect := func(when string, want MemberSessions, first ...znode.SessionID) {
 		t.Helper()
 		late := c.d.Late(c.now, 1) // an empty session must not use up the limit

@@ -64,7 +64,8 @@ func (p *prometheus) query(expression string) (series []map[string]string) {
 			Result []struct{ Metric map[string]string }
 		}
 	}
-	resp, err := httpcall.Send(t.Context(), httpcall.Request{URL: "http://" + p.address + "/api/v1/query?query=" + url.QueryEscape(expression)})
+	request := httpcall.Request{URL: "http://" + p.address + "/api/v1/query?query=" + url.QueryEscape(expression)}
+	resp, err := httpcall.Send(t.Context(), request)
 	if err != nil || resp.StatusCode != http.StatusOK || json.Unmarshal(resp.Body, &answer) != nil {
 		t.Errorf("the query %s = %s, %v", expression, resp.Body, err)
 	}
