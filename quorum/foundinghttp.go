@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 
-	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
@@ -47,7 +46,7 @@ type founderReply struct {
 // as etcd does later.
 func (f *founder) serve() (stop func(), err error) {
 	info := f.PeerTLS.transportInfo()
-	l, err := transport.NewListenerWithOpts(f.peerListen.Host, f.peerListen.Scheme, transport.WithTLSInfo(&info))
+	l, err := f.openPeerListener(&info)
 	if err != nil {
 		return nil, fmt.Errorf("--peer-listen: %w", err)
 	}

@@ -219,7 +219,6 @@ func (m *Member) close(ctx context.Context) error {
 		m.stopPeers()
 		m.closeLinks()
 		m.writeSeal()
-		m.cleanup()
 	}()
 	defer m.exit.setCause(nil)
 	select {

@@ -57,15 +57,14 @@ const retryInterval = 200 * time.Millisecond
 
 // A Member is one running member. Its methods are safe for concurrent use.
 type Member struct {
-	cfg     *resolvedConfig
-	log     *slog.Logger
-	etcd    *embed.Etcd
-	server  *etcdserver.EtcdServer
-	raft    raft.Node // nil: see etcdRaft
-	exit    *exitState
-	record  *foundingRecord
-	ready   chan struct{}
-	cleanup func() // runs after etcd is closed; see httpSocket
+	cfg    *resolvedConfig
+	log    *slog.Logger
+	etcd   *embed.Etcd
+	server *etcdserver.EtcdServer
+	raft   raft.Node // nil: see etcdRaft
+	exit   *exitState
+	record *foundingRecord
+	ready  chan struct{}
 
 	stopPeers func() // closes the peer listener
 
@@ -215,15 +214,15 @@ func (m *Member) tryStartEtcd(ctx context.Context, mode startMode) error {
 	}()
 	select {
 	case res := <-result:
+		cleanup()
 		if res.err != nil {
-			cleanup()
 			err := errors.Join(res.err, m.exit.cause())
 			if restart && suggestsDamage(res.err) {
 				return m.cfg.unreadable(err)
 			}
 			return err
 		}
-		m.etcd, m.server, m.cleanup = res.etcd, res.etcd.Server, cleanup
+		m.etcd, m.server = res.etcd, res.etcd.Server
 		m.stopPeers = m.servePeers(peers)
 		if m.raft = etcdRaft(m.server); m.raft == nil {
 			m.log.Error("cannot begin elections before the timeout; build with the version of etcd in Lockkeeper's go.mod")

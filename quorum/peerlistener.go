@@ -32,8 +32,44 @@ func (r *resolvedConfig) listenForPeers(conf *embed.Config) (net.Listener, error
 	if err := own.Validate(); err != nil { // also makes PeerTLSInfo log failed handshakes
 		return nil, err
 	}
-	return transport.NewListenerWithOpts(r.peerListen.Host, r.peerListen.Scheme,
-		transport.WithTLSInfo(&own.PeerTLSInfo), transport.WithTimeout(rafthttp.ConnReadTimeout, rafthttp.ConnWriteTimeout))
+	return r.openPeerListener(&own.PeerTLSInfo, transport.WithTimeout(rafthttp.ConnReadTimeout, rafthttp.ConnWriteTimeout))
+}
+
+// openPeerListener listens on the peer address, with TLS if its scheme is https.
+func (r *resolvedConfig) openPeerListener(info *transport.TLSInfo, options ...transport.ListenerOption) (net.Listener, error) {
+	tcp, err := transport.NewListenerWithOpts(r.peerListen.Host, "http", options...)
+	if err != nil {
+		return nil, err
+	}
+	plain := retryingListener{tcp, r.Logger}
+	if r.peerListen.Scheme != "https" {
+		return plain, nil
+	}
+	secure, err := transport.NewTLSListener(plain, info)
+	if err != nil {
+		_ = plain.Close() // it may be closed already
+	}
+	return secure, err
+}
+
+// A retryingListener returns no error that net/http would retry, such as a lack of file descriptors. Etcd's TLS listener stops
+// accepting at its first error and then repeats that error, so net/http would retry for ever.
+type retryingListener struct {
+	net.Listener
+	log *slog.Logger
+}
+
+func (l retryingListener) Accept() (net.Conn, error) {
+	for first := true; ; first = false {
+		conn, err := l.Listener.Accept()
+		if e, ok := errors.AsType[*net.OpError](err); !ok || !e.Temporary() {
+			return conn, err
+		}
+		if first {
+			l.log.Warn("cannot accept a connection on --peer-listen; retrying", "err", err)
+		}
+		time.Sleep(retryInterval)
+	}
 }
 
 // servePeers serves the other members until stop is called, which closes the listener. If the listener fails, the member stops.
