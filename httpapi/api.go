@@ -36,6 +36,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
 	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -63,6 +64,8 @@ type Config struct {
 	Logger  *slog.Logger // nil: no logging
 	Limits  Limits       // zero fields have defaults
 	Version string       // the program's version
+
+	Connections *openfiles.Budget // limits the connections of a [Server], together with those of other protocols; nil: no limit
 
 	MaxJobSeries    int  // failed jobs, and overdue jobs, with a series of their own in /metrics; 0: the default
 	MetricsJobNames bool // these series have the jobs' names also for clients without an account
@@ -153,6 +156,7 @@ func New(cfg Config) (*API, error) {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.Metrics = cmp.Or(cfg.Metrics, prometheus.NewRegistry())
+	cfg.Connections = cmp.Or(cfg.Connections, openfiles.Unlimited())
 	a := &API{
 		cfg:         cfg,
 		limits:      cfg.Limits.withDefaults(),

@@ -48,6 +48,9 @@ type call struct {
 	ctx          context.Context // passed by the handler to its service; nil: not created yet
 	cancel       func()          // cancels ctx
 	readSlotDone func()          // releases the read slot, see acquireReadSlot; nil: the call has none
+
+	waitingConn      share.Slot // see takeWaitingConn
+	releaseLongLived func()     // see takeLongLived; nil: the connection is not long-lived
 }
 
 var callPool = sync.Pool{New: func() any { return new(call) }}
@@ -121,6 +124,7 @@ func (c *call) finish() {
 		}
 	}
 	c.freeSlot()
+	c.freeLongLived()
 	c.audit()
 	c.route.metrics.observe(c.sentStatus, time.Since(c.started))
 	c.api.cfg.Usage.CountRequest(access.AccountOf(c.r.Context()), znode.REST)
@@ -188,13 +192,20 @@ func (c *call) takeWaitSlot() error {
 	return c.takeWaitOrStreamSlot(&c.api.waiting, c.api.limits.MaxWaiting, c.api.service.Shares.Waiting, errTooManyWaits)
 }
 
-// takeWaitOrStreamSlot is takeSlot for waits and streams. It returns errFull if the limit is reached, and an error
-// if the server is closing.
+// takeWaitOrStreamSlot is takeSlot for waits and streams. Its error matches errFull if a limit is reached. It also
+// fails if the server is closing.
 func (c *call) takeWaitOrStreamSlot(counter *atomic.Int64, limit int, shares *share.Limit, errFull error) error {
 	if c.api.shutdown.Err() != nil {
 		return store.ErrClosed
 	}
-	return c.takeSlot(share.Pool{Count: counter, Max: int64(limit), Shares: shares, ErrFull: errFull})
+	err := c.takeWaitingConn(errFull)
+	if err == nil {
+		err = c.takeSlot(share.Pool{Count: counter, Max: int64(limit), Shares: shares, ErrFull: errFull})
+	}
+	if err != nil {
+		c.freeLongLived()
+	}
+	return err
 }
 
 // contextUntilShutdown returns a copy of ctx that also ends when the server closes, or with [API.Disconnect]. endContext

@@ -9,12 +9,8 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 )
-
-// maxRejections limits how many connections are rejected with a response at the same time. Further ones are
-// closed without a response.
-const maxRejections = 64
 
 // rejectionTimeout limits the time for sending the response to a rejected client and reading its request.
 const rejectionTimeout = 500 * time.Millisecond
@@ -37,13 +33,20 @@ type Listener struct {
 
 // A limitedListener closes an idle connection for each one above [Limits.MaxConns], or else rejects the new one. If it
 // stopped accepting instead, clients would wait in the kernel's accept queue without an error. Each listener has a count
-// of its own, so that its clients cannot lock out another listener's clients, such as a local administrator.
+// of its own, so that its clients cannot lock out another listener's clients, such as a local administrator. It treats a
+// connection beyond [Config.Connections] in the same way.
 type limitedListener struct {
 	Listener
 	server  *Server
+	gate    *openfiles.Gate
 	open    atomic.Int64 // number of open connections
-	idle    idleconn.Set
-	crowded atomic.Bool // the last connection above the limit was rejected
+	waiting atomic.Int64 // number of those with a wait or an event stream
+	crowded atomic.Bool  // the last connection above the limit was rejected
+}
+
+func (s *Server) limit(l Listener) *limitedListener {
+	forOperators := l.Policy.LocalAdmin || l.Policy.StatusOnly
+	return &limitedListener{Listener: l, server: s, gate: s.api.cfg.Connections.NewGate(forOperators, s.api.metrics.evictedConns.Inc)}
 }
 
 // listenerKey is the context key of a request's *limitedListener.
@@ -54,7 +57,8 @@ type listenerKey struct{}
 func takeTurns(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		l := r.Context().Value(listenerKey{}).(*limitedListener)
-		if l.crowded.Load() && l.open.Load() >= int64(l.server.api.limits.MaxConns) {
+		a := l.server.api
+		if l.crowded.Load() && l.open.Load() >= int64(a.limits.MaxConns) || a.cfg.Connections.Crowded() {
 			w.Header().Set("Connection", "close")
 		}
 		h.ServeHTTP(w, r)
@@ -72,15 +76,15 @@ type openConn struct {
 func (l *limitedListener) Accept() (net.Conn, error) {
 	s := l.server
 	for {
-		conn, err := l.Listener.Accept()
+		accepted, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		if !l.admit() {
-			s.rejectConn(conn, l.TLS != nil)
+		conn, ok := l.admit(accepted)
+		if !ok {
+			s.rejectConn(accepted, l.TLS != nil)
 			continue
 		}
-		conn = l.idle.Track(conn)
 		if l.TLS != nil {
 			conn = tls.Server(conn, l.TLS) // the handshake runs with the first read
 		}
@@ -90,25 +94,26 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	}
 }
 
-// admit counts a new connection as open. Above the limit, it closes the connection that has been idle longest. If there
+// admit counts a new connection as open. Above a limit, it closes the connection that has been idle longest. If there
 // is none, it counts nothing and returns false.
-func (l *limitedListener) admit() bool {
-	open := l.open.Add(1)
-	if open <= int64(l.server.api.limits.MaxConns) {
-		return true
+func (l *limitedListener) admit(accepted net.Conn) (conn net.Conn, ok bool) {
+	if l.open.Load() >= int64(l.server.api.limits.MaxConns) { // only this goroutine raises the count
+		evicted := l.gate.CloseIdle()
+		l.crowded.Store(!evicted)
+		if !evicted {
+			return nil, false
+		}
 	}
-	evicted := l.idle.CloseOldest()
-	l.crowded.Store(!evicted)
-	if evicted {
-		l.server.api.metrics.evictedConns.Inc()
-	} else {
-		l.open.Add(-1)
+	conn, ok = l.gate.Admit(accepted)
+	if ok {
+		l.open.Add(1)
 	}
-	return evicted
+	return conn, ok
 }
 
 // rejectConn sends the rejection and closes conn. It does not block. If the client expects TLS, it closes conn without
-// a response, because a handshake for each surplus connection would cost too much.
+// a response, because a handshake for each surplus connection would cost too much. It does the same while
+// [openfiles.MaxRejections] others are being sent.
 func (s *Server) rejectConn(conn net.Conn, usesTLS bool) {
 	s.api.metrics.rejectedConns.Inc()
 	if usesTLS {

@@ -69,6 +69,9 @@ func (c *call) writeError(err error) {
 	if p.retry {
 		c.w.Header()["Retry-After"] = retryAfter
 	}
+	if _, crowded := errors.AsType[*crowdError](err); crowded {
+		c.w.Header()["Connection"] = closeConnection
+	}
 	if p.status == http.StatusUnauthorized {
 		c.w.Header().Set("WWW-Authenticate", "Bearer")
 	}

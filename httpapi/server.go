@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 )
 
 // maxHeaderBytes limits a request's header. It is enough for a name of the default maximum length with
@@ -32,13 +33,13 @@ type Server struct {
 	openConns      atomic.Int64   // number of open connections
 	connWG         sync.WaitGroup // counts the goroutines of connections, rejected ones included
 	conns          sync.Map       // the open connections, each with its *openConn
-	rejectionSlots chan struct{}  // has an element for each rejection that is being sent; see maxRejections
+	rejectionSlots chan struct{}  // has an element for each rejection that is being sent
 }
 
 // NewServer returns a Server for a. Call Serve to start it.
 func NewServer(a *API) *Server {
 	l := &a.limits
-	s := &Server{api: a, rejectionSlots: make(chan struct{}, maxRejections)}
+	s := &Server{api: a, rejectionSlots: make(chan struct{}, openfiles.MaxRejections)}
 	s.http = &http.Server{
 		Handler:           takeTurns(a.Handler()),
 		ReadHeaderTimeout: l.HeaderTimeout,
@@ -90,7 +91,7 @@ func (s *Server) Serve(l Listener) error {
 	s.listeners = append(s.listeners, l)
 	s.mu.Unlock()
 	defer s.serving.Done()
-	err := s.http.Serve(&limitedListener{Listener: l, server: s})
+	err := s.http.Serve(s.limit(l))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || errors.Is(err, http.ErrServerClosed) {

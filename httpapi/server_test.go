@@ -177,14 +177,13 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 
 func TestConnectionsAboveTheLimitAreRejected(t *testing.T) {
 	b := newFixture()
-	b.Limits.MaxConns = 2
+	b.Limits.MaxConns, b.Limits.RequestTimeout, b.Limits.ReadTimeout = 2, time.Hour, 2*time.Hour
 	b.locks.acquire = waitForContext
 	s, addr := serve(t, b)
 	first, second := dial(t, addr), dial(t, addr)
-	for _, conn := range []net.Conn{first, second} {
-		fmt.Fprint(conn, "POST /v1/locks/a/acquire?wait=1h HTTP/1.1\r\nHost: a\r\n\r\n")
-	}
-	eventually(t, "both requests wait", func() bool { return s.api.waiting.Load() == 2 })
+	fmt.Fprint(first, "POST /v1/locks/a/acquire?wait=1h HTTP/1.1\r\nHost: a\r\n\r\n")
+	fmt.Fprint(second, "POST /v1/locks/a/acquire HTTP/1.1\r\nHost: a\r\n\r\n")
+	eventually(t, "both requests run", func() bool { return s.api.waiting.Load() == 1 && s.api.inFlight.Load() == 1 })
 	if text, _ := io.ReadAll(dial(t, addr)); len(text) > 0 {
 		t.Errorf("a client gets %q before its request; want nothing", text)
 	}

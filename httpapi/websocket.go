@@ -28,6 +28,9 @@ func (a *API) hello() streamapi.Hello {
 // serveStream upgrades the connection to a WebSocket and serves it until it closes. An error means that there was no
 // upgrade; the caller sends it as an HTTP response.
 func (c *call) serveStream() error {
+	if err := c.takeLongLived(streamapi.ErrTooManyStreams); err != nil {
+		return err
+	}
 	if err := c.api.yieldToBetterMembers(c.r.Context()); err != nil {
 		return err
 	}

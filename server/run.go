@@ -25,6 +25,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/damage"
 	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
 	"github.com/lockkeeper/lockkeeper/internal/mismatch"
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -159,6 +160,7 @@ type member struct {
 	certificates  *certificates
 	issuer        *issuer.Issuer     // nil: clients use no JWTs
 	console       *console.Files     // nil: off
+	connections   *openfiles.Budget  // of all clients' listeners
 	httpListeners []httpapi.Listener // those that are open
 	zkListeners   []net.Listener     // those that are open
 
@@ -232,6 +234,7 @@ func (m *member) watchCrash() {
 func (m *member) open(ctx context.Context) error {
 	backgroundCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // background work continues during the shutdown
 	m.cancel = cancel
+	m.connections = m.cfg.connectionBudget()
 	if err := m.listenHTTP(); err != nil {
 		return err
 	}
@@ -333,7 +336,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 		Members: members{m}, Snapshot: m.writeSnapshot, Maintenance: maintenance{m}, Notices: m.noticeWatch.notices, OnPause: m.noticeWatch.pauses.add,
 		Health: m.currentHealth, Status: m.status, Revision: m.store.Revision, WaitCaughtUp: m.waitCaughtUp,
 		BrowserHosts: m.cfg.browserHosts(), MaxJobSeries: m.cfg.Limits.MaxJobSeries, MetricsJobNames: m.cfg.MetricsJobNames,
-		Metrics: metrics, Logger: m.log.With("component", "http"), Limits: m.httpLimits(), Version: m.cfg.Version,
+		Metrics: metrics, Logger: m.log.With("component", "http"), Limits: m.httpLimits(), Version: m.cfg.Version, Connections: m.connections,
 		Member: m.quorum.ID(), Cluster: m.clusterID, Endpoints: m.endpoints, Commands: m.adminCommands(), Console: m.console,
 	})
 	return err

@@ -13,6 +13,8 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
+	"github.com/lockkeeper/lockkeeper/internal/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
 )
@@ -24,6 +26,7 @@ type startupProbes struct {
 	console         *console.Files // nil: off
 	log             *slog.Logger
 	listeners       []httpapi.Listener
+	connections     *openfiles.Budget
 	onServing       func()
 
 	mu     sync.Mutex
@@ -37,6 +40,7 @@ type startupProbes struct {
 func (m *member) startQuorum(ctx context.Context) (*quorum.Member, error) {
 	probes := &startupProbes{
 		member: m.cfg.Name, version: m.cfg.Version, console: m.console, log: m.log, listeners: m.httpListeners, onServing: m.reportAnswering,
+		connections: m.connections,
 	}
 	cfg := m.cfg.quorumConfig()
 	cfg.Logger = m.log
@@ -66,10 +70,12 @@ func (p *startupProbes) setAwaited(list []quorum.AwaitedMember) {
 	p.server = &http.Server{
 		Handler:     httpapi.StartingHandler(p.member, p.version, p.console, p.awaited),
 		ReadTimeout: probeTimeout, WriteTimeout: probeTimeout,
-		ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelDebug),
+		ConnState: idleconn.SetState,
+		ErrorLog:  slog.NewLogLogger(p.log.Handler(), slog.LevelDebug),
 	}
 	for _, l := range p.listeners {
-		var borrowed net.Listener = borrowedListener{l.Listener.(deadlineListener)}
+		gate := p.connections.NewGate(l.Policy.LocalAdmin || l.Policy.StatusOnly, func() {})
+		var borrowed net.Listener = borrowedListener{l.Listener.(deadlineListener), gate}
 		if l.TLS != nil {
 			borrowed = tls.NewListener(borrowed, l.TLS)
 		}
@@ -121,7 +127,24 @@ type deadlineListener interface {
 }
 
 // A borrowedListener stops accepting when it is closed, but the listener below stays open for its owner.
-type borrowedListener struct{ deadlineListener }
+type borrowedListener struct {
+	deadlineListener
+	gate *openfiles.Gate
+}
+
+// Accept returns the next connection that the gate admits, and closes the others.
+func (l borrowedListener) Accept() (net.Conn, error) {
+	for {
+		accepted, err := l.deadlineListener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if conn, ok := l.gate.Admit(accepted); ok {
+			return conn, nil
+		}
+		_ = accepted.Close()
+	}
+}
 
 // Close makes Accept return an error.
 func (l borrowedListener) Close() error { return l.SetDeadline(time.Unix(1, 0)) }

@@ -166,6 +166,7 @@ func (m *member) zkConfig() (zkapi.Config, error) {
 		Store: m.store, Sessions: m.sessions, Accounts: access.NewAccounts(m.store.View), Policy: m.cfg.clientPolicy(), Audit: m.audit,
 		Logger:            m.log.With("component", "zookeeper"),
 		Usage:             m.usage,
+		Connections:       m.connections,
 		MinSessionTimeout: z.MinSessionTimeout, MaxSessionTimeout: z.MaxSessionTimeout, MaxClientCnxns: connections,
 		MaxBuffer: z.MaxBufferBytes, MaxUnsent: z.MaxUnsentBytes, MaxOutstanding: z.MaxOutstanding,
 		AccountShare: m.cfg.Limits.AccountShare, MaxACLEntries: z.MaxACLEntries, MaxAuth: z.MaxAuthBytes, MaxWatches: z.MaxWatchBytes, MaxAllWatches: z.MaxTotalWatchBytes,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 	"github.com/lockkeeper/lockkeeper/internal/usage"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -54,6 +55,8 @@ type Config struct {
 	MaxAllWatches int // most bytes for the watches of all connections; 0: DefaultMaxAllWatches
 	AccountShare  int // percentage of MaxAllWatches that one account may use; 0: 100
 
+	Connections *openfiles.Budget // limits the connections, together with those of other protocols; nil: no limit
+
 	Accounts *access.Accounts // required if Policy.RequireAccount is set
 	Policy   access.Policy    // which clients are served
 	Audit    *access.AuditLog // nil: off
@@ -92,6 +95,7 @@ func (c *Config) setDefaults() {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
+	c.Connections = cmp.Or(c.Connections, openfiles.Unlimited())
 	c.TickTime = cmp.Or(c.TickTime, DefaultTickTime)
 	c.MinSessionTimeout = cmp.Or(c.MinSessionTimeout, 2*c.TickTime)
 	c.MaxSessionTimeout = cmp.Or(c.MaxSessionTimeout, 20*c.TickTime)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -171,7 +172,8 @@ func (srv *Server) metrics() []metric {
 		{"non_mtls_remote_conn_count", 0},
 		{"non_mtls_local_conn_count", 0},
 	}
-	if open, maxOpen, ok := openFiles(); ok {
+	open, counted := openfiles.Count()
+	if maxOpen, ok := openfiles.Limit(); ok && counted { // ZooKeeper omits both on other systems, too
 		list = append(list, metric{"open_file_descriptor_count", open}, metric{"max_file_descriptor_count", maxOpen})
 	}
 	if e.Mode != ModeStandalone {

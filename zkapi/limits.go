@@ -78,6 +78,13 @@ func (srv *Server) warnLimited(message, ip string, e *limitError) {
 	}
 }
 
+// warnOfOpenFiles logs that Config.Connections has refused a connection, at most once a minute for all clients together.
+func (srv *Server) warnOfOpenFiles(ip string) {
+	if srv.mayWarn("open files") {
+		srv.log.Warn("ZooKeeper connection refused: too many are open for the limit of open files; raise 'ulimit -n' or LimitNOFILE", "address", ip)
+	}
+}
+
 // Register adds the metrics of the ZooKeeper protocol to r. It panics if r already has them.
 func (srv *Server) Register(r prometheus.Registerer) {
 	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

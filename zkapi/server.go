@@ -132,11 +132,17 @@ func (srv *Server) Serve(l net.Listener) error {
 
 const acceptPause = 50 * time.Millisecond // after a failed accept
 
-// serveConn starts to serve a connection, or closes it if addConn rejects it.
+// serveConn starts to serve a connection, or closes it if the budget or addConn rejects it.
 func (srv *Server) serveConn(nc net.Conn) {
 	ip, _, err := net.SplitHostPort(nc.RemoteAddr().String())
 	if err != nil {
 		ip = nc.RemoteAddr().String()
+	}
+	release, ok := srv.cfg.Connections.AdmitLongLived()
+	if !ok {
+		_ = nc.Close()
+		srv.warnOfOpenFiles(ip)
+		return
 	}
 	c, err := srv.addConn(nc, ip)
 	if err != nil {
@@ -144,11 +150,13 @@ func (srv *Server) serveConn(nc net.Conn) {
 			srv.reportLimited(ip, e)
 		}
 		_ = nc.Close()
+		release()
 		return
 	}
 	go func() {
 		defer srv.wg.Done()
 		c.serve()
+		release()
 		srv.removeConn(c)
 		close(c.removed)
 	}()

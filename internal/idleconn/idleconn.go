@@ -24,11 +24,15 @@ type Set struct {
 }
 
 // A conn is idle from its accept, and after each response, until it reads a byte. The states of net/http are not
-// enough: it reports a request only after its whole header.
+// enough: it reports a request only after its whole header. Below TLS, a byte may belong to a handshake that never ends, so
+// a new connection stays idle until net/http reports its first request.
 type conn struct {
 	net.Conn
-	set  *Set
-	busy atomic.Bool // lets Read skip the mutex; written under it
+	set       *Set
+	onClose   func() // nil: none
+	closeOnce sync.Once
+	busy      atomic.Bool // lets Read skip the mutex; written under it
+	newTLS    atomic.Bool // the connection is below TLS, and has had no request
 
 	// Guarded by set.mu.
 	element   *list.Element // in set.idle; nil: not idle
@@ -38,14 +42,17 @@ type conn struct {
 
 // Track returns c as a connection of the set. The server must serve it, directly or below TLS, and report its states to
 // [SetState].
-func (s *Set) Track(c net.Conn) net.Conn {
-	tracked := &conn{Conn: c, set: s}
+func (s *Set) Track(c net.Conn) net.Conn { return s.TrackUntilClose(c, nil) }
+
+// TrackUntilClose is Track for a connection that calls onClose once, when it has been closed.
+func (s *Set) TrackUntilClose(c net.Conn, onClose func()) net.Conn {
+	tracked := &conn{Conn: c, set: s, onClose: onClose}
 	tracked.markIdle()
 	return tracked
 }
 
 // CloseOldest closes the connection that has been idle longest. It returns false if none has been idle for [After]. The
-// server reads no further byte from that connection, so no request is cut off while it runs.
+// server reads no further byte from it, so no request is cut off, except a first one over TLS that arrives at that moment.
 func (s *Set) CloseOldest() bool {
 	oldest := s.evictOldest()
 	if oldest != nil {
@@ -70,6 +77,7 @@ func (s *Set) evictOldest() *conn {
 func SetState(c net.Conn, state http.ConnState) {
 	if encrypted, ok := c.(*tls.Conn); ok {
 		c = encrypted.NetConn()
+		c.(*conn).newTLS.Store(state == http.StateNew)
 	}
 	switch state {
 	case http.StateNew:
@@ -106,10 +114,18 @@ func (c *conn) markBusy() bool {
 
 func (c *conn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if n > 0 && !c.markBusy() {
+	if n > 0 && !c.newTLS.Load() && !c.markBusy() {
 		return 0, &net.OpError{Op: "read", Err: net.ErrClosed}
 	}
 	return n, err
+}
+
+func (c *conn) Close() error {
+	err := c.Conn.Close()
+	if c.onClose != nil {
+		c.closeOnce.Do(c.onClose) // a concurrent Close waits for it
+	}
+	return err
 }
 
 // CloseWrite lets net/http end a connection with an unread body without a reset, which could discard the response.

@@ -40,6 +40,7 @@ var allowedImports = map[string][]string{
 		"internal/clock", "internal/damage", "internal/logqueue", "internal/pemfile/pemcopy", "internal/pemfile", "internal/smallfile",
 		"access", "access/issuer", "httpapi/console", "notice", "lease/deadline", "internal/defaults", "internal/share", "internal/health",
 		"internal/usage", "internal/job/jobindex", "internal/stored", "internal/acquire", "barrier", "data",
+		"internal/idleconn", "internal/openfiles",
 	},
 	"api": {
 		"access", "internal/acquire", "internal/memberhttp", "election", "lock", "lease", "znode", "barrier", "data", "internal/share",
@@ -50,7 +51,7 @@ var allowedImports = map[string][]string{
 		"internal/redact", "access", "api", "streamapi", "httpapi/console", "httpapi/wire", "election", "lock", "lease", "store", "znode",
 		"barrier", "data", "quorum", "notice", "internal/defaults", "internal/idleconn", "internal/operation", "internal/share",
 		"internal/suggest", "internal/stall", "internal/job", "internal/behind", "internal/clock", "internal/probe",
-		"internal/usage", "internal/job/jobindex", "internal/stored", "internal/health", "internal/forcedclose",
+		"internal/usage", "internal/job/jobindex", "internal/stored", "internal/health", "internal/forcedclose", "internal/openfiles",
 	},
 	"httpapi/console": {},
 	"httpapi/wire":    {},
@@ -59,7 +60,7 @@ var allowedImports = map[string][]string{
 		"internal/acquire", "internal/defaults", "internal/operation", "internal/share",
 	},
 	// No lock or election: ZooKeeper clients have their own recipes.
-	"zkapi":      {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/share", "internal/usage"},
+	"zkapi":      {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/openfiles", "internal/share", "internal/usage"},
 	"zkapi/jute": {"znode"},
 	"sidecar": {
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",
@@ -137,6 +138,7 @@ var allowedImports = map[string][]string{
 	"internal/pemfile":         {"internal/smallfile"},
 	"internal/probe":           {},
 	"internal/smallfile":       {},
+	"internal/openfiles":       {"internal/idleconn"},
 	"internal/operation":       {"access", "znode"},
 	"internal/rule":            {},
 	"internal/safejson":        {},
