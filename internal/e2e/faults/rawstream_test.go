@@ -37,9 +37,14 @@ func dialRawStream(ctx context.Context, m *clustertest.Member) (*rawStream, erro
 	if err != nil {
 		return nil, err
 	}
+	return upgradeRawStream(conn)
+}
+
+// upgradeRawStream upgrades a connection to a WebSocket. It closes the connection if that fails.
+func upgradeRawStream(conn net.Conn) (*rawStream, error) {
 	s := &rawStream{conn: conn, in: bufio.NewReader(conn)}
 	_ = conn.SetDeadline(time.Now().Add(clustertest.WaitTimeout))
-	_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"+
+	_, err := fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"+
 		"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: %s\r\n\r\n", wire.Path, wire.Subprotocol)
 	if err == nil {
 		var response *http.Response

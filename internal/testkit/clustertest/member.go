@@ -249,6 +249,13 @@ func (m *Member) SetBinary(binary string) {
 	m.command[m.binaryIndex] = binary
 }
 
+// LimitOpenFiles gives the member a hard limit of open files, from its next start.
+func (m *Member) LimitOpenFiles(n int) {
+	shell := []string{"sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$@"`, n), "sh"}
+	m.command = slices.Insert(m.command, m.binaryIndex, shell...)
+	m.binaryIndex += len(shell)
+}
+
 // SetOutput makes the next Restart use f as standard output and standard error, instead of the log file.
 func (m *Member) SetOutput(f *os.File) { m.output = f }
 
