@@ -31,7 +31,7 @@ type Limits struct {
 	MaxInFlight     int
 	MaxWaiting      int // number of requests that wait at the same time, for example for a lock; default 8192
 	MaxEventStreams int // number of open event streams; default 256
-	MaxConns        int // number of open connections of each listener, not counting WebSocket streams; waits leave a tenth free; default 10000
+	MaxConns        int // number of open connections of each listener, not counting WebSocket streams; default 10000
 
 	// AccountShare is the percentage of MaxInFlight, MaxWaiting, MaxEventStreams and MaxStreams that one account may
 	// use; default 100.

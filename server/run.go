@@ -336,8 +336,9 @@ func (m *member) openCore(ctx context.Context) (err error) {
 		Members: members{m}, Snapshot: m.writeSnapshot, Maintenance: maintenance{m}, Notices: m.noticeWatch.notices, OnPause: m.noticeWatch.pauses.add,
 		Health: m.currentHealth, Status: m.status, Revision: m.store.Revision, WaitCaughtUp: m.waitCaughtUp,
 		BrowserHosts: m.cfg.browserHosts(), MaxJobSeries: m.cfg.Limits.MaxJobSeries, MetricsJobNames: m.cfg.MetricsJobNames,
-		Metrics: metrics, Logger: m.log.With("component", "http"), Limits: m.httpLimits(), Version: m.cfg.Version, Connections: m.connections,
+		Metrics: metrics, Logger: m.log.With("component", "http"), Limits: m.httpLimits(), Version: m.cfg.Version,
 		Member: m.quorum.ID(), Cluster: m.clusterID, Endpoints: m.endpoints, Commands: m.adminCommands(), Console: m.console,
+		Connections: m.connections,
 	})
 	return err
 }

@@ -60,7 +60,9 @@ var allowedImports = map[string][]string{
 		"internal/acquire", "internal/defaults", "internal/operation", "internal/share",
 	},
 	// No lock or election: ZooKeeper clients have their own recipes.
-	"zkapi":      {"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/openfiles", "internal/share", "internal/usage"},
+	"zkapi": {
+		"access", "zkapi/jute", "lease", "store", "znode", "internal/clock", "internal/openfiles", "internal/share", "internal/usage",
+	},
 	"zkapi/jute": {"znode"},
 	"sidecar": {
 		"sdk", "internal/idleconn", "internal/clock", "internal/memberhttp", "internal/lifetime", "internal/logqueue",

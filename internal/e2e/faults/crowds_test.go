@@ -191,7 +191,7 @@ func testCrowds(t *testing.T, protected bool) {
 	c.WaitReady(t, m)
 
 	keepalive := holdByREST(t, config, m)
-	stream, err := sdk.Dial(t.Context(), []string{m.URL()}, sdk.WithTTL(time.Minute),
+	stream, err := sdk.Dial(t.Context(), []string{m.URL()}, sdk.WithTTL(10*time.Minute),
 		sdk.WithHTTPClient(&http.Client{Transport: &http.Transport{TLSClientConfig: config}}))
 	if err != nil {
 		t.Fatal(err)
