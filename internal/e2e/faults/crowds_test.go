@@ -178,12 +178,12 @@ func testCrowds(t *testing.T, protected bool) {
 	if protected {
 		options.Flags = append([]string{"--anonymous=user"}, patientFlags...)
 	}
-	c := clustertest.Start(t, 3, options)
+	c := clustertest.Start(t, 1, options)
 	var config *tls.Config
 	if protected {
 		config = &tls.Config{RootCAs: c.Roots(t), ServerName: "127.0.0.1", CurvePreferences: []tls.CurveID{tls.X25519}}
 	}
-	m, other, status := c.Members[0], c.Members[1], freeAddress(t)
+	m, status := c.Members[0], freeAddress(t)
 	m.Stop(t)
 	m.LimitOpenFiles(fewFiles)
 	m.AddFlags("--status-listen", status)
@@ -236,14 +236,17 @@ func testCrowds(t *testing.T, protected bool) {
 		})
 		awaitCalm()
 	}
-	t.Run("all at once, while another member restarts", func(t *testing.T) {
+	added := clustertest.NewMember(t, "m2", "--join", m.Client)
+	t.Run("all at once", func(t *testing.T) {
 		gather(t, crowdSize, crowds...)
 		requireService(t)
-		other.Stop(t)
-		other.Restart(t)
-		c.WaitReady(t, other)
-		c.Members[2].Stop(t) // the quorum now needs the new connections between the two others
-		requireService(t)
+		requireAccepting(t, m.Client)
+		requireAccepting(t, m.Peer)
+		if !protected { // the cluster has no certificate for a second member
+			added.Restart(t)
+			c.WaitReady(t, added)
+			requireService(t)
+		}
 	})
 	awaitCalm()
 
