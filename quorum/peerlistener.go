@@ -68,7 +68,7 @@ func (l retryingListener) Accept() (net.Conn, error) {
 		if first {
 			l.log.Warn("cannot accept a connection on --peer-listen; retrying", "err", err)
 		}
-		time.Sleep(retryInterval)
+		time.Sleep(retryInterval) //nolint:forbidigo // Accept has no context; after Close, the next attempt returns
 	}
 }
 
