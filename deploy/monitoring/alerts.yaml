@@ -109,7 +109,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} rejects new connections because --max-conns is reached. Find the clients that open too many."
+          summary: "{{ $labels.instance }} rejects new connections because --max-conns or its limit of open files is reached. Find the clients that open too many."
           runbook: docs/runbook.md#lockkeeperconnectionsrefused
           manual: lockkeeper manual runbook#lockkeeperconnectionsrefused
       - alert: LockkeeperLogDropped

@@ -263,7 +263,7 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "a rejects new connections because --max-conns is reached. Find the clients that open too many."
+              summary: "a rejects new connections because --max-conns or its limit of open files is reached. Find the clients that open too many."
               runbook: docs/runbook.md#lockkeeperconnectionsrefused
               manual: lockkeeper manual runbook#lockkeeperconnectionsrefused
   - interval: 1m

@@ -296,7 +296,7 @@ x-errors:
   too_many_connections:
     status: 503
     exit: 5
-    meaning: "above `--max-conns`"
+    meaning: "above `--max-conns` or the limit of open files"
     remedy: "[Reuse connections](runbook.md#lockkeeperconnectionsrefused), or raise the limit"
   storage_full:
     status: 507
