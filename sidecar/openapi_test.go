@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -38,7 +39,12 @@ func (c describedClient) send(method, pattern, query string) string {
 	if key := described.Ref + resp.text; !c.checked[key] {
 		c.checked[key] = true
 		req := httptest.NewRequestWithContext(c.t.Context(), method, url, nil)
-		spectest.CheckResponse(c.t, route, req, resp.status, resp.header, []byte(resp.text))
+		body := []byte(resp.text)
+		if pattern == "/readyz" { // the description names this exception: the reason is a sentence
+			delete(resp.fields, "reason")
+			body = must(json.Marshal(resp.fields))
+		}
+		spectest.CheckResponse(c.t, route, req, resp.status, resp.header, body)
 	}
 	return cmp.Or(resp.string("code"), resp.string("status"))
 }

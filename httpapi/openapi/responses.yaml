@@ -578,18 +578,18 @@
       description: "This member can serve clients. If it is degraded, it rejects requests that need more storage, or its disk is slow."
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/Health"}, x-constraints: {anyOf: [{required: [quorum, caught_up, storage_full, lag, revision]}, {maxProperties: 1}]}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
     NotReady:
       description: This member or sidecar cannot serve clients now.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/Unready"}, x-constraints: {anyOf: [{required: [quorum, caught_up, storage_full, lag, revision], properties: {reason: {enum: [stalled, no_quorum, leader_unreachable, not_caught_up, shutting_down]}}}, {properties: {status: {enum: [stopping, unreachable, refused]}}}]}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
     Alive:
       description: The process is alive.
       headers:
         Lockkeeper-Revision: {$ref: "#/components/headers/Revision"}
-      content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string, enum: [alive]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
+      content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string, enum: [alive]}, revision: {$ref: "#/components/schemas/Revision"}}}}}
     Events:
       description: The stream.
       headers:

@@ -516,10 +516,13 @@ components:
         fix: {type: string}
     Health:
       type: object
-      description: A sidecar sends only `status`.
-      required: [status]
+      description: |
+        A sidecar describes only itself. Its `quorum` and `caught_up` say whether it is connected to a member. It stores
+        nothing, so `storage_full` is false, and `lag` and `revision` are 0. Its 503 has the `status` `stopping`,
+        `unreachable` or `refused`, and a sentence as `reason`, which a client that checks enums cannot parse.
+      required: [status, quorum, caught_up, storage_full, lag, revision]
       properties:
-        status: {type: string, enum: [ready, degraded, unavailable]}
+        status: {type: string, enum: [ready, degraded, unavailable, stopping, unreachable, refused]}
         reason: {type: string, enum: [stalled, no_quorum, leader_unreachable, not_caught_up, storage_full, slow_disk, shutting_down]}
         quorum: {type: boolean}
         caught_up: {type: boolean}
@@ -530,23 +533,6 @@ components:
         lag: {type: integer, format: int64, minimum: 0, description: Number of known revisions that are not applied yet.}
         waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
         fix: {type: string, description: "Advice for the operator, if the member is waiting for other members."}
-        revision: {$ref: "#/components/schemas/Revision"}
-    Unready:
-      type: object
-      description: A sidecar sends only `status`, and a sentence in `reason`.
-      required: [status, reason]
-      properties:
-        status: {type: string, enum: [unavailable, stopping, unreachable, refused]}
-        reason: {type: string}
-        quorum: {type: boolean}
-        caught_up: {type: boolean}
-        storage_full: {type: boolean}
-        member: {type: string}
-        leader: {type: string}
-        cluster: {type: string}
-        lag: {type: integer, format: int64, minimum: 0}
-        waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
-        fix: {type: string}
         revision: {$ref: "#/components/schemas/Revision"}
     Awaited:
       type: object

@@ -16,29 +16,35 @@ func Route(mux *http.ServeMux, path string, handler http.HandlerFunc) {
 	mux.Handle("OPTIONS "+path, handler)
 }
 
-// Alive answers GET /healthz.
+// Alive answers GET /healthz. A sidecar has no log, so its revision is 0.
 func Alive(w http.ResponseWriter, _ *http.Request) {
-	write(w, http.StatusOK, map[string]any{"status": "alive"})
+	write(w, http.StatusOK, map[string]any{"status": "alive", "revision": 0})
 }
 
 // Ready answers GET /readyz.
 func Ready(w http.ResponseWriter, stopping, connected bool) {
 	switch {
 	case stopping:
-		notReady(w, "stopping", "the sidecar is stopping")
+		notReady(w, health("stopping", connected), "the sidecar is stopping")
 	case !connected:
-		notReady(w, "unreachable", "no member can be reached")
+		notReady(w, health("unreachable", connected), "no member can be reached")
 	default:
-		write(w, http.StatusOK, map[string]any{"status": "ready"})
+		write(w, http.StatusOK, health("ready", connected))
 	}
 }
 
 // Refused answers GET /readyz while a member refuses the sidecar's settings.
-func Refused(w http.ResponseWriter, reason string) { notReady(w, "refused", reason) }
+func Refused(w http.ResponseWriter, reason string) { notReady(w, health("refused", true), reason) }
 
-func notReady(w http.ResponseWriter, status, reason string) {
+// health returns the fields that a generated client requires. The schema Health says what they mean at a sidecar.
+func health(status string, connected bool) map[string]any {
+	return map[string]any{"status": status, "quorum": connected, "caught_up": connected, "storage_full": false, "lag": 0, "revision": 0}
+}
+
+func notReady(w http.ResponseWriter, fields map[string]any, reason string) {
+	fields["reason"] = reason
 	w.Header().Set("Retry-After", "1") // as a member sends it
-	write(w, http.StatusServiceUnavailable, map[string]any{"status": status, "reason": reason})
+	write(w, http.StatusServiceUnavailable, fields)
 }
 
 // A Hold is the state of a lock or an election.
