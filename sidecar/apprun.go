@@ -35,6 +35,8 @@ type appRun struct {
 
 	claimExpires atomic.Bool // a claim has left its hold to expire with the session
 
+	survivorNote string // for the reason of a loss; set before graceEnded is closed
+
 	holds       *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg          sync.WaitGroup // counts the run's requests
 	claimsEnded chan struct{}  // closed when the claims have run their last hooks

@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"sync"
@@ -27,7 +28,10 @@ func (run *appRun) end(stop context.Context, cause error) {
 	run.cancel(cause)
 	session := run.lastSession()
 	if session != nil {
-		run.app.AwaitSurvivors()
+		if pid := run.app.AwaitSurvivors(); pid != 0 {
+			run.sidecar.log.Info("the application's worker or successor still runs", "pid", pid)
+			run.survivorNote = fmt.Sprintf(", but its worker or successor %d still runs", pid)
+		}
 	}
 	close(run.graceEnded)
 	mayClose, orphaned := true, false
@@ -64,7 +68,7 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 		exit()
 	})()
 
-	why := context.Cause(run.ctx).Error()
+	why := context.Cause(run.ctx).Error() + run.survivorNote
 	holds := run.holds.revoke(why)
 	if run.enqueued.Load() {
 		run.trackGrantedTickets(ctx, session)

@@ -347,7 +347,7 @@ func (h *requestHolds) onState(hold *sdk.Hold, state sdk.State) {
 	case sdk.Jeopardy, sdk.Held:
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if t := h.tracked[key]; t != nil && !t.revoked {
+		if t := h.tracked[key]; t != nil && !t.revoked && h.app.IsPresent() { // a survivor gets no confirmation
 			h.sidecar.notifier.publish(t.event(state.String(), "")) // the events have the names of these states
 		}
 	case sdk.Lost:

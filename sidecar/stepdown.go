@@ -80,6 +80,7 @@ func (c *claim) stepDown(run *appRun, g grant, successor sdk.Contender, reason s
 	if !hookSucceeded && run.ctx.Err() != nil { // the application may be gone in a moment
 		select {
 		case <-run.graceEnded:
+			lost.Why += run.survivorNote
 		case <-g.hold.Lost():
 		}
 	}

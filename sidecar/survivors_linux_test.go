@@ -6,11 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 func TestSurvivorGetsNoConfirmationAndKeepsItsLocks(t *testing.T) {
@@ -43,6 +45,9 @@ func TestSurvivorGetsNoConfirmationAndKeepsItsLocks(t *testing.T) {
 		if e := <-events.events; e.Event == Lost {
 			if lost++; e.Time.Sub(killed) < time.Second {
 				t.Errorf("%s is lost %v after the exit; want a second for the worker", e.Name, e.Time.Sub(killed))
+			}
+			if !strings.HasSuffix(e.Why, "still runs") {
+				t.Errorf("%s is lost because %s; want the worker's id", e.Name, e.Why)
 			}
 		} else if e.Event == Released || e.Event == "" {
 			t.Fatalf("got the event %+v; want both holds to be lost", e)
@@ -81,5 +86,20 @@ func TestGrantAfterTheExitStartsNoWork(t *testing.T) {
 				t.Error("on-gain has run")
 			}
 		})
+	}
+}
+
+func TestRenewalAfterTheExitIsNotReported(t *testing.T) {
+	t.Parallel()
+	run, session := startRun(t)
+	s, events := run.sidecar, 0
+	s.notifier = must(newNotifier(&s.cfg, func(Event) { events++ }))
+	defer s.notifier.close(t.Context())
+	tracked := &trackedHold{hold: must(session.Mutex(testName(t, "l")).Lock(t.Context())), delivered: true}
+	run.holds.tracked[tracked.key()] = tracked
+	run.holds.onState(tracked.hold, sdk.Held)
+	s.monitor.SetAbsent("it has exited")
+	if run.holds.onState(tracked.hold, sdk.Held); events != 1 {
+		t.Errorf("got %d events; want only the one before the exit", events)
 	}
 }

@@ -79,11 +79,13 @@ func (p Process) readRelatives() map[int]process {
 	return members
 }
 
-// ChildrenInSession returns the ids of the processes in p's session that p's main thread has started, as a server does with its
-// workers. It omits the calling process.
-func (p Process) ChildrenInSession() []int {
-	return slices.DeleteFunc(childrenOfThread(p.PID, p.PID), func(pid int) bool {
+// SessionMembers returns the ids of the processes in p's session, in ascending order. It reads no file of a process, so its
+// cost does not grow with their threads.
+func (p Process) SessionMembers() []int {
+	members := slices.DeleteFunc(numericNames("/proc"), func(pid int) bool {
 		session, err := unix.Getsid(pid)
-		return err != nil || session != p.Session || pid == os.Getpid()
+		return err != nil || session != p.Session
 	})
+	slices.Sort(members)
+	return members
 }

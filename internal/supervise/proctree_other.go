@@ -13,8 +13,8 @@ func (Process) isZombieOrReplaced() bool { return false }
 // FindOrphan returns 0: it needs Linux.
 func (Process) FindOrphan(int) int { return 0 }
 
-// ChildrenInSession returns nil: it needs Linux.
-func (Process) ChildrenInSession() []int { return nil }
+// SessionMembers returns nil: it needs Linux.
+func (Process) SessionMembers() []int { return nil }
 
 // A Mark finds the processes of a hook on Linux.
 type Mark struct{ Variable string }

@@ -27,8 +27,8 @@ func TestTimedWorkersThatExitAfterTheirMasterRaiseNothing(t *testing.T) {
 			return len(list.Sessions) == 0
 		})
 		s.eventually("the leadership is reported as released", func() bool { return server.count("released") == 1 })
-		if server.count("lost") > 0 {
-			s.t.Error("the sidecar has reported a loss")
+		if events := server.events(); server.count("lost") > 0 || strings.Contains(events, "still runs") {
+			s.t.Errorf("the sidecar has reported a loss or a survivor:\n%s", events)
 		}
 	})
 	s.run("a worker that stays", func(s *scene) {
@@ -69,6 +69,10 @@ func (s *scene) startServer(worker string, sidecarFlags ...string) *workerServer
 
 // count returns how often the sidecar has reported an event.
 func (w *workerServer) count(event string) int {
+	return strings.Count(w.events(), `"event":"`+event+`"`)
+}
+
+func (w *workerServer) events() string {
 	text, _ := os.ReadFile(w.eventFile) // the sidecar may not have created it yet
-	return strings.Count(string(text), `"event":"`+event+`"`)
+	return string(text)
 }

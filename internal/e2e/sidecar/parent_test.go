@@ -83,9 +83,6 @@ func TestSidecarBelowProcessOneTellsStepsFromOtherPrograms(t *testing.T) {
 				t.Fatal(err)
 			}
 			awaitLog(t, log, "app_gone.*\n")
-			if strings.Contains(log.String(), "still runs") != c.doubt {
-				t.Fatalf("want a doubt: %t", c.doubt)
-			}
 			if c.doubt {
 				awaitLog(t, log, "the session stays until it expires")
 			}
@@ -93,6 +90,9 @@ func TestSidecarBelowProcessOneTellsStepsFromOtherPrograms(t *testing.T) {
 				queue, err := client.Queue(t.Context(), name)
 				return err == nil && (queue.Contenders > 0) == c.doubt
 			})
+			if strings.Contains(log.String(), "still runs") != c.doubt {
+				t.Errorf("want a doubt: %t", c.doubt)
+			}
 		})
 	}
 }

@@ -66,20 +66,33 @@ func (app *Instance) AwaitGone(ctx context.Context) {
 	case <-ctx.Done():
 	}
 	for !app.IsGone() && clock.Sleep(ctx, processInterval) {
-		if app.processes != nil && app.processes.findSurvivor() == 0 {
-			app.gone.Store(true)
+		if app.processes != nil {
+			app.findSurvivor()
 		}
 	}
 }
 
-// AwaitSurvivors gives the survivors of a watched process that has ended a second to exit. Otherwise it returns at once.
-func (app *Instance) AwaitSurvivors() {
+// findSurvivor returns the id of a survivor of the watched process, which has ended. Without one, the instance is gone.
+func (app *Instance) findSurvivor() int {
+	survivor := app.processes.findSurvivor()
+	if survivor == 0 {
+		app.gone.Store(true)
+	}
+	return survivor
+}
+
+// AwaitSurvivors gives the survivors of a watched process that has ended a second to exit, and returns the id of one that
+// stays. Otherwise it returns 0 at once.
+func (app *Instance) AwaitSurvivors() int {
 	if app.processes == nil || app.IsPresent() {
-		return
+		return 0
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), survivorGrace)
 	defer cancel()
-	app.AwaitGone(ctx)
+	if app.AwaitGone(ctx); app.IsGone() {
+		return 0
+	}
+	return app.findSurvivor()
 }
 
 // Signal sends a signal to the watched process and its successors, but never to a process that started after its exit.

@@ -131,13 +131,8 @@ func (w *processWatcher) watch(ctx context.Context, process supervise.Process) {
 	if !processes.watched.awaitExit(ctx, processes.update) {
 		return
 	}
-	reason := fmt.Sprintf("process %d has ended", process.PID)
-	if survivor := processes.findSurvivor(); survivor != 0 {
-		reason += fmt.Sprintf(", but its worker or successor %d still runs", survivor)
-	} else {
-		app.gone.Store(true)
-	}
-	w.monitor.SetAbsent(reason)
+	app.findSurvivor()
+	w.monitor.SetAbsent(fmt.Sprintf("process %d has ended", process.PID))
 }
 
 func (w *processWatcher) warnOfMistakes(process supervise.Process) {

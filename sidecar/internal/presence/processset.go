@@ -30,9 +30,12 @@ type processSet struct {
 	// successors has the successors that the PID file has named so far.
 	successors []supervise.Process
 
-	// children has the running children of the watched process, if that shares its Unix session with others. After the exit,
-	// they can look like the children of a supervisor, or like the other jobs of a shell.
-	children map[int]supervise.Process
+	// descendants has the running descendants of the watched process, if that shares its Unix session with others. After the
+	// exit, they can look like the children of a supervisor, or like the other jobs of a shell.
+	descendants map[int]supervise.Process
+
+	// examined has the ids of that session's processes at the last update, in ascending order.
+	examined []int
 
 	// searched is true after the first search for survivors.
 	searched bool
@@ -45,13 +48,13 @@ type processSet struct {
 
 // newProcessSet returns the set of a new instance. previous is that of the last one, or nil.
 func newProcessSet(cfg ProcessConfig, watched *watchedProcess, previous *processSet) *processSet {
-	s := &processSet{cfg: cfg, watched: watched, children: map[int]supervise.Process{}}
+	s := &processSet{cfg: cfg, watched: watched, descendants: map[int]supervise.Process{}}
 	if previous == nil {
 		return s
 	}
 	previous.mu.Lock()
 	defer previous.mu.Unlock()
-	for _, p := range slices.Concat(previous.earlier, previous.mastersLocked(), slices.Collect(maps.Values(previous.children))) {
+	for _, p := range slices.Concat(previous.earlier, previous.mastersLocked(), slices.Collect(maps.Values(previous.descendants))) {
 		if p.PID != watched.PID && (!p.HasEnded() || p.FindOrphan(watched.PID) != 0) {
 			s.earlier = append(s.earlier, p)
 		}
@@ -69,23 +72,46 @@ func (s *processSet) update() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.readPIDFileLocked()
+	s.recordDescendantsLocked()
+}
+
+// recordDescendantsLocked records the descendants among the new processes of a shared session.
+func (s *processSet) recordDescendantsLocked() {
 	if s.watched.Session == s.watched.PID {
 		return
 	}
-	current := s.watched.ChildrenInSession()
-	maps.DeleteFunc(s.children, func(pid int, child supervise.Process) bool {
-		return !slices.Contains(current, pid) && !s.isWorker(child)
-	})
+	current := s.watched.SessionMembers()
 	for _, pid := range current {
-		if _, known := s.children[pid]; !known {
-			s.children[pid] = supervise.FindProcess(pid)
+		if _, known := slices.BinarySearch(s.examined, pid); known {
+			continue
+		}
+		if p := supervise.FindProcess(pid); s.isDescendantLocked(p) {
+			s.descendants[pid] = p
 		}
 	}
+	s.examined = current
+	maps.DeleteFunc(s.descendants, func(pid int, p supervise.Process) bool {
+		_, listed := slices.BinarySearch(current, pid)
+		return !listed && !s.isWorker(p)
+	})
 }
 
-// isWorker reports whether a recorded child still runs in the session of the watched process.
-func (s *processSet) isWorker(child supervise.Process) bool {
-	return !child.HasEnded() && supervise.FindProcess(child.PID).Session == s.watched.Session
+// isDescendantLocked reports whether p descends from the watched process or a recorded one, but not through the sidecar.
+func (s *processSet) isDescendantLocked(p supervise.Process) bool {
+	for _, pid := range p.Ancestors {
+		if _, recorded := s.descendants[pid]; recorded || pid == s.watched.PID {
+			return p.PID != os.Getpid()
+		}
+		if pid == os.Getpid() {
+			break
+		}
+	}
+	return false
+}
+
+// isWorker reports whether a recorded descendant still runs in the session of the watched process.
+func (s *processSet) isWorker(p supervise.Process) bool {
+	return !p.HasEnded() && supervise.FindProcess(p.PID).Session == s.watched.Session
 }
 
 // readPIDFileLocked adds the process in the PID file to the successors if it started before the exit. Otherwise it returns
@@ -117,6 +143,7 @@ func (s *processSet) findSurvivor() int {
 	defer s.mu.Unlock()
 	later := s.readPIDFileLocked()
 	s.searched = true
+	s.recordDescendantsLocked() // a survivor can start a step
 	for _, p := range slices.Concat(s.successors, s.earlier) {
 		if !p.HasEnded() {
 			return p.PID
@@ -125,9 +152,9 @@ func (s *processSet) findSurvivor() int {
 			return orphan
 		}
 	}
-	for _, child := range s.children {
-		if s.isWorker(child) {
-			return child.PID
+	for _, p := range s.descendants {
+		if s.isWorker(p) {
+			return p.PID
 		}
 	}
 	return s.watched.FindOrphan(later)

@@ -5,6 +5,7 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strconv"
 	"syscall"
@@ -106,7 +107,7 @@ func TestProcessInAnotherSessionIsNoWorker(t *testing.T) {
 	killWatched(t, watchPIDFile(t).present(master), true)
 }
 
-// The step is a grandchild, which the sidecar does not record before the exit.
+// The application runs in the first group of its wrapper's session.
 func TestStepOfAWrappersChildIsADoubt(t *testing.T) {
 	t.Parallel()
 	_, step := startSession(t, "(("+timedStep+" & wait) & wait); exec sleep 1000")
@@ -164,12 +165,50 @@ func TestOtherGroupsOfASharedSessionHaveNoWorkers(t *testing.T) {
 }
 
 // The application leads only its group, as under supervisord or tini.
-func TestStepThatIsAChildInASharedSessionIsADoubt(t *testing.T) {
+func TestStepInASharedSessionIsADoubt(t *testing.T) {
 	t.Parallel()
-	master, step := startShell(t, timedStep+" & wait")
-	defer syscall.Kill(-step, syscall.SIGKILL)
+	for name, script := range map[string]string{
+		"a child":          timedStep + " & wait",
+		"a grandchild":     "(" + timedStep + " & wait) & wait",
+		"a thread's child": fmt.Sprintf("exec %q %s %s", os.Args[0], threadCommand, timedStep),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			master, step := startShell(t, script)
+			defer syscall.Kill(-step, syscall.SIGKILL)
+			app := watchPIDFile(t).present(master)
+			check(t, syscall.Kill(-master, syscall.SIGKILL))
+			<-app.Absent()
+			check(t, syscall.Kill(step, syscall.SIGKILL)) // only its command stays
+			if app.AwaitSurvivors() == 0 {
+				t.Fatal("the application is gone while its step runs")
+			}
+			check(t, syscall.Kill(-step, syscall.SIGKILL))
+			awaitGone(t, app)
+		})
+	}
+}
+
+func TestStepThatASurvivorStartsInASharedSessionIsADoubt(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "step")
+	script := fmt.Sprintf("(until [ -e %q ]; do sleep 0.01; done; %s > %[1]q & wait) & echo $!; wait", file, timedStep)
+	master, _ := startShell(t, script)
 	app := watchPIDFile(t).present(master)
 	killWatched(t, app, false)
+	check(t, os.WriteFile(file, nil, 0o600))
+	var step int
+	eventually(t, "the step runs", func() bool {
+		text, _ := os.ReadFile(file)
+		_, err := fmt.Sscanln(string(text), &step)
+		return err == nil
+	})
+	defer syscall.Kill(-step, syscall.SIGKILL)
+	app.processes.findSurvivor()
+	check(t, syscall.Kill(-master, syscall.SIGKILL))
+	if app.AwaitSurvivors() == 0 {
+		t.Fatal("the application is gone while its step runs")
+	}
 	check(t, syscall.Kill(-step, syscall.SIGKILL))
 	awaitGone(t, app)
 }
