@@ -60,7 +60,7 @@ func (s *scene) startServer(worker string, sidecarFlags ...string) *workerServer
 	pid := server.master.process.Pid
 	s.t.Cleanup(func() { _ = syscall.Kill(-pid, syscall.SIGKILL) }) // the group may have ended
 	flags := []string{"--app-pid", fmt.Sprint(pid), "--elect", server.elected.Name, "--notify-file", server.eventFile}
-	sidecar := s.startSidecar(append(flags, sidecarFlags...)...)
+	sidecar, _ := s.startSidecar(append(flags, sidecarFlags...)...)
 	s.eventually("the sidecar leads", func() bool { return server.count("gained") == 1 })
 	sidecar.request(http.MethodGet, "/leader", nil, new(struct{}))
 	sidecar.request(http.MethodPost, server.locked.path()+"/acquire", nil, new(struct{}))
