@@ -234,7 +234,7 @@ func (m *member) watchCrash() {
 func (m *member) open(ctx context.Context) error {
 	backgroundCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // background work continues during the shutdown
 	m.cancel = cancel
-	m.connections = m.cfg.connectionBudget()
+	m.connections = openfiles.ForProcess()
 	if err := m.listenHTTP(); err != nil {
 		return err
 	}

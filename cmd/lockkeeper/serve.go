@@ -23,6 +23,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/heap"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/internal/damage"
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 	"github.com/lockkeeper/lockkeeper/internal/shell"
 	"github.com/lockkeeper/lockkeeper/server"
 )
@@ -87,6 +88,7 @@ func serve(ctx context.Context, a *app, cfg *serveConfig, flags *pflag.FlagSet) 
 	}
 	logger.Info("starting", "version", cfg.Version, "member", cfg.Name, "data-dir", cfg.DataDir)
 	warnAdvertisedHTTP(logger, cfg)
+	warnFewOpenFiles(logger, cfg)
 
 	defer runtime.KeepAlive(heap.Reserve(os.DirFS("/")))
 
@@ -151,6 +153,20 @@ func warnAdvertisedHTTP(logger *slog.Logger, cfg *serveConfig) {
 	if cfg.HTTPTLS.Enabled() && strings.HasPrefix(cfg.AdvertiseHTTP, "http://") {
 		logger.Warn("--http-listen requires TLS, but the advertised address has none; unless a proxy serves it, write https://",
 			"advertise-http", cfg.AdvertiseHTTP)
+	}
+}
+
+// warnFewOpenFiles logs a limit of open files that allows fewer connections than the flags do. A temporary member does
+// not warn, because it serves only a test.
+func warnFewOpenFiles(logger *slog.Logger, cfg *serveConfig) {
+	limit, ok := openfiles.Limit()
+	if !ok || cfg.temporary {
+		return
+	}
+	size := openfiles.ForClients(limit)
+	if wanted := uint64(cfg.Limits.MaxConns) + uint64(cfg.Limits.MaxStreams); uint64(size) < wanted { //nolint:gosec // none is negative
+		logger.Warn("the limit of open files allows fewer connections than --max-conns and --max-streams; raise 'ulimit -n' or LimitNOFILE",
+			"limit", limit, "needed", wanted+openfiles.Reserve, "connections", size)
 	}
 }
 

@@ -77,6 +77,23 @@ func TestTemporaryMemberEndsWithItsStarter(t *testing.T) {
 	}
 }
 
+func TestTemporaryMemberDoesNotWarnOfFewOpenFiles(t *testing.T) {
+	t.Parallel()
+	shell := exec.CommandContext(t.Context(), "sh", "-c", "ulimit -n 1024 && exec lockkeeper serve --temporary")
+	var log strings.Builder
+	shell.Stderr = &log
+	input, _ := shell.StdinPipe()
+	output, _ := shell.StdoutPipe()
+	if err := shell.Start(); err != nil {
+		t.Fatal(err)
+	}
+	_, notReady := bufio.NewReader(output).ReadString('\n')
+	_ = input.Close()
+	if err := shell.Wait(); err != nil || notReady != nil || strings.Contains(log.String(), "open files") {
+		t.Errorf("ready: %v, exit: %v; want no error, and no warning about open files in:\n%s", notReady, err, &log)
+	}
+}
+
 func TestTemporaryMemberRejectsLastingSettings(t *testing.T) {
 	for _, tc := range []struct{ flag, variable, want string }{
 		{"--data-dir=data", "", "--data-dir: --temporary creates"},

@@ -52,6 +52,15 @@ func NewBudget(size int) *Budget {
 // Unlimited returns a budget that admits every connection.
 func Unlimited() *Budget { return NewBudget(math.MaxInt) }
 
+// ForProcess returns the budget for this process's limit of open files. It is unlimited if the system reports no limit.
+func ForProcess() *Budget {
+	limit, ok := Limit()
+	if !ok {
+		return Unlimited()
+	}
+	return NewBudget(ForClients(limit))
+}
+
 // AdmitLongLived counts a connection that is long-lived from its start. It may close an idle connection for it. The caller
 // must call release once, after it has closed the connection. If ok is false, the caller must close the connection at once.
 func (b *Budget) AdmitLongLived() (release func(), ok bool) {

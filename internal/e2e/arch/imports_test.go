@@ -18,7 +18,7 @@ var allowedImports = map[string][]string{
 		"internal/logqueue", "internal/job", "internal/supervise", "internal/zkimport", "internal/zkimport/zkverify", "internal/smallfile",
 		"internal/damage", "internal/lifetime", "lease", cli + "atomicfile", cli + "zoocfg", cli + "manual", module, "internal/forcedclose",
 		cli + "certs", cli + "doctor", cli + "exit", cli + "heap", cli + "restclient", cli + "runner", cli + "settings", cli + "terminal",
-		"internal/clock",
+		"internal/clock", "internal/openfiles",
 	},
 	cli + "atomicfile": {"server"},
 	cli + "certs":      {"server", "access", "internal/pemfile", cli + "atomicfile", cli + "terminal"},
