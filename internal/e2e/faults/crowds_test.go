@@ -29,6 +29,7 @@ const (
 	fewFiles    = 1024 // the crowded member's hard limit
 	spareFiles  = 100  // must always remain of fewFiles
 	crowdSize   = 2000
+	crowdBatch  = 250 // at most so many connections wait for a listener to accept them
 	stillServed = 600 // so many waiters, streams or ZooKeeper sessions fit into fewFiles
 
 	crowdPoll       = 100 * time.Millisecond
@@ -82,37 +83,46 @@ func beginZooKeeperSession(conn net.Conn) error {
 	return err
 }
 
-// gather connects size clients of each crowd, in turns. Unless the member has refused a client, its connection stays open
-// until leave is called.
-func gather(t *testing.T, size int, crowds ...crowd) (leave func()) {
+// gather connects size clients of each crowd, in turns. A connection stays open until the member closes it, or the test
+// ends. So the test needs few more files than the member. The listeners have accepted all connections when gather returns.
+func gather(t *testing.T, size int, crowds ...crowd) {
 	t.Helper()
-	conns := make([]net.Conn, size*len(crowds))
-	leave = func() {
-		for _, conn := range conns {
-			if conn != nil {
-				conn.Close()
+	var readers sync.WaitGroup
+	t.Cleanup(readers.Wait)
+	for left := size * len(crowds); left > 0; left -= crowdBatch {
+		forEach(t, min(left, crowdBatch), 32, func(ctx context.Context, i int) error {
+			c := crowds[(left-i)%len(crowds)]
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.address)
+			if err == nil {
+				context.AfterFunc(t.Context(), func() { conn.Close() })
+				c.join(conn, &readers)
 			}
+			return err
+		})
+		for _, c := range crowds {
+			requireAccepting(t, c.address)
 		}
 	}
-	t.Cleanup(leave)
-	forEach(t, len(conns), 32, func(ctx context.Context, i int) error {
-		c := crowds[i%len(crowds)]
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.address)
-		if err != nil {
-			return err
-		}
-		conns[i] = conn
-		_ = conn.(*net.TCPConn).SetLinger(0) // otherwise the closed connections would occupy most local ports for a minute
-		_ = conn.SetDeadline(time.Now().Add(clustertest.WaitTimeout))
-		if c.tls != nil {
-			conn = tls.Client(conn, c.tls)
-		}
-		if c.begin(conn) != nil {
-			conn.Close()
-		}
-		return nil
+}
+
+// join makes conn a client of the crowd. It closes conn if the member refuses the client, and starts a reader that closes
+// conn after the member has.
+func (c crowd) join(conn net.Conn, readers *sync.WaitGroup) {
+	_ = conn.(*net.TCPConn).SetLinger(0) // otherwise the closed connections would occupy most local ports for a minute
+	_ = conn.SetDeadline(time.Now().Add(clustertest.WaitTimeout))
+	client := conn
+	if c.tls != nil {
+		client = tls.Client(conn, c.tls)
+	}
+	if c.begin(client) != nil {
+		conn.Close()
+		return
+	}
+	_ = conn.SetDeadline(time.Time{})
+	readers.Go(func() {
+		defer conn.Close()
+		_, _ = io.Copy(io.Discard, conn)
 	})
-	return leave
 }
 
 func openFilesOf(m *clustertest.Member) int {
@@ -168,6 +178,33 @@ func holdByREST(t *testing.T, config *tls.Config, m *clustertest.Member) string 
 	return fmt.Sprintf("%s/v1/locks/rest/keepalive?session=%s&token=%d", m.URL(), hold.Session, hold.Token)
 }
 
+func dialStream(ctx context.Context, config *tls.Config, m *clustertest.Member) (*sdk.Client, error) {
+	return sdk.Dial(ctx, []string{m.URL()}, sdk.WithTTL(10*time.Minute),
+		sdk.WithHTTPClient(&http.Client{Transport: &http.Transport{TLSClientConfig: config}}))
+}
+
+// requireWorkingStreams fails the test unless stillServed clients, each with its own stream, hold a lock at the same time.
+func requireWorkingStreams(t *testing.T, config *tls.Config, m *clustertest.Member) {
+	t.Helper()
+	clients := make([]*sdk.Client, stillServed)
+	holds := make([]*sdk.Hold, stillServed)
+	defer forEach(t, stillServed, 32, func(ctx context.Context, i int) error {
+		if clients[i] == nil {
+			return nil
+		}
+		return clients[i].Close(ctx)
+	})
+	forEach(t, stillServed, 32, func(ctx context.Context, i int) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, clustertest.WaitTimeout)
+		defer cancel()
+		if clients[i], err = dialStream(ctx, config, m); err == nil {
+			holds[i], err = clients[i].Mutex(fmt.Sprint("own/", i)).Lock(ctx)
+		}
+		return err
+	})
+	forEach(t, stillServed, 32, func(ctx context.Context, i int) error { return holds[i].Unlock(ctx) })
+}
+
 func TestCrowdsStopNoMemberWithFewFiles(t *testing.T) {
 	t.Parallel()
 	withAndWithoutTLS(t, heavyLoad, testCrowds)
@@ -191,8 +228,7 @@ func testCrowds(t *testing.T, protected bool) {
 	c.WaitReady(t, m)
 
 	keepalive := holdByREST(t, config, m)
-	stream, err := sdk.Dial(t.Context(), []string{m.URL()}, sdk.WithTTL(10*time.Minute),
-		sdk.WithHTTPClient(&http.Client{Transport: &http.Transport{TLSClientConfig: config}}))
+	stream, err := dialStream(t.Context(), config, m)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +264,6 @@ func testCrowds(t *testing.T, protected bool) {
 	for _, crowd := range crowds { // the last ones show that the earlier ones have returned their part of the budget
 		t.Run(crowd.name, func(t *testing.T) {
 			gather(t, crowdSize, crowd)
-			requireAccepting(t, crowd.address)
 			clustertest.EventuallyEvery(t, crowdPoll, clustertest.WaitTimeout, "the member serves a part of the crowd", func() bool {
 				return crowd.metric == "" || c.Metric(t, m, crowd.metric) >= stillServed
 			})
@@ -253,9 +288,7 @@ func testCrowds(t *testing.T, protected bool) {
 	if err := hold.Unlock(t.Context()); err != nil {
 		t.Errorf("the holder with a stream: %v", err)
 	}
-	if result := c.Run(t, "lock", "afterwards", "--endpoints", m.URL(), "--", "true"); result.Code != 0 {
-		t.Errorf("a new client after the crowds: %s", result.Err)
-	}
+	requireWorkingStreams(t, config, m)
 }
 
 func TestCrowdLeavesFilesToAMemberThatWaitsForOtherFounders(t *testing.T) {
@@ -265,7 +298,6 @@ func TestCrowdLeavesFilesToAMemberThatWaitsForOtherFounders(t *testing.T) {
 	startLoneFounder(t, m)
 	requireSpareFiles(t, m)
 	gather(t, crowdSize, crowd{address: m.HTTP, begin: staySilent})
-	requireAccepting(t, m.HTTP)
 	requireOK(t, nil, http.MethodGet, m.URL()+"/healthz")
 }
 
@@ -290,17 +322,16 @@ func TestWaitersLeaveATenthOfMaxConnsToKeepalives(t *testing.T) {
 
 func TestMemberWarnsOnlyOfAHardLimitThatIsTooLowForItsFlags(t *testing.T) {
 	runParallel(t, lightLoad)
-	c := clustertest.Start(t, 1, clustertest.Options{})
-	m := c.Members[0]
+	m := clustertest.NewMember(t, "m1")
 	m.LimitOpenFiles(fewFiles)
 	for _, flags := range [][]string{nil, {"--max-conns=512", "--max-streams=256"}} {
-		m.Stop(t)
 		m.AddFlags(flags...)
 		m.Restart(t)
-		c.WaitReady(t, m)
+		clustertest.NewCluster(m).WaitReady(t, m)
+		m.Stop(t)
 	}
 	log := m.Log(t)
 	if strings.Count(log, fewFilesWarning) != 1 || !strings.Contains(log, "limit=1024 needed=14352 connections=768") {
-		t.Errorf("want one warning in three starts, for the default flags with %d files", fewFiles)
+		t.Errorf("want one warning in two starts, for the default flags with %d files", fewFiles)
 	}
 }

@@ -10,8 +10,11 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
+// fewConnections fit into 1,024 open files. With the defaults, a member rightly warns on a machine with a low limit.
+var fewConnections = []string{"--max-conns=512", "--max-streams=256"}
+
 func TestOrdinaryOperationLogsNoWarning(t *testing.T) {
-	c := clustertest.Start(t, 3, clustertest.Options{})
+	c := clustertest.Start(t, 3, clustertest.Options{Flags: fewConnections})
 	stopped := c.WaitLeader(t)
 	stopped.Stop(t)
 	awaitLine(t, c.Others(stopped), "another member has stopped", stopped)
@@ -20,6 +23,7 @@ func TestOrdinaryOperationLogsNoWarning(t *testing.T) {
 	awaitLine(t, c.Others(stopped), "another member is back", stopped)
 
 	added := clustertest.NewMember(t, "m4", "--join", c.Members[0].Client)
+	added.AddFlags(fewConnections...)
 	added.Restart(t)
 	c.WaitReady(t, added)
 	c.MustRun(t, "member", "remove", added.Name)
@@ -43,7 +47,7 @@ func TestOrdinaryOperationLogsNoWarning(t *testing.T) {
 }
 
 func TestKilledMemberIsLoggedOnce(t *testing.T) {
-	c := clustertest.Start(t, 3, clustertest.Options{})
+	c := clustertest.Start(t, 3, clustertest.Options{Flags: fewConnections})
 	leader := c.WaitLeader(t)
 	killed := c.Others(leader)[0]
 	killed.Kill(t)
