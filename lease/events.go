@@ -35,7 +35,7 @@ func (s *Sessions) Changed(c *znode.Change) {
 		}
 	case znode.Deleted, znode.DelayStarted:
 		if c.Expired {
-			s.Stats.losing[c.Session] = true
+			s.Stats.losing = c.Session
 		}
 	case znode.SessionClosed:
 		s.Stats.countEnd(c.Session, c.Expired)

@@ -14,9 +14,9 @@ type Stats struct {
 	expiredWithEphemerals   atomic.Uint64
 	lateness                prometheus.Histogram // of expiries, in seconds
 
-	// losing has the sessions whose expiry has ended an ephemeral znode, until their close. That can take several batches.
-	// Only the store's apply loop uses it.
-	losing map[ID]bool
+	// losing is the session whose expiry has most recently ended an ephemeral znode. The log has the close of a session
+	// directly after the end of its last ephemerals, even if the expiry takes several batches. Only the apply loop uses it.
+	losing ID
 }
 
 // countEnd counts the close of a session.
@@ -25,8 +25,8 @@ func (s *Stats) countEnd(id ID, expired bool) {
 		s.closed.Add(1)
 		return
 	}
-	if s.losing[id] {
-		delete(s.losing, id)
+	if s.losing == id {
+		s.losing = 0 // a repeated request can open a session with the same id
 		s.expiredWithEphemerals.Add(1)
 	}
 	s.expired.Add(1)

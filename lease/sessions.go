@@ -56,7 +56,7 @@ func New(cfg Config) *Sessions {
 	cfg.MaxTTL = cmp.Or(cfg.MaxTTL, MaxTTL)
 	cfg.MaxSessions = cmp.Or(cfg.MaxSessions, DefaultMaxSessions)
 	s := &Sessions{cfg: cfg, store: cfg.Store, Deadlines: deadline.New(rule.All), waiters: map[ID][]*keepAliveWaiter{}}
-	s.Stats.lateness, s.Stats.losing = newLateness(), map[ID]bool{}
+	s.Stats.lateness = newLateness()
 	s.Deadlines.OnOverdue = func(late time.Duration) { s.Stats.lateness.Observe(late.Seconds()) }
 	return s
 }
