@@ -86,8 +86,10 @@ func (l *Locker) contenderLeft(dir *znode.Node, revision int64, c *znode.Change,
 	switch {
 	case downgraded: // a downgrade: the hold continues as a reader
 		l.wake(n.Path())
-		l.heldSince[reader.Path()] = l.heldSince[n.Path()]
-		delete(l.heldSince, n.Path())
+		if since, known := l.heldSince[n.Path()]; known { // unknown if the hold began before the tree was rebuilt
+			l.heldSince[reader.Path()] = since
+			delete(l.heldSince, n.Path())
+		}
 	case n.Owner() == 0 && n.Kind() == znode.TTL:
 		l.wake(n.Path()) // the hold had expired before; this is the end of its lock-delay
 	default:

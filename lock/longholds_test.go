@@ -3,8 +3,11 @@ package lock
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -253,5 +256,29 @@ func TestScanExaminesAllLocksInTurn(t *testing.T) {
 		if holds, _ := f.scan.Next(f.at.Add(time.Hour), time.Time{}); len(holds) != want {
 			t.Errorf("call %d: %d long holds; want %d", i+1, len(holds), want)
 		}
+	}
+}
+
+// The member does not know when a hold began before its tree was rebuilt. It must not count that hold from 1970.
+func TestHoldFromBeforeARebuildHasNoTimeAfterItsDowngrade(t *testing.T) {
+	f := newScanFixture(t)
+	writer := f.joinNow("a", 2, writeInfix, contenderData{Owner: "ann"})
+	f.l.Rebuilt(f.tree, f.zxid)
+	f.zxid++
+	reader := f.apply(&znode.Change{
+		Kind: znode.Created, Zxid: f.zxid, Token: writer.Czxid(), Time: f.at.UnixMilli(), Node: znode.Ephemeral, Owner: 2, Session: 2,
+		Path: strings.Replace(writer.Path(), writeInfix, readInfix, 1),
+	}, nil).Node
+	f.leaveNow(writer)
+	f.leaveNow(reader)
+
+	r := prometheus.NewRegistry()
+	r.MustRegister(f.l.Stats.holds)
+	families, err := r.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if h := families[0].GetMetric()[0].GetHistogram(); h.GetSampleCount() > 0 {
+		t.Errorf("the hold counts as %v s", h.GetSampleSum())
 	}
 }
