@@ -61,13 +61,14 @@ func checkQuorum(all []*diagnosis, stalled []string) []Finding {
 				silent = append(silent, peerName(p))
 			}
 		}
-		quorum, foreign := voters/2+1, d.describeOtherCluster(all)
+		quorum := voters/2 + 1
+		foreign, foreignRemedy := d.describeOtherCluster(all)
 		switch reached := voters - len(silent); {
 		case len(silent) == 0:
 			found = append(found, Finding{Check: "quorum", Member: d.Member, Level: LevelOK, Text: fmt.Sprintf("reaches all %d voters; %d may fail", voters, voters-quorum)})
 		case foreign != "":
 			text := fmt.Sprintf("reaches %d of %d voters; %s", reached, voters, foreign)
-			found = append(found, Finding{"quorum", d.Member, LevelProblem, text, otherClusterRemedy})
+			found = append(found, Finding{"quorum", d.Member, LevelProblem, text, foreignRemedy})
 		case reached < quorum:
 			found = append(found, Finding{"quorum", d.Member, LevelProblem, fmt.Sprintf("reaches %d of %d voters, which is no quorum; no answer from %s", reached, voters, strings.Join(silent, ", ")), noQuorumRemedy(all, stalled, quorum)})
 		default:

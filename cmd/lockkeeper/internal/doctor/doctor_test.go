@@ -276,6 +276,7 @@ func TestDoctorBlamesTheNetworkOnlyWithinOneCluster(t *testing.T) {
 		{"c is cut off", func(*diagnosis) {}, "repair this member's network"},
 		{"another cluster has the addresses", func(c *diagnosis) { c.Peers[0].OtherCluster = true }, otherClusterRemedy},
 		{"a and b do not list c", func(c *diagnosis) { c.MemberID = "before the restore" }, otherClusterRemedy},
+		{"c was removed while it was cut off", func(c *diagnosis) { c.MemberID = "removed" }, "if this member was removed"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			all := healthyMembers()

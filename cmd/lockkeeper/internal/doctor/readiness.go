@@ -46,9 +46,12 @@ func (d *diagnosis) unreadyRemedy() string {
 const otherClusterRemedy = "after a restore, stop each member that has the old data, and follow \"A machine that returns late\" in " +
 	"'lockkeeper manual backup'; otherwise see \"A data directory belongs to another cluster\" in 'lockkeeper manual runbook'"
 
-// describeOtherCluster returns the evidence that d and other members belong to different clusters, or "". The ids that
-// members report do not show that: a restore keeps the id, so that clients can continue.
-func (d *diagnosis) describeOtherCluster(all []*diagnosis) string {
+// unlistedRemedy is for a member that the serving cluster does not list. It cannot learn of its removal while it is cut off.
+const unlistedRemedy = "if this member was removed, stop it, and take it out of --endpoints; " + otherClusterRemedy
+
+// describeOtherCluster returns the evidence that d and other members belong to different clusters, or "", and the remedy.
+// The ids that members report do not show that: a restore keeps the id, so that clients can continue.
+func (d *diagnosis) describeOtherCluster(all []*diagnosis) (evidence, remedy string) {
 	var names []string
 	for _, p := range d.Peers {
 		if p.OtherCluster {
@@ -56,16 +59,16 @@ func (d *diagnosis) describeOtherCluster(all []*diagnosis) string {
 		}
 	}
 	if len(names) > 0 {
-		return "another cluster answers in place of " + strings.Join(names, ", ")
+		return "another cluster answers in place of " + strings.Join(names, ", "), otherClusterRemedy
 	}
 	// The restored members may have new addresses, or d an older version.
 	isThis := func(p httpapi.Peer) bool { return p.ID == d.MemberID }
 	for _, other := range all {
 		if !d.isServing() && other.isServing() && other.MemberID != d.MemberID && !slices.ContainsFunc(other.Peers, isThis) {
-			return other.Member + " serves in another cluster, which does not list this member"
+			return other.Member + " serves in a cluster that does not list this member", unlistedRemedy
 		}
 	}
-	return ""
+	return "", ""
 }
 
 func (d *diagnosis) isServing() bool { return d.Leader != "" && d.unready == "" }
