@@ -58,7 +58,7 @@ function Measurements() {
     <p><button type="button" onClick=${measure}>${state.busy ? 'Measuring…' : 'Measure'}</button> <span class="quiet">its disk and its connections, in a second or two</span></p>
     ${state.error && html`<${Problem} error=${state.error} />`}
     <div aria-live="polite">${d && html`<dl>
-      ${row('disk write', `${ms(d.fsync_median)}, at most ${ms(d.fsync_worst)}`, seconds(d.fsync_median) > 0.01)}
+      ${row('disk write', d.disk_problem || `${ms(d.fsync_median)}, at most ${ms(d.fsync_worst)}`, d.disk_problem || seconds(d.fsync_median) > 0.01)}
       ${d.free_disk >= 0 && row('free disk', bytes(d.free_disk), d.free_disk < d.min_free_disk)}
       ${row('database', `${bytes(d.data_bytes)} of data, ${bytes(d.max_database_bytes)} allowed`, d.data_bytes > 0.8 * d.max_database_bytes)}
       ${row('behind by', count(d.lag, 'revision'), d.lag > 1000)}

@@ -1,0 +1,25 @@
+//go:build linux
+
+package consoletest
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+// After a failed write, the times of a diagnosis are 0, which would look like a fast disk.
+func TestMeasurementsShowAFailedWrite(t *testing.T) {
+	t.Parallel()
+	const problem = "a test write has failed: read-only file system"
+	d := map[string]any{
+		"disk_problem": problem, "fsync_median": "0s", "fsync_worst": "0s", "free_disk": -1,
+		"data_bytes": 1, "max_database_bytes": 100, "lag": 0, "peers": []any{},
+	}
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	p := open(t, startBrowser(t), withAnswer(t, c.Members[0], "/v1/diagnosis", http.StatusOK, d))
+	p.click("Members")
+	p.click("Measure")
+	p.wait("! " + problem)
+}
