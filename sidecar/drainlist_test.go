@@ -72,7 +72,8 @@ func TestRetryAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
 				send(t.Context(), post, member+"/v1/locks/"+lock+"/acquire?request_id=mine&session="+path.Base(path.Dir(r.URL.Path)), "")
 				list.Body.WriteTo(w)
 			})
-			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, withClaims(Claim{Kind: Lock, Name: claimed}))
+			patient := func(c *Config) { c.Limits.StopTimeout = time.Hour } // so that only the list ends the drain
+			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, withClaims(Claim{Kind: Lock, Name: claimed}), patient)
 			waitUntilHeld(t, r.statusURL+"/held")
 			session := learnSession(t, r, claimed)
 			stopInBackground(t, r)()

@@ -99,7 +99,10 @@ func TestResponsesMatchTheOpenAPIDescription(t *testing.T) {
 		eventually(t, "a request waits", func() bool {
 			return requestOK(t, get, service.Endpoints()[0]+"/v1/locks/busy", "").fields["waiting"] == 1.0
 		})
-		client.sendAll("too_many_requests")
+		other := client
+		other.name = "other" // a release of "busy" would end the wait, and the routes come in any order
+		other.sendAll("too_many_requests")
+		client.sendAll()
 	})
 	t.Run("without a member", func(t *testing.T) {
 		r := startSidecar(t, func(c *Config) {
