@@ -17,7 +17,7 @@ tags:
       - **Releasing the hold that opened the session closes the session, and ends all its other holds.** If the opening
         request [acquired several locks](#acquire-several-locks), releasing any one of them closes the session.
       - Releasing a hold that you acquired later ends only that hold.
-      - The opening hold also ends alone if its token changed while it waited. A waiter gets its token when it joins the
+      - The opening hold also ends alone if its token changed while it waited, or if a retry joined the queue anew. A waiter gets its token when it joins the
         queue, and normally keeps it. But semaphore permits, for example, get a new token when they are granted after a
         wait.
       - Releasing the session's only remaining hold always closes the session.

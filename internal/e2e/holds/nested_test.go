@@ -42,6 +42,11 @@ func nest(s *sequence) {
 		if err := release(ctx, outer); !isEnded(err) {
 			return err
 		}
+		if outer.Attempts > 1 && !innerFirst { // a withdrawn attempt may have opened the session, which then ends with its last hold
+			if err := release(ctx, inner); !isEnded(err) {
+				return err
+			}
+		}
 		if left, err := s.rest.SessionHolds(ctx, outer.Session); err == nil {
 			s.contradict("after the release of the outer lock, its session is open and has %v", left)
 		}

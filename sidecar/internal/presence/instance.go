@@ -89,7 +89,8 @@ func (app *Instance) AwaitSurvivors() int {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), survivorGrace)
 	defer cancel()
-	if app.AwaitGone(ctx); app.IsGone() {
+	app.AwaitGone(ctx)
+	if app.IsGone() {
 		return 0
 	}
 	return app.findSurvivor()
