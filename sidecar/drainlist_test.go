@@ -72,8 +72,7 @@ func TestRetryAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
 				send(t.Context(), post, member+"/v1/locks/"+lock+"/acquire?request_id=mine&session="+path.Base(path.Dir(r.URL.Path)), "")
 				list.Body.WriteTo(w)
 			})
-			patient := func(c *Config) { c.Limits.StopTimeout = time.Hour } // so that only the list ends the drain
-			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, withClaims(Claim{Kind: Lock, Name: claimed}), patient)
+			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, withClaims(Claim{Kind: Lock, Name: claimed}))
 			waitUntilHeld(t, r.statusURL+"/held")
 			session := learnSession(t, r, claimed)
 			stopInBackground(t, r)()
