@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -66,13 +67,17 @@ func TestRetryAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			claimed, lock := testName(t, "claim"), testName(t, "l")
+			var once sync.Once // the sidecar repeats the read when its stream changes, and must get the same empty list
+			list := httptest.NewRecorder()
 			lateRetry := behind(t, "/holds", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
-				list := httptest.NewRecorder()
-				proxy.ServeHTTP(list, r)
-				send(t.Context(), post, member+"/v1/locks/"+lock+"/acquire?request_id=mine&session="+path.Base(path.Dir(r.URL.Path)), "")
-				list.Body.WriteTo(w)
+				once.Do(func() {
+					proxy.ServeHTTP(list, r.WithContext(t.Context()))
+					send(t.Context(), post, member+"/v1/locks/"+lock+"/acquire?request_id=mine&session="+path.Base(path.Dir(r.URL.Path)), "")
+				})
+				w.Write(list.Body.Bytes())
 			})
-			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, withClaims(Claim{Kind: Lock, Name: claimed}))
+			patient := func(c *Config) { c.Limits.StopTimeout = time.Hour } // so that only the list ends the drain
+			r, _ := startDoubtingSidecar(t, time.Hour, lateRetry, withClaims(Claim{Kind: Lock, Name: claimed}), patient)
 			waitUntilHeld(t, r.statusURL+"/held")
 			session := learnSession(t, r, claimed)
 			stopInBackground(t, r)()
