@@ -7,12 +7,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 )
 
 // plainWord matches the words that need no quotes. zsh expands a leading "=", and PowerShell splits at a comma.
-var plainWord = regexp.MustCompile(`^[\pL\pN_@%+:./-][\pL\pM\pN_@%+=:./-]*$`)
+var plainWord = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[\pL\pN_@%+:./-][\pL\pM\pN_@%+=:./-]*$`)
+})
 
 // outsideQuotes moves characters out of single quotes. Within them, fish gives a meaning to the backslash.
 var outsideQuotes = strings.NewReplacer(`'`, `'\''`, `\`, `'\\'`)
@@ -23,7 +26,7 @@ var outsideQuotes = strings.NewReplacer(`'`, `'\''`, `\`, `'\\'`)
 // POSIX.1-2024 may read another word then, but executes no part of it.
 func Quote(word string) string {
 	switch {
-	case plainWord.MatchString(word):
+	case plainWord().MatchString(word):
 		return word
 	case !strings.ContainsFunc(word, isUnprintable):
 		return "'" + outsideQuotes.Replace(word) + "'"
