@@ -152,6 +152,7 @@ func (e *busyEnsemble) restart(t *testing.T, i int, signal os.Signal, properties
 	t.Helper()
 	server := e.servers[i : i+1]
 	server.Stop(signal)
+	removeEmptyLogs(t, server[0].DataDir)
 	e.awaitWrites(t)
 	server[0].Properties = properties
 	func() {
@@ -160,6 +161,22 @@ func (e *busyEnsemble) restart(t *testing.T, i int, signal os.Signal, properties
 		server.Start(t)
 	}()
 	e.awaitWrites(t)
+}
+
+// removeEmptyLogs does what an operator must do if a server has stopped just after it created a log: ZooKeeper 3.6 does not
+// start with a log that has no header.
+func removeEmptyLogs(t *testing.T, dataDir string) {
+	t.Helper()
+	logs, _ := filepath.Glob(filepath.Join(dataDir, "version-2", "log.*")) // the pattern is valid
+	for _, name := range logs {
+		info, err := os.Stat(name)
+		if err == nil && info.Size() == 0 {
+			err = os.Remove(name)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 func (e *busyEnsemble) awaitWrites(t *testing.T) {
@@ -191,6 +208,7 @@ func (e *busyEnsemble) checkImport(t *testing.T, indexes []int, voters int, ackn
 	for _, i := range indexes {
 		all[i].ClassPath, all[i].Settings = e.servers[i].ClassPath, patientSettings
 		copyFiles(t, all[i].DataDir, e.servers[i].DataDir)
+		removeEmptyLogs(t, all[i].DataDir) // the import still gets them
 		originals, copies = append(originals, e.servers[i]), append(copies, all[i])
 	}
 	copies.Start(t)
