@@ -53,7 +53,8 @@ func TestJWTs(t *testing.T) {
 			t.Errorf("%s: %d %v; want %d", request, status, body, want)
 		}
 	}
-	if status, body := s.send("h.stranger.s", "GET", "/v1/whoami", ""); status != http.StatusUnauthorized || !strings.Contains(fmt.Sprint(body["fix"]), "--claim sub=stranger") {
+	if status, body := s.send("h.stranger.s", "GET", "/v1/whoami", ""); status != http.StatusUnauthorized ||
+		!strings.Contains(fmt.Sprint(body["fix"]), "--claim sub=stranger") {
 		t.Errorf("a JWT without an account: %d %v", status, body)
 	}
 	if status, body := s.send("h.unavailable.s", "GET", "/v1/whoami", ""); status != http.StatusServiceUnavailable || body["code"] != "unavailable" {

@@ -45,7 +45,7 @@ func run(server, name string, members []string) error {
 		return err
 	}
 
-	fmt.Printf("token %d: press Enter to write\n", token)
+	fmt.Fprintf(os.Stdout, "token %d: press Enter to write\n", token)
 	bufio.NewScanner(os.Stdin).Scan()
 	// A ZooKeeper client cannot confirm that the lock will outlast a step. So the only step is a write that the member
 	// accepts only from the holder. For other work, use Lockkeeper's Go SDK.
