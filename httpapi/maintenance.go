@@ -57,7 +57,7 @@ type Diagnosis struct {
 	FreeDisk    int64    `json:"free_disk"`     // in bytes; -1: unknown
 	MinFreeDisk int64    `json:"min_free_disk"` // in bytes; with less, the member rejects new data
 
-	// DiskProblem says why the small write has failed; its times are then 0. It is empty if the write has succeeded.
+	// DiskProblem says why the small write has failed; its times are then Election. It is empty if the write has succeeded.
 	DiskProblem string `json:"disk_problem,omitempty"`
 
 	DatabaseBytes    int64 `json:"database_bytes"`     // size of the file

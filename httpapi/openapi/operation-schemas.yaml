@@ -41,7 +41,7 @@
         election: {$ref: "#/components/schemas/Duration"}
         fsync_median: {$ref: "#/components/schemas/Duration"}
         fsync_worst: {$ref: "#/components/schemas/Duration"}
-        disk_problem: {type: string, description: "Why a test write to the data directory has failed. The times of fsync are then 0."}
+        disk_problem: {type: string, description: "Why a test write to the data directory has failed. The times of fsync then equal `election`."}
         free_disk: {type: integer, format: int64, minimum: -1, description: "Free disk space in bytes. -1 means unknown."}
         min_free_disk: {type: integer, format: int64, minimum: 0}
         database_bytes: {type: integer, format: int64, minimum: 0, description: Size of the database file.}

@@ -9,12 +9,12 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// After a failed write, the times of a diagnosis are 0, which would look like a fast disk.
+// After a failed write, the times of a diagnosis are no measurement.
 func TestMeasurementsShowAFailedWrite(t *testing.T) {
 	t.Parallel()
 	const problem = "a test write has failed: read-only file system"
 	d := map[string]any{
-		"disk_problem": problem, "fsync_median": "0s", "fsync_worst": "0s", "free_disk": -1,
+		"disk_problem": problem, "fsync_median": "1s", "fsync_worst": "1s", "free_disk": -1,
 		"data_bytes": 1, "max_database_bytes": 100, "lag": 0, "peers": []any{},
 	}
 	c := clustertest.Start(t, 1, clustertest.Options{})
