@@ -93,11 +93,12 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	for _, t := range holds {
 		wg.Go(func() { run.releaseAtLimit(unexpired, t) })
 	}
-	run.holds.awaitEnd(unexpired, holds)
+	awaitEnds(unexpired, holds)
 	if run.claimExpires.Load() {
 		<-unexpired.Done()
 	}
 	run.awaitEmpty(unexpired, session)
+	_ = run.holds.awaitReleases(unexpired, run.holds.releasingNames()) // a hold can end before its release is answered
 	return run.isAppGone(), true
 }
 
@@ -111,15 +112,12 @@ func (run *appRun) awaitEmpty(ctx context.Context, session *sdk.Session) {
 	}
 }
 
-// isEmpty reports whether a session has no holds or waiters. If so, it lets the releases that have ended them respond.
+// isEmpty reports whether a session has no holds or waiters.
 func (run *appRun) isEmpty(ctx context.Context, session *sdk.Session) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	if _, total, err := run.sidecar.upstream.listContenders(ctx, session); err != nil || total > 0 {
-		return false, err
-	}
-	_ = run.holds.awaitReleases(ctx, run.holds.releasingNames())
-	return true, nil
+	_, total, err := run.sidecar.upstream.listContenders(ctx, session)
+	return err == nil && total == 0, err
 }
 
 // closeSession closes the session, which releases everything that it holds. It waits until the deadline, but for at least
@@ -156,15 +154,12 @@ func (h *requestHolds) revoke(why string) (revoked []*trackedHold) {
 	return revoked
 }
 
-// awaitEnd waits until the holds have ended and their releases are answered, or until ctx ends.
-func (h *requestHolds) awaitEnd(ctx context.Context, holds []*trackedHold) {
-	names := make([]string, len(holds))
-	for i, t := range holds {
-		names[i] = t.hold.Name()
+// awaitEnds waits until the holds have ended, or until ctx ends.
+func awaitEnds(ctx context.Context, holds []*trackedHold) {
+	for _, t := range holds {
 		select {
 		case <-t.ended:
 		case <-ctx.Done():
 		}
 	}
-	_ = h.awaitReleases(ctx, names) // the stream may show the end of a hold before its release is answered
 }

@@ -141,7 +141,7 @@ func TestDrainLetsTheReleaseOfAnUnwatchedHoldRespond(t *testing.T) {
 	slowResponse := behind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 		response := httptest.NewRecorder()
 		member.ServeHTTP(response, r)
-		time.Sleep(2 * listInterval)
+		time.Sleep(listTimeout + 2*listInterval)
 		response.Body.WriteTo(w)
 	})
 	r := startSidecar(t, slowResponse, func(c *Config) { c.TTL, c.Limits.StopTimeout = time.Hour, time.Hour })
@@ -150,6 +150,34 @@ func TestDrainLetsTheReleaseOfAnUnwatchedHoldRespond(t *testing.T) {
 	defer stopInBackground(t, r)()
 	waitUntilOrphaned(t, r)
 	requestOK(t, post, fmt.Sprint(r.appURL, lock, "/release?token=", token), "")
+}
+
+func TestDrainLetsAReleaseRespondAfterAFailedList(t *testing.T) {
+	t.Parallel()
+	releasing, listed := make(chan struct{}), make(chan struct{})
+	noteRelease, noteList := sync.OnceFunc(func() { close(releasing) }), sync.OnceFunc(func() { close(listed) })
+	r := startSidecar(t, behind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		switch path.Base(r.URL.Path) {
+		case "holds":
+			noteList()
+			http.NotFound(w, r)
+			return
+		case "release":
+			noteRelease()
+			<-listed
+			time.Sleep(listTimeout + 2*listInterval)
+		}
+		member.ServeHTTP(w, r)
+	}), func(c *Config) { c.TTL, c.Limits.StopTimeout, c.Limits.RetryTimeout = time.Hour, time.Hour, time.Hour })
+	defer noteList()
+	lock := "/v1/locks/" + testName(t, "l")
+	token := requestOK(t, post, member+lock+"/acquire?session="+useSession(t, r), "").token()
+	released := acquireInBackground(t, fmt.Sprint(r.appURL, lock, "/release?token=", token), "")
+	<-releasing
+	stopInBackground(t, r)()
+	if resp := <-released; resp.status != http.StatusOK {
+		t.Errorf("the release gets %d %s; want 200", resp.status, resp.text)
+	}
 }
 
 func TestWaiterThatIsGrantedAtAMemberAfterTheListKeepsItsHold(t *testing.T) {
