@@ -29,6 +29,7 @@ type appRun struct {
 	releasing     context.Context // for releases; like ctx, but it ends only after drain
 	stopReleasing context.CancelCauseFunc
 
+	answering sync.Map // has a chan struct{} for each release whose caller waits, which is closed after the response
 	repeating sync.Map // has the releases that repeatRelease repeats
 	unsettled unsettledAcquires
 	enqueued  atomic.Bool // the application may have got a waiter's ticket

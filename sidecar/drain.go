@@ -98,7 +98,7 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 		<-unexpired.Done()
 	}
 	run.awaitEmpty(unexpired, session)
-	_ = run.holds.awaitReleases(unexpired, run.holds.releasingNames()) // a hold can end before its release is answered
+	run.awaitReleaseResponses(unexpired) // a hold can end before its release is answered
 	return run.isAppGone(), true
 }
 
@@ -112,12 +112,15 @@ func (run *appRun) awaitEmpty(ctx context.Context, session *sdk.Session) {
 	}
 }
 
-// isEmpty reports whether a session has no holds or waiters.
+// isEmpty reports whether a session has no holds or waiters. If so, it gives the undo of a late acquire the rest of listTimeout.
 func (run *appRun) isEmpty(ctx context.Context, session *sdk.Session) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	_, total, err := run.sidecar.upstream.listContenders(ctx, session)
-	return err == nil && total == 0, err
+	if _, total, err := run.sidecar.upstream.listContenders(ctx, session); err != nil || total > 0 {
+		return false, err
+	}
+	_ = run.holds.awaitReleases(ctx, run.holds.releasingNames())
+	return true, nil
 }
 
 // closeSession closes the session, which releases everything that it holds. It waits until the deadline, but for at least

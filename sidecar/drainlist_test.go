@@ -123,6 +123,29 @@ func TestFailedListDelaysNothing(t *testing.T) {
 	}
 }
 
+func TestUndoDelaysNoExitAfterAFailedList(t *testing.T) {
+	t.Parallel()
+	acquiring := make(chan struct{})
+	noteAcquire := sync.OnceFunc(func() { close(acquiring) })
+	r := startSidecar(t, behind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		switch path.Base(r.URL.Path) {
+		case "acquire":
+			noteAcquire()
+			fallthrough
+		case "release", "holds":
+			refuse(w, http.StatusServiceUnavailable, "uncertain", "", "")
+		default:
+			member.ServeHTTP(w, r)
+		}
+	}), func(c *Config) { c.TTL, c.Limits.StopTimeout, c.Limits.RetryTimeout = time.Hour, time.Hour, time.Hour })
+	acquired := acquireInBackground(t, r.appURL+"/v1/locks/"+testName(t, "l")+"/acquire", "")
+	<-acquiring
+	stopInBackground(t, r)()
+	if resp := <-acquired; resp.status != http.StatusConflict {
+		t.Errorf("the acquire gets %d %s; want 409", resp.status, resp.text)
+	}
+}
+
 func TestPartialListForbidsTheClose(t *testing.T) {
 	t.Parallel()
 	partial := behind(t, "/holds", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
