@@ -85,7 +85,7 @@ func (s *sidecar) commonRoutes(forApp bool) *http.ServeMux {
 
 // serveReady reports whether the sidecar can forward requests now, and its member accepts the claims' lock-delays.
 func (s *sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
-	stopping, connected := s.stopping.Load(), s.upstream.connectedMember() != ""
+	stopping, connected := s.isStopping(), s.upstream.connectedMember() != ""
 	if connected && !stopping {
 		err := s.checkLockDelays(r.Context())
 		if errors.Is(err, errDelayRefused) {

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -36,7 +35,7 @@ type sidecar struct {
 	requestSlots chan struct{} // one slot for each running request
 	releaseSlots chan struct{} // in its place for releases and keepalives, which waiting requests must not keep out
 
-	stopping atomic.Bool // the context of Run has ended, or a listener has failed
+	stop <-chan struct{} // closed when the context of Run has ended, or a listener has failed
 
 	identity      string // see identityAt; set before the SDK client connects
 	sessions      sessionHistory
@@ -96,7 +95,7 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	// When ctx ends, the client and requests must still work until all locks are released.
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { s.stopping.Store(true) })()
+	s.stop = ctx.Done()
 	servers, addrs, err := s.openListeners(running, fail)
 	if err != nil {
 		s.notifier.close(ctx)
@@ -129,6 +128,16 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 		err = errors.Join(cause, err)
 	}
 	return err
+}
+
+// isStopping reports whether the stop has begun. It is true before any step of the stop, such as an on-loss hook.
+func (s *sidecar) isStopping() bool {
+	select {
+	case <-s.stop:
+		return true
+	default:
+		return false
+	}
 }
 
 // dial connects to the first member that answers, and retries until ctx ends.
@@ -186,7 +195,7 @@ func (s *sidecar) joinAppRun(ctx context.Context, e effect) *appRun {
 	for {
 		s.mu.Lock()
 		run, changed := s.run, s.runChanged
-		joins := run != nil && (!e.begins() || run.isActive() || s.stopping.Load() && run.ctx.Err() != nil)
+		joins := run != nil && (!e.begins() || run.isActive() || s.isStopping() && run.ctx.Err() != nil)
 		if joins {
 			run.wg.Add(1)
 		}
