@@ -85,8 +85,8 @@ func (s *sidecar) commonRoutes(forApp bool) *http.ServeMux {
 
 // serveReady reports whether the sidecar can forward requests now, and its member accepts the claims' lock-delays.
 func (s *sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
-	stopping, connected := s.isStopping(), s.upstream.connectedMember() != ""
-	if connected && !stopping {
+	connected := s.upstream.connectedMember() != ""
+	if connected && !s.isStopping() {
 		err := s.checkLockDelays(r.Context())
 		if errors.Is(err, errDelayRefused) {
 			probe.Refused(w, err.Error())
@@ -94,7 +94,7 @@ func (s *sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
 		}
 		connected = err == nil
 	}
-	probe.Ready(w, stopping, connected)
+	probe.Ready(w, s.isStopping(), connected)
 }
 
 // claimHandler returns a handler that answers 200 while the sidecar provably holds a claim (a configured lock

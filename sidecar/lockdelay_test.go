@@ -3,6 +3,7 @@ package sidecar
 import (
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -24,6 +25,34 @@ func TestReadinessChecksLockDelaysBeforeTheApplicationStarts(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestProbeThatWaitsForAMemberReportsAStop(t *testing.T) {
+	t.Parallel()
+	checking, stopping := make(chan struct{}), make(chan struct{})
+	noteCheck, noteStop := sync.OnceFunc(func() { close(checking) }), sync.OnceFunc(func() { close(stopping) })
+	slowCheck := behind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		noteCheck()
+		<-stopping
+		member.ServeHTTP(w, r)
+	})
+	defer noteStop()
+	claim := Claim{Kind: Lock, Name: testName(t, "l"), LockDelay: time.Minute}
+	r := startSidecar(t, slowCheck, withClaims(claim), func(c *Config) { c.App.Watch = WatchConnection })
+	go func() {
+		<-checking
+		r.beginStop()
+		noteStop()
+	}()
+	var got response
+	eventually(t, "the sidecar reaches a member", func() bool {
+		got = request(t, get, r.statusURL+"/readyz", "")
+		return got.string("status") != "unreachable"
+	})
+	if got.string("status") != "stopping" {
+		t.Errorf("/readyz = %d %s; want stopping", got.status, got.text)
+	}
+	stopInBackground(t, r)()
 }
 
 func TestClaimWithALockDelayAndNoHookExpires(t *testing.T) {

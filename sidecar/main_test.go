@@ -61,6 +61,7 @@ type testSidecar struct {
 	appURL    string // listener of the application
 	statusURL string // listener for probes
 	stop      func() error
+	beginStop func() // stop must follow
 }
 
 // startSidecar starts a sidecar and stops it when the test ends. Without tweaks the application always counts
@@ -93,7 +94,7 @@ func tryStartSidecar(t *testing.T, tweaks ...func(*Config)) (*testSidecar, error
 		cancel()
 		return nil, err
 	}
-	r := &testSidecar{appURL: "http://" + addrs.Listen, statusURL: "http://" + addrs.StatusListen}
+	r := &testSidecar{appURL: "http://" + addrs.Listen, statusURL: "http://" + addrs.StatusListen, beginStop: cancel}
 	stopped := false
 	r.stop = func() error {
 		cancel()
