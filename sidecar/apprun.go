@@ -26,10 +26,10 @@ type appRun struct {
 	ctx     context.Context // ends with the run; its cause is errAppGone, errAppInDoubt or errStopping
 	cancel  context.CancelCauseFunc
 
-	releasing     context.Context // for releases; like ctx, but it ends only after drain
-	stopReleasing context.CancelCauseFunc
+	releasing      context.Context // for releases; like ctx, but it ends only after drain
+	stopReleasing  context.CancelCauseFunc
+	releaseCallers releaseCallers
 
-	answering sync.Map // has a chan struct{} for each release whose caller waits, which is closed after the response
 	repeating sync.Map // has the releases that repeatRelease repeats
 	unsettled unsettledAcquires
 	enqueued  atomic.Bool // the application may have got a waiter's ticket

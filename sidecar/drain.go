@@ -84,7 +84,8 @@ func (run *appRun) drain(stop context.Context, session *sdk.Session) (mayClose, 
 	defer cancel()
 	session.Orphan(leaving)
 	if !errors.Is(session.Err(), sdk.ErrReleased) {
-		return false, true // the session is lost, so its holds have ended without a release
+		run.awaitReleaseResponses(ctx) // they may be for the application's own sessions
+		return false, true             // the session is lost, so its holds have ended without a release
 	}
 	s.log.Info("the application may still work, so the session stays until it expires, with any locks that are not released",
 		"session", session.ID(), "within", session.TTL())

@@ -1,10 +1,13 @@
 package sidecar
 
 import (
+	"context"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -200,6 +203,107 @@ func TestDrainLetsAReleaseRespondAfterAFailedList(t *testing.T) {
 	stopInBackground(t, r)()
 	if resp := <-released; resp.status != http.StatusOK {
 		t.Errorf("the release gets %d %s; want 200", resp.status, resp.text)
+	}
+}
+
+// holdInOwnSession takes a lock at a member, and returns the path of a release that the sidecar can retry.
+func holdInOwnSession(t *testing.T, name string) string {
+	t.Helper()
+	lock, id := "/v1/locks/"+testName(t, name), "&request_id="+rand.Text()
+	hold := requestOK(t, post, member+lock+"/acquire?ttl=1h"+id, "")
+	return lock + "/release?session=" + hold.string("session") + id
+}
+
+func TestDrainLetsAReleaseRespondAfterTheLossOfTheSession(t *testing.T) {
+	t.Parallel()
+	began, stopping := make(chan struct{}), make(chan struct{})
+	noteRelease, noteStop := sync.OnceFunc(func() { close(began) }), sync.OnceFunc(func() { close(stopping) })
+	r := startSidecar(t, behind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		noteRelease()
+		<-stopping
+		time.Sleep(2 * listInterval)
+		member.ServeHTTP(w, r)
+	}), func(c *Config) { c.TTL, c.Limits.StopTimeout, c.Limits.RetryTimeout = time.Hour, time.Hour, time.Hour })
+	defer noteStop()
+	session := openAppSession(t, r.appURL)
+	released := acquireInBackground(t, r.appURL+holdInOwnSession(t, "l"), "")
+	<-began
+	requestOK(t, del, member+"/v1/sessions/"+session, "")
+	eventually(t, "the sidecar has lost its session", func() bool {
+		return requestOK(t, get, r.appURL+"/state", "").string("session") != session
+	})
+	noteStop()
+	stopInBackground(t, r)()
+	if resp := <-released; resp.status != http.StatusOK {
+		t.Errorf("the release gets %d %s; want 200", resp.status, resp.text)
+	}
+}
+
+func TestDrainLetsAReleaseRespondThatWaitsForASession(t *testing.T) {
+	t.Parallel()
+	var down atomic.Bool
+	beforeOutage, cut := context.WithCancel(t.Context())
+	defer cut()
+	r := startSidecar(t, behind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		switch {
+		case beforeOutage.Err() == nil:
+			member.ServeHTTP(w, r.WithContext(beforeOutage))
+		case down.Load():
+			refuse(w, http.StatusServiceUnavailable, "unavailable", "", "")
+		default:
+			member.ServeHTTP(w, r)
+		}
+	}), func(c *Config) { c.TTL, c.Limits.StopTimeout, c.Limits.RetryTimeout = time.Hour, time.Hour, time.Hour })
+	session := openAppSession(t, r.appURL)
+	requestOK(t, del, member+"/v1/sessions/"+session, "")
+	eventually(t, "the sidecar has lost its session", func() bool {
+		return requestOK(t, get, r.appURL+"/state", "").string("session") != session
+	})
+	down.Store(true)
+	cut()
+	eventually(t, "the sidecar reaches no member", func() bool {
+		return request(t, get, r.statusURL+"/readyz", "").string("status") == "unreachable"
+	})
+	released := acquireInBackground(t, r.appURL+holdInOwnSession(t, "l"), "")
+	time.Sleep(time.Second) // nothing shows that the release has begun to wait
+	r.beginStop()
+	down.Store(false)
+	stopInBackground(t, r)()
+	if resp := <-released; resp.status != http.StatusOK {
+		t.Errorf("the release gets %d %s; want 200", resp.status, resp.text)
+	}
+}
+
+func TestDrainLetsAReleaseRespondThatBeginsWhileItWaits(t *testing.T) {
+	t.Parallel()
+	first, second := holdInOwnSession(t, "first"), holdInOwnSession(t, "second")
+	firstBegan, secondBegan, listed := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	noteFirst, noteSecond := sync.OnceFunc(func() { close(firstBegan) }), sync.OnceFunc(func() { close(secondBegan) })
+	noteList := sync.OnceFunc(func() { close(listed) })
+	r := startSidecar(t, behind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		switch {
+		case path.Base(r.URL.Path) == "holds":
+			noteList()
+			http.NotFound(w, r)
+			return
+		case strings.HasPrefix(first, r.URL.Path):
+			noteFirst()
+			<-secondBegan
+		case strings.HasPrefix(second, r.URL.Path):
+			noteSecond()
+			time.Sleep(2 * listInterval) // so that the first release responds first
+		}
+		member.ServeHTTP(w, r)
+	}), func(c *Config) { c.TTL, c.Limits.StopTimeout, c.Limits.RetryTimeout = time.Hour, time.Hour, time.Hour })
+	defer noteSecond()
+	released := acquireInBackground(t, r.appURL+first, "")
+	<-firstBegan
+	defer stopInBackground(t, r)()
+	<-listed
+	time.Sleep(listTimeout + 2*listInterval) // the drain gives up the list, and begins its wait
+	requestOK(t, post, r.appURL+second, "")
+	if resp := <-released; resp.status != http.StatusOK {
+		t.Errorf("the first release gets %d %s; want 200", resp.status, resp.text)
 	}
 }
 

@@ -94,6 +94,9 @@ func (run *appRun) serve(w http.ResponseWriter, r *http.Request, p *proxyRequest
 	if id := p.namedSession(); p.route.effect.givesUp() || p.isKeepAlive() && id != "" && !run.hasSession(id) {
 		lifetime = run.releasing // an application that has recovered must be able to renew its own sessions
 	}
+	if p.route.effect.givesUp() && p.route.effect != leaves { // a leave waits for the other participants
+		defer run.releaseCallers.add()()
+	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(lifetime, func() { cancel(context.Cause(lifetime)) })()
@@ -162,20 +165,23 @@ func (s *sidecar) findClaim(name string) *claim {
 	return nil
 }
 
-// openSession returns the run's session. It waits for a member for up to --retry-timeout.
+// openSession returns the run's session. It waits for a member for up to --retry-timeout, or until the run ends.
 func (s *sidecar) openSession(ctx context.Context, run *appRun) (*sdk.Session, error) {
 	if session := run.currentSession(); session != nil {
 		return session, nil // also if the caller has left: its release still counts
 	}
-	if cause := context.Cause(run.ctx); cause != nil {
-		if session := run.lastSession(); session != nil {
-			return session, nil // for the releases during a drain
+	if run.ctx.Err() == nil {
+		ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
+		defer cancel()
+		defer context.AfterFunc(run.ctx, cancel)()
+		if session, err := run.openSession(ctx); run.ctx.Err() == nil {
+			return session, err
 		}
-		return nil, cause
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errNoMember)
-	defer cancel()
-	return run.openSession(ctx)
+	if session := run.lastSession(); session != nil {
+		return session, nil // for the releases during a drain
+	}
+	return nil, context.Cause(run.ctx)
 }
 
 // checkRenewal rejects the keepalive of a former or draining session, which would renew holds that the application has lost.

@@ -124,11 +124,6 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 	names := p.names
 	if p.route.effect == leaves {
 		names = nil // it waits for the other participants, so their requests must not wait for it
-	} else {
-		answered := make(chan struct{})
-		run.answering.Store(answered, nil)
-		defer close(answered)
-		defer run.answering.Delete(answered)
 	}
 	done := run.holds.beginRelease(names)
 	result := run.exchangeRelease(ctx, p)
@@ -142,17 +137,6 @@ func (run *appRun) forwardRelease(ctx context.Context, w http.ResponseWriter, p 
 		result.err = run.holds.checkInTime(p, result.resp.reports())
 	}
 	_ = run.sidecar.writeResponse(w, result) // a caller that has left needs no response
-}
-
-// awaitReleaseResponses waits until the application's running releases have their responses, for up to --retry-timeout. It
-// does not wait for those in the background, which would delay each stop during an outage.
-func (run *appRun) awaitReleaseResponses(ctx context.Context) {
-	var running []<-chan struct{}
-	for key := range run.answering.Range {
-		answered, _ := key.(chan struct{})
-		running = append(running, answered)
-	}
-	_ = run.sidecar.await(ctx, running...) // the others fail when the run ends
 }
 
 // repeatRelease repeats the application's release in the background, unless it repeats an earlier copy.
