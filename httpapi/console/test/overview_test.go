@@ -29,7 +29,8 @@ func TestLongestWaitsHaveLocksAndSemaphores(t *testing.T) {
 	old := withAnswer(t, c.Members[0], "/v1/semaphores", http.StatusBadRequest, map[string]any{"code": "bad_request"})
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"), "status of 400")
 	p.waitMatch("tbody", `(?s)^z\s.*holder0\s+waiter0\s+1\s+z\s.*1 client \(2 of 2 permits\)\s+waiter1\s+1\s+a\s.*holder2\s+waiter2\s+1\s*$`)
-	p.run(chromedp.Click("tbody tr:nth-child(2) th a", chromedp.ByQuery))
+	// Not with the mouse: the facts and charts above the table load by themselves, and move it.
+	p.run(chromedp.Evaluate(`document.querySelector("tbody tr:nth-child(2) th a").click()`, nil))
 	p.wait("2 of 2 permits in use by 1 client")
 	p.goTo("#/semaphores")
 	p.click("Longest waits")
