@@ -25,9 +25,10 @@ export const Outcome = () => html`<div role="status" class="outcome">${outcome.u
 
 /**
  * A dialog that asks before an action. submit sends the request, and returns a sentence that describes its result. Escape
- * closes the dialog, and the browser returns the focus to the button that opened it.
+ * closes the dialog, and the browser returns the focus to the button that opened it. live means that its content changes while
+ * it is open. That content must come before the fields.
  */
-export function Dialog({ title, button, danger, submit, close, children }) {
+export function Dialog({ title, button, danger, live, submit, close, children }) {
   const dialog = useRef()
   const [error, setError] = useState()
   const [busy, setBusy] = useState(false)
@@ -52,7 +53,7 @@ export function Dialog({ title, button, danger, submit, close, children }) {
       setBusy(false)
     }
   }
-  return html`<dialog ref=${dialog} aria-labelledby="dialog-title" onClose=${end}>
+  return html`<dialog ref=${dialog} class=${live ? 'live' : undefined} aria-labelledby="dialog-title" onClose=${end}>
     <form onSubmit=${send}>
       <h2 id="dialog-title">${title}</h2>
       ${children}
@@ -108,7 +109,7 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
     if (!unaware) return result
     return `${result} ${closeSession ? 'Its session was closed.' : 'Its session is open, so it does not know that.'}`
   }
-  return html`<${Dialog} danger title=${holds ? 'Release by force' : 'Remove from the queue'} button=${holds ? 'Release by force' : 'Remove'} submit=${submit} close=${close}>
+  return html`<${Dialog} danger live title=${holds ? 'Release by force' : 'Remove from the queue'} button=${holds ? 'Release by force' : 'Remove'} submit=${submit} close=${close}>
     <p><bdi class="name">${name}</bdi> ${holds ? 'is held by:' : 'is awaited by:'}</p>
     <${Client} brief warns=${holds} client=${seen} />
     ${holds && html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> ${isShared ? 'is first in the queue' : 'gets it next'}.` : 'Nobody waits for it.'}${' '}

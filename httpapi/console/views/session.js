@@ -46,7 +46,7 @@ export function Session({ name: id }) {
             html`<${Age} since=${h.since || h.enqueued} />`, html`<bdi class="who">${h.owner || '–'}</bdi>`]} />
         ${holds.length < total && limit < 1000 && html`<p><button type="button" onClick=${() => setLimit(1000)}>Show more</button></p>`}
       </section>`}
-    ${closing && html`<${Dialog} danger title="Close the session" button="Close the session" submit=${close} close=${() => setClosing(false)}>
+    ${closing && html`<${Dialog} danger live title="Close the session" button="Close the session" submit=${close} close=${() => setClosing(false)}>
       <p>Its client loses everything that the session holds, and its places in queues. Make sure that the client has stopped.</p>
       ${!loaded.error && html`<${AliveWarning} session=${session} who="The client" />`}
       <ul>${holds.slice(0, 8).map(h => html`<li key=${h.name + h.token}><bdi class="name">${h.name}</bdi></li>`)}${total > 8 && html`<li>and ${number(total - 8)} more</li>`}</ul>
