@@ -4,11 +4,7 @@ package consoletest
 
 import (
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -16,26 +12,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
-
-// withLateSessions returns the address of a member's console behind a proxy that delays requests for sessions while gate is
-// locked. Call it before startBrowser.
-func withLateSessions(t *testing.T, m *clustertest.Member, gate *sync.RWMutex) string {
-	t.Helper()
-	target, err := url.Parse(m.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	member := httputil.NewSingleHostReverseProxy(target)
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/v1/sessions/") {
-			gate.RLock()
-			defer gate.RUnlock()
-		}
-		member.ServeHTTP(w, r)
-	}))
-	t.Cleanup(proxy.Close) // after the browser has closed its stream
-	return proxy.URL + "/console/"
-}
 
 // A point is a position in the window, in whole pixels.
 type point struct{ X, Y float64 }
@@ -54,8 +30,12 @@ func TestControlsOfADialogDoNotMove(t *testing.T) {
 	t.Parallel()
 	c := clustertest.Start(t, 1, clustertest.Options{})
 	defer holdWithCurator(t, c.Members[0], "/orders", "eve")()
-	var gate sync.RWMutex
-	console := withLateSessions(t, c.Members[0], &gate)
+	var gate sync.RWMutex // requests for sessions wait while it is locked
+	console := withHandler(t, c.Members[0], "/v1/sessions/", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		gate.RLock()
+		defer gate.RUnlock()
+		member.ServeHTTP(w, r)
+	})
 	p := open(t, startBrowser(t), console+"#/lock/orders")
 	p.wait("eve has held it")
 	for _, window := range []struct {

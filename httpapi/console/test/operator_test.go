@@ -41,22 +41,32 @@ func (p *tab) waitMatch(selector, pattern string) {
 	})
 }
 
-// withAnswer returns the address of a member's console behind a proxy that answers one path itself. Call it before startBrowser.
-func withAnswer(t *testing.T, m *clustertest.Member, path string, status int, answer map[string]any) string {
+// withHandler returns the address of a member's console behind a proxy that passes the requests for a pattern to handle. Call
+// it before startBrowser.
+func withHandler(t *testing.T, m *clustertest.Member, pattern string,
+	handle func(w http.ResponseWriter, r *http.Request, member http.Handler),
+) string {
 	t.Helper()
 	target, err := url.Parse(m.URL())
 	if err != nil {
 		t.Fatal(err)
 	}
+	member := httputil.NewSingleHostReverseProxy(target)
 	routes := http.NewServeMux()
-	routes.Handle("/", httputil.NewSingleHostReverseProxy(target))
-	routes.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(status)
-		_ = json.NewEncoder(w).Encode(answer) // the page may be gone
-	})
+	routes.Handle("/", member)
+	routes.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(w, r, member) })
 	proxy := httptest.NewServer(routes)
 	t.Cleanup(proxy.Close) // after the browser has closed its stream
 	return proxy.URL + "/console/"
+}
+
+// withAnswer is like withHandler, but the proxy answers one path itself.
+func withAnswer(t *testing.T, m *clustertest.Member, path string, status int, answer map[string]any) string {
+	t.Helper()
+	return withHandler(t, m, path, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.WriteHeader(status)
+		_ = json.NewEncoder(w).Encode(answer) // the page may be gone
+	})
 }
 
 // TestHolderShowsItsAddressAndKeepalive looks at a holder of each protocol: on the lock's page, in the dialog, and on the
