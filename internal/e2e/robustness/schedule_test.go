@@ -76,6 +76,7 @@ var releases = []release{
 	{"0.6.0", buildtest.Sixth},
 	{"0.7.0", buildtest.Seventh},
 	{"0.8.0", buildtest.Eighth},
+	{"0.9.0", buildtest.Ninth},
 }
 
 // A fault is one fault of one member.
