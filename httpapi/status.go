@@ -15,7 +15,7 @@ type Status struct {
 	Members  []Member `json:"members"`
 	Cluster  string   `json:"cluster,omitempty"` // id of the cluster, the same at all members; empty: none yet
 
-	WaitingFor []AwaitedMember `json:"waiting_for,omitempty"` // the members that this one needs before it can found or join a cluster
+	WaitingFor []AwaitedMember `json:"waiting_for,omitempty"` // the members that this one needs before it can start
 	Fix        string          `json:"fix,omitempty"`         // advice if WaitingFor is not empty
 }
 

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -38,10 +39,20 @@ type startMode struct {
 
 // chooseStartMode returns how to start etcd: from the log in the data directory, as a founder of a new
 // cluster, or by joining a running one.
-func (r *resolvedConfig) chooseStartMode(ctx context.Context, rec *foundingRecord) (startMode, error) {
+func (r *resolvedConfig) chooseStartMode(ctx context.Context, rec *foundingRecord, log logSummary) (startMode, error) {
 	if r.initialized() {
-		return r.singleMember(rec), r.checkCluster(ctx, rec) // etcd ignores the mode and reads the members from its log
+		return r.singleMember(rec), r.checkCluster(ctx, rec, log) // etcd ignores the mode and reads the members from its log
 	}
+	mode, err := r.chooseFirstStart(ctx, rec)
+	if err == nil && mode.state == embed.ClusterStateFlagNew {
+		dir, _ := filepath.Abs(r.DataDir) // without a working directory, etcd's start fails too
+		r.Logger.Info("bootstrapping a new cluster; if this member had data before, stop it and correct --data-dir", "data-dir", dir)
+	}
+	return mode, err
+}
+
+// chooseFirstStart is chooseStartMode for a data directory without a log.
+func (r *resolvedConfig) chooseFirstStart(ctx context.Context, rec *foundingRecord) (startMode, error) {
 	if err := r.recordFounders(rec); err != nil {
 		return startMode{}, err
 	}
@@ -117,7 +128,7 @@ func (r *resolvedConfig) foundOrJoin(ctx context.Context, rec *foundingRecord) (
 		}
 	}
 	f.decider = founding.New(r.Name, names, rec.State)
-	stop, err := f.serve()
+	stop, err := f.serveBeforeEtcd("POST "+foundingPath, f.handleQuestion)
 	if err != nil {
 		return startMode{}, err
 	}
@@ -132,7 +143,7 @@ func (f *founder) run(ctx context.Context) (startMode, error) {
 		return startMode{}, err
 	}
 	defer transport.CloseIdleConnections()
-	reporter := f.newWaitReporter("this member has no data and waits until all members of --initial-cluster report the same, or their cluster adds it: " +
+	reporter := f.reportOthers("this member has no data and waits until all members of --initial-cluster report the same, or their cluster adds it: " +
 		"start the others; if their data is lost for good, see --found-anyway")
 	defer reporter.done()
 	lastChange := time.Now()

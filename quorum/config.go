@@ -49,8 +49,8 @@ type Config struct {
 	PeerURL, ClientURL string
 
 	// AdvertisePeerURL and AdvertiseClientURL are the addresses that other members dial. Empty: the
-	// listen URL, which then must not be an unspecified address such as 0.0.0.0. Other members keep the peer URL that
-	// this member advertised at its first start. The client URL may change at each start.
+	// listen URL, which then must not be an unspecified address such as 0.0.0.0. Only a cluster's only voter
+	// can change its peer URL; see [Start]. The client URL may change at each start.
 	AdvertisePeerURL, AdvertiseClientURL string
 
 	// PeerTLS and ClientTLS are the certificates of the two listeners, also used for calls to the

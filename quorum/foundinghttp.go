@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"strings"
 	"sync"
@@ -40,33 +39,6 @@ type founderReply struct {
 	answer  founding.Answer         // the founder has no data
 	cluster *membership.RaftCluster // the founder runs this cluster
 	problem string                  // why there is no answer, or why the founders cannot agree
-}
-
-// serve answers other founders on the peer listener until stop is called. It verifies certificates
-// as etcd does later.
-func (f *founder) serve() (stop func(), err error) {
-	info := f.PeerTLS.transportInfo()
-	l, err := f.openPeerListener(&info)
-	if err != nil {
-		return nil, fmt.Errorf("--peer-listen: %w", err)
-	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST "+foundingPath, f.handleQuestion)
-	server := &http.Server{
-		Handler: mux, ReadTimeout: foundingTimeout, WriteTimeout: foundingTimeout,
-		ErrorLog: slog.NewLogLogger(f.Logger.Handler(), slog.LevelDebug),
-	}
-	done := make(chan struct{})
-	go func() { // stop waits for it
-		defer close(done)
-		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			f.Logger.Error("peer listener failed while waiting for other members", "err", err)
-		}
-	}()
-	return func() {
-		_ = server.Close() // the other founder asks again if an answer is lost
-		<-done
-	}, nil
 }
 
 // handleQuestion answers a foundingQuestion. It stores a changed state before it answers. Its errors

@@ -116,6 +116,9 @@ func (m *Member) addOrReadmit(ctx context.Context, req joinRequest, urls types.U
 	if err := m.ReadIndex(ctx); err != nil { // so that the member list below is current
 		return nil, status.Error(codes.Unavailable, err.Error())
 	}
+	if err := m.storeAddress(ctx); err != nil { // the new member will dial it
+		return nil, status.Error(codes.Unavailable, err.Error())
+	}
 	// Etcd may need four seconds to decide the version of a new cluster. A member that joined earlier would exit as
 	// incompatible.
 	for m.server.ClusterVersion() == nil {
@@ -208,7 +211,7 @@ func newJoinReply(all []*membership.Member) *joinReply {
 // requestJoin asks the members at r.join until one adds this member or rejects it for good, or ctx ends.
 // It returns the cluster's members in the notation of memberList.
 func (r *resolvedConfig) requestJoin(ctx context.Context, rec *foundingRecord) (string, error) {
-	reporter := r.newWaitReporter("solve the problem; if it names no remedy, check the addresses of --join, and with 'lockkeeper doctor' that their cluster has a quorum")
+	reporter := r.reportOthers("solve the problem; if it names no remedy, check the addresses of --join, and with 'lockkeeper doctor' that their cluster has a quorum")
 	defer reporter.done()
 	for {
 		reply, err := r.requestJoinFrom(ctx, r.join, joinRequest{Name: r.Name, PeerURL: r.peerAdvertise.String(), DirectoryID: rec.DirectoryID})

@@ -72,6 +72,33 @@ func (l retryingListener) Accept() (net.Conn, error) {
 	}
 }
 
+// serveBeforeEtcd serves one route on the peer listener until stop is called. It verifies certificates
+// as etcd does later.
+func (r *resolvedConfig) serveBeforeEtcd(pattern string, handler http.HandlerFunc) (stop func(), err error) {
+	info := r.PeerTLS.transportInfo()
+	l, err := r.openPeerListener(&info)
+	if err != nil {
+		return nil, fmt.Errorf("--peer-listen: %w", err)
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc(pattern, handler)
+	server := &http.Server{
+		Handler: mux, ReadTimeout: foundingTimeout, WriteTimeout: foundingTimeout,
+		ErrorLog: slog.NewLogLogger(r.Logger.Handler(), slog.LevelDebug),
+	}
+	done := make(chan struct{})
+	go func() { // stop waits for it
+		defer close(done)
+		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			r.Logger.Error("peer listener failed while waiting for other members", "err", err)
+		}
+	}()
+	return func() {
+		_ = server.Close() // another founder asks again if an answer is lost
+		<-done
+	}, nil
+}
+
 // servePeers serves the other members until stop is called, which closes the listener. If the listener fails, the member stops.
 func (m *Member) servePeers(listener net.Listener) (stop func()) {
 	server := &http.Server{

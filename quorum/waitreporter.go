@@ -12,24 +12,34 @@ const (
 	reminderInterval = time.Minute // between log entries while nothing changes
 )
 
-// An AwaitedMember is a member that [Start] waits for.
+// An AwaitedMember is a member that [Start] waits for. A member whose peer address has changed waits for itself, at its
+// stored address.
 type AwaitedMember struct {
 	Name    string // empty if only the address is known
 	Address string // the address that Start calls; with Config.Join, all addresses in that field
 	Problem string // why Start must wait for it
+	Fix     string // what the operator can do, if the member waits for itself; else empty
 }
 
 // A waitReporter reports the members that [Start] waits for, to Config.OnWaiting and to the log.
 type waitReporter struct {
 	*resolvedConfig
-	advice     string // what the operator can do, for the log
+	log        func(AwaitedMember, slog.Level) // writes one entry; the level rises with the length of the wait
 	started    time.Time
 	reported   []AwaitedMember // the last list; nil: nothing was reported yet
 	lastLogged time.Time
 }
 
-func (r *resolvedConfig) newWaitReporter(advice string) *waitReporter {
-	return &waitReporter{resolvedConfig: r, advice: advice, started: time.Now()}
+func (r *resolvedConfig) newWaitReporter(log func(AwaitedMember, slog.Level)) *waitReporter {
+	return &waitReporter{resolvedConfig: r, log: log, started: time.Now()}
+}
+
+// reportOthers returns the reporter of a member without data. advice says what the operator can do.
+func (r *resolvedConfig) reportOthers(advice string) *waitReporter {
+	return r.newWaitReporter(func(a AwaitedMember, level slog.Level) {
+		r.Logger.Log(context.Background(), level, "waiting for another member",
+			"for", a.Name, "at", a.Address, "problem", a.Problem, "advice", advice)
+	})
 }
 
 // report reports list if it has changed. While it stays the same, report only logs it again after each
@@ -47,8 +57,7 @@ func (w *waitReporter) report(list []AwaitedMember) {
 		level = slog.LevelInfo
 	}
 	for _, a := range list {
-		w.Logger.Log(context.Background(), level, "waiting for another member",
-			"for", a.Name, "at", a.Address, "problem", a.Problem, "advice", w.advice)
+		w.log(a, level)
 	}
 	w.reported, w.lastLogged = list, time.Now()
 }

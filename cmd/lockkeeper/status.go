@@ -86,8 +86,12 @@ func (s *status) onlyKnown() string {
 	return ""
 }
 
-// printWaiting lists the members that a member without data waits for.
+// printWaiting explains why a member has not started: its peer address has changed, or it has no data and waits for others.
 func (s *status) printWaiting(w io.Writer) error {
+	if self := s.WaitingFor[0]; self.Fix != "" {
+		_, err := fmt.Fprintf(w, "\nwaits, because %s\nTo continue, %s.\n", terminal.Escaped(self.Problem), terminal.Escaped(self.Fix))
+		return err
+	}
 	var text strings.Builder
 	for _, a := range s.WaitingFor {
 		fmt.Fprintf(&text, "\nwaits for: %s at %s: %s", terminal.Printable(cmp.Or(a.Name, "a member")), terminal.Escaped(a.Address), terminal.Escaped(a.Problem))

@@ -532,16 +532,17 @@ components:
         cluster: {type: string, description: "Id of the cluster, the same at all members."}
         lag: {type: integer, format: int64, minimum: 0, description: Number of known revisions that are not applied yet.}
         waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
-        fix: {type: string, description: "Advice for the operator, if the member is waiting for other members."}
+        fix: {type: string, description: "Advice for the operator, if the member is waiting."}
         revision: {$ref: "#/components/schemas/Revision"}
     Awaited:
       type: object
-      description: Another member that this member is waiting for. A member without data waits for others before it bootstraps or joins a cluster.
+      description: A member that this member is waiting for. A member without data waits for others before it bootstraps or joins a cluster. A member whose peer address has changed waits for itself, at its stored address.
       required: [address, problem]
       properties:
         name: {type: string, description: Absent if this member is joining an existing cluster.}
         address: {type: string, description: Address at which the member is contacted.}
         problem: {type: string, description: "Response of the member, or the reason why there is none."}
+        fix: {type: string, description: "Advice for the operator. Present only if the member is waiting for itself."}
     Status:
       type: object
       required: [member, member_id, epoch, revision, sessions, locks, members]
@@ -559,4 +560,4 @@ components:
           items: {$ref: "#/components/schemas/Member"}
         cluster: {type: string, description: "Id of the cluster, the same at all members."}
         waiting_for: {type: array, items: {$ref: "#/components/schemas/Awaited"}}
-        fix: {type: string, description: "Advice for the operator, if the member is waiting for other members."}
+        fix: {type: string, description: "Advice for the operator, if the member is waiting."}

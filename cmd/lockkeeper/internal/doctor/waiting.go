@@ -7,7 +7,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi"
 )
 
-// A waitingError is the result of a member that has no data yet, and waits to found or join a cluster.
+// A waitingError is the result of a member that waits to found or join a cluster, or whose peer address has changed.
 type waitingError struct {
 	member  string
 	awaited []httpapi.AwaitedMember
@@ -17,6 +17,9 @@ func (e *waitingError) Error() string { return e.member + " waits for other memb
 
 // findings has a finding for each awaited member.
 func (e *waitingError) findings() (found []Finding) {
+	if self := e.awaited[0]; self.Fix != "" {
+		return []Finding{{Check: "start", Member: e.member, Level: LevelProblem, Text: "waits, because " + self.Problem, Do: self.Fix}}
+	}
 	for _, a := range e.awaited {
 		found = append(found, Finding{
 			Check: "start", Member: e.member, Level: LevelProblem,
