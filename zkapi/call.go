@@ -57,8 +57,11 @@ func (c *conn) handleFrame(frame []byte) error {
 		c.warnSASL()
 	}
 	if c.mustLogIn(p.request.Op) {
-		c.server.warnNoAccounts()
-		return c.rejectUnauthenticated(p, body)
+		malformed := p.request.DecodeBody(body) != nil // the audit log needs the path even then
+		if malformed || !c.deletesOwnEphemerals(&p.request) {
+			c.server.warnNoAccounts()
+			return c.rejectUnauthenticated(p)
+		}
 	}
 	if !idle || kindOf(p.request.Op) != localCall {
 		// The call waits in c.calls, but frame is valid only until the next one is read.

@@ -99,7 +99,8 @@ func (c *conn) updateRole() {
 	}
 }
 
-// mustLogIn reports whether the client may not send a request of this type because it has no rights at all.
+// mustLogIn reports whether the client has no rights at all, and requests of this type need some. See
+// deletesOwnEphemerals for the exception.
 func (c *conn) mustLogIn(op jute.Op) bool {
 	switch op {
 	case jute.OpAuth, jute.OpSASL, jute.OpPing, jute.OpCloseSession:
@@ -108,10 +109,31 @@ func (c *conn) mustLogIn(op jute.Op) bool {
 	return c.server.cfg.Policy.RequireAccount && znode.Role(c.role.Load()) < znode.Viewer
 }
 
-// rejectUnauthenticated answers a request of a client that must log in. It decodes the request only for the
-// audit log.
-func (c *conn) rejectUnauthenticated(p *call, body []byte) error {
-	_ = p.request.DecodeBody(body)
+// deletesOwnEphemerals reports whether a request does nothing but delete ephemeral znodes of the client's session. A
+// client without rights may send it, because its pings would otherwise keep the locks that it took before it needed an account.
+//
+// The leader decides, and rejects the delete of any other path with NoAuth too. This check keeps all other requests of
+// such clients out of the replicated log. An old tree misses no znode that the client has created: the handshake has
+// waited until the tree shows this connection as the session's owner, and earlier connections cannot write after that.
+func (c *conn) deletesOwnEphemerals(q *jute.Request) (ok bool) {
+	ops := q.Ops
+	if q.Op == jute.OpDelete {
+		ops = []jute.Operation{q.Operation}
+	}
+	if len(ops) == 0 {
+		return false
+	}
+	c.server.cfg.Store.View(func(t *znode.Tree, _ int64) {
+		ok = !slices.ContainsFunc(ops, func(o jute.Operation) bool {
+			n, exists := t.Get(o.Path)
+			return o.Op != jute.OpDelete || !exists || n.Owner() != c.session
+		})
+	})
+	return ok
+}
+
+// rejectUnauthenticated answers a request of a client that must log in.
+func (c *conn) rejectUnauthenticated(p *call) error {
 	if kindOf(p.request.Op) == writeCall { // queueReply reports the others
 		c.auditRefusal(&p.request.Operation)
 	}

@@ -35,7 +35,7 @@ func (srv *Server) mayWarn(subject string) bool {
 	return srv.limitWarnings.allow(subject)
 }
 
-// warnNoAccounts logs, at most once a minute, that no client can take or release a lock because each needs an account
+// warnNoAccounts logs, at most once a minute, that no client can take a lock because each needs an account
 // and there is none. That is the state after an import, for a member with a certificate.
 func (srv *Server) warnNoAccounts() {
 	if p := &srv.cfg.Policy; !p.RequireAccount || p.Anonymous >= znode.User || !srv.mayWarn("accounts") {

@@ -80,6 +80,26 @@ func TestAnonymousRoleAppliesToAllNames(t *testing.T) {
 	}
 }
 
+// A member forwards such a delete if its own tree, which may be old, shows the znode as the session's.
+func TestClientWithoutRightsDeletesOnlyItsOwnEphemerals(t *testing.T) {
+	w := newTestTree(t)
+	w.open(1)
+	w.open(2)
+	w.must(create("/persistent"))
+	w.mustAs(1, ephemeral("/own"))
+	w.mustAs(2, ephemeral("/foreign"))
+	deletion := func(path string, version int32) Request {
+		return Request{Session: 1, Auth: []Credential{{RoleScheme, "none"}}, Ops: []Op{{Kind: OpDelete, Path: path, Version: version}}}
+	}
+	for _, path := range []string{"/persistent", "/foreign", "/missing", "/missing/child"} {
+		w.mustReject(ErrNoAuth, deletion(path, -1))
+		w.mustReject(ErrNoAuth, deletion(path, 7))
+	}
+	if code, _ := w.do(deletion("/own", -1)); code != OK {
+		t.Errorf("deleting the session's own znode: %v", code)
+	}
+}
+
 // ZooKeeper's recipes check and create each parent of a path.
 func TestAccountMayCreateTheParentsOfItsNames(t *testing.T) {
 	w := newAccountTree(t)
