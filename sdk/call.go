@@ -27,6 +27,7 @@ type call struct {
 	reentrant   *reentrantLock  // nil: not a reentrant lock
 	holdValues  context.Context // gives the hold's context its values
 	renewal     bool            // a keepalive, OPEN or ATTACH. It is not sent again on a new stream; see checkOverdueLocked
+	repeatable  bool            // a write whose late copy does no harm, so it can be repeated early; see Client.testsMember
 	waitUpdates chan Wait       // the latest position in the queue; nil: not needed
 
 	// onFinish, if not nil, receives the result instead of done. It is called with Client.mu held.

@@ -39,7 +39,12 @@ type writeConfig struct {
 	token   Token
 	hold    *Hold
 	version int64 // -1: any
+
+	repeatable bool // see call.repeatable
 }
+
+// repeatable marks a write that a job makes before it has a session.
+func repeatable(w *writeConfig) { w.repeatable = true }
 
 // IfHeld makes a write succeed only while the service sees hold as held. Otherwise the error is a
 // [*NotHolderError] or, if this program knows already that the hold is over, the error of [Hold.Err]. If hold is
@@ -108,6 +113,7 @@ func (d *Data) write(ctx context.Context, kind wire.Kind, data []byte, opts []Wr
 		}
 	}
 	k := newCall(nil, wire.Frame{Kind: kind, Name: d.path, Data: data, DataVersion: w.version, Lock: w.lock, Token: int64(w.token)})
+	k.repeatable = w.repeatable
 	answer, err := d.client.roundTripWithTimeout(ctx, k)
 	if kind == wire.DeleteValue && errors.Is(err, ErrNoValue) && k.sends > 1 {
 		return answer, nil // an earlier attempt has deleted it

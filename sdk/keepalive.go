@@ -84,7 +84,7 @@ func (c *Client) detectPauseLocked(now time.Duration) {
 
 // checkCallsLocked gives up the stream if a request has had no answer for the request timeout, even if the
 // member answers keepalives. The client repeats the request over the next stream. Calls that wait in a queue
-// do not count. Without a session, keepalives are rare and need no quorum. So the first attempt of a read then tests the member.
+// do not count. Without a session, keepalives are rare and need no quorum. So other calls then test the member.
 func (c *Client) checkCallsLocked(now time.Duration, hasSession bool, next *time.Duration) {
 	interval := min(c.cfg.requestTimeout, maxKeepAliveInterval) / 2 // between scans of the calls, of which there may be many
 	if !hasSession {
@@ -95,18 +95,30 @@ func (c *Client) checkCallsLocked(now time.Duration, hasSession bool, next *time
 	if now < st.callsChecked+interval {
 		return
 	}
-	st.callsChecked, st.oldestRead = now, nil
+	st.callsChecked, st.oldestTest = now, nil
 	for _, k := range c.calls {
 		switch {
 		case !k.inFlight || k.queued:
 		case now >= k.lastSent+c.cfg.requestTimeout:
 			st.fail(errMemberSilent)
 			return
-		case hasSession || k.sends > 1 || !hasAny(k.frame.Kind, reads):
-		case st.oldestRead == nil || k.lastSent < st.oldestRead.lastSent:
-			st.oldestRead = k
+		case hasSession || !c.testsMember(k):
+		case st.oldestTest == nil || k.lastSent < st.oldestTest.lastSent:
+			st.oldestTest = k
 		}
 	}
+}
+
+// testsMember reports whether a client without a session looks for another member when the call's current attempt is overdue.
+//
+// A member that cannot reach the leader still answers reads, so repeatable writes test it too, until each endpoint has had
+// an attempt. The last attempt waits, because all members may be slow. With many endpoints, it comes early enough to get
+// an answer within the request timeout. A single endpoint gets two attempts, because it may stand for several members.
+func (c *Client) testsMember(k *call) bool {
+	if k.repeatable {
+		return k.sends < max(len(c.endpoints), 2) && k.lastSent-k.firstSent < c.cfg.requestTimeout/2
+	}
+	return k.sends == 1 && hasAny(k.frame.Kind, reads)
 }
 
 // expireLocked ends the sessions whose deadline has passed. It returns the shortest TTL of the others, or 0

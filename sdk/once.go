@@ -168,7 +168,7 @@ func (m *Mutex) storeExpectation(ctx context.Context) error {
 	case expect == m.cfg.expect.Truncate(time.Millisecond):
 		return nil
 	}
-	_, err = data.Put(ctx, job.EncodeExpect(m.cfg.expect))
+	_, err = data.Put(ctx, job.EncodeExpect(m.cfg.expect), repeatable)
 	return err
 }
 
@@ -200,7 +200,7 @@ func (m *Mutex) leaderTime(ctx context.Context) (now time.Time, ok bool) {
 	if stored, err := lastCheck.Get(ctx); err != nil && !errors.Is(err, ErrNoValue) || !job.Blank(stored.Data) {
 		return time.Time{}, false // the data of another program stays
 	}
-	check, err := lastCheck.Put(ctx, nil)
+	check, err := lastCheck.Put(ctx, nil, repeatable)
 	return check.Modified, err == nil
 }
 

@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -139,5 +140,98 @@ func TestGapIsCheckedAndStoredUnderTheLock(t *testing.T) {
 		wantError(t, "the first TryLockOnce", errorOf(m.TryLockOnce(t.Context(), time.Hour)), nil)
 		wantError(t, "Unlock", m.Unlock(t.Context()), nil)
 		wantError(t, "the second TryLockOnce", errorOf(m.TryLockOnce(t.Context(), time.Hour)), ErrTooSoon)
+	})
+}
+
+// jobStarts has a call for each write that a job makes before it has a session, by the name of the value.
+var jobStarts = map[string]func(context.Context, *Client) error{
+	"expect": func(ctx context.Context, c *Client) error {
+		return c.Mutex("job", WithExpect(2*time.Hour)).storeExpectation(ctx)
+	},
+	"last-check": func(ctx context.Context, c *Client) error {
+		if _, ok := c.Mutex("job").leaderTime(ctx); !ok {
+			return ErrUnavailable
+		}
+		return nil
+	},
+	"last-run": func(ctx context.Context, c *Client) error {
+		return c.Mutex("job", WithForget()).RecordFailedStart(ctx, time.Hour, 127)
+	},
+}
+
+// dialForWrites returns a client of n endpoints, and the attempts of its writes. delay returns the time after which an
+// attempt has its answer. The first attempt has the number 1.
+func dialForWrites(t *testing.T, n int, delay func(attempt int) time.Duration) (c *Client, attempts func() int) {
+	t.Helper()
+	f, count := newFakeCluster(DefaultTTL), 0
+	f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
+		answer := &wire.Frame{Kind: wire.OK, ID: r.ID}
+		switch r.Kind {
+		case wire.GetValue:
+			s.sendLocked(&wire.Frame{Kind: wire.Error, ID: r.ID, Code: wire.CodeNoValue})
+		case wire.PutValue:
+			count++
+			timer := time.AfterFunc(delay(count), func() { f.locked(func() { s.sendLocked(answer) }) })
+			t.Cleanup(func() { timer.Stop() })
+		default:
+			return true
+		}
+		return false
+	}
+	var endpoints []string
+	for i := range n {
+		endpoints = append(endpoints, fmt.Sprint("http://member", i))
+	}
+	c, err := Dial(t.Context(), endpoints, f.option())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close(context.Background()) }) // it holds nothing
+	return c, func() (n int) {
+		f.locked(func() { n = count })
+		return n
+	}
+}
+
+func TestWritesOfAJobTestTheMember(t *testing.T) {
+	slow := func(int) time.Duration { return 6 * time.Second }
+	answersOnly := func(n int) func(int) time.Duration {
+		return func(attempt int) time.Duration {
+			if attempt < n {
+				return time.Hour
+			}
+			return 0
+		}
+	}
+	for _, test := range []struct {
+		name                string
+		endpoints, attempts int
+		delay               func(attempt int) time.Duration
+	}{
+		{"only the last member reaches the leader", 3, 3, answersOnly(3)},
+		{"one endpoint stands for several members", 1, 2, answersOnly(2)},
+		{"the last of three slow members has time to answer", 3, 3, slow},
+		{"many slow members do not use up the request timeout", 9, 5, slow},
+	} {
+		for value, start := range jobStarts {
+			t.Run(test.name+"/"+value, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c, attempts := dialForWrites(t, test.endpoints, test.delay)
+					if err := start(t.Context(), c); err != nil || attempts() != test.attempts {
+						t.Errorf("got %v after %d attempts; want success after %d", err, attempts(), test.attempts)
+					}
+				})
+			})
+		}
+	}
+}
+
+// The late copy of a program's write could undo its next one, whatever the value is called.
+func TestOtherWritesAreNotRepeatedEarly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, attempts := dialForWrites(t, 3, func(int) time.Duration { return 6 * time.Second })
+		if _, err := c.Data("job/last-check").Put(t.Context(), nil); err != nil || attempts() != 1 {
+			t.Errorf("Put = %v after %d attempts; want success after one", err, attempts())
+		}
 	})
 }

@@ -59,7 +59,7 @@ func (m *Mutex) recordFailedStart(ctx context.Context, exitCode int) error {
 		Token: job.NoHold, Host: host, StartMS: now.UnixMilli(), EndMS: now.UnixMilli(), NotBeforeMS: notBefore,
 		LastSuccessMS: previous.LastSuccessMS, Result: job.Failed, ExitCode: exitCode, Forget: m.cfg.forget,
 	}
-	_, err = data.Put(ctx, record.Encode(), unchanged)
+	_, err = data.Put(ctx, record.Encode(), unchanged, repeatable)
 	if matchesAny(err, ErrVersion, ErrNoValue) { // another machine was faster, or the job was deleted
 		return nil
 	}

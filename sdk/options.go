@@ -214,7 +214,7 @@ func WithRedial(shortest, longest time.Duration) Option {
 //
 // If the member has not answered a request for this long, the client connects again, to another member if it
 // can, and repeats the request. Waits in a queue do not count. A client without a session repeats a read after 2.5
-// seconds, once.
+// seconds, once. It repeats the first writes of a job likewise, at each other endpoint.
 func WithRequestTimeout(d time.Duration) Option { return func(c *config) { c.requestTimeout = d } }
 
 // WithEventBuffer sets how many unread events a [Subscription] keeps. If there are more, the subscription

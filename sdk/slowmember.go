@@ -39,7 +39,7 @@ func (st *stream) waitingSince(now time.Duration) time.Duration {
 	if st.pendingAttaches > 0 {
 		since = min(since, st.attachProgress)
 	}
-	if k := st.oldestRead; k != nil && k.inFlight {
+	if k := st.oldestTest; k != nil && k.inFlight {
 		since = min(since, k.lastSent)
 	}
 	return since

@@ -49,7 +49,7 @@ type stream struct {
 	// Also guarded by Client.mu; see checkOverdueLocked.
 	overdue     bool               // an answer is overdue
 	lastOverdue time.Duration      // when that was last true
-	oldestRead  *call              // of a client without a session, as checkCallsLocked has found it; may be nil
+	oldestTest  *call              // the oldest call that tests the member, as checkCallsLocked has found it; may be nil
 	endSearch   context.CancelFunc // ends the search for another member, if there is one
 }
 

@@ -3,6 +3,10 @@
 package conformance
 
 import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,6 +24,9 @@ func TestInterruptedJobs(t *testing.T) {
 		{"a cancelled start leaves neither a gap nor a failure", eachClient(cancelledStart)},
 		{"the end of a run is recorded after an outage", eachClient(endDuringOutage)},
 		{"a refusal or a close ends the record", eachClient(abandonedRecord)},
+		{"a job leaves a member that answers only reads", eachClient(skipsUnder(memberWithoutLeader, 0))},
+		{"a job stores its expectation at another member", eachClient(skipsUnder(memberWithoutLeader, 2*time.Hour))},
+		{"a job waits for writes that are slow at all members", eachClient(skipsUnder(slowWrites, 0))},
 	})
 }
 
@@ -111,4 +118,57 @@ func abandonedRecord(s *scene, c client) {
 	}
 	d.send(command{Do: "close"}).done()
 	s.awaitFree(unanswered)
+}
+
+// skipsUnder lets a new client skip a job under a fault. A client that gives up the job's writes stores no expectation,
+// or takes the lock to decide.
+func skipsUnder(fault func(*driver), expect time.Duration) func(*scene, client) {
+	return func(s *scene, c client) {
+		j, d := job(time.Hour), s.start(c, longTTL)
+		j.ExpectMS = expect.Milliseconds()
+		values := s.valuesOf(j)
+		values.put("not-before", strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10))
+		fault(d)
+		d.skips(j)
+		if len(d.proxy.seen(acquires(j))) > 0 {
+			s.t.Errorf("%s takes the lock to skip a job", c.name)
+		}
+		if expect > 0 {
+			values.want("expect", fmt.Sprintf(`{"expect_ms":%d}`, j.ExpectMS))
+		}
+	}
+}
+
+// memberWithoutLeader withholds all requests that need the leader at the member that gets the first of them.
+func memberWithoutLeader(d *driver) {
+	var first *link
+	d.proxy.filter(func(k *packet) bool {
+		if !frames(wire.Open, wire.Attach, wire.PutValue)(k) {
+			return false
+		}
+		first = cmp.Or(first, k.link)
+		return k.link.member == first.member
+	})
+}
+
+// slowWrites delays each write of a value by more than the longest time after which an answer is overdue.
+func slowWrites(d *driver) {
+	var delays sync.WaitGroup
+	remove := d.proxy.filter(func(k *packet) bool {
+		if k.Kind != wire.PutValue {
+			return false
+		}
+		delays.Go(func() {
+			select {
+			case <-time.After(6 * time.Second):
+				d.proxy.deliver(k)
+			case <-d.t.Context().Done():
+			}
+		})
+		return true
+	})
+	d.t.Cleanup(func() {
+		remove()
+		delays.Wait()
+	})
 }
