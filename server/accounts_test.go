@@ -101,7 +101,8 @@ func TestMetricsShowAccountsButNotToOtherAccounts(t *testing.T) {
 	expect(`account_stored_bytes{account="ann"}`, 10_000, 11_000)
 	expect(`account_stored_bytes{account="bob"}`, 0, 0)
 	m.zooKeeper("ann", ann).call(jute.Operation{Op: jute.OpExists, Path: "/orders"})
-	expect(`account_requests_total{account="ann",protocol="zookeeper"}`, 1, 1)
+	expect(`account_requests_total{account="ann",protocol="zookeeper"}`, 2, 2) // with its login
+	expect(`account_requests_total{account="(none)",protocol="zookeeper"}`, 0, 0)
 
 	holder, waiter := m.openStream(ann), m.openStream(bob)
 	expect(`account_requests_total{account="bob",protocol="stream"}`, 2, 2)

@@ -185,12 +185,13 @@ func (c *conn) readLoop() error {
 		}
 		c.counters.received.Add(1)
 		c.server.counters.received.Add(1)
-		c.server.cfg.Usage.CountRequest(c.account(), znode.ZooKeeper)
 		c.recordClientMessage()
-		if err := c.handleFrame(frame); err != nil {
-			if errors.Is(err, errLastReply) {
-				return nil
-			}
+		err = c.handleFrame(frame)
+		c.server.cfg.Usage.CountRequest(c.account(), znode.ZooKeeper) // only now, so that a login counts for its account
+		if errors.Is(err, errLastReply) {
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 		if err := c.writeReplies(); err != nil { // faster than to wake the writer for each reply
