@@ -3,6 +3,7 @@
 package deploy
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -88,6 +89,7 @@ func checkReadmeFiles(t *testing.T, tarball, deb string) {
 
 // testReadmeCommands runs the README's commands in the unpacked tarball, in a network namespace with free ports. The
 // README has a block for both terminals, one that starts the member, and then those for the second terminal.
+// Its transcript moves the data to the service.
 func testReadmeCommands(t *testing.T, tarball string) {
 	skiptest.RequirePrograms(t, "curl")
 	namespace := clustertest.NewNetwork(t, 1).Members[0]
@@ -113,5 +115,19 @@ func testReadmeCommands(t *testing.T, tarball string) {
 	got, err := terminal(strings.Join(blocks[2:], "")).CombinedOutput()
 	if err != nil || !regexp.MustCompile(`(?s)token \d+\n.*"token":.*\n.*host-7`).Match(got) {
 		t.Errorf("the README's commands must print a token, a hold and its owner: %v\n%s", err, got)
+	}
+
+	if err := errors.Join(member.Process.Signal(syscall.SIGTERM), member.Wait()); err != nil {
+		t.Fatal(err)
+	}
+	service := t.TempDir()
+	move := regexp.MustCompile("(?s)```console\n(.*?)```").FindStringSubmatch(readText(t, tarball, "README.md"))[1]
+	move = strings.NewReplacer("$ sudo ", "", "/var/lib/lockkeeper", service, "lockkeeper:lockkeeper", "root:root").Replace(move)
+	if got, err := terminal(move).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", move, err, got)
+	}
+	startForFirstLine(t, terminal("exec lockkeeper serve --data-dir "+service))
+	if got, err := terminal("lockkeeper inspect orders/42").CombinedOutput(); err != nil || !strings.Contains(string(got), "host-7") {
+		t.Errorf("the hold must survive the move of the trial's data: %v\n%s", err, got)
 	}
 }
