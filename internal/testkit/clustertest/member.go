@@ -312,6 +312,17 @@ func NewMember(tb testing.TB, name string, flags ...string) *Member {
 	return m
 }
 
+// NewDefaultMember creates a member in a namespace without starting it. It runs "lockkeeper serve" without flags, in a
+// directory of its own. The test chooses its addresses, so the Member has none, and name only labels its log.
+func NewDefaultMember(tb testing.TB, name string, ns *Namespace) *Member {
+	tb.Helper()
+	dir := tb.TempDir()
+	m := &Member{Name: name, dir: dir, DataDir: filepath.Join(dir, "lockkeeper-data"), binaryIndex: len(ns.Exec())}
+	m.command = append(ns.Exec(), memberBinary(tb), "serve")
+	tb.Cleanup(func() { m.cleanUp(tb) })
+	return m
+}
+
 // WaitExit waits until the member's process exits, without sending it a signal. It returns an error unless
 // the exit code is 0.
 func (m *Member) WaitExit(tb testing.TB) error {

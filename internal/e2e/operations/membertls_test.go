@@ -1,0 +1,57 @@
+//go:build linux
+
+package operations
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestTLSBetweenMembersOnAndOff follows "Turn TLS between members on or off" in docs/members.md, in both directions. The
+// cluster starts from the configuration file of docs/security.md, without TLS. One hold lasts throughout.
+func TestTLSBetweenMembersOnAndOff(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	setUp := readSection(t, "security.md", "A new cluster")
+	step := readSection(t, "members.md", "Turn TLS between members on or off").steps(3)
+	withTLS := readSection(t, "security.md", "Without TLS for clients").block("tls-cert-file")
+	withoutTLS := step[2].code("insecure-")
+
+	var addresses []string
+	for _, m := range s.machines {
+		m.configure(strings.ReplaceAll(setUp.block("name: a"), "/var/log/lockkeeper", t.TempDir()), setUp.block("lockkeeper serve"))
+		m.unset("tls-dir")
+		m.set(withoutTLS)
+		m.Restart(t)
+		addresses = append(addresses, m.network.Address+":7070")
+	}
+	for _, m := range s.machines {
+		m.awaitReady()
+	}
+	s.wantPeers("http", s.machines...)
+	cluster := endpoints(strings.Join(addresses, ","))
+	held := s.startPair("orders", startLockCommand, cluster)
+	s.installCertificates(readSection(t, "members.md", "From one member to three"))
+
+	for _, change := range []struct{ scheme, settings string }{{"https", withTLS}, {"http", withoutTLS}} {
+		for _, m := range []*machine{s.c, s.b} {
+			s.a.run(cluster + " " + strings.TrimSuffix(step[1].code("lockkeeper member remove"), "c") + m.Name)
+			m.awaitRemoval()
+		}
+		for _, m := range s.machines {
+			join := step[3].code("join:")
+			if m == s.a {
+				join = step[2].code("join:")
+			}
+			m.unset(step[2].find("in place of `(.*?)`") + "|join|insecure-client-listen|tls-.*-file")
+			m.set(join + "\n" + change.settings)
+			m.restart()
+			s.wantPeers(change.scheme, m)
+			held.check("the start of " + m.Name + " with " + change.scheme)
+		}
+		s.awaitOutput(cluster+" lockkeeper member list", "3 voters, quorum 2")
+	}
+
+	s.a.Stop(t) // the members that have joined last must work without it
+	held.finish()
+}
