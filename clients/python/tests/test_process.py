@@ -118,6 +118,42 @@ def test_native_threads_with_gevents_sockets_leave_no_descriptors(member, dead_e
     assert run_python(source, name, dead_endpoint, by_name) == ["[0, 0, 0]"]
 
 
+def test_a_program_with_grequests_exits_with_status_0(name):
+    source = """
+        import grequests, sys, lockkeeper
+
+        client = lockkeeper.Client()
+        client.lock(sys.argv[1]).release()
+    """
+    for _ in range(8):  # a crash depends on a race between the client's threads and the interpreter's end
+        assert run_python(source, name) == []
+
+
+def test_only_the_parents_exit_waits_for_a_thread_that_destroys_its_hub(name):
+    source = """
+        import grequests, gevent.hub, os, sys, threading, lockkeeper
+
+        lockkeeper._gevent.EXIT_TIMEOUT = 3600
+        destroy, begun, child_ended = gevent.hub.Hub.destroy, threading.Event(), threading.Event()
+
+        def destroy_slowly(hub):
+            begun.set()
+            child_ended.wait()
+            threading.Event().wait(0.3)
+            destroy(hub)
+            os.write(1, b"destroyed\\n")
+
+        gevent.hub.Hub.destroy = destroy_slowly
+        with lockkeeper.Client() as client:
+            client.lock(sys.argv[1]).release()
+        begun.wait()
+        if os.fork():
+            assert os.wait()[1] == 0
+            child_ended.set()
+    """
+    assert set(run_python(source, name)) == {"destroyed"}
+
+
 @pytest.mark.parametrize(
     "statements",
     [

@@ -1,8 +1,15 @@
 """Native threads that use gevent's sockets, as after `import grequests`."""
 
+import atexit
+import os
 import sys
 
 from ._latch import Latch
+
+EXIT_TIMEOUT = 1.0  # for a thread that is destroying its event loop when the program exits
+
+_exiting = Latch()
+_ending: set[Latch] = set()  # one for each thread that may be destroying its event loop
 
 
 def end_hub(after: Latch | None = None) -> None:
@@ -16,4 +23,23 @@ def end_hub(after: Latch | None = None) -> None:
     if hub is not None and hub.parent is sys.modules["greenlet"].getcurrent():  # a greenlet shares its hub
         if after:
             after.wait()
-        hub.destroy()
+        done = Latch()
+        _ending.add(done)  # before the check, so that the exit either prevents the call or waits for it
+        try:
+            if not _exiting.is_set:
+                hub.destroy()
+        finally:
+            _ending.discard(done)
+            done.set()
+
+
+@atexit.register
+def _keep_hubs() -> None:
+    """Let no thread destroy its event loop while the interpreter ends. That would crash the process."""
+    _exiting.set()
+    for done in _ending.copy():
+        done.wait(EXIT_TIMEOUT)
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_ending.clear)  # the child does not have these threads
