@@ -5,7 +5,9 @@ package supervise
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 
 	"golang.org/x/sys/unix"
 )
@@ -88,4 +90,19 @@ func (p Process) SessionMembers() []int {
 	})
 	slices.Sort(members)
 	return members
+}
+
+// HasTwin reports whether p's parent has another child with the name of p, as a server with several workers does.
+func (p Process) HasTwin() bool {
+	name := readName(p.PID)
+	if name == "" || len(p.Ancestors) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(findChildren()(p.Ancestors[0]), func(pid int) bool { return pid != p.PID && readName(pid) == name })
+}
+
+// readName returns the name of a process, or "" if it has ended or /proc hides it.
+func readName(pid int) string {
+	name, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "comm"))
+	return string(name)
 }

@@ -16,6 +16,9 @@ func (Process) FindOrphan(int) int { return 0 }
 // SessionMembers returns nil: it needs Linux.
 func (Process) SessionMembers() []int { return nil }
 
+// HasTwin returns false: it needs Linux.
+func (Process) HasTwin() bool { return false }
+
 // A Mark finds the processes of a hook on Linux.
 type Mark struct{ Variable string }
 

@@ -149,15 +149,19 @@ func (w *processWatcher) warnOfMistakes(process supervise.Process) {
 	}
 }
 
-// mayBeWorker reports whether the process runs in its parent's group, as the worker of a server does. Its siblings then do not
-// count as its survivors. A daemon, or the successor of a master, leads no group either, but has no parent in it. A process
-// that has started or embeds the sidecar has that sidecar to itself.
+// mayBeWorker reports whether the process runs in its parent's group and has a sibling of its name, as the worker of a server
+// does. Its siblings then do not count as its survivors. The program of a wrapper script has no such sibling. A daemon, or the
+// successor of a master, leads no group either, but has no parent in it. A process that has started or embeds the sidecar has
+// that sidecar to itself.
 func mayBeWorker(process supervise.Process) bool {
 	self := supervise.FindProcess(os.Getpid())
 	if process.PID == self.PID || slices.Contains(self.Ancestors, process.PID) {
 		return false
 	}
-	return process.Group != process.PID && len(process.Ancestors) > 0 && supervise.FindProcess(process.Ancestors[0]).Group == process.Group
+	if process.Group == process.PID || len(process.Ancestors) == 0 {
+		return false
+	}
+	return supervise.FindProcess(process.Ancestors[0]).Group == process.Group && process.HasTwin()
 }
 
 // noteFirst records the first read of the PID file. Only this comparison uses the time of day, so later steps of the

@@ -111,15 +111,21 @@ func TestLaterProcessWithTheSameIDHasEnded(t *testing.T) {
 
 func TestWarningOfAProcessInItsParentsGroup(t *testing.T) {
 	t.Parallel()
+	const (
+		subshell = "(sleep 1000; :) & " // keeps the shell's name
+		sleep    = "sleep 1000 & until grep -q sleep /proc/$!/comm; do :; done; "
+	)
 	for name, c := range map[string]struct {
 		script        string
 		orphan, warns bool
 	}{
-		"a worker":                {script: "sleep 1000 & sleep 1000 & echo $!; wait", warns: true},
-		"a master":                {script: "sleep 1000 & echo $$; wait"},
-		"a script's setsid":       {script: "setsid sh -c 'echo $$; exec sleep 1000' & wait"},
+		"a worker":                {script: subshell + subshell + "echo $!; wait", warns: true},
+		"a wrapper's program":     {script: subshell + "echo $!; wait"},
+		"beside another program":  {script: sleep + subshell + "echo $!; wait"},
+		"a master":                {script: subshell + "echo $$; wait"},
+		"a script's setsid":       {script: subshell + "setsid sh -c 'echo $$; sleep 1000; :' & wait"},
 		"a job with its group":    {script: timedStep + " & wait"},
-		"a daemon or a successor": {script: "sleep 1000 & echo $!", orphan: true},
+		"a daemon or a successor": {script: subshell + subshell + "echo $!", orphan: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
