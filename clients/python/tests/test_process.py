@@ -241,8 +241,20 @@ def test_the_lock_stays_until_the_exit_has_joined_a_child(member, name, tmp_path
         ("subprocess.Popen('cat'); hold.release()", 0),
         ("os.waitid(os.P_PID, os.spawnlp(os.P_NOWAIT, 'true', 'true'), os.WEXITED | os.WNOWAIT)", 0),
         ("manager = multiprocessing.Manager()", 0),
+        ("import joblib; joblib.Parallel(n_jobs=2)(joblib.delayed(abs)(n) for n in range(4))", 0),
+        ("import billiard; billiard.get_context('spawn').Lock()", 0),
+        ("import billiard.forkserver; billiard.forkserver.ensure_running()", 1),
     ],
-    ids=["a subprocess", "a fork", "no hold", "a zombie", "a manager"],
+    ids=[
+        "a subprocess",
+        "a fork",
+        "no hold",
+        "a zombie",
+        "a manager",
+        "joblib's tracker",
+        "billiard's tracker",
+        "billiard's fork server",
+    ],
 )
 def test_the_exit_leaves_the_lock_of_a_living_child_to_expire(start_member, statements, holders):
     member = start_member()

@@ -7,8 +7,9 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-# The servers of multiprocessing run no work, and end only after the program.
-_SERVER = re.compile(rb"from multiprocessing\.(resource_tracker|forkserver) import main")
+# These servers run no work, and end only after the program. Copies of multiprocessing, as in joblib and
+# billiard, have trackers too. Their fork servers must count as workers: nothing else shows their children.
+_SERVER = re.compile(rb"from (multiprocessing\.forkserver|[\w.]+\.(resource|semaphore)_tracker) import main")
 
 
 def any_alive() -> bool:
