@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,6 +93,31 @@ func TestSidecarBelowProcessOneTellsStepsFromOtherPrograms(t *testing.T) {
 			})
 			if strings.Contains(log.String(), "still runs") != c.doubt {
 				t.Errorf("want a doubt: %t", c.doubt)
+			}
+		})
+	}
+}
+
+// Without the capability to trace, and outside the mount's group, root sees only its own processes.
+func TestSidecarWarnsIfProcHidesTheApplication(t *testing.T) {
+	t.Parallel()
+	container := []string{"unshare", "--pid", "--fork", "--mount-proc", "--kill-child"}
+	needWrapper(t, container)
+	cluster := clustertest.Start(t, 1, clustertest.Options{})
+	for name, c := range map[string]struct {
+		hidepid int
+		warns   bool
+	}{"visible": {0, false}, "unreadable": {1, true}, "invisible": {2, true}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			script := fmt.Sprintf(`mount -o remount,hidepid=%d,gid=65533 /proc || exit
+setpriv --reuid 65534 sleep 1000 &
+until grep -q sleep /proc/$!/comm; do sleep 0.01; done
+setpriv --bounding-set -sys_ptrace "$@" --app-pid $!; :`, c.hidepid)
+			_, log := startWrapped(t, cluster, slices.Concat(container, []string{"sh", "-c", script, "sh"}))
+			awaitLog(t, log, "app_present")
+			if regexp.MustCompile("level=WARN.*hidepid").MatchString(log.String()) != c.warns {
+				t.Errorf("want a warning that names hidepid: %t", c.warns)
 			}
 		})
 	}

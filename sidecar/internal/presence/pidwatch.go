@@ -139,6 +139,10 @@ func (w *processWatcher) warnOfMistakes(process supervise.Process) {
 	if process.PID == 1 && os.Getpid() != 1 {
 		w.monitor.log.Warn("the sidecar watches process 1, which may not be the application", "fix", sharePIDNamespace)
 	}
+	if !process.HasStart && supervise.FindProcess(os.Getpid()).HasStart { // only Linux has start times
+		w.monitor.log.Warn("/proc hides the application, so its exit can free its locks while its child processes still work",
+			"pid", process.PID, "fix", "run both as the same user, or give the sidecar a /proc without hidepid (systemd: ProtectProc=default)")
+	}
 	if mayBeWorker(process) {
 		w.monitor.log.Warn("the watched process does not lead its process group; if it is a worker, its exit frees the other workers' locks",
 			"pid", process.PID, "parent", process.Ancestors[0],
