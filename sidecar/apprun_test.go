@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
@@ -62,6 +63,25 @@ func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
 				t.Error("the lock is held after the stop")
 			}
 		})
+	}
+}
+
+func TestTimedStopInAnOutageWaitsOnce(t *testing.T) {
+	t.Parallel()
+	const timeout = releaseTimeout // the close of a session waits at least this long
+	relay := relaytest.Start(t, strings.TrimPrefix(member, "http://"))
+	r := startSidecar(t, func(c *Config) {
+		c.Endpoints, c.App.Watch, c.TTL, c.Limits.StopTimeout = []string{"http://" + relay.Address}, WatchConnection, time.Hour, timeout
+	})
+	events, app := openStream(t, r.appURL+"/events"), openStream(t, r.appURL+"/app")
+	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+testName(t, "l")+"/acquire", "")
+	relay.SilenceAll()
+	began := time.Now()
+	app.close()
+	events.next(t, AppGone, "")
+	stopInBackground(t, r)()
+	if took := time.Since(began); took < timeout || took >= 2*timeout {
+		t.Errorf("the stop took %v; want one wait of %v", took, timeout)
 	}
 }
 

@@ -116,7 +116,9 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	cancel()
 	wg.Wait()
 	if c := s.upstream.client.Load(); c != nil {
-		_ = c.Close(closing) // its sessions are already closed or orphaned
+		// Each run has orphaned its session, or has already waited for its close. So Close gets a context that has ended, and
+		// does not wait for the members a second time.
+		_ = c.Close(running)
 	}
 	s.notifier.close(closing)
 	for _, srv := range servers {
