@@ -115,7 +115,7 @@ func (l *limitedListener) admit(accepted net.Conn) (conn net.Conn, ok bool) {
 // a response, because a handshake for each surplus connection would cost too much. It does the same while
 // [openfiles.MaxRejections] others are being sent.
 func (s *Server) rejectConn(conn net.Conn, usesTLS bool) {
-	s.api.metrics.rejectedConns.Inc()
+	s.api.cfg.Connections.CountRefusal()
 	if usesTLS {
 		_ = conn.Close()
 		return

@@ -70,6 +70,7 @@ func (c *call) writeError(err error) {
 		c.w.Header()["Retry-After"] = retryAfter
 	}
 	if _, crowded := errors.AsType[*crowdError](err); crowded {
+		c.api.cfg.Connections.CountRefusal()
 		c.w.Header()["Connection"] = closeConnection
 	}
 	if p.status == http.StatusUnauthorized {

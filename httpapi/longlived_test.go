@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/lockkeeper/lockkeeper/internal/openfiles"
+	"github.com/lockkeeper/lockkeeper/lock"
 )
 
 func TestRejectedWaitNamesTheLimitAndClosesItsConnection(t *testing.T) {
@@ -47,6 +49,43 @@ func TestRejectedWaitNamesTheLimitAndClosesItsConnection(t *testing.T) {
 			text, _ := io.ReadAll(resp.Body)
 			if !strings.Contains(string(text), `"code":"too_many_streams"`) || !strings.Contains(string(text), tt.want) {
 				t.Errorf("response = %s; want too_many_streams and %q", text, tt.want)
+			}
+			if n := testutil.ToFloat64(s.api.metrics.rejectedConns); n != 1 {
+				t.Errorf("%v refusals are counted; want 1", n)
+			}
+		})
+	}
+}
+
+func TestOnlyAWaitThatFailsForItsConnectionCountsAsARefusal(t *testing.T) {
+	for name, tt := range map[string]struct {
+		maxConns, budget, maxWaiting int
+		free                         bool
+		status                       int
+		refusals                     float64
+	}{
+		"at --max-conns":                    {2, 100, 100, false, http.StatusTooManyRequests, 1},
+		"at the limit of files":             {100, 2, 100, false, http.StatusTooManyRequests, 1},
+		"at --max-waiting":                  {100, 100, 1, false, http.StatusTooManyRequests, 0},
+		"a free lock at the limit of files": {100, 2, 100, true, http.StatusOK, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newFixture()
+			b.Limits.MaxConns, b.Limits.MaxWaiting, b.Connections = tt.maxConns, tt.maxWaiting, openfiles.NewBudget(tt.budget)
+			b.locks.acquire = func(ctx context.Context, r lock.Request, wait time.Duration) (lock.Hold, error) {
+				if tt.free && wait == time.Minute {
+					return lock.Hold{}, nil
+				}
+				return waitForContext(ctx, r, wait)
+			}
+			s, addr := serve(t, b)
+			fmt.Fprint(dial(t, addr), "POST /v1/locks/a/acquire?wait=1h HTTP/1.1\r\nHost: a\r\n\r\n")
+			eventually(t, "a request waits", func() bool { return s.api.waiting.Load() == 1 })
+			conn := dial(t, addr)
+			fmt.Fprint(conn, "POST /v1/locks/b/acquire?wait=1m HTTP/1.1\r\nHost: a\r\n\r\n")
+			status, _ := readStatus(t, conn)
+			if n := testutil.ToFloat64(s.api.metrics.rejectedConns); status != tt.status || n != tt.refusals {
+				t.Errorf("status %d, %v refusals; want %d and %v", status, n, tt.status, tt.refusals)
 			}
 		})
 	}

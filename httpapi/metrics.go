@@ -24,7 +24,7 @@ import (
 type apiMetrics struct {
 	requests      *prometheus.CounterVec
 	seconds       *prometheus.HistogramVec
-	rejectedConns prometheus.Counter
+	rejectedConns prometheus.CounterFunc
 	evictedConns  prometheus.Counter
 	noRoute       *routeMetrics // for requests without a route; see unmatched
 	handler       http.Handler  // serves /metrics
@@ -43,10 +43,10 @@ func newMetrics(a *API) (*apiMetrics, error) {
 			Help:    "Time from the end of the request's header to the end of the response, including waits.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 10, 60, 600},
 		}, []string{"route"}),
-		rejectedConns: prometheus.NewCounter(prometheus.CounterOpts{
+		rejectedConns: prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "lockkeeper_http_connections_refused_total",
-			Help: "Connections rejected because too many were open.",
-		}),
+			Help: "Connections, waits and streams rejected at --max-conns or the limit of open files, including ZooKeeper connections.",
+		}, func() float64 { return float64(a.cfg.Connections.Refusals()) }),
 		evictedConns: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "lockkeeper_http_connections_evicted_total",
 			Help: "Idle connections closed to make room for a new one.",

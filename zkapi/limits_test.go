@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/zkapi"
@@ -41,6 +42,29 @@ func TestRejectedConnectionsAreLoggedAndCounted(t *testing.T) {
 	if strings.Count(text, "\n") != 1 || !strings.Contains(text, "level=WARN") ||
 		!strings.Contains(text, fmt.Sprintf("address=127.0.0.1 flag=--zookeeper-max-client-cnxns limit=%d", limit)) {
 		t.Errorf("want one warning with address, flag and limit; got:\n%s", text)
+	}
+}
+
+// The limit for one address has a counter of its own.
+func TestOnlyTheLimitOfOpenFilesCountsInTheBudgetsRefusals(t *testing.T) {
+	for name, tt := range map[string]struct {
+		budget, perAddress int
+		want               int64
+	}{
+		"the limit of open files":   {1, 100, 1},
+		"the limit for one address": {100, 1, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			budget := openfiles.NewBudget(tt.budget)
+			address := serve(t, zkapi.New(zkapi.Config{
+				Sessions: lease.New(lease.Config{}), Connections: budget, MaxClientCnxns: tt.perAddress, ConnectTimeout: time.Hour,
+			}))
+			dialAt(t, address)
+			dialAt(t, address).expectClosed()
+			if got := budget.Refusals(); got != tt.want {
+				t.Errorf("%d refusals are counted, want %d", got, tt.want)
+			}
+		})
 	}
 }
 

@@ -140,6 +140,7 @@ func (srv *Server) serveConn(nc net.Conn) {
 	}
 	release, ok := srv.cfg.Connections.AdmitLongLived()
 	if !ok {
+		srv.cfg.Connections.CountRefusal()
 		_ = nc.Close()
 		srv.warnOfOpenFiles(ip)
 		return

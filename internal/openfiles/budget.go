@@ -39,6 +39,7 @@ func LongLivedPart(n int) int { return max(1, n-1-(n-1)/10) }
 type Budget struct {
 	conns, longLived quota
 	refused          atomic.Bool // the last connection that found the budget full was refused
+	refusals         atomic.Int64
 
 	mu    sync.Mutex
 	gates []*Gate
@@ -79,6 +80,13 @@ func (b *Budget) AdmitLongLived() (release func(), ok bool) {
 
 // Crowded reports whether the budget is full and has refused a connection.
 func (b *Budget) Crowded() bool { return b.refused.Load() && b.conns.used.Load() >= b.conns.limit }
+
+// CountRefusal records that a client was refused because too many connections are open. The protocols call it, because only
+// they know the outcome: a request that cannot become long-lived still succeeds if it need not wait.
+func (b *Budget) CountRefusal() { b.refusals.Add(1) }
+
+// Refusals returns the number of calls of [Budget.CountRefusal].
+func (b *Budget) Refusals() int64 { return b.refusals.Load() }
 
 // takeFromIdle closes idle connections of any listener until it can count a new one in b.conns.
 func (b *Budget) takeFromIdle() bool {
