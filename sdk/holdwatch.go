@@ -40,6 +40,9 @@ func (h *Hold) watch() {
 	for {
 		if s := h.State(); s != reported {
 			reported = s
+			if s == Lost {
+				h.session.noteReport() // an earlier callback may have delayed this one
+			}
 			if h.cfg.onState != nil {
 				h.cfg.onState(h, s)
 			}

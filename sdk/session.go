@@ -32,7 +32,8 @@ type Session struct {
 	hasTickets  atomic.Bool   // Enqueue has returned a ticket of this session
 	lastRenewal atomic.Int64  // when the last answered keepalive, OPEN or ATTACH was sent, by the client's clock
 
-	opened chan struct{} // closed when the session is open or has ended
+	opened   chan struct{} // closed when the session is open or has ended
+	reported time.Time     // see noteReport; guarded by lifetime.mu
 
 	// Guarded by client.mu.
 	phase           sessionPhase
@@ -180,7 +181,7 @@ func (id SessionID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
 // default session, it frees those locks sooner, by closing the old session, if both of these are true:
 //
 //   - The program has unlocked all of the old session's holds, which shows that its work has stopped.
-//   - None of those holds had a lock-delay; see [WithLockDelay].
+//   - The longest [WithLockDelay] of those holds has passed since the client reported their loss.
 func (c *Client) Session() *Session {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -318,17 +318,85 @@ func TestLostSessionInADoubleBarrierStaysOpen(t *testing.T) {
 	})
 }
 
-// Only an expiry starts a lock-delay. After a close, the next holder could begin while requests of the lost one are on their way.
-func TestLostSessionWithALockDelayStaysOpen(t *testing.T) {
+// A close starts no lock-delay, so the next holder could begin while requests of the lost one are on their way.
+func TestLostSessionStaysOpenForItsLongestLockDelay(t *testing.T) {
+	const delay = 5 * time.Second
+	for name, unlockAfter := range map[string]time.Duration{"an early unlock": 0, "a late unlock": delay - time.Second} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFakeCluster(fakeTTL)
+				c := f.client(t)
+				long, short := lock(t, c.Mutex("long", WithLockDelay(delay))), lock(t, c.Mutex("short", WithLockDelay(time.Second)))
+				f.outage(long)
+				reported := time.Now()
+				time.Sleep(unlockAfter)
+				wantError(t, "Unlock", long.Unlock(t.Context()), ErrLost)
+				wantError(t, "Unlock", short.Unlock(t.Context()), ErrLost)
+				lock(t, c.Mutex("short"))
+				if took := time.Since(reported); took < delay || took > delay+time.Second {
+					t.Errorf("the next hold begins %v after the loss; want %v", took, delay)
+				}
+			})
+		})
+	}
+}
+
+func TestLockDelayCountsFromALateCallback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const delay = 5 * time.Second
 		f := newFakeCluster(fakeTTL)
 		c := f.client(t)
-		plain, delayed := lock(t, c.Mutex("plain")), lock(t, c.Mutex("delayed", WithLockDelay(5*time.Second)))
-		f.outage(delayed)
-		wantError(t, "Unlock", plain.Unlock(t.Context()), ErrLost)
-		wantError(t, "Unlock", delayed.Unlock(t.Context()), ErrLost)
-		lock(t, c.Mutex("y")) // in a new default session
-		time.Sleep(time.Minute)
-		wantContenders(t, f, "delayed", 1)
+		reported := make(chan time.Time)
+		h := lock(t, c.Mutex("x", WithLockDelay(delay), OnState(func(_ *Hold, s State) {
+			if s == Jeopardy {
+				time.Sleep(time.Minute)
+			} else if s == Lost {
+				reported <- time.Now()
+			}
+		})))
+		f.outage(h)
+		at := <-reported
+		wantError(t, "Unlock", h.Unlock(t.Context()), ErrLost)
+		lock(t, c.Mutex("x"))
+		if took := time.Since(at); took < delay {
+			t.Errorf("the next hold begins %v after the callback; want %v", took, delay)
+		}
 	})
+}
+
+func TestLostSessionThatMustExpireStaysOpen(t *testing.T) {
+	const delay = 5 * time.Second
+	for _, tt := range []struct {
+		name      string
+		adopted   bool
+		meanwhile func(context.Context, *Session)
+	}{
+		{name: "it is orphaned during the lock-delay", meanwhile: func(ctx context.Context, s *Session) { s.Orphan(ctx) }},
+		{name: "the client closes during the lock-delay", meanwhile: func(ctx context.Context, s *Session) { s.client.Close(ctx) }},
+		{name: "the lock-delay of an adopted hold is unknown", adopted: true, meanwhile: func(context.Context, *Session) {}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFakeCluster(fakeTTL)
+				c := f.client(t)
+				h := lock(t, c.Mutex("x", WithLockDelay(delay)))
+				if tt.adopted {
+					h.Orphan()
+					var err error
+					h, err = h.Session().Adopt(t.Context(), "x", h.Token(), 0, WithLockDelay(time.Second))
+					wantError(t, "Adopt", err, nil)
+				}
+				f.outage(h)
+				reported := time.Now()
+				wantError(t, "Unlock", h.Unlock(t.Context()), ErrLost)
+				lock(t, c.Mutex("y")) // in a new default session
+				tt.meanwhile(t.Context(), h.Session())
+				if took := time.Since(reported); took >= delay {
+					t.Errorf("the calls have waited %v", took)
+				}
+				time.Sleep(time.Minute)
+				wantContenders(t, f, "x", 1)
+			})
+		})
+	}
 }

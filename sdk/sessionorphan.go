@@ -18,6 +18,7 @@ func (s *Session) Orphan(ctx context.Context) {
 	c := s.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	s.cleanup.orphaned = true
 	for left := s.anyDeparture(); left != nil && ctx.Err() == nil; left = s.anyDeparture() {
 		c.mu.Unlock()
 		select {

@@ -1,4 +1,5 @@
 import asyncio
+import time
 import types
 
 import pytest
@@ -48,6 +49,34 @@ def test_the_next_session_gets_a_stream_without_the_keepalives_of_the_last(relay
         client.lock(f"{name}/next").release()
         assert relay.connections > before
         assert hold.lost.is_set()
+
+
+def test_a_jump_of_the_clock_does_not_shorten_a_lock_delay(client, suspend, name):
+    hold = client.lock(name, lock_delay=1)
+    began = time.monotonic()
+    suspend(300)
+    with pytest.raises(Lost, match="expired"):
+        hold.release()
+    client.lock(f"{name}/next").release()
+    suspend(60)
+    client.lock(name, timeout=PATIENCE).release()
+    assert time.monotonic() - began >= 1
+
+
+def test_a_lock_delay_counts_from_the_report_in_a_blocked_event_loop(suspend, name):
+    async def main():
+        async with lockkeeper.AsyncClient(ttl=300) as locks:
+            hold = await locks.lock(name, lock_delay=1)
+            suspend(300)
+            time.sleep(1.5)
+            unblocked = time.monotonic()
+            await hold.lost.wait()
+            with pytest.raises(Lost, match="expired"):
+                await hold.release()
+            async with locks.lock(name, timeout=PATIENCE):
+                assert time.monotonic() - unblocked >= 1
+
+    asyncio.run(main())
 
 
 def test_the_clock_counts_a_suspend():

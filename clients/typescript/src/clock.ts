@@ -31,6 +31,11 @@ export function now(): number {
   return monotonic + suspendedMs;
 }
 
+/** Like now, but never jumps forward with the wall clock. It measures a lock-delay, which must not end early. */
+export function steadyNow(): number {
+  return performance.now();
+}
+
 /** Returns a random time between half and all of ms, so that clients do not retry together. */
 export function jitter(ms: number): number {
   return (ms * (1 + Math.random())) / 2;

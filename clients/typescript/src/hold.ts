@@ -60,6 +60,10 @@ export class Holder implements Entry, Participant {
     return this.#session.ttlMs;
   }
 
+  get lockDelayMs(): number {
+    return this.#acquire.lockDelayMs ?? 0;
+  }
+
   get active(): boolean {
     return !this.loss && !this.#releasing;
   }

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
-import { clearTimeout, CLOCK_INTERVAL_MS, jitter, now, setTimeout } from "./clock.js";
+import { clearTimeout, CLOCK_INTERVAL_MS, jitter, now, setTimeout, sleep, steadyNow } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import type { Connection, Listener } from "./connection.js";
 import { Departures } from "./departures.js";
@@ -31,6 +31,8 @@ const RECONNECT_CODES = new Set(["session_moved", "uncertain", "unavailable", "s
 export interface Participant {
   /** The participant leaves nothing behind at the service. */
   readonly onlyReads?: boolean;
+  /** The lock-delay of a holder. A waiter has none: no work has run under a grant that has not arrived. */
+  readonly lockDelayMs?: number;
   /** The session has ended. This may be called several times. */
   sessionEnded(end: End): void;
   /** The session has a new connection. answer, to its ATTACH, lists the holds that it still has. */
@@ -83,6 +85,7 @@ export class Session {
   #idleSince?: number; // when a tick first found no participants
   #end?: End;
   #hasLockDelay = false; // one of its requests has had one
+  #closeAt = -Infinity; // when the lock-delays of its lost holds have passed, by steadyNow
 
   readonly holds = new Holds();
   readonly departures = new Departures();
@@ -129,9 +132,8 @@ export class Session {
     this.departures.end(participant);
     if (!this.#participants.delete(participant) || this.#participants.size > 0) return;
     this.#timer.unref();
-    if (this.#hasLockDelay) return; // only an expiry starts the delay
     // After an outage, the service gives the session a whole TTL again. Its entries would block the queues that long.
-    if (this.#end?.cause === "expired" && !this.#end.reported) void this.#closeAtService();
+    if (this.#end?.cause === "expired" && !this.#end.reported) void this.#closeAfterLockDelay();
   }
 
   /**
@@ -426,7 +428,23 @@ export class Session {
     clearTimeout(this.#timer);
     this.#calls.clear();
     this.#unsent.clear();
-    for (const participant of [...this.#participants]) participant.sessionEnded(end);
+    // A listener of the first loss can release all holds, and a slow one delays the reports of the others.
+    const participants = [...this.#participants];
+    const delayMs = participants.reduce((longest, { lockDelayMs = 0 }) => Math.max(longest, lockDelayMs), 0);
+    for (const participant of participants) {
+      this.#closeAt = steadyNow() + delayMs;
+      participant.sessionEnded(end);
+    }
+  }
+
+  // closeAfterLockDelay closes a lost session. A close starts no lock-delay, and the work's last requests may be on their way.
+  async #closeAfterLockDelay(): Promise<void> {
+    if (this.#hasLockDelay) {
+      // It sleeps at least once, so that a program that ends now begins no attempt to connect, which could keep it alive.
+      do await sleep(Math.max(this.#closeAt - steadyNow(), 1));
+      while (steadyNow() < this.#closeAt);
+    }
+    await this.#closeAtService();
   }
 
   // closeAtService closes the session after the client has ended it. It reports whether a member has answered.

@@ -229,6 +229,17 @@ test("a lost session is closed only when the program has released its holds, and
   await member.untilQueue("again", ["waiter"]);
 });
 
+test("the longest lock-delay counts if a listener releases all holds, and the wall clock does not shorten it", async (t) => {
+  const locks = newClient(t, member, { ttlMs: HOUR_MS });
+  const holds = [await locks.lock("delay/none"), await locks.lock("delay/long", { lockDelayMs: 1000 })];
+  holds[0].signal.addEventListener("abort", () => holds.toReversed().forEach((hold) => void hold.release()));
+  const began = performance.now();
+  moveWallClock(HOUR_MS);
+  assert.throws(holds[0].check, expired);
+  moveWallClock(HOUR_MS);
+  await locks.request("delay/none", () => assert(performance.now() - began >= 1000));
+});
+
 test("a grant that arrives after the safe time is not used", async (t) => {
   const relay = await startRelay(member);
   const locks = newClient(t, relay, { ttlMs: HOUR_MS });

@@ -29,6 +29,7 @@ var allowedImports = map[string][]string{
 	cli + "restclient": {"internal/clock", "internal/damage", "internal/memberhttp", cli + "atomicfile", cli + "exit"},
 	cli + "runner": {
 		"internal/redact", "sdk", "internal/clock", "internal/supervise", cli + "exit", cli + "terminal", "internal/lifetime",
+		"internal/expiry",
 		"internal/logqueue", "internal/idleconn", "internal/probe",
 	},
 	cli + "settings": {"server", "internal/suggest", "internal/smallfile"},
@@ -72,7 +73,9 @@ var allowedImports = map[string][]string{
 	"sidecar/internal/ledger":   {},
 	"sidecar/internal/presence": {"internal/clock", "internal/smallfile", "internal/supervise"},
 
-	"sdk":       {"httpapi/wire", "internal/adoption", "internal/clock", "internal/job", "internal/memberhttp", "internal/version"},
+	"sdk": {
+		"httpapi/wire", "internal/adoption", "internal/clock", "internal/expiry", "internal/job", "internal/memberhttp", "internal/version",
+	},
 	"sdk/fence": {"sdk"}, // for tokens and errors
 	"election":  {"internal/acquire", "internal/attempt", "lock", "lease", "store", "znode", "internal/clock", "internal/sorted"},
 	"lock": {
@@ -123,6 +126,7 @@ var allowedImports = map[string][]string{
 	"internal/health":          {"internal/stall"},
 	"internal/stall":           {},
 	"internal/adoption":        {},
+	"internal/expiry":          {},
 	"internal/behind":          {},
 	"internal/damage":          {},
 	"internal/defaults":        {},
@@ -267,10 +271,10 @@ func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"), p.name() == "internal/adoption", p.name() == "internal/safejson":
-		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/memberhttp", "internal/version"}, p.name()):
+		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/expiry", "internal/memberhttp", "internal/version"}, p.name()):
 		case slices.Contains([]string{"internal/clock", "internal/job", "internal/pemfile", "internal/redact", "internal/smallfile"}, p.name()):
 		default:
-			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/adoption, internal/clock, internal/job, internal/memberhttp, internal/pemfile, internal/redact, internal/safejson and one WebSocket library", p.ImportPath)
+			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/adoption, internal/clock, internal/expiry, internal/job, internal/memberhttp, internal/pemfile, internal/redact, internal/safejson and one WebSocket library", p.ImportPath)
 		}
 	}
 }

@@ -98,6 +98,10 @@ func TestScenarios(t *testing.T) {
 		{"75 the oldest wait gets the next free slot", oldestWaitFirst},
 		{"76 a crowd leaves a slot to another lock", sharedSlots},
 		{"77 the CA file needs only the issuing CA", issuingCA},
+		{"78 a brief outage does not shorten a lock-delay", eachClient(briefOutage)},
+		{"79 a long outage costs no further TTL", eachClient(longOutage)},
+		{"80 a lock-delay counts from the report of the loss", eachClient(lateReport)},
+		{"81 the commands and the sidecar let a lost session expire", lostSessionsOfCommands},
 	})
 }
 
@@ -109,6 +113,8 @@ func TestTimedScenarios(t *testing.T) {
 		{"a refused address does not keep the program alive", eachClient(refusedAddress)},
 		{"the timeout doubles only once, until a keepalive is timely", eachClient(resetTimeout)},
 		{"a leader that is cut off has its lock-delay to stop", eachClient(cutOffLeader)},
+		{"work resumes at once after a long outage", eachClient(resumedWork)},
+		{"a program that ends after a loss exits at once", eachClient(exitAfterLoss)},
 	})
 }
 

@@ -26,7 +26,11 @@ class _LossEvent(asyncio.Event):
     def __init__(self, contender: Contender) -> None:
         super().__init__()
         self._contender = contender
-        contender.lost.subscribe_loop(self.set)
+        contender.lost.subscribe_loop(self._report)
+
+    def _report(self) -> None:
+        self._contender.note_report()  # a blocked event loop runs this long after the loss
+        self.set()
 
     def is_set(self) -> bool:
         return self._contender.is_lost() or super().is_set()

@@ -20,6 +20,7 @@ class Call:
     on_push: Callable[[Frame], None] | None = None  # also gets the OK to an OBSERVE, which does not end it
     repeat: bool = True  # False: a broken stream ends the call with UNANSWERED
     sessionless: bool = False  # it is about no session or an earlier one, and outlives the current one
+    optional: bool = False  # the client's close does not wait for it
     id: int = 0  # above 0 while the call is unanswered on the current stream
     in_doubt: bool = False  # an earlier attempt may have been done
     dropped: bool = False
@@ -38,6 +39,11 @@ class Calls:
 
     def __bool__(self) -> bool:
         return bool(self._backlog or self._delayed or self._sent)
+
+    def all_optional(self) -> bool:
+        return all(
+            call.optional for call in itertools.chain(self._backlog, self._delayed, self._sent.values())
+        )
 
     def is_pending(self, call: Call) -> bool:
         """Return whether a submitted call will still get an answer."""

@@ -25,6 +25,9 @@ class PortableClock:
         return value + step
 
 
+# For a lock-delay, which must not end early if the wall clock is set forward.
+steady = time.monotonic
+
 now: Callable[[], float]
 if sys.platform == "linux":
     now = functools.partial(time.clock_gettime, time.CLOCK_BOOTTIME)

@@ -55,6 +55,7 @@ class Contender:
         self._call: Call | None = None
         self._error: Error | None = None  # of the wait, or of the release
         self._loss: tuple[str, str, str] | None = None  # cause, reason and code
+        self._reported_at = -math.inf  # of the loss, by the steady clock
         self._released = False  # by the program
         self._leaving = False  # the engine has begun the release
         self._verifying: tuple[str, ...] = ()  # the names whose request of `not_listed` is unanswered
@@ -91,6 +92,10 @@ class Contender:
         self._loss = self._loss or (cause or "unknown", reason, code)
         self.lost.set()
         self.decided.set()
+
+    def note_report(self) -> None:
+        """Record that the program gets a report of the loss now. The lock-delay counts from the last one."""
+        self._reported_at = _clock.steady()
 
     def raise_failure(self) -> None:
         """Raise the error of the wait or the release, or else the loss."""
@@ -152,6 +157,7 @@ class Contender:
     def session_ended(self) -> None:
         assert self._session
         cause, self._call = self._session.cause, None
+        self.note_report()
         if self._leaving or self._released:
             # The program has finished before the safe time. But another client may have closed the session.
             if self.token and cause != "expired" and not self._engine.closing:
@@ -381,6 +387,9 @@ class Contender:
     def _leave_session(self) -> None:
         session, self._session, self._call = self._session, None, None
         if session:
+            if self.token:  # no work has run under a grant that has not arrived
+                delay_end = self._reported_at + self._request.lock_delay_ms / 1000
+                session.close_at = max(session.close_at, delay_end)
             session.remove_hold(self)
             self._engine.leave(self, session)
 

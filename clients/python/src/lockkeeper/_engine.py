@@ -145,9 +145,12 @@ class Engine:
 
     def _close_if_unused(self, session: Session) -> None:
         """Close an expired session, which the members may still have, once no work depends on it."""
-        if session.has_lock_delay:
-            return  # only an expiry starts the delay
-        if session.id and session.cause == "expired" and not session.contenders and not self.closing:
+        if not session.id or session.cause != "expired" or session.contenders or self.closing:
+            return
+        left = session.close_at - _clock.steady()
+        if left > 0:  # a close starts no lock-delay, and the work's last requests may be on their way
+            self.timers.set(functools.partial(self._close_if_unused, session), _clock.now() + left)
+        else:
             session.close(self.calls)
 
     def _run(self) -> None:
@@ -160,7 +163,7 @@ class Engine:
                 if self.forked:
                     return
                 self._step(readable)
-                if self.closing and (not self.calls or self._due(self._stop_at)):
+                if self.closing and (self.calls.all_optional() or self._due(self._stop_at)):
                     return
         finally:
             if self.forked:

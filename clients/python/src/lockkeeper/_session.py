@@ -55,6 +55,7 @@ class Session:
         self.attachment = ""
         self.late_attaches = 0  # requests without an answer that may still attach the session
         self.has_lock_delay = False  # one of its holds has had one
+        self.close_at = -math.inf  # when the lock-delays of its lost holds have passed, by the steady clock
         self.contenders: dict[Participant, None] = {}  # in order of arrival
         self.holds: dict[tuple[str, int], Participant] = {}  # by name and token
         self.held_by: dict[tuple[Hashable, str], set[Participant]] = {}  # locks, by caller and name
@@ -140,6 +141,7 @@ class Session:
 
     def close(self, calls: Calls) -> None:
         """Close an ended session at the members, so that others need not wait for its TTL."""
+        optional = self.has_lock_delay and self.cause == "expired"
 
         def on_close(answer: Frame) -> None:
             # A CLOSE counts as a keepalive. So it is repeated only within the timeout of the client's close.
@@ -147,7 +149,8 @@ class Session:
                 calls.delay(Call(request, on_close, sessionless=True), _clock.now() + RETRY_PAUSE)
             elif answer.code == "session_moved" and self.late_attaches > 0:
                 self.late_attaches -= 1
-                calls.submit(Call(Frame(kind=Kind.ATTACH, session=self.id), on_attach, sessionless=True))
+                attach = Frame(kind=Kind.ATTACH, session=self.id)
+                calls.submit(Call(attach, on_attach, sessionless=True, optional=optional))
 
         def on_attach(answer: Frame) -> None:
             if answer.kind == Kind.OK:
@@ -157,7 +160,7 @@ class Session:
                 on_close(answer)
 
         request = Frame(kind=Kind.CLOSE, session=self.id, attachment=self.attachment)
-        calls.submit(Call(request, on_close, sessionless=True))
+        calls.submit(Call(request, on_close, sessionless=True, optional=optional))
 
 
 def _discard(sets: dict[K, set[V]], key: K, value: V) -> None:

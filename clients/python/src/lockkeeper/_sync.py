@@ -433,6 +433,7 @@ def _watch(hold: Hold, on_lost: OnLost) -> None:
         contender.finished.subscribe(over.set)
         over.wait()
         if contender.lost.is_set:
+            contender.note_report()
             on_lost(original() or stand_in)
 
     # The thread starts now: at the loss, a failure to start it could not be reported.
