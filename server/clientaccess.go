@@ -45,7 +45,7 @@ func (c *Config) warnUnprotected() {
 		risk = "change all data"
 	}
 	if len(listeners) > 0 {
-		c.Logger.With(listeners...).Warn("these listeners need no authentication; restrict access to them, or set --tls-dir", "anyone-can", risk)
+		c.Logger.With(listeners...).Warn("these listeners need no authentication; restrict access to them, or set --tls-dir; with running clients, follow 'lockkeeper manual security#protect-a-running-cluster'", "anyone-can", risk)
 	}
 }
 

@@ -3,7 +3,10 @@
 package operations
 
 import (
+	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -71,11 +74,20 @@ func (g *growth) restartOthers(env ...string) {
 func (g *growth) grow(step []passage) string {
 	g.installCertificates(step[1])
 
-	addresses, port := step[2].find(`export LOCKKEEPER_ENDPOINTS=(\S+)`), step[2].find(`port (\d+) for ZooKeeper`)
-	g.restartOthers(endpoints(addresses))
-	g.kazoo.restartWith(zooKeeperHosts(addresses, port))
+	updateClients := func(p passage) (addresses string) {
+		addresses = p.find(`export LOCKKEEPER_ENDPOINTS=(\S+)`)
+		g.restartOthers(endpoints(addresses))
+		g.kazoo.restartWith(zooKeeperHosts(addresses, step[2].find(`port (\d+) for ZooKeeper`)))
+		return addresses
+	}
+	updateClients(step[2])
 
-	settings, serve := step[3].block("name: a"), step[3].code("lockkeeper serve --")
+	g.a.Stop(g.t)
+	trial := filepath.Dir(g.a.DataDir)
+	g.a.DataDir = g.t.TempDir()
+	owner := fmt.Sprintf("%d:%d", os.Getuid(), os.Getgid())
+	g.a.run("cd " + trial + "\n" + strings.NewReplacer("lockkeeper:lockkeeper", owner, "systemctl", "#").Replace(step[3].block("mv ")))
+	settings, serve := step[3].block("name: a"), step[0].code("lockkeeper serve --")
 	g.a.configure(settings, serve)
 	g.a.restart()
 	g.wantPeers("https", g.a)
@@ -89,11 +101,7 @@ func (g *growth) grow(step []passage) string {
 	g.check("the joins")
 
 	g.a.set(step[5].code("join:"))
-
-	addresses = strings.Replace(addresses, step[6].find("Remove `(.*?)`")+":7070,", "", 1)
-	g.restartOthers(endpoints(addresses))
-	g.kazoo.restartWith(zooKeeperHosts(addresses, port))
-	return addresses
+	return updateClients(step[6])
 }
 
 // protect follows the steps to TLS and accounts for clients.
@@ -141,6 +149,11 @@ func (g *growth) protect(step []passage, addresses string) {
 	}
 
 	g.restartOthers(endpoints(strings.Join(secure, ",")))
+
+	g.c.unset("(tls|http)-.*-file")
+	g.c.set(step[6].code("tls-dir") + ": /etc/lockkeeper/tls")
+	g.c.restart()
+	g.check("the restart of c with one line for all certificates")
 }
 
 func (s *site) awaitGrowth(selector string) {
