@@ -72,10 +72,11 @@ func fetch(ctx context.Context, transport *http.Transport, url string) error {
 }
 
 // explainCopy describes the wait of a member at whose stored address another process answers. It must not advise a removal,
-// which would hit the original.
+// which would hit the original. The data may also be no copy, as after a swap of two members' addresses. And a clone of the
+// first member may lack Join, without which an empty directory would become a second cluster.
 func (r *resolvedConfig) explainCopy(self *membership.Member) AwaitedMember {
 	return r.awaitedSelf(self, "another process has answered there, so the data directory may be a copy of that member's",
-		"stop this process, and start it with an empty --data-dir")
+		"start a copy with an empty --data-dir, its own --name and --join; if this is no copy, keep the data, and undo the change")
 }
 
 // sourceAddress matches the part of a network error that differs with each attempt, as in "read tcp 192.0.2.1:40123->192.0.2.2:2380".
@@ -88,16 +89,16 @@ func (r *resolvedConfig) explainChange(self *membership.Member, err error) Await
 		return r.awaitedSelf(self, "TLS between members cannot be turned on or off in a rolling restart",
 			"undo the change of TLS, and see 'lockkeeper manual members'")
 	}
-	return r.awaitedSelf(self, "that does not lead to this process: "+sourceAddress.ReplaceAllString(err.Error(), ""),
-		fmt.Sprintf("undo the change; or set --advertise-peer %s, if the others reach this machine there; "+
-			"or replace the member: run %s at another member, and start this one with an empty --data-dir and --join",
+	return r.awaitedSelf(self, "that address does not lead to this process: "+sourceAddress.ReplaceAllString(err.Error(), ""),
+		fmt.Sprintf("undo the change; or set --advertise-peer %s, if the others reach this member's --peer-listen there; "+
+			"or, unless its data is a copy, replace the member: run %s at another member, and once that has succeeded, start this one with an empty --data-dir and --join",
 			shell.Quote(hostOf(stored)), shell.Lockkeeper("member remove", cmp.Or(self.Name, hexID(self.ID)))))
 }
 
 // awaitedSelf returns the report of a member that waits for its own stored address.
 func (r *resolvedConfig) awaitedSelf(self *membership.Member, problem, fix string) AwaitedMember {
 	return AwaitedMember{
-		Name: self.Name, Address: self.PeerURLs[0], Fix: fix,
+		Name: r.Name, Address: self.PeerURLs[0], Fix: fix,
 		Problem: fmt.Sprintf("this member now has the peer address %v, but the others dial %s, and %s", r.peerAdvertise, self.PeerURLs[0], problem),
 	}
 }

@@ -46,7 +46,7 @@ func (r *resolvedConfig) chooseStartMode(ctx context.Context, rec *foundingRecor
 	mode, err := r.chooseFirstStart(ctx, rec)
 	if err == nil && mode.state == embed.ClusterStateFlagNew {
 		dir, _ := filepath.Abs(r.DataDir) // without a working directory, etcd's start fails too
-		r.Logger.Info("bootstrapping a new cluster; if this member had data before, stop it and correct --data-dir", "data-dir", dir)
+		r.Logger.Info("bootstrapping a new cluster, because the data directory is empty; no earlier locks or tokens are known", "data-dir", dir)
 	}
 	return mode, err
 }

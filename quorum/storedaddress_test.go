@@ -76,6 +76,13 @@ func forgetAddress(t *testing.T, cfg quorum.Config) {
 	}
 }
 
+func deleteDatabase(t *testing.T, cfg quorum.Config) {
+	t.Helper()
+	if err := os.Remove(filepath.Join(cfg.DataDir, "member", "snap", "db")); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // startSwitch starts a relay to the peer URL in target. While that is empty, the relay closes all connections.
 func startSwitch(t *testing.T, target *atomic.Value) (url string) {
 	t.Helper()
@@ -181,8 +188,12 @@ func TestMovedMemberWaitsUntilItsStoredAddressLeadsToIt(t *testing.T) {
 	}
 
 	target.Store(first.PeerURL)
-	for !strings.Contains(list[0].Problem, "another process") {
-		list = <-w.awaited
+	for len(list) == 0 || !strings.Contains(list[0].Problem, "another process") {
+		select {
+		case list = <-w.awaited:
+		case err := <-w.result:
+			t.Fatalf("Start = %v; want it to report the other process", err)
+		}
 	}
 	if strings.Contains(list[0].Fix, "remove") {
 		t.Errorf("a possible copy advises: %s", list[0].Fix)
@@ -195,6 +206,26 @@ func TestMovedMemberWaitsUntilItsStoredAddressLeadsToIt(t *testing.T) {
 
 	target.Store("") // an address that has passed is not tried again
 	quorumtest.Close(t, quorumtest.Start(t, cfg))
+}
+
+// TestMovedMemberWaitsAlthoughItsDatabaseIsEmpty starts members with only their logs, as after a kill during the first start.
+func TestMovedMemberWaitsAlthoughItsDatabaseIsEmpty(t *testing.T) {
+	t.Parallel()
+	first, single := quorumtest.Config(t, "m1"), quorumtest.Config(t, "single")
+	startReady(t, first)
+	m, joined := startJoined(t, quorumtest.Config(t, "m2"), first)
+	quorumtest.Close(t, m)
+	quorumtest.Close(t, startReady(t, single))
+	deleteDatabase(t, joined)
+	deleteDatabase(t, single)
+
+	w, list := startWaiting(t, moved(t, joined))
+	if list[0].Address != joined.PeerURL {
+		t.Errorf("the member waits for %+v; want %s", list, joined.PeerURL)
+	}
+	w.stop(t)
+	startReady(t, joined)
+	startReady(t, moved(t, single))
 }
 
 func TestMemberWithAnotherSpellingOfItsAddressStartsWithTLS(t *testing.T) {
@@ -259,9 +290,7 @@ func TestJoinRefusesTheDataOfAMemberThatWasAlwaysAlone(t *testing.T) {
 		}
 	}
 	refuses("at another address")
-	if err := os.Remove(filepath.Join(cfg.DataDir, "member", "snap", "db")); err != nil {
-		t.Fatal(err)
-	}
+	deleteDatabase(t, cfg)
 	refuses("with only the log, as after a kill during the first start")
 }
 

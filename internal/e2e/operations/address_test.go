@@ -84,7 +84,8 @@ func TestMovedMemberWaitsAndNamesTheWaysOut(t *testing.T) {
 	moved.DataDir = m.DataDir
 	moved.Restart(t)
 	checkReports(t, reportsOfWait(t, c, moved),
-		[]string{m.Peer, elsewhere, "undo the change", "--advertise-peer " + m.Peer, "lockkeeper member remove " + m.Name}, []string{"copy"})
+		[]string{m.Peer, elsewhere, "undo the change", "--advertise-peer " + m.Peer, "lockkeeper member remove " + m.Name},
+		[]string{"another process"})
 
 	other := c.Members[0]
 	other.Stop(t) // the waiting member does not vote, so one voter of three remains
@@ -102,7 +103,7 @@ func TestCopyOfAMemberWaitsAndLeavesTheOriginal(t *testing.T) {
 	t.Parallel()
 	c := clustertest.Start(t, 3, clustertest.Options{})
 	checkHold := holdJob(t, c)
-	original, clone := c.Members[2], clustertest.NewMember(t, "clone", "--join", c.Members[0].Client)
+	original, clone := c.Members[2], clustertest.NewMember(t, "clone")
 	original.Stop(t)
 	if err := os.CopyFS(filepath.Join(clone.DataDir, "member"), os.DirFS(filepath.Join(original.DataDir, "member"))); err != nil {
 		t.Fatal(err)
@@ -110,11 +111,12 @@ func TestCopyOfAMemberWaitsAndLeavesTheOriginal(t *testing.T) {
 	original.Restart(t)
 	c.WaitReady(t, original)
 	clone.Restart(t)
-	want, unwanted := []string{original.Peer, clone.Peer, "may be a copy", "an empty --data-dir"}, []string{"remove", "--advertise-peer"}
-	checkReports(t, reportsOfWait(t, c, clone), want, unwanted)
+	checkReports(t, reportsOfWait(t, c, clone),
+		[]string{original.Peer, clone.Peer, "may be a copy", "an empty --data-dir", "--join"}, []string{"remove", "--advertise-peer"})
 
 	clone.Stop(t)
 	deleteData(t, clone)
+	clone.AddFlags("--join", c.Members[0].Client)
 	clone.Restart(t)
 	c.WaitReady(t, clone, original)
 	checkHold()
