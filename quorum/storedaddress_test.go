@@ -228,6 +228,35 @@ func TestMovedMemberWaitsAlthoughItsDatabaseIsEmpty(t *testing.T) {
 	startReady(t, moved(t, single))
 }
 
+func TestMemberThatKnowsItsRemovalDoesNotWaitAtAnotherAddress(t *testing.T) {
+	t.Parallel()
+	first := quorumtest.Config(t, "m1")
+	leader := startReady(t, first)
+	var cfg quorum.Config
+	// A rejected message can stop the member before it has applied its removal.
+	quorumtest.Eventually(t, "a member has applied its removal", func() bool {
+		var m *quorum.Member
+		m, cfg = startJoined(t, quorumtest.Config(t, "m2"), first)
+		if err := removeWhenAllAnswer(t, leader, m.ID()); err != nil {
+			t.Fatal(err)
+		}
+		quorumtest.Eventually(t, "the removed member stops", func() bool { return m.Err() != nil })
+		quorumtest.Close(t, m)
+		return len(m.Members()) == 1
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), quorumtest.WaitTimeout)
+	defer cancel()
+	m, err := quorum.Start(ctx, moved(t, cfg))
+	if err == nil {
+		defer quorumtest.Close(t, m)
+		quorumtest.Eventually(t, "the member stops again", func() bool { return m.Err() != nil })
+		err = m.Err()
+	}
+	if !errors.Is(err, quorum.ErrRemoved) {
+		t.Errorf("the member stops with %v; want ErrRemoved", err)
+	}
+}
+
 func TestMemberWithAnotherSpellingOfItsAddressStartsWithTLS(t *testing.T) {
 	t.Parallel()
 	files := certificate(t)
