@@ -69,19 +69,25 @@ func TestStopReportsLossesAndWaitsForTheApplication(t *testing.T) {
 func TestTimedStopInAnOutageWaitsOnce(t *testing.T) {
 	t.Parallel()
 	const timeout = releaseTimeout // the close of a session waits at least this long
-	relay := relaytest.Start(t, strings.TrimPrefix(member, "http://"))
-	r := startSidecar(t, func(c *Config) {
-		c.Endpoints, c.App.Watch, c.TTL, c.Limits.StopTimeout = []string{"http://" + relay.Address}, WatchConnection, time.Hour, timeout
-	})
-	events, app := openStream(t, r.appURL+"/events"), openStream(t, r.appURL+"/app")
-	requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+testName(t, "l")+"/acquire", "")
-	relay.SilenceAll()
-	began := time.Now()
-	app.close()
-	events.next(t, AppGone, "")
-	stopInBackground(t, r)()
-	if took := time.Since(began); took < timeout || took >= 2*timeout {
-		t.Errorf("the stop took %v; want one wait of %v", took, timeout)
+	for name, pause := range map[string]time.Duration{"right after the application": 0, "after the first wait has ended": timeout} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			relay := relaytest.Start(t, strings.TrimPrefix(member, "http://"))
+			r := startSidecar(t, func(c *Config) {
+				c.Endpoints, c.App.Watch, c.TTL, c.Limits.StopTimeout = []string{"http://" + relay.Address}, WatchConnection, time.Hour, timeout
+			})
+			events, app := openStream(t, r.appURL+"/events"), openStream(t, r.appURL+"/app")
+			requestOK(t, http.MethodPost, r.appURL+"/v1/locks/"+testName(t, "l")+"/acquire", "")
+			relay.SilenceAll()
+			app.close()
+			events.next(t, AppGone, "")
+			time.Sleep(pause)
+			began := time.Now()
+			stopInBackground(t, r)()
+			if took := time.Since(began); took < timeout || took >= timeout*9/5 {
+				t.Errorf("the stop took %v; want one wait of %v", took, timeout)
+			}
+		})
 	}
 }
 

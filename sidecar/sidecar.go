@@ -109,6 +109,8 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	wg.Go(func() { s.detectApp(running) })
 	wg.Go(func() { s.dial(running) })
 	wg.Go(func() { s.demoteAfterRestart(ctx) })
+	stopBegan := make(chan time.Time, 1)
+	context.AfterFunc(ctx, func() { stopBegan <- time.Now() })
 	s.followApp(ctx) // returns after ctx and the last run have ended
 
 	closing, cancelClosing := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.Limits.StopTimeout)
@@ -116,9 +118,10 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	cancel()
 	wg.Wait()
 	if c := s.upstream.client.Load(); c != nil {
-		// Each run has orphaned its session, or has already waited for its close. So Close gets a context that has ended, and
-		// does not wait for the members a second time.
-		_ = c.Close(running)
+		// A run may have given up waiting for the close of its session, perhaps before the stop. That close gets the rest of the time.
+		rest, cancelRest := context.WithDeadline(closing, (<-stopBegan).Add(s.cfg.Limits.StopTimeout))
+		defer cancelRest()
+		_ = c.Close(rest)
 	}
 	s.notifier.close(closing)
 	for _, srv := range servers {
