@@ -3,6 +3,14 @@ import { Connection } from "./connection.js";
 import type { Identity } from "./credentials.js";
 import type { Endpoint } from "./endpoints.js";
 
+/** The time limits of an attempt. */
+export interface Limits {
+  /** For the lookup, and for each address to answer HELLO. */
+  readonly timeoutMs: number;
+  /** A shorter one for an address to accept the connection. */
+  readonly connectMs?: number;
+}
+
 /** An Attempt connects to the next address of an endpoint. It passes over addresses that refuse the connection. */
 export class Attempt {
   readonly #addresses: Addresses;
@@ -16,13 +24,16 @@ export class Attempt {
     this.#addresses = addresses;
   }
 
-  /** Returns a connection whose HELLO is answered, with its cluster. The lookup and each address have timeoutMs. */
-  async connect(identity: Identity, timeoutMs: number): Promise<{ connection: Connection; cluster?: string }> {
+  /** Returns a connection whose HELLO is answered, with its cluster. */
+  async connect(
+    identity: Identity,
+    { timeoutMs, connectMs }: Limits,
+  ): Promise<{ connection: Connection; cluster?: string }> {
     let failure: unknown;
     for (const address of await this.#addresses.inTurn(timeoutMs)) {
       if (this.#abandoned) break;
       this.#addresses.putLast(address);
-      const connection = new Connection(this.endpoint, address, identity);
+      const connection = new Connection(this.endpoint, address, identity, connectMs);
       this.#connection = connection;
       try {
         return { connection, cluster: await connection.hello(timeoutMs) };

@@ -1,5 +1,5 @@
 import { Addresses } from "./addresses.js";
-import { Attempt } from "./attempt.js";
+import { Attempt, type Limits } from "./attempt.js";
 import { clearTimeout, jitter, now, setTimeout, sleep } from "./clock.js";
 import type { Connection } from "./connection.js";
 import { Credentials } from "./credentials.js";
@@ -35,6 +35,8 @@ export interface Dialer {
   wanted(): boolean;
   /** The time that a member has for an answer. */
   timeoutMs(): number;
+  /** A shorter time for a member to accept the connection, if any. */
+  connectMs?(): number | undefined;
   /** Reports that the members keep rejecting the credentials. */
   rejected?(error: LockkeeperError): void;
 }
@@ -98,7 +100,8 @@ export class Cluster {
       const round: Round = { untried: new Set([...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)]) };
       let stable = false;
       while (!stable && round.untried.size > 0 && wanted()) {
-        const connection = await this.#replace(current, round, dialer.timeoutMs(), wanted);
+        const limits = { timeoutMs: dialer.timeoutMs(), connectMs: dialer.connectMs?.() };
+        const connection = await this.#replace(current, round, limits, wanted);
         if (!connection) break;
         const { endpoint } = connection;
         const index = this.#endpoints.indexOf(endpoint);
@@ -131,6 +134,11 @@ export class Cluster {
       if (!stable) await sleep(jitter(pauseMs));
       pauseMs = stable ? MIN_PAUSE_MS : Math.min(2 * pauseMs, MAX_PAUSE_MS, dialer.timeoutMs());
     }
+  }
+
+  /** Reports whether the client has made a connection after this time. */
+  connectedSince(time: number): boolean {
+    return this.#connectedAt > time;
   }
 
   /** Logs a warning. */
@@ -169,11 +177,11 @@ export class Cluster {
   async #replace(
     old: Connection | undefined,
     round: Round,
-    timeoutMs: number,
+    limits: Limits,
     wanted: () => boolean,
   ): Promise<Connection | undefined> {
     const needed = () => wanted() && !old?.responsive;
-    const found = needed() ? await this.#dialFirst(round, timeoutMs, needed) : undefined;
+    const found = needed() ? await this.#dialFirst(round, limits, needed) : undefined;
     if (old?.responsive) {
       found?.close();
       return old;
@@ -185,7 +193,8 @@ export class Cluster {
   // dialFirst returns a connection to the member that answers first, or undefined if all untried endpoints fail.
   // An endpoint can stand for several members: a name can have several addresses, and a balancer can pick another member
   // for each connection. So while an attempt is in progress, all endpoints get further turns, for timeoutMs.
-  #dialFirst(round: Round, timeoutMs: number, wanted: () => boolean): Promise<Connection | undefined> {
+  #dialFirst(round: Round, limits: Limits, wanted: () => boolean): Promise<Connection | undefined> {
+    const { timeoutMs } = limits;
     const queue = [...round.untried];
     const turns = [...this.#endpoints]; // the one that was dialed last is last
     const attempts = new Set<Attempt>(); // in progress
@@ -202,7 +211,7 @@ export class Cluster {
         const attempt = new Attempt(endpoint, this.#addressesOf(endpoint));
         attempts.add(attempt);
         try {
-          const { connection, cluster } = await attempt.connect(this.#credentials.read(), timeoutMs);
+          const { connection, cluster } = await attempt.connect(this.#credentials.read(), limits);
           if (!attempts.has(attempt)) return;
           this.#accept(endpoint, cluster);
           round.untried.delete(endpoint);

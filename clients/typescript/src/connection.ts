@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { connect, isIP, type LookupFunction } from "node:net";
+import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import WebSocket from "ws";
 import { clearTimeout, now, setImmediate, setTimeout } from "./clock.js";
 import type { Identity } from "./credentials.js";
@@ -53,7 +53,8 @@ export class Connection {
   /** Receives the pushes about sessions and holds. */
   onPush?: Listener;
 
-  constructor(endpoint: Endpoint, address: string, { tls, secret }: Identity) {
+  /** connectMs, if given, limits the handshake of TCP, during which Node.js cannot exit. */
+  constructor(endpoint: Endpoint, address: string, { tls, secret }: Identity, connectMs?: number) {
     this.endpoint = endpoint;
     this.address = address;
     this.#socket = new WebSocket(endpoint.url, "lockkeeper.v1", {
@@ -61,7 +62,7 @@ export class Connection {
       ...route(endpoint, address),
       headers: secret && endpoint.mayGetSecret ? { authorization: `Bearer ${secret}` } : {},
       perMessageDeflate: false,
-      finishRequest: (request) => request.on("socket", (socket) => socket.unref()).end(),
+      finishRequest: (request) => request.on("socket", (socket) => this.#detach(socket, connectMs)).end(),
     });
     this.#socket.on("open", () => this.#flush());
     this.#socket.on("message", (message: Buffer) => this.#receive(message));
@@ -176,6 +177,14 @@ export class Connection {
     this.#socket.terminate();
     this.#resolveClosed(reason);
     this.#onUnresponsive?.();
+  }
+
+  // detach lets the process exit while the socket is open.
+  #detach(socket: Socket, connectMs?: number): void {
+    socket.unref();
+    if (connectMs === undefined) return;
+    const expire = () => socket.connecting && this.close(new Error("no answer"));
+    setTimeout(() => setImmediate(expire), connectMs).unref(); // see sendUrgent
   }
 
   #write(bytes: string): void {

@@ -27,6 +27,9 @@ const RELEASE_KINDS = new Set<number | undefined>([Kind.RELEASE, Kind.RELEASE_PE
 // After these errors, another member may do better. The new ATTACH also ends any attempt that is still under way.
 const RECONNECT_CODES = new Set(["session_moved", "uncertain", "unavailable", "shutting_down"]);
 
+// An attempt to connect keeps the process alive. If the program does not wait for it, an address has only this time.
+const BRIEF_CONNECT_MS = 100;
+
 /** A Participant is a waiter, a holder or a reader. While a session has participants, it keeps the process alive. */
 export interface Participant {
   /** The participant leaves nothing behind at the service. */
@@ -454,11 +457,18 @@ export class Session {
     for await (const connection of this.#cluster.connections({
       wanted: () => true,
       timeoutMs: () => this.#patience.timelyMs,
+      connectMs: () => (this.#closesUnawaited() ? BRIEF_CONNECT_MS : undefined),
     })) {
       if (await this.#sendClose(connection)) return true;
       connection.close();
     }
     return false;
+  }
+
+  // closesUnawaited reports whether the close follows a lock-delay, and the outage may still last. The program has
+  // continued meanwhile, and may end at any time.
+  #closesUnawaited(): boolean {
+    return this.#hasLockDelay && this.#end?.cause === "expired" && !this.#cluster.connectedSince(this.#safeUntil);
   }
 
   async #sendClose(connection: Connection): Promise<boolean> {

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newClient, startMember, startProgram, startRelay } from "./support.js";
@@ -64,6 +66,48 @@ test("a process exits when no member answers", async (t) => {
   );
   assert.equal(await program.nextLine(), "UnavailableError");
   assert.equal(await program.exitCode, 0);
+});
+
+/** Returns an address that drops attempts to connect, because its listener accepts nothing and has a full queue. */
+async function startBlackHole(t) {
+  const source = `import { writeSync } from "node:fs";
+    import { createServer } from "node:net";
+    const server = createServer().listen({ host: "127.0.0.1", port: 0, backlog: 1 }, () => {
+      writeSync(1, server.address().port + "\\n");
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    });`;
+  const port = Number(await startProgram(t, member, source).nextLine());
+  for (let i = 0; i < 2; i++) {
+    const filler = connect(port, "127.0.0.1").on("error", () => undefined);
+    t.after(() => filler.destroy());
+    await once(filler, "connect");
+  }
+  return `127.0.0.1:${port}`;
+}
+
+test("the close of a session after its lock-delay keeps no process whose attempts to connect are dropped", async (t) => {
+  const relay = await startRelay(member);
+  // With this TTL, an ordinary attempt lasts 5 s.
+  const source = `import { once } from "node:events";
+    import { setTimeout as sleep } from "node:timers/promises";
+    import { moveWallClock } from "./test/wallclock.js";
+    const hold = await new Lockkeeper({ ttlMs: 60_000 }).lock("dropped", { lockDelayMs: 1 });
+    const outage = once(process, "SIGUSR2");
+    console.log("held");
+    await outage;
+    const lost = once(hold.signal, "abort");
+    moveWallClock(60_000);
+    await lost;
+    await hold.release().catch(() => undefined);
+    await sleep(500);
+    console.log("ended");`;
+  const address = `${relay.address},${await startBlackHole(t)}`;
+  const program = startProgram(t, { address }, source, "--import=./test/wallclock.js");
+  assert.equal(await program.nextLine(), "held");
+  relay.refusing = true;
+  program.child.kill("SIGUSR2");
+  assert.equal(await program.nextLine(), "ended");
+  assert.equal(await Promise.race([program.exitCode, sleep(3500, "still running", { ref: false })]), 0);
 });
 
 test("a process exits also if the name's first address refuses the connection", async (t) => {

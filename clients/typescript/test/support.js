@@ -179,9 +179,9 @@ export async function startFrameRelay(member, intercept) {
 }
 
 /** Starts a Node.js program whose source has a client in the variable locks. */
-export function startProgram(t, { address }, source) {
+export function startProgram(t, { address }, source, ...flags) {
   const prelude = 'import { Lockkeeper } from "lockkeeper-client"; const locks = new Lockkeeper();';
-  const child = spawn(process.execPath, ["--input-type=module", "--eval", prelude + source], {
+  const child = spawn(process.execPath, [...flags, "--input-type=module", "--eval", prelude + source], {
     cwd: packageDir,
     env: { ...process.env, LOCKKEEPER_ENDPOINTS: address },
     stdio: ["ignore", "pipe", "inherit"],
