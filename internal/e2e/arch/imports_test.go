@@ -271,7 +271,9 @@ func TestSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"), p.name() == "internal/adoption", p.name() == "internal/safejson":
-		case slices.Contains([]string{"sdk", "sdk/fence", "httpapi/wire", "internal/expiry", "internal/memberhttp", "internal/version"}, p.name()):
+		case slices.Contains([]string{
+			"sdk", "sdk/fence", "httpapi/wire", "internal/expiry", "internal/memberhttp", "internal/version",
+		}, p.name()):
 		case slices.Contains([]string{"internal/clock", "internal/job", "internal/pemfile", "internal/redact", "internal/smallfile"}, p.name()):
 		default:
 			t.Errorf("the SDK depends on %s; allowed are the standard library, httpapi/wire, internal/adoption, internal/clock, internal/expiry, internal/job, internal/memberhttp, internal/pemfile, internal/redact, internal/safejson and one WebSocket library", p.ImportPath)
