@@ -42,8 +42,8 @@ LINT_SINCE := 474d7099
 # A factor for the counts and durations of "make soak".
 SOAK ?= 1
 
-# The main module's packages. Suites run real processes, and need Java, root or the repository's history. The others
-# need only Go, except for their tests named TestSystem….
+# The main module's packages. Suites run real processes, and need Java, root or the repository's history, except for
+# their tests that QUICK names. The others need only Go, except for their tests named TestSystem….
 ALL    = $(patsubst github.com/lockkeeper/lockkeeper%,.%,$(shell $(GO) list ./...))
 SUITES = $(filter ./internal/e2e/% ./zkapi/differential,$(ALL))
 UNITS  = $(SLOW_UNITS) $(filter-out $(SLOW_UNITS) $(SUITES),$(ALL))
@@ -100,9 +100,15 @@ image: ## build the container image for amd64 and arm64 with buildah (reproducib
 dist: ## build tarballs and Debian packages in bin/dist (reproducible)
 	VERSION='$(VERSION)' scripts/dist.sh $(NFPM)
 
-.PHONY: test
-test: build ## run the tests that need only Go
+# The suites' checks of layers, lists and generated pages. Some read the sources through "go list", which the cache of
+# test results does not notice, so they run with -count=1.
+QUICK := Test(Quick|Generated)
+
+.PHONY: quick test
+quick: build ## run the suites' checks of layers, lists and generated pages; "make test" begins with them
 	@rm -f bin/test-results.txt
+	LK_TEST_ONLY_GO=1 $(GO_TEST) -count=1 -p $(CORES) -run '^$(QUICK)' $(call having,$(QUICK),$(SUITES))
+test: quick ## run the tests that need only Go
 	LK_TEST_ONLY_GO=1 $(GO_TEST) -p $(PARALLEL) -parallel 8 $(call skip,^TestSystem ^TestTimed $(RULES_TAKEN_OUT)) $(UNITS)
 
 # Work without time limits runs beside the steps that leave a core free, but not beside "alone". That step needs the released
@@ -237,7 +243,7 @@ holds-kills: build # check that a sidecar keeps no lock of a caller that has lef
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' HOLDS_KILLS=$(or $(KILLS),50) \
 		CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestCallersThatLeaveKeepNoLock$$' -v -count=1 -timeout 0
 holds-rules: # show that "holds" finds errors: take out the rules that keep both sides in agreement, one at a time
-	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestReplacementsFitTheSources$$' -v -count=1 -timeout 0
+	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestQuickReplacementsFitTheSources$$' -v -count=1 -timeout 0
 
 .PHONY: many-jobs
 many-jobs: build # check that JOBS (100000) stored jobs cost an idle member nothing, and are forgotten although the leader dies

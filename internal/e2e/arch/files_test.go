@@ -13,7 +13,7 @@ import (
 // maxLines is the longest allowed file, tests included. Most files have 80 to 250 lines.
 const maxLines = 600
 
-func TestEachPackageHasOneComment(t *testing.T) {
+func TestQuickEachPackageHasOneComment(t *testing.T) {
 	for _, p := range modulePackages(t) {
 		var commented []string
 		for _, file := range p.GoFiles {
@@ -32,7 +32,7 @@ func TestEachPackageHasOneComment(t *testing.T) {
 	}
 }
 
-func TestNoFileIsTooLong(t *testing.T) {
+func TestQuickNoFileIsTooLong(t *testing.T) {
 	for _, p := range modulePackages(t) {
 		for _, file := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
 			text, err := os.ReadFile(filepath.Join(p.Dir, file))

@@ -209,7 +209,7 @@ var purePackages = map[string][]string{
 // ioPackages are the packages of the standard library that pure packages must not import.
 var ioPackages = []string{"os", "net", "net/http", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "sync"}
 
-func TestPackagesImportOnlyWhatTheTableAllows(t *testing.T) {
+func TestQuickPackagesImportOnlyWhatTheTableAllows(t *testing.T) {
 	for _, p := range modulePackages(t) {
 		name := p.name()
 		if isTestPackage(name) {
@@ -232,7 +232,7 @@ func TestPackagesImportOnlyWhatTheTableAllows(t *testing.T) {
 	}
 }
 
-func TestThirdPartyImportsStayInTheirPackages(t *testing.T) {
+func TestQuickThirdPartyImportsStayInTheirPackages(t *testing.T) {
 	for _, p := range modulePackages(t) {
 		for _, path := range p.Imports {
 			for _, rule := range restrictedImports {
@@ -248,8 +248,8 @@ func TestThirdPartyImportsStayInTheirPackages(t *testing.T) {
 	}
 }
 
-// TestBinaryHasNoTestPackages checks the direct and indirect imports of the command.
-func TestBinaryHasNoTestPackages(t *testing.T) {
+// TestQuickBinaryHasNoTestPackages checks the direct and indirect imports of the command.
+func TestQuickBinaryHasNoTestPackages(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./cmd/lockkeeper") {
 		if p.ImportPath == "testing" {
 			t.Error("the binary contains package testing")
@@ -265,9 +265,9 @@ func isBelow(path, root string) bool {
 	return path == root || strings.HasPrefix(path, root+"/")
 }
 
-// TestSDKHasOneDependency checks the direct and indirect imports of packages sdk and sdk/fence. They must
+// TestQuickSDKHasOneDependency checks the direct and indirect imports of packages sdk and sdk/fence. They must
 // not bring database drivers or vendor SDKs into a user's program.
-func TestSDKHasOneDependency(t *testing.T) {
+func TestQuickSDKHasOneDependency(t *testing.T) {
 	for _, p := range goList(t, "-deps", "./sdk", "./sdk/fence") {
 		switch {
 		case p.Standard, isBelow(p.ImportPath, "github.com/coder/websocket"), p.name() == "internal/adoption", p.name() == "internal/safejson":

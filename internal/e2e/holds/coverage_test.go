@@ -55,7 +55,7 @@ var otherRoutes = []string{
 	"POST /v1/login", "DELETE /v1/login", "PUT /v1/accounts/{id}", "DELETE /v1/accounts/{id}", "POST /v1/accounts/{id}/secrets",
 }
 
-func TestEachCallOfTheSDKHasAnAction(t *testing.T) {
+func TestQuickEachCallOfTheSDKHasAnAction(t *testing.T) {
 	exempt := strings.Fields(constructors + " " + readers + " " + withoutSession)
 	for _, o := range lockOptions {
 		exempt = append(exempt, o.name)
@@ -63,7 +63,7 @@ func TestEachCallOfTheSDKHasAnAction(t *testing.T) {
 	checkCovered(t, sdkCalls(t), exempt)
 }
 
-func TestEachRouteHasAnAction(t *testing.T) {
+func TestQuickEachRouteHasAnAction(t *testing.T) {
 	exempt := slices.Clone(otherRoutes)
 	for path := range strings.FieldsSeq(readingRoutes) {
 		exempt = append(exempt, "GET "+path)
@@ -75,7 +75,7 @@ func checkCovered(t *testing.T, names, exempt []string) {
 	t.Helper()
 	for _, name := range names {
 		if !slices.Contains(exempt, name) && !slices.ContainsFunc(actions, func(a action) bool { return a.name == name }) {
-			t.Errorf("%s has no action: add one if it can take, change or end a hold, and else add it to a list in this file", name)
+			t.Errorf("%s has no action: add one if it can take, change or end a hold, and else list it in coverage_test.go", name)
 		}
 	}
 	for _, name := range exempt {

@@ -14,7 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 )
 
-// rulesVariable makes TestReplacementsFitTheSources also run the changed builds, which takes some minutes.
+// rulesVariable makes TestQuickReplacementsFitTheSources also run the changed builds, which takes some minutes.
 const rulesVariable = "HOLDS_RULES"
 
 const repository = "../../.."
@@ -162,9 +162,9 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 	},
 }
 
-// TestReplacementsFitTheSources checks that each text of missingRules occurs once. Only with rulesVariable does it take the
+// TestQuickReplacementsFitTheSources checks that each text of missingRules occurs once. Only with rulesVariable does it take the
 // rules out of the product, one at a time, and expect TestProgramAndClusterAgree to fail for that reason.
-func TestReplacementsFitTheSources(t *testing.T) {
+func TestQuickReplacementsFitTheSources(t *testing.T) {
 	for _, missing := range missingRules {
 		t.Run(missing.rule, func(t *testing.T) {
 			source, err := os.ReadFile(filepath.Join(repository, missing.file))

@@ -46,7 +46,7 @@ func (e example) block(t *testing.T) block {
 	return blocks[i]
 }
 
-func TestEachShellBlockWithALockHasARow(t *testing.T) {
+func TestQuickEachShellBlockWithALockHasARow(t *testing.T) {
 	takesLock := regexp.MustCompile(`(?s)lockkeeper (acquire |(lock|once|elect|sidecar) .*\s--\s)|(curl|wget) .*/(acquire|enqueue|campaign)\b`)
 	hasRow := map[block]bool{}
 	for _, e := range examples() {

@@ -9,7 +9,7 @@ import (
 )
 
 // The rule for a step needs no clock, and few other rules.
-func TestRecipesAreShort(t *testing.T) {
+func TestQuickRecipesAreShort(t *testing.T) {
 	const maxRules, maxWordsForREST = 6, 500
 	rule := regexp.MustCompile(`(?m)^\d+\. `)
 	clock := regexp.MustCompile(`(?i)clock_|monotonic|uptime|\bnow\(|\btime\(\)|nanoTime|currentTimeMillis|time\.Since`)
