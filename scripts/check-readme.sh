@@ -8,10 +8,11 @@
 #   sh background        until the text says "press Ctrl-C", or to the end; the script waits until its members or sidecars are ready
 #   sh holder            in the background, until a later block kills it; the script waits until it prints
 #   sh waiter            in the background; it must wait until the next block has run, and then print a higher token
+#   console              each line that begins with "$ " is a command, and a line after it is its shortened JSON response
 #   go, python, ts, java as a program that prints its token; scripts/readme has the code around the fragments
 #   go zookeeper         likewise, with go-zookeeper, whose lock reports no token
 #
-# With the argument "portable", it runs only the shell blocks, with the guard of macOS. "make portable" sets GOFLAGS for that.
+# With the argument "portable", it runs only the sh and console blocks, with the guard of macOS. "make portable" sets GOFLAGS for that.
 set -euo pipefail
 repo=$(cd "$(dirname "$0")/.." && pwd)
 guard=${1:-linux}
@@ -96,6 +97,27 @@ run_program() { # run_program LANGUAGE TEXT
 	esac
 }
 
+# run_transcript TEXT runs the commands of a console block. Each response must have the fields and values that the block
+# shows. Only a session and a token may differ, and the real ones replace the shown ones in the rest of the block.
+run_transcript() {
+	local rest=$1 line shown field shown_value real_value response=$work/response.log
+	while [ -n "$rest" ]; do
+		line=${rest%%$'\n'*} rest=${rest#*$'\n'}
+		if [[ $line == '$ '* ]]; then
+			eval "${line#'$ '}" >"$response" || fail "this command has failed: $line"
+			[[ ! -s $response || $rest == '{'* ]] || fail "the block shows no response to: $line"
+			continue
+		fi
+		shown=${line/,…/}
+		jq -en --argjson shown "$shown" -f "$repo"/scripts/readme/matches.jq "$response" >/dev/null ||
+			fail "the real response does not match $line"
+		for field in session token; do
+			shown_value=$(jq -r ".$field // empty" <<<"$shown") real_value=$(jq -r ".$field" "$response")
+			[ -z "$shown_value" ] || rest=${rest//"$shown_value"/"$real_value"}
+		done
+	done
+}
+
 waiter=''
 run_block() { # run_block FENCE TEXT
 	printf '%s' "$2" | sed "s/^/  $1: /"
@@ -122,6 +144,7 @@ run_block() { # run_block FENCE TEXT
 		waiter=$(eval "$2" >"$work"/waiter.log 2>&1 & echo $!) # as in another terminal: $! remains the holder
 		await 'the waiter' waiter_waits
 		;;
+	console) run_transcript "$2" ;;
 	go | python | ts | java) run_program "$1" "$2" | grep 'is ours, with token [0-9]' ;;
 	'go zookeeper') run_program "$1" "$2" | grep 'is ours' ;;
 	*) fail "unknown kind of block: $1" ;;
@@ -143,7 +166,7 @@ while IFS= read -r line <&3; do
 		'```'?*) fence=${line#'```'} block='' ;;
 		esac
 	elif [ "$line" = '```' ]; then
-		if [[ $guard == linux || $fence == sh* ]]; then
+		if [[ $guard == linux || $fence == sh* || $fence == console ]]; then
 			run_block "$fence" "$block"
 			blocks=$((blocks + 1))
 		fi

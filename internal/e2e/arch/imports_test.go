@@ -175,7 +175,8 @@ var restrictedImports = []struct {
 	{"go.etcd.io/etcd/server/v3", []string{"quorum"}},
 	{"go.etcd.io/raft/v3", []string{"quorum"}},
 	{"go.uber.org/zap", []string{"quorum"}},
-	{"go.etcd.io/etcd/client/v3", []string{"quorum"}},
+	{"go.etcd.io/etcd/client/v3", nil}, // members call etcd in their own process
+
 	{"google.golang.org/grpc", []string{"quorum", "store", "cmd/lockkeeper"}}, // the command only sets gRPC's log
 	{"github.com/gin-gonic/gin", []string{"httpapi"}},
 	{"github.com/tidwall/btree", []string{"internal/sorted"}},

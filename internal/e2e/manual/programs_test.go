@@ -24,7 +24,6 @@ import (
 type program struct {
 	name    string
 	command []string
-	sidecar bool   // it needs one
 	prints  string // a text that it must print in any case
 }
 
@@ -65,23 +64,22 @@ func shellPrograms(t *testing.T, text string, isScript bool) []program {
 	text = apply(text,
 		edit{`bin/lockkeeper`, "lockkeeper"},
 		edit{`[\w.]+:7070`, "$${LOCKKEEPER_ENDPOINTS}"},
-		edit{`[\w.]+:7071`, "$${SIDECAR}"},
 		edit{`(wait=|--wait )\w+`, "${1}$${WAIT}s"},
 		edit{`\?ttl=1m`, "?ttl=$${TTL_MS}ms"},
 		edit{`-ge 50000`, "-ge $$(($${TTL_MS} * 5 / 6))"},
 		edit{`--timeout \w+`, "--timeout $${PATIENCE}s"},
 	)
-	sidecar, script := strings.Contains(text, "SIDECAR"), writeSource(t, "script.sh", text)
-	programs := []program{{name: "sh", command: []string{"sh", script}, sidecar: sidecar}}
+	script := writeSource(t, "script.sh", text)
+	programs := []program{{name: "sh", command: []string{"sh", script}}}
 	if !isScript {
 		return programs
 	}
 	const prompt = "the terminal is still open"
 	pasted := `trap : TERM; . "$0"; status=$?; echo ` + prompt + `; exit $status` // an interactive shell survives SIGTERM
 	return append(programs,
-		program{name: "sh -e", command: []string{"sh", "-e", script}, sidecar: sidecar},
-		program{name: "busybox", command: []string{"busybox", "sh", script}, sidecar: sidecar},
-		program{name: "pasted", command: []string{"bash", "-c", pasted, script}, sidecar: sidecar, prints: prompt},
+		program{name: "sh -e", command: []string{"sh", "-e", script}},
+		program{name: "busybox", command: []string{"busybox", "sh", script}},
+		program{name: "pasted", command: []string{"bash", "-c", pasted, script}, prints: prompt},
 	)
 }
 

@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
@@ -37,7 +36,7 @@ type run struct {
 
 	// A situation may change these before start.
 	endpoint, zooKeeper string
-	sidecar             string // empty: start one, if the program needs it
+	sidecar             string // empty: the program uses none
 	ttl                 time.Duration
 	wait, patience      time.Duration
 	work                func() (succeeded bool)
@@ -67,11 +66,8 @@ func (r *run) start() {
 	env := []string{
 		"PATH=" + r.dir + ":" + testdata + ":" + os.Getenv("PATH"), "LOCK=" + r.lock, "WORK=" + work.URL, "ZOOKEEPER=" + r.zooKeeper,
 		"LOCKKEEPER_ENDPOINTS=" + r.endpoint, fmt.Sprint("WAIT=", r.wait.Seconds()), fmt.Sprint("PATIENCE=", r.patience.Seconds()),
+		"SIDECAR=" + r.sidecar, fmt.Sprint("TTL_MS=", r.ttl.Milliseconds()),
 	}
-	if r.program.sidecar && r.sidecar == "" {
-		r.sidecar = r.startSidecar(env)
-	}
-	env = append(env, "SIDECAR="+r.sidecar, fmt.Sprint("TTL_MS=", r.ttl.Milliseconds()))
 
 	r.cmd = exec.Command(r.program.command[0], r.program.command[1:]...)
 	r.cmd.Dir, r.cmd.Env, r.cmd.Stdout, r.cmd.Stderr = r.dir, env, &r.output, &r.output
@@ -87,20 +83,6 @@ func (r *run) start() {
 		<-r.done
 		r.t.Logf("%v: %s", r.cmd.ProcessState, &r.output)
 	})
-}
-
-// startSidecar starts a sidecar whose application outlives the program, and returns its address.
-func (r *run) startSidecar(env []string) string {
-	address := freeAddress(r.t)
-	cmd := exec.Command(clustertest.Binary(r.t), "sidecar", "--app-always", "--ttl", "1m", "--listen", address,
-		"--retry-timeout", r.patience.String())
-	cmd.Env = env
-	childtest.Start(r.t, cmd)
-	clustertest.Eventually(r.t, poll.Timeout, "the sidecar answers", func() bool {
-		answer, err := http.Get("http://" + address + "/healthz")
-		return err == nil && answer.Body.Close() == nil
-	})
-	return address
 }
 
 func (r *run) serveWork(w http.ResponseWriter, _ *http.Request) {

@@ -81,7 +81,7 @@ func situations(b block, ifTaken reaction) []situation {
 		{"a proxy redirects without a body", usesCurl, answerWith(http.StatusFound, "")},
 		{"a proxy redirects with a page", usesCurl, answerWith(http.StatusMovedPermanently, "<html>Moved</html>")},
 		{"another service responds", usesCurl, answerWith(http.StatusOK, "{}")},
-		{"the member lowers the ttl", usesCurl && strings.Contains(b.text, "ttl="), func(r *run) {
+		{"the member lowers the ttl", usesCurl, func(r *run) {
 			r.ttl = 6 * time.Hour
 			r.start()
 			r.want(outcome{})

@@ -13,7 +13,7 @@ type stepRecipe struct {
 
 func stepRecipes() []stepRecipe {
 	const (
-		readme    = `(\d+) s with the libraries`
+		readme    = `\*lock-delay\* of (\d+) s`
 		lockDelay = `lock-delay,\*\*[^.]* here (\d+) s`
 		withHTTP  = `Finish the step within (\d+) s`
 	)
@@ -33,7 +33,8 @@ func stepRecipes() []stepRecipe {
 		row("README.md", "lock.Do", readme, library, edit{`(?s)(if err := ctx.*)fmt.Println.*?return nil`, "for { $1 ship() }"}),
 		row("README.md", "client.lock", readme, library, edit{`(hold.check\(\)).*\s+print.*`, "while True: $1; ship()"}),
 		row("README.md", ".request(", readme, library, edit{`(hold.check\(\);).*\s+console.log.*`, "for (;;) { $1 await ship(); }"}),
-		row("README.md", "lockkeeper.lock", readme, java, edit{`(hold.confirm.*;).*\s+System.out.*`, "while (true) { $1 ship(); }"}),
+		row("README.md", "lockkeeper.lock", `for a step of (\d+) s`, java,
+			edit{`(hold.confirm.*;).*\s+System.out.*`, "while (true) { $1 ship(); }"}),
 
 		row("docs/sdk.md", "package main", lockDelay, library,
 			edit{`fmt.Println\("shipping.*`, `exec.Command("work").Run()`}, edit{`"os"`, `"os"; "os/exec"`}, edit{`range 3`, "range 10000"}),

@@ -39,13 +39,11 @@ var dialGo = edit{`\A`, `c, err := sdk.Dial(ctx, []string{os.Getenv("LOCKKEEPER_
 
 func examples() []example {
 	const commands = "docs/run-under-a-lock.md"
-	command, echo := edit{` -- [^&\n]*`, " -- work "}, edit{`echo "orders/42 is ours.*`, "work"}
+	command := edit{` -- [^&\n]*`, " -- work "}
 	patient, oneItem := edit{`--max-time \d+`, "--max-time 600"}, edit{`, "pen", "lamp"`, ""}
 	return []example{
 		{"README.md", "first job", "report", waits, []edit{command, {`&\n`, "& wait $$!\n"}}},
 		{"README.md", "second job", "report", waits, []edit{command}},
-		{"README.md", "/acquire", "orders/42", givesUp, []edit{echo, patient}},
-		{"README.md", "max_hold", "orders/42", givesUp, []edit{echo, patient}},
 		{"README.md", "lock.Do", "orders/42", waits, []edit{{`fmt.Println.*\s+return nil`, "return ship()"}}},
 		{"README.md", "client.lock", "orders/42", waits, []edit{{`print\(`, "ship("}}},
 		{"README.md", ".request(", "orders/42", waits, []edit{{`console.log`, "await ship"}}},
@@ -94,6 +92,7 @@ func examples() []example {
 
 // withoutWork has, for each page, the last lines of the shell blocks that take a lock only to show the request.
 var withoutWork = map[string][]string{
+	"README.md":                {`"released"`},
 	"deploy/package/README.md": {"lockkeeper inspect"},
 	"docs/cli.md":              {"worker-3"},
 	"docs/deadlocks.md":        {"would never end"},
