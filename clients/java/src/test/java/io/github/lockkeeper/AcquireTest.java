@@ -250,7 +250,9 @@ class AcquireTest extends Fixture {
         client.tryLock("jobs/billing/eu").orElseThrow().check();
         client.readWriteLock("jobs/billing/us").readLock().lock();
         assertRejected(client, "jobs/stock", "may not lock that name");
-        assertRejected(new Lockkeeper(curator(member.zooKeeper(), LONG)), "jobs/billing", "has sent no secret;");
+        var anonymous = new Lockkeeper(curator(member.zooKeeper(), LONG));
+        assertRejected(anonymous, "jobs/billing", "has sent no secret;");
+        assertRejected(anonymous, "jobs/billing", "without TLS, the secret is sent unencrypted");
         var wrong = closeLater(builder(member.zooKeeper(), LONG)
                 .authorization("digest", "billing:lk_billing_wrong".getBytes(UTF_8)).build());
         wrong.start();
