@@ -21,27 +21,33 @@ import (
 
 // manualCode returns the first code block in a language from a section of docs/java.md.
 func manualCode(heading, language string) (string, error) {
+	return manualCodeAt(heading, language, 0)
+}
+
+// manualCodeAt is like manualCode, but skips some blocks in that language first.
+func manualCodeAt(heading, language string, skip int) (string, error) {
 	page, err := os.ReadFile("../../docs/java.md")
 	if err != nil {
 		return "", err
 	}
 	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	_, code, found := strings.Cut(section, "```"+language+"\n")
-	if !found {
-		return "", fmt.Errorf("the section %q of docs/java.md has no %s code", heading, language)
+	blocks := strings.Split(section, "```"+language+"\n")[1:]
+	if len(blocks) <= skip {
+		return "", fmt.Errorf("the section %q of docs/java.md has %d blocks of %s code; want %d", heading, len(blocks), language, skip+1)
 	}
-	code, _, _ = strings.Cut(code, "```")
+	code, _, _ := strings.Cut(blocks[skip], "```")
 	return code, nil
 }
 
 // newProject creates a Maven project outside the checkout from a directory in testdata. Its files are templates,
-// whose function code is manualCode. The replacements are pairs of an old and a new text.
+// whose functions code and codeAt read the manual. The replacements are pairs of an old and a new text.
 func newProject(t *testing.T, name string, replacements ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	functions := template.FuncMap{
 		"code":    manualCode,
+		"codeAt":  manualCodeAt,
 		"replace": func(from, to, text string) string { return strings.ReplaceAll(text, from, to) },
 	}
 	templates := os.DirFS(filepath.Join("testdata", name))
@@ -77,6 +83,8 @@ func testManual(t *testing.T, w *workspace) {
 	t.Run("ZooKeeper's client has its security fixes", func(t *testing.T) { testZooKeeperRelease(t, jar) })
 	t.Run("locks and jobs", func(t *testing.T) { testManualCode(t, jar) })
 	t.Run("only a lock outside the transaction loses no update", func(t *testing.T) { testTransactions(t, jar) })
+	t.Run("TLS and a secret", func(t *testing.T) { testTLS(t, jar) })
+	t.Run("SIGTERM", func(t *testing.T) { testSIGTERM(t, jar) })
 }
 
 // testTransactions checks the results of testdata/boot's Transactions.java.

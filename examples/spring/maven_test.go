@@ -68,6 +68,14 @@ func startJar(t *testing.T, name, java, jar string, args ...string) *exampletest
 	return exampletest.Start(t, name, exampletest.Command(java, append(options, args...)...))
 }
 
+// startClass is like startJar, but runs another class than the main class of a Spring Boot archive.
+func startClass(t *testing.T, java, jar, class string, args ...string) *exampletest.Process {
+	t.Helper()
+	options := append(strings.Fields(quickStart),
+		"-Dloader.main="+class, "-cp", jar, "org.springframework.boot.loader.launch.PropertiesLauncher")
+	return exampletest.Start(t, class, exampletest.Command(java, append(options, args...)...))
+}
+
 // testZooKeeperRelease checks that a program gets the library's choice of ZooKeeper's client, not Curator's older one.
 func testZooKeeperRelease(t *testing.T, jar string) {
 	const firstFixedPatch = 5 // of CVE-2026-24281 and CVE-2026-24308

@@ -13,6 +13,10 @@
   <artifactId>boot</artifactId>
   <version>1</version>
 
+  <properties>
+    <start-class>manual.Manual</start-class>
+  </properties>
+
   <dependencyManagement>
     <dependencies>
       <dependency>

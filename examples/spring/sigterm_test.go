@@ -1,0 +1,141 @@
+//go:build linux
+
+package spring
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+)
+
+// testSIGTERM stops testdata/boot's Shipping.java, without Spring and in each kind of Spring's threads. Before Java 21,
+// Spring ignores the setting for virtual threads.
+func testSIGTERM(t *testing.T, jar string) {
+	t.Parallel()
+	scheduling, err := manualCode("ShedLock", "properties")
+	must(t, err)
+	var awaitTermination []string
+	for _, setting := range strings.Fields(scheduling) {
+		awaitTermination = append(awaitTermination, "--"+setting, "--"+strings.Replace(setting, "scheduling", "execution", 1))
+	}
+	virtual := []string{"--spring.threads.virtual.enabled=true", "--spring.main.keep-alive=true"}
+	inSpring := func(profile string, settings ...string) shipping {
+		settings = slices.Concat(settings, []string{"--spring.profiles.active=" + profile, "--spring.lifecycle.timeout-per-shutdown-phase=1h"})
+		return shipping{jar, "manual.Shop", settings}
+	}
+	for name, s := range map[string]shipping{
+		"without Spring":                    {jar, "manual.Shipping", nil},
+		"@Scheduled":                        inSpring("scheduled"),
+		"@Scheduled with await-termination": inSpring("scheduled", awaitTermination...),
+		"@Scheduled on virtual threads":     inSpring("scheduled", virtual...),
+		"@Async":                            inSpring("async"),
+		"@Async on virtual threads":         inSpring("async", virtual...),
+		"ApplicationRunner":                 inSpring("runner"),
+	} {
+		t.Run(name+": a holder finishes its step and releases", s.testHolder)
+		if len(s.settings) <= 2 {
+			t.Run(name+": a waiter leaves the queue", s.testWaiter)
+		}
+	}
+	for _, profile := range []string{"scheduled", "async"} {
+		s := inSpring(profile, append(slices.Clip(awaitTermination), "--stop=false")...)
+		t.Run("await-termination alone frees the lock within a step: "+profile, s.testEarlyRelease)
+	}
+}
+
+// A shipping is a way to run Shipping.java.
+type shipping struct {
+	jar, class string
+	settings   []string
+}
+
+const shippingLock = "orders/42"
+
+func (s shipping) start(t *testing.T, cluster *clustertest.Cluster) *exampletest.Process {
+	t.Helper()
+	return startClass(t, javaWithVirtualThreads(), s.jar, s.class, append([]string{cluster.Members[0].ZooKeeper}, s.settings...)...)
+}
+
+// startPatientMember starts a member that grants Shipping.java a session that outlasts the test.
+func startPatientMember(t *testing.T) (*clustertest.Cluster, *clustertest.Client) {
+	t.Helper()
+	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--zookeeper-max-session-timeout=1h"}})
+	client := cluster.Client(clustertest.ClientOptions{})
+	t.Cleanup(client.Close)
+	return cluster, client
+}
+
+// enqueue queues a REST client, and returns a function that reports whether it is the holder.
+func enqueue(t *testing.T, client *clustertest.Client) (holds func() bool) {
+	t.Helper()
+	hold, err := client.Enqueue(t.Context(), shippingLock, clustertest.Acquire{TTL: time.Hour})
+	must(t, err)
+	return func() bool {
+		queue, err := client.Queue(t.Context(), shippingLock)
+		must(t, err)
+		return queue.Holder != nil && queue.Holder.Session == hold.Session
+	}
+}
+
+func (s shipping) testHolder(t *testing.T) {
+	t.Parallel()
+	cluster, client := startPatientMember(t)
+	program := s.start(t, cluster)
+	program.WaitFor(t, "began the book")
+	nextHolds := enqueue(t, client)
+
+	program.Terminate(t)
+	program.WaitFor(t, "the shutdown waits")
+	if nextHolds() {
+		t.Fatal("the next holder has the lock during the step")
+	}
+	program.PressEnter()
+	if got := program.WaitFor(t, `(?:shipped|began) the \w+`); got != "shipped the book" {
+		t.Fatalf("the program reports %q; want the end of its step", got)
+	}
+	program.Wait(t)
+	if strings.Contains(program.Output(), "began the pen") {
+		t.Error("the program has begun a step after SIGTERM")
+	}
+	if !nextHolds() {
+		t.Error("the program has exited without releasing the lock")
+	}
+}
+
+func (s shipping) testWaiter(t *testing.T) {
+	t.Parallel()
+	cluster, client := startPatientMember(t)
+	enqueue(t, client)
+	contenders := func() int {
+		queue, err := client.Queue(t.Context(), shippingLock)
+		must(t, err)
+		return queue.Contenders
+	}
+	program := s.start(t, cluster)
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the program waits for the lock", func() bool { return contenders() == 2 })
+
+	program.Terminate(t)
+	program.Wait(t)
+	if got := contenders(); got != 1 {
+		t.Errorf("after the waiter's exit, the lock has %d contenders; want only the holder", got)
+	}
+}
+
+// testEarlyRelease shows why the manual does not rely on Spring's settings. The step never ends here.
+func (s shipping) testEarlyRelease(t *testing.T) {
+	t.Parallel()
+	cluster, client := startPatientMember(t)
+	program := s.start(t, cluster)
+	program.WaitFor(t, "began the book")
+	nextHolds := enqueue(t, client)
+
+	program.Terminate(t)
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the next holder gets the lock", nextHolds)
+	if program.Exited() {
+		t.Error("the program has exited; want Spring to wait for the step")
+	}
+}
