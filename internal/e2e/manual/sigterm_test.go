@@ -27,14 +27,14 @@ const (
 )
 
 // A sigtermGuide is a guide's block that stops at SIGTERM. Its edits complete the program, and make the handler append a
-// byte to the file "handled".
+// byte to the file "handled". After the block, the program creates the file "idle" and sleeps, as between two rounds.
 type sigtermGuide struct {
 	example
 	selfSignals map[string]edit // each makes the program send SIGTERM to itself between the grant and the first step
 }
 
 func sigtermGuides() []sigtermGuide {
-	const python = `import lockkeeper, urllib.request
+	const python = `import lockkeeper, time, urllib.request
 client = lockkeeper.Client()
 items = ["book", "pen", "lamp"]
 
@@ -50,21 +50,23 @@ import { Lockkeeper } from "lockkeeper-client";
 const locks = new Lockkeeper();
 const items = ["book", "pen", "lamp"];
 `
-	const raise = "    signal.raise_signal(signal.SIGTERM)\n"
+	const raise = "        signal.raise_signal(signal.SIGTERM)\n"
 	return []sigtermGuide{{
 		example{"docs/python.md", "signal.SIGTERM", "orders/42", waits, []edit{
 			{`\A`, python},
-			{`stopping = True\n`, "$0    handled.write(b'!')\n"},
+			{`global stopping\n`, "$0    handled.write(b'!')\n"},
+			{`\z`, "open('idle', 'w').close()\ntime.sleep(3600)\n"},
 		}},
 		map[string]edit{
 			"at the start of the block": {`as hold:\n`, "$0" + raise},
-			"before the loop":           {`    for item in`, raise + "$0"},
+			"before the loop":           {`        for item in`, raise + "$0"},
 		},
 	}, {
 		example{"docs/typescript.md", `"SIGTERM"`, "orders/42", waits, []edit{
 			{`\A`, node},
 			{`stop\.abort\(\)`, `($0, appendFileSync("handled", "!"))`},
 			{`await ship\(item, hold.token, (.*)\);`, `for (let i = 0; i < 2; i++) await (await fetch(url, { signal: $1 })).text();`},
+			{`\z`, `appendFileSync("idle", ""); setInterval(() => {}, 1000);`},
 		}},
 		map[string]edit{
 			"before the loop": {`for \(const item`, `process.kill(process.pid, "SIGTERM"); await once(process, "SIGTERM"); $0`},
@@ -86,7 +88,7 @@ func TestGuidesStopAtSIGTERM(t *testing.T) {
 				})
 			}
 			p := guide.programs(t)[0]
-			play("without a signal, all steps run", p, runsUnaided(requestsOfAllSteps))
+			play("all steps run, and a later signal ends the program", p, sigtermAfterTheWork)
 			play("a holder finishes its step, and releases", p, sigtermWithinStep(1))
 			play("a second signal does not cut the step short", p, sigtermWithinStep(2))
 			play("a signal does not interrupt the release", p, sigtermDuringRelease)
@@ -96,24 +98,57 @@ func TestGuidesStopAtSIGTERM(t *testing.T) {
 			for name, selfSignal := range guide.selfSignals {
 				changed := guide.example
 				changed.edits = append(slices.Clone(changed.edits), selfSignal)
-				play("no step follows a signal "+name, changed.programs(t)[0], runsUnaided(0))
+				play("no step follows a signal "+name, changed.programs(t)[0], signalsItself)
 			}
 		})
 	}
 }
 
-// runsUnaided returns the situation in which the test sends no signal.
-func runsUnaided(requests int32) func(*run) {
-	return func(r *run) {
-		r.start()
-		wantCleanStop(r, requests)
+// A child that inherits the handler would ignore terminate, and work on after the release.
+func TestPythonsHandlerLetsAForkedChildTerminate(t *testing.T) {
+	t.Parallel()
+	guide := sigtermGuides()[0].example
+	guide.edits = append(guide.edits, edit{`def ship.*\n`, `$0    import multiprocessing
+    forks = multiprocessing.get_context("fork")
+    started = forks.Event()
+    child = forks.Process(target=lambda: (started.set(), time.sleep(3600)))
+    child.start()
+    started.wait()
+    child.terminate()
+    child.join()
+`})
+	sigtermAfterTheWork(newRun(t, clustertest.Start(t, 1, clustertest.Options{}), guide.programs(t)[0]))
+}
+
+func signalsItself(r *run) {
+	r.start()
+	wantCleanStop(r, 0)
+}
+
+func sigtermAfterTheWork(r *run) {
+	r.start()
+	clustertest.Eventually(r.t, poll.Timeout, "the program is idle", func() bool {
+		_, err := os.Stat(filepath.Join(r.dir, "idle"))
+		return r.ended() || err == nil
+	})
+	sendSIGTERM(r)
+	wantCleanStop(r, requestsOfAllSteps)
+}
+
+// wantStop checks that the program ends after that many requests, with a status that a shell reports as SIGTERM.
+func wantStop(r *run, requests int32) {
+	r.t.Helper()
+	r.want(outcome{worked: requests})
+	status, _ := r.cmd.ProcessState.Sys().(syscall.WaitStatus)
+	if status.ExitStatus() != 128+int(syscall.SIGTERM) && status.Signal() != syscall.SIGTERM {
+		r.t.Errorf("the program has ended with %v; want the status of SIGTERM", r.cmd.ProcessState)
 	}
 }
 
-// wantCleanStop checks that the program succeeds after that many requests, and leaves nothing in the queue.
+// wantCleanStop also checks that the program leaves nothing in the queue.
 func wantCleanStop(r *run, requests int32) {
 	r.t.Helper()
-	r.want(outcome{worked: requests, succeeded: true})
+	wantStop(r, requests)
 	r.wantNothingLeft()
 }
 
@@ -200,7 +235,7 @@ func sigtermDuringOutage(r *run) {
 	r.startWaiting()
 	relay.SilenceAll()
 	sendSIGTERM(r)
-	r.want(outcome{succeeded: true})
+	wantStop(r, 0)
 }
 
 func sigtermWithoutMember(r *run) {
@@ -212,5 +247,5 @@ func sigtermWithoutMember(r *run) {
 	r.start()
 	clustertest.Eventually(r.t, poll.Timeout, "the program tries to connect", func() bool { return r.ended() || connects.Load() })
 	sendSIGTERM(r)
-	r.want(outcome{succeeded: true})
+	wantStop(r, 0)
 }
