@@ -104,17 +104,21 @@ func TestGuidesStopAtSIGTERM(t *testing.T) {
 	}
 }
 
-// A child that inherits the handler would ignore terminate, and work on after the release.
+// A child that inherits the handler would ignore terminate, and work on after the release. Here, the signal arrives before
+// the guide's hook runs in the child, which waits in an earlier hook.
 func TestPythonsHandlerLetsAForkedChildTerminate(t *testing.T) {
 	t.Parallel()
+	const holdChild = `import multiprocessing
+resume_child, signalled = os.pipe()
+os.register_at_fork(after_in_child=lambda: os.read(resume_child, 1))
+`
 	guide := sigtermGuides()[0].example
-	guide.edits = append(guide.edits, edit{`def ship.*\n`, `$0    import multiprocessing
-    forks = multiprocessing.get_context("fork")
-    started = forks.Event()
-    child = forks.Process(target=lambda: (started.set(), time.sleep(3600)))
+	hooks := example{page: guide.page, marker: "register_at_fork"}.block(t).text
+	guide.edits = append(guide.edits, edit{`\A`, holdChild + hooks}, edit{`def ship.*\n`, `${0}
+    child = multiprocessing.get_context("fork").Process(target=time.sleep, args=[3600])
     child.start()
-    started.wait()
     child.terminate()
+    os.write(signalled, b"!")
     child.join()
 `})
 	sigtermAfterTheWork(newRun(t, clustertest.Start(t, 1, clustertest.Options{}), guide.programs(t)[0]))
