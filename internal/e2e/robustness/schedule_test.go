@@ -77,6 +77,7 @@ var releases = []release{
 	{"0.7.0", buildtest.Seventh},
 	{"0.8.0", buildtest.Eighth},
 	{"0.9.0", buildtest.Ninth},
+	{"0.10.0", buildtest.Tenth},
 }
 
 // A fault is one fault of one member.

@@ -28,10 +28,11 @@ const (
 	Seventh = "12ab8d40b16031f73554b1a3486144742cd67226" // 0.7.0, storage format 3
 	Eighth  = "3fb6b6649713dad751216369459894a238b6e058" // 0.8.0, storage format 3
 	Ninth   = "474d70993a4f2865136abdb510ebc5e60c68fb26" // 0.9.0, storage format 3
+	Tenth   = "84649077b6db7b83450a20f3283cbe4323b1c026" // 0.10.0, storage format 3
 )
 
 // Last is the commit of the newest release.
-const Last = Ninth
+const Last = Tenth
 
 // A Version is the source tree of a released version and the binary built from it.
 type Version struct {
