@@ -16,7 +16,7 @@ PYTEST_DONT_REWRITE (pytest would otherwise treat this package as part of its pl
 __version__ = "0.10.0"
 
 from ._async import AsyncClient, AsyncHold, AsyncObservation, PendingHold
-from ._errors import Error, Held, Lost, Unauthenticated, Unavailable
+from ._errors import Error, Held, Lost, Stopped, Unauthenticated, Unavailable
 from ._reads import Holder, Leadership
 from ._sync import Client, Hold, Observation
 
@@ -33,6 +33,7 @@ __all__ = [
     "Lost",
     "Observation",
     "PendingHold",
+    "Stopped",
     "Unauthenticated",
     "Unavailable",
 ]

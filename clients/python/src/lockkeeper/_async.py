@@ -5,17 +5,18 @@ import contextlib
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable
 from types import TracebackType
-from typing import Any, NoReturn, Self, TypeVar, Unpack
+from typing import Any, NoReturn, Self, TypeVar, Unpack, overload
 
 from . import _arguments, _origin
 from ._arguments import Duration
 from ._base import BaseClient, BaseHold, BaseObservation
 from ._contender import Contender
-from ._errors import Error, Held, Lost
+from ._errors import Error, Held, Lost, Stopped
 from ._job import END_TIMEOUT
 from ._log import log
 from ._reads import Holder, Leadership, Observer, Query
 from ._requests import Compat, ElectionCompat, Request, SemaphoreRest
+from ._stop import LEAVE_TIMEOUT, NEVER, Stop, StopEvent
 
 T = TypeVar("T")
 
@@ -150,6 +151,9 @@ class AsyncClient(BaseClient):
 
     A cancelled call leaves the queue, and releases a grant that has just arrived. A loss cancels the
     block or the work; with `cancel=False` it may finish.
+
+    Cancelling a holder's task releases the lock within a step, whose request may still be running. To stop
+    a program, pass an event as `stop` instead, and check it before each step.
     """
 
     def lock(
@@ -159,6 +163,7 @@ class AsyncClient(BaseClient):
         shared: bool = False,
         write: bool = False,
         timeout: Duration | None = None,
+        stop: StopEvent | None = None,
         max_hold: Duration | None = None,
         lock_delay: Duration = 0,
         cancel: bool = True,
@@ -168,7 +173,7 @@ class AsyncClient(BaseClient):
     ) -> PendingHold:
         """Acquire a lock, as `Client.lock` does. Use the result in `async with`, or await it."""
         request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold, lock_delay)
-        return PendingHold(_acquire(request.lock(name, shared, write, timeout), cancel))
+        return PendingHold(_acquire(request.lock(name, shared, write, timeout), cancel, Stop(stop)))
 
     def lock_all(
         self,
@@ -177,6 +182,7 @@ class AsyncClient(BaseClient):
         shared: bool = False,
         write: bool = False,
         timeout: Duration | None = None,
+        stop: StopEvent | None = None,
         max_hold: Duration | None = None,
         lock_delay: Duration = 0,
         cancel: bool = True,
@@ -186,7 +192,7 @@ class AsyncClient(BaseClient):
     ) -> PendingHold:
         """Acquire several locks, as `Client.lock_all` does. Use the result in `async with`, or await it."""
         request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold, lock_delay)
-        return PendingHold(_acquire(request.lock_all(names, shared, write, timeout), cancel))
+        return PendingHold(_acquire(request.lock_all(names, shared, write, timeout), cancel, Stop(stop)))
 
     def semaphore(
         self,
@@ -195,6 +201,7 @@ class AsyncClient(BaseClient):
         limit: int | None = None,
         permits: int = 1,
         timeout: Duration | None = None,
+        stop: StopEvent | None = None,
         max_hold: Duration | None = None,
         cancel: bool = True,
         owner: str | None = None,
@@ -204,7 +211,39 @@ class AsyncClient(BaseClient):
         """Acquire permits, as `Client.semaphore` does. Use the result in `async with`, or await it."""
         _arguments.semaphore_rest(rest)
         request = Request(self._core, _origin.of_task(), owner, reason, None, max_hold)
-        return PendingHold(_acquire(request.semaphore(name, limit, permits, timeout), cancel))
+        return PendingHold(_acquire(request.semaphore(name, limit, permits, timeout), cancel, Stop(stop)))
+
+    @overload
+    async def lead(
+        self,
+        name: str,
+        work: Callable[[AsyncHold], Awaitable[T]],
+        *,
+        value: str = "",
+        stop: None = None,
+        max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
+        cancel: bool = True,
+        owner: str | None = None,
+        reason: str = "",
+        compat: ElectionCompat = None,
+    ) -> T: ...
+
+    @overload
+    async def lead(
+        self,
+        name: str,
+        work: Callable[[AsyncHold], Awaitable[T]],
+        *,
+        value: str = "",
+        stop: StopEvent | None,
+        max_hold: Duration | None = None,
+        lock_delay: Duration = 0,
+        cancel: bool = True,
+        owner: str | None = None,
+        reason: str = "",
+        compat: ElectionCompat = None,
+    ) -> T | None: ...
 
     async def lead(
         self,
@@ -212,25 +251,33 @@ class AsyncClient(BaseClient):
         work: Callable[[AsyncHold], Awaitable[T]],
         *,
         value: str = "",
+        stop: StopEvent | None = None,
         max_hold: Duration | None = None,
         lock_delay: Duration = 0,
         cancel: bool = True,
         owner: str | None = None,
         reason: str = "",
         compat: ElectionCompat = None,
-    ) -> T:
+    ) -> T | None:
         """Await `work(hold)` while this program leads an election, as `Client.lead` does."""
         _arguments.callback("work", work, may_be_async=True)
+        stopping = Stop(stop)
         request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold, lock_delay)
-        while True:
-            contender = request.campaign(name, value)
+        while not stopping.is_set():
+            contender, hold = request.campaign(name, value), None
             try:
-                async with await _acquire(contender, cancel) as hold:
+                async with await _acquire(contender, cancel, stopping) as hold:
                     return await _call(work, hold)
+            except Stopped:
+                if hold is not None:  # the work has raised it
+                    raise
+                break
             except Exception as error:
                 if not contender.lost.is_set:
                     raise
-                log.warning("%s is lost; campaigning again", contender, exc_info=not isinstance(error, Lost))
+                next_step = "stopping" if stopping.is_set() else "campaigning again"
+                log.warning("%s is lost; %s", contender, next_step, exc_info=not isinstance(error, Lost))
+        return None
 
     async def once(
         self,
@@ -252,7 +299,7 @@ class AsyncClient(BaseClient):
         request = Request(self._core, _origin.of_task(), owner, reason, compat, max_hold)
         job = request.job(name, gap, retry_failed, expect, forget)
         try:
-            hold = await _acquire(job, cancel)
+            hold = await _acquire(job, cancel, NEVER)
         except Held:
             return False
         try:
@@ -288,12 +335,23 @@ class AsyncClient(BaseClient):
         await self.close()
 
 
-async def _decide(call: Contender | Query) -> None:
+async def _decide(call: Contender | Query, stop: Stop = NEVER) -> None:
     """Start a call, and wait for its outcome."""
+    stop.check(call)
     call.start()
-    if not await call.decided.wait_async(call.patience):
+    if not await _wait(call, call.patience, stop):
         call.time_out()
-        await call.decided.wait_async()
+        await _wait(call, None, stop)
+    stop.check(call)  # a stop wins over a grant that has just arrived
+
+
+async def _wait(call: Contender | Query, timeout: float | None, stop: Stop) -> bool:
+    """Return whether a call is decided within the timeout. Raises `Stopped` once the event is set."""
+    for pause in stop.pauses(timeout):
+        if await call.decided.wait_async(pause):
+            return True
+        stop.check(call)
+    return False
 
 
 async def _read(query: Query) -> list[Holder]:
@@ -305,11 +363,15 @@ async def _read(query: Query) -> list[Holder]:
     return query.holders()
 
 
-async def _acquire(contender: Contender, cancel: bool) -> AsyncHold:
+async def _acquire(contender: Contender, cancel: bool, stop: Stop) -> AsyncHold:
     try:
-        await _decide(contender)
+        await _decide(contender, stop)
         contender.check()
         return AsyncHold(contender, cancel)
+    except Stopped:  # the process may end next without its exit handlers, as under uvicorn
+        if contender.release():
+            await contender.finished.wait_async(LEAVE_TIMEOUT)
+        raise
     except BaseException:  # the task may be cancelled just as the grant arrives
         contender.release()
         raise

@@ -42,6 +42,14 @@ class Unauthenticated(Error):
     """The members reject the client's secret or certificate, or require one."""
 
 
+class Stopped(Exception):
+    """The program is stopping, and its work is unfinished.
+
+    A waiting call raises it when its event `stop` is set. A holder raises it itself, between two steps.
+    It is no `Error`, so that it ends a loop that retries after each `Error`.
+    """
+
+
 def member_error(code: str, message: str, fix: str = "") -> Error:
     """Return the exception for an error that a member has sent."""
     if fix not in message:

@@ -6,16 +6,18 @@ import signal
 import traceback
 from types import FrameType
 
+from ._errors import Stopped
+
 
 def is_success(end: SystemExit, outer: BaseException | None) -> bool:
-    """Return whether the work has exited with an explicit code 0, and not because of a signal.
+    """Return whether the work has exited with an explicit code 0, and not because of a signal or a stop.
 
     `outer` is the exception that the program was handling before the work began.
     """
     error: BaseException | None = end
     seen = {id(outer)}
     while error is not None and id(error) not in seen:  # the work may turn a handler's exception into an exit
-        if _comes_from_signal(error):
+        if isinstance(error, Stopped) or _comes_from_signal(error):
             return False
         seen.add(id(error))
         error = error.__context__

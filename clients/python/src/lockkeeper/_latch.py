@@ -30,8 +30,8 @@ class Latch:
         if self.is_set:
             self.set()
 
-    def subscribe_loop(self, callback: Callable[[], object]) -> None:
-        """Call a function in the running event loop once the latch is set."""
+    def subscribe_loop(self, callback: Callable[[], object]) -> Callable[[], None]:
+        """Call a function in the running event loop once the latch is set. Returns the subscriber."""
         loop = asyncio.get_running_loop()
 
         def schedule() -> None:
@@ -39,6 +39,7 @@ class Latch:
                 loop.call_soon_threadsafe(callback)
 
         self.subscribe(schedule)
+        return schedule
 
     def _unsubscribe(self, callback: Callable[[], object]) -> None:
         with contextlib.suppress(ValueError):  # the latch has just been set
@@ -58,11 +59,13 @@ class Latch:
         """Like `wait`, for a task."""
         if not self.is_set:
             gate = asyncio.Event()
-            self.subscribe_loop(gate.set)
+            subscriber = self.subscribe_loop(gate.set)
             timer = None if timeout is None else asyncio.get_running_loop().call_later(timeout, gate.set)
             try:
                 await gate.wait()
             finally:
+                if not self.is_set:
+                    self._unsubscribe(subscriber)
                 if timer:
                     timer.cancel()
         return self.is_set

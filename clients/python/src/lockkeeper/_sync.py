@@ -15,16 +15,16 @@ from ._arguments import Duration
 from ._base import BaseClient, BaseHold, BaseObservation
 from ._contender import Contender
 from ._engine import CLOCK_INTERVAL
-from ._errors import Error, Held, Lost
+from ._errors import Error, Held, Lost, Stopped
 from ._job import END_TIMEOUT
-from ._latch import Latch
 from ._log import log
 from ._reads import Holder, Leadership, Observer, Query
 from ._requests import Compat, ElectionCompat, Request, SemaphoreRest
+from ._stop import LEAVE_TIMEOUT, NEVER, Stop, StopEvent
 
 T = TypeVar("T")
 
-STOP_INTERVAL = 0.05  # seconds between two looks at the `stop` of `lead`; an Event has no callbacks
+LEAD_STOP_INTERVAL = 0.05  # seconds between two reads of the `stop` of `lead`; a program has few candidates
 
 
 class _LossEvent(threading.Event):
@@ -139,6 +139,7 @@ class Client(BaseClient):
         shared: bool = False,
         write: bool = False,
         timeout: Duration | None = None,
+        stop: StopEvent | None = None,
         max_hold: Duration | None = None,
         lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
@@ -152,11 +153,15 @@ class Client(BaseClient):
         Curator's InterProcessReadWriteLock waits for it too. After `timeout` the call raises `Held`, or
         `Unavailable` if no member answers. 0 does not wait for the holder, and None waits without limit.
 
+        Once the event `stop` is set, the call leaves the queue and raises `Stopped`. The event does not end
+        a hold: check it before each step, and raise `Stopped` yourself.
+
         If the session expires, others wait for `lock_delay` longer. Call `hold.check()` before each step,
         and finish the step within that time. With the default of 0, a step has no time to finish.
         """
         request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold, lock_delay)
-        return _acquire(request.lock(name, shared, write, timeout), on_lost, in_with=_called_by_with())
+        contender = request.lock(name, shared, write, timeout)
+        return _acquire(contender, on_lost, Stop.for_thread(stop), in_with=_called_by_with())
 
     def lock_all(
         self,
@@ -165,6 +170,7 @@ class Client(BaseClient):
         shared: bool = False,
         write: bool = False,
         timeout: Duration | None = None,
+        stop: StopEvent | None = None,
         max_hold: Duration | None = None,
         lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
@@ -178,7 +184,8 @@ class Client(BaseClient):
         locks is; its release then frees the others.
         """
         request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold, lock_delay)
-        return _acquire(request.lock_all(names, shared, write, timeout), on_lost, in_with=_called_by_with())
+        contender = request.lock_all(names, shared, write, timeout)
+        return _acquire(contender, on_lost, Stop.for_thread(stop), in_with=_called_by_with())
 
     def semaphore(
         self,
@@ -187,20 +194,22 @@ class Client(BaseClient):
         limit: int | None = None,
         permits: int = 1,
         timeout: Duration | None = None,
+        stop: StopEvent | None = None,
         max_hold: Duration | None = None,
         on_lost: OnLost | None = None,
         owner: str | None = None,
         reason: str = "",
         **rest: Unpack[SemaphoreRest],
     ) -> Hold:
-        """Acquire `permits` of a semaphore's `limit`, all together. `timeout` works as in `lock`.
+        """Acquire `permits` of a semaphore's `limit`, all together. `timeout` and `stop` work as in `lock`.
 
         All programs must pass the same `limit`, or None for the one that the semaphore has already.
         Permits have no lock-delay: after a loss, the current step can run beside their next holder.
         """
         _arguments.semaphore_rest(rest)
         request = Request(self._core, _origin.of_thread(), owner, reason, None, max_hold)
-        return _acquire(request.semaphore(name, limit, permits, timeout), on_lost, in_with=_called_by_with())
+        contender = request.semaphore(name, limit, permits, timeout)
+        return _acquire(contender, on_lost, Stop.for_thread(stop), in_with=_called_by_with())
 
     @overload
     def lead(
@@ -225,7 +234,7 @@ class Client(BaseClient):
         work: Callable[[Hold], T],
         *,
         value: str = "",
-        stop: threading.Event | None,
+        stop: StopEvent | None,
         max_hold: Duration | None = None,
         lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
@@ -240,7 +249,7 @@ class Client(BaseClient):
         work: Callable[[Hold], T],
         *,
         value: str = "",
-        stop: threading.Event | None = None,
+        stop: StopEvent | None = None,
         max_hold: Duration | None = None,
         lock_delay: Duration = 0,
         on_lost: OnLost | None = None,
@@ -251,26 +260,28 @@ class Client(BaseClient):
         """Wait until this program leads an election, call `work(hold)`, resign, and return its result.
 
         `work` must end when the hold is lost. `lead` then campaigns again, whatever `work` has returned or
-        raised. Other programs can read `value`, such as the leader's address. `lock_delay` works as in
-        `lock`, but members of version 0.6.0 or earlier refuse it.
+        raised, except `Stopped`. Other programs can read `value`, such as the leader's address. `lock_delay`
+        works as in `lock`, but members of version 0.6.0 or earlier refuse it.
 
-        Once `stop` is set, `lead` returns None instead of campaigning. Running `work` must watch it itself.
+        Once the event `stop` is set, `lead` leaves the queue and returns None. The event does not end a
+        leadership, so `work` must check it before each step.
         """
         _arguments.callback("work", work, may_be_async=False)
-        if stop is not None and not callable(getattr(stop, "is_set", None)):
-            raise TypeError(f"stop is {stop!r}; pass a threading.Event")
+        stopping = Stop(stop, LEAD_STOP_INTERVAL)
         request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold, lock_delay)
-        while not (stop and stop.is_set()):
-            contender = request.campaign(name, value)
+        while not stopping.is_set():
+            contender, hold = request.campaign(name, value), None
             try:
-                with _acquire(contender, on_lost, in_with=True, stop=stop) as hold:
+                with _acquire(contender, on_lost, stopping, in_with=True) as hold:
                     return _call(work, hold)
-            except _Stopped:
+            except Stopped:
+                if hold is not None:  # the work has raised it
+                    raise
                 break
             except Exception as error:
                 if not contender.lost.is_set:
                     raise
-                next_step = "stopping" if stop and stop.is_set() else "campaigning again"
+                next_step = "stopping" if stopping.is_set() else "campaigning again"
                 log.warning("%s is lost; %s", contender, next_step, exc_info=not isinstance(error, Lost))
         return None
 
@@ -296,6 +307,8 @@ class Client(BaseClient):
         always counts. A call that is cancelled before the work begins ends its gap if it can. The cluster
         keeps a record of the last run.
 
+        A return from `work` is a success, so `work` must raise `Stopped` if it ends early at a stop.
+
         A job has no lock-delay. Its gap protects the steps, and after the gap only the token does.
 
         For a schedule by the clock, choose half of its shortest interval as `gap`, and at most two hours,
@@ -309,7 +322,7 @@ class Client(BaseClient):
         request = Request(self._core, _origin.of_thread(), owner, reason, compat, max_hold)
         job = request.job(name, gap, retry_failed, expect, forget)
         try:
-            hold = _acquire(job, on_lost, in_with=True)
+            hold = _acquire(job, on_lost, NEVER, in_with=True)
         except Held:
             return False
         try:
@@ -352,27 +365,23 @@ class Client(BaseClient):
         self.close()
 
 
-class _Stopped(Exception):
-    """The `stop` of `lead` has ended a campaign."""
-
-
-def _decide(call: Contender | Query, stop: threading.Event | None = None) -> None:
+def _decide(call: Contender | Query, stop: Stop = NEVER) -> None:
     """Start a call, and wait for its outcome."""
+    stop.check(call)
     call.start()
-    if not _wait(call.decided, call.patience, stop):
+    if not _wait(call, call.patience, stop):
         call.time_out()
-        _wait(call.decided, math.inf, stop)
+        _wait(call, None, stop)
+    stop.check(call)  # a stop wins over a grant that has just arrived
 
 
-def _wait(latch: Latch, timeout: float, stop: threading.Event | None) -> bool:
-    if stop is None:
-        return latch.wait(None if timeout == math.inf else timeout)
-    deadline = _clock.now() + timeout
-    while not stop.is_set():
-        if latch.is_set or _clock.now() >= deadline:
-            return latch.is_set
-        latch.wait(STOP_INTERVAL)
-    raise _Stopped
+def _wait(call: Contender | Query, timeout: float | None, stop: Stop) -> bool:
+    """Return whether a call is decided within the timeout. Raises `Stopped` once the event is set."""
+    for pause in stop.pauses(timeout):
+        if call.decided.wait(pause):
+            return True
+        stop.check(call)
+    return False
 
 
 def _read(query: Query) -> list[Holder]:
@@ -389,9 +398,7 @@ def _called_by_with() -> bool:
     return _dropped.enters_next(sys._getframe(1).f_back)
 
 
-def _acquire(
-    contender: Contender, on_lost: OnLost | None, *, in_with: bool, stop: threading.Event | None = None
-) -> Hold:
+def _acquire(contender: Contender, on_lost: OnLost | None, stop: Stop, *, in_with: bool) -> Hold:
     if on_lost is not None:
         _arguments.callback("on_lost", on_lost, may_be_async=False)
     try:
@@ -401,6 +408,10 @@ def _acquire(
         hold._finalizer.in_with = in_with
         if on_lost is not None:
             _watch(hold, on_lost)
+    except Stopped:  # the process may end next without its exit handlers, as under uvicorn
+        if contender.release():
+            contender.finished.wait(LEAVE_TIMEOUT)
+        raise
     except BaseException:  # also KeyboardInterrupt, or the time limit of a task
         contender.release()
         raise
