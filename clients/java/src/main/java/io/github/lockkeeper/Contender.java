@@ -39,6 +39,8 @@ final class Contender {
     final Session session;
     final String directory;
     final int listBytes; // that its names add to a list of the queue
+    final Stop stop;
+    final CompletableFuture<Void> left = new CompletableFuture<>(); // when no more attempts to delete the entry follow
     private final Mode mode;
     private final byte[] owner;
     private final String id = Entry.newId();
@@ -50,16 +52,19 @@ final class Contender {
     private boolean mayExist; // a create was sent, and was not rejected
     private volatile String path; // null until the entry was seen
     private volatile Entry watched; // the entry ahead, until its deletion is reported
+    private volatile Hold hold; // null until the grant
     private boolean waited;
 
-    Contender(Session session, String directory, Mode mode, byte[] owner) {
+    Contender(Session session, String directory, Mode mode, byte[] owner, Stop stop) {
         this.session = session;
         this.directory = directory;
         this.mode = mode;
         this.owner = owner.clone();
+        this.stop = stop;
         this.listBytes = mode.names(id).mapToInt(name -> name.length() + NAME_OVERHEAD).sum();
         this.queue = LockQueue.open(this);
         STAYING.add(id);
+        stop.add(this);
     }
 
     String path() {
@@ -69,6 +74,18 @@ final class Contender {
     /** Reports whether another entry was ever ahead of this one. */
     boolean hasWaited() {
         return waited;
+    }
+
+    /** Returns how long the confirmed steps last beyond a value of {@link System#nanoTime}, or 0. */
+    long stepNanosAfter(long time) {
+        return hold == null ? 0 : Math.max(0, hold.stepsEnd() - time);
+    }
+
+    /** Wakes the threads that wait in {@link Hold#confirm}, if the lock was granted. */
+    void wakeSteps() {
+        if (hold != null) {
+            hold.wakeSteps();
+        }
     }
 
     /**
@@ -98,8 +115,10 @@ final class Contender {
                     return Optional.empty();
                 }
             } else if (sent.ageNanos() < session.timeoutNanos() / 3) { // else the hold would be nearly lost
+                stop.check(); // a response that had already arrived hides the stop's interrupt
                 queue.holders.add(this);
-                return Optional.of(Hold.start(this, own.stat(), sent));
+                hold = Hold.start(this, own.stat(), sent);
+                return Optional.of(hold);
             }
         }
     }
@@ -246,6 +265,7 @@ final class Contender {
             session.zooKeeper().removeWatches(pathOf(ahead), watcher, WatcherType.Data, true, (code, p, c) -> {}, null);
         }
         if (!mayExist) {
+            left.complete(null);
             return;
         }
         var attempted = new CompletableFuture<Void>();
@@ -288,8 +308,11 @@ final class Contender {
         Code code = Code.get(result);
         if (code == Code.CONNECTIONLOSS) {
             Clock.after(MILLISECONDS.toNanos(Session.RETRY_MILLIS), () -> delete(attempted));
-        } else if (code != Code.OK && code != Code.NONODE && !session.hasEnded()) {
-            LOG.error("Cannot leave the queue of {}: {}. The entry stays until its session ends", directory, code);
+        } else {
+            if (code != Code.OK && code != Code.NONODE && !session.hasEnded()) {
+                LOG.error("Cannot leave the queue of {}: {}. The entry stays until its session ends", directory, code);
+            }
+            left.complete(null);
         }
         attempted.complete(null);
     }

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
@@ -48,7 +49,7 @@ public final class Hold implements AutoCloseable {
     private Clock.Moment confirmed; // when the last answered request was sent
     private long stepsEnd = System.nanoTime(); // when all steps that confirm has allowed are over
     private Reason end; // null while the lock is held
-    private CountDownLatch changed = new CountDownLatch(1); // opens at the next confirmation, or at the end
+    private CountDownLatch changed = new CountDownLatch(1); // opens at the next confirmation, the end or a stop
     private boolean closed;
     private boolean keptUntilClosed;
     private Future<?> timer;
@@ -121,6 +122,7 @@ public final class Hold implements AutoCloseable {
      * @throws LockkeeperException if the confirmations of one session timeout have all come too late for this step. The
      *     hold stays open
      * @throws InterruptedException if the thread is interrupted before or during the call. The hold stays open
+     * @throws CancellationException after {@link Lockkeeper#stop}, also during the wait. The hold stays open
      * @throws IllegalArgumentException if step is not positive, or is more than half the session timeout
      * @throws IllegalStateException in the thread that delivers the Curator client's responses: that of its watchers,
      *     background callbacks and {@code LeaderLatchListener}s
@@ -131,6 +133,7 @@ public final class Hold implements AutoCloseable {
         while (true) {
             CountDownLatch next;
             synchronized (monitor) {
+                contender.stop.check();
                 check();
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
@@ -163,6 +166,7 @@ public final class Hold implements AutoCloseable {
             throw new IllegalStateException("confirm " + this + ": this thread delivers the Curator client's answers,"
                     + " so it cannot wait for them; work in another thread, or add the listener with an Executor");
         }
+        contender.stop.check(); // before the loss, which the close of the Curator client after a stop causes
         check(); // first, because a session that has expired reports a timeout of zero
         if (nanos > timeoutNanos / 2) {
             throw new IllegalArgumentException("a step of " + NANOSECONDS.toMillis(nanos) + " ms is more than half the"
@@ -296,10 +300,12 @@ public final class Hold implements AutoCloseable {
         }
     }
 
-    /** Wakes the threads that wait in {@link #confirm}. The caller holds the monitor. */
-    private void wakeSteps() {
-        changed.countDown();
-        changed = new CountDownLatch(1);
+    /** Wakes the threads that wait in {@link #confirm}. */
+    void wakeSteps() {
+        synchronized (monitor) {
+            changed.countDown();
+            changed = new CountDownLatch(1);
+        }
     }
 
     private void scheduleTick() {

@@ -7,6 +7,7 @@ import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeoutException;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.utils.PathUtils;
@@ -27,7 +28,7 @@ import org.apache.zookeeper.KeeperException;
  *
  * <p>It is safe for concurrent use, and has nothing to close. A {@link Hold} belongs to no thread, so {@link #lock} is
  * not reentrant; {@link #reentrantLock} is. A call that returns no hold leaves the queue, in the background if
- * necessary.
+ * necessary. To end a program without cutting a step short, call {@link #stop} before you close the Curator client.
  */
 public final class Lockkeeper {
     private static final int MAX_OWNER_BYTES = 256;
@@ -38,6 +39,7 @@ public final class Lockkeeper {
     private final byte[] owner;
     private final Mode mode;
     private final HoldLock.Owners owners;
+    private final Stop stop;
 
     /** Uses the Curator client, which the caller starts and closes. Operators see the owner {@code PID@HOST}. */
     public Lockkeeper(CuratorFramework curator) {
@@ -46,14 +48,15 @@ public final class Lockkeeper {
 
     /** Like {@link #Lockkeeper(CuratorFramework)}, with an owner of at most 256 bytes that operators see. */
     public Lockkeeper(CuratorFramework curator, String owner) {
-        this(curator, owner, Mode.MUTEX, new HoldLock.Owners());
+        this(curator, owner, Mode.MUTEX, new HoldLock.Owners(), new Stop());
     }
 
-    private Lockkeeper(CuratorFramework curator, String owner, Mode mode, HoldLock.Owners owners) {
+    private Lockkeeper(CuratorFramework curator, String owner, Mode mode, HoldLock.Owners owners, Stop stop) {
         this.curator = Objects.requireNonNull(curator, "curator");
         this.owner = owner.getBytes(UTF_8);
         this.mode = mode;
         this.owners = owners;
+        this.stop = stop;
         if (this.owner.length > MAX_OWNER_BYTES) {
             throw new IllegalArgumentException("the owner is too long; use at most " + MAX_OWNER_BYTES + " bytes");
         }
@@ -64,7 +67,12 @@ public final class Lockkeeper {
      * Curator's {@code InterProcessReadWriteLock} waits for them, whereas it ignores plain locks.
      */
     public Lockkeeper withWriteLocks() {
-        return new Lockkeeper(curator, new String(owner, UTF_8), Mode.WRITE, owners);
+        return new Lockkeeper(curator, new String(owner, UTF_8), Mode.WRITE, owners, stop);
+    }
+
+    /** Returns a client like this one, which this one's {@link #stop} does not affect. */
+    Lockkeeper withoutStop() {
+        return new Lockkeeper(curator, new String(owner, UTF_8), mode, owners, new Stop());
     }
 
     /** Returns the write lock of {@link #readWriteLock}, which is exclusive. It sends no request. */
@@ -88,6 +96,7 @@ public final class Lockkeeper {
      *
      * @param name such as {@code orders/42}; Curator's namespace, if there is one, is put before it
      * @throws LockkeeperException if the cluster rejects a request, or another client deletes the waiter
+     * @throws CancellationException after {@link #stop}, also during the wait
      * @throws IllegalStateException if the Curator client is not started or is closed, or in the thread that delivers
      *     its answers: that of its watchers, background callbacks and {@code LeaderLatchListener}s
      */
@@ -115,6 +124,29 @@ public final class Lockkeeper {
         return acquire(name, mode, NANOSECONDS.convert(wait), true);
     }
 
+    /**
+     * Ends the waits for locks, and waits for the confirmed steps. Call it before you close the Curator client, as in a
+     * shutdown hook. It cannot be undone.
+     *
+     * <p>From its start, {@link Hold#confirm} and each call that takes a new lock throw {@link CancellationException},
+     * also if they are already waiting. So each holder leaves its block after the current step, which releases the
+     * lock. No step is interrupted, and a thread can still reenter its {@link HoldLock}.
+     *
+     * <p>It returns when all waiters have left and all holds are released, but at the latest two seconds after the
+     * time of the confirmed steps is over. A hold that is still open then keeps its lock until you close it or the
+     * Curator client. Any thread may call it, also an interrupted one, and each call waits. A call within a step, or
+     * {@link System#exit} there, waits for the whole time of that step, because other threads may share the hold.
+     *
+     * <p>If another thread closes the Curator client during the stop, the holds are lost, but that close too waits for
+     * the confirmed steps. It does not wait if this client was created with a result of {@code usingNamespace}.
+     *
+     * <p>The stop includes this client's {@link #withWriteLocks} and reentrant locks. It does not include the holds of
+     * ShedLock's jobs: {@link LockkeeperLockProvider#close} waits for those.
+     */
+    public void stop() { // Spring would call a method named close or shutdown by itself, and too late
+        stop.stopAndWait(curator);
+    }
+
     /** Takes a lock. If the call is not interruptible, it keeps its place at an interrupt, and restores the flag. */
     Optional<Hold> acquire(String name, Mode kind, long waitNanos, boolean interruptible) throws InterruptedException {
         long start = System.nanoTime();
@@ -123,12 +155,15 @@ public final class Lockkeeper {
         try (var interrupts = new Interrupts(interruptible)) {
             while (true) {
                 interrupts.check();
+                stop.check(); // first, because the Curator client is closed after a stop
                 Session session = session(name);
-                var contender = new Contender(session, ZKPaths.makePath(curator.getNamespace(), name), kind, owner);
+                String directory = ZKPaths.makePath(curator.getNamespace(), name);
+                var contender = new Contender(session, directory, kind, owner, stop);
                 Optional<Hold> hold = Optional.empty();
                 Runnable stopWatchdog = Watchdog.watch(contender, null);
                 try {
-                    hold = interrupts.repeat(deadline, () -> contender.awaitTurn(start + wait, deadline));
+                    hold = interrupts.repeat(deadline,
+                            () -> stop.runWait(() -> contender.awaitTurn(start + wait, deadline)));
                     return hold;
                 } catch (KeeperException.SessionExpiredException e) {
                     interrupts.pause(Session.RETRY_MILLIS); // Curator opens the next session

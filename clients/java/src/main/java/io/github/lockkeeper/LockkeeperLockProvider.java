@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
  *   <li>A lost hold blocks other replicas until the job ends, unless its znode was deleted or its session has ended.
  *   <li>{@code extend} fails if the hold is lost. It never shortens {@code lockAtLeastFor}.
  *   <li>The cluster records the start and the end of the last run. ShedLock reports no result.
+ *   <li>{@link Lockkeeper#stop} does not affect a job's hold. {@link #close} waits for the whole job.
  *   <li>The lock has the job's name. If that is not a valid name, it is URL-encoded and follows {@code shedlock-}.
  * </ul>
  */
@@ -46,7 +47,8 @@ public final class LockkeeperLockProvider implements ExtensibleLockProvider, Aut
 
     /** Takes the jobs' locks with this client. {@link #close} waits up to closeWait, and then for confirmed steps. */
     public LockkeeperLockProvider(Lockkeeper lockkeeper, Duration closeWait) {
-        this.lockkeeper = Objects.requireNonNull(lockkeeper, "lockkeeper");
+        // A job that a stop cut short would have used up its lockAtLeastFor, so no other replica would finish it.
+        this.lockkeeper = Objects.requireNonNull(lockkeeper, "lockkeeper").withoutStop();
         this.closeWait = Objects.requireNonNull(closeWait, "closeWait");
         if (closeWait.isNegative()) {
             throw new IllegalArgumentException("closeWait is negative; use more than the duration of the longest job");

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.function.Executable;
 
 /**
  * Creates a real ZooKeeper client, and lets a test act between its steps. A step is "sync", "list", "read", "write" or
- * "answer" (to a read), followed by a space and a path.
+ * "answer" (to a read), followed by a space and a path. A test can also act at "sent", right after a read was sent.
  */
 final class Interceptor implements ZookeeperFactory {
     private record Trap(String prefix, Executable action) {}
@@ -52,6 +52,10 @@ final class Interceptor implements ZookeeperFactory {
     private void step(String kind, String path) {
         String step = kind + " " + path;
         steps.add(step);
+        runTrap(step);
+    }
+
+    private void runTrap(String step) {
         Trap next = trap.get();
         if (next != null && step.startsWith(next.prefix()) && trap.compareAndSet(next, null)) {
             Assertions.assertDoesNotThrow(next.action());
@@ -89,6 +93,7 @@ final class Interceptor implements ZookeeperFactory {
                 Assertions.assertDoesNotThrow(() -> Thread.sleep(answerMillis));
                 callback.processResult(code, p, c, data, stat);
             }, context);
+            runTrap("sent " + path);
         }
 
         @Override
