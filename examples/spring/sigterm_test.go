@@ -12,8 +12,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// testSIGTERM stops testdata/boot's Shipping.java, without Spring and in each kind of Spring's threads. Before Java 21,
-// Spring ignores the setting for virtual threads.
+// testSIGTERM stops testdata/boot's Shipping.java in each kind of Spring's threads. Before Java 21, Spring
+// ignores the setting for virtual threads.
 func testSIGTERM(t *testing.T, jar string) {
 	t.Parallel()
 	scheduling, err := manualCode("ShedLock", "properties")
@@ -25,10 +25,9 @@ func testSIGTERM(t *testing.T, jar string) {
 	virtual := []string{"--spring.threads.virtual.enabled=true", "--spring.main.keep-alive=true"}
 	inSpring := func(profile string, settings ...string) shipping {
 		settings = slices.Concat(settings, []string{"--spring.profiles.active=" + profile, "--spring.lifecycle.timeout-per-shutdown-phase=1h"})
-		return shipping{jar, "manual.Shop", settings}
+		return shipping{jar, settings}
 	}
 	for name, s := range map[string]shipping{
-		"without Spring":                    {jar, "manual.Shipping", nil},
 		"@Scheduled":                        inSpring("scheduled"),
 		"@Scheduled with await-termination": inSpring("scheduled", awaitTermination...),
 		"@Scheduled on virtual threads":     inSpring("scheduled", virtual...),
@@ -49,15 +48,15 @@ func testSIGTERM(t *testing.T, jar string) {
 
 // A shipping is a way to run Shipping.java.
 type shipping struct {
-	jar, class string
-	settings   []string
+	jar      string
+	settings []string
 }
 
 const shippingLock = "orders/42"
 
 func (s shipping) start(t *testing.T, cluster *clustertest.Cluster) *exampletest.Process {
 	t.Helper()
-	return startClass(t, javaWithVirtualThreads(), s.jar, s.class, append([]string{cluster.Members[0].ZooKeeper}, s.settings...)...)
+	return startClass(t, javaWithVirtualThreads(), s.jar, "manual.Shop", append([]string{cluster.Members[0].ZooKeeper}, s.settings...)...)
 }
 
 // startPatientMember starts a member that grants Shipping.java a session that outlasts the test.

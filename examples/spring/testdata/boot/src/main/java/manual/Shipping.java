@@ -3,13 +3,12 @@ package manual;
 import io.github.lockkeeper.*;
 import java.time.Duration;
 import java.util.*;
-import java.util.concurrent.ConcurrentHashMap;
-import org.apache.curator.framework.*;
-import org.apache.curator.retry.RetryNTimes;
+import java.util.concurrent.CancellationException;
+import org.apache.curator.framework.CuratorFramework;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
 
-/** The manual's code that stops at SIGTERM. Its main method runs it without Spring, at the member in its argument. */
+/** Work under a lock, with the manual's method that stops it when Spring closes. */
 public class Shipping {
     final List<String> items = List.of("book", "pen", "lamp");
     final Lockkeeper lockkeeper;
@@ -18,25 +17,17 @@ public class Shipping {
         lockkeeper = new Lockkeeper(curator);
     }
 
-    {{code "Stop at SIGTERM" "java"}}
+    {{codeAt "Stop at SIGTERM" "java" 1}}
 
-    public static void main(String[] args) {
-        try (var curator = connect(args[0])) {
-            new Shipping(curator).workWithHook(curator);
+    void work() {
+        try (Hold hold = lockkeeper.lock("orders/42")) {
+            for (String item : items) {
+                hold.confirm(Duration.ofMinutes(10)); // the test decides when the step ends
+                ship(item, hold.token());
+            }
+        } catch (CancellationException | InterruptedException e) {
+            System.out.println("the work has ended: " + e);
         }
-    }
-
-    static CuratorFramework connect(String member) {
-        var curator = CuratorFrameworkFactory.builder().connectString(member)
-                .sessionTimeoutMs(3_600_000) // an expiry cannot pass for a release
-                .retryPolicy(new RetryNTimes(3, 1000)).build();
-        curator.start();
-        return curator;
-    }
-
-    void workWithHook(CuratorFramework curator) {
-        {{codeAt "Stop at SIGTERM" "java" 1}}
-        work();
     }
 
     /** A step that lasts until the shutdown waits for it, and then until Enter. An interrupt aborts it. */
@@ -53,7 +44,7 @@ public class Shipping {
     }
 
     static boolean waitsInStop(Map.Entry<Thread, StackTraceElement[]> thread) {
-        return thread.getKey().getState() == Thread.State.BLOCKED && Arrays.stream(thread.getValue()).limit(1)
-                .anyMatch(frame -> frame.getClassName().equals(Shipping.class.getName()) && frame.getMethodName().equals("stop"));
+        return thread.getKey().getState() == Thread.State.WAITING && Arrays.stream(thread.getValue())
+                .anyMatch(frame -> frame.getClassName().equals(Lockkeeper.class.getName()) && frame.getMethodName().equals("stop"));
     }
 }

@@ -1,6 +1,7 @@
 package manual;
 
-import org.apache.curator.framework.CuratorFramework;
+import org.apache.curator.framework.*;
+import org.apache.curator.retry.RetryNTimes;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.*;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -20,7 +21,11 @@ public class Shop {
     /** Spring creates the scheduler first, as it does if an earlier bean uses it, and so closes it after Curator. */
     @Bean
     CuratorFramework curator(ApplicationArguments args, TaskScheduler scheduler) {
-        return Shipping.connect(args.getSourceArgs()[0]);
+        var curator = CuratorFrameworkFactory.builder().connectString(args.getSourceArgs()[0])
+                .sessionTimeoutMs(3_600_000) // an expiry cannot pass for a release
+                .retryPolicy(new RetryNTimes(3, 1000)).build();
+        curator.start();
+        return curator;
     }
 
     @Bean
