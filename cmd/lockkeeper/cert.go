@@ -62,10 +62,22 @@ func newCertCreate(a *app) *cobra.Command {
 			return err
 		}
 		fmt.Fprintf(a.stdout, "\nCopy each directory to its machine. The flags for %s:\n\n%s", subjects[0].Name, subjects[0].Flags(args[0]))
+		if subjects[0].IsMember() {
+			fmt.Fprint(a.stdout, tlsDirWarning)
+		}
 		return nil
 	}
 	return cmd
 }
+
+// tlsDirWarning follows the advice to use --tls-dir.
+const tlsDirWarning = `
+With --tls-dir, clients need TLS and an account. Do not simply add it to a running member, because that locks out
+its clients. Follow these steps instead:
+
+  to grow a single member:  lockkeeper manual members#from-one-member-to-three
+  to protect the clients:   lockkeeper manual security#protect-a-running-cluster
+`
 
 func newCertRenew(a *app) *cobra.Command {
 	o := certs.RenewOptions{}

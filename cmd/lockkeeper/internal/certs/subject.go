@@ -28,10 +28,13 @@ type Subject struct {
 	kinds []certKind
 }
 
+// IsMember reports whether h is a member, and not a client.
+func (h *Subject) IsMember() bool { return len(h.hosts) > 0 }
+
 // Flags returns a line with the flags for the certificates of h in dir.
 func (h *Subject) Flags(dir string) string {
 	dir = filepath.Join(dir, h.Name)
-	if len(h.hosts) > 0 {
+	if h.IsMember() {
 		return "  --tls-dir " + shell.Quote(dir) + "\n"
 	}
 	text := " "
