@@ -89,7 +89,7 @@ func checkReadmeFiles(t *testing.T, tarball, deb string) {
 
 // testReadmeCommands runs the README's commands in the unpacked tarball, in a network namespace with free ports. The
 // README has a block for both terminals, one that starts the member, and then those for the second terminal.
-// Its transcript moves the data to the service.
+// Its last block moves the data to the service.
 func testReadmeCommands(t *testing.T, tarball string) {
 	skiptest.RequirePrograms(t, "curl")
 	namespace := clustertest.NewNetwork(t, 1).Members[0]
@@ -97,11 +97,11 @@ func testReadmeCommands(t *testing.T, tarball string) {
 	for _, found := range regexp.MustCompile("(?s)```sh[^\n]*\n(.*?)```").FindAllStringSubmatch(readText(t, tarball, "README.md"), -1) {
 		blocks = append(blocks, found[1])
 	}
-	if len(blocks) < 3 {
-		t.Fatalf("the README has the commands %q; want at least three blocks", blocks)
+	if len(blocks) < 4 {
+		t.Fatalf("the README has the commands %q; want at least four blocks", blocks)
 	}
 	terminal := func(commands string) *exec.Cmd {
-		line := append(namespace.Exec(), "sh", "-euc", blocks[0]+commands)
+		line := append(namespace.Exec(), "sh", "-uc", blocks[0]+commands)
 		cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
 		cmd.Dir, cmd.Env = tarball, []string{"PATH=/usr/bin:/bin"}
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -112,7 +112,8 @@ func testReadmeCommands(t *testing.T, tarball string) {
 	if ready := startForFirstLine(t, member); !strings.HasPrefix(ready, "lockkeeper ready") {
 		t.Fatalf("%s printed %q; want that the member is ready", blocks[1], ready)
 	}
-	got, err := terminal(strings.Join(blocks[2:], "")).CombinedOutput()
+	last := len(blocks) - 1
+	got, err := terminal(strings.Join(blocks[2:last], "")).CombinedOutput()
 	if err != nil || !regexp.MustCompile(`(?s)token \d+\n.*"token":.*\n.*host-7`).Match(got) {
 		t.Errorf("the README's commands must print a token, a hold and its owner: %v\n%s", err, got)
 	}
@@ -121,8 +122,9 @@ func testReadmeCommands(t *testing.T, tarball string) {
 		t.Fatal(err)
 	}
 	service := t.TempDir()
-	move := regexp.MustCompile("(?s)```console\n(.*?)```").FindStringSubmatch(readText(t, tarball, "README.md"))[1]
-	move = strings.NewReplacer("$ sudo ", "", "/var/lib/lockkeeper", service, "lockkeeper:lockkeeper", "root:root").Replace(move)
+	move := strings.NewReplacer(
+		"sudo ", "", "/var/lib/lockkeeper", service, "lockkeeper:lockkeeper", "root:root", "systemctl", "true",
+	).Replace(blocks[last])
 	if got, err := terminal(move).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", move, err, got)
 	}

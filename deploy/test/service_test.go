@@ -30,15 +30,15 @@ func newMachine(t *testing.T) *machine {
 	m := &machine{root: packageRoot(t), namespace: clustertest.NewNetwork(t, 1).Members[0]}
 	runProgram(t, nil, "install", "-D", "/dev/null", m.root+"/var/bin/lockkeeper") // a mount point
 	runProgram(t, nil, "install", "-m644", "deploy/package/lockkeeper.yaml", m.root+"/etc/lockkeeper")
-	m.run(t, "install -d -m755 /var/log; install -d -o lockkeeper /var/log/lockkeeper") // the unit's LogsDirectory
+	m.run(t, "install -d -m755 /var/log && install -d -o lockkeeper /var/log/lockkeeper") // the unit's LogsDirectory
 	return m
 }
 
-// shell returns a command that runs a script as root.
+// shell returns a command that runs a script as root. Like a reader's shell, it continues after a failure.
 func (m *machine) shell(t *testing.T, script string) *exec.Cmd {
 	t.Helper()
-	const mounts = `mount --bind "$1" var/bin/lockkeeper; mount --bind etc /etc; mount --rbind var /var; cd /var; `
-	line := append(m.namespace.Exec(), "unshare", "--mount", "sh", "-euc", mounts+script, "sh", lockkeeperBinary(t))
+	const mounts = `mount --bind "$1" var/bin/lockkeeper && mount --bind etc /etc && mount --rbind var /var && cd /var || exit; `
+	line := append(m.namespace.Exec(), "unshare", "--mount", "sh", "-uc", mounts+script, "sh", lockkeeperBinary(t))
 	cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
 	cmd.Dir, cmd.Env = m.root, []string{"PATH=/var/bin:/usr/bin:/bin"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -3,9 +3,7 @@
 package operations
 
 import (
-	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -82,11 +80,11 @@ func (g *growth) grow(step []passage) string {
 	}
 	updateClients(step[2])
 
-	g.a.Stop(g.t)
 	trial := filepath.Dir(g.a.DataDir)
 	g.a.DataDir = g.t.TempDir()
-	owner := fmt.Sprintf("%d:%d", os.Getuid(), os.Getgid())
-	g.a.run("cd " + trial + "\n" + strings.NewReplacer("lockkeeper:lockkeeper", owner, "systemctl", "#").Replace(step[3].block("mv ")))
+	move := paste(g.t, trial, g.a.localize(step[3].block("flock ")))
+	g.a.Stop(g.t)
+	move.wantStart()
 	settings, serve := step[3].block("name: a"), step[0].code("lockkeeper serve --")
 	g.a.configure(settings, serve)
 	g.a.restart()

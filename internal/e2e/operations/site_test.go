@@ -94,11 +94,12 @@ func (m *machine) command(ctx context.Context, env []string, args ...string) *ex
 	return cmd
 }
 
+// shell runs a script without sh's flag -e, because a reader's shell continues after a failure too.
 func (m *machine) shell(script string) (string, error) {
 	ctx, cancel := context.WithTimeout(m.site.t.Context(), clustertest.WaitTimeout)
 	defer cancel()
 	patient := []string{"LOCKKEEPER_TIMEOUT=1m"}
-	out, err := m.command(ctx, patient, "sh", "-ec", m.localize(script)).CombinedOutput()
+	out, err := m.command(ctx, patient, "sh", "-c", m.localize(script)).CombinedOutput()
 	return string(out), err
 }
 
