@@ -17,7 +17,8 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# 1, 3, 5 or 7. To change it in a running cluster, follow docs/kubernetes-operations.md.
+# 1, 3, 5 or 7. To change it in a running cluster, follow docs/kubernetes-operations.md. Never lower it with
+# "helm rollback": members without pods still count for the quorum.
 members: 3
 
 # RollingUpdate: the chart refuses an upgrade that could restart a member while another one is down. OnDelete: an upgrade

@@ -85,7 +85,7 @@ current-context: test
 // addStorage creates a default storage class, and the volumes that its driver would create on demand.
 func (c *controlPlane) addStorage(t *testing.T) {
 	t.Helper()
-	const volumes = 28 // a deleted claim does not free its volume
+	const volumes = 36 // a deleted claim does not free its volume
 	text := "---\n{apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: example.com/disk, allowVolumeExpansion: true, " +
 		"metadata: {name: disk, annotations: {storageclass.kubernetes.io/is-default-class: 'true'}}}"
 	for i := range volumes {
@@ -129,7 +129,7 @@ func (c *controlPlane) startDaemon(t *testing.T, line ...string) {
 	})
 }
 
-// try runs a shell script until a command fails, and returns all its output. A real kubelet would serve kubectl's exec,
+// try runs a shell script as if it were pasted, and returns all its output. A real kubelet would serve kubectl's exec,
 // attach and logs; here they call podman. port-forward only checks that the Service has the port.
 func (c *controlPlane) try(ctx context.Context, script string) (string, error) {
 	const prelude = `kubectl() {
@@ -144,7 +144,7 @@ func (c *controlPlane) try(ctx context.Context, script string) (string, error) {
 	`
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()
-	out, err := c.command(ctx, "bash", "-euo", "pipefail", "-c", strings.ReplaceAll(prelude, "PODMAN", strings.Join(c.podman.command(), " "))+script).CombinedOutput()
+	out, err := c.command(ctx, pasted(strings.ReplaceAll(prelude, "PODMAN", strings.Join(c.podman.command(), " "))+script)...).CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
 

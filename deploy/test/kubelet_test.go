@@ -53,6 +53,13 @@ func hasImage(name string) bool {
 	return name == busyboxImage || strings.HasPrefix(name, "example.com/lockkeeper:") && !strings.HasSuffix(name, ":typo")
 }
 
+// lacksStorageClass reports whether the claim of a member's pod has no storage class, so that the pod gets no volume.
+func lacksStorageClass(pod *corev1.Pod, claims []corev1.PersistentVolumeClaim) bool {
+	return slices.ContainsFunc(claims, func(c corev1.PersistentVolumeClaim) bool {
+		return c.Namespace == pod.Namespace && c.Name == "data-"+pod.Name && c.Spec.StorageClassName == nil
+	})
+}
+
 // apiPath returns the API's path of an object in the namespace of a pod.
 func apiPath(pod *corev1.Pod, object string) string {
 	return "/api/v1/namespaces/" + pod.Namespace + "/" + object
@@ -93,7 +100,9 @@ func (k *kubelet) stopOrder() []string { return slices.Sorted(maps.Keys(k.runnin
 func (k *kubelet) sync(ctx context.Context) error {
 	var pods corev1.PodList
 	var secrets corev1.SecretList
+	var claims corev1.PersistentVolumeClaimList
 	if err := errors.Join(k.call(ctx, http.MethodGet, "/api/v1/pods", nil, &pods),
+		k.call(ctx, http.MethodGet, "/api/v1/persistentvolumeclaims", nil, &claims),
 		k.call(ctx, http.MethodGet, "/api/v1/secrets?labelSelector=owner!=helm", nil, &secrets)); err != nil {
 		return err
 	}
@@ -108,7 +117,7 @@ func (k *kubelet) sync(ctx context.Context) error {
 	}
 	var errs []error
 	for _, pod := range pods.Items {
-		if pod.Name != k.pending.Load() && hasImage(pod.Spec.Containers[0].Image) {
+		if pod.Name != k.pending.Load() && hasImage(pod.Spec.Containers[0].Image) && !lacksStorageClass(&pod, claims.Items) {
 			errs = append(errs, k.syncPod(ctx, &pod))
 		}
 	}

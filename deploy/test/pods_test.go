@@ -163,7 +163,10 @@ func testPodsOfThePage(t *testing.T) {
 	shell(t, "ln -s \"$PWD/deploy\" "+dir)
 	for _, step := range []string{certificatesStep, membersStep, accountStep, lockStep, sidecarStep} {
 		block := strings.Replace(page.block(t, step, 0), " --set ", oneNode+"--set ", 1)
-		shell(t, fmt.Sprintf("cd %q; PATH=%q:$PATH\n%s", dir, filepath.Dir(lockkeeperBinary(t)), block))
+		script := fmt.Sprintf("cd %q; PATH=%q:$PATH\n%s", dir, filepath.Dir(lockkeeperBinary(t)), block)
+		if _, err := output(pasted(script)...); err != nil {
+			t.Fatal(err)
+		}
 	}
 	waitFor(t, "a pod leads", func() bool {
 		leader, _ := output("bash", "-c", page.block(t, sidecarStep, 1))

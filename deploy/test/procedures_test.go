@@ -39,6 +39,9 @@ const (
 	restoreStep      = "#2-restore-one-file"
 	jwtSection       = "security.md#jwts-and-kubernetes-service-accounts"
 	renewal          = "#renew-the-certificates"
+	growth           = "#add-members"
+	removal          = "#remove-members"
+	neverStart       = "#if-the-pods-never-start"
 )
 
 // A reader follows the pages of the guide.
@@ -74,15 +77,18 @@ func testChartInKubernetes(t *testing.T, p *podman) {
 		{"wrong tag", r.testWrongTag, 3},
 		{"renew", r.testRenewal, 3},
 		{"enlarge", r.testLargerVolumes, 3},
-		{"add", func(t *testing.T) { r.follow(t, "#add-members") }, 5},
+		{"add", func(t *testing.T) { r.follow(t, growth) }, 5},
 		{"install again", r.testInstallAgain, 5},
 		{"fewer members by mistake", r.testFewerMembersByMistake, 5},
-		{"remove", func(t *testing.T) { r.follow(t, "#remove-members") }, 3},
+		{"remove", func(t *testing.T) { r.follow(t, removal) }, 3},
+		{"remove a pending pod", r.testRemovalOfAPendingPod, 3},
+		{"remove after a rollback", r.testRemovalAfterARollback, 3},
 		{"lost volume", r.testLostVolume, 3},
 		{"restore", r.testRestore, 3},
 		{"two lost volumes", r.testTwoLostVolumes, 3},
 		{"uninstall", r.testUninstallKeepsTheData, 3},
 		{"wrong image", r.testWrongImage, 3},
+		{"no storage class", r.testNoStorageClass, 3},
 		{"kustomize", r.testKustomize, 3},
 		{"upgrade from 0.4.0", r.testOldRelease, 3},
 	} {
@@ -359,7 +365,7 @@ func (r *reader) testWrongImage(t *testing.T) {
 	r.wantRefused(t, install.Replace(r.block(t, membersStep, 0)), "timed out")
 	r.run(t, "kubectl -n locks wait pod lockkeeper-2 --for=create --timeout=2m")
 	r.wantRefused(t, plainUpgrade+"--set image.tag=new", "security.enabled is false") // the other checks remain
-	wantText(t, r.follow(t, "#if-the-pods-never-start"), "No member was ready")
+	wantText(t, r.follow(t, neverStart), "No member was ready")
 	wantText(t, r.run(t, upgradeKeepingValues), "restarts no pod unless")
 	r.run(t, upgradeKeepingValues+"--set updateStrategy=OnDelete\n"+r.block(t, accountStep, 0)) // the correction has left no partition
 	r.token = r.acquire(t, "orders")
