@@ -3,11 +3,12 @@
 import asyncio
 import contextlib
 import inspect
+import math
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable
 from types import TracebackType
 from typing import Any, NoReturn, Self, TypeVar, Unpack, overload
 
-from . import _arguments, _origin
+from . import _arguments, _clock, _origin
 from ._arguments import Duration
 from ._base import BaseClient, BaseHold, BaseObservation
 from ._contender import Contender
@@ -341,17 +342,19 @@ async def _decide(call: Contender | Query, stop: Stop = NEVER) -> None:
     call.start()
     if not await _wait(call, call.patience, stop):
         call.time_out()
-        await _wait(call, None, stop)
+        await _wait(call, math.inf, stop)
     stop.check(call)  # a stop wins over a grant that has just arrived
 
 
-async def _wait(call: Contender | Query, timeout: float | None, stop: Stop) -> bool:
+async def _wait(call: Contender | Query, timeout: float, stop: Stop) -> bool:
     """Return whether a call is decided within the timeout. Raises `Stopped` once the event is set."""
-    for pause in stop.pauses(timeout):
-        if await call.decided.wait_async(pause):
+    deadline = _clock.now() + timeout
+    while timeout > stop.interval:
+        if await call.decided.wait_async(stop.interval):
             return True
         stop.check(call)
-    return False
+        timeout = max(deadline - _clock.now(), 0)
+    return await call.decided.wait_async(None if timeout == math.inf else timeout)
 
 
 async def _read(query: Query) -> list[Holder]:

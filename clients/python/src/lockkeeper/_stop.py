@@ -4,10 +4,8 @@ import asyncio
 import inspect
 import math
 import threading
-from collections.abc import Iterator
 from typing import Protocol
 
-from . import _clock
 from ._errors import Stopped
 
 INTERVAL = 0.25  # seconds between two reads of the event; a program can have thousands of waiters
@@ -30,7 +28,8 @@ class Stop:
     def __init__(self, event: StopEvent | None, interval: float = INTERVAL) -> None:
         if event is not None:
             _validate(event)
-        self._event, self._interval = event, interval
+        self._event = event
+        self.interval = math.inf if event is None else interval  # the longest wait between two checks
 
     @classmethod
     def for_thread(cls, event: StopEvent | None) -> "Stop":
@@ -49,15 +48,6 @@ class Stop:
         """Raise `Stopped` if the event is set."""
         if self.is_set():
             raise Stopped(f"{call} is not acquired, because the event stop is set")
-
-    def pauses(self, timeout: float | None) -> Iterator[float | None]:
-        """Divide a timeout into the pauses between two reads of the event. None is no limit."""
-        if self._event is None:
-            yield timeout
-            return
-        deadline = math.inf if timeout is None else _clock.now() + timeout
-        while (left := deadline - _clock.now()) > 0:
-            yield min(left, self._interval)
 
 
 def _validate(event: object) -> None:

@@ -371,17 +371,19 @@ def _decide(call: Contender | Query, stop: Stop = NEVER) -> None:
     call.start()
     if not _wait(call, call.patience, stop):
         call.time_out()
-        _wait(call, None, stop)
+        _wait(call, math.inf, stop)
     stop.check(call)  # a stop wins over a grant that has just arrived
 
 
-def _wait(call: Contender | Query, timeout: float | None, stop: Stop) -> bool:
+def _wait(call: Contender | Query, timeout: float, stop: Stop) -> bool:
     """Return whether a call is decided within the timeout. Raises `Stopped` once the event is set."""
-    for pause in stop.pauses(timeout):
-        if call.decided.wait(pause):
+    deadline = _clock.now() + timeout
+    while timeout > stop.interval:
+        if call.decided.wait(stop.interval):
             return True
         stop.check(call)
-    return False
+        timeout = max(deadline - _clock.now(), 0)
+    return call.decided.wait(None if timeout == math.inf else timeout)
 
 
 def _read(query: Query) -> list[Holder]:
