@@ -9,7 +9,7 @@ LEFT_OUT_TESTS += ^TestNoRaceCommandAndSDKCompile ^TestTarballForMacOS$$
 LEFT_OUT_TESTS += ^TestKafka ^TestGoZooKeeperItself
 
 # The examples that need Redis, RabbitMQ, PostgreSQL or MinIO.
-LEFT_OUT_TESTS += ^TestCache$$ ^TestConsumer$$ ^TestForcedReleaseKeepsTheOrder$$ ^TestMigration$$
+LEFT_OUT_TESTS += ^TestCache ^TestConsumer$$ ^TestForcedReleaseKeepsTheOrder$$ ^TestMigration$$
 LEFT_OUT_TESTS += ^TestObjectStore$$ ^TestLargeObject$$ ^TestDeniedReadNamesThePermissions$$
 
 # The clients that generators make from the OpenAPI description. The gate checks the description for known causes of faults.

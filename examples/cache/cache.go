@@ -57,15 +57,16 @@ func (c *cache) get(ctx context.Context, key string, build func(context.Context)
 	if err != nil {
 		return "", err
 	}
-	defer hold.Unlock(ctx)
+	defer hold.Unlock(context.WithoutCancel(ctx))
 	// Another client may have rebuilt the value before this one got the lock.
 	if err := c.redis.HGetAll(ctx, key).Scan(&current); err != nil || current.isFresh() {
 		return current.Value, err
 	}
 
-	if err := hold.Err(); err != nil {
-		return "", err
+	if err := errors.Join(hold.Err(), ctx.Err()); err != nil {
+		return "", err // the lock is lost, or the program is stopping
 	}
+	ctx = context.WithoutCancel(ctx) // a stop lets the step finish; the query and the write have their own time limits
 	log.Printf("rebuilding %s with token %d", key, hold.Token())
 	value, err := build(ctx)
 	if err != nil {

@@ -12,6 +12,18 @@ import (
 
 func TestMain(m *testing.M) { exampletest.Main(m, main) }
 
+// A client that is stopped during its query still stores the value, and then releases the lock.
+func TestCacheFinishesItsRebuildAtSIGTERM(t *testing.T) {
+	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--min-ttl", "10m"}})
+	program := exampletest.Program("LOCKKEEPER_ENDPOINTS="+cluster.Members[0].URL(), "REDIS_URL="+exampletest.Redis(t))
+	p := exampletest.Start(t, "client", program)
+	p.WaitFor(t, "rebuilding")
+	p.Terminate(t)
+	p.WaitFor(t, "the report is from")
+	p.Wait(t)
+	cluster.MustRun(t, "lock", "cache/report", "--try", "--", "true")
+}
+
 // TestCache starts three clients. One builds the value, for which the others wait. When it has expired, the client
 // that rebuilds it is paused. The others get the old value until one of them has rebuilt it. Redis refuses the
 // value of the paused client. Without the lock service, the clients still get the old value.

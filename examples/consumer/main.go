@@ -48,6 +48,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer locks.Close(ctx)
 	var consumers sync.WaitGroup
 	for _, customer := range customers {
 		consumers.Go(func() {

@@ -50,6 +50,7 @@ func run(schedule string, gap time.Duration) error {
 }
 
 // writeReport is the job. It confirms the hold before each step, and a step must take less than the lock-delay.
+// Give a step's requests their own timeout instead of ctx, which also ends at a stop.
 func writeReport(ctx context.Context, token sdk.Token) error {
 	if err := ctx.Err(); err != nil {
 		return err

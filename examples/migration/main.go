@@ -91,7 +91,7 @@ func migrate(ctx context.Context, db *sql.DB, token sdk.Token) error {
 
 // readVersion returns the number of steps that are done. It creates the tables that record them, if they are missing.
 func readVersion(ctx context.Context, db *sql.DB, token sdk.Token) (version int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, txTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), txTimeout)
 	defer cancel()
 	if err := fence.CreateTable(ctx, db); err != nil {
 		return 0, err

@@ -21,9 +21,9 @@ import (
 
 // A line is one step under the lock: preparing and writing it take less than the lock-delay.
 const (
-	lockDelay   = 5 * time.Second
-	prepareTime = time.Second
-	putTimeout  = 3 * time.Second
+	lockDelay    = 5 * time.Second
+	prepareTime  = time.Second
+	storeTimeout = 3 * time.Second
 )
 
 func main() {
@@ -46,25 +46,25 @@ func main() {
 	for {
 		err := ledger.Do(ctx, func(lock context.Context, token sdk.Token) error {
 			log.Print("elected with token ", token)
-			return write(ctx, lock, store, token)
+			return write(lock, store, token)
 		})
 		if !errors.Is(err, sdk.ErrStaleToken) && !errors.Is(err, sdk.ErrLost) {
-			log.Fatal(err)
+			log.Fatal(errors.Join(err, locks.Close(ctx))) // Close also leaves the queue
 		}
 		log.Print("another writer has taken over: ", err)
 	}
 }
 
-// write extends the ledger until the context of the lock ends or the store refuses the token. Each write uses ctx,
-// not lock: the lock-delay lets it finish, and a canceled write would have no clear result.
-func write(ctx, lock context.Context, store fence.ObjectStore, token sdk.Token) error {
+// write extends the ledger until the store refuses the token, or the context of the lock ends: at a loss or a stop. That
+// context does not cancel a write, which could otherwise reach the store after the next writer has started.
+func write(lock context.Context, store fence.ObjectStore, token sdk.Token) error {
+	ctx := context.WithoutCancel(lock)
 	for {
 		err := fence.UpdateObject(ctx, store, "ledger.txt", token, func(old []byte) ([]byte, error) {
 			if lock.Err() != nil { // here, because UpdateObject repeats the step after a conflict
 				return nil, context.Cause(lock)
 			}
-			line, err := nextLine(ctx, token)
-			return append(old, line...), err
+			return append(old, nextLine(token)...), nil
 		})
 		if err != nil {
 			return err
@@ -73,22 +73,24 @@ func write(ctx, lock context.Context, store fence.ObjectStore, token sdk.Token) 
 	}
 }
 
-// A timedStore limits each write to putTimeout.
+// A timedStore limits each read and write to storeTimeout.
 type timedStore struct{ fence.ObjectStore }
 
+func (s timedStore) Get(ctx context.Context, key string) (fence.Object, error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	return s.ObjectStore.Get(ctx, key)
+}
+
 func (s timedStore) Put(ctx context.Context, key string, o fence.Object) error {
-	ctx, cancel := context.WithTimeout(ctx, putTimeout)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	return s.ObjectStore.Put(ctx, key, o)
 }
 
 // nextLine stands for work that takes a second.
-func nextLine(ctx context.Context, token sdk.Token) (string, error) {
+func nextLine(token sdk.Token) string {
 	log.Print("preparing a line")
-	select {
-	case <-time.After(prepareTime):
-		return fmt.Sprintf("%s token %d\n", time.Now().Format(time.TimeOnly), token), nil
-	case <-ctx.Done():
-		return "", ctx.Err()
-	}
+	time.Sleep(prepareTime) //nolint:forbidigo // part of the step, which is completed once it has begun
+	return fmt.Sprintf("%s token %d\n", time.Now().Format(time.TimeOnly), token)
 }

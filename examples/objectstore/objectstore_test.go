@@ -20,7 +20,7 @@ import (
 func TestMain(m *testing.M) { exampletest.Main(m, main) }
 
 // TestObjectStore starts three writers. The first is paused while it prepares a line, and the second is killed. The
-// third continues the ledger, and S3 refuses the line of the first.
+// third continues the ledger, and S3 refuses the line of the first. At SIGTERM, the third finishes its line.
 func TestObjectStore(t *testing.T) {
 	address := exampletest.MinIO(t)
 	s3 := connect(t, address)
@@ -43,6 +43,12 @@ func TestObjectStore(t *testing.T) {
 	paused.WaitFor(t, "S3 refused the write")
 	paused.WaitFor(t, "another writer has taken over: .*stale")
 	last.WaitFor(t, "wrote a line")
+	last.WaitFor(t, "preparing a line")
+	last.Terminate(t)
+	last.Wait(t)
+	if output := last.Output(); strings.LastIndex(output, "preparing a line") > strings.LastIndex(output, "wrote a line") {
+		t.Error("the stop has cut the last step short")
+	}
 
 	ledger := read(t, s3)
 	t.Logf("ledger.txt:\n%s", ledger)
