@@ -13,7 +13,10 @@
 //			if err := ctx.Err(); err != nil {
 //				return err // the lock is lost, or the program is stopping
 //			}
-//			if err := ship(ctx, parcel, token); err != nil { // one step: less than 5 s
+//			step, cancel := context.WithTimeout(context.WithoutCancel(ctx), 4*time.Second)
+//			err := ship(step, parcel, token) // a stop lets this finish
+//			cancel()
+//			if err != nil {
 //				return err
 //			}
 //		}
@@ -28,6 +31,15 @@
 //
 // Only an expiry starts the lock-delay. [WithMaxHold], [WithProgress] and [Client.Close] free the lock at once, even during
 // a step. The permits of a [Semaphore] have no lock-delay.
+//
+// # Stops
+//
+// To stop, for example at SIGTERM, cancel the context of the lock's call. That ends a wait, and a holder begins no further
+// step. Let the current step finish: the release starts no lock-delay, so the resource could still be working on a
+// cancelled request under the next holder. Give each step its own timeout below the lock-delay, as above.
+//
+// A longer step, or one without a lock-delay, needs a context that a loss cancels. [Hold.Context] and [Term.Context] do
+// not end at a stop. The context that Do and Once pass to your function does, so a stop can then cause an overlap.
 //
 // # Guarantees
 //

@@ -116,6 +116,9 @@ func (e *Election) queryCandidates(ctx context.Context, limit int64) (Queue, err
 // f must check its Err before each step, return if that is not nil, and finish each step within the time of
 // [WithLockDelay]. If the lead was lost, Run campaigns again, whatever f returns.
 //
+// Give a step its own timeout, with [context.WithoutCancel], or pass it [Term.Context], which ends only with the term.
+// Otherwise the end of ctx or a hand-over cancels the step's request, which can then overlap with the next leader.
+//
 // The context of f also ends, with [ErrAsked], when a candidate with a higher priority waits, unless
 // [WithoutHandOver] is set. When f has returned, Run hands the lead over to that candidate, and campaigns
 // again.

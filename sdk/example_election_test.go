@@ -20,7 +20,7 @@ func ExampleElection_Run() {
 		if err := ctx.Err(); err != nil { // before each step
 			return err
 		}
-		// A step takes less than the lock-delay, and sends term.Token() with each write.
+		// A step has its own timeout below the lock-delay, so that a stop lets it finish. It sends term.Token() with each write.
 		fmt.Println("leading as", term.Value(), term.Token() > 0)
 		return nil // resigns; if the lead is lost instead, Run campaigns again
 	})

@@ -273,7 +273,7 @@ func ExampleMutex_Do() {
 			if err := ctx.Err(); err != nil {
 				return err // the lock is lost, or the program is stopping
 			}
-			// A step takes less than the lock-delay, and sends the token with each write.
+			// A step has its own timeout below the lock-delay, so that a stop lets it finish. It sends the token with each write.
 			fmt.Println("shipping parcel", parcel, token > 0)
 		}
 		return nil

@@ -111,7 +111,8 @@ func (c *Client) Do(ctx context.Context, name string, f func(ctx context.Context
 
 // Do calls f while it holds the lock, and then releases the lock, even if ctx has ended or f panics. The context of f
 // derives from ctx, with its deadline, and also ends when the lock is lost. f must check its Err before each step, return
-// if that is not nil, and finish each step within the time of [WithLockDelay].
+// if that is not nil, and finish each step within the time of [WithLockDelay]. Give a step its own timeout, with
+// [context.WithoutCancel]: otherwise the end of ctx cancels its request, which can then overlap with the next holder.
 //
 // Do returns the error of f, joined with the error of the release. If the result matches [ErrLost], [ErrMaxHold] or
 // [ErrNoProgress], another client may have held the lock while f was running. If the lock cannot be acquired, Do returns

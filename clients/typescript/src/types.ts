@@ -116,7 +116,10 @@ export interface WaitOptions extends HoldOptions {
   /** Reject with a `HeldError` after this time, or with an `UnavailableError` if no member answers. 0 does not wait. */
   timeoutMs?: number | undefined;
 
-  /** Ends the wait with the signal's reason. It has no effect after the grant. */
+  /**
+   * Ends the wait with the signal's reason. It has no effect after the grant. To stop a holder, check the signal before
+   * each step, and do not pass it to the step: an aborted request can overlap with the next holder.
+   */
   signal?: AbortSignal | undefined;
 }
 
@@ -152,7 +155,10 @@ export interface LeadOptions extends HoldOptions {
    */
   lockDelayMs?: number | undefined;
 
-  /** Ends the campaign. It also aborts the signal of the current term, which lasts until the work has returned. */
+  /**
+   * Ends the campaign. It also aborts the signal of the current term, which lasts until the work has returned. So give a
+   * step its own timeout instead of the term's signal: an aborted request can overlap with the next leader.
+   */
   signal?: AbortSignal | undefined;
 }
 

@@ -32,10 +32,7 @@ var (
 
 // useRelay puts a relay between the run and its member, and starts the page's sidecar behind it.
 func (s *stepRun) useRelay() *relaytest.Relay {
-	address := &s.endpoint
-	if s.program.name == "java" {
-		address = &s.zooKeeper
-	}
+	address := s.memberAddress()
 	relay := relaytest.Start(s.t, *address)
 	*address = relay.Address
 	if s.recipe.sidecar != nil {
@@ -47,7 +44,7 @@ func (s *stepRun) useRelay() *relaytest.Relay {
 func cutHolder(s *stepRun) <-chan time.Time {
 	relay := s.useRelay()
 	s.startWorking()
-	granted := s.contend(0)
+	granted := s.contend(s.recipe.elects, 0)
 	relay.SilenceAll()
 	return granted
 }
@@ -70,7 +67,7 @@ func cutHolderAfterSlowKeepalive(s *stepRun) <-chan time.Time {
 		}
 	}
 	s.startWorking()
-	granted := s.contend(0)
+	granted := s.contend(s.recipe.elects, 0)
 	due.Store(true)
 	return granted
 }
@@ -89,7 +86,7 @@ func cutMember(raftWorks bool) func(*stepRun) <-chan time.Time {
 			return cluster.Dial(ctx, "tcp", follower.ZooKeeper)
 		}).Address
 		s.startWorking()
-		granted := s.contend(0)
+		granted := s.contend(s.recipe.elects, 0)
 		namespace := network.Members[slices.Index(cluster.Members, follower)]
 		if raftWorks {
 			_, port, err := net.SplitHostPort(leader.Client)
@@ -111,7 +108,7 @@ func handOverNearTheDeadline(s *stepRun) <-chan time.Time {
 	s.startWorking()
 	session := s.queue().Holder.Session
 	relay.SetDelay(time.Hour)
-	granted := s.contend(1)
+	granted := s.contend(s.recipe.elects, 1)
 	clustertest.Sleep(s.t, outage-2*stepInterval)
 	s.busy.Store(true)
 	clustertest.Sleep(s.t, 2*stepInterval)

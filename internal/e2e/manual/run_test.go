@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -40,6 +41,7 @@ type run struct {
 	ttl                 time.Duration
 	wait, patience      time.Duration
 	work                func() (succeeded bool)
+	between             func() // serves the path /between, which is no work
 
 	cmd    *exec.Cmd
 	output bytes.Buffer
@@ -54,6 +56,7 @@ func newRun(t *testing.T, cluster *clustertest.Cluster, p program) *run {
 	return &run{
 		t: t, program: p, client: client, lock: rand.Text(), dir: t.TempDir(), done: make(chan struct{}), ttl: time.Minute,
 		endpoint: member.HTTP, zooKeeper: member.ZooKeeper, wait: poll.Timeout, patience: poll.Timeout, work: func() bool { return true },
+		between: func() {},
 	}
 }
 
@@ -85,7 +88,11 @@ func (r *run) start() {
 	})
 }
 
-func (r *run) serveWork(w http.ResponseWriter, _ *http.Request) {
+func (r *run) serveWork(w http.ResponseWriter, request *http.Request) {
+	if request.URL.Path == "/between" {
+		r.between()
+		return
+	}
 	r.began.Store(new(time.Now()))
 	r.worked.Add(1)
 	if holder := r.queue().Holder; holder == nil || holder.Owner == rival {
@@ -153,6 +160,35 @@ func (r *run) startWaiting() clustertest.QueueEntry {
 		r.t.Fatal("the example does not wait for the lock")
 	}
 	return waiters[0]
+}
+
+// contend joins the queue behind the program, as a candidate if elects is set. The channel gets the time of the grant.
+func (r *run) contend(elects bool, priority int) <-chan time.Time {
+	path, body := "/v1/locks/"+r.lock+"/acquire", map[string]any{"owner": rival, "ttl": "10m", "wait": poll.Timeout.String()}
+	if elects {
+		path, body["priority"] = "/v1/elections/"+r.lock+"/campaign", priority
+	}
+	granted := make(chan time.Time, 1)
+	var request sync.WaitGroup
+	r.t.Cleanup(request.Wait)
+	request.Go(func() {
+		defer close(granted)
+		if _, err := r.client.Request(r.t.Context(), http.MethodPost, path, body, poll.Timeout); err != nil {
+			r.t.Errorf("the next holder: %v", err)
+			return
+		}
+		granted <- time.Now()
+	})
+	awaitWaiters(r, 1)
+	return granted
+}
+
+// memberAddress returns the field with the address at which the program reaches its member.
+func (r *run) memberAddress() *string {
+	if r.program.name == "java" {
+		return &r.zooKeeper
+	}
+	return &r.endpoint
 }
 
 // remove ends a hold or a wait by force.

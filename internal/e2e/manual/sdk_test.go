@@ -4,7 +4,6 @@ package manual
 
 import (
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
@@ -13,19 +12,21 @@ import (
 )
 
 // goRecipe builds the whole program of the Go guide's recipe. Its step becomes a request for the test's work. If that work
-// returns false, the step lasts until its context ends, and then succeeds: only the recipe's own check can stop the next.
+// returns false, the step lasts until the hold ends, and then succeeds: only the recipe's own check can stop the next.
 func goRecipe(t *testing.T) program {
 	const step = `response, err := http.Get(os.Getenv("WORK"))
 		if err != nil {
 			return err
 		}
 		if response.StatusCode != http.StatusOK {
-			<-ctx.Done()
+			<-holdEnded
 		}`
 	text := example{page: "docs/sdk.md", marker: "package main"}.block(t).text
 	for _, change := range []edit{
 		{`"log"`, `"log"; "net/http"`},
 		{`fmt.Println\("shipping.*`, step},
+		{`fmt.Println\("orders.*`, "holdEnded = ctx.Done(); $0"},
+		{`\z`, "var holdEnded <-chan struct{}\n"},
 		{`"127.0.0.1:7070"`, `os.Getenv("LOCKKEEPER_ENDPOINTS")`},
 		{`"orders/42"`, `os.Getenv("LOCK")`},
 		{`WithLockDelay\([^)]*\)`, "WithLockDelay(time.Minute)"}, // so that a slow test cannot miss it
@@ -62,11 +63,6 @@ func TestGoRecipe(t *testing.T) {
 			r.start()
 			r.want(outcome{worked: 1})
 		},
-		"SIGTERM arrives during a step": func(r *run) {
-			startLongGoStep(r)
-			r.signal(syscall.SIGTERM)
-			r.want(outcome{worked: 1})
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -95,7 +91,7 @@ func TestGoRecipe(t *testing.T) {
 	})
 }
 
-// startLongGoStep starts the program of goRecipe, and returns when it is in a step that lasts until its context ends.
+// startLongGoStep starts the program of goRecipe, and returns when it is in a step that lasts until the hold ends.
 func startLongGoStep(r *run) {
 	var working atomic.Bool
 	r.work = func() bool {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
@@ -19,152 +20,119 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 )
 
-// The programs have three steps. Each step requests the work at its beginning and at its end, so a step that is cut short
-// shows in the count, and serveWork notices a release within a step.
 const (
+	// Each step requests the work twice, so a step that is cut short shows in the count.
 	requestsPerStep    = 2
-	requestsOfAllSteps = 3 * requestsPerStep
+	requestsOfAllSteps = recipeSteps * requestsPerStep
+
+	// requestTime is how long the service still works on a request after the program has noticed its signal.
+	requestTime = 500 * time.Millisecond
 )
 
-// A sigtermGuide is a guide's block that stops at SIGTERM. Its edits complete the program, and make the handler append a
-// byte to the file "handled". After the block, the program creates the file "idle" and sleeps, as between two rounds.
-type sigtermGuide struct {
-	example
-	selfSignals map[string]edit // each makes the program send SIGTERM to itself between the grant and the first step
-}
+// withoutExpiry are flags with which no session expires within a test's timeouts. Only a release then frees a lock.
+var withoutExpiry = []string{"--min-ttl", "10m", "--zookeeper-min-session-timeout", "10m", "--zookeeper-max-session-timeout", "10m"}
 
-func sigtermGuides() []sigtermGuide {
-	const python = `import lockkeeper, time, urllib.request
-client = lockkeeper.Client()
-items = ["book", "pen", "lamp"]
-
-def ship(item, token):
-    for _ in range(2):
-        urllib.request.urlopen(os.environ["WORK"]).read()
-
-handled = open("handled", "ab", buffering=0)
-`
-	const node = `import { once } from "node:events";
-import { appendFileSync } from "node:fs";
-import { Lockkeeper } from "lockkeeper-client";
-const locks = new Lockkeeper();
-const items = ["book", "pen", "lamp"];
-`
-	const raise = "        signal.raise_signal(signal.SIGTERM)\n"
-	return []sigtermGuide{{
-		example{"docs/python.md", "signal.SIGTERM", "orders/42", waits, []edit{
-			{`\A`, python},
-			{`global stopping\n`, "$0    handled.write(b'!')\n"},
-			{`\z`, "open('idle', 'w').close()\ntime.sleep(3600)\n"},
-		}},
-		map[string]edit{
-			"at the start of the block": {`as hold:\n`, "$0" + raise},
-			"before the loop":           {`        for item in`, raise + "$0"},
-		},
-	}, {
-		example{"docs/typescript.md", `"SIGTERM"`, "orders/42", waits, []edit{
-			{`\A`, node},
-			{`stop\.abort\(\)`, `($0, appendFileSync("handled", "!"))`},
-			{`await ship\(item, hold.token, (.*)\);`, `for (let i = 0; i < 2; i++) await (await fetch(url, { signal: $1 })).text();`},
-			{`\z`, `appendFileSync("idle", ""); setInterval(() => {}, 1000);`},
-		}},
-		map[string]edit{
-			"before the loop": {`for \(const item`, `process.kill(process.pid, "SIGTERM"); await once(process, "SIGTERM"); $0`},
-		},
-	}}
+// A stopRun is a run of a guide's program that gets a signal.
+type stopRun struct {
+	*run
+	guide sigtermGuide
 }
 
 func TestGuidesStopAtSIGTERM(t *testing.T) {
 	t.Parallel()
-	// No session expires within the test's timeouts, so only a release frees a lock, and no expiry ends a program.
-	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--min-ttl", "10m"}})
-	for _, guide := range sigtermGuides() {
-		t.Run(filepath.Base(guide.page), func(t *testing.T) {
+	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: withoutExpiry})
+	for _, guide := range sigtermGuides(t) {
+		t.Run(guide.name, func(t *testing.T) {
 			t.Parallel()
-			play := func(name string, p program, situation func(*run)) {
-				t.Run(name, func(t *testing.T) {
-					t.Parallel()
-					situation(newRun(t, cluster, p))
-				})
-			}
 			p := guide.programs(t)[0]
-			play("all steps run, and a later signal ends the program", p, sigtermAfterTheWork)
-			play("a holder finishes its step, and releases", p, sigtermWithinStep(1))
-			play("a second signal does not cut the step short", p, sigtermWithinStep(2))
-			play("a signal does not interrupt the release", p, sigtermDuringRelease)
-			play("a waiter leaves the queue", p, sigtermDuringWait)
-			play("a waiter that is cut off exits", p, sigtermDuringOutage)
-			play("a program that reaches no member exits", p, sigtermWithoutMember)
-			for name, selfSignal := range guide.selfSignals {
-				changed := guide.example
-				changed.edits = append(slices.Clone(changed.edits), selfSignal)
-				play("no step follows a signal "+name, changed.programs(t)[0], signalsItself)
+			usesStream := slices.Contains([]string{"go", "python", "ts"}, p.name)
+			for _, s := range []struct {
+				name    string
+				applies bool
+				play    func(stopRun)
+			}{
+				{"without a signal, all steps run", !guide.leads, stopRun.workWithoutSignal},
+				{"a waiter leaves the queue", true, stopRun.signalDuringWait},
+				{"a holder finishes its step, and releases", true, func(r stopRun) { r.signalWithinStep(syscall.SIGTERM) }},
+				{"a second signal does not cut the step short", true, func(r stopRun) { r.signalWithinStep(syscall.SIGTERM, syscall.SIGTERM) }},
+				{"no step follows a signal before the first step", guide.sidecar == nil || !guide.leads, func(r stopRun) { r.signalAfterSteps(0) }},
+				{"no step follows a signal between steps", true, func(r stopRun) { r.signalAfterSteps(1) }},
+				{"a signal does not interrupt the release", usesStream && !guide.leads, stopRun.signalDuringRelease},
+				{"a waiter that is cut off exits", guide.sidecar == nil, stopRun.signalDuringOutage},
+				{"a program that reaches no member exits", guide.sidecar == nil, stopRun.signalWithoutMember},
+			} {
+				if !s.applies {
+					continue
+				}
+				t.Run(s.name, func(t *testing.T) {
+					t.Parallel()
+					r := stopRun{newRun(t, cluster, p), guide}
+					if guide.sidecar != nil {
+						guide.sidecar(r.run)
+					}
+					s.play(r)
+				})
 			}
 		})
 	}
 }
 
-// A child that inherits the handler would ignore terminate, and work on after the release. Here, the signal arrives before
-// the guide's hook runs in the child, which waits in an earlier hook.
-func TestPythonsHandlerLetsAForkedChildTerminate(t *testing.T) {
+// The guide names SIGINT for PM2.
+func TestTypeScriptStopsAtSIGINT(t *testing.T) {
 	t.Parallel()
-	const holdChild = `import multiprocessing
-resume_child, signalled = os.pipe()
-os.register_at_fork(after_in_child=lambda: os.read(resume_child, 1))
-`
-	guide := sigtermGuides()[0].example
-	hooks := example{page: guide.page, marker: "register_at_fork"}.block(t).text
-	guide.edits = append(guide.edits, edit{`\A`, holdChild + hooks}, edit{`def ship.*\n`, `${0}
-    child = multiprocessing.get_context("fork").Process(target=time.sleep, args=[3600])
-    child.start()
-    child.terminate()
-    os.write(signalled, b"!")
-    child.join()
-`})
-	sigtermAfterTheWork(newRun(t, clustertest.Start(t, 1, clustertest.Options{}), guide.programs(t)[0]))
+	newStopRun(t, nodeAtSIGTERM(t)[0]).signalWithinStep(syscall.SIGINT)
 }
 
-func signalsItself(r *run) {
-	r.start()
-	wantCleanStop(r, 0)
+// One lock's stop must not end the process while another lock is in a step.
+func TestTypeScriptStopsSeveralLocks(t *testing.T) {
+	t.Parallel()
+	guide := nodeAtSIGTERM(t)[0]
+	guide.edits = append(guide.edits, edit{`(?s)try {.*`, `async function work(name, step, between) { $0 }
+		const untilStop = () => new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
+		await Promise.all([work(process.env.LOCK, step, between), work("other", untilStop, () => {})]);`}, edit{`"orders/42"`, "name"})
+	newStopRun(t, guide).signalWithinStep(syscall.SIGTERM)
 }
 
-func sigtermAfterTheWork(r *run) {
-	r.start()
-	clustertest.Eventually(r.t, poll.Timeout, "the program is idle", func() bool {
-		_, err := os.Stat(filepath.Join(r.dir, "idle"))
+// The handler stays between the rounds of a worker. Process 1 of a container would ignore the signal without it.
+func TestTypeScriptWorkerStopsBetweenRounds(t *testing.T) {
+	t.Parallel()
+	guide := nodeAtSIGTERM(t)[0]
+	guide.exitCode = 0 // no work is left undone
+	guide.edits = append(guide.edits, edit{`(?s)try {.*`, "while (!stop.signal.aborted) { $0 await between(); }"})
+	newStopRun(t, guide).signalAfterSteps(recipeSteps)
+}
+
+// The script's step is a program that SIGTERM would end. After it, the script waits for the signal.
+func TestCommandFinishesItsStepAtSIGTERM(t *testing.T) {
+	t.Parallel()
+	script := example{"docs/run-under-a-lock.md", "--signal-main-only", "orders/42", waits, []edit{
+		{`lockkeeper lock`, "touch handled; exec $0"}, // a shell shows no signal before its step has ended
+		{`\./ship.sh book.*pen`, `sh -c "work && work"; while sleep 0.1; do :; done`},
+	}}
+	newStopRun(t, sigtermGuide{example: script, exitCode: exitAtSIGTERM}).signalWithinStep(syscall.SIGTERM)
+}
+
+func newStopRun(t *testing.T, guide sigtermGuide) stopRun {
+	return stopRun{newRun(t, clustertest.Start(t, 1, clustertest.Options{Flags: withoutExpiry}), guide.programs(t)[0]), guide}
+}
+
+// send signals only the program's main process, as a supervisor does. It returns when the program has noticed a signal,
+// or has ended.
+func (r stopRun) send(signal syscall.Signal) {
+	r.cmd.Process.Signal(signal)
+	clustertest.Eventually(r.t, poll.Timeout, "the program has noticed the signal", func() bool {
+		_, err := os.Stat(filepath.Join(r.dir, "handled"))
 		return r.ended() || err == nil
 	})
-	sendSIGTERM(r)
-	wantCleanStop(r, requestsOfAllSteps)
 }
 
-// wantStop checks that the program ends after that many requests, with a status that a shell reports as SIGTERM.
-func wantStop(r *run, requests int32) {
+// wantStop checks that the program ends after that many requests, with the guide's exit code.
+func (r stopRun) wantStop(requests int32) {
 	r.t.Helper()
-	r.want(outcome{worked: requests})
-	status, _ := r.cmd.ProcessState.Sys().(syscall.WaitStatus)
-	if status.ExitStatus() != 128+int(syscall.SIGTERM) && status.Signal() != syscall.SIGTERM {
-		r.t.Errorf("the program has ended with %v; want the status of SIGTERM", r.cmd.ProcessState)
+	r.want(outcome{worked: requests, succeeded: r.guide.exitCode == 0})
+	if code := r.cmd.ProcessState.ExitCode(); code != r.guide.exitCode {
+		r.t.Errorf("the program has ended with %v; want the exit code %d", r.cmd.ProcessState, r.guide.exitCode)
 	}
-}
-
-// wantCleanStop also checks that the program leaves nothing in the queue.
-func wantCleanStop(r *run, requests int32) {
-	r.t.Helper()
-	wantStop(r, requests)
-	r.wantNothingLeft()
-}
-
-// sendSIGTERM returns when the program's handler has run for this signal, or the program has ended.
-func sendSIGTERM(r *run) {
-	handled := func() int {
-		marks, _ := os.ReadFile(filepath.Join(r.dir, "handled")) // Node.js creates it at the first signal
-		return len(marks)
-	}
-	before := handled()
-	r.signal(syscall.SIGTERM)
-	clustertest.Eventually(r.t, poll.Timeout, "the program has handled the signal", func() bool { return r.ended() || handled() > before })
 }
 
 // A pause keeps a program at one point while the test sends signals.
@@ -183,39 +151,66 @@ func (p *pause) wait(r *run) {
 	}
 }
 
-// signalAndResume starts the program, and sends the signals during the pause. The program must keep its lock meanwhile.
-func (p *pause) signalAndResume(r *run, signals int) {
+// startUntil starts the program, and returns when it has reached the pause.
+func (r stopRun) startUntil(p *pause) {
 	r.start()
 	clustertest.Eventually(r.t, poll.Timeout, "the program has reached the pause", func() bool { return r.ended() || p.reached.Load() })
-	for range signals {
-		sendSIGTERM(r)
+	if r.ended() {
+		r.t.Fatal("the program has ended before the signal")
 	}
-	if holder := r.queue().Holder; holder == nil || r.ended() {
-		r.t.Fatalf("during the pause, the holder is %+v, and the program has ended: %t", holder, r.ended())
-	}
-	close(p.resumed)
 }
 
-func sigtermWithinStep(signals int) func(*run) {
-	return func(r *run) {
-		step := newPause()
-		r.work = func() bool {
-			step.wait(r)
-			return true
+func (r stopRun) workWithoutSignal() {
+	r.start()
+	r.want(outcome{worked: requestsOfAllSteps, succeeded: true})
+	r.wantNothingLeft()
+}
+
+// signalWithinStep sends the signals while the service works on the first request. Like most services, it finishes the
+// request even if the program has given it up.
+func (r stopRun) signalWithinStep(signals ...syscall.Signal) {
+	request := newPause()
+	r.work = func() bool {
+		request.wait(r.run)
+		return true
+	}
+	r.startUntil(request)
+	granted := r.contend(r.guide.leads, 0)
+	for _, signal := range signals {
+		r.send(signal)
+	}
+	clustertest.Sleep(r.t, requestTime)
+	finished := time.Now()
+	close(request.resumed)
+	// The service itself checks the holder at the beginning of each further request.
+	if next, ok := <-granted; ok && next.Before(finished) {
+		r.t.Errorf("the service has worked for two holders for %v", finished.Sub(next))
+	}
+	r.wantStop(requestsPerStep)
+}
+
+func (r stopRun) signalAfterSteps(steps int32) {
+	between := newPause()
+	r.between = func() {
+		if r.worked.Load() == steps*requestsPerStep {
+			between.wait(r.run)
 		}
-		step.signalAndResume(r, signals)
-		wantCleanStop(r, requestsPerStep)
 	}
+	r.startUntil(between)
+	r.send(syscall.SIGTERM)
+	close(between.resumed)
+	r.wantStop(steps * requestsPerStep)
+	r.wantNothingLeft()
 }
 
-func sigtermDuringRelease(r *run) {
+func (r stopRun) signalDuringRelease() {
 	release := newPause()
 	proxy := frametest.Start(r.t, frametest.Config{
 		Members: []string{"http://" + r.endpoint},
 		Serve: func(stream *frametest.Stream, _ int) {
 			stream.Run(func(d frametest.Direction, frames []wire.Frame) {
 				if slices.ContainsFunc(frames, func(f wire.Frame) bool { return f.Kind == wire.Release }) {
-					release.wait(r)
+					release.wait(r.run)
 				}
 				stream.Send(d, frames)
 			}, func() bool { return false })
@@ -223,33 +218,42 @@ func sigtermDuringRelease(r *run) {
 	})
 	r.t.Cleanup(proxy.Close)
 	r.endpoint = proxy.Endpoints[0]
-	release.signalAndResume(r, 1)
-	wantCleanStop(r, requestsOfAllSteps)
+	r.startUntil(release)
+	r.send(syscall.SIGTERM)
+	if r.ended() {
+		r.t.Error("the program has ended before its release")
+	}
+	close(release.resumed)
+	r.want(outcome{worked: requestsOfAllSteps, succeeded: true})
+	r.wantNothingLeft()
 }
 
-func sigtermDuringWait(r *run) {
+func (r stopRun) signalDuringWait() {
 	r.startWaiting()
-	sendSIGTERM(r)
-	wantCleanStop(r, 0)
+	r.send(syscall.SIGTERM)
+	r.wantStop(0)
+	r.wantNothingLeft()
 }
 
-func sigtermDuringOutage(r *run) {
-	relay := relaytest.Start(r.t, r.endpoint)
-	r.endpoint = relay.Address
+// signalDuringOutage has a member of its own, with a short TTL, because a client can try to leave the queue for that long.
+func (r stopRun) signalDuringOutage() {
+	r.run = newRun(r.t, clustertest.Start(r.t, 1, clustertest.Options{Flags: javaSessionTimeout}), r.program)
+	relay := relaytest.Start(r.t, *r.memberAddress())
+	*r.memberAddress() = relay.Address
 	r.startWaiting()
 	relay.SilenceAll()
-	sendSIGTERM(r)
-	wantStop(r, 0)
+	r.send(syscall.SIGTERM)
+	r.wantStop(0)
 }
 
-func sigtermWithoutMember(r *run) {
+func (r stopRun) signalWithoutMember() {
 	var connects atomic.Bool // the program installs its handler before that
-	r.endpoint = relaytest.StartFunc(r.t, func(context.Context) (net.Conn, error) {
+	*r.memberAddress() = relaytest.StartFunc(r.t, func(context.Context) (net.Conn, error) {
 		connects.Store(true)
 		return nil, syscall.ECONNREFUSED
 	}).Address
 	r.start()
 	clustertest.Eventually(r.t, poll.Timeout, "the program tries to connect", func() bool { return r.ended() || connects.Load() })
-	sendSIGTERM(r)
-	wantStop(r, 0)
+	r.send(syscall.SIGTERM)
+	r.wantStop(0)
 }

@@ -3,7 +3,6 @@
 package manual
 
 import (
-	"net/http"
 	"regexp"
 	"strings"
 	"sync"
@@ -78,27 +77,6 @@ func (s *stepRun) startWorking() {
 	if s.ended() {
 		s.t.Fatal("the program has ended before the outage")
 	}
-}
-
-// contend joins the queue behind the program. The channel gets the time of the grant.
-func (s *stepRun) contend(priority int) <-chan time.Time {
-	path, body := "/v1/locks/"+s.lock+"/acquire", map[string]any{"owner": rival, "ttl": "10m", "wait": poll.Timeout.String()}
-	if s.recipe.elects {
-		path, body["priority"] = "/v1/elections/"+s.lock+"/campaign", priority
-	}
-	granted := make(chan time.Time, 1)
-	var request sync.WaitGroup
-	s.t.Cleanup(request.Wait)
-	request.Go(func() {
-		defer close(granted)
-		if _, err := s.client.Request(s.t.Context(), http.MethodPost, path, body, poll.Timeout); err != nil {
-			s.t.Errorf("the next holder: %v", err)
-			return
-		}
-		granted <- time.Now()
-	})
-	awaitWaiters(s.run, 1)
-	return granted
 }
 
 // check compares the program's last step with the start of the next holder.

@@ -73,12 +73,13 @@ func examples() []example {
 
 		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
 		{"docs/elections.md", "election.Run", "scheduler", waits, []edit{
-			{`(?s)err := election.Run\(ctx, address(.*)scheduleNext(.*?\n\t\t})`, `err = election.Run(ctx, "a"${1}ship$2; break`}, dialGo,
+			{`(?s)err := election.Run\(ctx, address(.*)scheduleNext(.*?return err\n\t\t})`, `err = election.Run(ctx, "a"${1}ship$2; break`}, dialGo,
 		}},
 		{"docs/fencing.md", "lock import", "import", waits, []edit{{`http://\S+/v1/data`, "$$WORK"}}},
 		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}, patient}},
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
+		{commands, "--signal-main-only", "orders/42", waits, []edit{{`\./ship.sh book.*pen`, "work"}}},
 		{commands, "lock backup", "backup", waits, []edit{command}},
 		{commands, "lock refresh", "refresh", givesUp, []edit{command, {`--keep \w+`, "--keep 100ms"}}},
 		{commands, "acquire staging", "staging", givesUp, []edit{{`\./deploy.sh`, "work"}}},
