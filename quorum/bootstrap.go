@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -22,8 +23,9 @@ import (
 	"github.com/lockkeeper/lockkeeper/quorum/founding"
 )
 
-// ErrDataLost is returned by [Start] if the cluster of InitialCluster already has this member but the data
-// directory is empty. The member may have voted, and without its log it could vote again, differently.
+// ErrDataLost is returned by [Start] if the data directory is empty, but the cluster of InitialCluster already has this
+// member, or a cluster dials a member that would found one alone. The member may have voted, and without its log it could
+// vote again, differently. As a cluster of its own, it would grant held locks again.
 var ErrDataLost = errors.New("the cluster already has this member, but its data directory is empty")
 
 // ErrFewerFounders is returned by [Start] if it would found a cluster of fewer members than an earlier start with this
@@ -60,7 +62,7 @@ func (r *resolvedConfig) chooseFirstStart(ctx context.Context, rec *foundingReco
 		return r.foundOrJoin(ctx, rec)
 	}
 	if len(r.join) == 0 {
-		return r.singleMember(rec), r.checkFounders(rec)
+		return r.foundAlone(ctx, rec)
 	}
 	members, err := r.requestJoin(ctx, rec)
 	if err != nil {
@@ -91,6 +93,7 @@ type founder struct {
 	record *foundingRecord
 	urls   types.URLsMap                 // memberList, parsed
 	others map[string]*membership.Member // the other founders, by name
+	dials  dialWatch                     // a cluster that dials this member overrules FoundAnyway
 
 	mu           sync.Mutex        // guards decider, unsaved and record.Agreed
 	decider      *founding.Founder // decides when this member may start
@@ -113,7 +116,7 @@ const foundAnywayWarning = "founding a cluster without the other members because
 // foundOrJoin returns how to start with an empty data directory: together with the other founders,
 // by joining a cluster that runs without this member, or, with FoundAnyway, alone. It blocks until
 // one of these is possible or ctx ends. It returns ErrDataLost if a running cluster already has
-// this member.
+// this member, or dials it before it founds one alone.
 func (r *resolvedConfig) foundOrJoin(ctx context.Context, rec *foundingRecord) (startMode, error) {
 	urls, err := types.NewURLsMap(r.memberList)
 	if err != nil {
@@ -128,7 +131,12 @@ func (r *resolvedConfig) foundOrJoin(ctx context.Context, rec *foundingRecord) (
 		}
 	}
 	f.decider = founding.New(r.Name, names, rec.State)
-	stop, err := f.serveBeforeEtcd("POST "+foundingPath, f.handleQuestion)
+	routes := http.NewServeMux()
+	routes.HandleFunc("POST "+foundingPath, f.handleQuestion)
+	stop, err := f.serveBeforeEtcd("/", func(w http.ResponseWriter, req *http.Request) {
+		f.dials.observe(req)
+		routes.ServeHTTP(w, req)
+	})
 	if err != nil {
 		return startMode{}, err
 	}
@@ -175,7 +183,7 @@ func (f *founder) run(ctx context.Context) (startMode, error) {
 		case outdated:
 			continue
 		case len(running) > 0:
-			mode, problem, err := f.joinRunning(ctx, running)
+			mode, problem, err := f.joinRunning(ctx, running, reporter)
 			if err != nil || mode.members != "" && f.leave(round) {
 				return mode, err
 			}
@@ -185,6 +193,9 @@ func (f *founder) run(ctx context.Context) (startMode, error) {
 				}
 			}
 		case f.FoundAnyway && len(f.missingFounders(replies)) > 0 && time.Since(reporter.started) >= foundAnywayDelay && f.leave(round):
+			if err := f.checkDials(f.record, &f.dials); err != nil {
+				return startMode{}, err
+			}
 			f.Logger.Warn(foundAnywayWarning)
 			return f.singleMember(f.record), nil
 		}
@@ -226,8 +237,10 @@ func (f *founder) tokenOf(c *membership.RaftCluster, agreed []string) string {
 
 // joinRunning asks the clusters that other founders run to add this member, and returns how to start
 // in one of them. If no cluster can add it now, joinRunning returns the problem, and the caller tries
-// again. If retrying cannot help, joinRunning returns an error.
-func (f *founder) joinRunning(ctx context.Context, running []*membership.RaftCluster) (mode startMode, problem string, err error) {
+// again. If retrying cannot help, joinRunning returns an error. Before it asks, it blocks in awaitCertificate.
+func (f *founder) joinRunning(
+	ctx context.Context, running []*membership.RaftCluster, reporter *waitReporter,
+) (mode startMode, problem string, err error) {
 	var join []*url.URL
 	var existing *membership.Member
 	for _, c := range running {
@@ -247,6 +260,9 @@ func (f *founder) joinRunning(ctx context.Context, running []*membership.RaftClu
 			ErrDataLost, f.DataDir, shell.Lockkeeper("member remove", cmp.Or(existing.Name, hexID(existing.ID))))
 	case len(join) == 0:
 		return mode, problem, nil
+	}
+	if err := f.awaitCertificate(ctx, reporter); err != nil {
+		return mode, "", fmt.Errorf("join: %w", err)
 	}
 	reply, err := f.requestJoinFrom(ctx, join, joinRequest{Name: f.Name, PeerURL: f.peerAdvertise.String(), DirectoryID: f.record.DirectoryID, InitialCluster: f.memberList})
 	switch {

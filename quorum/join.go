@@ -214,6 +214,9 @@ func (r *resolvedConfig) requestJoin(ctx context.Context, rec *foundingRecord) (
 	reporter := r.reportOthers("solve the problem; if it names no remedy, check the addresses of --join, and with 'lockkeeper doctor' that their cluster has a quorum")
 	defer reporter.done()
 	for {
+		if err := r.awaitCertificate(ctx, reporter); err != nil {
+			return "", err
+		}
 		reply, err := r.requestJoinFrom(ctx, r.join, joinRequest{Name: r.Name, PeerURL: r.peerAdvertise.String(), DirectoryID: rec.DirectoryID})
 		if err == nil {
 			return r.clusterString(reply), nil

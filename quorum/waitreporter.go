@@ -13,7 +13,7 @@ const (
 )
 
 // An AwaitedMember is a member that [Start] waits for. A member whose peer address has changed waits for itself, at its
-// stored address.
+// stored address. So does a joining member whose certificate lacks an advertised address, at that address.
 type AwaitedMember struct {
 	Name    string // empty if only the address is known
 	Address string // the address that Start calls; with Config.Join, all addresses in that field
@@ -34,9 +34,14 @@ func (r *resolvedConfig) newWaitReporter(log func(AwaitedMember, slog.Level)) *w
 	return &waitReporter{resolvedConfig: r, log: log, started: time.Now()}
 }
 
-// reportOthers returns the reporter of a member without data. advice says what the operator can do.
+// reportOthers returns the reporter of a member without data. advice says what the operator can do about the other
+// members. Such a member waits for itself only in awaitCertificate.
 func (r *resolvedConfig) reportOthers(advice string) *waitReporter {
 	return r.newWaitReporter(func(a AwaitedMember, level slog.Level) {
+		if a.Fix != "" {
+			r.Logger.Warn("waiting, because the certificate lacks this member's address", "problem", a.Problem, "advice", a.Fix)
+			return
+		}
 		r.Logger.Log(context.Background(), level, "waiting for another member",
 			"for", a.Name, "at", a.Address, "problem", a.Problem, "advice", advice)
 	})

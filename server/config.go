@@ -44,7 +44,8 @@ type Config struct {
 	Join           string            // --join: AdvertiseClient addresses of members of a running cluster, separated by commas; empty: do not join one
 
 	// With FoundAnyway, a member without data founds an empty cluster alone if other members of InitialCluster
-	// do not answer. The new cluster grants locks that clients of the old one still hold, and reuses old tokens.
+	// do not answer, or if a cluster has dialed it only during an earlier start. The new cluster grants locks that
+	// clients of the old one still hold, and reuses old tokens.
 	FoundAnyway bool // --found-anyway
 
 	// FirstTokenAbove is a fencing token: a new cluster issues only greater ones. After all data were lost,

@@ -86,7 +86,8 @@ func (s *status) onlyKnown() string {
 	return ""
 }
 
-// printWaiting explains why a member has not started: its peer address has changed, or it has no data and waits for others.
+// printWaiting explains why a member has not started: its peer address has changed, its certificate lacks its address, or it
+// has no data and waits for others.
 func (s *status) printWaiting(w io.Writer) error {
 	if self := s.WaitingFor[0]; self.Fix != "" {
 		_, err := fmt.Fprintf(w, "\nwaits, because %s\nTo continue, %s.\n", terminal.Escaped(self.Problem), terminal.Escaped(self.Fix))

@@ -7,7 +7,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi"
 )
 
-// A waitingError is the result of a member that waits to found or join a cluster, or whose peer address has changed.
+// A waitingError is the result of a member that waits to found or join a cluster, or for the correction of its
+// address or certificate.
 type waitingError struct {
 	member  string
 	awaited []httpapi.AwaitedMember
