@@ -33,7 +33,7 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** {@link Lockkeeper#stop}. Its sessions and steps outlast a test, so no timer can pass for a stop or a release. */
+/** {@link Lockkeeper#stop}. The library sees a session timeout of an hour, so that a step can outlast a test. */
 class StopTest extends Fixture {
     private static final int TIMEOUT = (int) Duration.ofHours(1).toMillis();
     private static final Duration STEP = Duration.ofMinutes(20);
@@ -269,7 +269,7 @@ class StopTest extends Fixture {
         SimpleLock running = provider.lock(job(name, Duration.ZERO)).orElseThrow();
         LockkeeperLockProvider.currentHold().confirm(STEP);
         Future<Hold> other = enqueue(new Lockkeeper(intercepted));
-        locks.stop();
+        inBackground(Executors.callable(locks::stop)).get(); // the test's time limit cannot interrupt a stop
         LockkeeperLockProvider.currentHold().confirm(STEP);
         running.unlock();
         other.get().confirm(STEP);
