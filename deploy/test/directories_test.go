@@ -96,7 +96,8 @@ func TestNoClientsFileIsInTheMembersDirectory(t *testing.T) {
 	t.Parallel()
 	clientsFile := regexp.MustCompile(`(?i)(\S*\s*)/etc/lockkeeper/\S*(\bca\.|secret|token|jwt|client\.|\.jks|\.p12|\.pem)`)
 	membersSetting := regexp.MustCompile(`(tls|http|oidc)-\w+-file`)
-	lines := runProgram(t, nil, "git", "grep", "-n", "/etc/lockkeeper/", "--", "README.md", "docs", "examples", "clients", "sdk", "deploy/*.md")
+	lines := runProgram(t, nil, "git", "grep", "-n", "/etc/lockkeeper/", "--",
+		"README.md", "docs", "examples", "clients", "sdk", "deploy/*.md")
 	for line := range strings.Lines(lines) {
 		for _, found := range clientsFile.FindAllStringSubmatch(line, -1) {
 			if !membersSetting.MatchString(found[1]) && !strings.Contains(found[0], "members-ca.") {
