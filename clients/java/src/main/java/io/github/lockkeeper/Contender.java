@@ -76,9 +76,9 @@ final class Contender {
         return waited;
     }
 
-    /** Returns how long the confirmed steps last beyond a value of {@link System#nanoTime}, or 0. */
-    long stepNanosAfter(long time) {
-        return hold == null ? 0 : Math.max(0, hold.stepsEnd() - time);
+    /** Returns how long the confirmed steps can still run. It is not positive if there are none. */
+    long stepNanos() {
+        return hold == null ? 0 : hold.stepsEnd() - System.nanoTime();
     }
 
     /** Wakes the threads that wait in {@link Hold#confirm}, if the lock was granted. */

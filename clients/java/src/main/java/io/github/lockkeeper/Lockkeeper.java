@@ -132,9 +132,11 @@ public final class Lockkeeper {
      * also if they are already waiting. So each holder leaves its block after the current step, which releases the
      * lock. No step is interrupted, and a thread can still reenter its {@link HoldLock}.
      *
-     * <p>It returns when all waiters have left and all holds are released, but at the latest two seconds after the
-     * time of the confirmed steps is over. A hold that is still open then keeps its lock until you close it or the
-     * Curator client. Any thread may call it, also an interrupted one, and each call waits. A call within a step, or
+     * <p>It waits until each hold is released or the time of its confirmed steps is over. It then waits up to two
+     * seconds more for the remaining waiters and holds. A hold that is still open after that keeps its lock until you
+     * close it or the Curator client.
+     *
+     * <p>Any thread may call it, also an interrupted one, and each call waits. A call within a step, or
      * {@link System#exit} there, waits for the whole time of that step, because other threads may share the hold.
      *
      * <p>If another thread closes the Curator client during the stop, the holds are lost, but that close too waits for

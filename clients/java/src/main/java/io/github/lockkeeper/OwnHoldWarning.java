@@ -13,8 +13,8 @@ final class OwnHoldWarning {
     private static final Logger LOG = LoggerFactory.getLogger(Contender.class); // programs may filter by this name
 
     /** The classes between the program's call and the warning. */
-    private static final Set<Class<?>> LIBRARY = Set.of(
-            HoldLock.class, Lockkeeper.class, Interrupts.class, Session.class, Contender.class, OwnHoldWarning.class);
+    private static final Set<Class<?>> LIBRARY = Set.of(HoldLock.class, Lockkeeper.class, Interrupts.class,
+            Session.class, Stop.class, Contender.class, OwnHoldWarning.class);
 
     private static final Set<String> WARNED_CALLERS = ConcurrentHashMap.newKeySet();
 

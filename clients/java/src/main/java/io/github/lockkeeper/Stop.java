@@ -15,7 +15,7 @@ import org.apache.zookeeper.KeeperException;
 
 /** The waiters and holders that {@link Lockkeeper#stop} affects. It is safe for concurrent use. */
 final class Stop {
-    /** How long a contender has to leave after its steps. ZooKeeper's client can pause for a second at a reconnect. */
+    /** How long the contenders have to leave after the last step. A reconnect can take over a second. */
     private static final long LEAVE_NANOS = SECONDS.toNanos(2);
 
     private final Set<Contender> contenders = ConcurrentHashMap.newKeySet();
@@ -23,7 +23,6 @@ final class Stop {
     /** The threads in {@link #runWait} that the stop has not interrupted. It also guards the start of the stop. */
     private final Set<Thread> waiters = new HashSet<>();
 
-    private volatile long began; // by System.nanoTime; valid when stopped is set
     private volatile boolean stopped;
 
     /** Makes the stop wait for the contender, until that has left its queue. */
@@ -74,13 +73,16 @@ final class Stop {
         synchronized (waiters) {
             if (!stopped) {
                 delayClose(curator);
-                began = System.nanoTime();
                 stopped = true;
                 interruptWaiters();
             }
         }
         contenders.forEach(Contender::wakeSteps);
-        awaitContenders(LEAVE_NANOS);
+        awaitSteps();
+        // Another thread may be closing the Curator client, and continues now too. A shutdown hook's close would then
+        // return at once. So if a lock is still held, this time also lets that thread finish before the JVM halts.
+        long deadline = System.nanoTime() + LEAVE_NANOS;
+        contenders.forEach(contender -> awaitLeave(contender, deadline - System.nanoTime()));
     }
 
     private void interruptWaiters() {
@@ -94,14 +96,13 @@ final class Stop {
 
     /**
      * Makes a close of the Curator client wait for the confirmed steps. The stop can itself cause that close, by ending
-     * the try block of a main thread. The close continues before {@link #stopAndWait} returns, because a second close
-     * in a shutdown hook would return at once, and the JVM would halt before the first has closed the session.
+     * the try block of a main thread.
      */
     private void delayClose(CuratorFramework curator) {
         try {
             curator.getCuratorListenable().addListener((client, event) -> {
                 if (event.getType() == CuratorEventType.CLOSING) {
-                    awaitContenders(0);
+                    awaitSteps();
                 }
             });
         } catch (UnsupportedOperationException ignored) {
@@ -110,12 +111,15 @@ final class Stop {
     }
 
     /**
-     * Waits until each contender has left, or its steps and the extra time are over. A hold checks for the stop under
-     * the monitor that guards the end of its steps, so no step can be confirmed after that end was read here.
+     * Waits until each contender has left, or its steps are over. A hold checks for the stop under the monitor that
+     * guards the end of its steps, so no step can be confirmed after that end was read here.
      */
-    private void awaitContenders(long extraNanos) {
-        for (Contender contender : contenders) {
-            long nanos = contender.stepNanosAfter(began) + extraNanos - (System.nanoTime() - began);
+    private void awaitSteps() {
+        contenders.forEach(contender -> awaitLeave(contender, contender.stepNanos()));
+    }
+
+    private static void awaitLeave(Contender contender, long nanos) {
+        if (nanos > 0) {
             contender.left.copy().completeOnTimeout(null, nanos, NANOSECONDS).join();
         }
     }

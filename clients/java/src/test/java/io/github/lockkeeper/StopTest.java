@@ -212,6 +212,21 @@ class StopTest extends Fixture {
         next.get().check();
     }
 
+    /** In that time, a main thread can close the Curator client, so the end of a shutdown hook does not cut it off. */
+    @Test
+    void anOpenHoldDelaysTheStopBeyondTheLastStep() throws Exception {
+        var delay = Duration.ofSeconds(2);
+        locks.lock(name + "-idle");
+        Hold hold = locks.lock(name);
+        hold.confirm(STEP);
+        Future<?> stop = startUntilItWaits(locks::stop);
+        Thread.sleep(delay.toMillis()); // a delay that counted from the start of the stop is now over
+        long stepEnd = System.nanoTime();
+        hold.close();
+        stop.get();
+        assertTrue(System.nanoTime() - stepEnd >= delay.toNanos(), "the stop has returned right after the step");
+    }
+
     @Test
     void aClientWithANamespaceStopsToo() {
         var namespaced = new Lockkeeper(intercepted.usingNamespace("test"));
