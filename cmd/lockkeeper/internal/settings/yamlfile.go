@@ -24,6 +24,12 @@ const (
 // propertyLine matches a line of a file such as ZooKeeper's zoo.cfg.
 var propertyLine = regexp.MustCompile(`(?m)^[\w.-]+ *=`)
 
+// tabIndent matches a line that is indented with a tab, and tabError the errors that such a line can cause.
+var (
+	tabIndent = regexp.MustCompile(`(?m)^[ -]*\t`)
+	tabError  = regexp.MustCompile(`cannot start any token|found a tab character`)
+)
+
 // ReadFile reads a YAML file of settings. It converts keys to the names of flags: HTTP_LISTEN is http-listen.
 //
 // A value is a string, a []any, a map[string]any, or nil for a key without a value. A scalar is always its text:
@@ -70,6 +76,9 @@ func parseYAML(text []byte) (map[string]any, error) {
 		return nil, errors.New("begins with ``` of a Markdown block; remove that line and the closing one")
 	case propertyLine.Match(text):
 		return nil, errors.New("has lines of the form key=value, like ZooKeeper's zoo.cfg, but must be YAML with lines such as 'name: a'; 'lockkeeper serve --print-config' prints an example")
+	case err != nil && tabError.MatchString(err.Error()) && tabIndent.Match(text):
+		line := 1 + bytes.Count(text[:tabIndent.FindIndex(text)[0]], []byte("\n"))
+		return nil, fmt.Errorf("%w; line %d is indented with a tab, which YAML does not allow, so indent it with spaces", err, line)
 	case err != nil:
 		return nil, err
 	}

@@ -16,6 +16,11 @@ var (
 	hostName  = regexp.MustCompile(`^([\w.-]*|[0-9a-fA-F:.]+(%\w+)?)$`)
 )
 
+// portKeys has the keys besides server.N that can lead to a port for clients, by their spelling in lower case.
+var portKeys = map[string]string{
+	"clientport": "clientPort", "secureclientport": "secureClientPort", "dynamicconfigfile": "dynamicConfigFile",
+}
+
 // A listeners has the addresses of one server for clients without and with TLS. Each may be empty.
 type listeners struct{ plain, secure string }
 
@@ -24,13 +29,29 @@ func (l listeners) String() string {
 	return strings.Trim(strings.Join(slices.Compact([]string{l.plain, l.secure}), ","), ",")
 }
 
+// noPortError returns the error for a file without a port for clients. It names a key that has only the wrong case.
+func (t *translation) noPortError(file string) error {
+	for _, key := range slices.Sorted(maps.Keys(t.properties)) {
+		lower := strings.ToLower(key)
+		want := portKeys[lower]
+		if serverKey.MatchString(lower) {
+			want = lower
+		}
+		if want != "" && want != key {
+			position := t.properties[key].position
+			return fmt.Errorf("%s: ZooKeeper's keys are case-sensitive, so the file has no port for clients; write %s", position, want)
+		}
+	}
+	return fmt.Errorf("%s has no port for clients: neither clientPort, secureClientPort nor server.N=…;PORT; give the zoo.cfg of a server", file)
+}
+
 func (t *translation) translateListeners(file string) {
 	own, note := listeners{t.staticAddress("clientPort"), t.staticAddress("secureClientPort")}, ""
 	if host, _, _ := net.SplitHostPort(own.plain); host == "" || net.ParseIP(host).IsUnspecified() {
 		own, note = t.serverListeners(own) // ZooKeeper prefers the address in server.N
 	}
 	if own.String() == "" && len(t.errs) == 0 {
-		t.errs = append(t.errs, fmt.Errorf("%s has no port for clients: neither clientPort, secureClientPort nor server.N=…;PORT; give the zoo.cfg of a server", file))
+		t.errs = append(t.errs, t.noPortError(file))
 	}
 	t.set("zookeeper-listen", own.String(), note)
 	if own.secure == "" && !t.is("client.portUnification", "true") {
