@@ -75,7 +75,7 @@ func TestEachRuleAtItsLimit(t *testing.T) {
 			"keepalive_late b: 10 of the 91 sessions with locks or ephemeral znodes at b have sent no keepalive for two thirds of their TTL.",
 		}},
 		{"fewer of a member's sessions, on one host", func(m *Measurements) { m.Late = lateSessions(9, "b") }, []string{
-			"keepalive_late b: 9 sessions on the host h1 have sent no keepalive for up to 12s, the shortest TTL is 15s. They hold l0, l1, l2, l3, l4 and 4 more.",
+			"keepalive_late b: 9 sessions on the host h1 sent no keepalive for up to 12s. Their shortest TTL was 15s. They held l0, l1, l2, l3, l4 and 4 more at that time.",
 		}},
 	} {
 		m := quietCluster()
@@ -115,11 +115,11 @@ func TestLateSessionNamesOwnerAndLocks(t *testing.T) {
 		t.Fatalf("found %+v; want a notice for each host", found)
 	}
 	n := found[0]
-	if n.Text != "billing@a1 has sent no keepalive for 10s, its TTL is 15s. It holds orders/42." || n.Member != "b" || n.Owner != "billing@a1" || !slices.Equal(n.Names, []string{"orders/42"}) ||
+	if n.Text != "billing@a1 sent no keepalive for 10s, with a TTL of 15s. It held orders/42 at that time." || n.Member != "b" || n.Owner != "billing@a1" || !slices.Equal(n.Names, []string{"orders/42"}) ||
 		n.Fix != "Look at the host a1. If such pauses are normal there, use a TTL of three times the longest pause." {
 		t.Errorf("notice = %+v", n)
 	}
-	if n := found[1]; n.Text != "session 0000000000000001 has sent no keepalive for 41s, its TTL is 1m." || n.Member != "a" {
+	if n := found[1]; n.Text != "session 0000000000000001 sent no keepalive for 41s, with a TTL of 1m." || n.Member != "a" {
 		t.Errorf("notice without an owner = %+v", n)
 	}
 }

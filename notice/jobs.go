@@ -15,8 +15,8 @@ type Jobs struct {
 // writes while the jobs stay the same.
 func troubledJobs(m *Measurements) (found []Notice) {
 	if m.FailedJobs.Count > 0 {
-		found = append(found, m.FailedJobs.notice(JobFailed, "failed, hung, died or lost the lock, without a success since",
-			"'lockkeeper jobs' shows each result and host. Read the job's log on that host. The notice ends when a run succeeds."))
+		found = append(found, m.FailedJobs.notice(JobFailed, "failed, and no later run has succeeded",
+			"A run also fails if it hangs, dies or loses its lock. 'lockkeeper jobs' shows each result and host. Read the job's log on that host. The notice ends when a run succeeds."))
 	}
 	if m.OverdueJobs.Count > 0 {
 		found = append(found, m.OverdueJobs.notice(JobOverdue, "recorded no success within the expected time",

@@ -17,6 +17,13 @@ func TestNoticesAboutJobsAreBounded(t *testing.T) {
 	}
 }
 
+func TestTextOfAFailedJob(t *testing.T) {
+	found := Find(&Measurements{FailedJobs: Jobs{Count: 1, First: []string{"nightly"}}})
+	if want := "1 job failed, and no later run has succeeded: nightly."; len(found) != 1 || found[0].Text != want {
+		t.Errorf("notices = %v; want one with the text %q", found, want)
+	}
+}
+
 func TestANoticeNamesAFurtherJobAtOnce(t *testing.T) {
 	var s Set
 	for _, names := range [][]string{{"b"}, {"a", "b"}} {

@@ -76,7 +76,8 @@ func keepAlivesLate(m *Measurements) (found []Notice) {
 	return found
 }
 
-// lateHost returns the notice about the late sessions of one host.
+// lateHost returns the notice about the late sessions of one host. Its text is in the past tense, because the notice is
+// still shown after the sessions have recovered or expired.
 func lateHost(subject string, list []*LateSession) Notice {
 	first := slices.MinFunc(list, func(a, b *LateSession) int { return cmp.Compare(a.Session, b.Session) })
 	n := Notice{Kind: KeepAliveLate, Member: first.Member, Session: first.Session, Owner: shorten(first.Owner), subject: subject}
@@ -88,9 +89,9 @@ func lateHost(subject string, list []*LateSession) Notice {
 	silent, ttl := first.Silent, first.TTL
 	if len(list) == 1 {
 		n.Names = limitNames(first.Names)
-		n.Text = fmt.Sprintf("%s has sent no keepalive for %s, its TTL is %s.", who(first.Owner, first.Session), readable(silent), readable(ttl))
+		n.Text = fmt.Sprintf("%s sent no keepalive for %s, with a TTL of %s.", who(first.Owner, first.Session), readable(silent), readable(ttl))
 		if len(n.Names) > 0 {
-			n.Text += fmt.Sprintf(" It holds %s.", enumerate(n.Names, first.Locks))
+			n.Text += fmt.Sprintf(" It held %s at that time.", enumerate(n.Names, first.Locks))
 		}
 		return n
 	}
@@ -104,9 +105,9 @@ func lateHost(subject string, list []*LateSession) Notice {
 	}
 	slices.Sort(names)
 	n.Names = limitNames(slices.Compact(names))
-	n.Text = fmt.Sprintf("%s on %s have sent no keepalive for up to %s, the shortest TTL is %s.", count(len(list), "session"), place, readable(silent), readable(ttl))
+	n.Text = fmt.Sprintf("%s on %s sent no keepalive for up to %s. Their shortest TTL was %s.", count(len(list), "session"), place, readable(silent), readable(ttl))
 	if len(n.Names) > 0 {
-		n.Text += fmt.Sprintf(" They hold %s.", enumerate(n.Names, locks))
+		n.Text += fmt.Sprintf(" They held %s at that time.", enumerate(n.Names, locks))
 	}
 	return n
 }

@@ -124,7 +124,7 @@ func (s *Set) Explain(pauses []Pause, look func(n *Notice) Aftermath) {
 		after := look(&n.Notice)
 		if after.Expired && !n.expired {
 			n.expired = true
-			n.Text += " Its session has expired."
+			n.Text += " The session " + n.Session + " then expired."
 		}
 		if n.explain(bySession[n.Session]); n.Cause == "" && after.ReportsPauses {
 			n.markNotPaused()

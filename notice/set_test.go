@@ -84,7 +84,7 @@ func TestCauseOfLateKeepAlives(t *testing.T) {
 		{"the process was paused", []Pause{{Session: "2", Duration: time.Hour, Time: pause.Time}, pause}, Aftermath{}, "for 10s The client's process was paused for 9s."},
 		{"an earlier pause", []Pause{{Session: "1", Duration: time.Second, Time: noon.Add(-time.Minute)}}, Aftermath{}, "for 10s"},
 		{"the process ran", nil, Aftermath{ReportsPauses: true}, "for 10s The client's process reports no pause."},
-		{"the session has expired", []Pause{pause}, Aftermath{Expired: true}, "for 10s Its session has expired. The client's process was paused for 9s."},
+		{"the session has expired", []Pause{pause}, Aftermath{Expired: true}, "for 10s The session 1 then expired. The client's process was paused for 9s."},
 	} {
 		var s Set
 		s.Update(noon, []Notice{late("1", "for 10s")})

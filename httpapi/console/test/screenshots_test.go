@@ -106,7 +106,7 @@ func TestScreenshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.goTo("#/")
-	p.wait("report@c3 has sent no keepalive")
+	p.wait("report@c3 sent no keepalive")
 	calm.Store(true) // rows that come and go would change the page's height while the picture is taken
 	p.until("the busy lock is free", func() bool { return !strings.Contains(p.text(), "jobs/mail") })
 	p.picture("console-overview")

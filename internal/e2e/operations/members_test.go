@@ -44,7 +44,8 @@ func TestMembershipChangesUnderLoad(t *testing.T) {
 
 	dead.Kill(t)
 	result := c.Run(t, "member", "remove", leader.Name)
-	if result.Code != 8 || !strings.Contains(result.Err, "no answer from "+dead.Name) || !strings.Contains(result.Err, "(loses_quorum)") || !strings.Contains(result.Err, "force") {
+	if result.Code != 8 || !strings.Contains(result.Err, "no answer from "+dead.Name) || !strings.Contains(result.Err, "(loses_quorum)") ||
+		!strings.Contains(result.Err, "to continue anyway, pass --force") {
 		t.Errorf("removing one of two running members ends with code %d: %s; want a rejection", result.Code, result.Err)
 	}
 	if result := c.Run(t, "member", "move-leader", dead.Name); result.Code != 1 || !strings.Contains(result.Err, "(cannot_lead)") {

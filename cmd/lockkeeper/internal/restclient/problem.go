@@ -70,6 +70,8 @@ func (p *ProblemError) Error() string {
 	switch {
 	case p.Code == "unknown_route":
 		line += "; the member is older than this command, or this is its --status-listen port"
+	case p.Code == "loses_quorum" && p.Fix != "": // the member names the parameter of its route
+		line += "; " + strings.Replace(p.Fix, "set force", "pass --force", 1)
 	case p.Fix != "" && !strings.Contains(text, p.Fix): // some details include the remedy
 		line += "; " + p.Fix
 	case p.retryAfter != "":
