@@ -80,7 +80,7 @@ func newAccountCreate(a *app) *cobra.Command {
 		Long: "The secret is printed once, to standard output. The cluster stores only its hash. Set a umask before you\n" +
 			"write it to a file, so that only you can read the file.",
 		Example: "  umask 077\n" +
-			"  lockkeeper account create billing --role user --names orders,stock > billing.secret\n" +
+			"  lockkeeper account create billing --role user --names orders,stock > new.secret && mv new.secret billing.secret\n" +
 			"  lockkeeper account create oncall --role operator --names '*' --certificate CN=oncall --no-secret",
 		Args: oneArg("name the account", "billing --role user --names orders"),
 	}
@@ -236,7 +236,7 @@ func newAccountRotate(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "rotate NAME",
 		Short:   "Create and print a new secret; the old ones expire later",
-		Example: "  umask 077\n  lockkeeper account rotate billing --grace 1h > billing.secret",
+		Example: "  umask 077\n  lockkeeper account rotate billing --grace 1h > new.secret && mv new.secret billing.secret",
 		Args:    oneArg("name the account", "billing"),
 	}
 	cmd.Flags().DurationVar(&grace, "grace", 24*time.Hour, "how long the old secrets stay valid")

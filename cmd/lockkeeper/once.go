@@ -29,7 +29,9 @@ func newOnce(a *app) *cobra.Command {
 			"--expect must exceed the longest interval plus the longest run. It must also be longer than --gap, and\n" +
 			"cannot be combined with --forget.\n\n" +
 			"Put pipes and redirections inside sh -c '...'. Otherwise your shell truncates the output file even if the\n" +
-			"run is skipped.\n\n" + onceExitHelp,
+			"run is skipped.\n\n" +
+			"COMMAND must wait for its own work. Processes that it leaves in the background, even with nohup, are\n" +
+			"terminated when --grace has passed after its exit, and the run still counts as a success.\n\n" + onceExitHelp,
 		Example: "  lockkeeper once nightly-report --gap 2h --expect 28h --timeout 30s --max-hold 2h -- ./report.sh --all\n" +
 			"  lockkeeper once nightly-dump --gap 2h -- sh -c 'pg_dump shop >shop.sql'\n" +
 			"  lockkeeper once every-minute --gap 30s --quiet -- ./poll.sh\n" +
