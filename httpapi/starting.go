@@ -12,7 +12,8 @@ import (
 )
 
 // An AwaitedMember is a member for which this member waits. A member without data waits for the others before it
-// founds or joins a cluster. A member whose peer address has changed waits for itself, at its stored address.
+// founds or joins a cluster. A member whose peer address has changed waits for itself, at its stored address. So does a
+// joining member whose certificate lacks an advertised address, at that address.
 type AwaitedMember struct {
 	Name    string `json:"name,omitempty"` // empty: a member of the cluster to join
 	Address string `json:"address"`        // the address at which it is contacted
