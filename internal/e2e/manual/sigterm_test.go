@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -66,11 +67,7 @@ func TestGuidesStopAtSIGTERM(t *testing.T) {
 				}
 				t.Run(s.name, func(t *testing.T) {
 					t.Parallel()
-					r := stopRun{newRun(t, cluster, p), guide}
-					if guide.sidecar != nil {
-						guide.sidecar(r.run)
-					}
-					s.play(r)
+					s.play(guide.prepare(newRun(t, cluster, p)))
 				})
 			}
 		})
@@ -97,9 +94,27 @@ func TestTypeScriptStopsSeveralLocks(t *testing.T) {
 func TestTypeScriptWorkerStopsBetweenRounds(t *testing.T) {
 	t.Parallel()
 	guide := nodeAtSIGTERM(t)[0]
+	pause := regexp.MustCompile("pause with `(.*?)`").FindStringSubmatch(readPage(t, guide.page))
+	if pause == nil {
+		t.Fatal("the page shows no pause")
+	}
 	guide.exitCode = 0 // no work is left undone
-	guide.edits = append(guide.edits, edit{`(?s)try {.*`, "while (!stop.signal.aborted) { $0 await between(); }"})
+	guide.edits = append(guide.edits, edit{`(?s)try {.*`, "while (!stop.signal.aborted) { $0 await between(); " + pause[1] + "; }"},
+		edit{`\(1000,`, "(3600_000,"}, prepend(`import { setTimeout } from "node:timers/promises";`))
 	newStopRun(t, guide).signalAfterSteps(recipeSteps)
+}
+
+// A signal in the last step of a round ends the loop that the pages describe.
+func TestHTTPWorkersStopAfterTheirLastStep(t *testing.T) {
+	t.Parallel()
+	for _, guide := range httpAtSIGTERM()[:2] {
+		t.Run(guide.name, func(t *testing.T) {
+			t.Parallel()
+			guide.exitCode = 0 // no work is left undone
+			guide.edits = append(guide.edits, edit{`, "pen", "lamp"`, ""}, edit{`(?s)grant = .*`, "while not stops: exec('''$0''')"})
+			newStopRun(t, guide).signalWithinStep(syscall.SIGTERM)
+		})
+	}
 }
 
 // The script's step is a program that SIGTERM would end. After it, the script waits for the signal.
@@ -113,7 +128,15 @@ func TestCommandFinishesItsStepAtSIGTERM(t *testing.T) {
 }
 
 func newStopRun(t *testing.T, guide sigtermGuide) stopRun {
-	return stopRun{newRun(t, clustertest.Start(t, 1, clustertest.Options{Flags: withoutExpiry}), guide.programs(t)[0]), guide}
+	return guide.prepare(newRun(t, clustertest.Start(t, 1, clustertest.Options{Flags: withoutExpiry}), guide.programs(t)[0]))
+}
+
+// prepare starts the guide's sidecar for the run, if it has one.
+func (g sigtermGuide) prepare(r *run) stopRun {
+	if g.sidecar != nil {
+		g.sidecar(r)
+	}
+	return stopRun{r, g}
 }
 
 // send signals only the program's main process, as a supervisor does. It returns when the program has noticed a signal,

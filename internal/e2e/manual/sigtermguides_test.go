@@ -46,7 +46,8 @@ func goAtSIGTERM(t *testing.T) []sigtermGuide {
 			edit{`ctx.Err\(\)`, `func() error { http.Get(os.Getenv("WORK") + "/between"); return $0 }()`},
 			edit{`(Timeout\(.*, |LockDelay\()\d\*time.Second`, `${1}time.Minute`}, // a slow machine reaches no timeout
 		)
-		return sigtermGuide{name: name, example: example{"docs/sdk.md", "package main", "orders/42", waits, edits}, leads: leads, exitCode: 1}
+		recipe := example{"docs/sdk.md", "package main", "orders/42", waits, edits}
+		return sigtermGuide{name: name, example: recipe, leads: leads, exitCode: exitAtSIGTERM}
 	}
 	const recipesLock = `(?s)lock := c.Mutex.*`
 	holds := example{page: "docs/sdk.md", marker: "exportUnderLock"}.block(t).text
@@ -156,21 +157,9 @@ func javaAtSIGTERM(t *testing.T) []sigtermGuide {
 	}}}}
 }
 
-// pythonReportsSignal makes each handler that a program installs report the signal.
-const pythonReportsSignal = `import signal
-def install(number, handler, install=signal.signal):
-    def handle(*arguments):
-        try:
-            handler(*arguments)
-        finally:
-            open("handled", "w").close()
-    return install(number, handle if callable(handler) else handler)
-signal.signal = install
-`
-
 func httpAtSIGTERM() []sigtermGuide {
 	complete := []edit{
-		prepend(pythonReportsSignal),
+		{`stops.append\(True\)`, "($0, open('handled', 'w').close())"},
 		{`print\(f"shipping.*`, "$0\n    $0"},
 		{`timeout=10?\b`, "timeout=600"},
 	}
