@@ -86,13 +86,22 @@ public final class Hold implements AutoCloseable {
     /** Reports whether the hold is neither lost nor closed. It reads the clock, and sends no request. */
     public boolean isHeld() {
         synchronized (monitor) {
-            if (end == null && session.hasEnded()) {
+            if (end == null && hasSessionEnded()) {
                 lose(Reason.SESSION_ENDED);
             } else if (end == null && safeNanos() <= 0) {
                 lose(Reason.UNCONFIRMED);
             }
             return end == null;
         }
+    }
+
+    /**
+     * A close of the Curator client during a stop keeps the session until the confirmed steps are over. A loss before
+     * then would cut a step short, and its thread would release the lock. The caller holds the monitor.
+     */
+    private boolean hasSessionEnded() {
+        boolean closeWaits = contender.stop.delaysClose() && stepsEnd - System.nanoTime() > 0;
+        return closeWaits ? !session.zooKeeper().getState().isAlive() : session.hasEnded();
     }
 
     /**

@@ -139,11 +139,13 @@ public final class Lockkeeper {
      * <p>Any thread may call it, also an interrupted one, and each call waits. A call within a step, or
      * {@link System#exit} there, waits for the whole time of that step, because other threads may share the hold.
      *
-     * <p>If another thread closes the Curator client during the stop, the holds are lost, but that close too waits for
-     * the confirmed steps. It does not wait if this client was created with a result of {@code usingNamespace}.
+     * <p>If another thread closes the Curator client during the stop, that close too waits for this client's confirmed
+     * steps, and their holds stay valid until then. It does not wait for the steps of other clients or of ShedLock's
+     * jobs, nor if this client was created with a result of {@code usingNamespace}.
      *
      * <p>The stop includes this client's {@link #withWriteLocks} and reentrant locks. It does not include the holds of
-     * ShedLock's jobs: {@link LockkeeperLockProvider#close} waits for those.
+     * ShedLock's jobs: {@link LockkeeperLockProvider#close} waits for those. Call that method first if the stop makes
+     * another thread close the Curator client.
      */
     public void stop() { // Spring would call a method named close or shutdown by itself, and too late
         stop.stopAndWait(curator);

@@ -11,6 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.api.CuratorEventType;
+import org.apache.curator.framework.imps.CuratorFrameworkState;
 import org.apache.zookeeper.KeeperException;
 
 /** The waiters and holders that {@link Lockkeeper#stop} affects. It is safe for concurrent use. */
@@ -24,6 +25,7 @@ final class Stop {
     private final Set<Thread> waiters = new HashSet<>();
 
     private volatile boolean stopped;
+    private volatile boolean listensForClose;
 
     /** Makes the stop wait for the contender, until that has left its queue. */
     void add(Contender contender) {
@@ -36,6 +38,11 @@ final class Stop {
         if (stopped) {
             throw cancellation();
         }
+    }
+
+    /** Reports whether a close of the Curator client waits for the confirmed steps. */
+    boolean delaysClose() {
+        return stopped && listensForClose;
     }
 
     /**
@@ -105,6 +112,7 @@ final class Stop {
                     awaitSteps();
                 }
             });
+            listensForClose = curator.getState() == CuratorFrameworkState.STARTED; // an earlier close does not wait
         } catch (UnsupportedOperationException ignored) {
             // A result of usingNamespace has no listeners, and does not reveal the client that it belongs to.
         }

@@ -212,6 +212,27 @@ class StopTest extends Fixture {
         next.get().check();
     }
 
+    /** A loss would interrupt the step, or make it throw, and its thread would then release the lock too early. */
+    @Test
+    void aStepKeepsItsHoldWhileACloseOfCuratorWaitsForIt() throws Exception {
+        HoldLock lock = locks.reentrantLock(name);
+        lock.lock();
+        Hold idle = locks.lock(name + "-idle");
+        lock.currentHold().confirm(STEP);
+        Future<?> stop = startUntilItWaits(locks::stop);
+        Future<?> close = startUntilItWaits(intercepted::close);
+        try {
+            assertFalse(idle.isHeld(), "the close does not wait for a hold without a step");
+            lock.lock();
+            lock.unlock();
+            assertThrows(CancellationException.class, () -> lock.currentHold().confirm(STEP));
+        } finally {
+            lock.unlock();
+        }
+        stop.get();
+        close.get();
+    }
+
     /** In that time, a main thread can close the Curator client, so the end of a shutdown hook does not cut it off. */
     @Test
     void anOpenHoldDelaysTheStopBeyondTheLastStep() throws Exception {
