@@ -16,6 +16,8 @@ if [ "$1" = configure ] && [ -z "$2" ]; then
 	cat <<'END'
 Lockkeeper is installed, but not started.
   For this machine alone:  systemctl enable --now lockkeeper && lockkeeper status
+  To keep a trial's locks, first move its data as described in
+  /usr/share/doc/lockkeeper/README.md
   For a cluster, first edit /etc/lockkeeper/lockkeeper.yaml as described in
   /usr/share/doc/lockkeeper/docs/operations.md
 END

@@ -82,7 +82,8 @@ func (g *growth) grow(step []passage) string {
 
 	trial := filepath.Dir(g.a.DataDir)
 	g.a.DataDir = g.t.TempDir()
-	move := paste(g.t, trial, g.a.localize(step[3].block("flock ")))
+	onA := strings.Join(append(g.a.network.Exec(), clustertest.Binary(g.t)), " ")
+	move := paste(g.t, trial, strings.Replace(g.a.localize(step[3].block("flock ")), "lockkeeper health", onA+" health", 1))
 	g.a.Stop(g.t)
 	move.wantStart()
 	settings, serve := step[3].block("name: a"), step[0].code("lockkeeper serve --")

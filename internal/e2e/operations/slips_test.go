@@ -22,8 +22,10 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			trialDir, service := t.TempDir(), t.TempDir()
-			block := strings.ReplaceAll(shellBlock(t, file, "lockkeeper-data"), "/var/lib/lockkeeper", service)
 			m := clustertest.NewMember(t, "a")
+			block := strings.NewReplacer(
+				"/var/lib/lockkeeper", service, "lockkeeper health", clustertest.Binary(t)+" health", "127.0.0.1:7070", m.HTTP,
+			).Replace(shellBlock(t, file, "lockkeeper-data"))
 			c := clustertest.NewCluster(m)
 			startIn := func(dataDir string) {
 				m.AddFlags("--data-dir", dataDir)
@@ -31,6 +33,9 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 				c.WaitReady(t, m)
 			}
 			startIn(service) // the service has run once
+			m.Stop(t)
+			older := t.TempDir()
+			startIn(filepath.Join(older, "lockkeeper-data"))
 			m.Stop(t)
 			startIn(filepath.Join(trialDir, "lockkeeper-data"))
 			client := c.Client(clustertest.ClientOptions{})
@@ -40,6 +45,7 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 				t.Fatal(err)
 			}
 
+			paste(t, older, block).wantFailure("alive")
 			other := t.TempDir()
 			paste(t, other, block).wantFailure("No such file or directory")
 
@@ -48,13 +54,16 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(other, "lockkeeper-data")); err != nil {
 				t.Fatal(err)
 			}
-			paste(t, other, block).wantFailure("No such file or directory")
 
 			// Across file systems, mv would copy the files of a running member, which would then serve beside the service.
 			move := paste(t, trialDir, block)
 			awaitLockWaiter(t, move)
 			m.Stop(t)
 			move.wantFailure("Directory not empty")
+
+			paste(t, other, block).wantFailure("No such file or directory")
+			// A plain mv would rename the data to the missing directory, in which the service would not find it.
+			paste(t, trialDir, strings.ReplaceAll(block, service, service+"/missing")).wantFailure("No such file or directory")
 
 			if err := os.Rename(filepath.Join(service, "member"), filepath.Join(other, "member")); err != nil {
 				t.Fatal(err)
