@@ -84,9 +84,9 @@ func (r *resolvedConfig) dialedError(dialer string) error {
 		join += " instead of --initial-cluster"
 	}
 	return fmt.Errorf("%w: a member at %s has dialed this one; mount the disk of --data-dir %s, or correct that flag; "+
-		"if the data is lost for good, run %s at another member, and start this one with %s; "+
+		"if the data is lost for good, first configure this member with %s, and then run %s at another member; "+
 		"only if all members of that cluster have stopped for good, start once with --found-anyway",
-		ErrDataLost, dialer, dir, shell.Lockkeeper("member remove", r.Name), join)
+		ErrDataLost, dialer, dir, join, shell.Lockkeeper("member remove", r.Name))
 }
 
 // A dialWatch notices the members of a running cluster among the callers of the peer listener. The zero value has seen

@@ -65,16 +65,16 @@ func TestDialedMemberFoundsAloneOnlyWithFoundAnywayAndAfterTheClusterHasStopped(
 		prepare func(t *testing.T, cfg *quorum.Config)
 		join    string
 	}{
-		{"its settings name no member", func(*testing.T, *quorum.Config) {}, "with --join;"},
+		{"its settings name no member", func(*testing.T, *quorum.Config) {}, "with --join, and then run"},
 		{"its list names only itself", func(_ *testing.T, cfg *quorum.Config) {
 			cfg.InitialCluster = map[string]string{cfg.Name: cfg.AdvertisePeerURL}
-		}, "with --join instead of --initial-cluster;"},
+		}, "with --join instead of --initial-cluster, and then run"},
 		{"an earlier start has tried to join", func(t *testing.T, cfg *quorum.Config) {
 			joining := *cfg
 			joining.Join = quorumtest.Config(t, "down").ClientURL
 			w, _ := startWaiting(t, joining)
 			w.stop(t)
-		}, "with --join;"},
+		}, "with --join, and then run"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()

@@ -34,6 +34,7 @@ func TestReadFileAcceptsCommonEncodings(t *testing.T) {
 		{"a list that is indented with a tab", "join:\n\t- a:2379\n", "line 2 is indented with a tab"},
 		{"a key that is indented with a tab", "name: a\r\n\tlog-level: warn\r\n", "line 2 is indented with a tab"},
 		{"a tab after the dash of a list", "name: a\njoin:\n-\ta:2379\n", "line 3 is indented with a tab"},
+		{"a wrong tab after an allowed one", "# a\n\t# b\nname: a\njoin:\n\t- a:2379\n", "line 5 is indented with a tab"},
 		{"tabs that YAML allows", "name:\tmüller\t# a comment\nlog-level: warn\n", ""},
 		{"copied from Markdown", "```yaml\n" + text + "```\n", "Markdown block"},
 		{"upper-case keys", "Name: müller\nLOG-LEVEL: warn\n", ""},

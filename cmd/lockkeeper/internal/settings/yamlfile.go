@@ -26,7 +26,7 @@ var propertyLine = regexp.MustCompile(`(?m)^[\w.-]+ *=`)
 
 // tabIndent matches a line that is indented with a tab, and tabError the errors that such a line can cause.
 var (
-	tabIndent = regexp.MustCompile(`(?m)^[ -]*\t`)
+	tabIndent = regexp.MustCompile(`^[ -]*\t`)
 	tabError  = regexp.MustCompile(`cannot start any token|found a tab character`)
 )
 
@@ -76,13 +76,26 @@ func parseYAML(text []byte) (map[string]any, error) {
 		return nil, errors.New("begins with ``` of a Markdown block; remove that line and the closing one")
 	case propertyLine.Match(text):
 		return nil, errors.New("has lines of the form key=value, like ZooKeeper's zoo.cfg, but must be YAML with lines such as 'name: a'; 'lockkeeper serve --print-config' prints an example")
-	case err != nil && tabError.MatchString(err.Error()) && tabIndent.Match(text):
-		line := 1 + bytes.Count(text[:tabIndent.FindIndex(text)[0]], []byte("\n"))
-		return nil, fmt.Errorf("%w; line %d is indented with a tab, which YAML does not allow, so indent it with spaces", err, line)
 	case err != nil:
-		return nil, err
+		return nil, explainTab(text, err)
 	}
 	return nil, errors.New("has no keys; write one setting on each line, such as 'log-level: warn'")
+}
+
+// explainTab adds the cause to a parser's error if that is an indentation with a tab. YAML allows some such lines, so the
+// search begins at the line that the error names.
+func explainTab(text []byte, err error) error {
+	if !tabError.MatchString(err.Error()) {
+		return err
+	}
+	var from int
+	_, _ = fmt.Sscanf(err.Error(), "yaml: line %d", &from) // an error in the first line names none
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		if i+1 >= from && tabIndent.Match(line) {
+			return fmt.Errorf("%w; line %d is indented with a tab, which YAML does not allow, so indent it with spaces", err, i+1)
+		}
+	}
+	return err
 }
 
 // decodeDocuments returns the contents of the documents in text that are not empty. It stops at the second one.

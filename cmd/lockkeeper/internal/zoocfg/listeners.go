@@ -34,7 +34,7 @@ func (t *translation) noPortError(file string) error {
 	for _, key := range slices.Sorted(maps.Keys(t.properties)) {
 		lower := strings.ToLower(key)
 		want := portKeys[lower]
-		if serverKey.MatchString(lower) {
+		if serverKey.MatchString(lower) && strings.Contains(t.properties[key].value, ";") { // the port for clients follows
 			want = lower
 		}
 		if want != "" && want != key {

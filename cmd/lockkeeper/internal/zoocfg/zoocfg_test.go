@@ -86,6 +86,7 @@ func TestTranslationNamesSettingsAndNeverSecrets(t *testing.T) {
 		{"server.1=a:1:2\n", "has no port for clients"},
 		{"TICKTIME=2000\nCLIENTPORT=2181\n", "line 2: ZooKeeper's keys are case-sensitive, so the file has no port for clients; write clientPort"},
 		{"Server.1=a:1:2;2181\n", "case-sensitive, so the file has no port for clients; write server.1"},
+		{"Server.1=a:1:2\nclientport=2181\n", "write clientPort"},
 		{"ZKSN\x00", "is not a text file"},
 	} {
 		if got := translate(t, tc.text+secret); !strings.Contains(got, tc.want) || strings.Contains(got, "hunter2") {
