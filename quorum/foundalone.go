@@ -83,9 +83,9 @@ func (r *resolvedConfig) dialedError(dialer string) error {
 	if len(r.InitialCluster) > 0 {
 		join += " instead of --initial-cluster"
 	}
-	return fmt.Errorf("%w: a member at %s has dialed this one; mount the disk of --data-dir %s, or correct that flag; "+
+	return fmt.Errorf("%w: a member at %s has dialed this one, so a cluster expects it at this address; mount the disk of --data-dir %s, or correct that flag; "+
 		"if the data is lost for good, first configure this member with %s, and then run %s at another member; "+
-		"only if all members of that cluster have stopped for good, start once with --found-anyway",
+		"to replace that cluster with an empty one, stop all its members for good, and then start once with --found-anyway",
 		ErrDataLost, dialer, dir, join, shell.Lockkeeper("member remove", r.Name))
 }
 

@@ -31,7 +31,7 @@ func (r *resolvedConfig) awaitCertificate(ctx context.Context, reporter *waitRep
 				"or, if that address is wrong, correct %s or %s", address.Hostname(), flags.listen, flags.advertise),
 		}})
 		if !clock.Sleep(ctx, quietPeriod) {
-			return fmt.Errorf("wait for a certificate for %v: %w", address, context.Cause(ctx))
+			return fmt.Errorf("stopped while waiting for a certificate that is valid for %v: %w", address, context.Cause(ctx))
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (c *serveConfig) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.AdvertiseClient, "advertise-client", c.AdvertiseClient, "`address` at which other members reach --client-listen, if it differs")
 	fs.StringVar(&c.AdvertisePeer, "advertise-peer", c.AdvertisePeer, "`address` at which other members reach --peer-listen, if it differs")
 	fs.Var(&settings.Cluster{Members: &c.InitialCluster}, "initial-cluster", "members that bootstrap a new cluster, as `name=peer-url,…`, including this one (default: only this one)")
-	fs.BoolVar(&c.FoundAnyway, "found-anyway", false, "bootstrap a cluster of only this member, even if other members of --initial-cluster do not respond, or a cluster has dialed this member during an earlier start. DANGER: all data of the other members is lost, and held locks are granted again with old tokens. Use it only if their data is permanently lost, and for one start only")
+	fs.BoolVar(&c.FoundAnyway, "found-anyway", false, "bootstrap a cluster of only this member, even if other members of --initial-cluster do not respond, and even if a cluster dialed this member during an earlier start. A cluster that dials it now still prevents the bootstrap. DANGER: all data of the other members is lost, and held locks are granted again with old tokens. Use it only if their data is permanently lost, and for one start only")
 	fs.StringVar(&c.Join, "join", c.Join, "join a running cluster; takes the comma-separated --client-listen `addresses` of its members")
 	fs.Int64Var(&c.FirstTokenAbove, "first-token-above", c.FirstTokenAbove, "issue only tokens above this `token`; for a new cluster that replaces one whose data was lost (default: none)")
 	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, "time between heartbeats of the leader")
