@@ -57,7 +57,7 @@ func (c *cache) get(ctx context.Context, key string, build func(context.Context)
 	if err != nil {
 		return "", err
 	}
-	defer hold.Unlock(context.WithoutCancel(ctx))
+	defer func() { _ = hold.Unlock(context.WithoutCancel(ctx)) }() // after a loss, Redis has checked the token
 	// Another client may have rebuilt the value before this one got the lock.
 	if err := c.redis.HGetAll(ctx, key).Scan(&current); err != nil || current.isFresh() {
 		return current.Value, err

@@ -27,7 +27,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer locks.Close(ctx)
+	defer func() { _ = locks.Close(ctx) }() // otherwise the session expires
 	c := &cache{redis: redis.NewClient(options), locks: locks, fresh: 5 * time.Second}
 	for ctx.Err() == nil {
 		value, err := c.get(ctx, "report", buildReport)

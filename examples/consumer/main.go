@@ -48,7 +48,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer locks.Close(ctx)
+	defer func() { _ = locks.Close(ctx) }() // otherwise the session expires
 	var consumers sync.WaitGroup
 	for _, customer := range customers {
 		consumers.Go(func() {
