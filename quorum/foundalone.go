@@ -85,7 +85,7 @@ func (r *resolvedConfig) dialedError(dialer string) error {
 	}
 	return fmt.Errorf("%w: a member at %s has dialed this one, so a cluster expects it at this address; mount the disk of --data-dir %s, or correct that flag; "+
 		"if the data is lost for good, first configure this member with %s, and then run %s at another member; "+
-		"to replace that cluster with an empty one, stop all its members for good, and then start once with --found-anyway",
+		"to discard that cluster and all its data, stop all its members for good, and then start only this member, once, with --found-anyway",
 		ErrDataLost, dialer, dir, join, shell.Lockkeeper("member remove", r.Name))
 }
 
