@@ -113,7 +113,7 @@ func TestBlocksStopAtTheirFirstFailure(t *testing.T) {
 		"docs/proxy.md", "docs/security.md", "docs/security-reference.md", "docs/upgrading.md", "docs/upgrading-older.md",
 	} {
 		for _, block := range shellBlocks(t, file) {
-			block = strings.ReplaceAll(block, "\n! ", "\n") // such a line fails if its program succeeds
+			block = strings.ReplaceAll("\n"+block, "\n! ", "\n") // such a line fails if its program succeeds
 			var harmless []string
 			for text, programs := range mayContinue {
 				if strings.Contains(block, text) {

@@ -23,8 +23,15 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 			t.Parallel()
 			trialDir, service := t.TempDir(), t.TempDir()
 			m := clustertest.NewMember(t, "a")
+			config := filepath.Join(t.TempDir(), "lockkeeper.yaml")
+			configure := func(line string) {
+				if err := os.WriteFile(config, []byte("# data-dir: /srv/lockkeeper\n"+line+"\nname: a\n"), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
 			block := strings.NewReplacer(
-				"/var/lib/lockkeeper", service, "lockkeeper health", clustertest.Binary(t)+" health", "127.0.0.1:7070", m.HTTP,
+				"/var/lib/lockkeeper", service, "/etc/lockkeeper/lockkeeper.yaml", config,
+				"lockkeeper health", clustertest.Binary(t)+" health", "127.0.0.1:7070", m.HTTP,
 			).Replace(shellBlock(t, file, "lockkeeper-data"))
 			c := clustertest.NewCluster(m)
 			startIn := func(dataDir string) {
@@ -45,7 +52,16 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			paste(t, older, block).wantFailure("alive")
+			// The service would start empty in another data-dir. The block must refuse that before it waits for the member.
+			for _, dataDir := range []string{"/srv/lockkeeper", service + "/data", service + "2", "/mnt" + service} {
+				configure("data-dir: " + dataDir)
+				paste(t, trialDir, block).wantFailure("data-dir: " + dataDir)
+			}
+			// Each way to write the right data-dir passes that check, and so reaches the next one.
+			for _, dataDir := range []string{`"` + service + `"`, service + "/", " " + service + " \r", service + " # data", service} {
+				configure("data-dir: " + dataDir)
+				paste(t, older, block).wantFailure("alive")
+			}
 			other := t.TempDir()
 			paste(t, other, block).wantFailure("No such file or directory")
 
@@ -63,12 +79,22 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 
 			paste(t, other, block).wantFailure("No such file or directory")
 			// A plain mv would rename the data to the missing directory, in which the service would not find it.
+			configure("data-dir: " + service + "/missing")
 			paste(t, trialDir, strings.ReplaceAll(block, service, service+"/missing")).wantFailure("No such file or directory")
+			configure("data-dir: " + service)
 
 			if err := os.Rename(filepath.Join(service, "member"), filepath.Join(other, "member")); err != nil {
 				t.Fatal(err)
 			}
 			paste(t, trialDir, block).wantStart()
+			paste(t, trialDir, block).wantFailure("cannot overwrite directory")
+
+			// A repeat of the trial's command would start an empty member at an address that the clients still know.
+			m.Restart(t)
+			if err := m.WaitExit(t); err == nil || !strings.Contains(m.Log(t), "not a directory") {
+				t.Fatalf("the trial must not start again, but it ends with %v:\n%s", err, m.Log(t))
+			}
+
 			startIn(service)
 			if q, err := client.Queue(t.Context(), hold.Name); err != nil || q.Holder == nil || q.Holder.Token != hold.Token {
 				t.Errorf("the service shows the holder %+v, %v; want %v", q.Holder, err, hold)
