@@ -108,12 +108,15 @@ func TestBlocksStopAtTheirFirstFailure(t *testing.T) {
 		"get serviceaccount worker":  {"kubectl", "grep"}, // the block creates two independent objects, if they are missing
 		"lockkeeper inspect orders/": {"curl"},            // the next command only reads
 	}
+	// A command after "!" fails if its last program succeeds, so only that program remains. The test of the trial's move
+	// runs these commands as they are.
+	negation := regexp.MustCompile(`(?m)^! (.*\|\n)?`)
 	for _, file := range []string{
 		packageReadme, "docs/backup.md", "docs/members.md", "docs/migration.md", "docs/monitoring.md", "docs/operations.md",
 		"docs/proxy.md", "docs/security.md", "docs/security-reference.md", "docs/upgrading.md", "docs/upgrading-older.md",
 	} {
 		for _, block := range shellBlocks(t, file) {
-			block = strings.ReplaceAll("\n"+block, "\n! ", "\n") // such a line fails if its program succeeds
+			block = negation.ReplaceAllString(block, "")
 			var harmless []string
 			for text, programs := range mayContinue {
 				if strings.Contains(block, text) {

@@ -24,14 +24,14 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 			trialDir, service := t.TempDir(), t.TempDir()
 			m := clustertest.NewMember(t, "a")
 			config := filepath.Join(t.TempDir(), "lockkeeper.yaml")
-			configure := func(line string) {
-				if err := os.WriteFile(config, []byte("# data-dir: /srv/lockkeeper\n"+line+"\nname: a\n"), 0o600); err != nil {
+			configure := func(settings string) {
+				if err := os.WriteFile(config, []byte(settings+"\n"), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
 			block := strings.NewReplacer(
 				"/var/lib/lockkeeper", service, "/etc/lockkeeper/lockkeeper.yaml", config,
-				"lockkeeper health", clustertest.Binary(t)+" health", "127.0.0.1:7070", m.HTTP,
+				"lockkeeper serve", clustertest.Binary(t)+" serve", "lockkeeper health", clustertest.Binary(t)+" health", "127.0.0.1:7070", m.HTTP,
 			).Replace(shellBlock(t, file, "lockkeeper-data"))
 			c := clustertest.NewCluster(m)
 			startIn := func(dataDir string) {
@@ -52,14 +52,21 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			// The service would start empty in another data-dir. The block must refuse that before it waits for the member.
-			for _, dataDir := range []string{"/srv/lockkeeper", service + "/data", service + "2", "/mnt" + service} {
-				configure("data-dir: " + dataDir)
-				paste(t, trialDir, block).wantFailure("data-dir: " + dataDir)
+			// With these settings, the service would start empty or not at all. The block must end before it waits for the member.
+			for settings, message := range map[string]string{
+				"data-dir: " + service + "/data":       "data-dir: " + service + "/data",
+				"data-dir: /mnt" + service:             "data-dir: /mnt" + service,
+				"  data_dir: /srv/lockkeeper":          "data-dir: /srv/lockkeeper",
+				"\ufeff\"data-dir\" : /srv/lockkeeper": "data-dir: /srv/lockkeeper",
+				"name: a":                              "data-dir: ./lockkeeper-data",
+				"nme: a\ndata-dir: " + service:         `unknown key "nme"`,
+			} {
+				configure(settings)
+				paste(t, trialDir, block).wantFailure(message)
 			}
-			// Each way to write the right data-dir passes that check, and so reaches the next one.
-			for _, dataDir := range []string{`"` + service + `"`, service + "/", " " + service + " \r", service + " # data", service} {
-				configure("data-dir: " + dataDir)
+			// These spellings of the right data-dir pass, so the block reaches its check for a running member.
+			for _, dataDir := range []string{`"` + service + `"`, service + "/\r", "\n  " + service, service + " # data", service} {
+				configure("# data-dir: /srv/lockkeeper\ndata-dir: " + dataDir)
 				paste(t, older, block).wantFailure("alive")
 			}
 			other := t.TempDir()
@@ -87,7 +94,8 @@ func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 				t.Fatal(err)
 			}
 			paste(t, trialDir, block).wantStart()
-			paste(t, trialDir, block).wantFailure("cannot overwrite directory")
+			paste(t, trialDir, block).wantFailure("Not a directory")
+			paste(t, older, block).wantFailure("Directory not empty")
 
 			// A repeat of the trial's command would start an empty member at an address that the clients still know.
 			m.Restart(t)
