@@ -122,13 +122,18 @@ func testReadmeCommands(t *testing.T, tarball string) {
 		t.Fatal(err)
 	}
 	service := t.TempDir()
-	move := strings.NewReplacer(
-		"sudo ", "", "/var/lib/lockkeeper", service, "lockkeeper:lockkeeper", "root:root", "systemctl", "true",
-	).Replace(blocks[last])
+	config := filepath.Join(t.TempDir(), "lockkeeper.yaml")
+	local := strings.NewReplacer(
+		"/etc/lockkeeper/lockkeeper.yaml", config, "/var/lib/lockkeeper", service, "lockkeeper:lockkeeper", "root:root", "systemctl", "true",
+	)
+	if err := os.WriteFile(config, []byte(local.Replace(readText(t, tarball, "lockkeeper.yaml"))), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	move := local.Replace(blocks[last])
 	if got, err := terminal(move).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", move, err, got)
 	}
-	startForFirstLine(t, terminal("exec lockkeeper serve --data-dir "+service))
+	startForFirstLine(t, terminal("exec lockkeeper serve --config "+config))
 	if got, err := terminal("lockkeeper inspect orders/42").CombinedOutput(); err != nil || !strings.Contains(string(got), "host-7") {
 		t.Errorf("the hold must survive the move of the trial's data: %v\n%s", err, got)
 	}
