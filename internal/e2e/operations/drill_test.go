@@ -25,7 +25,12 @@ func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
 	d := startDrill(t)
 	a, b, late := d.Members[0], d.Members[1], d.Members[2]
-	kept := d.acquire(t, a, "kept")
+	// A member that starts without a quorum knows only the accounts in its database, which etcd writes with a delay. So the
+	// late member first uses the new account, and then stops cleanly once.
+	kept := d.acquire(t, late, "kept")
+	late.Stop(t)
+	late.Restart(t)
+	d.WaitReady(t, late)
 	d.MustRun(t, d.command(t, a, `snapshot save locks\.snapshot`)...)
 	d.MustRun(t, d.command(t, a, `snapshot verify locks\.snapshot`)...)
 	forgotten := d.acquire(t, a, "forgotten")
