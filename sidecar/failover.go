@@ -101,11 +101,7 @@ func (u *upstream) watchAttempt(ctx context.Context, endpoint string, p *proxyRe
 	if p.route.lookup == byKeepAlive {
 		defer u.siblings.join(p)()
 	}
-	firstCheck := checkInterval
-	if u.connectedMember() != endpoint { // the first check would probably cancel the request, so allow time for an answer
-		firstCheck = max(quickAnswerTimeout, u.limits.RetryTimeout/2)
-	}
-	check := time.NewTimer(firstCheck)
+	check := time.NewTimer(u.firstCheck(endpoint, p))
 	defer check.Stop()
 	for {
 		select {
@@ -148,6 +144,31 @@ func (u *upstream) watchAttempt(ctx context.Context, endpoint string, p *proxyRe
 	}
 }
 
+// firstCheck returns the time before the first check of an attempt. That check would probably cancel a request at another
+// member than the stream's, so such a request gets time for an answer.
+//
+// But a request that was sent without a working stream may be at the member that has failed. It gets only the time of a
+// usual answer, provided that a late copy does no harm and that a repetition can follow.
+func (u *upstream) firstCheck(endpoint string, p *proxyRequest) time.Duration {
+	if u.connectedMember() == endpoint {
+		return checkInterval
+	}
+	grace := max(quickAnswerTimeout, u.limits.RetryTimeout/2)
+	switch wait := p.wait(); {
+	case !p.withoutStream, !p.mayArriveLate(), time.Until(p.retryEnd) <= grace:
+		return grace
+	case wait < grace: // let a short wait end first: a repetition just at its end would lose a working member's answer
+		return min(grace, wait+u.patience(p))
+	default:
+		return min(grace, u.patience(p))
+	}
+}
+
+// patience returns how long a working member may take to answer a request that does not wait.
+func (u *upstream) patience(p *proxyRequest) time.Duration {
+	return max(quickAnswerTimeout<<p.overdue, slowAnswerFactor*time.Duration(u.slowAnswer.Load()))
+}
+
 // isOverdue reports whether an attempt seems to have reached a failed member, although the stream works. If
 // only a member can know that, it returns false and asks in the background.
 func (u *upstream) isOverdue(ctx context.Context, endpoint string, p *proxyRequest, began time.Time, lookups *waiterLookups) bool {
@@ -155,8 +176,7 @@ func (u *upstream) isOverdue(ctx context.Context, endpoint string, p *proxyReque
 	if memberhttp.Chances(len(u.configured)) == 1 { // a long list names single members
 		return false
 	}
-	wait, slow := p.wait(), time.Duration(u.slowAnswer.Load())
-	patience := max(quickAnswerTimeout<<p.overdue, slowAnswerFactor*slow)
+	wait, patience := p.wait(), u.patience(p)
 	switch {
 	case wait < waitForever && age > wait+max(answerTimeout, u.limits.RetryTimeout):
 		return true

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
 // A balancer stands for several members behind one endpoint. It plays a failed member for some acquires.
@@ -211,6 +212,67 @@ func TestWaitMovesWithTheStreamAndKeepsItsPlace(t *testing.T) {
 	forceRelease(t, name)
 	if got := <-answer; got.status != http.StatusOK || !strings.Contains(got.text, name) {
 		t.Errorf("the wait = %d %s; want the lock before the later waiter", got.status, got.text)
+	}
+}
+
+// A stream whose answer was overdue can work again without being replaced. The test simulates that by setting the client
+// after the request has arrived.
+func TestRequestWithoutAStreamMovesWhenTheStreamWorks(t *testing.T) {
+	t.Parallel()
+	client := must(sdk.Dial(t.Context(), []string{member}))
+	defer func() { _ = client.Close(t.Context()) }()
+	var u *upstream
+	recoverStream := sync.OnceFunc(func() { u.setClient(client) })
+	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		recoverStream()
+		_, _ = io.Copy(io.Discard, r.Body) // else the server does not notice the end of the connection
+		<-r.Context().Done()
+	}))
+	defer silent.Close()
+	cfg := DefaultConfig()
+	cfg.Endpoints = []string{silent.URL, silent.URL, member} // three, because the sidecar repeats overdue requests with fewer
+	cfg.Limits.RetryTimeout = 4 * testTimeout
+	u = newUpstream(cfg, &http.Client{Transport: &http.Transport{}}, &http.Client{Transport: &http.Transport{}})
+	defer u.close()
+	u.onConnect(member)
+
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	defer cancel()
+	name := testName(t, "l")
+	acquire := newPost("/v1/locks/"+name+"/acquire", "wait=10m&request_id=moved&session="+must(client.OpenSession(ctx)).ID().String(), "")
+	acquire.attemptFields = map[string]any{}
+	if got := u.exchange(ctx, acquire); got.err != nil || got.resp.status != http.StatusOK || queueLength(t, name) != 1 {
+		t.Errorf("the acquire = %+v, %v; want the lock from the stream's member", got.resp, got.err)
+	}
+}
+
+func TestOnlyHarmlessRequestsWithoutAStreamAreCheckedEarly(t *testing.T) {
+	t.Parallel()
+	const grace = 5 * time.Minute
+	const acquire, numbered = "/v1/locks/l/acquire", "request_id=r&attempt=1"
+	for name, c := range map[string]struct {
+		path, query      string
+		withoutStream    bool
+		left, slowAnswer time.Duration
+		want             time.Duration
+	}{
+		"a numbered acquire":          {acquire, numbered, true, 2 * grace, 0, quickAnswerTimeout},
+		"with a short wait":           {acquire, numbered + "&wait=1s", true, 2 * grace, 0, time.Second + quickAnswerTimeout},
+		"with a long wait":            {acquire, numbered + "&wait=1h", true, 2 * grace, 0, quickAnswerTimeout},
+		"in a slow cluster":           {acquire, numbered, true, 2 * grace, time.Second, slowAnswerFactor * time.Second},
+		"in a very slow cluster":      {acquire, numbered, true, 2 * grace, grace, grace},
+		"without time for a retry":    {acquire, numbered, true, grace / 2, 0, grace},
+		"after the stream's member":   {acquire, numbered, false, 2 * grace, 0, grace},
+		"an acquire without a number": {acquire, "request_id=r", true, 2 * grace, 0, grace},
+		"a proclaim":                  {"/v1/elections/e/proclaim", "value=v", true, 2 * grace, 0, grace},
+	} {
+		u := &upstream{limits: Limits{RetryTimeout: 2 * grace}}
+		u.slowAnswer.Store(int64(c.slowAnswer))
+		p := newPost(c.path, c.query, "")
+		p.attemptFields, p.withoutStream, p.retryEnd = map[string]any{}, c.withoutStream, time.Now().Add(c.left)
+		if got := u.firstCheck(member, p); got != c.want {
+			t.Errorf("%s: the first check comes after %v; want %v", name, got, c.want)
+		}
 	}
 }
 

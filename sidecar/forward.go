@@ -79,7 +79,9 @@ func (u *upstream) sendToMembers(ctx context.Context, p *proxyRequest) (*memberR
 	p.waitEnd = cmp.Or(p.waitEnd, p.received.Add(p.wait()))
 	p.retryEnd = latest(p.received, p.waitEnd).Add(u.limits.RetryTimeout)
 	for {
-		for _, endpoint := range u.endpoints() {
+		connected := u.connectedMember()
+		p.withoutStream = connected == ""
+		for _, endpoint := range u.endpoints(connected) {
 			resp, err := u.sendAttempt(ctx, endpoint, p)
 			p.inDoubt = p.inDoubt || err != nil && !isNotSent(err) || err == nil && isUncertain(resp)
 			switch {

@@ -57,6 +57,9 @@ type proxyRequest struct {
 	retryEnd time.Time // after which sendToMembers begins no further round of attempts
 	overdue  int       // number of attempts that have ended with errOverdue
 	inDoubt  bool      // an attempt may have taken effect without an answer
+
+	// withoutStream says that the current round of attempts began while the SDK client had no working stream.
+	withoutStream bool
 }
 
 // newRequest returns a request with its route. It has no parameters until parse is called.

@@ -99,11 +99,11 @@ func (u *upstream) connectedMember() string {
 	return ""
 }
 
-// endpoints returns the URLs of all members. The member that the SDK client is connected to comes first.
-func (u *upstream) endpoints() []string {
+// endpoints returns the URLs of all members. The list begins with connected, a result of connectedMember, unless that is empty.
+func (u *upstream) endpoints(connected string) []string {
 	list := make([]string, 0, len(u.configured)+1)
-	if at := u.connectedMember(); at != "" {
-		list = append(list, at)
+	if connected != "" {
+		list = append(list, connected)
 	}
 	for _, e := range u.configured {
 		if len(list) == 0 || e != list[0] {
