@@ -31,10 +31,7 @@ func (s *Service) Await(ctx context.Context, r *Request) (lock.Hold, error) {
 	if err := requireTicket(r); err != nil {
 		return lock.Hold{}, err
 	}
-	if r.ClientKeepsAlive {
-		return s.Locks.AwaitNotify(ctx, r.Ticket, r.Wait, r.OnWait)
-	}
-	return s.Locks.Await(ctx, r.Ticket, r.Wait)
+	return s.Locks.AwaitNotify(ctx, r.Ticket, r.Wait, r.ClientKeepsAlive, r.OnWait)
 }
 
 // Leave removes a ticket's waiter from the queue, or releases the lock if the waiter already holds it.

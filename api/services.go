@@ -89,13 +89,10 @@ type Locks interface {
 	Acquire(ctx context.Context, r lock.Request, wait time.Duration) (lock.Hold, error)
 	// Enqueue joins the queue and returns at once. The ticket in its result is for Await and Leave.
 	Enqueue(ctx context.Context, r lock.Request) (lock.Hold, error)
-	// Await waits until the waiter with this ticket holds the lock. If the time runs out first, it returns the
+	// AwaitNotify waits until the waiter with this ticket holds the lock. If the time runs out first, it returns the
 	// waiter's place in the queue, as a Hold in the state [lock.Waiting]. The waiter keeps that place, also if ctx
-	// ends, and Await can be called again.
-	Await(ctx context.Context, ticket string, wait time.Duration) (lock.Hold, error)
-	// AwaitNotify is Await for a client that sends its own keepalives. Unlike Await, it sends no keepalive when
-	// the lock is granted, so the Hold has no Deadline.
-	AwaitNotify(ctx context.Context, ticket string, wait time.Duration, onWait func(ticket string)) (lock.Hold, error)
+	// ends, and can be awaited again. With clientKeepsAlive, the grant sends no keepalive, so the Hold has no Deadline.
+	AwaitNotify(ctx context.Context, ticket string, wait time.Duration, clientKeepsAlive bool, onWait func(string)) (lock.Hold, error)
 	Leave(ctx context.Context, ticket string) (lock.ReleaseResult, error)
 	Release(ctx context.Context, r lock.Release) (lock.ReleaseResult, error)
 	// KeepAlive keeps the session alive, and returns its hold of the lock or its place in the queue.

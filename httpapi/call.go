@@ -20,6 +20,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/streamapi"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -30,6 +31,7 @@ type call struct {
 	route   *route
 	w       gin.ResponseWriter
 	r       *http.Request
+	carrier *streamapi.RESTWriter // below w, if a WebSocket stream carries the request; else nil
 	started time.Time
 	param   string // the variable part of the path, decoded: an id, a name or a ticket
 
@@ -72,6 +74,9 @@ func (a *API) serve(g *gin.Context, r *route, param string) {
 	c.sentStatus, c.truncated, c.ownDeadlines, c.started = 0, false, false, time.Now()
 	c.sentRevision, c.sentToken, c.errorCode = 0, 0, ""
 	c.out.arrived, c.out.ttlWarning = c.started, ""
+	if c.carrier, _ = unwrap(c.w).(*streamapi.RESTWriter); c.carrier != nil {
+		c.carrier.Urgent = r.class == priority || r.class == renewal
+	}
 	defer c.finish()
 	if a.shutdownAnnounced.Load() {
 		c.w.Header()["Connection"] = closeConnection
@@ -140,7 +145,7 @@ func (c *call) finish() {
 	if cap(c.out.b) > maxPooledBuffer {
 		c.out.b = nil
 	}
-	c.body, c.w, c.r, c.param, c.in = c.body[:0], nil, nil, "", input{}
+	c.body, c.w, c.r, c.carrier, c.param, c.in = c.body[:0], nil, nil, nil, "", input{}
 	callPool.Put(c)
 }
 
@@ -174,6 +179,9 @@ func (c *call) waitContext(wait time.Duration) (context.Context, error) {
 		return c.contextUntilWait(err), nil
 	case err != nil:
 		return nil, err
+	}
+	if c.carrier != nil {
+		c.in.OnWait = c.carrier.BeginWait
 	}
 	c.clearDeadlines()
 	ctx, cancel := context.WithTimeout(c.r.Context(), wait+c.api.limits.RequestTimeout)
@@ -220,8 +228,10 @@ func (c *call) contextUntilShutdown(ctx context.Context, cancel func()) context.
 // clearDeadlines removes the server's read deadline, because its expiry would look like a disconnect. It
 // also makes sendBytes set a new write deadline.
 func (c *call) clearDeadlines() {
-	c.ownDeadlines = true
-	_ = c.controller().SetReadDeadline(time.Time{})
+	if c.carrier == nil {
+		c.ownDeadlines = true
+		_ = c.controller().SetReadDeadline(time.Time{})
+	}
 }
 
 func (c *call) controller() *http.ResponseController { return http.NewResponseController(c.w) }

@@ -227,7 +227,7 @@ func (f *fakeLocks) Fence(_ context.Context, name string, consistency lock.Read)
 	return lock.Fence{Name: name, Revision: 104}, f.fail
 }
 
-func (f *fakeLocks) AwaitNotify(ctx context.Context, ticket string, wait time.Duration, _ func(string)) (lock.Hold, error) {
+func (f *fakeLocks) AwaitNotify(ctx context.Context, ticket string, wait time.Duration, _ bool, _ func(string)) (lock.Hold, error) {
 	return f.Await(ctx, ticket, wait)
 }
 

@@ -193,16 +193,5 @@ func (c *call) await() error {
 	if err != nil {
 		return err
 	}
-	onWait := c.in.OnWait
-	if onWait == nil {
-		return respond(ctx, c, (*api.Service).Await, (*call).sendHold)
-	}
-	c.in.Wait = 0 // the request must not wait (see contextUntilWait), and Await does not call OnWait
-	return respond(ctx, c, (*api.Service).Await, func(c *call, h lock.Hold) error {
-		if h.State == lock.Waiting {
-			onWait("")
-			return context.Cause(ctx)
-		}
-		return c.sendHold(h)
-	})
+	return respond(ctx, c, (*api.Service).Await, (*call).sendHold)
 }

@@ -21,8 +21,11 @@ func (e *crowdError) Error() string {
 
 func (e *crowdError) Unwrap() error { return e.kind }
 
-// listener returns the call's listener, or nil if no [Server] serves the call.
+// listener returns the call's listener, or nil if the call has no connection of its own at a [Server].
 func (c *call) listener() *limitedListener {
+	if c.carrier != nil {
+		return nil
+	}
 	l, _ := c.r.Context().Value(listenerKey{}).(*limitedListener)
 	return l
 }

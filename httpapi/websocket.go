@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"net/http"
+
 	"github.com/lockkeeper/lockkeeper/streamapi"
 )
 
@@ -10,6 +12,8 @@ func (a *API) newStreamServer() (*streamapi.Server, error) {
 	c := &a.cfg
 	return streamapi.New(streamapi.Config{
 		Service: a.service, Member: c.Member, Hello: a.hello, Revision: c.Revision, AcquireReadSlot: a.acquireReadSlot, OnPause: c.OnPause,
+		REST:         func(w http.ResponseWriter, r *http.Request) { a.engine.ServeHTTP(w, r) },
+		MaxBodyBytes: max(a.limits.MaxBodyBytes, a.limits.MaxValueBytes),
 		ErrorCode: func(err error) (string, bool) {
 			p := problemOf(err)
 			return p.code, p.retry

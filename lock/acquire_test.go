@@ -257,7 +257,7 @@ func TestWaitEndsWithItsSession(t *testing.T) {
 		ticket := enqueue(t, m, lock.Request{Name: "w", Session: id, RequestID: fmt.Sprint(i)}).Ticket
 		waits := make(chan struct{})
 		go func() {
-			_, err := m.Locks.AwaitNotify(ctx, ticket, forever, func(string) { close(waits) })
+			_, err := m.Locks.AwaitNotify(ctx, ticket, forever, true, func(string) { close(waits) })
 			got <- err
 		}()
 		select {

@@ -136,16 +136,11 @@ func hashOfTicket(ticket string) uint64 {
 // queue then, and also if ctx ends. If the contender is already gone, the error is ErrNoTicket or a
 // [*HoldLostError]. If it leaves during the wait, errors are those of [Locker.KeepAlive].
 func (l *Locker) Await(ctx context.Context, text string, wait time.Duration) (Hold, error) {
-	return l.awaitTicket(ctx, text, wait, false, nil)
+	return l.AwaitNotify(ctx, text, wait, false, nil)
 }
 
-// AwaitNotify is Await for a client that sends its own keepalives, so the hold has no Deadline. It calls
-// onWait once if it has to wait, when the wait begins. onWait must not block.
-func (l *Locker) AwaitNotify(ctx context.Context, text string, wait time.Duration, onWait func(ticket string)) (Hold, error) {
-	return l.awaitTicket(ctx, text, wait, true, onWait)
-}
-
-func (l *Locker) awaitTicket(ctx context.Context, text string, wait time.Duration, clientKeepsAlive bool, onWait func(string)) (Hold, error) {
+// AwaitNotify is Await with the fields ClientKeepsAlive and OnWait of a [Request].
+func (l *Locker) AwaitNotify(ctx context.Context, text string, wait time.Duration, clientKeepsAlive bool, onWait func(string)) (Hold, error) {
 	c, err := parseTicket(text)
 	if err != nil {
 		return Hold{}, err

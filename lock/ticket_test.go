@@ -58,7 +58,7 @@ func TestTickets(t *testing.T) {
 		w := enqueue(t, a, lock.Request{Name: "l", Session: s})
 		waits, waited := make(chan string, 1), make(chan error, 1)
 		go func() {
-			_, err := a.Locks.AwaitNotify(patient(t), w.Ticket, forever, func(ticket string) { waits <- ticket })
+			_, err := a.Locks.AwaitNotify(patient(t), w.Ticket, forever, true, func(ticket string) { waits <- ticket })
 			waited <- err
 		}()
 		membertest.Receive(t, "the start of the wait", waits)
@@ -110,7 +110,7 @@ func TestAwaitOfPermitsNeedsNoCommitAfterTheGrant(t *testing.T) {
 	ticket := enqueuePermits(t, m, r).Ticket
 	waits, waited := make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := m.Locks.AwaitNotify(patient(t), ticket, forever, func(string) { close(waits) })
+		_, err := m.Locks.AwaitNotify(patient(t), ticket, forever, true, func(string) { close(waits) })
 		waited <- err
 	}()
 	select {

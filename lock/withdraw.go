@@ -7,53 +7,15 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-const (
-	slowTreeAge      = time.Second      // a member whose tree is older is slow
-	longestSlowGrace = 10 * time.Second // see AwaitSessions
-)
-
-// AwaitTimeToAttach is AwaitSessions for sessions that are not known.
-//
-// Deprecated: Use [Locker.AwaitSessions].
-func (l *Locker) AwaitTimeToAttach(ctx context.Context, d time.Duration) bool {
-	return l.AwaitSessions(ctx, d, nil)
-}
-
-// AwaitSessions returns when clients have had the time d to attach their sessions. They need a leader for that, so the time
-// begins again with each new one. It also does so while this member is slow: that is why its clients leave, and a balancer may
-// send them back to it first. That ends after half of the shortest TTL, because a session that expires starts a lock-delay.
-// AwaitSessions returns false if ctx ends or the store closes first.
+// AwaitSessions returns when clients have had the time d to attach their sessions, with a leader and a member that is not slow.
+// It returns false if ctx ends or the store closes first.
 func (l *Locker) AwaitSessions(ctx context.Context, d time.Duration, sessions []lease.ID) bool {
-	longest := longestSlowGrace
-	l.store.View(func(t *znode.Tree, _ int64) {
-		for _, id := range sessions {
-			if s, ok := t.Session(id); ok {
-				longest = min(longest, s.TTL/2)
-			}
-		}
-	})
-	isSlow := func() bool { return clock.Boot()-l.store.SyncedAt() > slowTreeAge }
-	for waited := d; ; waited += d {
-		epoch, wasSlow := l.store.Epoch(), isSlow()
-		if !clock.Sleep(ctx, d) {
-			return false
-		}
-		if (wasSlow || isSlow()) && waited+d <= longest {
-			continue
-		}
-		switch err := l.store.Barrier(ctx); {
-		case errors.Is(err, store.ErrClosed):
-			return false
-		case err == nil && l.store.Epoch() == epoch:
-			return true
-		}
-	}
+	return l.core.AwaitSessions(ctx, d, sessions)
 }
 
 // WithdrawInBackground removes the waiter or hold of the request r.RequestID from the lock or semaphore r.Name, for a

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/adoption"
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 )
 
 // Adopt watches a lock, or permits of a semaphore, that the session acquired without this client, for
@@ -36,7 +36,7 @@ func (s *Session) Adopt(ctx context.Context, name string, token Token, permits i
 	}
 	h := &Hold{session: s, name: name, token: token, permits: permits, since: time.Now(), adopted: true}
 	k := newHoldersCall(h)
-	k.cfg, k.adopts, k.frame.Revision = cfg, h, adoption.Revision(ctx)
+	k.cfg, k.adopts = cfg, h
 	s.client.startAdoption(k)
 	err := s.client.await(ctx, k)
 	if err == nil {
@@ -48,6 +48,20 @@ func (s *Session) Adopt(ctx context.Context, name string, token Token, permits i
 	return k.hold, nil
 }
 
+// WithNewGrant lets [Session.Adopt] watch a hold without asking the service. It is for package sidecar, and other programs cannot
+// use it. sent is the epoch of the forwarded request that has created the hold. The caller must know that the session has not
+// released the hold, because members report no such end.
+func WithNewGrant(sent restframe.Epoch) LockOption { return func(c *lockConfig) { c.grant = sent } }
+
+// missesNoLossLocked reports whether the client will learn of each loss of a hold that was created after the epoch sent.
+//
+// If that epoch is still the current one, and s is attached, then s has been attached to this stream since before the hold
+// existed, and the stream has reported no loss. So the report of a loss is still to come, or the stream ends first, and the next
+// attach compares the holds. The zero epoch never matches, because the attach has advanced it.
+func (c *Client) missesNoLossLocked(s *Session, sent restframe.Epoch) bool {
+	return sent == c.epoch && s.phase == sessionAttached
+}
+
 // startAdoption asks the service whether the session has the hold k.adopts, unless the client knows the answer.
 func (c *Client) startAdoption(k *call) {
 	c.mu.Lock()
@@ -55,7 +69,7 @@ func (c *Client) startAdoption(k *call) {
 	s, key := k.session, k.adopts.key()
 	c.registerLocked(k)
 	s.adoptions[key] = append(s.adoptions[key], k)
-	if s.holds[key] != nil || s.Err() != nil {
+	if s.holds[key] != nil || s.Err() != nil || c.missesNoLossLocked(s, k.cfg.grant) {
 		c.finishAdoptionLocked(k)
 		return
 	}
@@ -67,10 +81,6 @@ func (c *Client) handleAdoptionLocked(k *call, answer *wire.Frame) {
 	switch h := k.adopts; {
 	case k.abandoned:
 		c.finishLocked(k, ErrCancelled)
-	case !h.mayBeIn(answer) && k.frame.Revision != 0:
-		// A grant after a wait has the revision at which the wait began. So the member's tree may be older than the grant.
-		k.frame.Revision = 0
-		c.retryLaterLocked(k, 0)
 	case !h.mayBeIn(answer):
 		c.finishLocked(k, h.missingError())
 	case k.session.withdrawals[h.name] > 0: // one of them may release this hold

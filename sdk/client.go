@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 )
 
 // A Client is a program's connection to the service. It uses one stream, which is a WebSocket connection, to
@@ -31,6 +33,7 @@ type Client struct {
 	mu             sync.Mutex
 	closed         bool
 	stream         *stream                      // nil: not connected
+	epoch          restframe.Epoch              // changes with each reported loss and each attach; see WithNewGrant
 	lastID         uint64                       // id of the last registered call
 	calls          map[uint64]*call             // calls without a result, by id
 	awaitingStream []*call                      // calls that wait for the next stream, except those in Session.awaitingAttach

@@ -157,10 +157,13 @@ func (c *Client) recordDialFailure(i int, err error) {
 	defer c.mu.Unlock()
 	last := c.dialFailures[c.endpoints[i]]
 	c.dialFailures[c.endpoints[i]] = err
+	if c.cfg.forwarding != nil {
+		c.cfg.forwarding.OnDialFailure(&UnreachableError{Endpoints: c.endpoints, Failures: maps.Clone(c.dialFailures)})
+	}
 	_, misconfigured := errors.AsType[*memberhttp.Error](err)
 	misconfigured = misconfigured && !strings.HasPrefix(c.endpoints[i], memberhttp.SocketPrefix) // a missing socket reappears when its member starts
 	level := slog.LevelDebug
-	if (misconfigured || isRejection(err) || errors.Is(err, ErrOtherCluster)) && (last == nil || last.Error() != err.Error()) {
+	if (misconfigured || isRejection(err) || matchesAny(err, ErrOtherCluster, errMemberTooOld)) && (last == nil || last.Error() != err.Error()) {
 		level = slog.LevelError // this failure lasts until someone acts
 	}
 	c.cfg.log.Log(c.ctx, level, "member unreachable", "endpoint", c.endpoints[i], "err", err)
@@ -183,6 +186,9 @@ func (c *Client) dial(ctx context.Context, endpoint string) (*stream, error) {
 	}
 	if err == nil {
 		err = c.checkCluster(endpoint, hello.Cluster)
+	}
+	if err == nil && c.cfg.forwarding != nil && !hello.ServesREST {
+		err = errMemberTooOld
 	}
 	if err != nil {
 		_ = t.Close()
@@ -269,7 +275,7 @@ func (c *Client) onDisconnect(st *stream) {
 		k.maybeDone = k.maybeDone || k.inFlight
 		k.inFlight, k.queued = false, false
 		switch {
-		case k.renewal:
+		case k.renewal, k.forwards != nil && k.maybeDone:
 			c.finishLocked(k, st.err)
 		case k.abandoned && k.acquires():
 			c.releaseAbandonedLocked(k)

@@ -27,6 +27,13 @@ func rankOf(kind wire.Kind) rank {
 	return rankOther
 }
 
+func (k *call) rank() rank {
+	if k.forwards != nil {
+		return k.forwards.rank
+	}
+	return rankOf(k.kind())
+}
+
 const (
 	// maxBytesInFlight limits the data ahead of a keepalive in the buffers of the connection, where the client cannot
 	// reorder it.
@@ -113,7 +120,7 @@ func (c *Client) resumeLocked(now time.Duration, next *time.Duration) {
 // sendOrBacklogLocked sends a call if the stream has room, and otherwise adds it to the backlog. A keepalive is always
 // sent at once.
 func (c *Client) sendOrBacklogLocked(k *call) {
-	f, r := &c.stream.flow, rankOf(k.kind())
+	f, r := &c.stream.flow, k.rank()
 	if k.frame.Kind == wire.Touch || f.hasRoom(r) {
 		c.sendLocked(k)
 	} else {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 )
 
 // A LockOption changes how a lock, a semaphore's permits or an election's term is acquired and held. If an
@@ -31,12 +32,13 @@ type lockConfig struct {
 	onWait           func(Wait)
 	onState          func(*Hold, State)
 	priority         int
-	keepTerm         bool          // set by WithoutHandOver
-	retryFailed      bool          // set by WithRetryFailed
-	forget           bool          // set by WithForget
-	expect           time.Duration // set by WithExpect; 0: none
-	limit            int           // of a semaphore; 0: not given
-	invalid          *InputError   // about an option with an invalid value; nil: none
+	keepTerm         bool            // set by WithoutHandOver
+	retryFailed      bool            // set by WithRetryFailed
+	forget           bool            // set by WithForget
+	expect           time.Duration   // set by WithExpect; 0: none
+	limit            int             // of a semaphore; 0: not given
+	grant            restframe.Epoch // set by WithNewGrant
+	invalid          *InputError     // about an option with an invalid value; nil: none
 }
 
 // newLockConfig applies the client's common options and then the lock's own.

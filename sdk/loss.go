@@ -12,6 +12,7 @@ import (
 // handleHoldLostLocked handles a member's report of a loss. No grant of that hold follows the report: the member answers
 // hold_lost instead.
 func (c *Client) handleHoldLostLocked(f *wire.Frame) {
+	c.epoch.Advance()
 	if s := c.byID[SessionID(f.Session)]; s != nil {
 		c.handleLossLocked(s, lostErrorFromFrame(f))
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
 	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 )
 
 // The defaults of the options: DefaultTTL for [WithTTL], and so on. DefaultRedialMin and DefaultRedialMax
@@ -49,6 +50,7 @@ type config struct {
 	eventBuffer    int
 	eager          bool                  // see WithEagerRenewal
 	onConnect      func(endpoint string) // nil: none
+	forwarding     *restframe.Forwarding // nil: the client is not a sidecar's
 	dialer         *memberhttp.Dialer    // of the default HTTP client; nil: that is not in use
 
 	dial  dialer               // replaced in tests

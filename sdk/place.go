@@ -43,6 +43,9 @@ func (k *call) kind() wire.Kind {
 
 // queueOn passes the request of the call's current step to [stream.queueFrame].
 func (k *call) queueOn(st *stream) (size int) {
+	if k.forwards != nil {
+		return k.queueForwarded(st)
+	}
 	switch k.step {
 	case enqueuing:
 		f := k.frame

@@ -59,6 +59,8 @@ func (c *Client) handleFrameLocked(st *stream, f *wire.Frame) {
 		c.handleAnswerLocked(st, f)
 	case wire.Waiting:
 		c.handleWaitingLocked(f)
+	case wire.Part:
+		c.handlePartLocked(st, f)
 	case wire.Event, wire.Leadership:
 		if sub := c.subscriptions[f.ID]; sub != nil {
 			sub.impl.handlePush(f)
@@ -105,6 +107,10 @@ func (c *Client) handleAnswerLocked(st *stream, f *wire.Frame) {
 				c.patience.answered(st.lastProgress - k.firstSent)
 			}
 		}
+	}
+	if k.forwards != nil {
+		c.finishForwardedLocked(st, k, f)
+		return
 	}
 	if f.Kind == wire.OK {
 		c.advanceOverflowLocked(k)

@@ -37,6 +37,7 @@ var requestKinds = [wire.MaxRequest + 1]struct {
 	wire.EnqueuePermits: {traits: enqueues, undo: wire.ReleasePermits},
 	wire.ReleasePermits: {traits: releases},
 
+	wire.REST:  {traits: blocks},
 	wire.Await: {traits: blocks | awaitsGrant},
 	wire.Leave: {traits: releases},
 

@@ -83,9 +83,12 @@ func (st *stream) failIfDrained() {
 
 // queueFrame adds a frame to the last message of its queue, or to a new one if the last would become too large. It
 // returns the size of the frame, or 0 if the frame alone is larger than a message may be. Client.mu must be held.
-func (st *stream) queueFrame(f *wire.Frame) (size int) {
+func (st *stream) queueFrame(f *wire.Frame) (size int) { return st.queueRanked(f, rankOf(f.Kind)) }
+
+// queueRanked is queueFrame for a frame whose kind does not show its rank.
+func (st *stream) queueRanked(f *wire.Frame, r rank) (size int) {
 	queue := &st.outgoing
-	if rankOf(f.Kind) == rankRenewal {
+	if r == rankRenewal {
 		queue = &st.outgoingFirst
 	}
 	messages := *queue

@@ -3,28 +3,26 @@ package sidecar
 import (
 	"context"
 	"encoding/json"
-	"maps"
+	"errors"
 	"net/http"
+
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 )
 
-// sendAttempt sends a request to one member. If the sidecar has chosen the request's id, it numbers the attempts, so
-// that one which arrives late does not acquire again. A member of an earlier version rejects these fields without doing
-// anything, and gets the request again without them.
-func (u *upstream) sendAttempt(ctx context.Context, endpoint string, p *proxyRequest) (*memberResponse, error) {
-	if p.attemptFields == nil {
-		return u.sendUntilFailover(ctx, endpoint, p)
+// sendAttempt sends a request once. If the sidecar has chosen the request's id, it numbers the attempts, so that one which
+// arrives late does not acquire again.
+func (u *upstream) sendAttempt(ctx context.Context, p *proxyRequest) (*memberResponse, error) {
+	attempt := *p
+	attempt.shortenWait()
+	if p.attemptFields != nil {
+		attempt.add("attempt", p.attempts+1)
+		for name, value := range p.attemptFields {
+			attempt.add(name, value)
+		}
 	}
-	p.attempts++
-	numbered, add := *p, maps.Clone(p.attemptFields)
-	add["attempt"] = p.attempts
-	maps.DeleteFunc(add, func(name string, _ any) bool { return p.has(name) })
-	for name, value := range add {
-		numbered.add(name, value)
-	}
-	resp, err := u.sendUntilFailover(ctx, endpoint, &numbered)
-	var problem struct{ Field string }
-	if err == nil && resp.status == http.StatusBadRequest && json.Unmarshal(resp.body, &problem) == nil && add[problem.Field] != nil {
-		return u.sendUntilFailover(ctx, endpoint, p)
+	resp, err := u.send(ctx, &attempt)
+	if p.attemptFields != nil && !errors.Is(err, restframe.ErrNotSent) {
+		p.attempts++
 	}
 	return resp, err
 }

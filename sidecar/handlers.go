@@ -94,7 +94,7 @@ func (s *sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
 		}
 		connected = err == nil
 	}
-	probe.Ready(w, s.isStopping(), connected)
+	probe.Ready(w, s.isStopping(), connected, s.upstream.whyUnreachable())
 }
 
 // claimHandler returns a handler that answers 200 while the sidecar provably holds a claim (a configured lock

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/adoption"
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
@@ -81,9 +81,10 @@ type holdReport struct {
 	Permits  int          `json:"permits"`
 	Count    int          `json:"count"` // of the acquires of a reentrant hold
 	Repeated bool         `json:"repeated"`
-	Revision int64        `json:"revision"` // at which the request has joined the queue
 	Holds    []holdReport `json:"holds"`    // if the request was for several locks: one for each
 	Released []holdReport `json:"released"` // the same for a release of several locks
+
+	epoch restframe.Epoch // of the response
 }
 
 func (r *holdReport) contender() ledger.Contender {
@@ -214,9 +215,8 @@ func (h *requestHolds) track(
 		h.sidecar.log.Error("too many holds: the application will not be notified if it loses this lock", "name", key.name, "max-holds", h.sidecar.cfg.Limits.MaxHolds)
 		return nil, nil
 	}
-	pending, revision := h.beginAdoption(p, r)
-	ctx = adoption.WithRevision(ctx, revision)
-	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), r.Permits, sdk.OnState(skipFirstHeld(h.onState)))
+	pending, sent := h.beginAdoption(p, r)
+	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), r.Permits, sdk.WithNewGrant(sent), sdk.OnState(skipFirstHeld(h.onState)))
 	if err != nil {
 		return nil, err
 	}

@@ -18,23 +18,14 @@ func newHTTPClient() *http.Client {
 	return &http.Client{Transport: newTransport(), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
-// newMemberClient returns a client that sends the sidecar's credentials to members. The error is an [*InputError].
-func newMemberClient(cfg *Config, dial func(ctx context.Context, network, address string) (net.Conn, error)) (*http.Client, error) {
+// checkCredentials returns an [*InputError] if the files with the sidecar's credentials are unusable.
+func checkCredentials(cfg *Config) error {
 	files := memberhttp.Files{CA: cfg.CAFile, Cert: cfg.CertFile, Key: cfg.KeyFile, Secret: cfg.SecretFile}
-	transport := newTransport()
-	// Each running request has a connection. With a smaller pool, a busy sidecar would dial for most requests.
-	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = cfg.Limits.MaxRequests, cfg.Limits.MaxRequests
-	transport.TLSHandshakeTimeout = answerTimeout // a handshake with a frozen member would outlast its request
-	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-		defer cancel()
-		return dial(ctx, network, address)
-	}
-	client, err := memberhttp.NewClient(transport, cfg.Endpoints, files)
+	_, err := memberhttp.NewClient(newTransport(), cfg.Endpoints, files)
 	if problem, ok := errors.AsType[*memberhttp.Error](err); ok {
-		return nil, &InputError{Field: problem.Field, Problem: problem.Problem, Fix: problem.Fix}
+		return &InputError{Field: problem.Field, Problem: problem.Problem, Fix: problem.Fix}
 	}
-	return client, err
+	return err
 }
 
 func newTransport() *http.Transport {

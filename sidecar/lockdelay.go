@@ -11,8 +11,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// A member refuses a lock-delay above its limit and, up to version 0.6.0, any lock-delay in an election. The sidecar never
-// gets that claim, so it fails /readyz, which stops a rollout. See docs/adr/0057.
+// A member refuses a lock-delay above its limit. The sidecar never gets that claim, so it fails /readyz, which stops a
+// rollout. See docs/adr/0057.
 
 const lockDelayField = "lock_delay"
 
@@ -74,6 +74,5 @@ func (c *claim) checkLockDelay(ctx context.Context) error {
 }
 
 func (c *claim) delayRefusedError(detail string) error {
-	return fmt.Errorf("%w of %q: %s; upgrade members of version 0.6.0 or earlier, or raise their --max-lock-delay",
-		errDelayRefused, c.Name, detail)
+	return fmt.Errorf("%w of %q: %s; raise the members' --max-lock-delay", errDelayRefused, c.Name, detail)
 }

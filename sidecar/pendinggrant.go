@@ -4,11 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 )
 
-// The sidecar starts a hold's watch with a read at the member of its stream. That member may lag behind the one that has granted
-// the hold. It reports each loss when it catches up, but none of the application's own releases. So the sidecar itself notes
-// the releases that overlap a request. See docs/adr/0051.
+// The sidecar watches a new hold without asking whether it still exists. The stream reports each loss, but none of the
+// application's own releases. So the sidecar itself notes the releases that overlap a request. See docs/adr/0051.
 
 // A pendingGrant is one name of a running request whose answer may return a hold. requestHolds.mu guards its fields.
 type pendingGrant struct {
@@ -37,14 +38,14 @@ func (h *requestHolds) expectGrant(p *proxyRequest) (done func()) {
 	}
 }
 
-// beginAdoption records that the watch of a hold in the answer to p is starting. revision is that of the oldest tree that may
-// confirm the hold, or 0 if the member must ask the leader.
-func (h *requestHolds) beginAdoption(p *proxyRequest, r *holdReport) (g *pendingGrant, revision int64) {
+// beginAdoption records that the watch of a hold in the answer to p is starting. sent is for [sdk.WithNewGrant]. It is zero
+// if the leader must confirm the hold.
+func (h *requestHolds) beginAdoption(p *proxyRequest, r *holdReport) (g *pendingGrant, sent restframe.Epoch) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	i := slices.IndexFunc(h.pending[r.Name], func(g *pendingGrant) bool { return g.request == p })
 	if i < 0 { // the route is unknown, and so are its names
-		return &pendingGrant{}, 0
+		return &pendingGrant{}, restframe.Epoch{}
 	}
 	g = h.pending[r.Name][i]
 	g.adopting = r
@@ -52,9 +53,9 @@ func (h *requestHolds) beginAdoption(p *proxyRequest, r *holdReport) (g *pending
 	// A member may take another program's resignation for the application's own, if the candidate has only a value.
 	unmarked := p.route.kind == Election && p.text("owner") == ""
 	if !isNew || g.overlapped || unmarked {
-		return g, 0
+		return g, restframe.Epoch{}
 	}
-	return g, r.Revision
+	return g, r.epoch
 }
 
 // endAdoptionsLocked records the end of the matching holds of a name, if their watches are starting.

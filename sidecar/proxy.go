@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -25,7 +26,7 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		p.parse(r.URL.RawQuery, nil) // its wait decides whether it is a keepalive
 	}
 	slots := s.requestSlots
-	if e := p.route.effect; r.Method == http.MethodDelete || e.reducesHold() || e == handsOver || p.isKeepAlive() {
+	if p.priority() != restframe.Ordinary {
 		slots = s.releaseSlots
 	}
 	select {
@@ -183,7 +184,7 @@ func (s *sidecar) checkRenewal(ctx context.Context, id string) error {
 	if run := s.currentAppRun(); run != nil && run.ctx.Err() != nil && run.hasSession(id) {
 		return context.Cause(run.ctx)
 	}
-	if err := s.upstream.awaitConnection(ctx); err != nil {
+	if _, err := s.upstream.awaitClient(ctx); err != nil {
 		return err
 	}
 	_, err := s.findSession(ctx, id, true)
@@ -192,10 +193,6 @@ func (s *sidecar) checkRenewal(ctx context.Context, id string) error {
 
 // forward sends a request to the members and writes the response.
 func (s *sidecar) forward(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
-	if err := s.upstream.awaitConnection(ctx); err != nil {
-		s.refuseUnanswered(w, err)
-		return
-	}
 	_ = s.writeResponse(w, s.upstream.exchange(ctx, p)) // a caller that has left needs no response
 }
 
@@ -207,8 +204,8 @@ func (s *sidecar) writeResponse(w http.ResponseWriter, result forwardResult) err
 		return nil
 	}
 	resp := result.resp
-	copyHeaders(w.Header(), resp.header, responseHeaders)
-	if resp.stream != nil {
+	restframe.Copy(w.Header(), resp.header, restframe.ResponseHeaders)
+	if resp.events != nil {
 		s.copyEvents(w, resp)
 		return nil
 	}
@@ -233,13 +230,12 @@ func (s *sidecar) flushResponse(w http.ResponseWriter, p *proxyRequest, result f
 
 // copyEvents forwards a member's events until the member or the application disconnects.
 func (s *sidecar) copyEvents(w http.ResponseWriter, resp *memberResponse) {
-	defer resp.stop()
-	defer resp.stream.Body.Close()
+	defer resp.events.Close()
 	w.WriteHeader(resp.status)
 	flusher := http.NewResponseController(w)
 	buf := make([]byte, 16<<10)
 	for {
-		n, err := resp.stream.Body.Read(buf)
+		n, err := resp.events.Read(buf)
 		if n > 0 {
 			if _, err := w.Write(buf[:n]); err != nil {
 				return
@@ -290,6 +286,9 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 		refuseField(w, input.Field, input.Problem, input.Fix)
 		return
 	}
+	if why := s.upstream.whyUnreachable(); why != "" && errors.Is(err, errNoMember) {
+		err = fmt.Errorf("%w; %s", err, why)
+	}
 	_, inDoubt := errors.AsType[*uncertainError](err)
 	switch {
 	case errors.Is(err, errSessionLost):
@@ -300,7 +299,11 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 		refuse(w, http.StatusServiceUnavailable, "uncertain", "the connection was closed before the answer", "keep both of its directions open until the answer arrives")
 	case errors.Is(err, errAppGone), errors.Is(err, errAppInDoubt), errors.Is(err, errStopping):
 		refuse(w, http.StatusConflict, "app_absent", err.Error(), "stop the work and release its locks; acquire them again when the sidecar runs and detects the application")
-	case errors.Is(err, sdk.ErrNotPermitted):
+	case !inDoubt && errors.Is(err, sdk.ErrTooLarge):
+		refuseField(w, "query", "is too long, together with the path and the headers: "+err.Error(), "send less, or send the fields as JSON")
+	case !inDoubt && errors.Is(err, restframe.ErrLongResponse):
+		refuse(w, http.StatusServiceUnavailable, "unavailable", err.Error(), "ask for fewer entries with limit, or raise --max-answer-bytes")
+	case !inDoubt && errors.Is(err, sdk.ErrNotPermitted):
 		refuse(w, http.StatusForbidden, "not_permitted", err.Error(), "give the account of the sidecar's --secret-file or --cert-file more rights")
 	case !inDoubt && errors.Is(err, errEarlierRequest):
 		refuse(w, http.StatusServiceUnavailable, "unavailable", err.Error(), "try again; if this lasts, check the members of --endpoints")

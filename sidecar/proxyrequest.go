@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 )
 
@@ -47,19 +48,14 @@ type proxyRequest struct {
 	// the request_id and can therefore repeat the request; see abandoned.go.
 	undo *proxyRequest
 
-	// attemptFields is nil unless the sidecar numbers the attempts of this request. It has further fields that only
-	// members with that feature accept. attempts counts how often the request was sent.
+	// attemptFields is nil unless the sidecar numbers the attempts of this request. It has further fields that go
+	// with the number. attempts counts how often the request was sent.
 	attemptFields map[string]any
 	attempts      int
 
-	received time.Time // when sendToMembers got the request
 	waitEnd  time.Time // when its wait ends, counted from its first attempt
-	retryEnd time.Time // after which sendToMembers begins no further round of attempts
-	overdue  int       // number of attempts that have ended with errOverdue
+	retryEnd time.Time // after which sendToMembers begins no further attempt
 	inDoubt  bool      // an attempt may have taken effect without an answer
-
-	// withoutStream says that the current round of attempts began while the SDK client had no working stream.
-	withoutStream bool
 }
 
 // newRequest returns a request with its route. It has no parameters until parse is called.
@@ -103,10 +99,8 @@ func (p *proxyRequest) parse(query string, body []byte) {
 			p.remove(id)
 		}
 	}
-	for _, name := range []string{"reason", "labels", "metadata"} {
-		if string(p.field(name).raw) == "null" { // means absent, but members up to 0.7.0 reject it
-			p.remove(name)
-		}
+	if string(p.field("labels").raw) == "null" { // means absent, so sessionField must not find it
+		p.remove("labels")
 	}
 	p.namesSession = p.has("session")
 	if p.names == nil {
@@ -123,19 +117,23 @@ func (p *proxyRequest) withAction(action string) string {
 // repeatable reports whether it is safe to send the request twice.
 func (p *proxyRequest) repeatable() bool { return p.route.repeat != never || p.namesOneAcquire }
 
-// mayArriveLate reports whether a copy of the request does no harm even after the application's next request. A late
-// proclaim would undo a later one, and a late acquire without a number would take its lock again. A ticket may apply to the
-// next hold with its request_id.
-func (p *proxyRequest) mayArriveLate() bool {
-	return p.route.repeat >= anyOrder || p.namesOneAcquire && p.ticket == "" || p.attemptFields != nil && p.has("attempt")
-}
-
 // changesNothing reports whether the request is a read, a keepalive or a wait, whose outcome is never in doubt.
 func (p *proxyRequest) changesNothing() bool { return p.route.repeat == readOnly }
 
 // isKeepAlive reports whether the request only renews a hold or a session, without a wait.
 func (p *proxyRequest) isKeepAlive() bool {
 	return p.route.effect == renewsSession || p.route.effect == reports && p.changesNothing() && p.wait() == 0
+}
+
+// priority returns whether the request passes others, at the sidecar's limit of requests and on the stream.
+func (p *proxyRequest) priority() restframe.Priority {
+	switch e := p.route.effect; {
+	case p.isKeepAlive():
+		return restframe.KeepAlive
+	case p.method == del, e.reducesHold(), e == handsOver:
+		return restframe.Release
+	}
+	return restframe.Ordinary
 }
 
 // isForced reports whether the request is a forced release.

@@ -36,19 +36,9 @@ func (e effect) givesUp() bool      { return e == releases || e == handsOver || 
 type repetition uint8
 
 const (
-	never    repetition = iota // unless it names one acquire; see proxyRequest.namesOneAcquire
-	inOrder                    // but a late copy can do harm, unless its attempts have numbers
-	anyOrder                   // a copy does no harm even after the application's next request
-	readOnly                   // like anyOrder, and the outcome is never in doubt
-)
-
-// A lookupMethod is a way to ask a member whether a request still waits.
-type lookupMethod uint8
-
-const (
-	noLookup    lookupMethod = iota
-	withoutWait              // the same request without its wait
-	byKeepAlive              // the keepalive of its name
+	never repetition = iota // unless it names one acquire; see proxyRequest.namesOneAcquire
+	always
+	readOnly // like always, and the outcome is never in doubt
 )
 
 // A view says which holders and waiters the response to a read can show.
@@ -68,7 +58,6 @@ type route struct {
 	kind            Kind // of its holds; a ticket's may also be another: see requestHolds.kindOfHold
 	repeat          repetition
 	undo            string // the action that undoes it
-	lookup          lookupMethod
 	shows           view
 	onClaims        bool // allowed on the sidecar's own locks and elections, because it neither ends them nor waits for their end
 }
@@ -77,44 +66,38 @@ const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, htt
 
 // routes has a row for each route of a member below /v1/. The first row that matches a request counts.
 var routes = [...]route{
-	{method: post, pattern: "/v1/locks/{name}/acquire", effect: acquires, kind: Lock, repeat: inOrder, undo: "release", lookup: byKeepAlive},
-	{method: post, pattern: "/v1/locks/{name}/enqueue", effect: enqueues, kind: Lock, repeat: inOrder, undo: "release"},
+	{method: post, pattern: "/v1/locks/{name}/acquire", effect: acquires, kind: Lock, repeat: always, undo: "release"},
+	{method: post, pattern: "/v1/locks/{name}/enqueue", effect: enqueues, kind: Lock, repeat: always, undo: "release"},
 	{method: post, pattern: "/v1/locks/{name}/release", effect: releases, kind: Lock},
 	{method: post, pattern: "/v1/locks/{name}/keepalive", effect: reports, kind: Lock, repeat: readOnly, onClaims: true},
 	{method: post, pattern: "/v1/locks/{name}/downgrade", effect: downgrades, kind: Lock},
-	{method: post, pattern: "/v1/multilocks/acquire", effect: acquires, kind: Lock, repeat: inOrder, undo: "release"},
+	{method: post, pattern: "/v1/multilocks/acquire", effect: acquires, kind: Lock, repeat: always, undo: "release"},
 	{method: post, pattern: "/v1/multilocks/release", effect: releases, kind: Lock},
 
-	{
-		method: post, pattern: "/v1/semaphores/{name}/acquire", effect: acquires, kind: Semaphore, repeat: inOrder, undo: "release",
-		lookup: byKeepAlive,
-	},
-	{method: post, pattern: "/v1/semaphores/{name}/enqueue", effect: enqueues, kind: Semaphore, repeat: inOrder, undo: "release"},
+	{method: post, pattern: "/v1/semaphores/{name}/acquire", effect: acquires, kind: Semaphore, repeat: always, undo: "release"},
+	{method: post, pattern: "/v1/semaphores/{name}/enqueue", effect: enqueues, kind: Semaphore, repeat: always, undo: "release"},
 	{method: post, pattern: "/v1/semaphores/{name}/release", effect: releases, kind: Semaphore},
 	{method: post, pattern: "/v1/semaphores/{name}/keepalive", effect: reports, kind: Semaphore, repeat: readOnly},
 
-	{
-		method: post, pattern: "/v1/elections/{name}/campaign", effect: acquires, kind: Election, repeat: inOrder, undo: "resign",
-		lookup: byKeepAlive,
-	},
-	{method: post, pattern: "/v1/elections/{name}/enqueue", effect: enqueues, kind: Election, repeat: inOrder, undo: "resign"},
-	{method: post, pattern: "/v1/elections/{name}/proclaim", effect: reports, kind: Election, repeat: inOrder, onClaims: true},
+	{method: post, pattern: "/v1/elections/{name}/campaign", effect: acquires, kind: Election, repeat: always, undo: "resign"},
+	{method: post, pattern: "/v1/elections/{name}/enqueue", effect: enqueues, kind: Election, repeat: always, undo: "resign"},
+	{method: post, pattern: "/v1/elections/{name}/proclaim", effect: reports, kind: Election, repeat: always, onClaims: true},
 	{method: post, pattern: "/v1/elections/{name}/resign", effect: releases, kind: Election},
 	{method: post, pattern: "/v1/elections/{name}/handover", effect: handsOver, kind: Election},
 	{method: post, pattern: "/v1/elections/{name}/keepalive", effect: reports, kind: Election, repeat: readOnly, onClaims: true},
 
-	{method: get, pattern: ticketPattern, effect: reports, kind: Lock, repeat: readOnly, lookup: withoutWait, onClaims: true},
+	{method: get, pattern: ticketPattern, effect: reports, kind: Lock, repeat: readOnly, onClaims: true},
 	{method: del, pattern: ticketPattern, effect: releases, kind: Lock},
 
-	{method: post, pattern: "/v1/double-barriers/{name}/enter", effect: enters, repeat: inOrder, undo: "leave"},
-	{method: post, pattern: "/v1/double-barriers/{name}/leave", effect: leaves, repeat: inOrder},
+	{method: post, pattern: "/v1/double-barriers/{name}/enter", effect: enters, repeat: always, undo: "leave"},
+	{method: post, pattern: "/v1/double-barriers/{name}/leave", effect: leaves, repeat: always},
 
 	{method: post, pattern: "/v1/sessions", effect: opensSession},
 	{method: post, pattern: "/v1/sessions/{id}/keepalive", effect: renewsSession, repeat: readOnly},
-	{method: del, pattern: "/v1/sessions/{id}", effect: closesSession, repeat: anyOrder},
+	{method: del, pattern: "/v1/sessions/{id}", effect: closesSession, repeat: always},
 
-	{method: post, pattern: "/v1/barriers/{name}/wait", repeat: readOnly, lookup: withoutWait},
-	{method: post, pattern: "/v1/fences/{name}/check", repeat: anyOrder},
+	{method: post, pattern: "/v1/barriers/{name}/wait", repeat: readOnly},
+	{method: post, pattern: "/v1/fences/{name}/check", repeat: always},
 	{method: put, pattern: "/v1/semaphores/{name}"},
 	{method: del, pattern: "/v1/fences/{name}"},
 	{method: put, pattern: "/v1/barriers/{name}"},

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
@@ -60,20 +60,13 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 	}
 	cfg = *cfg.resolved()
 	cfg.Endpoints, _ = sdk.ParseEndpoints(cfg.Endpoints) // Validate has checked them
-	dialer := memberhttp.NewDialer()
-	defer dialer.Close()
-	dialer.Prepare(cfg.Endpoints)
-	memberClient, err := newMemberClient(&cfg, dialer.DialContext)
-	if err != nil {
-		return err
-	}
-	lookupClient, err := newMemberClient(&cfg, dialer.DialContext)
+	err := checkCredentials(&cfg)
 	if err != nil {
 		return err
 	}
 	s := &sidecar{
 		cfg: cfg, log: cfg.logger(), guard: supervise.GuardOf(ctx), monitor: presence.NewMonitor(cfg.logger()),
-		upstream: newUpstream(cfg, memberClient, lookupClient), hookClient: newHTTPClient(),
+		upstream: newUpstream(cfg), hookClient: newHTTPClient(),
 		requestSlots: make(chan struct{}, cfg.Limits.MaxRequests), releaseSlots: make(chan struct{}, cfg.Limits.MaxRequests),
 		runChanged: make(chan struct{}),
 	}
@@ -129,7 +122,6 @@ func (s *sidecar) serve(ctx context.Context, ready func(Addresses)) (err error) 
 	for _, srv := range servers {
 		err = errors.Join(err, srv.close(closing))
 	}
-	s.upstream.close()
 	s.hookClient.CloseIdleConnections()
 	if cause := context.Cause(ctx); errors.Is(cause, errListenerFailed) {
 		err = errors.Join(cause, err)
@@ -152,7 +144,8 @@ func (s *sidecar) dial(ctx context.Context) {
 	options := []sdk.Option{
 		sdk.WithTTL(s.cfg.TTL), sdk.WithTTLMax(s.cfg.TTLMax), sdk.WithLogger(s.log), sdk.WithLabels(s.cfg.Labels),
 		sdk.WithCA(s.cfg.CAFile), sdk.WithCertificate(s.cfg.CertFile, s.cfg.KeyFile), sdk.WithSecretFile(s.cfg.SecretFile),
-		sdk.WithProgram(s.identity), sdk.WithEagerRenewal(), sdk.WithOnConnect(s.upstream.onConnect),
+		sdk.WithProgram(s.identity), sdk.WithEagerRenewal(), sdk.WithOnConnect(func(string) { s.upstream.failure.Store(nil) }),
+		sdk.WithForwarding(restframe.Forwarding{OnDialFailure: s.upstream.noteFailure, MaxResponseBytes: s.cfg.Limits.MaxResponseBytes}),
 	}
 	if s.cfg.Owner != "" {
 		options = append(options, sdk.WithOwner(s.cfg.Owner))
@@ -175,6 +168,7 @@ func (s *sidecar) dial(ctx context.Context) {
 		}
 		// The members reject the sidecar's credentials, or belong to different clusters. Retry, because an operator may fix that.
 		s.log.Error("cannot connect to the members", "err", err)
+		s.upstream.noteFailure(err)
 		if !clock.Sleep(ctx, rejectedDelay) {
 			return
 		}

@@ -27,7 +27,7 @@ func (s *stream) admitLocked(j *job) error {
 	renews := handlers[kind].Renews && s.renewals < sureSlots
 	inProgress := len(s.inFlight) - s.waitCount - s.renewals
 	switch {
-	case handlers[kind].handle == nil:
+	case handlers[kind].handle == nil, kind == wire.REST && s.server.cfg.REST == nil:
 		return api.ErrNotServed
 	case s.draining:
 		return errShuttingDown
@@ -41,8 +41,10 @@ func (s *stream) admitLocked(j *job) error {
 			return err
 		}
 	}
-	if err := j.slot.MoveTo(s.server.inFlightPool(kind, renews, inProgress), s.account); err != nil {
-		return err
+	if kind != wire.REST { // the REST API has its own limits for the member and for each account
+		if err := j.slot.MoveTo(s.server.inFlightPool(kind, renews, inProgress), s.account); err != nil {
+			return err
+		}
 	}
 	j.renews = renews
 	if renews {
@@ -81,11 +83,12 @@ const allowanceDivisor = 16
 func (s *stream) admitWaitLocked(j *job) error {
 	cfg, limit := &s.server.cfg, s.server.limits.MaxWaiting
 	pool := share.Pool{Count: cfg.Waiting.Count, Max: cfg.Waiting.Limit, Shares: cfg.Service.Shares.Waiting, ErrFull: errTooManyWaits}
-	if s.waitCount < limit {
+	waits := s.waitCount - s.restWaits
+	if waits < limit {
 		return j.slot.MoveTo(pool, s.account)
 	}
 	pool.Allowance = int64(limit / allowanceDivisor)
-	if j.request.Kind == wire.Await || int64(s.waitCount-limit) >= pool.Allowance {
+	if j.request.Kind == wire.Await || int64(waits-limit) >= pool.Allowance {
 		return errTooManyStreamWaits
 	}
 	if err := j.slot.MoveTo(pool, s.account); err != nil {

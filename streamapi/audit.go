@@ -10,7 +10,7 @@ import (
 // audit adds a request and its answer to the audit log, if the log records the action or the client lacked the right.
 func (s *stream) audit(j *job) {
 	log, q, answer := s.server.cfg.Service.Audit, &j.request, &j.answer
-	if log == nil {
+	if log == nil || q.Kind == wire.REST { // the REST API writes the entries of its requests
 		return
 	}
 	action := handlers[q.Kind].Action

@@ -24,13 +24,3 @@ func (s *stream) endedHolds(holds []wire.HoldID) (ended []wire.HoldID) {
 	}
 	return ended
 }
-
-// mayReadOwnTree reports whether a request asks for one hold at a revision that this member has reached. If the hold's session is
-// attached here, that read needs no leader: the stream reports each loss that the tree does not show yet.
-func (s *stream) mayReadOwnTree(f *wire.Frame) bool {
-	if f.Kind != wire.Queue && f.Kind != wire.Semaphore || f.Token == 0 || f.Revision <= 0 {
-		return false
-	}
-	_, err := s.generation(f.Session)
-	return err == nil && f.Revision <= s.server.cfg.Revision()
-}

@@ -41,12 +41,7 @@ func (s *stream) startRequest(j *job) bool {
 	if s.closing != nil || s.ended {
 		return false
 	}
-	if !f.Kind.IsRequest() {
-		s.freeLocked(j) // ignore frames that are not requests
-		return true
-	}
-	if f.Kind == wire.Cancel {
-		s.cancelRequestLocked(f.Target)
+	if s.handleUnansweredLocked(f) {
 		s.freeLocked(j)
 		return true
 	}
@@ -63,8 +58,26 @@ func (s *stream) startRequest(j *job) bool {
 	s.inFlight[f.ID] = j
 	s.hasAdmitted = true
 	s.resumeTransientLocked(f)
+	if s.body.request == f.ID {
+		j.body, s.body = s.body, restBody{}
+	}
 	if !s.beginLocked(j) {
 		s.enqueueJobLocked(j)
+	}
+	return true
+}
+
+// handleUnansweredLocked handles a frame that gets no answer, and reports whether f is one.
+func (s *stream) handleUnansweredLocked(f *wire.Frame) bool {
+	switch f.Kind {
+	case wire.Cancel:
+		s.cancelRequestLocked(f.Target)
+	case wire.Body:
+		s.body.add(f.Target, f.Data, s.server.cfg.MaxBodyBytes)
+	case wire.Ack:
+		s.acknowledgeLocked(f.Target, f.Count)
+	default:
+		return !f.Kind.IsRequest() // such frames are ignored
 	}
 	return true
 }
@@ -92,6 +105,9 @@ func (s *stream) finishLocked(j *job) {
 	delete(s.inFlight, j.request.ID)
 	if j.waiting {
 		s.waitCount--
+	}
+	if j.waiting && j.rest != nil {
+		s.restWaits--
 	}
 	if j.renews {
 		s.renewals--

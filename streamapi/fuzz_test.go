@@ -52,7 +52,7 @@ func (fakes) Enqueue(_ context.Context, r lock.Request) (lock.Hold, error) {
 	return lock.Hold{Name: r.Name}, nil
 }
 
-func (fakes) AwaitNotify(_ context.Context, ticket string, _ time.Duration, onWait func(string)) (lock.Hold, error) {
+func (fakes) AwaitNotify(_ context.Context, ticket string, _ time.Duration, _ bool, onWait func(string)) (lock.Hold, error) {
 	onWait(ticket)
 	return lock.Hold{}, nil
 }

@@ -20,7 +20,7 @@ const (
 	usesSession                      // its session must be attached to the stream, except in a forced release
 )
 
-// handlers has an entry for each kind of request except CANCEL, which startRequest handles: its name in the
+// handlers has an entry for each kind of request that gets an answer: its name in the
 // metrics, its rules, the function that fills in the answer or returns an error, and its flags.
 var handlers = [wire.MaxRequest + 1]struct {
 	name string
@@ -29,6 +29,7 @@ var handlers = [wire.MaxRequest + 1]struct {
 	flags  flags
 }{
 	wire.Hello: {"hello", operation.Hello, (*stream).hello, 0},
+	wire.REST:  {"rest", operation.Rules{}, (*stream).rest, 0}, // the request's route has its rules
 
 	wire.Open:   {"open", operation.OpenSession, (*stream).openSession, returnsSession},
 	wire.Attach: {"attach", operation.AttachSession, (*stream).attachSession, returnsSession},
@@ -87,8 +88,13 @@ func (s *stream) process(j *job) {
 }
 
 func (s *stream) handle(j *job) error {
-	if err := s.checkRole(j); err != nil {
-		return err
+	if j.request.Kind != wire.REST {
+		if err := s.checkRole(j); err != nil {
+			return err
+		}
+	} else if !s.server.cfg.Service.Accounts.IsValid(s.client) { // REST checks the credentials of each request
+		s.startDrain()
+		return errShuttingDown
 	}
 	return handlers[j.request.Kind].handle(s, j)
 }
@@ -124,7 +130,9 @@ func (s *stream) encodeAnswer(j *job, err error) {
 		code = s.server.setError(j, err)
 		j.encoded = wire.AppendFrame(j.encoded[:0], &j.answer)
 	}
-	s.countRequest(j.request.Kind, code, s.elapsed()-j.started)
+	if j.rest == nil { // else the REST API has counted it
+		s.countRequest(j.request.Kind, code, s.elapsed()-j.started)
+	}
 }
 
 func (s *stream) hello(j *job) error {
@@ -132,5 +140,6 @@ func (s *stream) hello(j *job) error {
 	a := &j.answer
 	a.Member, a.Cluster, a.Version, a.Endpoints = h.Member, h.Cluster, h.Version, h.Endpoints
 	a.MaxFrame, a.MaxInFlight = int64(l.MaxFrameBytes), int64(l.MaxInFlight)
+	a.ServesREST = s.server.cfg.REST != nil
 	return nil
 }

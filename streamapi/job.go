@@ -33,7 +33,9 @@ type job struct {
 	lockName         string      // the lock that the request waits for now, if the request names several
 	queueChanged     func() bool // see lock.Locker.WatchQueue; nil: not known
 	reportedPosition int         // the last queue position sent to the client; -1: none yet
+	rest             *RESTWriter // nil unless the request is of kind REST, and has been passed to Config.REST
 
+	body     restBody // of a request of kind REST
 	request  wire.Frame
 	flags    flags               // of the request's kind
 	rules    operation.Rules     // of the request's kind
@@ -77,6 +79,9 @@ func (j *job) Value(key any) any {
 func (j *job) cancel(cause error) {
 	if j.cause.CompareAndSwap(nil, &cause) {
 		close(j.done)
+		if j.rest != nil {
+			j.rest.cancel(cause)
+		}
 		j.stream.unparkLocked(j)
 	}
 }
@@ -117,6 +122,7 @@ func (s *stream) freeLocked(j *job) {
 	j.request.Reset()
 	j.answer.Reset()
 	j.in, j.begun, j.committed, j.queueChanged = api.Request{}, nil, false, nil
+	j.rest, j.body = nil, restBody{}
 	j.renews, j.waiting, j.ticket, j.lockName, j.reportedPosition = false, false, "", "", -1
 	s.freeJobs = append(s.freeJobs, j)
 }

@@ -37,8 +37,8 @@ func (l lateLocks) Enqueue(ctx context.Context, r lock.Request) (lock.Hold, erro
 	return l.lose(ctx, h, err)
 }
 
-func (l lateLocks) AwaitNotify(ctx context.Context, ticket string, wait time.Duration, onWait func(string)) (lock.Hold, error) {
-	h, err := l.Locker.AwaitNotify(ctx, ticket, wait, onWait)
+func (l lateLocks) AwaitNotify(ctx context.Context, ticket string, wait time.Duration, own bool, onWait func(string)) (lock.Hold, error) {
+	h, err := l.Locker.AwaitNotify(ctx, ticket, wait, own, onWait)
 	return l.lose(ctx, h, err)
 }
 

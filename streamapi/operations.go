@@ -67,7 +67,7 @@ func (s *stream) readRequest(j *job) error {
 		Permits: int(f.Permits), PermitLimit: int(f.PermitLimit), Count: int(min(f.Count, math.MaxInt32)), Participant: f.Participant,
 		Value: f.Value, Priority: f.Priority, Candidate: lock.Token(f.Candidate),
 		Data: f.Data, Version: int32(f.DataVersion), Lock: f.Lock,
-		Read: lock.Read{Linearizable: !s.mayReadOwnTree(f)},
+		Read: lock.Read{Linearizable: true},
 	}
 	if f.Kind == wire.Leave { // without a generation, the release counts as another client's
 		j.in.Generation, _ = s.generation(uint64(lock.TicketSession(f.Ticket)))

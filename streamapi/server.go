@@ -6,7 +6,7 @@
 //
 // Like the REST API, the package contains no lock logic: most requests become one call of [api.Do] with a
 // method of [api.Service]. The handlers for attached sessions and for subscriptions bypass api.Do, and check the
-// client's rights themselves.
+// client's rights themselves. A sidecar's requests of kind REST go to the REST API's router.
 //
 // # Cost of a stream
 //
@@ -55,6 +55,11 @@ type Config struct {
 	// then confirm no holds, and the waiters of dead clients stay. A wrapper that changes the names of locks must also
 	// change them in EndedAmong and WithdrawInBackground.
 	Service *api.Service
+
+	// REST serves the REST requests that streams carry. Its writer is a [*RESTWriter], and the request's context has the
+	// values of the one that has opened the stream. Nil: streams carry none.
+	REST         http.HandlerFunc
+	MaxBodyBytes int // REST rejects each longer body by its ContentLength, so the stream keeps no more of it
 
 	Member   uint64       // this member's numeric id; [Hello] has its name
 	Hello    func() Hello // returns the data for the answer to HELLO; nil: none
@@ -157,7 +162,7 @@ func (srv *Server) Serve(w http.ResponseWriter, r *http.Request) error {
 		return ErrNotWebSocket
 	}
 	s := newStream(srv, access.ClientOf(r.Context()))
-	s.remoteAddr = r.RemoteAddr
+	s.remoteAddr, s.upgraded = r.RemoteAddr, r.WithContext(context.WithoutCancel(r.Context()))
 	s.account = access.AccountOf(r.Context())
 	slot, err := srv.cfg.Service.Shares.Streams.Take(s.account)
 	if err != nil {

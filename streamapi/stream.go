@@ -30,7 +30,8 @@ const (
 type stream struct {
 	server        *Server
 	conn          *websocket.Conn
-	netConn       net.Conn // the network connection under conn and under TLS, if any; nil before upgrade
+	netConn       net.Conn      // the network connection under conn and under TLS, if any; nil before upgrade
+	upgraded      *http.Request // has opened the stream; its context never ends
 	started       time.Time
 	remoteAddr    string          // the client's address
 	clientName    string          // from HELLO; set before the first request runs
@@ -42,6 +43,7 @@ type stream struct {
 	wake          chan struct{}   // wakes the writer, the goroutine of writeLoop
 	workDone      chan struct{}   // closed when all workers and subscriptions have returned
 	largeSlots    chan struct{}   // limits the answers in progress that may be as large as MaxFrameBytes
+	parts         *window         // limits the PART frames on their way to the client
 	hasAdmitted   bool            // a request of the current message was admitted; only the reader uses it
 
 	wg sync.WaitGroup // counts workers and subscriptions
@@ -51,6 +53,7 @@ type stream struct {
 	workers          workerPool
 	inFlight         map[uint64]*job            // by request id
 	waitCount        int                        // how many jobs in inFlight are waiting
+	restWaits        int                        // how many of those are REST requests, which Limits.MaxWaiting does not limit
 	renewals         int                        // how many jobs in inFlight have passed the limits as keepalives
 	freeJobs         []*job                     // finished ones, for reuse
 	committed        []*job                     // wait for the writer; see inlineHandler
@@ -60,6 +63,7 @@ type stream struct {
 	reservedSessions int                        // how many sessions are about to be attached
 	lostTokens       map[int64]struct{}         // tokens of holds lost while requests were in progress; see maxLostTokens
 	paused           map[string]pausedWait      // by request id
+	body             restBody                   // the parts that have arrived for the next REST request
 	gotHello         bool
 	draining         bool         // GOING has asked the client to reconnect: new requests are rejected
 	closing          *closeStatus // not nil: the connection is about to be closed
@@ -82,8 +86,8 @@ func newStream(srv *Server, client *access.Client) *stream {
 	s := &stream{
 		server: srv, started: time.Now(),
 		wake: make(chan struct{}, 1), workDone: make(chan struct{}),
-		largeSlots: make(chan struct{}, largeAnswers),
-		inFlight:   map[uint64]*job{}, subs: map[uint64]*subscription{},
+		largeSlots: make(chan struct{}, largeAnswers), parts: newWindow(),
+		inFlight: map[uint64]*job{}, subs: map[uint64]*subscription{},
 		sessions: map[lease.ID]streamSession{}, lostTokens: map[int64]struct{}{}, paused: map[string]pausedWait{},
 	}
 	s.jobReady.L = &s.mu
@@ -209,6 +213,7 @@ func (s *stream) checkTimeouts() {
 	}
 	for _, j := range s.inFlight {
 		switch {
+		case j.request.Kind == wire.REST: // it has the time limits of its route, and no reports of positions
 		case now-j.started > jobTimeout(j, l.RequestTimeout):
 			j.cancel(context.DeadlineExceeded)
 		case j.waiting:

@@ -2,9 +2,9 @@ package streamapi
 
 import (
 	"maps"
-	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -12,9 +12,6 @@ import (
 // An enqueued waiter keeps its place when its stream closes, so that its client can continue at another member. If the
 // client has died, the waiter would get the lock in its turn, and block it until the session expires. So clients mark
 // the requests of a wait as transient, and the member withdraws such a wait unless its client comes back.
-
-// transientGrace is the time that a client has to attach its session again, after its stream has closed.
-const transientGrace = 2 * time.Second
 
 // A pausedWait is a transient wait that has no request in progress.
 type pausedWait struct {
@@ -52,7 +49,7 @@ func (s *stream) resumeTransientLocked(f *wire.Frame) {
 	}
 }
 
-// withdrawTransient withdraws the transient waits of a stream that has ended, after transientGrace. sessions are those
+// withdrawTransient withdraws the transient waits of a stream that has ended, after acquire.ReconnectGrace. sessions are those
 // that were attached to it. The waiters of a member that is stopping keep their places.
 func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 	srv, waits := s.server, s.paused
@@ -64,7 +61,7 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 		for _, w := range waits {
 			waiting = append(waiting, w.session)
 		}
-		if !srv.keeper.AwaitSessions(srv.running, transientGrace, waiting) {
+		if !srv.keeper.AwaitSessions(srv.running, acquire.ReconnectGrace, waiting) {
 			return
 		}
 		for requestID, w := range waits {

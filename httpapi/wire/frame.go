@@ -43,6 +43,13 @@ const (
 	ReleaseAll  Kind = 19 // releases several locks
 )
 
+// Frames that carry the REST requests of a sidecar. Body and Ack get no answer.
+const (
+	REST Kind = 20 // carries a REST request
+	Body Kind = 21 // carries a part of a long body, before its REST request
+	Ack  Kind = 22 // makes room for further frames of kind Part
+)
+
 // Requests about semaphores.
 const (
 	AcquirePermits Kind = 72 // acquires permits, and waits for them
@@ -105,6 +112,7 @@ const (
 
 	Leadership Kind = 54 // the state of the election of an Observe
 	Asked      Kind = 55 // asks the client to hand its term to a candidate with a higher priority
+	Part       Kind = 56 // a part of the response to a REST request
 )
 
 // A State is the state of a contender: a holder or a waiter.

@@ -101,7 +101,7 @@ func goName(field protoreflect.FieldDescriptor) (name string) {
 		return "ExpectedMS"
 	}
 	for word := range strings.SplitSeq(string(field.Name()), "_") {
-		if word == "id" || word == "ms" || word == "ttl" {
+		if word == "id" || word == "ms" || word == "ttl" || word == "uri" || word == "rest" {
 			word = strings.ToUpper(word)
 		}
 		name += strings.ToUpper(word[:1]) + word[1:]

@@ -23,7 +23,7 @@ type Frame struct {
 	Metadata        map[string]string // ACQUIRE, ENQUEUE: stored with the hold, and shown to other clients
 	Ticket          string            // from ENQUEUE: identifies a place in a queue
 	Force           bool              // RELEASE: take the lock from its holder, whichever session that is
-	Target          uint64            // CANCEL, UNSUBSCRIBE: the id of the request to end
+	Target          uint64            // CANCEL, UNSUBSCRIBE: the id of the request to end; BODY, ACK: the id of a REST request
 	Limit           int64             // largest number of entries in the answer, 0: the default; above 0 in the answer to DEADLOCKS or BLOCKERS: that answer is incomplete
 	Sessions        []uint64
 	Client          string   // HELLO: the client's name and version, for people
@@ -71,9 +71,15 @@ type Frame struct {
 	MaxFrame        int64    // largest frame and largest batch that this member accepts, in bytes
 	MaxInFlight     int64    // largest number of requests without an answer, not counting waiting ones
 	Endpoints       []string // HTTP addresses of all members
-	Count           int64    // how many participants open a double barrier; for a reentrant hold: how many releases it still needs
-	Participant     string   // the participant's name at a double barrier; makes ENTER repeatable
-	Closed          bool     // the barrier is closed: clients have to wait
+	ServesREST      bool     // this member accepts the kind REST
+	Method          string
+	URI             []byte            // the path and the query, as in the first line of an HTTP request
+	Headers         map[string]string // by their canonical names, such as Content-Type
+	Status          int64             // the HTTP status
+	Events          bool              // the response is an event stream, which the client passes on before its end
+	Count           int64             // how many participants open a double barrier; for a reentrant hold: how many releases it still needs
+	Participant     string            // the participant's name at a double barrier; makes ENTER repeatable
+	Closed          bool              // the barrier is closed: clients have to wait
 	Data            []byte
 	DataVersion     int64  // in requests the version to replace (the first is 0), -1 for no check, or -2 to write only if there is no value; in bad_version the actual one, -1: no data
 	Lock            string // write only if token holds this lock
@@ -142,6 +148,7 @@ func (m *Frame) append(b []byte, number int) []byte {
 	b = appendVarint(b, 54, uint64(m.MaxInFlight))
 	b = appendTexts(b, 55, m.Endpoints)
 	b = appendVarint(b, 56, uint64(m.LastToken))
+	b = appendBool(b, 57, m.ServesREST)
 	b = appendText(b, 60, m.Value)
 	b = appendVarint(b, 61, uint64(m.Priority))
 	b = appendVarint(b, 62, uint64(m.Candidate))
@@ -159,6 +166,11 @@ func (m *Frame) append(b []byte, number int) []byte {
 	b = appendText(b, 80, m.Account)
 	b = appendList(b, 81, m.Holds, (*HoldID).append)
 	b = appendBool(b, 82, m.Transient)
+	b = appendText(b, 83, m.Method)
+	b = appendBytes(b, 84, m.URI)
+	b = appendMap(b, 85, m.Headers)
+	b = appendVarint(b, 86, uint64(m.Status))
+	b = appendBool(b, 87, m.Events)
 	return endMessage(b, start)
 }
 
@@ -276,6 +288,8 @@ func (m *Frame) decodeField(tag int, v uint64, data []byte) (err error) {
 		err = decodeTexts(data, &m.Endpoints)
 	case 56<<3 | typeVarint:
 		m.LastToken = int64(v)
+	case 57<<3 | typeVarint:
+		m.ServesREST = v != 0
 	case 60<<3 | typeBytes:
 		m.Value, err = decodeText(data)
 	case 61<<3 | typeVarint:
@@ -310,6 +324,16 @@ func (m *Frame) decodeField(tag int, v uint64, data []byte) (err error) {
 		err = decodeElement(data, &m.Holds, MaxHolds, (*HoldID).decodeField)
 	case 82<<3 | typeVarint:
 		m.Transient = v != 0
+	case 83<<3 | typeBytes:
+		m.Method, err = decodeText(data)
+	case 84<<3 | typeBytes:
+		m.URI = bytes.Clone(data)
+	case 85<<3 | typeBytes:
+		err = decodePair(data, &m.Headers)
+	case 86<<3 | typeVarint:
+		m.Status = int64(v)
+	case 87<<3 | typeVarint:
+		m.Events = v != 0
 	}
 	return err
 }

@@ -62,14 +62,14 @@ func (c *Core) Abandon(a *Acquisition, cause error) {
 	case !a.MayHaveJoined():
 		return
 	}
-	begun, abandoned, keepPlace := false, clock.Boot(), errors.Is(cause, store.ErrClosed) && a.Repeatable
+	begun, abandoned := false, clock.Boot()
 	c.Do(func(ctx context.Context) error {
 		if !begun { // not again after an error
 			begun = true
 			a.awaitLateOutcome(ctx)
 			a.CallerGone()
-			if keepPlace && a.MayHaveJoined() {
-				c.awaitRepetition(ctx, a, abandoned)
+			if a.Repeatable && a.MayHaveJoined() {
+				c.awaitRepetition(ctx, a, cause, abandoned)
 			}
 			if ctx.Err() != nil {
 				return store.ErrClosed // as after a crash, the waiter keeps its place
@@ -114,12 +114,18 @@ func (c *Core) withdraw(ctx context.Context, a *Acquisition) error {
 	}
 }
 
-// awaitRepetition gives the client of a the time to repeat its request, counted from abandoned. ctx ends when the Core closes.
-func (c *Core) awaitRepetition(ctx context.Context, a *Acquisition, abandoned time.Duration) {
+// awaitRepetition gives the client of a the time to repeat its request, if cause lets it expect that. ctx ends when the Core
+// closes.
+func (c *Core) awaitRepetition(ctx context.Context, a *Acquisition, cause error, abandoned time.Duration) {
 	defer context.AfterFunc(ctx, c.endPatience)()
-	end := abandoned + keepPlaceAfterStop + sidecarPatience
-	clock.Sleep(c.patience, abandoned+keepPlaceAfterStop-clock.Boot())
-	for a.caller.Route == Sidecar && clock.Boot() < end && c.isOnlyAttempt(a) && clock.Sleep(c.patience, repetitionPoll) {
+	switch {
+	case errors.Is(cause, ErrDisconnected):
+		c.AwaitSessions(c.patience, ReconnectGrace, []lease.ID{a.Parts[0].Session})
+	case errors.Is(cause, store.ErrClosed):
+		end := abandoned + keepPlaceAfterStop + sidecarPatience
+		clock.Sleep(c.patience, abandoned+keepPlaceAfterStop-clock.Boot())
+		for a.caller.Route == Sidecar && clock.Boot() < end && c.isOnlyAttempt(a) && clock.Sleep(c.patience, repetitionPoll) {
+		}
 	}
 }
 

@@ -2,6 +2,7 @@
 package probe
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -21,13 +22,13 @@ func Alive(w http.ResponseWriter, _ *http.Request) {
 	write(w, http.StatusOK, map[string]any{"status": "alive", "revision": 0})
 }
 
-// Ready answers GET /readyz.
-func Ready(w http.ResponseWriter, stopping, connected bool) {
+// Ready answers GET /readyz. whyUnreachable is empty if that is not known.
+func Ready(w http.ResponseWriter, stopping, connected bool, whyUnreachable string) {
 	switch {
 	case stopping:
 		notReady(w, health("stopping", connected), "the sidecar is stopping")
 	case !connected:
-		notReady(w, health("unreachable", connected), "no member can be reached")
+		notReady(w, health("unreachable", connected), cmp.Or(whyUnreachable, "no member can be reached"))
 	default:
 		write(w, http.StatusOK, health("ready", connected))
 	}

@@ -67,7 +67,7 @@ func (s *status) routes(cfg *Config) http.Handler {
 
 func (s *status) serveReady(w http.ResponseWriter, _ *http.Request) {
 	client := s.client.Load()
-	probe.Ready(w, s.stopping.Load(), client != nil && client.Endpoint() != "")
+	probe.Ready(w, s.stopping.Load(), client != nil && client.Endpoint() != "", "")
 }
 
 // holdHandler returns a handler that answers 200 while the command runs under its lock, and else 503. With tokenOnly, the
