@@ -16,7 +16,6 @@ type params struct {
 	body    []byte
 	fields  []field
 	invalid bool // members reject this query or body, so it has no fields and gets none
-	encoded bool // encode has written the query. The application's own may have a "#", which would hide further fields
 }
 
 // A field is a parameter of a query, or a member of a JSON object.
@@ -94,13 +93,23 @@ func (p *params) add(name string, value any) bool {
 	if p.invalid || p.has(name) {
 		return false
 	}
-	raw, _ := json.Marshal(value) // only strings, numbers and lists of strings
-	added := field{name, fmt.Sprint(value), raw}
+	text, isText := value.(string)
+	if !isText {
+		text = fmt.Sprint(value)
+	}
+	added := field{name: name, text: text}
+	if len(p.body) > 0 {
+		added.raw, _ = json.Marshal(value) // only strings, numbers and lists of strings
+	}
 	p.fields = append(slices.Clip(p.fields), added)
-	if p.encoded && p.query != "" {
-		p.query += "&" + url.QueryEscape(name) + "=" + url.QueryEscape(added.text)
-	} else {
-		p.encode(p.fields)
+	switch {
+	case len(p.body) > 0:
+		p.body = appendField(append([]byte(nil), bytes.TrimSuffix(bytes.TrimSpace(p.body), []byte("}"))...), len(p.fields) > 1, added)
+		p.body = append(p.body, '}')
+	case p.query != "":
+		p.query += "&" + name + "=" + url.QueryEscape(text)
+	default:
+		p.query = name + "=" + url.QueryEscape(text)
 	}
 	return true
 }
@@ -115,6 +124,9 @@ func (p *params) replace(name string, value any) {
 
 // remove removes the field with that name, unless it is given twice.
 func (p *params) remove(name string) {
+	if !p.has(name) {
+		return
+	}
 	others := slices.DeleteFunc(slices.Clone(p.fields), func(f field) bool { return f.name == name })
 	if len(others) == len(p.fields)-1 {
 		p.encode(others)
@@ -129,13 +141,20 @@ func (p *params) encode(fields []field) {
 		for _, f := range fields {
 			values.Add(f.name, f.text)
 		}
-		p.query, p.encoded = values.Encode(), true
+		p.query = values.Encode()
 		return
 	}
 	body := []byte("{")
-	for _, f := range fields {
-		name, _ := json.Marshal(f.name) // a string
-		body = fmt.Appendf(body, "%s:%s,", name, f.raw)
+	for i, f := range fields {
+		body = appendField(body, i > 0, f)
 	}
-	p.body = append(bytes.TrimSuffix(body, []byte(",")), '}')
+	p.body = append(body, '}')
+}
+
+func appendField(object []byte, comma bool, f field) []byte {
+	if comma {
+		object = append(object, ',')
+	}
+	name, _ := json.Marshal(f.name) // a string
+	return append(append(append(object, name...), ':'), f.raw...)
 }

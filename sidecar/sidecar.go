@@ -194,9 +194,7 @@ func (s *sidecar) setAppRun(run *appRun) {
 // With WatchConnection, applications must open GET /app before they send requests. So joinAppRun returns nil at once
 // if no such connection is open. If one is, it waits, because the previous run's hooks may delay the start of the new run.
 func (s *sidecar) joinAppRun(ctx context.Context, e effect) *appRun {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Limits.StartTimeout)
-	defer cancel()
-	for {
+	for end := time.Now().Add(s.cfg.Limits.StartTimeout); ; {
 		s.mu.Lock()
 		run, changed := s.run, s.runChanged
 		joins := run != nil && (!e.begins() || run.isActive() || s.isStopping() && run.ctx.Err() != nil)
@@ -214,6 +212,8 @@ func (s *sidecar) joinAppRun(ctx context.Context, e effect) *appRun {
 		select {
 		case <-changed:
 		case <-presenceChanged:
+		case <-time.After(time.Until(end)):
+			return nil
 		case <-ctx.Done():
 			return nil
 		}

@@ -67,6 +67,9 @@ func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forward
 
 // await waits until other requests are finished, for up to --retry-timeout.
 func (s *sidecar) await(ctx context.Context, finished ...<-chan struct{}) error {
+	if len(finished) == 0 {
+		return nil
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Limits.RetryTimeout, errEarlierRequest)
 	defer cancel()
 	for _, f := range finished {
