@@ -94,6 +94,9 @@ func (c *call) run() error {
 			return err
 		}
 	}
+	if c.carrier != nil && !c.route.mayBeCarried() {
+		return errNotCarried
+	}
 	if c.route.skipsCatchUp && c.route.class != exempt && c.api.cfg.Health().Stalled { // it would block, or show an old leader
 		return stall.ErrStalled
 	}

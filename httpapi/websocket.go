@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/lockkeeper/lockkeeper/streamapi"
 )
@@ -22,6 +23,17 @@ func (a *API) newStreamServer() (*streamapi.Server, error) {
 		Waiting:  streamapi.Slots{Count: &a.waiting, Limit: int64(a.limits.MaxWaiting)},
 		Metrics:  c.Metrics, Logger: a.log, Limits: a.limits.stream(),
 	})
+}
+
+var errNotCarried = &fixError{kind: errUnknownRoute, text: "streams do not carry requests for this route", fix: "send it over HTTP"}
+
+// mayBeCarried reports whether a stream may carry the route's requests. Those for admins and for monitoring are left out:
+// sidecars do not forward them, and a proxy that blocks their paths must not be passed by.
+func (r *route) mayBeCarried() bool {
+	if r.method == "" || r.pattern == "/openapi.yaml" { // a route without a method only explains a wrong path
+		return true
+	}
+	return strings.HasPrefix(r.pattern, "/v1/") && (r.needs != 0 || r.public) && !r.upgrades
 }
 
 // hello returns the member's description of itself for a new stream client.

@@ -131,7 +131,7 @@ func (u *upstream) send(ctx context.Context, p *proxyRequest) (*memberResponse, 
 	}
 	r := restframe.Request{
 		Method: p.method, URI: p.path, Header: p.header, Body: p.body, Priority: p.priority(), Deadline: p.retryEnd,
-		TestsMember: p.changesNothing() && !p.inDoubt, // a retry waits, because all members may be slow
+		TestsMember: p.repeatable() && !p.inDoubt, // a retry waits, because all members may be slow
 	}
 	if p.query != "" {
 		r.URI += "?" + p.query
