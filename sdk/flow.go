@@ -29,7 +29,7 @@ func rankOf(kind wire.Kind) rank {
 
 func (k *call) rank() rank {
 	if k.forwards != nil {
-		return k.forwards.rank
+		return rankOf(k.forwards.RanksAs)
 	}
 	return rankOf(k.kind())
 }

@@ -4,18 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/restframe"
 )
 
-var (
-	errMemberTooOld = errors.New("the member is older than this sidecar, and cannot serve it; upgrade the members before the sidecars")
-	errNoRoom       = errors.New("the client has no stream, or its stream is full")
-)
+var errMemberTooOld = errors.New("the member is older than this sidecar, and cannot serve it; upgrade the members before the sidecars")
 
 // WithForwarding prepares a client for [Client.Forward]. The client then treats a member that cannot serve such requests like
 // one that has failed. The option is for package sidecar, and other programs cannot use it.
@@ -23,36 +18,36 @@ func WithForwarding(f restframe.Forwarding) Option { return func(c *config) { c.
 
 // A forwarding is the state of a call of Forward. Client.mu guards it.
 type forwarding struct {
-	request  *restframe.Request
-	rank     rank
-	response restframe.Response // its Body has what has arrived; of an event stream only what is unread
-	events   chan struct{}      // signals that events have arrived; nil unless the request can get any
-	isEvents bool               // the response is an event stream
+	restframe.Request                    // its Body has what is not sent yet
+	response          restframe.Response // its Body has what has arrived; of an event stream only what is not passed on yet
+	events            chan struct{}      // signals that events have arrived; nil without OnEvents
 }
 
 // Forward sends a sidecar's REST request over the stream, at most once, and waits for its response. If it cannot send the request
-// soon, it returns an error that matches [restframe.ErrNotSent]. It is for package sidecar, and other programs cannot call it.
-func (c *Client) Forward(ctx context.Context, r *restframe.Request) (*restframe.Response, error) {
-	if err := context.Cause(ctx); err != nil {
-		return nil, fmt.Errorf("%w: %w", restframe.ErrNotSent, err)
-	}
-	k := newForwardedCall(r)
-	c.inOneMessage(func() { // not submit: the sidecar limits its requests itself
-		if c.closed {
-			c.finishLocked(k, ErrClosed)
-		} else {
-			c.startLocked(k)
-		}
+// soon, it returns [restframe.ErrNotSent]. It is for package sidecar, and other programs cannot call it.
+func (c *Client) Forward(ctx context.Context, r restframe.Request) (restframe.Response, error) {
+	k := newCall(nil, wire.Frame{
+		Kind: wire.REST, Method: r.Method, URI: []byte(r.URI), Client: r.Agent, Headers: restframe.Select(r.Header, restframe.RequestHeaders),
 	})
+	k.forwards = &forwarding{Request: r}
+	if r.OnEvents != nil {
+		k.forwards.events = make(chan struct{}, 1)
+	}
+	if err := context.Cause(ctx); err != nil {
+		return c.forwarded(k, err)
+	}
+	if err := c.submit(k); err != nil {
+		return c.forwarded(k, err)
+	}
 	check := time.NewTimer(clockInterval)
 	defer check.Stop()
 	for {
 		var err error
 		select {
 		case <-k.done:
-			return c.forwarded(ctx, k, k.err)
+			return c.forwarded(k, k.err)
 		case <-k.forwards.events:
-			return c.forwarded(ctx, k, nil)
+			err = c.passEvents(k)
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		case <-check.C:
@@ -60,69 +55,86 @@ func (c *Client) Forward(ctx context.Context, r *restframe.Request) (*restframe.
 			check.Reset(max(clockInterval, time.Until(r.Deadline)))
 		}
 		if err != nil && c.abandon(k) {
-			return c.forwarded(ctx, k, err)
+			return c.forwarded(k, err)
 		}
 	}
-}
-
-func newForwardedCall(r *restframe.Request) *call {
-	k := newCall(nil, wire.Frame{
-		Kind: wire.REST, Method: r.Method, URI: []byte(r.URI), Client: r.Agent, Headers: restframe.Select(r.Header, restframe.RequestHeaders),
-	})
-	k.forwards = &forwarding{request: r, rank: rankOther}
-	switch {
-	case len(r.Body) > restframe.PartBytes: // it must not overtake its parts
-	case r.Priority == restframe.KeepAlive:
-		k.forwards.rank = rankRenewal
-	case r.Priority == restframe.Release:
-		k.forwards.rank = rankRelease
-	}
-	if r.Method == http.MethodGet {
-		k.forwards.events = make(chan struct{}, 1)
-	}
-	return k
-}
-
-// queueForwarded is queueOn for a call of Forward.
-func (k *call) queueForwarded(st *stream) (size int) {
-	body := k.forwards.request.Body
-	for ; len(body) > restframe.PartBytes; body = body[restframe.PartBytes:] {
-		size += st.queueFrame(&wire.Frame{Kind: wire.Body, Target: k.frame.ID, Data: body[:restframe.PartBytes]})
-	}
-	k.frame.Data = body
-	if last := st.queueRanked(&k.frame, k.rank()); last > 0 {
-		return size + last
-	}
-	return 0
 }
 
 // checkForwarded returns an error if Forward must stop waiting for k.
 func (c *Client) checkForwarded(k *call) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch {
-	case !k.inFlight:
-		return errNoRoom
-	case c.stream.overdue && time.Now().After(k.forwards.request.Deadline):
+	if !k.inFlight || c.stream.overdue && time.Now().After(k.forwards.Deadline) {
 		return errMemberSilent
 	}
 	return nil
 }
 
-// forwarded returns the result of Forward.
-func (c *Client) forwarded(ctx context.Context, k *call, err error) (*restframe.Response, error) {
+// forwarded returns the result of Forward. The end of an event stream is no error, and its response has the last events.
+func (c *Client) forwarded(k *call, err error) (restframe.Response, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	response := k.forwards.response
-	switch {
-	case k.forwards.isEvents: // also if the event stream has ended already
-		response.Body, response.Events = nil, &eventReader{ctx, c, k}
-	case err != nil && k.hadNoEffect():
-		return nil, fmt.Errorf("%w: %w", restframe.ErrNotSent, err)
-	case err != nil:
-		return nil, err
+	if k.forwards.response.Events {
+		err = nil
+	} else if err != nil && k.hadNoEffect() {
+		err = fmt.Errorf("%w: %w", restframe.ErrNotSent, err)
 	}
-	return &response, nil
+	return k.forwards.response, err
+}
+
+// passEvents passes on the events that have arrived, and then lets the member send as many more.
+func (c *Client) passEvents(k *call) error {
+	c.mu.Lock()
+	arrived := k.forwards.response
+	k.forwards.response.Body = nil
+	c.mu.Unlock()
+	err := k.forwards.OnEvents(arrived)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if k.inFlight {
+		c.stream.queueFrame(&wire.Frame{Kind: wire.Ack, Target: k.frame.ID, Count: int64(len(arrived.Body))})
+	}
+	return err
+}
+
+// queueForwarded is queueOn for a call of Forward. A long body waits for its turn, and does not count in the stream's flow.
+func (k *call) queueForwarded(st *stream) (size int) {
+	if body := k.forwards.Body; len(body) <= restframe.PartBytes {
+		k.frame.Data = body
+		return st.queueRanked(&k.frame, k.rank())
+	}
+	if size = len(wire.AppendFrame(nil, &k.frame)); size > st.maxMessageBytes {
+		return 0
+	}
+	st.uploads = append(st.uploads, k)
+	st.upload()
+	return size
+}
+
+// upload sends long bodies, each followed by its request, as far as the member has acknowledged the earlier parts. So little of
+// them is ahead of a keepalive, even on a slow link. Client.mu must be held.
+func (st *stream) upload() {
+	for len(st.uploads) > 0 && st.unackedBytes < restframe.WindowBytes {
+		k := st.uploads[0]
+		if body := k.forwards.Body; len(body) > 0 {
+			part := body[:min(len(body), restframe.PartBytes)]
+			st.queueFrame(&wire.Frame{Kind: wire.Body, Target: k.frame.ID, Data: part})
+			k.forwards.Body, st.unackedBytes = body[len(part):], st.unackedBytes+len(part)
+			continue
+		}
+		st.uploads[0], st.uploads = nil, st.uploads[1:]
+		st.queueFrame(&k.frame)
+	}
+}
+
+// handleAckLocked handles the member's acknowledgment of a part of a body.
+func (c *Client) handleAckLocked(st *stream, ack *wire.Frame) {
+	st.unackedBytes -= int(ack.Count)
+	now := c.cfg.clock()
+	for _, k := range st.uploads {
+		k.lastSent = now // the member is not silent
+	}
+	st.upload()
 }
 
 // handlePartLocked handles a PART. The member counts it in the stream's window, also if its call has ended.
@@ -133,7 +145,6 @@ func (c *Client) handlePartLocked(st *stream, part *wire.Frame) {
 		return
 	}
 	k.lastSent = c.cfg.clock() // the member is not silent
-	k.forwards.isEvents = part.Events
 	if err := c.receiveForwardedLocked(k, part); err != nil {
 		st.queueFrame(&wire.Frame{Kind: wire.Cancel, Target: part.ID})
 		c.finishLocked(k, err)
@@ -160,55 +171,12 @@ func (c *Client) finishForwardedLocked(st *stream, k *call, answer *wire.Frame) 
 func (c *Client) receiveForwardedLocked(k *call, f *wire.Frame) error {
 	r, limit := &k.forwards.response, c.cfg.forwarding.MaxResponseBytes
 	if k.maybeDone = true; r.Status == 0 {
-		r.Status, r.Header, r.Body = int(f.Status), f.Headers, f.Data
+		r.Status, r.Header, r.Body, r.Events = int(f.Status), f.Headers, f.Data, f.Events
 	} else {
 		r.Body = append(r.Body, f.Data...)
 	}
-	if len(r.Body) > limit && !k.forwards.isEvents {
+	if len(r.Body) > limit && !r.Events {
 		return fmt.Errorf("%w: it has more than %d bytes", restframe.ErrLongResponse, limit)
 	}
-	return nil
-}
-
-// An eventReader reads the response to a forwarded request while it arrives. It ends with ctx, and with the client's stream.
-type eventReader struct {
-	ctx    context.Context
-	client *Client
-	call   *call
-}
-
-func (r *eventReader) Read(b []byte) (int, error) {
-	for r.ctx.Err() == nil {
-		if n, err := r.take(b); n > 0 || err != nil {
-			return n, err
-		}
-		select {
-		case <-r.call.forwards.events:
-		case <-r.call.done:
-		case <-r.ctx.Done():
-		}
-	}
-	return 0, context.Cause(r.ctx)
-}
-
-// take reads the events that have arrived, and lets the member send as many more.
-func (r *eventReader) take(b []byte) (int, error) {
-	c, k := r.client, r.call
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	unread := &k.forwards.response.Body
-	n := copy(b, *unread)
-	*unread = (*unread)[n:]
-	switch {
-	case n == 0 && k.finished:
-		return 0, io.EOF
-	case n > 0 && k.inFlight:
-		c.stream.queueFrame(&wire.Frame{Kind: wire.Ack, Target: k.frame.ID, Count: int64(n)})
-	}
-	return n, nil
-}
-
-func (r *eventReader) Close() error {
-	r.client.abandon(r.call)
 	return nil
 }

@@ -118,7 +118,7 @@ func (c *Client) testsMember(k *call) bool {
 	if k.repeatable {
 		return k.sends < max(len(c.endpoints), 2) && k.lastSent-k.firstSent < c.cfg.requestTimeout/2
 	}
-	return k.sends == 1 && (hasAny(k.frame.Kind, reads) || k.forwards != nil && k.forwards.request.TestsMember)
+	return k.sends == 1 && (hasAny(k.frame.Kind, reads) || k.forwards != nil && k.forwards.TestsMember)
 }
 
 // expireLocked ends the sessions whose deadline has passed. It returns the shortest TTL of the others, or 0

@@ -59,6 +59,8 @@ func (c *Client) handleFrameLocked(st *stream, f *wire.Frame) {
 		c.handleAnswerLocked(st, f)
 	case wire.Waiting:
 		c.handleWaitingLocked(f)
+	case wire.Ack:
+		c.handleAckLocked(st, f)
 	case wire.Part:
 		c.handlePartLocked(st, f)
 	case wire.Event, wire.Leadership:

@@ -33,6 +33,8 @@ type stream struct {
 	outgoingFirst    [][]byte      // the same for renewals; written before outgoing
 	hasWriter        bool          // writeLoop or a caller of submit is responsible for writing outgoing
 	unsentBytes      int           // size of all messages to write, and of the one that is being written
+	uploads          []*call       // forwarded requests whose long bodies are not sent yet
+	unackedBytes     int           // of such bodies, which the member has not acknowledged
 	spareBuffer      []byte        // reused for the next message
 	pendingRenewals  int           // unanswered keepalives, OPENs and ATTACHes; see call.renewal
 	lastProgress     time.Duration // when pendingRenewals last rose from 0, or a renewal last got an answer that was no temporary error

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -21,12 +20,11 @@ import (
 // roundDelay is the shortest time between two retries of a request.
 const roundDelay = 100 * time.Millisecond
 
-// A memberResponse is the response of a member. It has either a body or an event stream.
+// A memberResponse is the response of a member.
 type memberResponse struct {
 	status int
 	header map[string]string
 	body   []byte
-	events io.ReadCloser   // nil if body is set
 	epoch  restframe.Epoch // see sdk.WithNewGrant
 	parsed []holdReport    // see reports
 }
@@ -87,14 +85,14 @@ func (u *upstream) sendToMembers(ctx context.Context, p *proxyRequest) (*memberR
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case err == nil:
-			lastErr = fmt.Errorf("a member returned %d: %s", resp.status, bytes.TrimSpace(resp.body[:min(len(resp.body), 256)]))
+			lastErr = fmt.Errorf("%w; the last one returned %d: %s", errNoMember, resp.status, bytes.TrimSpace(resp.body[:min(len(resp.body), 256)]))
 		case isFinal(err), !p.repeatable() && !notSent:
 			return nil, err
-		default:
-			lastErr = err
+		case !notSent || errors.Is(err, sdk.ErrTooManyRequests): // whyUnreachable explains the others
+			lastErr = fmt.Errorf("%w; last error: %w", errNoMember, err)
 		}
 		if time.Now().After(p.retryEnd) {
-			return nil, fmt.Errorf("%w; last error: %w", errNoMember, lastErr)
+			return nil, lastErr
 		}
 		if !clock.Sleep(ctx, pause-time.Since(began)) {
 			return nil, context.Cause(ctx)
@@ -130,7 +128,7 @@ func (u *upstream) send(ctx context.Context, p *proxyRequest) (*memberResponse, 
 		return nil, fmt.Errorf("%w: %w", restframe.ErrNotSent, err)
 	}
 	r := restframe.Request{
-		Method: p.method, URI: p.path, Header: p.header, Body: p.body, Priority: p.priority(), Deadline: p.retryEnd,
+		Method: p.method, URI: p.path, Header: p.header, Body: p.body, RanksAs: p.ranksAs(), OnEvents: p.onEvents, Deadline: p.retryEnd,
 		TestsMember: p.repeatable() && !p.inDoubt, // a retry waits, because all members may be slow
 	}
 	if p.query != "" {
@@ -139,11 +137,11 @@ func (u *upstream) send(ctx context.Context, p *proxyRequest) (*memberResponse, 
 	if p.session != "" {
 		r.Agent = memberhttp.SidecarAgent + p.session
 	}
-	resp, err := client.Forward(ctx, &r)
+	resp, err := client.Forward(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return &memberResponse{status: resp.Status, header: resp.Header, body: resp.Body, events: resp.Events, epoch: resp.Epoch}, nil
+	return &memberResponse{status: resp.Status, header: resp.Header, body: resp.Body, epoch: resp.Epoch}, nil
 }
 
 // readJSON decodes the response to a read. It leaves value as it is if the object is missing, or hidden from the account.

@@ -78,8 +78,6 @@ type holdReport struct {
 	State    string       `json:"state"`
 	Ticket   ticket       `json:"ticket"`
 	TTLMS    int64        `json:"ttl_ms"`
-	Deadline string       `json:"deadline"`
-	AfterMS  int64        `json:"deadline_after_ms"`
 	Permits  int          `json:"permits"`
 	Count    int          `json:"count"` // of the acquires of a reentrant hold
 	Repeated bool         `json:"repeated"`
@@ -266,7 +264,7 @@ func (h *requestHolds) isDelivered(key holdKey) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := h.tracked[key]
-	return t != nil && t.delivered
+	return t != nil && t.delivered || h.plain.has(key)
 }
 
 // otherDelivered returns the ticket of a hold that the application has got besides the reported one, of the same name, kind

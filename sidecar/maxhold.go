@@ -89,16 +89,6 @@ type holdLimit struct {
 	left time.Duration // at the response
 }
 
-// exceedsLimits reports whether a response may give a hold more time than its max_hold leaves.
-func (p *proxyRequest) exceedsLimits(reports []holdReport) bool {
-	if len(p.limits) != 1 || len(reports) != 1 {
-		return len(p.limits) > 0
-	}
-	l, r := p.limits[0], &reports[0]
-	deadline, err := time.Parse(timeLayout, r.Deadline)
-	return err != nil || deadline.After(l.end) || r.TTLMS >= l.left.Milliseconds() || r.AfterMS >= l.end.Sub(p.arrived).Milliseconds()
-}
-
 // applyLimits returns a response with one or several holds, in which none has more time than its max_hold leaves.
 func (p *proxyRequest) applyLimits(body []byte) []byte {
 	if len(p.limits) == 0 {

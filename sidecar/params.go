@@ -93,23 +93,14 @@ func (p *params) add(name string, value any) bool {
 	if p.invalid || p.has(name) {
 		return false
 	}
-	text, isText := value.(string)
-	if !isText {
-		text = fmt.Sprint(value)
-	}
-	added := field{name: name, text: text}
+	added := field{name: name, text: fmt.Sprint(value)}
 	if len(p.body) > 0 {
 		added.raw, _ = json.Marshal(value) // only strings, numbers and lists of strings
 	}
-	p.fields = append(slices.Clip(p.fields), added)
-	switch {
-	case len(p.body) > 0:
-		p.body = appendField(append([]byte(nil), bytes.TrimSuffix(bytes.TrimSpace(p.body), []byte("}"))...), len(p.fields) > 1, added)
-		p.body = append(p.body, '}')
-	case p.query != "":
-		p.query += "&" + name + "=" + url.QueryEscape(text)
-	default:
-		p.query = name + "=" + url.QueryEscape(text)
+	if p.fields = append(slices.Clip(p.fields), added); len(p.body) == 0 && p.query != "" {
+		p.query += "&" + name + "=" + url.QueryEscape(added.text)
+	} else {
+		p.encode(p.fields)
 	}
 	return true
 }
@@ -124,9 +115,6 @@ func (p *params) replace(name string, value any) {
 
 // remove removes the field with that name, unless it is given twice.
 func (p *params) remove(name string) {
-	if !p.has(name) {
-		return
-	}
 	others := slices.DeleteFunc(slices.Clone(p.fields), func(f field) bool { return f.name == name })
 	if len(others) == len(p.fields)-1 {
 		p.encode(others)
@@ -145,16 +133,9 @@ func (p *params) encode(fields []field) {
 		return
 	}
 	body := []byte("{")
-	for i, f := range fields {
-		body = appendField(body, i > 0, f)
+	for _, f := range fields {
+		name, _ := json.Marshal(f.name) // a string
+		body = append(append(append(append(body, name...), ':'), f.raw...), ',')
 	}
-	p.body = append(body, '}')
-}
-
-func appendField(object []byte, comma bool, f field) []byte {
-	if comma {
-		object = append(object, ',')
-	}
-	name, _ := json.Marshal(f.name) // a string
-	return append(append(append(object, name...), ':'), f.raw...)
+	p.body = append(bytes.TrimSuffix(body, []byte(",")), '}')
 }

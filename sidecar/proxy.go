@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -26,7 +27,7 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		p.parse(r.URL.RawQuery, nil) // its wait decides whether it is a keepalive
 	}
 	slots := s.requestSlots
-	if p.priority() != restframe.Ordinary {
+	if p.ranksAs() != wire.REST {
 		slots = s.releaseSlots
 	}
 	select {
@@ -191,13 +192,24 @@ func (s *sidecar) checkRenewal(ctx context.Context, id string) error {
 	return err
 }
 
-// forward sends a request to the members and writes the response.
+// forward sends a request to the members and writes the response. It passes on events until either side ends their stream.
 func (s *sidecar) forward(ctx context.Context, w http.ResponseWriter, p *proxyRequest) {
-	_ = s.writeResponse(w, s.upstream.exchange(ctx, p)) // a caller that has left needs no response
+	streams := false
+	p.onEvents = func(part restframe.Response) error {
+		restframe.Copy(w.Header(), part.Header, restframe.ResponseHeaders)
+		streams = true
+		_, err := w.Write(part.Body)
+		return cmp.Or(err, http.NewResponseController(w).Flush())
+	}
+	if result := s.upstream.exchange(ctx, p); streams {
+		_, _ = w.Write(result.resp.body) // the last events
+	} else {
+		_ = s.writeResponse(w, result) // a caller that has left needs no response
+	}
 }
 
 // writeResponse writes a member's response, or an error response if the result has an error. It returns an error only
-// if it fails to write the member's response to the application. Errors of an event stream are not returned.
+// if it fails to write the member's response to the application.
 func (s *sidecar) writeResponse(w http.ResponseWriter, result forwardResult) error {
 	if result.err != nil {
 		s.refuseUnanswered(w, result.err)
@@ -205,10 +217,6 @@ func (s *sidecar) writeResponse(w http.ResponseWriter, result forwardResult) err
 	}
 	resp := result.resp
 	restframe.Copy(w.Header(), resp.header, restframe.ResponseHeaders)
-	if resp.events != nil {
-		s.copyEvents(w, resp)
-		return nil
-	}
 	if len(resp.body) > 0 { // or a flush would make the response chunked, whose end needs a second write
 		w.Header().Set("Content-Length", strconv.Itoa(len(resp.body)))
 	}
@@ -226,26 +234,6 @@ func (s *sidecar) flushResponse(w http.ResponseWriter, p *proxyRequest, result f
 		p.freeSlot() // the caller's next request may arrive before this handler returns
 	}
 	return http.NewResponseController(w).Flush()
-}
-
-// copyEvents forwards a member's events until the member or the application disconnects.
-func (s *sidecar) copyEvents(w http.ResponseWriter, resp *memberResponse) {
-	defer resp.events.Close()
-	w.WriteHeader(resp.status)
-	flusher := http.NewResponseController(w)
-	buf := make([]byte, 16<<10)
-	for {
-		n, err := resp.events.Read(buf)
-		if n > 0 {
-			if _, err := w.Write(buf[:n]); err != nil {
-				return
-			}
-			_ = flusher.Flush()
-		}
-		if err != nil {
-			return
-		}
-	}
 }
 
 // serveSession answers POST /v1/sessions with the session of the application's current run.

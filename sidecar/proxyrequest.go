@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 )
@@ -21,6 +22,8 @@ type proxyRequest struct {
 	method, path string
 	header       http.Header
 	params
+
+	onEvents func(restframe.Response) error // see restframe.Request
 
 	route   route
 	ticket  ticket // of a request to /v1/tickets/…
@@ -125,15 +128,15 @@ func (p *proxyRequest) isKeepAlive() bool {
 	return p.route.effect == renewsSession || p.route.effect == reports && p.changesNothing() && p.wait() == 0
 }
 
-// priority returns whether the request passes others, at the sidecar's limit of requests and on the stream.
-func (p *proxyRequest) priority() restframe.Priority {
+// ranksAs returns wire.Touch or wire.Release if the request passes others, at the sidecar's limit of requests and on the stream.
+func (p *proxyRequest) ranksAs() wire.Kind {
 	switch e := p.route.effect; {
 	case p.isKeepAlive():
-		return restframe.KeepAlive
+		return wire.Touch
 	case p.method == del, e.reducesHold(), e == handsOver:
-		return restframe.Release
+		return wire.Release
 	}
-	return restframe.Ordinary
+	return wire.REST
 }
 
 // isForced reports whether the request is a forced release.

@@ -23,12 +23,7 @@ type forwardResult struct {
 
 // isIncomplete reports whether no member has completed the request.
 func (r forwardResult) isIncomplete() bool {
-	return r.err != nil || !completes(r.resp.status)
-}
-
-// completes reports whether a member's response with that status completes a request.
-func completes(status int) bool {
-	return status != http.StatusTooManyRequests && status < http.StatusInternalServerError
+	return r.err != nil || r.resp.status == http.StatusTooManyRequests || r.resp.status >= http.StatusInternalServerError
 }
 
 // failure returns why a request is incomplete.
@@ -76,9 +71,7 @@ func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *p
 	}
 	if result.succeeded() {
 		result.err = run.approveGrant(ctx, p, result.resp.reports())
-		if p.exceedsLimits(result.resp.reports()) {
-			result.resp.body = p.applyLimits(result.resp.body)
-		}
+		result.resp.body = p.applyLimits(result.resp.body)
 	}
 	if !result.succeeded() && p.mayHaveAcquired(result) {
 		run.undo(p, nil, cancel, settle) // before the error is written, so that the application's next request waits for it

@@ -46,6 +46,9 @@ func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forward
 		}
 		report := &result.resp.reports()[0]
 		settled := run.unsettled.find(report)
+		if report.State == "held" && settled == nil && run.mayBeWithdrawn(p, report) {
+			return run.sidecar.upstream.exchange(ctx, newRead("/v1/tickets/"+string(report.Ticket), ""))
+		}
 		if settled == nil || report.State != "held" {
 			return result
 		}
@@ -63,6 +66,13 @@ func (run *appRun) exchangeSettled(ctx context.Context, p *proxyRequest) forward
 			return result
 		}
 	}
+}
+
+// mayBeWithdrawn reports whether p is a keepalive that has found a hold which no response has returned. The stream of its acquire
+// may have closed, and that member then withdraws the hold without a report. A request with the ticket prevents that, or fails.
+func (run *appRun) mayBeWithdrawn(p *proxyRequest, r *holdReport) bool {
+	isClaim := r.Permits == 0 && run.sidecar.isClaimed(r.Name)
+	return p.isKeepAlive() && p.ticket == "" && !isClaim && !run.holds.isDelivered(holdKey{r.Name, r.Token})
 }
 
 // await waits until other requests are finished, for up to --retry-timeout.

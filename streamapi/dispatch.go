@@ -74,6 +74,7 @@ func (s *stream) handleUnansweredLocked(f *wire.Frame) bool {
 		s.cancelRequestLocked(f.Target)
 	case wire.Body:
 		s.body.add(f.Target, f.Data, s.server.cfg.MaxBodyBytes)
+		s.sendFrameLocked(&wire.Frame{Kind: wire.Ack, Count: int64(len(f.Data))})
 	case wire.Ack:
 		s.acknowledgeLocked(f.Target, f.Count)
 	default:

@@ -12,13 +12,10 @@ import (
 )
 
 // Long responses and event streams share their connection with keepalives. They leave in parts, and the client acknowledges each
-// part when it arrives. So at most windowBytes of them are ahead of another answer, also in the buffers of the network. The
+// part when it arrives. So at most one window of them is ahead of another answer, also in the buffers of the network. The
 // client acknowledges events a second time when its reader has taken them, so that a slow reader stops only its own events.
 
-const (
-	windowBytes   = 256 << 10
-	smallResponse = 2 << 10 // a body up to this size needs no parts
-)
+const smallResponse = 2 << 10 // a body up to this size needs no parts
 
 // A window limits the bytes that the client has not acknowledged. Writers get room in their order.
 type window struct {
@@ -26,7 +23,7 @@ type window struct {
 	sent int64 // guarded by the stream's mutex
 }
 
-func newWindow() *window { return &window{room: semaphore.NewWeighted(windowBytes)} }
+func newWindow() *window { return &window{room: semaphore.NewWeighted(restframe.WindowBytes)} }
 
 // acknowledgeLocked handles an ACK.
 func (s *stream) acknowledgeLocked(request uint64, count int64) {

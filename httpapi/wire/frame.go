@@ -47,7 +47,7 @@ const (
 const (
 	REST Kind = 20 // carries a REST request
 	Body Kind = 21 // carries a part of a long body, before its REST request
-	Ack  Kind = 22 // makes room for further frames of kind Part
+	Ack  Kind = 22 // acknowledges frames of kind Part, or as a push those of kind Body
 )
 
 // Requests about semaphores.

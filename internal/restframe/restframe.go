@@ -4,13 +4,16 @@ package restframe
 
 import (
 	"errors"
-	"io"
 	"net/http"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
-// PartBytes is the most that a frame of kind BODY or PART has of a body. That is half of the lowest limit of a frame.
-const PartBytes = 32 << 10
+const (
+	PartBytes   = 32 << 10 // the most of a body in a frame of kind BODY or PART
+	WindowBytes = 64 << 10 // the most that a sender of such frames may be ahead of their acknowledgments
+)
 
 // The headers that pass between the application and a member. Authorization does not: the stream's credentials apply.
 var (
@@ -58,22 +61,17 @@ type Forwarding struct {
 	MaxResponseBytes int
 }
 
-// A Priority says which requests a full stream sends first.
-type Priority uint8
-
-// The priorities, from the lowest.
-const (
-	Ordinary Priority = iota
-	Release
-	KeepAlive
-)
-
 // A Request is one attempt of a REST request.
 type Request struct {
 	Method, URI, Agent string
 	Header             http.Header
 	Body               []byte
-	Priority           Priority
+
+	// RanksAs is the kind of request whose priority it has in a full stream: Touch, Release, or else REST.
+	RanksAs wire.Kind
+
+	// OnEvents gets an event stream in parts, and may block. Its error ends the request. Forward returns the last part.
+	OnEvents func(Response) error
 
 	// TestsMember lets a client without a session look for another member if the response is late.
 	TestsMember bool
@@ -82,13 +80,13 @@ type Request struct {
 	Deadline time.Time
 }
 
-// A Response has either a body or events.
+// A Response is a member's response, or a part of an event stream.
 type Response struct {
 	Status int
 	Header map[string]string
 	Body   []byte
-	Events io.ReadCloser // nil unless the response is an event stream
-	Epoch  Epoch         // the client's, when it sent the request
+	Events bool  // it is an event stream
+	Epoch  Epoch // the client's, when it sent the request
 }
 
 // An Epoch is a period in which a client has attached no session, and its member has reported no loss of a hold.
