@@ -38,18 +38,12 @@ func (r *row) connections() map[connection]bool {
 // checkConnections checks that the recorded connections are still open. If a member has restarted, it forgets the closed
 // ones that may have led to this member.
 func (r *row) checkConnections(restarted *clustertest.Member) {
-	open, connected := r.connections(), map[*contender]bool{}
-	for c := range r.day.connections {
-		connected[c.owner] = connected[c.owner] || open[c]
-	}
+	open := r.connections()
 	for c := range r.day.connections {
 		if open[c] {
 			continue
 		}
 		delete(r.day.connections, c)
-		if c.owner.client.name == "sidecar" && connected[c.owner] {
-			continue // beside its stream, it has connections for requests, and closes them when they are idle
-		}
 		if restarted == nil || c.member != nil && c.member != restarted {
 			r.find(c.owner, closedConnection, "from %s to %s", c.from, c.to)
 		}

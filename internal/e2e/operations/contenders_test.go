@@ -38,9 +38,14 @@ func startLockCommand(m *machine, env []string) contender {
 }
 
 func startSidecarApplication(m *machine, env []string) contender {
+	return startApplicationBeside("lockkeeper", m, env)
+}
+
+// startApplicationBeside starts the application with a sidecar of this binary.
+func startApplicationBeside(binary string, m *machine, env []string) contender {
 	t := m.site.t
 	socket := filepath.Join(t.TempDir(), "sidecar.sock")
-	sidecar := m.startChild(env, "lockkeeper", "sidecar", "--app-always", "--log-level", "warn",
+	sidecar := m.startChild(env, binary, "sidecar", "--app-always", "--log-level", "warn",
 		"--ttl", contenderTTL, "--listen", "unix:"+socket)
 	clustertest.Eventually(t, clustertest.WaitTimeout, "the sidecar listens", func() bool {
 		_, err := os.Stat(socket)

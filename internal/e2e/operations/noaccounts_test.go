@@ -35,9 +35,10 @@ func TestUpgradeOfMembersWithoutAccounts(t *testing.T) {
 		m.awaitReady()
 	}
 	addresses := strings.Join(list, ",")
+	besideReleasedSidecar := func(m *machine, env []string) contender { return startApplicationBeside(released, m, env) }
 	g.others = []*pair{
 		g.startPair("orders/command", startLockCommand, endpoints(addresses)),
-		g.startPair("orders/sidecar", startSidecarApplication, endpoints(addresses)),
+		g.startPair("orders/sidecar", besideReleasedSidecar, endpoints(addresses)), // sidecars are upgraded after the members
 		g.startPair("orders/python", startPythonProgram, endpoints(addresses)),
 	}
 	g.kazoo = g.startPair("orders/kazoo", startKazooProgram, zooKeeperHosts(addresses, "2181"))

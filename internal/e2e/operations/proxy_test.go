@@ -123,14 +123,13 @@ func TestBehindNginx(t *testing.T) {
 			t.Errorf("lock: %+v; want the proxy's setting", r)
 		}
 	})
-	t.Run("a time limit between sidecar and member", func(t *testing.T) {
+	t.Run("a time limit for REST requests does not end a sidecar's wait", func(t *testing.T) {
 		// The stream keeps its time limit, so that the sidecar's session does not depend on the machine's speed.
-		// Each retry waits for at least a second. With a limit as long as that, the member's 423 could arrive in time.
 		limited := "location /v1/locks/ { proxy_pass http://" + m.HTTP + "; proxy_read_timeout 300ms; }\n"
 		url := startNginx(t, m, files, "location / {", limited+"location / {")
 		address := fmt.Sprintf("127.0.0.1:%d", freeport.Ports(t, 1)[0])
 		startDaemon(t, address, append([]string{clustertest.Binary(t), "sidecar", "--listen", address, "--app-always", "--ttl", "2m", "--retry-timeout", "5s"}, through(url)...)...)
-		send(t, "POST", "http://"+address, "/v1/locks/taken/acquire", `{"wait":"2s"}`, http.StatusServiceUnavailable, "proxy_read_timeout")
+		send(t, "POST", "http://"+address, "/v1/locks/taken/acquire", `{"wait":"2s"}`, http.StatusLocked, "taken")
 	})
 }
 

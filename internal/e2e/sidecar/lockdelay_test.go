@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
@@ -74,7 +73,7 @@ func TestTimedCutOffLeaderHasItsLockDelayToStop(t *testing.T) {
 
 func TestSidecarIsNotReadyUntilItsMemberAcceptsTheLockDelay(t *testing.T) {
 	t.Parallel()
-	cluster := clustertest.Start(t, 1, clustertest.Options{Binary: buildtest.ReleaseAt(t, buildtest.Sixth).Binary})
+	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--max-lock-delay", "4s"}})
 	m := cluster.Members[0]
 	detectors := []detector{connection, always, always} // no application, the leader and a waiter
 	ports := freeport.Ports(t, len(detectors))
@@ -88,7 +87,7 @@ func TestSidecarIsNotReadyUntilItsMemberAcceptsTheLockDelay(t *testing.T) {
 	}
 	awaitStatus("refused")
 	m.Stop(t)
-	m.SetBinary(clustertest.Binary(t))
+	m.AddFlags("--max-lock-delay", "5s")
 	m.Restart(t)
 	awaitStatus("ready")
 }
