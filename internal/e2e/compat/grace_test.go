@@ -24,7 +24,7 @@ const (
 	holderGrace = holderTTL / 3
 )
 
-// A holder is a program that uses a client or the sidecar of this version.
+// A holder is a program that uses a client or a sidecar.
 type holder struct {
 	started   time.Time         // a time before the program has opened its session
 	lock      func(name string) // returns when the program holds the lock
@@ -35,11 +35,11 @@ type holder struct {
 // A holderStart starts a holder that uses the member at this URL.
 type holderStart func(t *testing.T, endpoint string) holder
 
-// TestGraceAtReleasedMembers checks that this version's clients and sidecar keep a lock for the grace at a member of
+// TestGraceAtReleasedMembers checks that this version's clients keep a lock for the grace at a member of
 // the last release, so that programs can be upgraded before their cluster.
 func TestGraceAtReleasedMembers(t *testing.T) {
 	t.Parallel()
-	holders := map[string]holderStart{"sidecar": sidecarHolder}
+	holders := map[string]holderStart{}
 	drivers := map[string][]string{"go": drivertest.Go(t)}
 	maps.Copy(drivers, buildPython(t, sourceTree).drivers)
 	maps.Copy(drivers, buildTypeScript(t, sourceTree).drivers)
@@ -48,9 +48,21 @@ func TestGraceAtReleasedMembers(t *testing.T) {
 			return driverHolder(t, startDriver(t, name, command, "LOCKKEEPER_ENDPOINTS="+endpoint))
 		}
 	}
-	release := buildtest.ReleaseAt(t, buildtest.Last).Binary
-	usual := clustertest.Start(t, 1, clustertest.Options{Binary: release})
-	grantsLess := clustertest.Start(t, 1, clustertest.Options{Binary: release, Flags: []string{"--max-ttl", holderTTL.String()}})
+	checkGrace(t, buildtest.ReleaseAt(t, buildtest.Last).Binary, holders)
+}
+
+// TestGraceOfTheSidecar checks the same for the sidecar, which needs members of this version.
+func TestGraceOfTheSidecar(t *testing.T) {
+	t.Parallel()
+	start := func(t *testing.T, endpoint string) holder { return sidecarHolder(t, clustertest.Binary(t), endpoint) }
+	checkGrace(t, clustertest.Binary(t), map[string]holderStart{"sidecar": start})
+}
+
+// checkGrace runs each holder in each situation, at members of the binary.
+func checkGrace(t *testing.T, binary string, holders map[string]holderStart) {
+	t.Helper()
+	usual := clustertest.Start(t, 1, clustertest.Options{Binary: binary})
+	grantsLess := clustertest.Start(t, 1, clustertest.Options{Binary: binary, Flags: []string{"--max-ttl", holderTTL.String()}})
 
 	var cases sync.WaitGroup // they mostly wait, so they all run at once, whatever the flag -parallel allows
 	defer cases.Wait()
@@ -122,12 +134,12 @@ func driverHolder(t *testing.T, d *driver) holder {
 	}
 }
 
-// sidecarHolder interrupts its work by the death of the application.
-func sidecarHolder(t *testing.T, endpoint string) holder {
+// sidecarHolder uses a sidecar of the binary, and interrupts its work by the death of the application.
+func sidecarHolder(t *testing.T, binary, endpoint string) holder {
 	t.Helper()
 	app := childtest.Start(t, exec.CommandContext(t.Context(), "sleep", "infinity"))
 	started := time.Now()
-	address := startSidecar(t, "--endpoints", endpoint, "--ttl", holderTTL.String(), "--app-pid", strconv.Itoa(app.Cmd.Process.Pid))
+	address := startSidecar(t, binary, "--endpoints", endpoint, "--ttl", holderTTL.String(), "--app-pid", strconv.Itoa(app.Cmd.Process.Pid))
 	client := clustertest.NewClient(clustertest.ClientOptions{Endpoints: []string{"http://" + address}})
 	t.Cleanup(client.Close)
 	var held clustertest.Hold

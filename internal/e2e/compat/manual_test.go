@@ -3,8 +3,6 @@
 package compat
 
 import (
-	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,12 +14,10 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/drivertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 )
 
-// TestReleasedManualWorks runs blocks of the last release's manual with the libraries, test helpers and sidecar of
-// this version, at members of both versions.
+// TestReleasedManualWorks runs blocks of the last release's manual with the libraries and test helpers of this version, at
+// members of both versions. The sidecar has the version of its member.
 func TestReleasedManualWorks(t *testing.T) {
 	t.Parallel()
 	r := buildtest.ReleaseAt(t, buildtest.Last)
@@ -92,7 +88,7 @@ func (p project) runRecipes(t *testing.T, binary string) {
 	t.Helper()
 	c := clustertest.Start(t, 1, clustertest.Options{Binary: binary})
 	m := c.Members[0]
-	sidecar := startSidecar(t, "--app-pid-file", filepath.Join(p.dir, "app.pid"), "--ttl", "1m", "--endpoints", m.URL())
+	sidecar := startSidecar(t, binary, "--app-pid-file", filepath.Join(p.dir, "app.pid"), "--ttl", "1m", "--endpoints", m.URL())
 	addresses := strings.NewReplacer("127.0.0.1:7070", m.HTTP, "127.0.0.1:7071", sidecar, "127.0.0.1:2181", m.ZooKeeper)
 	save := func(page, language, name string) string {
 		_, rest, _ := strings.Cut(p.page(t, page), "```"+language+"\n")
@@ -150,16 +146,4 @@ func (p project) run(t *testing.T, env []string, command ...string) string {
 		t.Fatalf("%v: %v\n%s", command, err, out)
 	}
 	return string(out)
-}
-
-// startSidecar starts the sidecar of this version, and returns its address when it is ready.
-func startSidecar(t *testing.T, flags ...string) string {
-	t.Helper()
-	address := fmt.Sprintf("127.0.0.1:%d", freeport.Ports(t, 1)[0])
-	childtest.Start(t, exec.CommandContext(t.Context(), clustertest.Binary(t), append([]string{"sidecar", "--listen", address}, flags...)...))
-	clustertest.Eventually(t, clustertest.WaitTimeout, "the sidecar is ready", func() bool {
-		response, err := httpcall.Send(t.Context(), httpcall.Request{URL: "http://" + address + "/readyz"})
-		return err == nil && response.StatusCode == http.StatusOK
-	})
-	return address
 }
