@@ -46,10 +46,8 @@ func (b *bench) http(ctx context.Context) (err error) {
 		builds, systems = append(builds, build), append(systems, build.rest, build.sidecar)
 	}
 
-	one := &comparison{name: "http, one worker", workers: 1, duration: httpRoundTime / 2}
-	many := &comparison{name: fmt.Sprintf("http, %d workers", httpWorkers), workers: httpWorkers, duration: httpRoundTime}
-	for _, c := range []*comparison{one, many} {
-		c.title = c.name + ": each worker has its own lock and connection; a sidecar's CPU time includes that of its member"
+	loads := httpComparisons("http")
+	for _, c := range loads {
 		if err := c.run(ctx, b, systems...); err != nil {
 			return err
 		}
@@ -62,12 +60,24 @@ func (b *bench) http(ctx context.Context) (err error) {
 		}
 	}
 	for range b.rounds {
-		if err := b.measureCosts(ctx, many, builds); err != nil {
+		if err := b.measureCosts(ctx, loads[1], builds); err != nil {
 			return err
 		}
 	}
 	b.reportCosts(builds[0], builds[1:])
 	return nil
+}
+
+// httpComparisons returns a scenario's comparisons with one worker and with many.
+func httpComparisons(scenario string) []*comparison {
+	list := []*comparison{
+		{name: scenario + ", one worker", workers: 1, duration: httpRoundTime / 2},
+		{name: fmt.Sprintf("%s, %d workers", scenario, httpWorkers), workers: httpWorkers, duration: httpRoundTime},
+	}
+	for _, c := range list {
+		c.title = c.name + ": each worker has its own lock and connection; a sidecar's CPU time includes that of its member"
+	}
+	return list
 }
 
 // buildName returns the name of a binary in the report.
@@ -117,7 +127,6 @@ func (b *bench) measureCosts(ctx context.Context, load *comparison, builds []*ht
 }
 
 func (b *bench) reportCosts(ours *httpBuild, others []*httpBuild) {
-	const rowConnections = "a sidecar's new connections"
 	b.out.section("http: the sidecar and the command lock")
 	add := func(row string, format func(float64) string, figures func(*httpBuild) []float64) {
 		b.out.note("%s: %s", row, format(median(figures(ours))))
@@ -128,6 +137,5 @@ func (b *bench) reportCosts(ours *httpBuild, others []*httpBuild) {
 	mebibytes := func(n float64) string { return fmt.Sprintf("%.1f MiB", n) }
 	add("`lock` starts its command", formatNs, func(h *httpBuild) []float64 { return h.commandStart })
 	add("an idle sidecar's memory", mebibytes, func(h *httpBuild) []float64 { return h.memory })
-	add(rowConnections, formatNumber, func(h *httpBuild) []float64 { return h.connections })
-	b.out.addPairs("http: "+rowConnections, ours.connections, slices.Repeat([]float64{httpWorkers}, b.rounds), "workers", formatNumber)
+	add("a sidecar's connections", formatNumber, func(h *httpBuild) []float64 { return h.connections })
 }

@@ -19,7 +19,14 @@ func TestHTTPComparesWithTheGatewayAndAnotherBuild(t *testing.T) {
 	byOther := ` by ` + regexp.QuoteMeta(other) + ` \| # \|`
 	checkFigures(t, report, `starts its command \| # \| #`+byOther)
 	checkFigures(t, report, `memory \| # MiB \| # MiB`+byOther)
-	checkFigures(t, report, `new connections \| # \| 64 workers \| # \|`)
+	checkFigures(t, report, `sidecar's connections \| # \| #`+byOther)
+}
+
+func TestHTTPTLSComparesWithAnotherBuild(t *testing.T) {
+	report := runScaledScenario(t, "http-tls", "0.02", "-others", otherBinary(t))
+	if n := strings.Count(report, "divided by those of other"); n != 2 {
+		t.Errorf("the report has %d comparisons; want 2:\n%s", n, report)
+	}
 }
 
 func TestHTTPZonesDelaysEachSystem(t *testing.T) {

@@ -23,6 +23,7 @@
 //	zones        three members with a delay between them, and crashes of the leader, compared with etcd and ZooKeeper;
 //	             about 5 minutes for each of -round-trips
 //	http         REST and the sidecar, compared with etcd's HTTP gateway and with -others; the start of "lock"; 2 minutes
+//	http-tls     the sidecar with TLS and an account, compared with -others; 1 minute for each binary
 //	http-zones   REST and the sidecar in the network of zones; 1 minute for each of -round-trips
 //	zk-locks     go-zookeeper's Lock on distinct paths, compared with Apache ZooKeeper; 1 minute
 //	zk-import    import, restore and start of 100,000 and 1,000,000 znodes, and ZooKeeper's start; 3 minutes
@@ -100,6 +101,7 @@ var scenarios = []struct {
 	{"three", (*bench).three},
 	{"zones", (*bench).zones},
 	{"http", (*bench).http},
+	{"http-tls", (*bench).httpTLS},
 	{"http-zones", (*bench).httpZones},
 	{"zk-locks", (*bench).zkLocks},
 	{"zk-import", (*bench).zkImport},
@@ -128,7 +130,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.StringVar(&b.profile, "profile", "", "directory for CPU and allocation profiles; empty: no profiles")
 	flags.StringVar(&b.binary, "lockkeeper", "", "lockkeeper binary to measure; empty: build it from the checkout. growth and sessions ignore it")
 	flags.StringVar(&b.others, "others", "",
-		"for the scenarios builds, idle, http and http-zones: other lockkeeper binaries, separated by commas")
+		"for the scenarios builds, idle, http, http-tls and http-zones: other lockkeeper binaries, separated by commas")
 	flags.StringVar(&floods, "floods", "all", "for the scenario overload: protocols with cluster sizes, such as stream-1,rest-3,zookeeper-3, or all")
 	flags.StringVar(&roundTrips, "round-trips", "2ms,20ms", "for the scenarios zones and http-zones: round trips between the members, separated by commas")
 	flags.StringVar(&child, "child", "", "internal: run as a server process with this JSON configuration")

@@ -20,10 +20,10 @@ func startSidecar(ctx context.Context, b *bench, binary, member string) (*progra
 	return startSidecarWith(ctx, b, binary, member, appAlways)
 }
 
-// startSidecarWith is startSidecar with another flag for the detector.
-func startSidecarWith(ctx context.Context, b *bench, binary, member, detector string) (*program, string, error) {
+// startSidecarWith is startSidecar with other flags, which must select a detector.
+func startSidecarWith(ctx context.Context, b *bench, binary, member string, flags ...string) (*program, string, error) {
 	s, err := startProgram(ctx, b.newDir("sidecar"), binary,
-		"sidecar", detector, "--listen", hostPort(nearHost, 0), "--endpoints", "http://"+member)
+		append([]string{"sidecar", "--listen", hostPort(nearHost, 0), "--endpoints", member}, flags...)...)
 	if err != nil {
 		return nil, "", err
 	}
@@ -58,7 +58,7 @@ func (b *bench) startIdleApp(ctx context.Context) (pidFile string, stop func() e
 }
 
 // sidecarCosts starts a new sidecar. It returns its resident memory in MiB while it is idle, and the number of connections that it
-// then opens for the workers of c. A link counts them. It takes CPU time, so rates come from another sidecar.
+// opens until the workers of c have run. A link counts them. It takes CPU time, so rates come from another sidecar.
 func (b *bench) sidecarCosts(ctx context.Context, c *comparison, binary, member string) (memory, connections float64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -87,7 +87,6 @@ func (b *bench) sidecarCosts(ctx context.Context, c *comparison, binary, member 
 	if err != nil {
 		return 0, 0, err
 	}
-	before := l.accepted.Load()
 	_, err = runLockCycles(ctx, mutexes, b.scaleTime(c.duration), s.cpu, cycleLatency, false)
-	return memory, float64(l.accepted.Load() - before), err
+	return memory, float64(l.accepted.Load()), err
 }

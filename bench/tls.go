@@ -22,7 +22,7 @@ func (b *bench) tls(ctx context.Context) (err error) {
 	secure := &system{series: series{name: "with TLS and accounts"}}
 	defer func() { err = errors.Join(err, plain.close(), secure.close()) }()
 	plain.name = "without TLS"
-	if err := secure.startWithTLS(ctx, b); err != nil {
+	if err := secure.startSecureClients(ctx, b); err != nil {
 		return err
 	}
 	for _, c := range []*comparison{newLocksComparison("tls, locks"), newHotComparison("tls, hot")} {
@@ -35,32 +35,66 @@ func (b *bench) tls(ctx context.Context) (err error) {
 	return nil
 }
 
-// startWithTLS starts the members, and one client with the role user for each.
-func (p *system) startWithTLS(ctx context.Context, b *bench) error {
-	dir := b.newDir("tls")
-	configs, err := memberConfigs("member", dir, clusterSize)
-	if err = errors.Join(err, b.buildBinary(ctx)); err != nil {
+// httpTLS compares the sidecar with those of -others, each with TLS and an account at its own member.
+func (b *bench) httpTLS(ctx context.Context) error {
+	return b.compareBuilds(ctx, func() (*system, error) {
+		p := &system{}
+		if err := p.startSecureSidecar(ctx, b); err != nil {
+			return nil, errors.Join(err, p.close())
+		}
+		return p, nil
+	}, httpComparisons("http-tls")...)
+}
+
+// startSecureSidecar starts a member with TLS, and a sidecar with an account.
+func (p *system) startSecureSidecar(ctx context.Context, b *bench) error {
+	ca, secret, err := p.startWithTLS(ctx, b, 1)
+	if err != nil {
 		return err
+	}
+	s, address, err := startSidecarWith(ctx, b, b.binary, p.addresses[0], appAlways, "--ca-file", ca, "--secret-file", secret)
+	if err != nil {
+		return err
+	}
+	p.mutexes, p.servers = httpMutexes(address, viaSidecar), append(p.servers, s)
+	p.closers = append(p.closers, func() error { // it stops before its member, which must close its session
+		p.servers = p.servers[:1]
+		return s.stop()
+	})
+	return nil
+}
+
+// startWithTLS starts the members, and creates an account with the role user. It returns the files that a client needs.
+func (p *system) startWithTLS(ctx context.Context, b *bench, members int) (ca, secret string, err error) {
+	dir := b.newDir("tls")
+	configs, err := memberConfigs("member", dir, members)
+	if err = errors.Join(err, b.buildBinary(ctx)); err != nil {
+		return "", "", err
 	}
 	certs, secret := filepath.Join(dir, "certs"), filepath.Join(dir, "secret")
 	for i := range configs {
 		cfg := &configs[i]
 		create := exec.CommandContext(ctx, b.binary, "cert", "create", certs, "--member", cfg.Name+"=127.0.0.1")
 		if text, err := create.CombinedOutput(); err != nil {
-			return fmt.Errorf("cert create: %w: %s", err, text)
+			return "", "", fmt.Errorf("cert create: %w: %s", err, text)
 		}
 		cfg.Args, cfg.Cluster = []string{"--tls-dir", filepath.Join(certs, cfg.Name)}, strings.ReplaceAll(cfg.Cluster, "http:", "https:")
 	}
-	addresses, err := p.startMembers(ctx, b, configs)
+	if _, err := p.startMembers(ctx, b, configs); err != nil {
+		return "", "", err
+	}
+	return filepath.Join(certs, "http-ca.crt"), secret, b.createAccount(ctx, filepath.Join(configs[0].Dir, "data"), secret)
+}
+
+// startSecureClients starts three members with TLS, and one client for each.
+func (p *system) startSecureClients(ctx context.Context, b *bench) error {
+	ca, secret, err := p.startWithTLS(ctx, b, clusterSize)
 	if err != nil {
 		return err
 	}
-	if err := b.createAccount(ctx, filepath.Join(configs[0].Dir, "data"), secret); err != nil {
-		return err
-	}
 	var clients []*sdk.Client
-	for _, address := range addresses {
-		c, err := dial(ctx, address, sdk.WithCA(filepath.Join(certs, "http-ca.crt")), sdk.WithSecretFile(secret))
+	for _, address := range p.addresses {
+		c, err := dial(ctx, address, sdk.WithCA(ca), sdk.WithSecretFile(secret))
 		if err != nil {
 			return err
 		}
