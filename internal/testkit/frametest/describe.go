@@ -18,6 +18,7 @@ var kindNames = map[wire.Kind]string{
 	wire.AcquireAll: "ACQUIRE_ALL", wire.ReleaseAll: "RELEASE_ALL", wire.Candidates: "CANDIDATES",
 	wire.Observe: "OBSERVE", wire.Leadership: "LEADERSHIP", wire.Unsubscribe: "UNSUBSCRIBE",
 	wire.Enter: "ENTER", wire.Exit: "EXIT", wire.Proclaim: "PROCLAIM", wire.Asked: "ASKED",
+	wire.REST: "REST", wire.Body: "BODY", wire.Ack: "ACK", wire.Part: "PART",
 }
 
 // Describe returns a frame's kind and main fields for a trace, such as "RELEASE id=7 name=orders/42 token=33".
@@ -28,6 +29,9 @@ func Describe(f *wire.Frame) string {
 	}
 	for _, field := range [][2]any{
 		{"id", f.ID},
+		{"method", f.Method},
+		{"uri", string(f.URI)},
+		{"status", f.Status},
 		{"session", fmt.Sprintf("%x", f.Session)},
 		{"name", f.Name + strings.Join(f.Names, ",")},
 		{"request_id", f.RequestID},
@@ -43,6 +47,9 @@ func Describe(f *wire.Frame) string {
 		if value := fmt.Sprint(field[1]); value != "" && value != "0" {
 			text += fmt.Sprintf(" %s=%s", field[0], value)
 		}
+	}
+	if len(f.Data) > 0 && (f.Kind == wire.REST || f.Status != 0) {
+		text += fmt.Sprintf(" body=%.200s", strings.Join(strings.Fields(string(f.Data)), " "))
 	}
 	return text
 }
