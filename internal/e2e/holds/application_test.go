@@ -38,10 +38,13 @@ var applicationActions = []action{
 	{"sidecar: forget a failed request", queues, 30, about(idle((*order).hasOnlyID), forget)},
 	{"sidecar: leave a request", queues, 6, cancelCall},
 	{"sidecar: delay answers", queues, 10, delayAnswers},
-	{"sidecar: a member lags", queues, 4, lagSomeMember},
+	{"sidecar: a member lags", queues, 4, lagMember},
 	{"sidecar: a release overtakes its grant", queues, 5, race(releaseBeforeGrant)},
-	{"sidecar: a loss overtakes its grant", queues, 3, race(loseBeforeGrant)},
-	{"sidecar: a grant overtakes the log", queues, 12, race(grantAfterWait)},
+	{"sidecar: a loss overtakes its grant", queues, 6, race(loseBeforeGrant)},
+	{"sidecar: a wait ends while its member lags", queues, 4, race(grantAfterWait)},
+	{"sidecar: the stream is replaced at a grant", queues, 4, race(replaceAtGrant)},
+	{"sidecar: a grant overtakes the attach", queues, 4, race(grantBeforeAttach)},
+	{"sidecar: a loss overtakes the attach", queues, 6, race(loseBeforeAttach)},
 	{"sidecar: lose the session", queues, 4, loseSession},
 	{"sidecar: stop", queues, 10, stopSidecar},
 	{"sidecar: the heartbeat is missing", queues, 8, raiseDoubt},
@@ -331,10 +334,8 @@ func (s *sequence) pursue(o *order, q question, w *wait) {
 		limit, q.keepsReading = 0, true
 	} else if s.chance(15) { // the caller leaves between the member's answer and the start of the sidecar's watch
 		limit, q.keepsReading = watchLimit, s.chance(80) // only such a caller sees a late grant
-		s.proxy.mu.Lock()
-		s.proxy.currentLocked().stalls[toClient] = time.Now().Add(longDelay)
-		s.proxy.mu.Unlock()
-		s.trace.add("the stream's answers are delayed")
+		s.proxy.delayResponses(confirmations...)
+		s.trace.add("the answers to confirmations are delayed")
 	}
 	s.launch(fmt.Sprintf("%+v timeout=%v", q, limit), w, limit, func(ctx context.Context) error {
 		defer s.locked(func() { o.busy = false })

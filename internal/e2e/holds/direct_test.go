@@ -134,12 +134,11 @@ func (r drainRace) awaitTicket(ctx context.Context) error {
 // do has returned. Without such a list, do runs after the drain.
 func (r drainRace) duringList(ctx context.Context, session string, isDue func() bool, do func() error) error {
 	list, once := "/v1/sessions/"+session+"/holds", sync.OnceValue(do)
-	r.proxy.onGrant.Store(list, func() {
+	defer r.proxy.hook(responseTo(list), func() {
 		if isDue() {
 			_ = once() // duringList returns its error
 		}
-	})
-	defer r.proxy.onGrant.Delete(list)
+	})()
 	err := r.runDrain(ctx, r.cause, 0, r.releases)
 	return errors.Join(err, once())
 }

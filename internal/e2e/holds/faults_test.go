@@ -49,7 +49,11 @@ func randomErrorRates(s *sequence) errorRates {
 
 // canFail reports whether the proxy injects errors for a request. A failed HELLO or keepalive only breaks the stream.
 func canFail(f *wire.Frame) bool {
-	return !slices.Contains([]wire.Kind{wire.Hello, wire.Touch, wire.Cancel}, f.Kind)
+	return getsAnswer(f) && f.Kind != wire.Hello && f.Kind != wire.Touch
+}
+
+func getsAnswer(f *wire.Frame) bool {
+	return f.Kind != wire.Cancel && f.Kind != wire.Body && f.Kind != wire.Ack
 }
 
 // refusal returns the code of the error that a request gets without reaching the member, or "".
@@ -60,6 +64,9 @@ func (p *proxy) refusal(f *wire.Frame) string {
 	rate, codes := p.errors.any, []string{wire.CodeInternal, wire.CodeUnavailable, wire.CodeNotPermitted}
 	if f.WaitMS != 0 {
 		codes = append(codes, wire.CodeTooManyWaits, wire.CodeTooManyWaits)
+	}
+	if f.Kind == wire.REST { // only this code shows the sidecar that the request has had no effect
+		codes = append(codes, wire.CodeTooManyRequests)
 	}
 	if slices.Contains(acquires, f.Kind) && p.sent[f.RequestID] {
 		rate = max(rate, p.errors.repeated)

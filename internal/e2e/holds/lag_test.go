@@ -75,9 +75,9 @@ func (s *sequence) beginLag(ctx context.Context, member int) {
 	s.trace.add("        m%d lags", member+1)
 }
 
-// lagSomeMember makes the member of the sidecar's stream, or that of its requests, lag during the next steps.
-func lagSomeMember(s *sequence) {
-	member := (s.proxy.current().member + oneOf(s, 0, s.proxy.detour)) % len(s.readers)
+// lagMember makes the member of the sidecar's stream lag during the next steps.
+func lagMember(s *sequence) {
+	member := s.proxy.current().member
 	s.launch(fmt.Sprint("m", member+1), nil, time.Hour, func(ctx context.Context) error {
 		s.beginLag(ctx, member)
 		return nil

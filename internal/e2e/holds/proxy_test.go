@@ -3,12 +3,8 @@
 package holds
 
 import (
-	"errors"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httputil"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,17 +15,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// A proxy passes the streams of one sequence, and its sidecar's requests, to the members, and injects their faults. It has
-// an endpoint for each member.
+// A proxy passes the streams of one sequence to the members, and injects their faults. It has an endpoint for each member.
 type proxy struct {
 	trace     *trace
 	mode      mode
-	members   []string
 	endpoints []string
 	streams   *frametest.Proxy
-	transport http.Transport
-	detour    int      // REST requests go to the member that comes this many places after that of their endpoint
-	onGrant   sync.Map // by the path of a REST request: a func() that runs before a successful answer passes
+	hooks     sync.Map // by moment: a *func() that runs before the frame passes
 
 	mu       sync.Mutex
 	errors   errorRates
@@ -39,19 +31,21 @@ type proxy struct {
 	sent     map[string]bool  // the request ids that a member has received
 	enqueued map[string]int64 // for each tag, the greatest token with which a member has answered its enqueue
 
-	cut       bool      // no stream passes
-	restStall time.Time // until which the answers to REST requests wait
+	cut    bool                    // no stream passes
+	delays map[wire.Kind]time.Time // until which the responses to each kind of request wait
 }
 
 // A link is a client's connection to the proxy, with the proxy's connection to a member.
 type link struct {
-	stream *frametest.Stream
-	client *websocket.Conn
-	number int
+	stream  *frametest.Stream
+	client  *websocket.Conn
+	number  int
+	delayed sync.WaitGroup // sends the frames that later ones may overtake
 
 	// Guarded by proxy.mu.
 	progress
-	requests      map[uint64]wire.Frame // the latest with each id
+	requests      map[uint64]wire.Frame   // the latest with each id
+	parts         map[uint64][]wire.Frame // of the responses that are incomplete
 	lastKeepAlive time.Time
 	stalls        [2]time.Time // until which frames wait, for each direction
 	lingers       bool         // the member does not learn that the client's connection has ended
@@ -68,25 +62,20 @@ const toMember, toClient = frametest.ToMember, frametest.ToClient
 
 func startProxy(s *sequence) *proxy {
 	p := &proxy{
-		trace: s.trace, mode: s.mode, members: s.cluster.Endpoints(), sent: map[string]bool{}, enqueued: map[string]int64{},
+		trace: s.trace, mode: s.mode, sent: map[string]bool{}, enqueued: map[string]int64{}, delays: map[wire.Kind]time.Time{},
 		errors: randomErrorRates(s), random: rand.New(rand.NewPCG(s.random.Uint64(), 0)),
 	}
-	if s.usesSidecar() {
-		p.detour = s.random.IntN(len(p.members))
-	}
-	p.streams = frametest.Start(s.t, frametest.Config{Members: p.members, Serve: p.serve, ServeREST: p.forward})
+	p.streams = frametest.Start(s.t, frametest.Config{Members: s.cluster.Endpoints(), Serve: p.serve})
 	p.endpoints = p.streams.Endpoints
 	return p
 }
 
-func (p *proxy) close() {
-	p.streams.Close()
-	p.transport.CloseIdleConnections()
-}
+func (p *proxy) close() { p.streams.Close() }
 
 func (p *proxy) serve(stream *frametest.Stream, member int) {
 	l := &link{
 		stream: stream, client: stream.Client, progress: progress{member: member, opened: time.Now()}, requests: map[uint64]wire.Frame{},
+		parts: map[uint64][]wire.Frame{},
 	}
 	p.mu.Lock()
 	if p.cut {
@@ -103,31 +92,14 @@ func (p *proxy) serve(stream *frametest.Stream, member int) {
 		return l.lingers
 	})
 	p.trace.add("        link %d to m%d has ended", l.number, member+1)
+	l.delayed.Wait()
 }
 
-// forward passes a REST request to a member. The answer may be late, or an error although the request has taken effect.
-func (p *proxy) forward(w http.ResponseWriter, r *http.Request, member int) {
-	member = (member + p.detour) % len(p.members)
-	(&httputil.ReverseProxy{
-		Transport: &p.transport,
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(p.members[member], "://")
-		},
-		ModifyResponse: func(response *http.Response) error {
-			if hook, ok := p.onGrant.Load(r.URL.Path); ok && response.StatusCode == http.StatusOK {
-				hook.(func())()
-			}
-			p.mu.Lock()
-			stall, fate := p.restStall, p.sometimes(p.errors.any, "DROPPED")
-			p.mu.Unlock()
-			p.trace.add("        m%d answers %s %s with %d %s", member+1, r.Method, r.URL.Path, response.StatusCode, fate)
-			if time.Sleep(time.Until(stall)); fate != "" {
-				return errors.New(fate)
-			}
-			return nil
-		},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
-	}).ServeHTTP(w, r)
+// breakStream ends the client's current stream. The client dials again.
+func (p *proxy) breakStream() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_ = p.currentLocked().client.CloseNow() // it may be closed already
 }
 
 // cutStreams begins or ends a time in which no stream passes.
@@ -152,7 +124,7 @@ func (p *proxy) handle(l *link, d frametest.Direction, message []wire.Frame) {
 	l.stream.Send(toClient, returned)
 }
 
-// filter returns the frames of a message that pass, and the proxy's own answers to the others.
+// filter returns the frames of a message that pass at once, and the proxy's own answers to the others.
 func (p *proxy) filter(l *link, d frametest.Direction, message []wire.Frame) (passed, returned []wire.Frame) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -168,11 +140,11 @@ func (p *proxy) filter(l *link, d frametest.Direction, message []wire.Frame) (pa
 			fate = "DROPPED"
 		case f.Kind == wire.OK:
 			if code := p.handleSuccess(l, &f); code != "" {
-				passed, fate = append(passed, *injectedError(&f, code)), "REPLACED by "+code
+				passed, fate = append(passed, p.schedule(l, d, &f, injectedError(&f, code))...), "REPLACED by "+code
 			}
 		}
 		if fate == "" {
-			passed = append(passed, f)
+			passed = append(passed, p.schedule(l, d, &f, &f)...)
 		}
 		if kind := l.requests[f.ID].Kind; kind != wire.Touch && kind != wire.Hello {
 			p.trace.add("        link %d %s %s %s", l.number, d, text, fate)
@@ -189,7 +161,7 @@ func (p *proxy) handleRequest(l *link, f *wire.Frame) (code string) {
 			*f = wire.Frame{Kind: f.Kind, ID: f.ID, Sessions: f.Sessions, PausedMS: f.PausedMS, TTLMS: f.TTLMS}
 		}
 	}
-	if f.Kind != wire.Cancel {
+	if getsAnswer(f) {
 		l.requests[f.ID] = *f
 	}
 	code = p.refusal(f)

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,6 +19,9 @@ import (
 const rulesVariable = "HOLDS_RULES"
 
 const repository = "../../.."
+
+// epochFiles have the rules of the SDK that only a sidecar needs.
+var epochFiles = []string{"sdk/adopt.go", "sdk/attach.go", "sdk/loss.go"}
 
 // missingRules each replace text that occurs once in a file of the member, the SDK or the sidecar.
 var missingRules = []struct{ rule, file, old, new, failure string }{
@@ -83,10 +87,28 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		failure: "after the answer to its release",
 	},
 	{
-		rule: "only the leader can show that a new grant has ended",
+		rule: "the leader confirms a grant from an earlier epoch",
 		file: "sdk/adopt.go",
-		old:  "k.frame.Revision != 0:", new: "false:",
+		old:  "sent == c.epoch", new: "sent != restframe.Epoch{}",
+		failure: "but the cluster has no such entry",
+	},
+	{
+		rule: "the leader confirms a grant that arrives during an attach",
+		file: "sdk/adopt.go",
+		old:  " && s.phase == sessionAttached", new: "",
 		failure: "although nothing was lost",
+	},
+	{
+		rule: "the report of a loss begins an epoch",
+		file: "sdk/loss.go",
+		old:  "c.epoch.Advance()", new: "",
+		failure: "but the cluster has no such entry",
+	},
+	{
+		rule: "an attach begins an epoch",
+		file: "sdk/attach.go",
+		old:  "c.epoch.Advance()", new: "if k.frame.Kind == wire.Open { c.epoch.Advance() }", // or the zero epoch would match
+		failure: "but the cluster has no such entry",
 	},
 	{
 		rule: "the sidecar undoes a grant that it withholds",
@@ -203,7 +225,7 @@ func runChanged(t *testing.T, file, content, failure string) (output string, err
 	}
 	test := exec.CommandContext(t.Context(), "go", "test", overlay, "-vet=off", "-count=1", "-run", "^TestProgramAndClusterAgree$", ".")
 	test.Env = append(os.Environ(), "LK_TEST_PROGRAM="+program, stopVariable+"="+failure,
-		fmt.Sprint(sidecarVariable, "=", strings.HasPrefix(file, "sidecar/") || file == "sdk/adopt.go"))
+		fmt.Sprint(sidecarVariable, "=", strings.HasPrefix(file, "sidecar/") || slices.Contains(epochFiles, file)))
 	out, err := test.CombinedOutput()
 	return string(out), err
 }

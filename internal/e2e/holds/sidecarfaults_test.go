@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
@@ -20,16 +21,23 @@ const (
 	watchLimit = 120 * time.Millisecond // enough for a member's answer
 )
 
-// delayAnswers delays the answers to forwarded requests, or those on the stream. The sidecar needs both for a grant.
+// confirmations are the requests with which the sidecar asks whether a granted hold still exists.
+var confirmations = []wire.Kind{wire.Queue, wire.Semaphore}
+
+// delayAnswers delays the answers to forwarded requests, those to the confirmations of grants, or all frames to the sidecar.
 func delayAnswers(s *sequence) {
-	s.proxy.mu.Lock()
-	defer s.proxy.mu.Unlock()
-	if until := time.Now().Add(longDelay); s.chance(30) {
-		s.proxy.restStall = until
-		s.record("over REST")
-	} else {
-		s.proxy.currentLocked().stalls[toClient] = until
-		s.record("on the stream")
+	switch s.random.IntN(3) {
+	case 0:
+		s.proxy.delayResponses(wire.REST)
+		s.record("to forwarded requests")
+	case 1:
+		s.proxy.delayResponses(confirmations...)
+		s.record("to confirmations")
+	default:
+		onLink(func(_ *sequence, l *link) string {
+			l.stalls[toClient] = time.Now().Add(longDelay)
+			return "with all other frames"
+		})(s)
 	}
 }
 
