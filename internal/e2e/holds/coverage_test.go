@@ -40,6 +40,9 @@ const (
 		Client.Data Data.Get Data.Put Data.Delete Hold.Put Client.Fence Fence.Name Fence.Check Fence.Highest WithLastToken
 		Run.Finish Run.RecordFailedStart Mutex.RecordFailedStart WithExpect WithForget`
 
+	// Only a sidecar can call these. Each request of applicationActions passes the first, and each watch of a grant the second.
+	forSidecar = `Client.Forward WithNewGrant`
+
 	readingRoutes = `/v1/sessions /v1/sessions/{id} /v1/sessions/{id}/holds /v1/names /v1/jobs /v1/locks /v1/locks/{name}
 		/v1/locks/{name}/blockers
 		/v1/deadlocks /v1/semaphores /v1/semaphores/{name} /v1/fences /v1/fences/{name} /v1/barriers /v1/barriers/{name}
@@ -56,7 +59,7 @@ var otherRoutes = []string{
 }
 
 func TestQuickEachCallOfTheSDKHasAnAction(t *testing.T) {
-	exempt := strings.Fields(constructors + " " + readers + " " + withoutSession)
+	exempt := strings.Fields(constructors + " " + readers + " " + withoutSession + " " + forSidecar)
 	for _, o := range lockOptions {
 		exempt = append(exempt, o.name)
 	}
