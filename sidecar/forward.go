@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
 	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -119,29 +118,6 @@ func hasOutageCode(resp *memberResponse, codes ...string) bool {
 	var problem struct{ Code string }
 	_ = json.Unmarshal(resp.body, &problem)
 	return slices.Contains(codes, problem.Code)
-}
-
-// send sends a request once.
-func (u *upstream) send(ctx context.Context, p *proxyRequest) (*memberResponse, error) {
-	client, err := u.awaitClient(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", restframe.ErrNotSent, err)
-	}
-	r := restframe.Request{
-		Method: p.method, URI: p.path, Header: p.header, Body: p.body, RanksAs: p.ranksAs(), OnEvents: p.onEvents, Deadline: p.retryEnd,
-		TestsMember: p.repeatable() && !p.inDoubt, // a retry waits, because all members may be slow
-	}
-	if p.query != "" {
-		r.URI += "?" + p.query
-	}
-	if p.session != "" {
-		r.Agent = memberhttp.SidecarAgent + p.session
-	}
-	resp, err := client.Forward(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return &memberResponse{status: resp.Status, header: resp.Header, body: resp.Body, epoch: resp.Epoch}, nil
 }
 
 // readJSON decodes the response to a read. It leaves value as it is if the object is missing, or hidden from the account.
