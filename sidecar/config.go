@@ -50,11 +50,6 @@ type Config struct {
 	Limits Limits
 
 	Logger *slog.Logger // nil: no log
-
-	// Deprecated: Use InsecureListen.
-	Insecure bool
-	// Deprecated: It has no effect.
-	Version string
 }
 
 // Limits are the maximums of what a sidecar handles at a time, and its timeouts. Every field that is not deprecated must be
@@ -69,17 +64,6 @@ type Limits struct {
 	RetryTimeout     time.Duration // how long to look for a member that answers a request
 	StartTimeout     time.Duration // how long a request waits for the application to be detected, and for the end of its earlier holds
 	StopTimeout      time.Duration // for releasing locks when the application is gone or the sidecar stops; a shutdown then waits this long again for remaining events and requests
-
-	// Deprecated: Use MaxBodyBytes, which this field replaces unless it is zero.
-	MaxBody int
-	// Deprecated: Use MaxResponseBytes, which this field replaces unless it is zero.
-	MaxAnswer int
-	// Deprecated: Use RetryTimeout, which this field replaces unless it is zero.
-	Retry time.Duration
-	// Deprecated: Use StartTimeout, which this field replaces unless it is zero.
-	Start time.Duration
-	// Deprecated: Use StopTimeout, which this field replaces unless it is zero.
-	Stop time.Duration
 }
 
 // DefaultConfig returns the defaults. App.Watch has no default and must be set.
@@ -119,17 +103,6 @@ type App struct {
 	CheckInterval time.Duration // interval between checks
 	HealthTimeout time.Duration // of a request to HealthURL
 	MaxFailures   int           // consecutive failures of HealthURL after which the application is in doubt
-
-	// Deprecated: Use HeartbeatFile, which this field replaces unless it is zero.
-	Heartbeat string
-	// Deprecated: Use HeartbeatAge, which this field replaces unless it is zero.
-	Age time.Duration
-	// Deprecated: Use CheckInterval, which this field replaces unless it is zero.
-	Every time.Duration
-	// Deprecated: Use HealthTimeout, which this field replaces unless it is zero.
-	Timeout time.Duration
-	// Deprecated: Use MaxFailures, which this field replaces unless it is zero.
-	Failures int
 }
 
 // A Notify configures who receives events, besides the clients of GET /app and GET /events.
@@ -161,7 +134,6 @@ func (c *Config) logger() *slog.Logger {
 
 // Validate returns an [*InputError] for the first invalid setting.
 func (c *Config) Validate() error {
-	c = c.resolved()
 	_, err := sdk.ParseEndpoints(c.Endpoints)
 	if input, ok := errors.AsType[*sdk.InputError](err); ok {
 		return &InputError{Field: "endpoints", Problem: input.Problem, Fix: input.Fix}

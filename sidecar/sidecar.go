@@ -58,7 +58,6 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
-	cfg = *cfg.resolved()
 	cfg.Endpoints, _ = sdk.ParseEndpoints(cfg.Endpoints) // Validate has checked them
 	err := checkCredentials(&cfg)
 	if err != nil {
