@@ -11,18 +11,22 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 
 // These tests call the parts of a sidecar directly, for moments that a request cannot hit reliably.
 
+// forwarding is the option of a client that a test gives to an upstream.
+var forwarding = sdk.WithForwarding(restframe.Forwarding{OnDialFailure: func(error) {}, MaxResponseBytes: 1 << 20})
+
 // startRun returns a run of the application, with its session, in a sidecar without listeners.
 func startRun(t *testing.T) (*appRun, *sdk.Session) {
 	t.Helper()
-	s := &sidecar{cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler), upstream: newUpstream(DefaultConfig(), testClient, nil)}
+	s := &sidecar{cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler), upstream: newUpstream(DefaultConfig())}
 	s.monitor = presence.NewMonitor(s.log)
-	client := must(sdk.Dial(t.Context(), []string{member}))
+	client := must(sdk.Dial(t.Context(), []string{member}, forwarding, sdk.WithGrace(0)))
 	s.upstream.setClient(client)
 	run := newAppRun(s, s.monitor.SetPresent())
 	t.Cleanup(func() {

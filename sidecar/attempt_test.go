@@ -4,38 +4,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
-
-// startSidecarBehind starts a sidecar whose requests that end with action pass through handle. Its other requests reach
-// the member directly.
-func startSidecarBehind(t *testing.T, action string, handle func(w http.ResponseWriter, r *http.Request, member http.Handler),
-	tweaks ...func(*Config),
-) string {
-	return startSidecar(t, append(tweaks, behind(t, action, handle))...).appURL
-}
-
-// actionOf returns the last segment of a path.
-func actionOf(path string) string { return path[strings.LastIndexByte(path, '/')+1:] }
-
-// behind is the tweak of startSidecarBehind.
-func behind(t *testing.T, action string, handle func(w http.ResponseWriter, r *http.Request, member http.Handler)) func(*Config) {
-	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
-	proxy.Transport = &http.Transport{DisableKeepAlives: true}
-	m := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, action) {
-			handle(w, r, proxy)
-		} else {
-			proxy.ServeHTTP(w, r)
-		}
-	}))
-	t.Cleanup(m.Close)
-	return func(c *Config) { c.Endpoints = []string{m.URL} }
-}
 
 func TestLateAttemptOfTheSidecarAcquiresNothing(t *testing.T) {
 	t.Parallel()
@@ -48,7 +21,7 @@ func TestLateAttemptOfTheSidecarAcquiresNothing(t *testing.T) {
 		app := startSidecarBehind(t, action, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 			select {
 			case delayed <- r.URL.RequestURI():
-				w.WriteHeader(http.StatusBadGateway)
+				breakStream()
 			default:
 				member.ServeHTTP(w, r)
 			}
@@ -70,30 +43,18 @@ func TestLostRefusalIsAFailureThatTheApplicationCanRetry(t *testing.T) {
 			return
 		}
 		member.ServeHTTP(httptest.NewRecorder(), r)
-		w.WriteHeader(http.StatusGatewayTimeout)
+		refuse(w, http.StatusServiceUnavailable, "uncertain", "the leader has changed", "")
 	}, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
 	lock := "/v1/locks/" + testName(t, "l")
 	holder := requestOK(t, http.MethodPost, member+lock+"/acquire?ttl=10m", "")
 
 	got := request(t, http.MethodPost, app+lock+"/acquire?wait=1s", "")
 	checkProblem(t, got, http.StatusServiceUnavailable, "uncertain")
-	if !strings.Contains(got.text, "proxy_read_timeout") {
+	if !strings.Contains(got.text, "the leader has changed") {
 		t.Errorf("acquire = %s; want the reason why the response was lost", got.text)
 	}
 	requestOK(t, http.MethodPost, member+lock+"/release?session="+holder.string("session"), "")
 	requestOK(t, http.MethodPost, app+lock+"/acquire", "")
-}
-
-func TestSidecarWorksWithMembersThatRejectAttempt(t *testing.T) {
-	t.Parallel()
-	app := startSidecarBehind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
-		if r.URL.Query().Has("attempt") {
-			refuseField(w, "attempt", "is not a parameter of this request", "leave it out")
-		} else {
-			member.ServeHTTP(w, r)
-		}
-	})
-	requestOK(t, http.MethodPost, app+"/v1/locks/"+testName(t, "l")+"/acquire", "")
 }
 
 // The member does each release, but the first answer is lost.
@@ -135,17 +96,17 @@ func TestEachHoldDecidesWhetherItsReleaseByTokenIsRepeated(t *testing.T) {
 		"another lock is reentrant":       {"b/acquire?reentrant=true", "", 9, http.StatusOK},
 		"another reader is reentrant":     {"a/acquire?reentrant=true&mode=read", "mode=read", 9, http.StatusOK},
 		"a plain hold is not watched":     {"b/acquire?reentrant=true", "reentrant=false", 1, http.StatusOK},
-		"a reentrant hold is not watched": {"b/acquire", "reentrant=true", 1, http.StatusBadGateway},
+		"a reentrant hold is not watched": {"b/acquire", "reentrant=true", 1, http.StatusServiceUnavailable},
 		"a plain hold in another session": {"b/acquire", "session=", 9, http.StatusOK},
-		"the hold is in another session":  {"b/acquire", "reentrant=true&session=", 9, http.StatusBadGateway},
+		"the hold is in another session":  {"b/acquire", "reentrant=true&session=", 9, http.StatusServiceUnavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var releases atomic.Int32
 			at := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 				if releases.Add(1) == 1 {
-					w.WriteHeader(http.StatusBadGateway)
-					w = httptest.NewRecorder()
+					member.ServeHTTP(httptest.NewRecorder(), r)
+					breakStream()
 				}
 				member.ServeHTTP(w, r)
 			}, withMaxHolds(tt.maxHolds)) + "/v1/locks/" + testName(t, "")
@@ -164,5 +125,5 @@ func TestEachHoldDecidesWhetherItsReleaseByTokenIsRepeated(t *testing.T) {
 
 // withMaxHolds also shortens the stop, which waits for holds beyond that limit.
 func withMaxHolds(n int) func(*Config) {
-	return func(c *Config) { c.Limits.MaxHolds, c.Limits.StopTimeout = n, checkInterval }
+	return func(c *Config) { c.Limits.MaxHolds, c.Limits.StopTimeout = n, 250*time.Millisecond }
 }

@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
 )
 
 // startGuardedMember starts a server that forwards requests to the member if they carry the secret.
@@ -67,47 +65,23 @@ func TestMembersGetTheSecretOfTheSidecar(t *testing.T) {
 	}
 }
 
-// The application cannot correct the sidecar's credentials, so it must not get status 401.
-func TestRejectedSidecarIsUnavailable(t *testing.T) {
-	t.Parallel()
-	var secret atomic.Value
-	secret.Store("lk_sidecar_1")
-	file := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(file, []byte("lk_sidecar_1"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	stopped := fakemember.ClosedEndpoint(t)
-	r := startSidecar(t, func(c *Config) {
-		c.Endpoints, c.SecretFile = []string{startGuardedMember(t, &secret), stopped}, file
-		c.Limits.RetryTimeout = testTimeout
-	})
-	requestOK(t, http.MethodGet, r.appURL+"/v1/locks/x", "")
-	secret.Store("lk_sidecar_2")
-	resp := request(t, http.MethodGet, r.appURL+"/v1/locks/x", "")
-	checkProblem(t, resp, http.StatusServiceUnavailable, "unavailable")
-	if !strings.Contains(resp.string("detail"), "the member rejects the sidecar's credentials: no account has this secret; create one") {
-		t.Errorf("the problem is %q; want the member's answer", resp.string("detail"))
-	}
-}
-
 func TestPasswordOfAnEndpointIsNotShown(t *testing.T) {
 	t.Parallel()
-	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
-	proxy.Transport = &http.Transport{DisableKeepAlives: true}
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/locks/large" { // the sidecar's error names the endpoint
-			fmt.Fprint(w, strings.Repeat("x", 2048))
+	var down atomic.Bool
+	var streams balancer
+	gateway := startGateway(t, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if down.Load() { // the sidecar's errors name the endpoint
+			w.WriteHeader(http.StatusBadGateway)
 			return
 		}
 		r.Header.Del("Authorization")
-		proxy.ServeHTTP(w, r)
-	}))
-	t.Cleanup(srv.Close)
-	r := startSidecar(t, func(c *Config) {
-		c.Endpoints = []string{strings.Replace(srv.URL, "://", "://app:hunter2@", 1)}
-		c.Limits.MaxResponseBytes, c.Limits.RetryTimeout = 1024, time.Second
+		streams.handle(w, r, member)
 	})
-	for _, path := range []string{"/state", "/v1/locks/large"} {
+	r := startSidecar(t, func(c *Config) {
+		c.Endpoints = []string{strings.Replace(gateway, "://", "://app:hunter2@", 1)}
+		c.Limits.RetryTimeout = 300 * time.Millisecond
+	})
+	for _, path := range []string{"/state", "/readyz", "/v1/locks/x"} {
 		eventually(t, path+" names the member", func() bool {
 			text := request(t, http.MethodGet, r.appURL+path, "").text
 			if strings.Contains(text, "hunter2") {
@@ -115,6 +89,8 @@ func TestPasswordOfAnEndpointIsNotShown(t *testing.T) {
 			}
 			return strings.Contains(text, "app:[hidden]@127.0.0.1")
 		})
+		down.Store(true)
+		streams.endStreams()
 	}
 	e := Event{Why: "http://app:hunter2@192.0.2.1:7070 does not answer"}
 	if shown := fmt.Sprint(string(e.json()), hookEnvironment(e)); strings.Contains(shown, "hunter2") {

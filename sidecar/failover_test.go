@@ -2,11 +2,10 @@ package sidecar
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"strings"
 	"sync"
@@ -21,10 +20,9 @@ import (
 
 // A balancer stands for several members behind one endpoint. It plays a failed member for some acquires.
 type balancer struct {
-	silent     int64 // number of acquires that get no answer
-	arrive     bool  // they reach the cluster nevertheless
-	acquires   atomic.Int64
-	keepAlives atomic.Int64
+	silent   int64 // number of acquires that get no answer
+	arrive   bool  // they reach the cluster nevertheless
+	acquires atomic.Int64
 
 	mu      sync.Mutex
 	streams []context.CancelFunc
@@ -47,8 +45,6 @@ func (b *balancer) handle(w http.ResponseWriter, r *http.Request, member http.Ha
 		b.streams = append(b.streams, cancel)
 		b.mu.Unlock()
 		r = r.WithContext(ctx)
-	case "keepalive":
-		defer b.keepAlives.Add(1)
 	case "acquire":
 		if b.acquires.Add(1) > b.silent {
 			break
@@ -56,7 +52,6 @@ func (b *balancer) handle(w http.ResponseWriter, r *http.Request, member http.Ha
 		if b.arrive {
 			member.ServeHTTP(httptest.NewRecorder(), r)
 		}
-		_, _ = io.Copy(io.Discard, r.Body) // else the server does not notice the end of the connection
 		<-r.Context().Done()
 		return
 	}
@@ -75,6 +70,24 @@ func acquireInBackground(t *testing.T, url, body string) <-chan response {
 	return answer
 }
 
+// startGateway starts an HTTP proxy for the member, which sees only the handshakes of streams. It returns its endpoint.
+func startGateway(t *testing.T, handle restHandler) string {
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
+	proxy.Transport = testClient.Transport
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handle(w, r, proxy) }))
+	t.Cleanup(gateway.Close)
+	return gateway.URL
+}
+
+// dialImpatient returns an upstream whose client gives up a stream if a request has no answer for a second.
+func dialImpatient(t *testing.T, endpoint string) *upstream {
+	u := newUpstream(DefaultConfig())
+	client := must(sdk.Dial(t.Context(), []string{endpoint}, forwarding, sdk.WithRequestTimeout(time.Second)))
+	t.Cleanup(func() { _ = client.Close(context.WithoutCancel(t.Context())) })
+	u.setClient(client)
+	return u
+}
+
 func TestRequestLeavesASilentMemberWhileTheStreamWorks(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
@@ -82,58 +95,22 @@ func TestRequestLeavesASilentMemberWhileTheStreamWorks(t *testing.T) {
 		arrive bool
 	}{
 		"a try":                       {"", false},
-		"a wait that does not arrive": {"?wait=10m", false},
-		"a wait whose grant is lost":  {"?wait=10m", true},
+		"a wait that does not arrive": {"wait=10m", false},
+		"a wait whose grant is lost":  {"wait=10m", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := &balancer{silent: 2, arrive: tt.arrive}
-			lock := testName(t, "l")
-			app := startSidecarBehind(t, "", b.handle, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
-			got := requestOK(t, http.MethodPost, app+"/v1/locks/"+lock+"/acquire"+tt.query, "")
-			if got.token() != holderToken(t, lock) || queueLength(t, lock) != 1 {
-				t.Errorf("acquire = %s; want the only hold", got.text)
+			b := &balancer{silent: 1, arrive: tt.arrive}
+			u, lock := dialImpatient(t, restProxy{handle: b.handle}.start(t, member)), testName(t, "l")
+			u.limits.RetryTimeout = testTimeout
+			p := newPost("/v1/locks/"+lock+"/acquire", tt.query, "")
+			p.session = requestOK(t, post, member+"/v1/sessions?ttl=10m", "").string("session")
+			p.addDefaults("me")
+			got := u.exchange(t.Context(), p)
+			if !got.succeeded() || got.resp.reports()[0].Token != holderToken(t, lock) || queueLength(t, lock) != 1 {
+				t.Errorf("acquire = %+v, %v; want the only hold", got.resp, got.err)
 			}
 		})
-	}
-}
-
-// The lookups for a wait reach the failed member too. A member answers only while an earlier lookup is open, so a
-// sidecar that waits for each lookup's timeout never gets its lock.
-func TestUnansweredLookupDoesNotDelayTheNext(t *testing.T) {
-	t.Parallel()
-	b := &balancer{silent: 1}
-	var open atomic.Int64
-	app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
-		if actionOf(r.URL.Path) == "keepalive" {
-			defer open.Add(-1)
-			if open.Add(1) < 3 {
-				_, _ = io.Copy(io.Discard, r.Body) // else the server does not notice the end of the connection
-				<-r.Context().Done()
-				return
-			}
-		}
-		b.handle(w, r, member)
-	})
-	lock := testName(t, "l")
-	got := <-acquireInBackground(t, app+"/v1/locks/"+lock+"/acquire?wait=10m", "")
-	if got.status != http.StatusOK || got.token() != holderToken(t, lock) || queueLength(t, lock) != 1 {
-		t.Errorf("acquire = %d %s; want the only hold", got.status, got.text)
-	}
-}
-
-// An answer that the request still waits would postpone the next lookup.
-func TestOutageIsNoAnswerToALookup(t *testing.T) {
-	t.Parallel()
-	for status, body := range map[int]string{http.StatusServiceUnavailable: `{"code":"unavailable"}`, http.StatusBadGateway: "<html>"} {
-		failed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, status) }))
-		t.Cleanup(failed.Close)
-		u := newUpstream(DefaultConfig(), nil, failed.Client())
-		u.limits.MaxResponseBytes = 1 << 10
-		wait := newRequest(post, &url.URL{Path: "/v1/barriers/b/wait"})
-		if stopped, err := u.hasStoppedWaiting(t.Context(), failed.URL, wait); !errors.Is(err, errNoMember) {
-			t.Errorf("%d %s counts as the answer %v, %v; want errNoMember", status, body, stopped, err)
-		}
 	}
 }
 
@@ -155,12 +132,13 @@ func TestSlowMemberGetsNoHarmfulOrNeedlessCopy(t *testing.T) {
 			t.Parallel()
 			var copies atomic.Int64
 			action, _, _ := strings.Cut(tt.request, "?")
-			app := startSidecarBehind(t, action, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
-				copies.Add(1)
-				clock.Sleep(r.Context(), quickAnswerTimeout+2*checkInterval)
+			app := startPatient(t, nil, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+				if actionOf(r.URL.Path) == action {
+					copies.Add(1)
+					clock.Sleep(r.Context(), 1200*time.Millisecond)
+				}
 				member.ServeHTTP(w, r)
 			}, func(c *Config) { c.Limits.RetryTimeout = tt.retryTimeout })
-			eventually(t, "the session is open", func() bool { return request(t, post, app+"/v1/sessions", "").status == http.StatusOK })
 			path, query := "/v1/"+tt.route+"/"+testName(t, "l")+"/", ""
 			if tt.held {
 				requestOK(t, http.MethodPost, member+path+"acquire?ttl=10m", "")
@@ -175,122 +153,56 @@ func TestSlowMemberGetsNoHarmfulOrNeedlessCopy(t *testing.T) {
 	}
 }
 
+// The wait is behind a hold of its own session, as during each hand-over between two threads. It outlasts the time for retries.
 func TestWaitAtAHealthyMemberIsSentOnce(t *testing.T) {
 	t.Parallel()
-	b := &balancer{}
-	lock := startSidecarBehind(t, "", b.handle) + "/v1/locks/" + testName(t, "l")
+	const retryTimeout = 500 * time.Millisecond
+	b, name := &balancer{}, testName(t, "l")
+	lock := startPatient(t, nil, b.handle, func(c *Config) { c.Limits.RetryTimeout = retryTimeout }) + "/v1/locks/" + name
 	hold := requestOK(t, http.MethodPost, lock+"/acquire?wait=10m", "")
-	before, asked := b.acquires.Load(), b.keepAlives.Load()
 	answer := acquireInBackground(t, lock+"/acquire?wait=10m", "")
-	eventually(t, "the sidecar has asked about the waiter", func() bool { return b.keepAlives.Load() >= asked+3 })
-	if n := b.acquires.Load() - before; n != 1 {
-		t.Errorf("the wait was sent %d times", n)
-	}
+	eventually(t, "the thread waits", func() bool { return queueLength(t, name) == 2 })
+	time.Sleep(2 * retryTimeout)
 	requestOK(t, http.MethodPost, lock+"/release"+hold.tokenQuery(), "")
-	if got := <-answer; got.status != http.StatusOK {
-		t.Errorf("the wait = %d %s", got.status, got.text)
-	}
-}
-
-// The sidecar cannot ask about a wait for several locks, so only the new stream can move it.
-func TestWaitMovesWithTheStreamAndKeepsItsPlace(t *testing.T) {
-	t.Parallel()
-	b := &balancer{silent: 1, arrive: true}
-	app, name := startSidecarBehind(t, "", b.handle), testName(t, "l")
-	lock := member + "/v1/locks/" + name
-	requestOK(t, http.MethodPost, lock+"/acquire?ttl=10m", "")
-	answer := acquireInBackground(t, app+"/v1/multilocks/acquire", `{"wait":"10m","names":["`+name+`"]}`)
-	eventually(t, "the application waits", func() bool { return queueLength(t, name) == 2 })
-	later := request(t, http.MethodPost, lock+"/enqueue?ttl=10m", "")
-	defer requestOK(t, http.MethodDelete, member+"/v1/sessions/"+later.string("session"), "")
-
-	b.endStreams()
-	eventually(t, "the wait is repeated", func() bool { return b.acquires.Load() > 1 })
-	forceRelease(t, name)
-	if got := <-answer; got.status != http.StatusOK || !strings.Contains(got.text, name) {
-		t.Errorf("the wait = %d %s; want the lock before the later waiter", got.status, got.text)
-	}
-}
-
-// A stream whose answer was overdue can work again without being replaced. The test simulates that by setting the client
-// after the request has arrived.
-func TestRequestWithoutAStreamMovesWhenTheStreamWorks(t *testing.T) {
-	t.Parallel()
-	client := must(sdk.Dial(t.Context(), []string{member}))
-	defer func() { _ = client.Close(t.Context()) }()
-	var u *upstream
-	recoverStream := sync.OnceFunc(func() { u.setClient(client) })
-	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		recoverStream()
-		_, _ = io.Copy(io.Discard, r.Body) // else the server does not notice the end of the connection
-		<-r.Context().Done()
-	}))
-	defer silent.Close()
-	cfg := DefaultConfig()
-	cfg.Endpoints = []string{silent.URL, silent.URL, member} // three, because the sidecar repeats overdue requests with fewer
-	cfg.Limits.RetryTimeout = 4 * testTimeout
-	u = newUpstream(cfg, &http.Client{Transport: &http.Transport{}}, &http.Client{Transport: &http.Transport{}})
-	defer u.close()
-	u.onConnect(member)
-
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	name := testName(t, "l")
-	acquire := newPost("/v1/locks/"+name+"/acquire", "wait=10m&request_id=moved&session="+must(client.OpenSession(ctx)).ID().String(), "")
-	acquire.attemptFields = map[string]any{}
-	if got := u.exchange(ctx, acquire); got.err != nil || got.resp.status != http.StatusOK || queueLength(t, name) != 1 {
-		t.Errorf("the acquire = %+v, %v; want the lock from the stream's member", got.resp, got.err)
-	}
-}
-
-func TestOnlyHarmlessRequestsWithoutAStreamAreCheckedEarly(t *testing.T) {
-	t.Parallel()
-	const grace = 5 * time.Minute
-	const acquire, numbered = "/v1/locks/l/acquire", "request_id=r&attempt=1"
-	for name, c := range map[string]struct {
-		path, query      string
-		withoutStream    bool
-		left, slowAnswer time.Duration
-		want             time.Duration
-	}{
-		"a numbered acquire":          {acquire, numbered, true, 2 * grace, 0, quickAnswerTimeout},
-		"with a short wait":           {acquire, numbered + "&wait=1s", true, 2 * grace, 0, time.Second + quickAnswerTimeout},
-		"with a long wait":            {acquire, numbered + "&wait=1h", true, 2 * grace, 0, quickAnswerTimeout},
-		"in a slow cluster":           {acquire, numbered, true, 2 * grace, time.Second, slowAnswerFactor * time.Second},
-		"in a very slow cluster":      {acquire, numbered, true, 2 * grace, grace, grace},
-		"without time for a retry":    {acquire, numbered, true, grace / 2, 0, grace},
-		"after the stream's member":   {acquire, numbered, false, 2 * grace, 0, grace},
-		"an acquire without a number": {acquire, "request_id=r", true, 2 * grace, 0, grace},
-		"a proclaim":                  {"/v1/elections/e/proclaim", "value=v", true, 2 * grace, 0, grace},
-	} {
-		u := &upstream{limits: Limits{RetryTimeout: 2 * grace}}
-		u.slowAnswer.Store(int64(c.slowAnswer))
-		p := newPost(c.path, c.query, "")
-		p.attemptFields, p.withoutStream, p.retryEnd = map[string]any{}, c.withoutStream, time.Now().Add(c.left)
-		if got := u.firstCheck(member, p); got != c.want {
-			t.Errorf("%s: the first check comes after %v; want %v", name, got, c.want)
-		}
+	if got := <-answer; got.status != http.StatusOK || b.acquires.Load() != 2 {
+		t.Errorf("the wait = %d %s after %d acquires; want 200 after two", got.status, got.text, b.acquires.Load())
 	}
 }
 
 func TestRetryWaitsOnlyForTheRest(t *testing.T) {
 	t.Parallel()
+	waits := make(chan string, 100)
+	app := startPatient(t, nil, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if actionOf(r.URL.Path) == "acquire" {
+			if waits <- r.URL.Query().Get("wait"); len(waits) == 1 {
+				time.Sleep(2 * waitSlack)
+				refuse(w, http.StatusServiceUnavailable, "unavailable", "", "")
+				return
+			}
+		}
+		member.ServeHTTP(w, r)
+	})
+	requestOK(t, post, app+"/v1/locks/"+testName(t, "l")+"/acquire?wait=10m", "")
+	if first, second := must(time.ParseDuration(<-waits)), must(time.ParseDuration(<-waits)); second >= first {
+		t.Errorf("the attempts wait for %v and %v; want less in the second", first, second)
+	}
+}
+
+func TestWaitOfARetryIsShortened(t *testing.T) {
+	t.Parallel()
 	for wait, want := range map[string]string{
-		"7s": "7s 4s 1s", "3s": "3s 1s 1s", "500ms": "500ms 500ms 500ms", "forever": "forever forever forever",
+		"7s": "7s 4.1s 1.1s", "3s": "3s 1s 1s", "500ms": "500ms 500ms 500ms", "forever": "forever forever forever",
 	} {
 		synctest.Test(t, func(t *testing.T) {
+			p := newPost("/v1/locks/l/acquire", "wait="+wait, "")
+			p.waitEnd = time.Now().Add(p.wait())
 			var waits []string
-			u := newUpstream(DefaultConfig(), &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
+			for range 3 {
+				attempt := *p
+				attempt.shortenWait()
+				waits = append(waits, attempt.text("wait"))
 				time.Sleep(3 * time.Second)
-				w := httptest.NewRecorder()
-				if waits = append(waits, r.URL.Query().Get("wait")); len(waits) < 3 {
-					refuse(w, http.StatusServiceUnavailable, "unavailable", "", "")
-				} else {
-					refuse(w, http.StatusLocked, "lock_held", "", "")
-				}
-				return w.Result(), nil
-			})}, nil)
-			u.exchange(t.Context(), newPost("/v1/locks/l/acquire", "wait="+wait, ""))
+			}
 			if got := strings.Join(waits, " "); got != want {
 				t.Errorf("the attempts wait for %s; want %s", got, want)
 			}

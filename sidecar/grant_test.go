@@ -78,39 +78,40 @@ func relay(w http.ResponseWriter, r *http.Request, member http.Handler, meanwhil
 	w.Write(response.Body.Bytes())
 }
 
-// The member's grant arrives while the sidecar has no stream, so the sidecar cannot start its watch.
+// The loss of another hold makes the sidecar ask for the new one. That read gets no answer, so the watch cannot start.
 func TestGrantIsUndoneIfTheCallerLeavesBeforeTheWatchStarts(t *testing.T) {
 	t.Parallel()
 	for what, recipe := range recipes {
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()
-			streams, endStreams := context.WithCancel(t.Context())
-			defer endStreams()
 			answer, sendAnswer := context.WithCancel(t.Context())
 			defer sendAnswer()
-			var answered atomic.Bool
-			defer answered.Store(true)
-			app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
-				switch action := actionOf(r.URL.Path); {
-				case action == "stream" && !answered.Load():
-					member.ServeHTTP(w, r.WithContext(streams))
-				case action == "acquire", action == "campaign":
-					relay(w, r, member, func() { endStreams(); <-answer.Done() })
-				default:
-					member.ServeHTTP(w, r)
-				}
-			}, func(c *Config) {
-				c.TTL, c.Limits.RetryTimeout = 10*time.Minute, testTimeout
-			})
-			session := openAppSession(t, app)
+			var asked atomic.Bool
+			path, body := recipe.with(testName(t, "n"))
+			other := testName(t, "other")
+			app := startPatient(t, func(f *wire.Frame) bool {
+				isRead := f.Kind == wire.Queue || f.Kind == wire.Semaphore
+				asked.CompareAndSwap(false, isRead)
+				return !isRead
+			}, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+				relay(w, r, member, func() {
+					action := actionOf(r.URL.Path)
+					if !strings.Contains(r.URL.Path, other) && (action == "acquire" || action == "campaign") {
+						<-answer.Done()
+					}
+				})
+			}, func(c *Config) { c.Limits.RetryTimeout = testTimeout })
+			events := openStream(t, app+"/events")
+			session := requestOK(t, post, app+"/v1/locks/"+other+"/acquire", "").string("session")
 			conn := must(net.Dial("tcp", strings.TrimPrefix(app, "http://")))
 			defer conn.Close()
 			conn.SetDeadline(time.Now().Add(testTimeout))
-			path, body := recipe.with(testName(t, "n"))
 			fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", path, len(body), body)
-			eventually(t, "the stream has ended", func() bool { return request(t, http.MethodGet, app+"/readyz", "").status != http.StatusOK })
+			eventually(t, "the member has granted it", func() bool { return countContenders(t, session) > 1 })
+			forceRelease(t, other)
+			events.next(t, Lost, other)
 			sendAnswer()
-			time.Sleep(100 * time.Millisecond) // the outcome must be the same if the sidecar has not yet read the answer
+			eventually(t, "the sidecar asks for the hold", asked.Load)
 			conn.(*net.TCPConn).CloseWrite()
 			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 			if err != nil || resp.StatusCode != http.StatusServiceUnavailable {
@@ -163,15 +164,14 @@ func TestFormerSessionOnlyReleases(t *testing.T) {
 	}
 }
 
-// One of two locks is taken away while the member's grant is on its way.
+// One of two locks is taken away, and the report of that overtakes the member's grant.
 func TestHoldThatHasEndedIsNotDelivered(t *testing.T) {
 	t.Parallel()
 	name := testName(t, "l")
-	app := startSidecarBehind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, proxy http.Handler) {
-		relay(w, r, proxy, func() { send(t.Context(), http.MethodPost, member+"/v1/locks/"+name+"/other/release?force=true", "") })
-	})
+	s := startTapped(t)
+	s.beforeAnswer.Store("acquire", func() { s.takeAway(t, name+"/other") })
 	path, body := recipes["several locks"].with(name)
-	checkProblem(t, request(t, http.MethodPost, app+path, body), http.StatusGone, "hold_lost")
+	checkProblem(t, request(t, http.MethodPost, s.app+path, body), http.StatusGone, "hold_lost")
 	waitUntilFree(t, name)
 }
 
@@ -346,8 +346,7 @@ func TestGrantKeepsTheDeadlineAfterOfTheAnsweredAttempt(t *testing.T) {
 				response := httptest.NewRecorder()
 				member.ServeHTTP(response, r)
 				if attempts.Add(1) == 1 {
-					w.WriteHeader(http.StatusBadGateway)
-					return
+					breakStream()
 				}
 				// A figure that the sidecar cannot compute shows that it passes the member's on.
 				body := field.ReplaceAllString(response.Body.String(), `"deadline_after_ms":1234`)

@@ -8,10 +8,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
 )
 
@@ -166,9 +167,7 @@ func TestRequestEndsIfNoMemberAnswers(t *testing.T) {
 	})
 	checkProblem(t, request(t, http.MethodGet, r.appURL+"/v1/locks/x", ""), http.StatusServiceUnavailable, "unavailable")
 
-	u := newUpstream(DefaultConfig(), newHTTPClient(), nil)
-	u.configured, u.limits.RetryTimeout = []string{silent.URL}, 200*time.Millisecond
-	defer u.requestClient.CloseIdleConnections()
+	u := dialImpatient(t, restProxy{pass: func(f *wire.Frame) bool { return f.Kind != wire.REST }}.start(t, member))
 	err := u.exchange(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"}).err
 	if _, uncertain := errors.AsType[*uncertainError](err); !uncertain {
 		t.Errorf("a change that a member has received without an answer ended with %v; want an unknown outcome", err)
@@ -180,40 +179,29 @@ func TestRequestSkipsAURLWithoutTLSOfAMemberWithTLS(t *testing.T) {
 	t.Parallel()
 	secure := httptest.NewTLSServer(nil)
 	t.Cleanup(secure.Close)
-	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	t.Cleanup(other.Close)
-	u := newUpstream(DefaultConfig(), newHTTPClient(), nil)
-	u.configured = []string{"http" + strings.TrimPrefix(secure.URL, "https"), other.URL}
-	defer u.requestClient.CloseIdleConnections()
-	resp, err := u.sendToMembers(t.Context(), &proxyRequest{method: http.MethodPut, path: "/v1/data/x"})
-	if err != nil || resp.status != http.StatusOK {
-		t.Errorf("the response is %+v, %v; want that of the other member", resp, err)
-	}
+	r := startSidecar(t, withEndpoints("http"+strings.TrimPrefix(secure.URL, "https"), member))
+	requestOK(t, put, r.appURL+"/v1/data/"+testName(t, "v"), "one")
 }
-
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // A member without a quorum rejects a request only after some time, which must not extend the time for retries.
 func TestRequestEndsIfMembersHaveNoQuorum(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		u := newUpstream(DefaultConfig(), &http.Client{Transport: roundTripper(func(*http.Request) (*http.Response, error) {
-			time.Sleep(9 * time.Second)
-			w := httptest.NewRecorder()
-			refuse(w, http.StatusServiceUnavailable, "unavailable", "", "")
-			return w.Result(), nil
-		})}, nil)
-		for _, x := range []struct {
-			body  string
-			limit time.Duration
-		}{{"", 20 * time.Second}, {`{"wait":"30s"}`, 50 * time.Second}} {
-			started := time.Now()
-			_, err := u.sendToMembers(t.Context(), newPost("/v1/locks/l/acquire", "", x.body))
-			if took := time.Since(started); !errors.Is(err, errNoMember) || took > x.limit {
-				t.Errorf("request %q ended after %v with %v; want %v within %v", x.body, took, err, errNoMember, x.limit)
-			}
+	const slow = 300 * time.Millisecond
+	var attempts atomic.Int32
+	app := startPatient(t, nil, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if actionOf(r.URL.Path) != "acquire" {
+			member.ServeHTTP(w, r)
+			return
 		}
-	})
+		attempts.Add(1)
+		time.Sleep(slow)
+		refuse(w, http.StatusServiceUnavailable, "unavailable", "", "")
+	}, func(c *Config) { c.Limits.RetryTimeout = 2 * slow })
+	for query, most := range map[string]int32{"": 2, fmt.Sprint("?wait=", 2*slow): 4} {
+		got := request(t, post, app+"/v1/locks/"+testName(t, "l")+"/acquire"+query, "")
+		checkProblem(t, got, http.StatusServiceUnavailable, "unavailable")
+		if n := attempts.Swap(0); n > most {
+			t.Errorf("the request %q was sent %d times; want at most %d", query, n, most)
+		}
+	}
 }

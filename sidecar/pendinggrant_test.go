@@ -3,27 +3,26 @@ package sidecar
 import (
 	"fmt"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/frametest"
+	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 )
 
 // A tappedSidecar is a sidecar whose reads of its holds a test can see.
 type tappedSidecar struct {
-	app             string
-	local, atLeader atomic.Int32                      // the reads with and without a revision
-	onAnswer        atomic.Pointer[func(*wire.Frame)] // gets the next answer to a read
-	beforeAnswer    sync.Map                          // by an action: a func() that runs before its next REST answer passes
+	app          string
+	reads        atomic.Int32
+	lost         chan struct{} // gets a value when the member reports a loss
+	beforeAnswer sync.Map      // by an action: a func() that runs before its next REST answer passes
 }
 
 func startTapped(t *testing.T) *tappedSidecar {
-	s := &tappedSidecar{}
+	s := &tappedSidecar{lost: make(chan struct{}, 1)}
 	s.app = startPatient(t, s.see, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 		relay(w, r, member, func() {
 			if hook, ok := s.beforeAnswer.LoadAndDelete(actionOf(r.URL.Path)); ok {
@@ -34,51 +33,41 @@ func startTapped(t *testing.T) *tappedSidecar {
 	return s
 }
 
-// startPatient starts a sidecar behind a proxy, and returns its URL. It has three endpoints and cannot replace its stream,
-// so it does not repeat slow requests. see gets all frames, and handle all REST requests.
-func startPatient(
-	t *testing.T, see func(*wire.Frame), handle func(w http.ResponseWriter, r *http.Request, member http.Handler), tweaks ...func(*Config),
-) string {
-	rest := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
-	rest.Transport = testClient.Transport
+// startPatient starts a sidecar behind a [restProxy], and returns its URL. It cannot replace its stream, so it does not repeat
+// slow requests.
+func startPatient(t *testing.T, pass func(*wire.Frame) bool, handle restHandler, tweaks ...func(*Config)) string {
 	var connected atomic.Bool
-	proxy := frametest.Start(t, frametest.Config{
-		Members: []string{member, member, member},
-		Admit:   func(int) bool { return !connected.Load() },
-		Serve: func(stream *frametest.Stream, _ int) {
-			stream.Run(func(d frametest.Direction, frames []wire.Frame) {
-				for i := range frames {
-					see(&frames[i])
-				}
-				stream.Send(d, frames)
-			}, func() bool { return false })
-		},
-		ServeREST: func(w http.ResponseWriter, r *http.Request, _ int) { handle(w, r, rest) },
-	})
-	t.Cleanup(proxy.Close)
-	app := startSidecar(t, append(tweaks, func(c *Config) { c.Endpoints, c.TTL = proxy.Endpoints, 10*time.Minute })...).appURL
-	openAppSession(t, app)
+	endpoint := restProxy{handle: handle, pass: pass, admit: func(int) bool { return !connected.Load() }}.start(t, member)
+	app := startSidecar(t, append(tweaks, withEndpoints(endpoint), func(c *Config) { c.TTL = 10 * time.Minute })...).appURL
+	eventually(t, "the session is open", func() bool { return request(t, post, app+"/v1/sessions", "").status == http.StatusOK })
 	connected.Store(true)
 	return app
 }
 
-func (s *tappedSidecar) see(f *wire.Frame) {
-	switch isRead := f.Kind == wire.Queue || f.Kind == wire.Semaphore; {
-	case isRead && f.Revision != 0:
-		s.local.Add(1)
-	case isRead:
-		s.atLeader.Add(1)
-	case f.Kind == wire.OK && f.Name != "" && len(f.Contenders) > 0:
-		if hook := s.onAnswer.Swap(nil); hook != nil {
-			(*hook)(f)
-		}
+func (s *tappedSidecar) see(f *wire.Frame) bool {
+	if f.Kind == wire.Queue || f.Kind == wire.Semaphore {
+		s.reads.Add(1)
 	}
+	if f.Kind == wire.HoldLost && len(s.lost) == 0 {
+		s.lost <- struct{}{}
+	}
+	return true
 }
 
-func (s *tappedSidecar) wantReads(t *testing.T, local, atLeader bool) {
+// takeAway releases a lock of the sidecar by force, and returns when the report of that is ahead of later answers.
+func (s *tappedSidecar) takeAway(t *testing.T, name string) {
+	send(t.Context(), post, member+"/v1/locks/"+name+"/release?force=true", "")
+	select {
+	case <-s.lost:
+	case <-t.Context().Done():
+	}
+	send(t.Context(), get, s.app+"/v1/status", "") // its response follows the report
+}
+
+func (s *tappedSidecar) wantReads(t *testing.T, want bool) {
 	t.Helper()
-	if s.local.Load() > 0 != local || s.atLeader.Load() > 0 != atLeader {
-		t.Errorf("%d reads with a revision and %d without; want any: %t and %t", s.local.Load(), s.atLeader.Load(), local, atLeader)
+	if n := s.reads.Load(); n > 0 != want {
+		t.Errorf("the sidecar has sent %d reads; want any: %t", n, want)
 	}
 }
 
@@ -86,15 +75,15 @@ func TestNewGrantIsWatchedWithoutTheLeader(t *testing.T) {
 	t.Parallel()
 	s := startTapped(t)
 	s.beforeAnswer.Store("acquire", func() { send(t.Context(), post, s.app+"/v1/locks/"+testName(t, "other")+"/release?token=1", "") })
-	for _, recipe := range recipes {
-		path, body := recipe.with(testName(t, fmt.Sprint(s.local.Load())))
+	for what, recipe := range recipes {
+		path, body := recipe.with(testName(t, strings.ReplaceAll(what, " ", "-")))
 		requestOK(t, post, s.app+path, body)
 	}
 	lock := s.app + "/v1/locks/" + testName(t, "again")
 	for range 3 {
 		requestOK(t, post, fmt.Sprint(lock, "/release?token=", requestOK(t, post, lock+"/acquire", "").token()), "")
 	}
-	s.wantReads(t, true, false)
+	s.wantReads(t, false)
 }
 
 func TestLeaderConfirmsAHoldThatMayHaveEndedWithoutAReport(t *testing.T) {
@@ -112,7 +101,7 @@ func TestLeaderConfirmsAHoldThatMayHaveEndedWithoutAReport(t *testing.T) {
 				requestOK(t, post, member+path+"acquire?"+tt.before+"&session="+openAppSession(t, s.app), "")
 			}
 			requestOK(t, post, s.app+path+tt.request, "")
-			s.wantReads(t, false, true)
+			s.wantReads(t, true)
 		})
 	}
 }
@@ -125,37 +114,74 @@ func TestLeaderConfirmsAGrantThatAReleaseHasOverlapped(t *testing.T) {
 		bodies := map[string]string{"release": `{"token":1}`}
 		s.beforeAnswer.Store(actions[0], func() { send(t.Context(), post, lock+actions[1], bodies[actions[1]]) })
 		request(t, post, lock+actions[0], bodies[actions[0]])
-		s.wantReads(t, false, true)
+		s.wantReads(t, true)
 	}
 }
 
-func TestTreeInWhichTheHoldStillWaitsIsNoLoss(t *testing.T) {
+func TestLossThatOvertakesItsGrantIsNotDelivered(t *testing.T) {
 	t.Parallel()
-	s := startTapped(t)
-	s.onAnswer.Store(new(func(f *wire.Frame) { f.Contenders[0].State = wire.Waits }))
-	requestOK(t, post, s.app+"/v1/locks/"+testName(t, "l")+"/acquire", "")
-	s.wantReads(t, true, true)
+	s, name := startTapped(t), testName(t, "l")
+	s.beforeAnswer.Store("acquire", func() { s.takeAway(t, name) })
+	checkProblem(t, request(t, post, s.app+"/v1/locks/"+name+"/acquire", ""), http.StatusGone, "hold_lost")
+}
+
+// The sidecar's keepalives are too rare to find a missing hold.
+func TestLossAtAnyMomentOfAGrantReachesTheApplication(t *testing.T) {
+	t.Parallel()
+	app := startSidecar(t, func(c *Config) { c.TTL = time.Hour }).appURL
+	events := openStream(t, app+"/events")
+	for i := range 20 {
+		name := testName(t, fmt.Sprint(i))
+		answer := acquireInBackground(t, app+"/v1/locks/"+name+"/acquire", "")
+		poll.Require(t, 50*time.Microsecond, testTimeout, "the lock is taken away", func() bool {
+			return request(t, post, member+"/v1/locks/"+name+"/release?force=true", "").status == http.StatusOK
+		})
+		if got := <-answer; got.status == http.StatusOK {
+			events.next(t, Lost, name)
+		} else if got.status != http.StatusGone {
+			t.Errorf("the acquire = %d %s; want 200 or 410", got.status, got.text)
+		}
+	}
 }
 
 // The member has found the hold, but another thread ends it before that answer arrives. No member reports this end.
 func TestHoldThatIsReleasedWhileItsWatchStartsIsNotDelivered(t *testing.T) {
 	t.Parallel()
 	for _, action := range []string{"resign?request_id=mine", "handover"} {
-		s := startTapped(t)
-		path := "/v1/elections/" + testName(t, action[:6]) + "/"
-		s.onAnswer.Store(new(func(*wire.Frame) {
-			body := ""
-			if action == "handover" {
-				next, _ := send(t.Context(), post, member+path+"enqueue?ttl=1m", "")
-				body = fmt.Sprintf(`{"candidate":%d}`, next.token())
+		found, deliver := make(chan struct{}), make(chan struct{})
+		holdBack := sync.OnceFunc(func() { close(found) })
+		endpoint := restProxy{delay: func(f *wire.Frame) <-chan struct{} {
+			if f.Kind != wire.OK || f.Name == "" || len(f.Contenders) == 0 {
+				return nil
 			}
-			send(t.Context(), post, s.app+path+action, body)
-		}))
-		checkProblem(t, request(t, post, s.app+path+"campaign?request_id=mine", ""), http.StatusGone, "hold_lost")
-		if holds := heldByRequests(t, &testSidecar{appURL: s.app}); holds != "" {
+			holdBack()
+			return deliver
+		}}.start(t, member)
+		r := startSidecar(t, withEndpoints(endpoint), func(c *Config) { c.TTL = 10 * time.Minute })
+		path := "/v1/elections/" + testName(t, action[:6]) + "/"
+		requestOK(t, post, member+path+"campaign?request_id=mine&session="+openAppSession(t, r.appURL), "")
+		answer := acquireInBackground(t, r.appURL+path+"campaign?request_id=mine", "") // a repetition, so the sidecar asks
+		<-found
+		body := ""
+		if action == "handover" {
+			body = fmt.Sprintf(`{"candidate":%d}`, request(t, post, member+path+"enqueue?ttl=1m", "").token())
+		}
+		requestOK(t, post, r.appURL+path+action, body)
+		close(deliver)
+		checkProblem(t, <-answer, http.StatusGone, "hold_lost")
+		if holds := heldByRequests(t, r); holds != "" {
 			t.Errorf("after %s, the sidecar watches %s", action, holds)
 		}
 	}
+}
+
+// Another thread ends a new hold before its grant arrives.
+func TestHoldThatIsReleasedBeforeItsGrantArrivesIsNotDelivered(t *testing.T) {
+	t.Parallel()
+	s := startTapped(t)
+	lock := s.app + "/v1/locks/" + testName(t, "l")
+	s.beforeAnswer.Store("acquire", func() { send(t.Context(), post, lock+"/release?request_id=mine", "") })
+	checkProblem(t, request(t, post, lock+"/acquire?request_id=mine", ""), http.StatusGone, "hold_lost")
 }
 
 func TestFinishedRequestsLeaveNoPendingGrant(t *testing.T) {

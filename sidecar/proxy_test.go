@@ -2,12 +2,9 @@ package sidecar
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -402,23 +399,14 @@ func (c disconnectingClient) Flush() {
 
 func TestGrantIsNotUndoneAfterTheResponse(t *testing.T) {
 	t.Parallel()
-	paths := make(chan string, 10)
-	m := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { paths <- r.URL.Path }))
-	defer m.Close()
-	cfg := DefaultConfig()
-	cfg.Endpoints = []string{m.URL}
-	s := &sidecar{cfg: cfg, upstream: newUpstream(cfg, newHTTPClient(), nil)}
-	defer s.upstream.requestClient.CloseIdleConnections()
-	acquire := &proxyRequest{method: http.MethodPost, path: "/acquire", undo: &proxyRequest{method: http.MethodPost, path: "/release"}}
+	run, _ := startRun(t)
+	name := testName(t, "l")
+	p := newPost("/v1/locks/"+name+"/acquire", "", "")
 	ctx, disconnect := context.WithCancel(t.Context())
-	run := newAppRun(s, nil)
-	run.forwardGrant(ctx, disconnectingClient{httptest.NewRecorder(), disconnect}, acquire)
+	run.serve(disconnectingClient{httptest.NewRecorder(), disconnect}, httptest.NewRequestWithContext(ctx, p.method, p.path, nil), p)
 	run.wg.Wait()
-	close(paths)
-	for path := range paths {
-		if path != "/acquire" {
-			t.Errorf("the sidecar sent %s after the client had received the grant", path)
-		}
+	if ctx.Err() == nil || holderToken(t, name) == 0 {
+		t.Error("the lock is not held after the client has received the grant and disconnected")
 	}
 }
 
@@ -426,19 +414,12 @@ func TestGrantIsNotUndoneAfterTheResponse(t *testing.T) {
 func TestUnansweredAcquireIsUndone(t *testing.T) {
 	t.Parallel()
 	granted := make(chan bool, 100)
-	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(member)))
-	proxy.Transport = &http.Transport{DisableKeepAlives: true}
-	proxy.ModifyResponse = func(resp *http.Response) error {
-		if !strings.HasSuffix(resp.Request.URL.Path, "/acquire") {
-			return nil
-		}
-		granted <- resp.StatusCode == http.StatusOK
-		return errors.New("the answer is lost")
-	}
-	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
-	m := httptest.NewServer(proxy)
-	t.Cleanup(m.Close)
-	r := startSidecar(t, func(c *Config) { c.Endpoints, c.Limits.RetryTimeout = []string{m.URL}, time.Second })
+	r := startSidecar(t, behind(t, "/acquire", func(_ http.ResponseWriter, r *http.Request, member http.Handler) {
+		response := httptest.NewRecorder()
+		member.ServeHTTP(response, r)
+		granted <- response.Code == http.StatusOK
+		breakStream()
+	}), func(c *Config) { c.Limits.RetryTimeout = time.Second })
 	n := testName(t, "l")
 	checkProblem(t, request(t, http.MethodPost, r.appURL+"/v1/locks/"+n+"/acquire", ""), http.StatusServiceUnavailable, "uncertain")
 	if !<-granted {

@@ -169,12 +169,19 @@ func TestKeepAliveWithATokenDoesNotConfirmTheHoldOfAnotherThread(t *testing.T) {
 	requestOK(t, http.MethodPost, fmt.Sprint(lock, "/keepalive?token=", held), "")
 }
 
+// A "#" must not hide the fields that follow it.
 func TestFieldsAreAddedToAnyValidQuery(t *testing.T) {
-	p := parseParams("reason=#7", nil)
-	p.add("session", "s")
+	t.Parallel()
+	run, session := startRun(t)
+	p := newPost("/v1/locks/"+testName(t, "l")+"/acquire", "reason=#7", "")
+	p.add("session", session.ID().String())
 	p.add("owner", "a&b c")
-	if want := "reason=%237&session=s&owner=a%26b+c"; p.query != want {
-		t.Errorf("the query is %q; want %q", p.query, want)
+	var hold struct{ Reason, Session, Owner string }
+	if err := run.sidecar.upstream.readJSON(t.Context(), p, &hold); err != nil {
+		t.Fatal(err)
+	}
+	if hold.Reason != "#7" || hold.Session != session.ID().String() || hold.Owner != "a&b c" {
+		t.Errorf("the query %q gives the hold %+v", p.query, hold)
 	}
 }
 

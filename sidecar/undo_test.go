@@ -45,7 +45,7 @@ func TestFailedRequestIsUndone(t *testing.T) {
 				switch {
 				case isAttempt && attempts == 1:
 					member.ServeHTTP(response, r)
-					w.WriteHeader(http.StatusBadGateway)
+					breakStream()
 				case isAttempt, undos == 1:
 					w.WriteHeader(status)
 				default:
@@ -219,18 +219,21 @@ func TestWaitersKeepOutNeitherKeepAlivesNorTheRelease(t *testing.T) {
 func TestOnlyAMembersResponseSettlesARequest(t *testing.T) {
 	t.Parallel()
 	var status atomic.Int64
-	app := startSidecarBehind(t, "", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
-		if code := status.Load(); code != 0 && r.Method == post {
+	var streams balancer
+	gateway := startGateway(t, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if code := status.Load(); code != 0 {
 			http.Error(w, `{"message":"no route"}`, int(code))
 			return
 		}
-		member.ServeHTTP(w, r)
-	}, func(c *Config) { c.Limits.RetryTimeout = 300 * time.Millisecond })
+		streams.handle(w, r, member)
+	})
+	app := startSidecar(t, withEndpoints(gateway), func(c *Config) { c.TTL, c.Limits.RetryTimeout = time.Hour, 300*time.Millisecond }).appURL
 	for _, code := range []int64{http.StatusOK, http.StatusFound, http.StatusForbidden, http.StatusNotFound} {
 		name := testName(t, fmt.Sprint(code))
 		lock := app + "/v1/locks/" + name
 		eventually(t, "the lock is held", func() bool { return request(t, post, lock+"/acquire?request_id=mine", "").status == http.StatusOK })
 		status.Store(code)
+		streams.endStreams()
 		checkProblem(t, request(t, post, lock+"/keepalive", ""), http.StatusServiceUnavailable, "unavailable")
 		checkProblem(t, request(t, post, lock+"/release?request_id=mine", ""), http.StatusServiceUnavailable, "uncertain")
 		if got := request(t, post, lock+"/other/acquire", ""); got.status < http.StatusBadRequest {
@@ -273,7 +276,7 @@ func TestRequestThatCannotBeRepeatedIsSentOnceIfItsConnectionBreaks(t *testing.T
 	var copies atomic.Int32
 	app := startSidecarBehind(t, "/release", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
 		if copies.Add(1) == 1 {
-			panic(http.ErrAbortHandler) //nolint:forbidigo // breaks the connection
+			breakStream()
 		}
 		member.ServeHTTP(w, r)
 	})

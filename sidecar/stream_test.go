@@ -1,0 +1,243 @@
+package sidecar
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/acquire"
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
+)
+
+// A cuttableSidecar is a sidecar whose streams a test can end. Its session outlasts the test.
+type cuttableSidecar struct {
+	balancer
+	app  string
+	down atomic.Bool // it gets no new stream
+}
+
+func startCuttable(t *testing.T) *cuttableSidecar {
+	s := &cuttableSidecar{}
+	endpoint := restProxy{handle: s.handle, admit: func(int) bool { return !s.down.Load() }}.start(t, member)
+	s.app = startSidecar(t, withEndpoints(endpoint), func(c *Config) { c.TTL, c.Limits.RetryTimeout = time.Hour, testTimeout }).appURL
+	t.Cleanup(func() { s.down.Store(false) }) // so that it can stop
+	return s
+}
+
+// cut ends the stream, and admits no other.
+func (s *cuttableSidecar) cut(t *testing.T) {
+	t.Helper()
+	s.down.Store(true)
+	s.endStreams()
+	eventually(t, "the stream has ended", func() bool { return request(t, get, s.app+"/readyz", "").status != http.StatusOK })
+}
+
+// waitBehindAHolder lets the application wait for a lock that another session holds.
+func (s *cuttableSidecar) waitBehindAHolder(t *testing.T, name string, r recipe) <-chan response {
+	t.Helper()
+	requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "")
+	path, body := r.with(name)
+	answer := acquireInBackground(t, s.app+path, body)
+	eventually(t, "the application waits", func() bool { return queueLength(t, name) == 2 })
+	return answer
+}
+
+var lockWaits = map[string]recipe{
+	"plain":     recipes["a lock"],
+	"own-id":    {"locks/NAME/acquire?wait=10m&request_id=mine", ""},
+	"reentrant": {"locks/NAME/acquire?wait=10m&reentrant=true&owner=me", ""},
+	"several":   recipes["several locks"],
+}
+
+func TestWaiterLeavesAfterItsStreamHasClosedForGood(t *testing.T) {
+	t.Parallel()
+	s := startCuttable(t)
+	for what, r := range lockWaits {
+		s.waitBehindAHolder(t, testName(t, what), r)
+	}
+	granted := testName(t, "granted")
+	s.waitBehindAHolder(t, granted, recipe{"locks/NAME/acquire?wait=10m&lock_delay=30s", ""})
+	began := time.Now()
+	s.cut(t)
+	forceRelease(t, granted)
+	for what := range lockWaits {
+		eventually(t, what+" has left", func() bool { return queueLength(t, testName(t, what)) == 1 })
+		if took := time.Since(began); took < acquire.ReconnectGrace {
+			t.Errorf("%s has left after %v; want at least %v", what, took, acquire.ReconnectGrace)
+		}
+	}
+	waitUntilFree(t, granted)
+	requestOK(t, post, member+"/v1/locks/"+granted+"/acquire?ttl=1m", "") // without a lock-delay
+}
+
+func TestWaitMovesWithTheStreamAndKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	s, witness := startCuttable(t), startCuttable(t)
+	answers := map[string]<-chan response{}
+	for what, r := range lockWaits {
+		name := testName(t, what)
+		answers[name] = s.waitBehindAHolder(t, name, r)
+		request(t, post, member+"/v1/locks/"+name+"/enqueue?ttl=1h", "")
+	}
+	witness.waitBehindAHolder(t, testName(t, "witness"), recipes["a lock"])
+	s.endStreams()
+	eventually(t, "the waits are repeated", func() bool { return s.acquires.Load() >= int64(2*len(lockWaits)) })
+	witness.cut(t)
+	eventually(t, "the grace has passed", func() bool { return queueLength(t, testName(t, "witness")) == 1 })
+	for name, answer := range answers {
+		forceRelease(t, name)
+		if got := <-answer; got.status != http.StatusOK || queueLength(t, name) != 2 {
+			t.Errorf("the wait for %s = %d %s; want the lock before the later waiter", name, got.status, got.text)
+		}
+	}
+}
+
+// A request that was never sent has had no effect. So the sidecar may send it later, although it must not repeat it.
+func TestRequestWithoutAStreamMovesWhenTheStreamWorks(t *testing.T) {
+	t.Parallel()
+	s := startCuttable(t)
+	openAppSession(t, s.app)
+	s.cut(t)
+	defer time.AfterFunc(600*time.Millisecond, func() { s.down.Store(false) }).Stop() // nothing shows that the request has begun to wait
+	if got := requestOK(t, put, s.app+"/v1/data/"+testName(t, "v"), "one"); got.fields["version"] != 0.0 {
+		t.Errorf("the write = %s; want the first version", got.text)
+	}
+}
+
+func TestAllAdmittedRequestsAreAtTheMemberAtOnce(t *testing.T) {
+	t.Parallel()
+	const workers = 24
+	var arrived atomic.Int32
+	all, noteAll := context.WithCancel(t.Context())
+	defer noteAll()
+	app := startPatient(t, nil, func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if actionOf(r.URL.Path) == "acquire" {
+			if arrived.Add(1) == workers {
+				noteAll()
+			}
+			<-all.Done()
+		}
+		member.ServeHTTP(w, r)
+	}, func(c *Config) { c.Limits.MaxRequests = workers })
+	var answers []<-chan response
+	for worker := range workers {
+		answers = append(answers, acquireInBackground(t, app+"/v1/locks/"+testName(t, fmt.Sprint(worker))+"/acquire", ""))
+	}
+	for _, answer := range answers {
+		if got := <-answer; got.status != http.StatusOK || got.header.Get("Content-Length") == "" {
+			t.Fatalf("the answer is %+v; want 200 with a Content-Length", got)
+		}
+	}
+}
+
+func TestLongBodiesWaitForRoomButKeepAlivesDoNot(t *testing.T) {
+	t.Parallel()
+	var sent atomic.Int64
+	acknowledged := make(chan struct{})
+	endpoint := restProxy{delay: func(f *wire.Frame) <-chan struct{} {
+		if f.Kind == wire.Body {
+			sent.Add(int64(len(f.Data)))
+		} else if f.Kind == wire.Ack {
+			return acknowledged
+		}
+		return nil
+	}}.start(t, member)
+	app := startSidecar(t, withEndpoints(endpoint), func(c *Config) { c.TTL = time.Hour }).appURL
+	lock := app + "/v1/locks/" + testName(t, "l")
+	requestOK(t, post, lock+"/acquire", "")
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer close(acknowledged)
+	for i := range 5 {
+		writers.Go(func() {
+			url, value := app+"/v1/data/"+testName(t, fmt.Sprint(i)), strings.Repeat(fmt.Sprint(i), 2*restframe.PartBytes)
+			_, _ = send(t.Context(), put, url, value) // the read shows the outcome
+			if got, err := send(t.Context(), get, url, ""); got.text != value {
+				t.Errorf("value %d has %d bytes, %v; want the written one", i, len(got.text), err)
+			}
+		})
+	}
+	eventually(t, "the window is full", func() bool { return sent.Load() >= restframe.WindowBytes })
+	requestOK(t, post, lock+"/keepalive", "")
+	if n := sent.Load(); n > restframe.WindowBytes {
+		t.Errorf("%d bytes are on their way; want at most %d", n, restframe.WindowBytes)
+	}
+}
+
+func TestEventsPassThroughTheSidecar(t *testing.T) {
+	t.Parallel()
+	name := testName(t, "l")
+	events := openStream(t, startSidecar(t).appURL+"/v1/events?prefix="+name)
+	token := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1m", "").token()
+	if e := <-events.events; e.Name != name || e.Token != token {
+		t.Errorf("the first event is %+v; want that of token %d", e, token)
+	}
+}
+
+func TestResponseAboveTheLimitGetsAClearError(t *testing.T) {
+	t.Parallel()
+	for _, limit := range []int{1000, 40_000} { // in the answer, and in parts
+		app := startSidecar(t, func(c *Config) { c.Limits.MaxResponseBytes = limit }).appURL
+		value := app + "/v1/data/" + testName(t, fmt.Sprint(limit))
+		requestOK(t, put, value, strings.Repeat("x", limit+1))
+		for range 3 { // more than the member's window, whose room must come back
+			got := request(t, get, value, "")
+			checkProblem(t, got, http.StatusServiceUnavailable, "unavailable")
+			if !strings.Contains(got.string("detail"), fmt.Sprint(limit)) || !strings.Contains(got.string("fix"), "--max-answer-bytes") {
+				t.Errorf("the error is %s; want the limit and its flag", got.text)
+			}
+		}
+		requestOK(t, put, value, strings.Repeat("x", limit))
+		if got := requestOK(t, get, value, ""); len(got.text) != limit {
+			t.Errorf("the value has %d bytes; want %d", len(got.text), limit)
+		}
+	}
+}
+
+// The sidecar cannot replace its stream, so a request that breaks it would fail all later ones.
+func TestOddRequestsDoNotBreakTheStream(t *testing.T) {
+	t.Parallel()
+	lock := startPatient(t, nil, nil) + "/v1/locks/" + testName(t, "l")
+	requestOK(t, get, lock, "", "Accept", "\xff")
+	checkProblem(t, request(t, post, lock+"/acquire?reason=\xff&wait=x", ""), http.StatusBadRequest, "bad_request")
+	if got := request(t, "BREW", lock, ""); got.status != http.StatusMethodNotAllowed || got.header.Get("Allow") == "" {
+		t.Errorf("an unknown method = %d %v; want 405 with the allowed ones", got.status, got.header)
+	}
+	requestOK(t, post, lock+"/acquire", "")
+}
+
+func TestMemberThatServesNoRESTFramesCountsAsFailed(t *testing.T) {
+	t.Parallel()
+	old := restProxy{pass: func(f *wire.Frame) bool {
+		if f.ServesREST = false; f.Kind == wire.Open || f.Kind == wire.Attach || f.Kind == wire.REST {
+			t.Errorf("the old member gets %+v", f)
+		}
+		return true
+	}}.start(t, member)
+	lock := "/v1/locks/" + testName(t, "l") + "/acquire"
+	alone := startSidecar(t, withEndpoints(old), func(c *Config) { c.Limits.RetryTimeout = 200 * time.Millisecond }).appURL
+	wantUnavailable(t, alone, "upgrade the members before the sidecars")
+	requestOK(t, post, startSidecar(t, withEndpoints(old, member)).appURL+lock, "")
+}
+
+// wantUnavailable checks that /readyz and the errors of requests name the reason.
+func wantUnavailable(t *testing.T, app, reason string) {
+	t.Helper()
+	eventually(t, "/readyz names the reason", func() bool {
+		got := request(t, get, app+"/readyz", "")
+		return got.status == http.StatusServiceUnavailable && strings.Contains(got.text, reason)
+	})
+	for path, method := range map[string]string{"/v1/locks/orders/1": get, "/v1/locks/orders/1/acquire": post, "/v1/data/orders/1": put} {
+		got := request(t, method, app+path, "")
+		checkProblem(t, got, http.StatusServiceUnavailable, "unavailable")
+		if !strings.Contains(got.string("detail"), reason) {
+			t.Errorf("%s %s = %s; want %q in it", method, path, got.text, reason)
+		}
+	}
+}
