@@ -79,8 +79,9 @@ func TestQueueWithATokenListsOnlyThatContender(t *testing.T) {
 	}
 }
 
-// The follower's tree has two holds that have ended. So only an answer from that tree lists them.
-func TestOnlyAReadOfAnOwnHoldAtAReachedRevisionSkipsTheLeader(t *testing.T) {
+// The follower's tree has two holds that have ended. So only an answer from that tree would list them. Sidecars of 0.11.0 send a
+// revision with these reads.
+func TestReadOfAHoldAsksTheLeaderAlsoWithARevision(t *testing.T) {
 	t.Parallel()
 	c := startSlowCluster(t)
 	_, leaderURL := serve(t, c.leader, streamapi.Limits{RequestTimeout: time.Hour})
@@ -98,6 +99,7 @@ func TestOnlyAReadOfAnOwnHoldAtAReachedRevisionSkipsTheLeader(t *testing.T) {
 	for kind, h := range holds {
 		for _, f := range []wire.Frame{
 			{Session: session, Token: h.Token},
+			{Session: session, Token: h.Token, Revision: h.Revision},
 			{Session: session, Token: h.Token, Revision: ahead},
 			{Session: session, Token: h.Token, Revision: 1 << 60},
 			{Session: session, Revision: h.Revision},
@@ -105,9 +107,6 @@ func TestOnlyAReadOfAnOwnHoldAtAReachedRevisionSkipsTheLeader(t *testing.T) {
 		} {
 			f.Kind, f.Name, f.Limit = kind, "a", 1
 			_, linearizable[&f] = p.send(f)
-		}
-		if got := p.mustOK(wire.Frame{Kind: kind, Name: "a", Session: session, Token: h.Token, Revision: h.Revision}); len(got.Contenders) != 1 {
-			t.Errorf("the member's own tree has %+v; want the hold", got.Contenders)
 		}
 	}
 	resume()

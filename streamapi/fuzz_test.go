@@ -5,11 +5,15 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -152,6 +156,22 @@ func (fakes) ReleaseAll(_ context.Context, names []string, _ lock.Release) ([]lo
 
 func (fakeEvents) Close() {}
 
+// fakeREST responds in the way that the path names.
+func fakeREST(w http.ResponseWriter, r *http.Request) {
+	switch r.URL.Path {
+	case "/wait":
+		w.(*RESTWriter).BeginWait("")
+		<-r.Context().Done()
+	case "/events":
+		w.Header().Set("Content-Type", "text/event-stream")
+		fallthrough
+	case "/long":
+		_, _ = w.Write(make([]byte, restframe.WindowBytes+1))
+	default:
+		_, _ = io.Copy(w, r.Body)
+	}
+}
+
 // A stream survives any message, cleans up after it, and sends only well-formed answers.
 func FuzzReceive(f *testing.F) {
 	batch := func(frames ...wire.Frame) (b []byte) {
@@ -168,9 +188,16 @@ func FuzzReceive(f *testing.F) {
 	for kind := wire.AcquirePermits; kind <= wire.SetLimit; kind++ {
 		f.Add(batch(hello, wire.Frame{Kind: wire.Open}, wire.Frame{Kind: kind, Session: 7, Name: "a", Permits: 2, PermitLimit: 3, WaitMS: -1, Token: 3}))
 	}
+	for _, uri := range []string{"/short", "/long", "/events", "/wait", "no path"} {
+		f.Add(batch(
+			hello, wire.Frame{Kind: wire.Body, Target: 3, Data: []byte("first")},
+			wire.Frame{Kind: wire.REST, Method: "GET", URI: []byte(uri), Data: []byte("last"), Headers: map[string]string{"Accept": "*/*"}},
+			wire.Frame{Kind: wire.Ack, Count: 1 << 40}, wire.Frame{Kind: wire.Ack, Target: 3, Count: -1},
+		))
+	}
 	f.Add([]byte("\xff"))
 	srv, err := New(Config{
-		Service: fakeService, Member: 1,
+		Service: fakeService, Member: 1, REST: fakeREST, MaxBodyBytes: 16,
 		ErrorCode: func(error) (string, bool) { return "any", false },
 	})
 	if err != nil {
@@ -179,7 +206,9 @@ func FuzzReceive(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s := newStream(srv, nil)
 		s.out.hasSender = true // there is no connection: the answers stay queued
+		s.upgraded = httptest.NewRequest(http.MethodGet, wire.Path, nil)
 		s.receive(b)
+		awaitRESTHandlers(s)
 		s.checkTimeouts()
 		s.startDrain()
 		s.stopWork()
@@ -188,6 +217,9 @@ func FuzzReceive(f *testing.F) {
 		defer s.mu.Unlock()
 		if len(s.inFlight) != 0 || s.waitCount != 0 || s.reservedSessions != 0 || len(s.sessions) != 0 || srv.sessionCount() != 0 {
 			t.Errorf("left over: %d requests in progress, %d waiting, %d sessions reserved, %d attached", len(s.inFlight), s.waitCount, s.reservedSessions, len(s.sessions))
+		}
+		if s.restWaits != 0 || s.parts.sent < 0 || s.parts.sent > restframe.WindowBytes {
+			t.Errorf("left over: %d REST requests waiting, %d bytes in the window", s.restWaits, s.parts.sent)
 		}
 		for message := s.out.next(); message != nil; message = s.out.next() {
 			dec := wire.NewDecoder(message)
@@ -199,4 +231,17 @@ func FuzzReceive(f *testing.F) {
 			}
 		}
 	})
+}
+
+// awaitRESTHandlers lets each REST request reach its handler. The end of the stream would cancel most of them earlier.
+func awaitRESTHandlers(s *stream) {
+	for pending, rounds := true, 0; pending && rounds < 10_000; rounds++ { // other requests may occupy all workers
+		runtime.Gosched()
+		s.mu.Lock()
+		pending = false
+		for _, j := range s.inFlight {
+			pending = pending || j.request.Kind == wire.REST && j.rest == nil
+		}
+		s.mu.Unlock()
+	}
 }
