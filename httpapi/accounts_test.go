@@ -198,10 +198,11 @@ func TestEachStreamRequestRefusesClientsWithoutTheRight(t *testing.T) {
 	defer conn.CloseNow()
 	allowed := []wire.Kind{wire.Hello, wire.Touch, wire.Subscribe, wire.Unsubscribe} // Touch is for the stream's own sessions, and a subscription has only events that the client may see
 	for kind := wire.Hello; kind <= wire.MaxRequest; kind++ {
-		if !kind.IsRequest() || kind == wire.Cancel {
+		if !kind.IsRequest() || kind == wire.Cancel || kind == wire.Body || kind == wire.Ack {
 			continue
 		}
 		f := wire.Frame{Kind: kind, ID: uint64(kind), Name: "a", Session: 7, Holds: []wire.HoldID{{Session: 7, Name: "a", Token: 1}}}
+		f.Method, f.URI = http.MethodGet, []byte("/v1/locks/a")
 		if err := conn.Write(t.Context(), websocket.MessageBinary, wire.AppendFrame(nil, &f)); err != nil {
 			t.Fatal(err)
 		}
@@ -209,7 +210,8 @@ func TestEachStreamRequestRefusesClientsWithoutTheRight(t *testing.T) {
 		if answer.Code == wire.CodeUnknownKind {
 			continue
 		}
-		if refused := answer.Code == wire.CodeNotPermitted; refused == slices.Contains(allowed, kind) {
+		refused := answer.Code == wire.CodeNotPermitted || answer.Status == http.StatusForbidden
+		if refused == slices.Contains(allowed, kind) {
 			t.Errorf("kind %d: %+v", kind, answer)
 		}
 		if len(answer.Holds) > 0 {

@@ -95,6 +95,7 @@ func TestConstantsMatchTheProtoFile(t *testing.T) {
 		"DEADLOCKS": wire.Deadlocks, "BLOCKERS": wire.Blockers,
 		"CAMPAIGN": wire.Campaign, "CANDIDATES": wire.Candidates, "PROCLAIM": wire.Proclaim, "HANDOVER": wire.HandOver, "OBSERVE": wire.Observe,
 		"LEADERSHIP": wire.Leadership, "ASKED": wire.Asked,
+		"REST": wire.REST, "BODY": wire.Body, "ACK": wire.Ack, "PART": wire.Part,
 	}
 	got := map[string]wire.Kind{}
 	values := file.Enums().ByName("Kind").Values()
