@@ -255,3 +255,28 @@ func TestClientWithoutASessionLeavesAMemberThatCannotServe(t *testing.T) {
 		})
 	})
 }
+
+func TestCallsThatGiveUpDuringAnOutageDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		c := f.client(t)
+		f.locked(func() {
+			for _, endpoint := range c.endpoints {
+				f.down[endpoint] = true
+			}
+		})
+		f.cut()
+		synctest.Wait()
+		for range 100 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			_, err := c.query(ctx, wire.Frame{Kind: wire.Queue, Name: "orders"})
+			cancel()
+			wantError(t, "the read", err, context.DeadlineExceeded)
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if n := len(c.awaitingStream); n == 0 || n > 10 {
+			t.Errorf("the client keeps %d calls for the next stream; want only the last few", n)
+		}
+	})
+}

@@ -98,6 +98,29 @@ func TestWaitMovesWithTheStreamAndKeepsItsPlace(t *testing.T) {
 	}
 }
 
+// The member withdraws the hold of a request whose stream has closed, and reports that to no one.
+func TestKeepAliveConfirmsNoHoldThatTheMemberWithdraws(t *testing.T) {
+	t.Parallel()
+	s, witness, name := startCuttable(t), startCuttable(t), testName(t, "l")
+	witness.waitBehindAHolder(t, testName(t, "witness"), recipes["a lock"])
+	requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1h", "")
+	ctx, leave := context.WithCancel(t.Context())
+	var caller sync.WaitGroup
+	caller.Go(func() { _, _ = send(ctx, post, s.app+"/v1/locks/"+name+"/acquire?wait=10m&request_id=mine", "") })
+	eventually(t, "the application waits", func() bool { return queueLength(t, name) == 2 })
+	s.cut(t)
+	leave()
+	caller.Wait()
+	forceRelease(t, name)
+	s.down.Store(false)
+	keepAlive := request(t, post, s.app+"/v1/locks/"+name+"/keepalive", "") // fails if the machine has been slower than the grace
+	witness.cut(t)
+	eventually(t, "the grace has passed", func() bool { return queueLength(t, testName(t, "witness")) == 1 })
+	if held := queueLength(t, name) == 1; held != (keepAlive.status == http.StatusOK) {
+		t.Errorf("the lock is held: %v; the keepalive = %d %s", held, keepAlive.status, keepAlive.text)
+	}
+}
+
 // A request that was never sent has had no effect. So the sidecar may send it later, although it must not repeat it.
 func TestRequestWithoutAStreamMovesWhenTheStreamWorks(t *testing.T) {
 	t.Parallel()
@@ -167,6 +190,34 @@ func TestLongBodiesWaitForRoomButKeepAlivesDoNot(t *testing.T) {
 	requestOK(t, post, lock+"/keepalive", "")
 	if n := sent.Load(); n > restframe.WindowBytes {
 		t.Errorf("%d bytes are on their way; want at most %d", n, restframe.WindowBytes)
+	}
+}
+
+func TestLongBodyOfACallerThatHasLeftIsNotWritten(t *testing.T) {
+	t.Parallel()
+	var parts atomic.Int64
+	acknowledged := make(chan struct{})
+	endpoint := restProxy{delay: func(f *wire.Frame) <-chan struct{} {
+		if f.Kind == wire.Body {
+			parts.Add(1)
+		} else if f.Kind == wire.Ack {
+			return acknowledged
+		}
+		return nil
+	}}.start(t, member)
+	values := startSidecar(t, withEndpoints(endpoint), func(c *Config) { c.Limits.MaxRequests = 1 }).appURL + "/v1/data/"
+	left, next, long := values+testName(t, "left"), values+testName(t, "next"), strings.Repeat("x", restframe.WindowBytes)
+	ctx, leave := context.WithCancel(t.Context())
+	var caller sync.WaitGroup
+	caller.Go(func() { _, _ = send(ctx, put, left, long) })
+	eventually(t, "the window is full", func() bool { return parts.Load() == restframe.WindowBytes/restframe.PartBytes })
+	leave()
+	caller.Wait()
+	eventually(t, "the request has ended", func() bool { return request(t, get, left, "").status == http.StatusNotFound })
+	close(acknowledged)
+	eventually(t, "the next body has passed", func() bool { return request(t, put, next, long).status == http.StatusOK })
+	if got := request(t, get, member+"/v1/data/"+testName(t, "left"), ""); got.status != http.StatusNotFound {
+		t.Errorf("the abandoned value = %d; want none", got.status)
 	}
 }
 

@@ -203,7 +203,20 @@ func TestBadRESTFramesHarmNeitherTheStreamNorTheMember(t *testing.T) {
 	}
 }
 
-// The handler of a snapshot that it cannot complete aborts, which would close a connection of its own.
+func TestStreamsCarryNoRequestsForAdminsOrMonitoring(t *testing.T) {
+	t.Parallel()
+	p, _ := dialREST(t)
+	for _, uri := range []string{"/v1/snapshot", "/v1/accounts", "/metrics", "/commands/stat", "/readyz"} {
+		answer := p.mustOK(rest(http.MethodGet, uri, ""))
+		parts, size := p.partsSoFar()
+		p.send(wire.Frame{Kind: wire.Ack, Count: int64(size)})
+		if answer = append(parts, answer)[0]; !strings.Contains(string(answer.Data), "streams do not carry") {
+			t.Errorf("GET %s = %d %.200s; want a refusal", uri, answer.Status, answer.Data)
+		}
+	}
+}
+
+// A handler aborts if it cannot complete its response, which would close a connection of its own.
 func TestAbortedRESTResponseEndsOnlyItsRequest(t *testing.T) {
 	t.Parallel()
 	_, url := serveConfig(t, membertest.StartOne(t), func(cfg *streamapi.Config) {

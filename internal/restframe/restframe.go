@@ -12,7 +12,7 @@ import (
 
 const (
 	PartBytes   = 32 << 10 // the most of a body in a frame of kind BODY or PART
-	WindowBytes = 64 << 10 // the most that a sender of such frames may be ahead of their acknowledgments
+	WindowBytes = 64 << 10 // a sender of such frames waits when it is this far ahead of their acknowledgments
 )
 
 // The headers that pass between the application and a member. Authorization does not: the stream's credentials apply.
