@@ -78,6 +78,8 @@ type holdReport struct {
 	State    string       `json:"state"`
 	Ticket   ticket       `json:"ticket"`
 	TTLMS    int64        `json:"ttl_ms"`
+	Deadline time.Time    `json:"deadline"`
+	AfterMS  int64        `json:"deadline_after_ms"`
 	Permits  int          `json:"permits"`
 	Count    int          `json:"count"` // of the acquires of a reentrant hold
 	Repeated bool         `json:"repeated"`

@@ -89,6 +89,14 @@ type holdLimit struct {
 	left time.Duration // at the response
 }
 
+// isWithinLimits reports whether a response has one hold, whose max_hold outlasts its times. That is the usual case.
+func (p *proxyRequest) isWithinLimits(reports []holdReport) bool {
+	r := &reports[0]
+	return len(reports) == 1 && !slices.ContainsFunc(p.limits, func(l holdLimit) bool {
+		return r.Deadline.After(l.end) || r.TTLMS >= l.left.Milliseconds() || r.AfterMS >= l.end.Sub(p.arrived).Milliseconds()
+	})
+}
+
 // applyLimits returns a response with one or several holds, in which none has more time than its max_hold leaves.
 func (p *proxyRequest) applyLimits(body []byte) []byte {
 	if len(p.limits) == 0 {

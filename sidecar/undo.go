@@ -71,7 +71,9 @@ func (run *appRun) forwardGrant(ctx context.Context, w http.ResponseWriter, p *p
 	}
 	if result.succeeded() {
 		result.err = run.approveGrant(ctx, p, result.resp.reports())
-		result.resp.body = p.applyLimits(result.resp.body)
+		if !p.isWithinLimits(result.resp.reports()) {
+			result.resp.body = p.applyLimits(result.resp.body)
+		}
 	}
 	if !result.succeeded() && p.mayHaveAcquired(result) {
 		run.undo(p, nil, cancel, settle) // before the error is written, so that the application's next request waits for it

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/signal"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
+	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/heap"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
 	"github.com/lockkeeper/lockkeeper/internal/supervise"
 	"github.com/lockkeeper/lockkeeper/sidecar"
@@ -83,6 +86,7 @@ func runSidecar(ctx context.Context, a *app, cfg *sidecarConfig, flags *pflag.Fl
 	for _, key := range cfg.ignoredKeys {
 		cfg.Logger.Warn("setting ignored: only gate mode has it, and gate mode reads no file", "file", cfg.file, "key", key)
 	}
+	defer runtime.KeepAlive(heap.Reserve(os.DirFS("/"), heap.SidecarFloor))
 	sidecar.ReleaseMemory() // most of this program is for running a member, and not needed here
 	ctx = supervise.WithGuard(ctx, runner.GuardCommand)
 	err := sidecar.Run(ctx, cfg.Config, func(at sidecar.Addresses) {

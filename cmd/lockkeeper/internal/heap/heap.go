@@ -1,4 +1,4 @@
-// Package heap configures the garbage collector of a process that runs only a member.
+// Package heap configures the garbage collector of a process that runs only a member or a sidecar.
 package heap
 
 import (
@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// floor is the minimum number of bytes that a member allocates between two garbage collections. A lock
-// service with little data has a small heap. Without floor Go would collect it many times a second,
+// A floor is the minimum number of bytes that a process allocates between two garbage collections. A lock
+// service with little data has a small heap. Without a floor Go would collect it many times a second,
 // which takes a fifth of a busy member's processor time.
-const floor = 64 << 20
+const MemberFloor, SidecarFloor = 64 << 20, 8 << 20
 
 // Reserve configures the garbage collector, unless GOMEMLIMIT is set. root is the root of the file system.
 //
@@ -25,7 +25,7 @@ const floor = 64 << 20
 // If the process has a memory limit, from its container or systemd unit, Reserve sets Go's own limit to
 // nine tenths of it. Go then collects garbage more often before the limit is reached, and the kernel does
 // not kill the process. The last tenth is for memory that Go does not count.
-func Reserve(root fs.FS) []byte {
+func Reserve(root fs.FS, floor int) []byte {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return nil
 	}

@@ -56,7 +56,7 @@ func TestGoMemoryLimitIsBelowThatOfTheContainer(t *testing.T) {
 		gogc, gomemlimit string
 		want             int64
 	}{
-		{"the limit is nine tenths and the reserved bytes", container, "", "", 3_600_000_000 + floor},
+		{"the limit is nine tenths and the reserved bytes", container, "", "", 3_600_000_000 + MemberFloor},
 		{"with GOGC no bytes are reserved", container, "50", "", 3_600_000_000},
 		{"GOMEMLIMIT takes precedence", container, "", "1TiB", before},
 		{"without a control group the limit stays", fstest.MapFS{}, "", "", before},
@@ -65,7 +65,7 @@ func TestGoMemoryLimitIsBelowThatOfTheContainer(t *testing.T) {
 			t.Setenv("GOGC", test.gogc)
 			t.Setenv("GOMEMLIMIT", test.gomemlimit)
 			original := debug.SetMemoryLimit(before)
-			Reserve(test.root)
+			Reserve(test.root, MemberFloor)
 			if limit := debug.SetMemoryLimit(original); limit != test.want {
 				t.Errorf("Go's memory limit is %d; want %d", limit, test.want)
 			}

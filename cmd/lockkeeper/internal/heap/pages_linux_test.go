@@ -14,9 +14,9 @@ import (
 func TestReservedBytesTakeNoMemoryThatWasUsedBefore(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
-	runtime.KeepAlive(bytes.Repeat([]byte{1}, 2*floor))
+	runtime.KeepAlive(bytes.Repeat([]byte{1}, 2*MemberFloor))
 	runtime.GC()
-	b := wholePages(Reserve(fstest.MapFS{}), os.Getpagesize())
+	b := wholePages(Reserve(fstest.MapFS{}, MemberFloor), os.Getpagesize())
 	pages := make([]byte, len(b)/os.Getpagesize())
 	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), uintptr(unsafe.Pointer(&pages[0])))
 	if errno != 0 {
