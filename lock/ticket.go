@@ -140,12 +140,12 @@ func (l *Locker) Await(ctx context.Context, text string, wait time.Duration) (Ho
 }
 
 // AwaitNotify is Await with the fields ClientKeepsAlive and OnWait of a [Request].
-func (l *Locker) AwaitNotify(ctx context.Context, text string, wait time.Duration, clientKeepsAlive bool, onWait func(string)) (Hold, error) {
+func (l *Locker) AwaitNotify(ctx context.Context, text string, wait time.Duration, keepsAlive bool, onWait func(string)) (Hold, error) {
 	c, err := parseTicket(text)
 	if err != nil {
 		return Hold{}, err
 	}
-	a, err := l.newAcquisition(ctx, &Request{ClientKeepsAlive: clientKeepsAlive, OnWait: onWait})
+	a, err := l.newAcquisition(ctx, &Request{ClientKeepsAlive: keepsAlive, OnWait: onWait})
 	if err != nil {
 		return Hold{}, err
 	}

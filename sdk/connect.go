@@ -163,7 +163,8 @@ func (c *Client) recordDialFailure(i int, err error) {
 	_, misconfigured := errors.AsType[*memberhttp.Error](err)
 	misconfigured = misconfigured && !strings.HasPrefix(c.endpoints[i], memberhttp.SocketPrefix) // a missing socket reappears when its member starts
 	level := slog.LevelDebug
-	if (misconfigured || isRejection(err) || matchesAny(err, ErrOtherCluster, errMemberTooOld)) && (last == nil || last.Error() != err.Error()) {
+	lasts := misconfigured || isRejection(err) || matchesAny(err, ErrOtherCluster, errMemberTooOld)
+	if lasts && (last == nil || last.Error() != err.Error()) {
 		level = slog.LevelError // this failure lasts until someone acts
 	}
 	c.cfg.log.Log(c.ctx, level, "member unreachable", "endpoint", c.endpoints[i], "err", err)

@@ -160,7 +160,7 @@ func (s *proxiedStream) startHandler(f *wire.Frame) bool {
 func (q *proxiedRequest) respond(r *http.Request) {
 	defer q.cancel()
 	defer func() {
-		if failure := recover(); failure == http.ErrAbortHandler {
+		if failure := recover(); failure == http.ErrAbortHandler { //nolint:errorlint // net/http compares it so
 			_ = q.stream.Client.CloseNow()
 		} else if failure != nil {
 			panic(failure) //nolint:forbidigo // a fault of the test
