@@ -47,6 +47,7 @@ func (c *Client) Forward(ctx context.Context, r restframe.Request) (restframe.Re
 		case <-k.done:
 			return c.forwarded(k, k.err)
 		case <-k.forwards.events:
+			check.Stop() // the response has begun
 			err = c.passEvents(k)
 		case <-ctx.Done():
 			err = context.Cause(ctx)
@@ -103,7 +104,7 @@ func (k *call) queueForwarded(st *stream) (size int) {
 		k.frame.Data = body
 		return st.queueRanked(&k.frame, k.rank())
 	}
-	if size = len(wire.AppendFrame(nil, &k.frame)); size > st.maxMessageBytes {
+	if size = len(wire.AppendFrame(nil, &k.frame)); size > st.maxMessageBytes && st.maxMessageBytes > 0 {
 		return 0
 	}
 	st.uploads = append(st.uploads, k)

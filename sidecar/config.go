@@ -52,7 +52,7 @@ type Config struct {
 	Logger *slog.Logger // nil: no log
 }
 
-// Limits are the maximums of what a sidecar handles at a time, and its timeouts. Every field that is not deprecated must be
+// Limits are the maximums of what a sidecar handles at a time, and its timeouts. Every field must be
 // above 0, except MaxConns.
 type Limits struct {
 	MaxConns         int           // open connections of each listener; 0: enough for MaxRequests and MaxListeners, and at least 256

@@ -231,6 +231,31 @@ func TestEventsPassThroughTheSidecar(t *testing.T) {
 	}
 }
 
+// An event stream has no deadline: it lasts as long as the sidecar keeps its connection.
+func TestEventsContinueAfterAShortStall(t *testing.T) {
+	t.Parallel()
+	var stalled atomic.Bool
+	ended := make(chan struct{})
+	endpoint := restProxy{admit: func(int) bool { return !stalled.Load() }, delay: func(f *wire.Frame) <-chan struct{} {
+		if f.Kind == wire.OK && stalled.Load() {
+			return ended
+		}
+		return nil
+	}}.start(t, member)
+	app := startSidecar(t, withEndpoints(endpoint), func(c *Config) { c.TTL, c.Limits.RetryTimeout = 12*time.Second, 500*time.Millisecond }).appURL
+	openAppSession(t, app)
+	name := testName(t, "l")
+	events := openStream(t, app+"/v1/events?prefix="+name)
+	stalled.Store(true)
+	eventually(t, "the sidecar notices the stall", func() bool { return request(t, get, app+"/readyz", "").status != http.StatusOK })
+	time.Sleep(400 * time.Millisecond) // a request with a deadline has failed by then
+	close(ended)
+	token := requestOK(t, post, member+"/v1/locks/"+name+"/acquire?ttl=1m", "").token()
+	if e := <-events.events; e.Token != token {
+		t.Errorf("the first event is %+v; want that of token %d", e, token)
+	}
+}
+
 func TestResponseAboveTheLimitGetsAClearError(t *testing.T) {
 	t.Parallel()
 	for _, limit := range []int{1000, 40_000} { // in the answer, and in parts
